@@ -94,8 +94,8 @@ export interface Part<Offered extends Methods = Methods> {
   readonly tracer?: Tracer
   /** Writes down what all modules that come after this one say. */
   readonly log?: Logger
-  /** Texts for programs at the root of the HTTP port, by their path, as `/metrics`. */
-  readonly texts?: Readonly<Record<string, PlainText>>
+  /** Texts for programs at the root of the HTTP port, by path, as `/metrics`; each is given `Accept`. */
+  readonly texts?: Readonly<Record<string, (accept: string) => Promise<PlainText>>>
   /** Resolves when it can work. Rejects with a typed error and leaves nothing open. */
   start?(): Promise<void>
   /** Lets others in, when everything in the process has started: announces itself. */
@@ -115,7 +115,7 @@ export interface Part<Offered extends Methods = Methods> {
 export interface PlainText {
   /** MIME type. */
   readonly type: string
-  readonly read: () => string
+  readonly text: string
 }
 
 /** Who calls a method of an API, and what it has to tell. */

@@ -2,6 +2,7 @@
  * Metrics as a port: packages declare what they measure with names, units and labels; who observes
  * gives the meter. A handle is bound once, so that counting costs an addition.
  */
+import type { Span } from './tracer.ts'
 
 /** What is known of a metric before anything is measured. */
 export interface MetricOptions {
@@ -20,7 +21,8 @@ export interface Counter {
 
 /** Sorts measured values into classes. */
 export interface Histogram {
-  record(value: number): void
+  /** @param span in which it was measured: its trace becomes the exemplar of the value's class. */
+  record(value: number, span?: Span): void
 }
 
 /** Makes handles. The same name and labels give the same metric. */

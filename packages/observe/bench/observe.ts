@@ -62,6 +62,9 @@ export async function run(options: BenchOptions): Promise<Row[]> {
   const timing = { case: 'histogram' }
   report.add({ ...timing, ...ours, figures: await rate((one) => time.record(one), options) })
   report.add({ ...timing, ...theirs, figures: await rate((one) => peerTime.observe(one), options) })
+  const span = new Span('0ad1348f1403169275002100156696', '0.1')
+  const figures = await rate((one) => time.record(one, span), options)
+  report.add({ case: 'histogram with exemplar', ...ours, figures })
   await measureSpans(report, options)
   await measureStore(report, options)
   await measureLog(report, options)

@@ -30,6 +30,8 @@ test('GET /metrics shows what parts measure, and what Node does', async (t) => {
   assert.match(text, /^shop_sold_total 3$/m)
   assert.match(text, /^nodejs_eventloop_lag_p99_seconds \d/m)
   assert.match(text, /^process_cpu_seconds_total \d/m)
+  const open = await fetch(answer.url, { headers: { accept: 'application/openmetrics-text' } })
+  assert.match(await open.text(), /\n# EOF\n$/)
 })
 
 test('with a token, only who has it sees the metrics', async (t) => {

@@ -3,6 +3,7 @@ import { bootError, defineModule, type House, type Module } from '@settee/boot'
 import type { Meter } from '@settee/kit'
 import { createMetrics } from './metrics/metrics.ts'
 import { measureNode } from './metrics/node-metrics.ts'
+import { formatMetrics } from './metrics/prometheus-text.ts'
 import { controlPlaneStore, otlpAt, zipkinAt } from './trace/collectors.ts'
 import { SpanRecorder } from './trace/recorder.ts'
 import { SpanSender, type Collector } from './trace/span-sender.ts'
@@ -41,7 +42,7 @@ export const observe: Module = defineModule({
       meter: metrics,
       ...(tracing !== undefined && { tracer: tracing.recorder }),
       texts: {
-        '/metrics': { type: 'text/plain; version=0.0.4; charset=utf-8', read: metrics.text },
+        '/metrics': async (accept) => formatMetrics(metrics.read(), accept),
       },
       async start() {
         stopMeasuring = measureNode(metrics)

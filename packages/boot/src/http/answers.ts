@@ -19,12 +19,11 @@ export function setSecurityHeaders(response: ServerResponse): void {
 export function sendJson(response: ServerResponse, body: unknown): void {
   sendText(response, {
     type: 'application/json; charset=utf-8',
-    read: () => JSON.stringify(body),
+    text: JSON.stringify(body),
   })
 }
 
-export function sendText(response: ServerResponse, { type, read }: PlainText): void {
-  const text = read()
+export function sendText(response: ServerResponse, { type, text }: PlainText): void {
   response.setHeader('content-type', type)
   response.setHeader('cache-control', 'no-store')
   response.setHeader('content-length', Buffer.byteLength(text))

@@ -52,7 +52,7 @@ export interface HttpServerOptions {
   /** Why the process cannot do its work, a sentence each; empty when it can. */
   readonly troubles: () => readonly string[]
   /** What a module has to say to programs at a path outside of the API. Default: nothing. */
-  readonly textAt?: (path: string) => PlainText | undefined
+  readonly textAt?: (path: string) => ((accept: string) => Promise<PlainText>) | undefined
   readonly site?: StaticSite | undefined
   readonly streams?: Omit<EventStreamOptions, 'clock' | 'source'>
   /** Time in which a request must have arrived, in ms. Default 10,000. */
@@ -172,10 +172,10 @@ class NodeHttpServer implements HttpServer {
         troubles: sentences,
       })
     }
-    const text = textAt?.(url.pathname)
-    if (text !== undefined) {
+    const readText = textAt?.(url.pathname)
+    if (readText !== undefined) {
       checkToken(request, url, token)
-      return sendText(response, text)
+      return sendText(response, await readText(request.headers.accept ?? ''))
     }
     if (!token.isEmpty && url.searchParams.has('token')) {
       return openWithToken(request, response, url, token)

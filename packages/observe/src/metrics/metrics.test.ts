@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
+import { Span } from '@settee/kit'
 import { createMetrics } from './metrics.ts'
+import { formatMetrics } from './prometheus-text.ts'
 
 const sold = { summary: 'Articles sold.' }
 
@@ -62,6 +64,46 @@ describe('as text', () => {
       '# TYPE sold_total counter',
       String.raw`sold_total{name="x\"\\\ny"} 1`,
     ])
+  })
+})
+
+describe('as OpenMetrics', () => {
+  const open = 'application/openmetrics-text'
+
+  test('a class leads to the latest of its traces that anybody wants to see', () => {
+    const metrics = createMetrics()
+    const took = metrics.histogram('took_seconds', { summary: 'Time.', unit: 'seconds' })
+    took.record(0.3, new Span('a1', '0'))
+    took.record(0.4, new Span('b2', '0'))
+    took.record(0.45, new Span('c3', '0', { isSampled: false }))
+    took.record(0.5)
+    assert.deepEqual(linesOf(formatMetrics(metrics.read(), open).text, 'trace_id'), [
+      `took_seconds_bucket{le="0.5"} 4 # {trace_id="${'b2'.padStart(32, '0')}"} 0.4`,
+    ])
+    assert.doesNotMatch(metrics.text(), /trace_id/)
+  })
+
+  test('a counter is declared without its ending', () => {
+    const metrics = createMetrics()
+    metrics.counter('sold_total', { summary: '"Sold".' })
+    assert.deepEqual(linesOf(formatMetrics(metrics.read(), open).text, 'sold'), [
+      String.raw`# HELP sold \"Sold\".`,
+      '# TYPE sold counter',
+      'sold_total 0',
+    ])
+  })
+
+  test('only for who prefers it', () => {
+    const accepts = [
+      `${open};version=1.0.0,text/plain;q=0.5`,
+      `${open};q=0.5, text/plain`,
+      `${open};q=0`,
+      '*/*',
+    ]
+    assert.deepEqual(
+      accepts.map((accept) => formatMetrics([], accept).type.startsWith(open)),
+      [true, false, false, false],
+    )
   })
 })
 

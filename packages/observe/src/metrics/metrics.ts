@@ -3,22 +3,22 @@
  * time a search among a dozen bounds. Prometheus asks for all of them as text.
  */
 import type { Meter, MetricOptions } from '@settee/kit'
+import { formatLabels, type Labels, type MetricType, type Reading } from '../core/readings.ts'
 import { observeError } from '../errors.ts'
-import { formatFamily, formatLabels } from './prometheus-text.ts'
-import {
-  BucketHistogram,
-  boundsOf,
-  ReadValue,
-  SumCounter,
-  type MetricFamily,
-  type MetricType,
-  type Series,
-} from './series.ts'
+import { formatMetrics } from './prometheus-text.ts'
+import { BucketHistogram, boundsOf, ReadValue, SumCounter, type Series } from './series.ts'
 
 /** A meter that can be read. */
 export interface Metrics extends Meter {
   /** All metrics in the text format of Prometheus, 0.0.4. */
   readonly text: () => string
+  /** All metrics as values. */
+  readonly read: () => readonly Reading[]
+}
+
+interface MetricFamily extends Omit<Reading, 'points'> {
+  /** By their labels, as `method="GET"`. */
+  readonly series: Map<string, { readonly labels: Labels; readonly kept: Series }>
 }
 
 export interface MetricsOptions {
@@ -53,7 +53,13 @@ export function createMetrics({ maxSeries = 10_000 }: MetricsOptions = {}): Metr
     create: () => Kept,
   ): Kept {
     checkNames(type, name, unit, Object.keys(labels))
-    const family = families.get(name) ?? { name, type, summary, unit, series: new Map() }
+    const family: MetricFamily = families.get(name) ?? {
+      name,
+      type,
+      summary,
+      unit,
+      series: new Map(),
+    }
     if (family.type !== type || family.unit !== unit) {
       throw observeError(
         'SETTEE_OBSERVE_BAD_METRIC',
@@ -61,12 +67,12 @@ export function createMetrics({ maxSeries = 10_000 }: MetricsOptions = {}): Metr
       )
     }
     const key = formatLabels(labels)
-    const known = family.series.get(key)
+    const known = family.series.get(key)?.kept
     const created = create()
     // What is read belongs to whoever asked last: the one before may be gone.
     if (known !== undefined && !(created instanceof ReadValue)) return known as Kept
     if (known === undefined && seriesCount++ >= maxSeries) return created
-    family.series.set(key, created)
+    family.series.set(key, { labels: { ...labels }, kept: created })
     families.set(name, family)
     return created
   }
@@ -79,7 +85,12 @@ export function createMetrics({ maxSeries = 10_000 }: MetricsOptions = {}): Metr
       const type = name.endsWith('_total') ? 'counter' : 'gauge'
       bind(type, name, options, () => new ReadValue(read))
     },
-    text: () => [...families.values()].map(formatFamily).join(''),
+    text: () => formatMetrics(metrics.read()).text,
+    read: () =>
+      Array.from(families.values(), ({ series, ...family }) => ({
+        ...family,
+        points: Array.from(series.values(), ({ labels, kept }) => ({ labels, ...kept.read() })),
+      })),
   }
   const refused = { summary: 'Series that were not measured because there are too many.' }
   metrics.gauge('settee_observe_refused_series', refused, () =>

@@ -9,43 +9,58 @@
  * settee_rpc_serve_seconds_count{method="debit"} 17
  * ```
  *
+ * OpenMetrics 1.0 differs in little: a counter is declared without `_total`, the text ends with
+ * `# EOF`, and a class may have an exemplar behind it, `# {trace_id="…"} 0.0007`.
+ *
  * https://prometheus.io/docs/instrumenting/exposition_formats/
  */
-import { BucketHistogram, SumCounter, type MetricFamily, type Series } from './series.ts'
+import { bucketOf, escapeText, formatLabels, type Point, type Reading } from '../core/readings.ts'
 
-export function formatFamily({ name, type, summary, series }: MetricFamily): string {
-  const samples = [...series].flatMap(([labels, one]) => formatSeries(name, labels, one))
-  return `# HELP ${name} ${escapeText(summary)}\n# TYPE ${name} ${type}\n${samples.join('\n')}\n`
+/** OpenMetrics where `accept`, the header of HTTP, asks for it; else the text of Prometheus. */
+export function formatMetrics(
+  readings: readonly Reading[],
+  accept = '',
+): { readonly type: string; readonly text: string } {
+  const weight = weightOf(accept, 'application/openmetrics-text')
+  const isOpen = weight > 0 && weight >= weightOf(accept, 'text/plain')
+  const text = readings.map((reading) => formatReading(reading, isOpen)).join('')
+  return isOpen
+    ? { type: 'application/openmetrics-text; version=1.0.0; charset=utf-8', text: `${text}# EOF\n` }
+    : { type: 'text/plain; version=0.0.4; charset=utf-8', text }
 }
 
-function formatSeries(name: string, labels: string, series: Series): readonly string[] {
+/** How much a type is wanted, from 0 to 1. */
+function weightOf(accept: string, type: string): number {
+  const offers = accept.split(',').filter((offer) => offer.trim().toLowerCase().startsWith(type))
+  return Math.max(0, ...offers.map((offer) => Number(/;\s*q=([\d.]+)/.exec(offer)?.[1] ?? 1)))
+}
+
+function formatReading({ name, type, summary, points }: Reading, isOpen: boolean): string {
+  const family = isOpen && type === 'counter' ? name.replace(/_total$/, '') : name
+  const help = isOpen ? escapeText(summary) : escapeText(summary, /[\\\n]/g)
+  const samples = points.flatMap((point) => formatPoint(name, point, isOpen))
+  return `# HELP ${family} ${help}\n# TYPE ${family} ${type}\n${samples.join('\n')}\n`
+}
+
+function formatPoint(name: string, point: Point, isOpen: boolean): readonly string[] {
+  const labels = formatLabels(point.labels)
   const braced = labels === '' ? '' : `{${labels}}`
-  if (series instanceof SumCounter) return [`${name}${braced} ${series.value}`]
-  if (!(series instanceof BucketHistogram))
-    return [`${name}${braced} ${formatValue(series.read())}`]
+  const value = formatValue(point.value)
+  if (point.buckets === undefined) return [`${name}${braced} ${value}`]
+  const { bounds, counts, exemplars } = point.buckets
   const before = labels === '' ? '' : `${labels},`
   let count = 0
-  const buckets = [...series.counts].map((own, i) => {
+  const lines = counts.map((own, i) => {
     count += own
-    const bound = formatValue(series.bounds[i] ?? Infinity)
-    return `${name}_bucket{${before}le="${bound}"} ${count}`
+    return `${name}_bucket{${before}le="${formatValue(bounds[i] ?? Infinity)}"} ${count}`
   })
-  return [...buckets, `${name}_sum${braced} ${series.sum}`, `${name}_count${braced} ${count}`]
+  for (const one of isOpen ? exemplars : []) {
+    lines[bucketOf(bounds, one.value)] += ` # {trace_id="${one.traceId}"} ${formatValue(one.value)}`
+  }
+  return [...lines, `${name}_sum${braced} ${value}`, `${name}_count${braced} ${count}`]
 }
 
 function formatValue(value: number): string {
   if (Number.isFinite(value)) return String(value)
   return Number.isNaN(value) ? 'NaN' : value > 0 ? '+Inf' : '-Inf'
-}
-
-/** Labels as they stand between braces, sorted; empty without any. */
-export function formatLabels(labels: Readonly<Record<string, string>>): string {
-  return Object.entries(labels)
-    .toSorted(([one], [other]) => (one < other ? -1 : 1))
-    .map(([name, value]) => `${name}="${escapeText(value).replaceAll('"', String.raw`\"`)}"`)
-    .join(',')
-}
-
-function escapeText(text: string): string {
-  return text.replaceAll('\\', String.raw`\\`).replaceAll('\n', String.raw`\n`)
 }

@@ -1,34 +1,29 @@
 /** What is kept of each metric. */
-import type { Counter, Histogram } from '@settee/kit'
+import { wideTraceId, type Counter, type Histogram, type Span } from '@settee/kit'
+import { bucketOf, type Point } from '../core/readings.ts'
 
-export type MetricType = 'counter' | 'gauge' | 'histogram'
-
-/** All series of one name. */
-export interface MetricFamily {
-  readonly name: string
-  readonly type: MetricType
-  readonly summary: string
-  readonly unit: string
-  /** By their labels, as `method="GET"`. */
-  readonly series: Map<string, Series>
+/** One name with its labels. */
+export interface Series {
+  read(): Omit<Point, 'labels'>
 }
 
-export type Series = SumCounter | ReadValue | BucketHistogram
-
 /** A number that only grows. */
-export class SumCounter implements Counter {
+export class SumCounter implements Counter, Series {
   value = 0
   add(count = 1): void {
     // NaN, and what would let it fall, are left out: one of them would spoil the metric for ever.
     if (count > 0) this.value += count
   }
+  read(): { readonly value: number } {
+    return { value: this.value }
+  }
 }
 
 /** A number that is asked for whenever somebody looks. */
-export class ReadValue {
-  readonly read: () => number
+export class ReadValue implements Series {
+  readonly read: Series['read']
   constructor(read: () => number) {
-    this.read = read
+    this.read = () => ({ value: read() })
   }
 }
 
@@ -48,29 +43,39 @@ export function boundsOf(unit = ''): readonly number[] {
 }
 
 /** Measured values in classes with fixed bounds, as Prometheus has them. */
-export class BucketHistogram implements Histogram {
-  readonly bounds: readonly number[]
-  /** How many values each class has; the last is for those above all bounds. */
-  readonly counts: Float64Array
-  sum = 0
+export class BucketHistogram implements Histogram, Series {
+  readonly #bounds: readonly number[]
+  readonly #counts: Float64Array
+  /** The latest exemplar of each class. Not its span, which would keep its error and attributes. */
+  readonly #traceIds: string[]
+  readonly #tracedValues: Float64Array
+  #sum = 0
 
   constructor(bounds: readonly number[]) {
-    this.bounds = bounds
-    this.counts = new Float64Array(bounds.length + 1)
+    this.#bounds = bounds
+    this.#counts = new Float64Array(bounds.length + 1)
+    this.#traceIds = Array.from(this.#counts, () => '')
+    this.#tracedValues = this.#counts.slice()
   }
 
-  record(value: number): void {
+  record(value: number, span?: Span): void {
     // NaN would spoil the sum for ever; a clock that was set back gives less than nothing.
     if (!(value >= 0)) return
-    const { bounds } = this
-    let low = 0
-    let high = bounds.length
-    while (low < high) {
-      const middle = (low + high) >> 1
-      if (value <= bounds[middle]!) high = middle
-      else low = middle + 1
+    const index = bucketOf(this.#bounds, value)
+    this.#counts[index]!++
+    this.#sum += value
+    if (span === undefined || !span.isSampled) return
+    this.#traceIds[index] = span.traceId
+    this.#tracedValues[index] = value
+  }
+
+  read(): Omit<Point, 'labels'> {
+    const exemplars = this.#traceIds.flatMap((id, i) =>
+      id === '' ? [] : [{ traceId: wideTraceId(id), value: this.#tracedValues[i]! }],
+    )
+    return {
+      value: this.#sum,
+      buckets: { bounds: this.#bounds, counts: [...this.#counts], exemplars },
     }
-    this.counts[low]!++
-    this.sum += value
   }
 }
