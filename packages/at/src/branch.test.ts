@@ -46,7 +46,7 @@ async function commit(
     isTaken: () => false,
   }
   const changes = changesOf(coordinator.begin(), [statement])
-  const environment = branchEnvironmentOf({ port: coordinator }, 'db')
+  const environment = branchEnvironmentOf({ port: coordinator }, 'db', 'sqlite')
   const error: unknown = await commitBranch(environment, changes, end, 0).catch((one) => one)
   return { error, done, coordinator }
 }

@@ -10,7 +10,7 @@
  * whether the undo row is there.
  */
 import { backoffMs, isSetteeError, sleep, type SetteeError } from '@settee/kit'
-import { BranchType, lockOnlyXid, txError } from '@settee/tx/resource'
+import { BranchType, lockOnlyXid, txError, type BranchRegistration } from '@settee/tx/resource'
 import type { Long } from '@settee/wire'
 import {
   readBackoff,
@@ -24,6 +24,7 @@ import { refuse } from './refuse.ts'
 import { describeStatements } from './statement-text.ts'
 import { encodeUndoLog, type SeataNamespace } from './undo/jackson-codec.ts'
 import type { BranchKey, BranchUndoLog, StatementUndoLog } from './undo/undo-log.ts'
+import { watchLockWait, watchUndoLog } from './watch.ts'
 
 export interface AtLimits {
   /** Longest that a statement waits for global locks while it holds no row locks, in ms. */
@@ -78,7 +79,7 @@ export async function commitBranch<Result>(
   if (statements.length === 0) return { result: await end.commit() }
   let branchId: Long
   try {
-    branchId = await environment.port.registerBranch({
+    branchId = await register(environment, {
       xid,
       branchType: BranchType.AT,
       resourceId: environment.resourceId,
@@ -95,7 +96,8 @@ export async function commitBranch<Result>(
   if (xid === lockOnlyXid) return { result: await end.commit() }
   try {
     const log = encodeChecked(environment, { xid, branchId, statements })
-    return { result: await end.commitWithLog({ xid, branchId }, log) }
+    const write = (): Promise<Result> => end.commitWithLog({ xid, branchId }, log)
+    return { result: await watchUndoLog(environment, 'write', write) }
   } catch (error) {
     // Our own errors come before anything is sent.
     const isCertain = isSetteeError(error) || end.isCertain(error)
@@ -104,6 +106,21 @@ export async function commitBranch<Result>(
     if (isCertain) await reportFailed(environment, xid, branchId)
     throw end.isTaken(error) ? tooLate(xid, branchId, error) : error
   }
+}
+
+/**
+ * A coordinator that grants a branch cannot say that it had to wait, nor for whom. So who is watched
+ * asks without waiting first, which costs a trip only when there is a wait anyway.
+ */
+function register(environment: LockEnvironment, branch: BranchRegistration): Promise<Long> {
+  const { port, watch } = environment
+  if (watch === undefined || branch.lockWaitMs === 0) return port.registerBranch(branch)
+  return port.registerBranch({ ...branch, lockWaitMs: 0 }).catch((error: unknown) => {
+    const isHeld = isSetteeError(error, 'SETTEE_TX_LOCK_CONFLICT')
+    if (!isHeld || error.details['failFast'] === true) throw error
+    const conflict = { lockKeys: branch.lockKeys, error }
+    return watchLockWait(environment, conflict, () => port.registerBranch(branch))
+  })
 }
 
 /** The changes of `statements`, with the global locks of their rows. */
@@ -156,11 +173,15 @@ export async function awaitLocked(
   const { clock, port, random, resourceId } = environment
   const lockKeys = lockKeysOf(locked)
   const deadlineMs = clock.monotonic() + waitMs
-  for (let failures = 1; ; failures++) {
-    if (await port.isLockable(xid, resourceId, lockKeys)) return undefined
-    if (clock.monotonic() >= deadlineMs) break
-    await sleep(backoffMs(failures, readBackoff, random))
+  if (await port.isLockable(xid, resourceId, lockKeys)) return undefined
+  const getsFree = async (): Promise<boolean> => {
+    for (let failures = 1; clock.monotonic() < deadlineMs; failures++) {
+      await sleep(backoffMs(failures, readBackoff, random))
+      if (await port.isLockable(xid, resourceId, lockKeys)) return true
+    }
+    return false
   }
+  if (waitMs > 0 && (await watchLockWait(environment, { lockKeys }, getsFree))) return undefined
   const error = txError(
     'SETTEE_TX_LOCK_CONFLICT',
     `rows that SELECT … FOR UPDATE returned are held by another global transaction: ` +

@@ -21,6 +21,7 @@ import {
 import type { Long } from '@settee/wire'
 import { BranchStatus, BranchType } from '@settee/tx/resource'
 import type { BranchPort } from '@settee/tx/resource'
+import { watchLockWait, type Watched } from './watch.ts'
 
 export interface Conflict {
   readonly error: SetteeError
@@ -30,7 +31,7 @@ export interface Conflict {
 }
 
 /** What of a resource waiting for global locks needs; that of every database has it. */
-export interface LockEnvironment {
+export interface LockEnvironment extends Watched {
   readonly resourceId: string
   readonly port: BranchPort
   readonly clock: Clock
@@ -59,7 +60,10 @@ export async function retryOnConflict<Result>(
       if (waited !== undefined) await reportFailed(environment, xid, waited)
     }
     if ('result' in outcome) return outcome.result
-    waited = await waitForLock(environment, xid, outcome.conflict, deadlineMs)
+    const { conflict } = outcome
+    waited = await watchLockWait(environment, conflict, () =>
+      waitForLock(environment, xid, conflict, deadlineMs),
+    )
   }
 }
 

@@ -9,7 +9,7 @@
  * ```
  */
 import { checkOptionNames, type OptionNames } from '@settee/kit'
-import { badOption, txError, type TransactionHost } from '@settee/tx/resource'
+import { badOption, txError, type ResourceHost, type TransactionHost } from '@settee/tx/resource'
 import { isMysqlTarget, type MysqlTarget } from './mysql/driver/intercept.ts'
 import { atOptionNames } from './resource.ts'
 import {
@@ -23,7 +23,7 @@ export type { MysqlTarget } from './mysql/driver/intercept.ts'
 export { mysqlUndoLogDdl } from './mysql/undo-table.ts'
 export type { SeataNamespace } from './undo/jackson-codec.ts'
 
-export type MysqlAtOptions = Omit<MysqlOptions, 'port' | 'clock' | 'random'>
+export type MysqlAtOptions = Omit<MysqlOptions, keyof ResourceHost>
 
 const optionNames: OptionNames<MysqlAtOptions> = {
   ...atOptionNames,

@@ -9,7 +9,7 @@
  * ```
  */
 import { checkOptionNames, type OptionNames } from '@settee/kit'
-import { badOption, txError, type TransactionHost } from '@settee/tx/resource'
+import { badOption, txError, type ResourceHost, type TransactionHost } from '@settee/tx/resource'
 import { isDriverPool, type AtPool } from './postgres/at-pool.ts'
 import type { PgClientLike, PgPool } from './postgres/pg-driver.ts'
 import { isPgClient, type PgModuleLike } from './postgres/pg-module.ts'
@@ -28,7 +28,7 @@ export type { AtPool } from './postgres/at-pool.ts'
 export { postgresUndoLogDdl } from './postgres/undo-table.ts'
 export type { SeataNamespace } from './undo/jackson-codec.ts'
 
-export type PostgresAtOptions = Omit<PostgresOptions, 'port' | 'clock' | 'random' | 'register'>
+export type PostgresAtOptions = Omit<PostgresOptions, keyof ResourceHost | 'register'>
 
 const optionNames: OptionNames<PostgresAtOptions> = {
   ...atOptionNames,

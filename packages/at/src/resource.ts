@@ -7,9 +7,11 @@ import {
   systemClock,
   systemRandom,
   type Clock,
+  type Meter,
   type NumberRange,
   type OptionNames,
   type Random,
+  type Tracer,
 } from '@settee/kit'
 import {
   badOption,
@@ -17,6 +19,7 @@ import {
   BranchType,
   type BranchPort,
   type Resource,
+  type ResourceHost,
   type UndoLogKey,
 } from '@settee/tx/resource'
 import type { AnswerLimit } from './answer-limit.ts'
@@ -27,6 +30,8 @@ import type { SeataNamespace } from './undo/jackson-codec.ts'
 import { describeBranch, undoBranch, type UndoDialect } from './undo-branch.ts'
 import { createUndoDeletion, maxDeletionBatch } from './undo-deletion.ts'
 import type { BranchKey } from './undo/undo-log.ts'
+import type { DatabaseSystem } from './statement-digest.ts'
+import { createWatch, watchPhaseTwo } from './watch.ts'
 
 export interface AtOptions {
   readonly port: BranchPort
@@ -58,10 +63,12 @@ export interface AtOptions {
   readonly onDirty?: (report: DirtyReport) => void
   readonly clock?: Clock
   readonly random?: Random
+  readonly tracer?: Tracer
+  readonly meter?: Meter
 }
 
 /** What an application may say of any database; the rest comes from its transactions. */
-export const atOptionNames: OptionNames<Omit<AtOptions, 'port' | 'clock' | 'random'>> = {
+export const atOptionNames: OptionNames<Omit<AtOptions, keyof ResourceHost>> = {
   resourceId: true,
   undoNamespace: true,
   lockWaitMs: true,
@@ -90,7 +97,11 @@ export function tableTtlOf({ tableTtlMs }: AtOptions): number {
 }
 
 /** @throws SETTEE_TX_BAD_OPTION. */
-export function branchEnvironmentOf(options: AtOptions, resourceId: string): BranchEnvironment {
+export function branchEnvironmentOf(
+  options: AtOptions,
+  resourceId: string,
+  system: DatabaseSystem,
+): BranchEnvironment {
   const { lockWaitMs, lockWaitWithRowLocksMs, maxRows, maxUndoLength } = options
   return {
     resourceId,
@@ -109,6 +120,7 @@ export function branchEnvironmentOf(options: AtOptions, resourceId: string): Bra
     },
     clock: options.clock ?? systemClock,
     random: options.random ?? systemRandom,
+    watch: createWatch(options, system, resourceId),
   }
 }
 
@@ -149,7 +161,7 @@ export function createAtResource(
   { onDirty = () => {}, end }: ResourceEvents,
 ): Resource {
   const deletion = createUndoDeletion(environment.clock, (branches) => undoRows.delete(branches))
-  return {
+  return watchPhaseTwo(environment, {
     resourceId: environment.resourceId,
     branchType: BranchType.AT,
     async commitBranch(xid, branchId) {
@@ -172,5 +184,5 @@ export function createAtResource(
       await deletion.close()
       await end?.()
     },
-  }
+  })
 }

@@ -10,7 +10,7 @@
  */
 import type { DatabaseSync } from 'node:sqlite'
 import { checkOptionNames, type OptionNames } from '@settee/kit'
-import { badOption, txError, type TransactionHost } from '@settee/tx/resource'
+import { badOption, txError, type ResourceHost, type TransactionHost } from '@settee/tx/resource'
 import type { SqlitePool } from './sqlite/sqlite-pool.ts'
 import { createSqliteResource, type SqliteResourceOptions } from './sqlite/sqlite-resource.ts'
 
@@ -18,7 +18,7 @@ export type { DirtyReport } from './dirty-report.ts'
 export type { SqliteClient, SqliteQueries } from './sqlite/sqlite-client.ts'
 export type { SqlitePool } from './sqlite/sqlite-pool.ts'
 
-export type SqliteAtOptions = Omit<SqliteResourceOptions, 'database' | 'port' | 'clock' | 'random'>
+export type SqliteAtOptions = Omit<SqliteResourceOptions, 'database' | keyof ResourceHost>
 
 const optionNames: OptionNames<SqliteAtOptions> = {
   resourceId: true,

@@ -28,6 +28,7 @@ import type { AutocommitPlan, ChangePlan, Plan, TransactionPlan } from './plan.t
 import { prepareChange } from './prepare-change.ts'
 import { bindText, nameValues, type Fragment, type OwnValue } from './sql-fragment.ts'
 import { errnoOf } from './catalog.ts'
+import { inDriver, watchStatement } from '../watch.ts'
 
 /** One statement of a call, or one row of its batch. */
 interface Step {
@@ -71,7 +72,11 @@ class OpenConnection implements AtConnection {
     return this.#local !== undefined
   }
 
-  async handle(call: StatementCall): Promise<void> {
+  handle(call: StatementCall): Promise<void> {
+    return watchStatement(this.#environment, call.sql, () => this.#handle(call))
+  }
+
+  async #handle(call: StatementCall): Promise<void> {
     const state = await this.#session.state()
     const plans = this.#environment.planOf(call.sql, modeOf(state))
     if (plans.length > 1 && !(await this.#canTakeSeveral(call))) {
@@ -372,13 +377,14 @@ function runStep(
   { plan, values, isWhole, isAppended }: Step,
   fragment: Fragment,
 ): Promise<StatementResult> {
-  if (isWhole && fragment === plan.text) return call.run()
-  return call.run(bindText(fragment, values), { isAppended })
+  if (isWhole && fragment === plan.text) return inDriver(() => call.run())
+  const text = bindText(fragment, values)
+  return inDriver(() => call.run(text, { isAppended }))
 }
 
 async function stepsOf(call: StatementCall, plans: readonly Plan[]): Promise<readonly Step[]> {
   const rows = call.batch ?? [call.values]
-  const named = await nameValues(rows.flat(), (text) => call.run(text))
+  const named = await nameValues(rows.flat(), (text) => inDriver(() => call.run(text)))
   let start = 0
   return rows.flatMap((values, row) => {
     const ownValues = named.slice(start, (start += values.length))

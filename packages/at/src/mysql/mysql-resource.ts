@@ -171,7 +171,7 @@ function createEnvironment(
   checkUndoLogTable(undoLogTable)
   const database = options.database ?? address?.database
   const ttlMs = tableTtlOf(options)
-  const shared = branchEnvironmentOf(options, resourceId)
+  const shared = branchEnvironmentOf(options, resourceId, 'mysql')
   const { clock, random } = shared
   const undoTable = createUndoTable({ name: undoLogTable, database, random })
   return {

@@ -52,6 +52,11 @@ export class AtClient {
     this.#session = session
   }
 
+  /** Of its database; undefined where nobody observes. */
+  get watch(): AtEnvironment['watch'] {
+    return this.#environment.watch
+  }
+
   /** Whether a local transaction is open that began in a global one. */
   get isOpen(): boolean {
     return this.#local !== undefined

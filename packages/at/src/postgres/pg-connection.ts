@@ -52,6 +52,7 @@ import {
   type PlainQueryConfig,
 } from './pg-internals.ts'
 import { ownQueryClassOf, type OwnQueryClass, type OwnQueryHost } from './own-query.ts'
+import { inDriver, WatchedStatement, workFor } from '../watch.ts'
 
 /** Who made a query. */
 interface Caller {
@@ -130,6 +131,8 @@ export class PgConnection implements OwnQueryHost {
   /** The query for which AT mode has the connection. */
   #held: DriverQuery | undefined
   #isAnswered = false
+  /** The query that is held, or was and is with the driver now; where somebody observes. */
+  #statement: WatchedStatement | undefined
   /** In the place of the held query while no statement of ours is under way. */
   readonly #resting = { handleError: (error) => this.lose(error) } as DriverQuery
   /** Rolls back what a global transaction has left open when its client was released. */
@@ -160,13 +163,18 @@ export class PgConnection implements OwnQueryHost {
     const { connection } = client
     connection.prependListener('readyForQuery', (message?: { readonly status?: string }) => {
       this.#status = message?.status
+      if (this.#held === undefined) this.#endStatement()
     })
     connection.prependListener('errorMessage', (error: Error) => {
       // The server closes the connection behind it, and says nothing more.
       if (fatal.test(sqlState(error) ?? '')) this.isLost = true
       this.#at?.fail(error)
+      if (this.#held === undefined) this.#endStatement(error)
     })
-    connection.prependOnceListener('end', () => (this.isLost = true))
+    connection.prependOnceListener('end', () => {
+      this.isLost = true
+      this.#statement?.end(new Error('the connection has ended'))
+    })
     const { connect, end } = client as unknown as Record<'connect' | 'end', Method>
     override(client, 'connect', (...args: unknown[]) => {
       const bound = keepCallbacks(args)
@@ -305,6 +313,8 @@ export class PgConnection implements OwnQueryHost {
     this.#held = undefined
     setActive(client, null)
     client.readyForQuery = !this.isLost
+    if (outcome === undefined) this.#statement?.enterDriver()
+    else this.#endStatement('error' in outcome ? outcome.error : undefined)
     if (this.#isAnswered) return
     try {
       if (outcome === undefined) {
@@ -319,6 +329,11 @@ export class PgConnection implements OwnQueryHost {
     }
   }
 
+  #endStatement(error?: unknown): void {
+    this.#statement?.end(error)
+    this.#statement = undefined
+  }
+
   /** As the driver does it. */
   #submit(query: DriverQuery): void {
     const client = this.#client
@@ -326,6 +341,7 @@ export class PgConnection implements OwnQueryHost {
     client.readyForQuery = false
     const error = query.submit(client.connection)
     if (error === null || error === undefined) return
+    this.#endStatement(error)
     process.nextTick(() => {
       query.handleError(error, client.connection)
       setActive(client, null)
@@ -335,9 +351,20 @@ export class PgConnection implements OwnQueryHost {
   }
 
   /** @returns undefined for a query that the driver is to send as it is. */
-  async #handle(query: DriverQuery, { xid, isPooled }: Caller): Promise<Handled> {
-    this.#at ??= new AtClient(this.#environmentOf(), this.#session)
+  #handle(query: DriverQuery, caller: Caller): Promise<Handled> {
+    try {
+      this.#at ??= new AtClient(this.#environmentOf(), this.#session)
+    } catch (error) {
+      return Promise.reject(error)
+    }
     const at = this.#at
+    if (at.watch === undefined) return this.#ask(at, query, caller)
+    const text = query.text ?? query.cursor?.text ?? this.#textOf((query as PlainQuery).name)
+    this.#statement = new WatchedStatement(at.watch, text)
+    return workFor(this.#statement, () => this.#ask(at, query, caller))
+  }
+
+  async #ask(at: AtClient, query: DriverQuery, { xid, isPooled }: Caller): Promise<Handled> {
     if (query === this.#settling) {
       this.#settling = undefined
       return at.isOpen ? at.handle({ text: 'ROLLBACK' }, undefined) : nothingToSettle
@@ -377,8 +404,8 @@ export class PgConnection implements OwnQueryHost {
   }
 
   readonly #session: PgClient = {
-    query: (query) => this.#run(query),
-    queryAfter: (first, query) => this.#runAfter(first, query),
+    query: (query) => inDriver(() => this.#run(query)),
+    queryAfter: (first, query) => inDriver(() => this.#runAfter(first, query)),
     parse: (text) => this.#parse(text),
     getTransactionStatus: () => this.#status ?? null,
     isLost: () => this.isLost,

@@ -138,7 +138,11 @@ function openResource(
   checkUndoLogTable(undoLogTable)
   const undoTable = createUndoTable(undoLogTable)
   const ttlMs = tableTtlOf(options)
-  const shared = branchEnvironmentOf(options, options.resourceId ?? defaultResourceId(pool.options))
+  const shared = branchEnvironmentOf(
+    options,
+    options.resourceId ?? defaultResourceId(pool.options),
+    'postgresql',
+  )
   const { clock } = shared
   const maxPlanBytes = atOption('maxPlanBytes', options.maxPlanBytes, 32 * 2 ** 20, sizeRange)
   const environment: AtEnvironment = {

@@ -21,6 +21,7 @@ import type { Connection } from './connection.ts'
 import type { CompiledStatement, QueryResult } from './statement-cache.ts'
 import { quoteName, type TableSchema } from './table-schema.ts'
 import { buildUndoStatements, lockedRows } from './undo-images.ts'
+import { inDriver } from '../watch.ts'
 
 export interface TransactionPorts extends BranchEnvironment {
   readonly connection: Connection
@@ -38,7 +39,7 @@ export class LocalTransaction {
 
   /** Begins a transaction; the caller holds the lease of the connection. */
   static async begin(ports: TransactionPorts, xid: string | undefined): Promise<LocalTransaction> {
-    await ports.connection.begin()
+    await inDriver(() => ports.connection.begin())
     try {
       return new LocalTransaction(ports, xid)
     } catch (error) {
@@ -112,7 +113,7 @@ export class LocalTransaction {
       },
       commitWithLog: async (branch, log) => {
         this.#checkOpen()
-        connection.undoLogs.insert(branch, log, clock.now())
+        inDriver(() => connection.undoLogs.insert(branch, log, clock.now()))
         this.#commitLocally()
       },
       rollBack: async () => this.rollback(),
@@ -138,7 +139,7 @@ export class LocalTransaction {
   }
 
   #commitLocally(): void {
-    this.#ports.connection.database.exec('COMMIT')
+    inDriver(() => this.#ports.connection.database.exec('COMMIT'))
   }
 
   #checkOpen(): void {

@@ -14,6 +14,7 @@ import {
   type PoolPorts,
 } from './open-transaction.ts'
 import type { QueryResult } from './statement-cache.ts'
+import { watchStatement } from '../watch.ts'
 
 export interface SqliteQueries {
   /**
@@ -45,7 +46,7 @@ export function createPoolClient(ports: PoolPorts, queryPool: Query): SqliteClie
 
   function query(text: string, values: readonly unknown[] = []): Promise<QueryResult> {
     if (isReleased) return Promise.reject(badState('the client was released', 'get a new one'))
-    const result = last.then(() => execute(text, values))
+    const result = last.then(() => watchStatement(ports, text, () => execute(text, values)))
     last = result.catch(() => {})
     return trackStatement(text, result)
   }

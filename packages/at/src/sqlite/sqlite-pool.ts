@@ -19,6 +19,7 @@ import type { LocalTransaction } from './local-transaction.ts'
 import { acquireWriter, checkSameXid, openTransaction, type PoolPorts } from './open-transaction.ts'
 import { createPoolClient, type SqliteClient, type SqliteQueries } from './sqlite-client.ts'
 import type { CompiledStatement, QueryResult } from './statement-cache.ts'
+import { watchLockWait, watchStatement, type Watched } from '../watch.ts'
 
 export interface SqlitePool extends SqliteQueries {
   /** A client for a transaction by hand: BEGIN, statements, COMMIT, then release. */
@@ -63,14 +64,20 @@ export function createSqlitePool(ports: PoolPorts, end: () => Promise<void>): Sq
   async function transaction<Result>(
     run: (client: SqliteQueries) => Promise<Result>,
   ): Promise<Result> {
-    return runWithRetry(ports, branchXid(), async (local) => {
-      const client = createTransactionClient(ports, local)
-      return run(client)
-    })
+    return runWithRetry(
+      ports,
+      branchXid(),
+      async (local) => run(createTransactionClient(ports, local)),
+      ports,
+    )
   }
 
   return {
-    query: ((text, values) => trackStatement(text, query(text, values))) as SqlitePool['query'],
+    query: ((text, values) =>
+      trackStatement(
+        text,
+        watchStatement(ports, text, () => query(text, values)),
+      )) as SqlitePool['query'],
     connect: async () => createPoolClient(ports, query),
     transaction: (run) => trackStatement('transaction', transaction(run)),
     end,
@@ -90,7 +97,10 @@ function createTransactionClient(ports: PoolPorts, local: LocalTransaction): Sql
     }
     return local.run(statement, values)
   }
-  return { query: query as SqliteQueries['query'] }
+  return {
+    query: ((text, values) =>
+      watchStatement(ports, text, () => query(text, values))) as SqliteQueries['query'],
+  }
 }
 
 /** Runs a statement in a transaction of its own, outside of global transactions. */
@@ -109,23 +119,27 @@ async function runAlone(
   }
 }
 
+/** @param ends who is told of BEGIN and COMMIT; nobody where they are parts of one statement. */
 async function runWithRetry<Result>(
   ports: PoolPorts,
   xid: string | undefined,
   attempt: (transaction: LocalTransaction) => Promise<Result>,
+  ends: Watched = {},
 ): Promise<Result> {
   const startMs = ports.clock.monotonic()
   for (;;) {
-    const open = await openTransaction(ports, xid)
+    const open = await watchStatement(ends, 'BEGIN', () => openTransaction(ports, xid))
     try {
       const result = await attempt(open.transaction)
-      await open.transaction.commit()
+      await watchStatement(ends, 'COMMIT', () => open.transaction.commit())
       return result
     } catch (error) {
       // Conflicts of other databases, which `attempt` may pass on, are not repeated here.
       if (open.transaction.conflictKeys === undefined) throw error
       open.close()
-      await waitForLocks(ports, open.transaction, { startMs, conflict: error })
+      await watchLockWait(ports, { lockKeys: open.transaction.conflictKeys, error }, () =>
+        waitForLocks(ports, open.transaction, { startMs, conflict: error }),
+      )
     } finally {
       open.close()
     }

@@ -24,6 +24,7 @@ import { createSqlitePool, type SqlitePool } from './sqlite-pool.ts'
 import { readLog, undoBranch } from './undo.ts'
 import { deleteOldUndoLogs, deleteUndoLogs } from './undo-deletion.ts'
 import { createWriterQueue, type WriterQueue } from './writer-queue.ts'
+import { watchPhaseTwo } from '../watch.ts'
 
 export interface SqliteResourceOptions extends Omit<
   AtOptions,
@@ -65,6 +66,7 @@ export function createSqliteResource(options: SqliteResourceOptions): {
   const environment = branchEnvironmentOf(
     options,
     options.resourceId ?? defaultResourceId(database),
+    'sqlite',
   )
   const { clock, random } = environment
   const connection = openConnection({
@@ -96,10 +98,8 @@ export function createSqliteResource(options: SqliteResourceOptions): {
     reader?.close()
     if (database.isOpen) database.close()
   })
-  return {
-    pool,
-    resource: createResource(environment, { connection, queue, deletion }, options.onDirty),
-  }
+  const resource = createResource(environment, { connection, queue, deletion }, options.onDirty)
+  return { pool, resource: watchPhaseTwo(environment, resource) }
 }
 
 interface ResourceParts {

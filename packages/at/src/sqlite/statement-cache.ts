@@ -9,6 +9,7 @@ import { txError } from '@settee/tx/resource'
 import { type Analysis, StatementAnalyzer } from './authorizer.ts'
 import { findPlaceholders, hasStatement, type Placeholders } from './placeholders.ts'
 import { fromApplication, type SqliteValue, toApplication } from './sqlite-value.ts'
+import { inDriver } from '../watch.ts'
 
 /** The part of `pg`'s QueryResult that means the same here. */
 export interface QueryResult<Row = Record<string, unknown>> {
@@ -102,14 +103,14 @@ export function createStatement(
     ...analysis,
     text,
     run(values) {
-      const parameters = bind(placeholders, values)
+      const parameters = bind(placeholders, values) as SQLInputValue[]
       if (returnsRows) {
-        const rows = statement.all(...(parameters as SQLInputValue[])) as unknown as SqliteValue[][]
+        const rows = inDriver(() => statement.all(...parameters)) as unknown as SqliteValue[][]
         // Asked after each run: SQLite compiles a statement again when its tables have changed.
         const fields = statement.columns().map(({ name }) => ({ name }))
         return { rows: rows.map((row) => toRow(fields, row)), rowCount: rows.length, fields }
       }
-      const { changes } = statement.run(...(parameters as SQLInputValue[]))
+      const { changes } = inDriver(() => statement.run(...parameters))
       return {
         rows: [],
         rowCount: analysis.effect === 'write' ? Number(changes) : null,

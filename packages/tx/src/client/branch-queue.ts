@@ -5,20 +5,14 @@
  * Every request is answered with a status. The original answers without one when the resource
  * throws, which its own codec cannot write, so that its coordinator waits for nothing.
  */
-import {
-  messageOf,
-  parseSpan,
-  Queue,
-  runWithContext,
-  traceWork,
-  type Span,
-  type Tracer,
-} from '@settee/kit'
+import { messageOf, parseSpan, Queue, runWithContext, type Span, type Tracer } from '@settee/kit'
+import { txError } from '../errors.ts'
 import type { SeataPeer } from '../peer.ts'
 import {
   BranchStatus,
   ExceptionCode,
   MessageType,
+  nameOf,
   ResultCode,
   type BranchCommitRequest,
   type BranchCommitResponse,
@@ -126,11 +120,26 @@ async function endBranch(
         ? resource.commitBranch(xid, branchId)
         : resource.rollbackBranch(xid, branchId, decodeRepair(request.applicationData)),
     )
-    const status = await traceWork(span, work)
+    const status = await work
+    if (span !== undefined) endSpan(span, status)
     return answerTo(request, status, '')
   } catch (error) {
+    span?.end(error)
     return notEnded(request, messageOf(error))
   }
+}
+
+/** Whoever began the transaction may be dead, so each branch says what has come of it. */
+function endSpan(span: Span, status: BranchStatus): void {
+  if (status === BranchStatus.PhaseTwo_Committed) span.set('tx.outcome', 'committed')
+  else if (status === BranchStatus.PhaseTwo_Rollbacked) span.set('tx.outcome', 'rolledBack')
+  else {
+    const name = nameOf(BranchStatus, status)
+    const code = name.includes('Commit') ? 'SETTEE_TX_COMMIT_FAILED' : 'SETTEE_TX_ROLLBACK_FAILED'
+    span.set('tx.branch.status', name)
+    return span.end(txError(code, `the branch is ${name}`))
+  }
+  span.end()
 }
 
 /** A reason travels only in a failed result. */

@@ -64,6 +64,10 @@ const limitTable = {
   maxWaitingBranches: [10_000, countOrZeroRange],
 } as const
 
+/** How our coordinator names what is in the way (core/refusal.ts); the protocol has no field. */
+const heldRow =
+  /\brow (?<row>.{1,1000}?) of .{1,1000}? is (?:held by|next for) xid = (?<holder>\S+)/s
+
 const maxReports = 5
 /** Between two questions, where the coordinator does not wait for locks itself. */
 const lockPauses = { minMs: 10, maxMs: 200 }
@@ -298,7 +302,7 @@ export class ResourceManager implements BranchPort {
       case ExceptionCode.LockKeyConflictFailFast: {
         const failFast = code === ExceptionCode.LockKeyConflictFailFast
         return txError('SETTEE_TX_LOCK_CONFLICT', answer.msg, {
-          details: { ...details, failFast },
+          details: { ...details, failFast, ...heldRow.exec(answer.msg)?.groups },
         })
       }
       case ExceptionCode.BranchRegisterFailed:

@@ -21,11 +21,11 @@ export function transactions(
   house: House,
   options: Omit<
     TxOptions,
-    'applicationId' | 'address' | 'clock' | 'random' | 'tracer' | 'log'
+    'applicationId' | 'address' | 'clock' | 'random' | 'tracer' | 'meter' | 'log'
   > = {},
 ): Tx {
   return house.share(sharedKey, () => {
-    const { identity, clock, random, tracer, log, controlPlane } = house
+    const { identity, clock, random, tracer, meter, log, controlPlane } = house
     const value = createTx({
       ...options,
       applicationId: identity.name,
@@ -33,6 +33,7 @@ export function transactions(
       clock,
       random,
       tracer,
+      meter,
       log: log.component('tx'),
     })
     return { value, part: { stop: () => value.close() } }

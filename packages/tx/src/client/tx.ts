@@ -11,12 +11,14 @@ import {
   PendingWork,
   processLogger,
   runWithContext,
+  silentMeter,
   silentTracer,
   systemClock,
   systemRandom,
   traceWork,
   type Clock,
   type Logger,
+  type Meter,
   type OptionNames,
   type Random,
   type RequestContext,
@@ -50,6 +52,8 @@ export interface TxOptions
   readonly random?: Random
   /** Gets a span for each transaction, and for what it asks of the coordinator. Default: none. */
   readonly tracer?: Tracer
+  /** Gets the metrics of its databases. Default: none. */
+  readonly meter?: Meter
 }
 
 export interface TxRunOptions {
@@ -102,6 +106,7 @@ const optionNames: OptionNames<TxOptions> = {
   clock: true,
   random: true,
   tracer: true,
+  meter: true,
 }
 const runOptionNames = { name: true, timeoutMs: true, propagation: true }
 
@@ -196,6 +201,8 @@ class SeataTx implements Tx {
       port: this.#resources,
       clock,
       random,
+      tracer: this.#tracer,
+      meter: options.meter ?? silentMeter,
       add: (resource) => this.#resources.add(resource),
     }
     this.#managerLink.register()

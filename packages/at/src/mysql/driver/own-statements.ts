@@ -27,6 +27,7 @@ import type {
   SessionState,
 } from './session.ts'
 import { defaultQuoting, writeLiteral, writeValues } from './sql-literals.ts'
+import { inDriver } from '../../watch.ts'
 
 /** A time in which a session reads the same text in the same way, as far as is known. */
 interface Reading {
@@ -120,7 +121,7 @@ export abstract class OwnStatements implements ApplicationSession {
 
   #runOwn(text: string): Promise<RawResult> {
     this.#hasOwnLast = true
-    return this.runText(text)
+    return inDriver(() => this.runText(text))
   }
 
   async #runAgainstSettings(text: string): Promise<RawResult> {

@@ -18,6 +18,8 @@ import type { JsEndOptions, JsQuery, JsRoot, JsSql } from './driver.ts'
 import { governSql, isGoverned, type Run } from './govern-sql.ts'
 import { leaseConnection } from './lease.ts'
 import { ownQuery } from './query-text.ts'
+import { workFor } from '../../watch.ts'
+import { watchQuery } from './watch-query.ts'
 
 /**
  * Puts AT mode on the function; `pool` has its connections for statements of our own.
@@ -45,13 +47,15 @@ export function interceptSql(environment: AtEnvironment, pool: PgPool, sql: JsRo
 
   governSql(sql, async (query, send) => {
     if (branchXid() === undefined || query.onlyDescribe === true) return send()
+    const statement = watchQuery(environment, sql, query)
     const running = trackStatement(
       query.strings?.[0],
-      runInside({ environment, pool, sql, withLease }, query),
+      workFor(statement, () => runInside({ environment, pool, sql, withLease }, query)),
     )
     held.add(running)
     try {
       const result = await running
+      statement?.enterDriver()
       if (result === undefined) send()
       else await answerQuery(sql, query, result)
     } catch (error) {

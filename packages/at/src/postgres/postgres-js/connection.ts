@@ -14,6 +14,8 @@ import { asClient, type JsQuery, type JsRoot, type JsSql } from './driver.ts'
 import type { Lease } from './lease.ts'
 import { ownQuery } from './query-text.ts'
 import { governSql, type Run } from './govern-sql.ts'
+import { watchStatement, workFor } from '../../watch.ts'
+import { watchQuery } from './watch-query.ts'
 
 export type Work = (...args: never[]) => unknown
 
@@ -63,7 +65,9 @@ export class JsConnection {
       if (query.onlyDescribe === true) return send()
       if (query.cancelled !== null) return
       if (this.#isOver) throw overError()
-      const handled = await this.ask(query, xid)
+      const statement = watchQuery(this.#at, this.#root, query)
+      const handled = await workFor(statement, () => this.ask(query, xid))
+      statement?.enterDriver()
       if (handled === undefined) await this.#pass(query, send)
       else if ('conflict' in handled) throw handled.conflict.error
       else await answerQuery(this.#root, query, handled.result)
@@ -104,7 +108,7 @@ export class JsConnection {
 
   #send(text: string): Promise<Handled> {
     const xid = branchXid()
-    return this.#inTurn(() => this.#at.handle({ text }, xid))
+    return this.#inTurn(() => watchStatement(this.#at, text, () => this.#at.handle({ text }, xid)))
   }
 
   /** Rolls back what is open, behind everything that was sent. */

@@ -8,6 +8,7 @@ import type { PgQuery, PgResult } from '../pg-driver.ts'
 import { ownTypes } from '../pg-internals.ts'
 import { leaseConnection, sendOwn, type Lease } from './lease.ts'
 import { keepFromTransforms, type PlainColumns } from './transforms.ts'
+import { inDriver } from '../../watch.ts'
 
 export interface JsColumn {
   /** As the application sees it. */
@@ -179,7 +180,7 @@ async function runOwn(
   const own = sql.unsafe(query.text, values).raw()
   const plain = keepFromTransforms(root.options, own)
   onSend(own)
-  const answer = (await sendOwn(own)) as JsResult | readonly JsResult[]
+  const answer = (await inDriver(() => sendOwn(own))) as JsResult | readonly JsResult[]
   if ('columns' in answer) return convert(query, answer, plain)
   // What `pg` gives for several statements, though its type does not say so.
   return answer.map((result) => convert(query, result, plain)) as unknown as PgResult

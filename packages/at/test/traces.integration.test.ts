@@ -1,0 +1,190 @@
+/** What each driver tells of its statements, waits and undo logs. */
+import assert from 'node:assert/strict'
+import { EventEmitter, once } from 'node:events'
+import { DatabaseSync } from 'node:sqlite'
+import { after, before, suite, test } from 'node:test'
+import { at as atMysql, mysqlUndoLogDdl } from '@settee/at/mysql'
+import { at as atPostgres, postgresUndoLogDdl } from '@settee/at/postgres'
+import { at as atSqlite } from '@settee/at/sqlite'
+import { createMemoryJournal } from '@settee/journal'
+import { runWithContext, silentMeter, Span, type Meter, type Tracer } from '@settee/kit'
+import { createTx, type Tx } from '@settee/tx'
+import { createTxServer } from '@settee/tx/server'
+import mariadbDriver from 'mariadb'
+import mysql2 from 'mysql2/promise'
+import postgresJs from 'postgres'
+import { startTestMariadb, type TestMariadb } from '../src/mysql/test-mariadb.ts'
+import { startTestPostgres, type TestPostgres } from '../src/postgres/test-postgres.ts'
+
+interface Told {
+  readonly name: string
+  readonly traceId: string
+  readonly attributes: Record<string, unknown>
+  readonly error: unknown
+}
+
+/** One connection. */
+interface Opened {
+  query(sql: string): PromiseLike<unknown>
+  end(): unknown
+}
+
+const schema = [
+  'CREATE TABLE account (id INT PRIMARY KEY, note TEXT)',
+  "INSERT INTO account VALUES (1, ''), (2, '')",
+]
+const update = "UPDATE account SET note = 'secret' WHERE id = 1"
+const updateDigest = 'UPDATE account SET note = ? WHERE id = ?'
+const options = { lockWaitWithRowLocksMs: 10_000 }
+
+const told: Told[] = []
+const measured = new Set<string>()
+const events = new EventEmitter()
+const tracer: Tracer = {
+  open(kind, name, above) {
+    const span = new Span(above!.traceId, above!.nextId(), above, kind)
+    const attributes: Told['attributes'] = {}
+    span.set = (key, value) => void (attributes[key] = value)
+    span.end = (error) => {
+      told.push({ name, traceId: span.traceId, attributes, error })
+      events.emit(`${span.traceId} ended ${name}`)
+    }
+    events.emit(`opened ${name}`)
+    return span
+  },
+}
+const meter: Meter = {
+  ...silentMeter,
+  histogram: (name) => ({ record: () => void measured.add(name) }),
+}
+const spansOf = (traceId: string): Told[] =>
+  told.filter((one) => one.traceId === traceId && !/^(tx|transaction) /.test(one.name))
+
+let postgres: TestPostgres
+let mariadb: TestMariadb
+let tx: Tx
+const coordinator = createTxServer({
+  port: 0,
+  journal: createMemoryJournal(),
+  onFailed: assert.fail,
+})
+
+function run(traceId: string, work: () => unknown): Promise<unknown> {
+  return runWithContext({ span: new Span(traceId, '0') }, () => tx.run({ name: 'test' }, work))
+}
+
+async function preparePostgres(database: string) {
+  const pool = await postgres.createPool(database)
+  await pool.query(postgresUndoLogDdl() + schema.join(';'))
+  return pool
+}
+
+async function prepareMariadb(database: string) {
+  await mariadb.createDatabase(database)
+  const { host, port, user, password } = mariadb
+  const place = { host, port, user, password, database }
+  const plain = await mysql2.createConnection(place)
+  for (const sql of [mysqlUndoLogDdl(), ...schema]) await plain.query(sql)
+  await plain.end()
+  return place
+}
+
+const openers: Readonly<Record<string, (database: string) => Promise<Opened>>> = {
+  async pg(database) {
+    const client = await atPostgres(tx, await preparePostgres(database), options).connect()
+    return { query: (sql) => client.query(sql), end: () => client.release() }
+  },
+  async postgres_js(database) {
+    const { host, port, user, password } = (await preparePostgres(database)).options
+    const url = `postgres://${user}:${String(password)}@${host}:${port}/${database}`
+    const root = atPostgres(tx, postgresJs(url), options)
+    let reserved: postgresJs.ReservedSql | undefined
+    return {
+      async query(sql) {
+        if (sql === 'BEGIN') reserved = await root.reserve()
+        await (reserved ?? root).unsafe(sql)
+      },
+      end: () => root.end({ timeout: 0 }),
+    }
+  },
+  mysql2: async (database) =>
+    atMysql(tx, await mysql2.createConnection(await prepareMariadb(database)), options),
+  mariadb: async (database) =>
+    atMysql(tx, await mariadbDriver.createConnection(await prepareMariadb(database)), options),
+  async sqlite(database) {
+    const file = new DatabaseSync(':memory:')
+    file.exec(schema.join(';'))
+    return atSqlite(tx, file, { resourceId: `jdbc:sqlite:${database}` })
+  },
+}
+
+async function checkRollback(opened: Opened, database: string): Promise<void> {
+  const failing = run('undone', async () => {
+    await opened.query(update)
+    await opened.query("SELECT id FROM account WHERE note = 'secret'")
+    await opened.query('SELECT missing FROM account')
+  })
+  await assert.rejects(failing, /missing/)
+  const spans = spansOf('undone')
+  assert.deepEqual(
+    spans.map(({ name, error }) => (error === undefined ? name : `failed: ${name}`)),
+    [
+      'undo log write',
+      updateDigest,
+      'SELECT id FROM account WHERE note = ?',
+      'failed: SELECT missing FROM account',
+      'undo log apply',
+    ],
+  )
+  assert.equal(spans[1]!.attributes['db.namespace'], database)
+  assert.ok(Number(spans[1]!.attributes['at.driver_ms']) > 0)
+}
+
+async function checkWait(opened: Opened, statements: readonly string[]): Promise<void> {
+  told.length = 0
+  const deleted = ['holder', 'waiter'].map((one) => once(events, `${one} ended undo log delete`))
+  let waiter: Promise<unknown> | undefined
+  const holder = await run('holder', async () => {
+    await opened.query(update)
+    waiter = run('waiter', async () => {
+      for (const sql of statements) await opened.query(sql)
+    })
+    await Promise.race([once(events, 'opened lock wait account'), waiter])
+    return tx.currentXid()
+  })
+  await Promise.all([waiter, ...deleted])
+  const wait = spansOf('waiter').find(({ name }) => name === 'lock wait account')
+  assert.deepEqual(wait?.attributes, { 'tx.lock': 'account:1', 'tx.lock.holder': holder })
+}
+
+suite('traces', () => {
+  before(async () => {
+    ;[postgres, mariadb] = await Promise.all([startTestPostgres(), startTestMariadb()])
+    await coordinator.start()
+    tx = createTx({ applicationId: 'bank', address: coordinator.address, tracer, meter })
+  })
+  after(async () => {
+    await tx?.close()
+    await coordinator.stop()
+    await Promise.all([postgres?.stop(), mariadb?.stop()])
+  })
+
+  for (const [name, open] of Object.entries(openers)) {
+    test(`${name}: statements by digest, waits with row and holder, undo logs`, async (t) => {
+      const opened = await open(name)
+      t.after(() => opened.end())
+      measured.clear()
+      told.length = 0
+      await checkRollback(opened, name)
+      await checkWait(opened, [update.replace('secret', 'other').replace('= 1', '> 0')])
+      // Its one writer waits for nobody.
+      if (name !== 'sqlite') await checkWait(opened, ['BEGIN', update, 'COMMIT'])
+      assert.deepEqual([...measured].toSorted(), [
+        'settee_at_driver_seconds',
+        'settee_at_lock_wait_seconds',
+        'settee_at_statement_seconds',
+        'settee_at_undo_log_seconds',
+      ])
+    })
+  }
+})
