@@ -81,10 +81,18 @@ function copyOf(result: JsResult): JsResult {
 export function errorOf(sql: JsRoot, query: JsQuery, own: PgQuery, error: unknown): unknown {
   if (!(error instanceof sql.PostgresError)) return error
   const { text, values = [] } = own
+  // The package shows parameters as it has sent them, which only the statement itself has done.
+  const { args = [], parameters = [] } = error as { args?: unknown[]; parameters?: unknown[] }
+  const shown = values.map((one, i) => (args[i] === one ? parameters[i] : valueOf(one)))
   return Object.defineProperties(new sql.PostgresError(error), {
     stack: { value: `${error.stack}${query.origin.replace(/.*\n/, '\n')}` },
     query: { value: text },
-    parameters: { value: values.map((one) => (one as { value?: unknown } | null)?.value ?? one) },
+    parameters: { value: shown },
     args: { value: query.args },
   })
+}
+
+/** Without the type that it may have been given. */
+function valueOf(parameter: unknown): unknown {
+  return parameter instanceof Object && 'value' in parameter ? parameter.value : parameter
 }
