@@ -9,13 +9,33 @@
  *     0.1.0.2  fnv(0.1.0.2), below fnv(0.1): a client has its own work below a 0
  *
  * A trace that comes from a caller without paths goes on below its id: 11400714819323198485 is the
- * decimal form of 9e3779b97f4a7c15, and the path of the server that it has called.
+ * decimal form of 9e3779b97f4a7c15, and the path below which its server is.
  */
 import type { Span } from './tracer.ts'
 
+/** Paths of which the hash is kept, and their longest; a service has the same few in every trace. */
+const maxKnownPaths = 4096
+const maxKnownLength = 12
+
+const hashClient = createPathHash('')
+const hashServer = createPathHash('|s')
+
+function createPathHash(suffix: string): (path: string) => string {
+  const known = new Map<string, string>()
+  return (path) => {
+    if (path.length > maxKnownLength) return hashText(path + suffix)
+    let hash = known.get(path)
+    if (hash === undefined) {
+      if (known.size === maxKnownPaths) known.clear()
+      known.set(path, (hash = hashText(path + suffix)))
+    }
+    return hash
+  }
+}
+
 /** 16 hex digits for a span, whatever its kind. */
 export function spanIdOf({ id, kind }: Pick<Span, 'id' | 'kind'>): string {
-  return kind === 'server' ? hashText(`${id}|s`) : clientSpanId(id)
+  return kind === 'server' ? hashServer(id) : clientSpanId(id)
 }
 
 /** The path above; empty for the first. */
@@ -31,7 +51,7 @@ export function pathBelow(spanId: string): string {
 
 /** The id of a client, which Zipkin gives to both sides of a call. */
 export function clientSpanId(id: string): string {
-  if (id === '0' || id.includes('.')) return hashText(id)
+  if (id === '0' || id.includes('.')) return hashClient(id)
   return BigInt.asUintN(64, BigInt(id)).toString(16).padStart(16, '0')
 }
 
@@ -51,8 +71,15 @@ export function hashText(text: string): string {
     low = (low ^ text.charCodeAt(i)) >>> 0
     // Times 2^40 + 0x1b3; no product needs more than 42 bits.
     const product = low * 0x1b3
-    high = (high * 0x1b3 + Math.floor(product / 2 ** 32) + low * 0x100) % 2 ** 32
-    low = product % 2 ** 32
+    high = (Math.imul(high, 0x1b3) + ((product / 2 ** 32) | 0) + (low << 8)) | 0
+    low = product >>> 0
   }
-  return high.toString(16).padStart(8, '0') + low.toString(16).padStart(8, '0')
+  return hexOf(high) + hexOf(low)
+}
+
+const hexBytes = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'))
+
+function hexOf(word: number): string {
+  const high = hexBytes[word >>> 24]! + hexBytes[(word >>> 16) & 255]!
+  return high + hexBytes[(word >>> 8) & 255]! + hexBytes[word & 255]!
 }

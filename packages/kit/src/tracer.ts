@@ -100,13 +100,18 @@ const maxTextLength = 4096
  *     tcid=0ad1348f1403169275002100356696&spid=0.1&pspid=0&sample=true&_sys_mark=T&user=ada&
  */
 export function formatSpan({ traceId, id, isSampled, baggage }: Span): string {
-  const parentId = id.slice(0, Math.max(id.lastIndexOf('.'), 0))
+  const parentId = id === '0' ? '' : id.slice(0, Math.max(id.lastIndexOf('.'), 0))
   return `tcid=${traceId}&spid=${id}&pspid=${parentId}&sample=${isSampled}&${baggage}`
 }
+
+/** As nearly all write it; cheaper than a look at each field. */
+const plainSpan = /^tcid=([\w-]+)&spid=(\d+(?:\.\d+)*)&pspid=[\d.]*&sample=true&$/
 
 /** Reads what {@link formatSpan} writes; undefined for what is no span, or too long for one. */
 export function parseSpan(text: string): Span | undefined {
   if (text.length > maxTextLength) return undefined
+  const plain = plainSpan.exec(text)
+  if (plain !== null) return new Span(plain[1]!, plain[2]!)
   let traceId = ''
   let id = ''
   let isSampled = true

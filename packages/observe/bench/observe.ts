@@ -15,7 +15,7 @@ import {
   type Row,
   type Report,
 } from '@settee/bench'
-import { runWithContext, silentMeter, Span, systemClock } from '@settee/kit'
+import { runWithContext, Span, systemClock } from '@settee/kit'
 import { createMetrics } from '@settee/observe'
 import { pino } from 'pino'
 import manifest from '../package.json' with { type: 'json' }
@@ -82,17 +82,17 @@ const attributes = [
 
 async function measureSpans(report: Report, options: BenchOptions): Promise<void> {
   const span = { case: 'span, 6 attributes' }
-  const recorder = new SpanRecorder({ clock: systemClock, meter: silentMeter })
+  let kept: unknown[] = []
+  const recorder = new SpanRecorder(systemClock, (one) => kept.push(one))
   const record = (): void => {
     const one = recorder.open('client', 'shop.Account.debit', undefined)
     for (const [name, value] of attributes) one.set(name, value)
     one.end()
   }
   const ours = { system: 'settee', version: manifest.version, ours: true }
-  const figures = await rate(record, options, () => recorder.take(times.length))
+  const figures = await rate(record, options, () => (kept = []))
   report.add({ ...span, ...ours, figures })
 
-  let kept: unknown[] = []
   const keep = {
     onStart() {},
     onEnd: (one: unknown) => kept.push(one),

@@ -6,6 +6,7 @@ import { test } from 'node:test'
 import { createApp, defineModule, http } from '@settee/boot'
 import { defineContract, method, type Counter } from '@settee/kit'
 import { observe } from './module.ts'
+import { decodeProtobufSpans } from './store/otlp-protobuf.ts'
 
 test('GET /metrics shows what parts measure, and what Node does', async (t) => {
   let sold: Counter | undefined
@@ -51,10 +52,10 @@ const storeApi = defineContract('test.Store', {
 })
 
 test('traces find the store of the control plane, and go on from whoever has called', async (t) => {
-  const requests: { readonly token: string | undefined; readonly text: string }[] = []
+  const requests: { readonly token: string | undefined; readonly body: Buffer }[] = []
   const collector = createServer(async (request, response) => {
-    const text = Buffer.concat(await request.toArray()).toString()
-    requests.push({ token: request.headers.authorization, text })
+    const body = Buffer.concat(await request.toArray())
+    requests.push({ token: request.headers.authorization, body })
     response.end()
   }).listen(0, '127.0.0.1')
   t.after(() => collector.close())
@@ -85,7 +86,10 @@ test('traces find the store of the control plane, and go on from whoever has cal
   assert.equal((await fetch(overview, { headers: { authorization, traceparent } })).status, 200)
   await running.stop()
   assert.equal(requests[0]?.token, authorization)
-  assert.match(requests[0].text, /"service.version","value":{"stringValue":"1.0"}/)
-  assert.match(requests[0].text, /"name":"GET \/api\/v1\/system\/overview","kind":2/)
-  assert.match(requests[0].text, new RegExp(`"traceId":"a{32}".*"parentSpanId":"b{16}"`))
+  const told: string[] = []
+  decodeProtobufSpans(requests[0].body, {
+    addSpan: (traceId, { parentId, kind, name }) => told.push(traceId, parentId, kind, name),
+    addLog() {},
+  })
+  assert.deepEqual(told, ['a'.repeat(32), 'b'.repeat(16), 'server', 'GET /api/v1/system/overview'])
 })

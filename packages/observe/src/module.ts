@@ -1,12 +1,17 @@
 /** Measuring and tracing as a part of a process. */
 import { bootError, defineModule, type House, type Module } from '@settee/boot'
-import type { Meter } from '@settee/kit'
+import type { Meter, Secret } from '@settee/kit'
+import { collectorAt, controlPlaneStore } from './export/collectors.ts'
+import { Exporter } from './export/exporter.ts'
+import { writeOtlpLog } from './export/otlp-logs.ts'
+import { writeOtlpSpan } from './export/otlp-spans.ts'
+import { otlpSignal } from './export/otlp.ts'
+import { zipkinSignal } from './export/zipkin-spans.ts'
+import type { Logs } from './log/logs.ts'
 import { createMetrics } from './metrics/metrics.ts'
 import { measureNode } from './metrics/node-metrics.ts'
 import { formatMetrics } from './metrics/prometheus-text.ts'
-import { controlPlaneStore, otlpAt, zipkinAt } from './trace/collectors.ts'
 import { SpanRecorder } from './trace/recorder.ts'
-import { SpanSender, type Collector } from './trace/span-sender.ts'
 
 /**
  * Lets a process be observed: all parts that come after it measure into one place, which `GET
@@ -25,64 +30,65 @@ export const observe: Module = defineModule({
     otlp: {
       type: 'urls',
       default: '',
-      summary: 'A collector of OpenTelemetry that gets the traces, as http://127.0.0.1:4318.',
+      summary: 'A collector of OpenTelemetry that gets everything, as http://127.0.0.1:4318.',
     },
     zipkin: {
       type: 'urls',
       default: '',
       summary: 'A Zipkin that gets the traces, as http://127.0.0.1:9411.',
     },
+    authorization: {
+      type: 'secret',
+      default: '',
+      summary: 'What such a collector wants in the header Authorization, as Bearer TOKEN.',
+    },
   },
   create(house, settings) {
     const metrics = createMetrics()
-    const collector = chooseCollector(house, settings)
-    const tracing = collector === undefined ? undefined : traceTo(collector, house, metrics)
+    const { tracer, exporters = [] } = settings.traces ? exportAll(house, metrics, settings) : {}
     let stopMeasuring = (): void => {}
     return {
       meter: metrics,
-      ...(tracing !== undefined && { tracer: tracing.recorder }),
+      ...(tracer !== undefined && { tracer }),
       texts: {
         '/metrics': async (accept) => formatMetrics(metrics.read(), accept),
       },
       async start() {
         stopMeasuring = measureNode(metrics)
-        tracing?.sender.start()
+        for (const exporter of exporters) exporter.start()
       },
       async stop() {
         stopMeasuring()
-        await tracing?.sender.stop()
+        await Promise.all(exporters.map((exporter) => exporter.stop()))
       },
     }
   },
 })
 
-interface TraceSettings {
-  readonly traces: boolean
+interface ExportSettings {
   readonly otlp: string
   readonly zipkin: string
+  readonly authorization: Secret
 }
 
-function chooseCollector(
-  house: House,
-  { traces, otlp, zipkin }: TraceSettings,
-): Collector | undefined {
-  if (!traces) return undefined
+function exportAll(house: House, meter: Meter, { otlp, zipkin, authorization }: ExportSettings) {
   if (otlp !== '' && zipkin !== '') {
     const message = 'traces go to one place: leave out observe.otlp or observe.zipkin'
     throw bootError('SETTEE_BOOT_BAD_OPTION', message)
   }
-  if (otlp !== '') return otlpAt(otlp, house.identity)
-  return zipkin === '' ? controlPlaneStore(house) : zipkinAt(zipkin, house.identity)
-}
-
-function traceTo(collector: Collector, { clock, random, log }: House, meter: Meter) {
-  const recorder = new SpanRecorder({ clock, meter })
-  const sender = new SpanSender({
-    collector,
-    recorder,
-    clock,
-    random,
-    onWarning: log.warn,
-  })
-  return { recorder, sender }
+  const { identity, clock, random, log, parts } = house
+  const urls = otlp || zipkin
+  const collector = urls === '' ? controlPlaneStore(house) : collectorAt(urls, authorization)
+  const options = { collector, clock, random, meter, log }
+  const form = zipkin ? zipkinSignal(identity) : otlpSignal('traces', identity, writeOtlpSpan)
+  const spans = new Exporter(form, options)
+  const lines = new Exporter(otlpSignal('logs', identity, writeOtlpLog), options)
+  const logs = parts.find(({ part }) => part.log)?.part.log as Partial<Logs> | undefined
+  if (zipkin === '' && logs !== undefined && 'onLine' in logs) {
+    logs.onLine = (line) => {
+      // The control plane keeps lines with their trace alone.
+      if (otlp !== '' || line.span?.isSampled) lines.add({ ...line, atMs: clock.monotonic() })
+    }
+  }
+  return { tracer: new SpanRecorder(clock, spans.add), exporters: [spans, lines] }
 }

@@ -11,9 +11,9 @@ import {
   describeEntry,
   spanIdOf,
   wideTraceId,
-  type LogFields,
   type Logger,
   type Say,
+  type Span,
 } from '@settee/kit'
 import { pino } from 'pino'
 import { parseLevels, type Levels, type LogLevel } from './levels.ts'
@@ -30,6 +30,15 @@ export interface LogsOptions {
   readonly write?: (line: string) => void
 }
 
+/** What was said, without secrets. */
+export interface LogLine {
+  readonly level: Exclude<LogLevel, 'off'>
+  readonly component: string
+  readonly message: string
+  readonly values: Readonly<Record<string, unknown>>
+  readonly span: Span | undefined
+}
+
 /** What is always there; a value of this name would hide it. */
 const ownNames = new Set(['time', 'level', 'service', 'component', 'message'])
 
@@ -43,6 +52,8 @@ export class Logs implements Logger {
   readonly info: Say
   readonly warn: Say
   readonly error: Say
+  /** Gets each line that is written as well; must not throw. */
+  onLine: ((line: LogLine) => void) | undefined
   readonly #root: pino.Logger
   readonly #output: LogOutput | undefined
   readonly #repeats = new Repeats((repeated) => this.#tellRepeated(repeated))
@@ -101,22 +112,26 @@ export class Logs implements Logger {
     const known = this.#components.get(name)
     if (known !== undefined) return known.logger
     const lines = this.#root.child({ component: name }, { level: pinoLevel(this.levelOf(name)) })
-    const sayOften =
-      (level: 'debug' | 'info'): Say =>
-      (said, fields) => {
-        if (lines.isLevelEnabled(level)) write(lines, level, said, fields)
-      }
-    const sayOnce =
-      (level: 'warn' | 'error'): Say =>
-      (said, fields) => {
+    const sayAt =
+      (level: LogLine['level']): Say =>
+      (said, given) => {
         if (!lines.isLevelEnabled(level)) return
-        write(lines, level, said, fields, (message) => this.#repeats.isRepeated(name, message))
+        const { message, fields } = describeEntry(said, given)
+        const { span } = currentContext()
+        const isRepeated =
+          (level === 'warn' || level === 'error') && this.#repeats.isRepeated(name, message)
+        // In a storm the log has it once, and each trace still says why it has failed.
+        if (isRepeated && span === undefined) return
+        const values = contextFields()
+        for (const key in fields) values[ownNames.has(key) ? `${key}_` : key] = fields[key]
+        if (!isRepeated) lines[level](values, message)
+        this.onLine?.({ level, component: name, message, values, span })
       }
     const logger: Logger = {
-      debug: sayOften('debug'),
-      info: sayOften('info'),
-      warn: sayOnce('warn'),
-      error: sayOnce('error'),
+      debug: sayAt('debug'),
+      info: sayAt('info'),
+      warn: sayAt('warn'),
+      error: sayAt('error'),
       component: (other) => this.component(other),
     }
     this.#components.set(name, { logger, lines })
@@ -133,20 +148,6 @@ export class Logs implements Logger {
     const what = message === undefined ? 'other warnings are left out' : `more times: ${message}`
     this.#root.child({ component }).warn(`${count} ${what}`)
   }
-}
-
-function write(
-  lines: pino.Logger,
-  level: 'debug' | 'info' | 'warn' | 'error',
-  said: unknown,
-  given?: LogFields,
-  isRepeated?: (message: string) => boolean,
-): void {
-  const { message, fields } = describeEntry(said, given)
-  if (isRepeated?.(message) === true) return
-  const values: Record<string, unknown> = contextFields()
-  for (const name in fields) values[ownNames.has(name) ? `${name}_` : name] = fields[name]
-  lines[level](values, message)
 }
 
 /** The names of a trace are those of OpenTelemetry for logs in JSON. */

@@ -6,19 +6,13 @@ import { test } from 'node:test'
 import { context, propagation, SpanKind, trace } from '@opentelemetry/api'
 import { UndiciInstrumentation } from '@opentelemetry/instrumentation-undici'
 import { createApp, defineModule } from '@settee/boot'
-import {
-  currentContext,
-  readTrace,
-  runWithContext,
-  silentMeter,
-  spanIdOf,
-  systemClock,
-} from '@settee/kit'
-import { SpanRecorder } from '../trace/recorder.ts'
+import { currentContext, readTrace, runWithContext, spanIdOf, systemClock } from '@settee/kit'
+import { SpanRecorder, type RecordedSpan } from '../trace/recorder.ts'
 import { openTelemetry } from './module.ts'
 
 test('spans of an instrumentation are below ours, and ours below theirs', async (t) => {
-  const recorder = new SpanRecorder({ clock: systemClock, meter: silentMeter })
+  const spans: RecordedSpan[] = []
+  const recorder = new SpanRecorder(systemClock, (span) => spans.push(span))
   const tracing = defineModule({
     name: 'tracing',
     summary: 'Records.',
@@ -52,7 +46,6 @@ test('spans of an instrumentation are below ours, and ours below theirs', async 
   })
   served.end()
 
-  const spans = recorder.take(10)
   assert.deepEqual(
     spans.map(({ id, kind, name }) => [id, kind, name]),
     [

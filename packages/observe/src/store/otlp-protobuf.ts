@@ -155,7 +155,7 @@ function readLog(
   reader: ProtobufReader,
   end: number,
   service: string,
-  component: string,
+  scope: string,
   sink: Sink,
 ): boolean {
   const attributes = createAttributes()
@@ -177,12 +177,13 @@ function readLog(
     sink.addLog(traceId, {
       at,
       service,
-      component,
+      component: String(attributes['component'] ?? scope),
       level: levelOf(severity),
       message: cutText(String(message)),
       spanId: isId(spanId, 16) ? spanId : '',
       attributes,
     })
+    delete attributes['component']
   }
   return at > 0
 }

@@ -12,6 +12,7 @@ import { checkHost, checkToken, readHost } from '@settee/boot/access'
 import { messageOf, SetteeError, type Secret } from '@settee/kit'
 import { listen } from '@settee/wire'
 import { observeError } from '../errors.ts'
+import { encodeMessage } from '../export/protobuf-writer.ts'
 import { LoadLimit } from './load-limit.ts'
 import { decodeJsonLogs, decodeJsonSpans } from './otlp-json.ts'
 import { decodeProtobufLogs, decodeProtobufSpans } from './otlp-protobuf.ts'
@@ -245,11 +246,13 @@ function accept(
   const errorMessage = `${rejectedCount} ${kinds[path].noun} have no valid ids or no time`
   response.setHeader('content-type', isJson ? 'application/json' : 'application/x-protobuf')
   if (!isJson) {
-    const partial = Buffer.concat([
-      Buffer.from([0x08, ...varintOf(rejectedCount)]),
-      textField(2, errorMessage),
-    ])
-    response.end(rejectedCount === 0 ? '' : Buffer.concat([lengthField(1, partial), partial]))
+    const partial = encodeMessage((writer) => {
+      const start = writer.open(1)
+      writer.varint(1, rejectedCount)
+      writer.text(2, errorMessage)
+      writer.close(start)
+    })
+    response.end(rejectedCount === 0 ? '' : partial)
     return
   }
   const count = path === '/v1/traces' ? 'rejectedSpans' : 'rejectedLogRecords'
@@ -266,7 +269,9 @@ function refuse(request: IncomingMessage, response: ServerResponse, error: unkno
   if (response.statusCode === 503) response.setHeader('retry-after', '5')
   const isProtobuf = request.headers['content-type'] === 'application/x-protobuf'
   response.setHeader('content-type', isProtobuf ? 'application/x-protobuf' : 'application/json')
-  response.end(isProtobuf ? textField(2, message) : JSON.stringify({ message }))
+  response.end(
+    isProtobuf ? encodeMessage((writer) => writer.text(2, message)) : JSON.stringify({ message }),
+  )
 }
 
 function statusOf(error: unknown): number {
@@ -285,17 +290,4 @@ function busy(): Error {
   const message =
     'more traces come than can be taken, and some are refused; keep fewer at their source'
   return observeError('SETTEE_OBSERVE_BUSY', message, { details: { status: 503 } })
-}
-
-function textField(field: number, text: string): Buffer {
-  const bytes = Buffer.from(text)
-  return Buffer.concat([lengthField(field, bytes), bytes])
-}
-
-function lengthField(field: number, { length }: Buffer): Buffer {
-  return Buffer.from([field * 8 + 2, ...varintOf(length)])
-}
-
-function varintOf(value: number): number[] {
-  return value < 128 ? [value] : [(value % 128) + 128, ...varintOf(Math.floor(value / 128))]
 }

@@ -74,7 +74,8 @@ export function joinPieces(pieces: readonly Piece[]): Trace {
   const isNew = ({ id }: TraceSpan): boolean => ids.size < ids.add(id).size
   // A sender that got no answer sends again.
   const spans = pieces.flatMap((piece) => piece.spans.filter(isNew))
-  const logs = pieces.flatMap((piece) => piece.logs)
+  const lines = pieces.flatMap((piece) => piece.logs)
+  const logs = [...new Map(lines.map((line) => [JSON.stringify(line), line])).values()]
   spans.sort((one, other) => one.startedAt - other.startedAt)
   logs.sort((one, other) => one.at - other.at)
   // The clocks of two machines may have the first span begin after its children.

@@ -1,18 +1,16 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createManualClock, formatSpan, parseSpan } from '@settee/kit'
-import { createMetrics } from '../metrics/metrics.ts'
-import { SpanRecorder } from './recorder.ts'
+import { createManualClock, formatSpan, parentPathOf, parseSpan, readTrace } from '@settee/kit'
+import { SpanRecorder, type RecordedSpan } from './recorder.ts'
 
-function createRecorder(maxSpans?: number) {
+function createRecorder() {
   const clock = createManualClock(1_403_169_275_002)
-  const metrics = createMetrics()
-  const limit = maxSpans === undefined ? {} : { maxSpans }
-  return { clock, metrics, recorder: new SpanRecorder({ clock, meter: metrics, ...limit }) }
+  const spans: RecordedSpan[] = []
+  return { clock, spans, recorder: new SpanRecorder(clock, (span) => spans.push(span)) }
 }
 
 test('a trace over two processes has one path, and the time of each part', () => {
-  const { clock, recorder } = createRecorder()
+  const { clock, spans, recorder } = createRecorder()
   const first = recorder.open('client', 'order.place', undefined)
   const served = recorder.open('server', 'order.place', parseSpan(formatSpan(first)))
   clock.advance(5)
@@ -23,7 +21,6 @@ test('a trace over two processes has one path, and the time of each part', () =>
   second.end()
   served.end()
   first.end()
-  const spans = recorder.take(10)
   assert.deepEqual(
     spans.map(({ kind, id, startMs, durationMs, error }) => [kind, id, startMs, durationMs, error]),
     [
@@ -35,18 +32,18 @@ test('a trace over two processes has one path, and the time of each part', () =>
   assert.equal(new Set(spans.map(({ traceId }) => traceId)).size, 1)
 })
 
-test('what nobody fetches is dropped beyond the limit, and counted', () => {
-  const { metrics, recorder } = createRecorder(2)
-  for (let i = 0; i < 5; i++) recorder.open('client', `call ${i}`, undefined).end()
-  assert.match(metrics.text(), /^settee_observe_dropped_spans_total 3$/m)
-  assert.deepEqual(
-    recorder.take(10).map(({ name }) => name),
-    ['call 0', 'call 1'],
-  )
+test('two requests below one parent, and a message that comes twice, are told apart', () => {
+  const { recorder } = createRecorder()
+  const traceparent = `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`
+  const serve = () => recorder.open('server', 'a', readTrace({ traceparent })).id
+  const consume = () => recorder.open('consumer', 'a', parseSpan('tcid=a&spid=0.1')).id
+  assert.notEqual(serve(), serve())
+  assert.notEqual(consume(), consume())
+  assert.equal(parentPathOf(consume()), '0.1')
 })
 
 test('a trace that nobody wants to see is not kept', () => {
-  const { recorder } = createRecorder()
+  const { spans, recorder } = createRecorder()
   recorder.open('server', 'a', parseSpan('tcid=a&spid=0&sample=false')).end()
-  assert.deepEqual(recorder.take(1), [])
+  assert.deepEqual(spans, [])
 })

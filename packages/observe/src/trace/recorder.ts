@@ -1,63 +1,35 @@
-/**
- * Records spans in memory until somebody fetches them. A span is one object, two looks at the clock
- * and a place in a list with a limit: what comes beyond is dropped and counted, so that a collector
- * that is slow or gone costs the process nothing.
- */
-import {
-  Span,
-  type AttributeValue,
-  type Clock,
-  type Meter,
-  type SpanKind,
-  type Tracer,
-} from '@settee/kit'
+/** Records spans: each is one object and two looks at the clock, and is handed on when it ends. */
+import { Span, type AttributeValue, type Clock, type SpanKind, type Tracer } from '@settee/kit'
 import { createTraceIds } from './trace-ids.ts'
 
-export interface RecorderOptions {
-  readonly clock: Clock
-  readonly meter: Meter
-  /** Most ended spans that wait to be fetched. Default 16,384, about 4 MB. */
-  readonly maxSpans?: number
-}
-
-/** A tracer that keeps what has ended. */
 export class SpanRecorder implements Tracer {
   readonly clock: Clock
-  readonly #maxSpans: number
+  readonly keep: (span: RecordedSpan) => void
   readonly nextTraceId: () => string
-  #ended: RecordedSpan[] = []
-  #droppedCount = 0
 
-  constructor({ clock, meter, maxSpans = 16_384 }: RecorderOptions) {
+  /** @param keep gets each span that has ended and that somebody wants to see; must not throw. */
+  constructor(clock: Clock, keep: (span: RecordedSpan) => void) {
     this.clock = clock
-    this.#maxSpans = maxSpans
+    this.keep = keep
     this.nextTraceId = createTraceIds(clock)
-    const summary = 'Spans that were dropped because the collector is slow or gone.'
-    meter.gauge('settee_observe_dropped_spans_total', { summary }, () => this.#droppedCount)
-  }
-
-  get droppedCount(): number {
-    return this.#droppedCount
   }
 
   open(kind: SpanKind, name: string, above: Span | undefined): Span {
     return new RecordedSpan(this, kind, name, above)
   }
+}
 
-  keep(span: RecordedSpan): void {
-    if (this.#ended.length < this.#maxSpans) this.#ended.push(span)
-    else this.#droppedCount++
-  }
-
-  /** Removes the oldest spans and returns them. */
-  take(maxCount: number): readonly RecordedSpan[] {
-    return this.#ended.splice(0, maxCount)
-  }
-
-  /** Counts spans that were taken and cannot be delivered. */
-  drop(count: number): void {
-    this.#droppedCount += count
-  }
+/**
+ * A caller with paths gives each call its own, and the server shares it. A message may come twice,
+ * and a caller without paths may name one parent in many requests: nobody can count these, so each
+ * gets a number by chance.
+ */
+function pathOf(kind: SpanKind, above: Span): string {
+  const { id } = above
+  const mayComeAgain =
+    above.kind === undefined && (kind === 'consumer' || (id !== '0' && !id.includes('.')))
+  if (mayComeAgain) return `${id}.${1 + Math.floor(Math.random() * 1e9)}`
+  return kind === 'server' ? id : above.nextId()
 }
 
 /** Most entries of {@link RecordedSpan.attributes}: names and values of 128. */
@@ -68,8 +40,8 @@ export class RecordedSpan extends Span {
   name: string
   /** Whether the span above is the server of a call, which shares its id with the client. */
   readonly isBelowServer: boolean
-  /** Whether there is a span above, here or at the caller. */
-  readonly isContinued: boolean
+  /** Whether it is the server of a call, and has the path of its client. */
+  readonly isShared: boolean
   /** In ms of {@link Clock.monotonic}. */
   startMs: number
   durationMs = -1
@@ -81,10 +53,10 @@ export class RecordedSpan extends Span {
 
   constructor(recorder: SpanRecorder, kind: SpanKind, name: string, above: Span | undefined) {
     if (above === undefined) super(recorder.nextTraceId(), '0', undefined, kind)
-    else super(above.traceId, kind === 'server' ? above.id : above.nextId(), above, kind)
+    else super(above.traceId, pathOf(kind, above), above, kind)
     this.#recorder = recorder
     this.name = name
-    this.isContinued = above !== undefined
+    this.isShared = kind === 'server' && this.id === above?.id
     this.isBelowServer = above?.kind === 'server'
     this.startMs = recorder.clock.monotonic()
   }

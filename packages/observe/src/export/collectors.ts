@@ -1,0 +1,69 @@
+/** The places to which a process can send what it observes. */
+import type { House } from '@settee/boot'
+import { Secret } from '@settee/kit'
+
+const { request } = process.getBuiltinModule('node:http')
+
+/** Who takes traces, logs and metrics. */
+export interface Collector {
+  /** For people. */
+  readonly name: string
+  /** Where the next request goes after so many failures in a row; paths are below it. */
+  readonly findUrl: (failures: number) => string | Promise<string>
+  /** Value of the header of that name; empty sends none. */
+  readonly authorization: Secret
+}
+
+/** Longest wait for the answer of a collector, in ms. */
+export const requestTimeoutMs = 2000
+
+/** @param urls such as `http://127.0.0.1:4318`, comma-separated; after a failure the next is tried. */
+export function collectorAt(urls: string, authorization: Secret): Collector {
+  const all = urls.split(',').map((url) => url.trim().replace(/\/+$/, ''))
+  return {
+    name: all.map((url) => new URL(url).origin).join(', '),
+    findUrl: (failures) => all[failures % all.length]!,
+    authorization,
+  }
+}
+
+/** The store of the control plane, at whatever port it has when it is asked. */
+export function controlPlaneStore(house: House): Collector {
+  const { token } = house
+  let known: string | undefined
+  return {
+    name: 'the control plane',
+    async findUrl(failures) {
+      if (failures > 0 || known === undefined) known = await findStore(house)
+      return known
+    },
+    authorization: token.isEmpty ? token : new Secret(`Bearer ${token.reveal()}`),
+  }
+}
+
+async function findStore({ controlPlane, parts }: House): Promise<string> {
+  // The control plane has the store itself, and need not know its own address.
+  const own = parts.filter(({ module: { name, api } }) => name === 'observe' && api !== undefined)
+  const door = own.flatMap(({ part }) => part.doors ?? [])[0]
+  const source = door?.address ?? controlPlane.addressOf('observe')
+  const address = typeof source === 'string' ? source : await source()
+  return address.includes('://') ? address : `http://${address}`
+}
+
+/** Resolves with the status. Not by `fetch`, which copies the body and takes long to load. */
+export function post(url: URL, type: string, authorization: Secret, body: Buffer): Promise<number> {
+  const send = url.protocol === 'https:' ? process.getBuiltinModule('node:https').request : request
+  const headers = {
+    'content-type': type,
+    ...(!authorization.isEmpty && { authorization: authorization.reveal() }),
+  }
+  return new Promise((resolve, reject) => {
+    const sent = send(url, { method: 'POST', headers }, (answer) => {
+      answer.resume().on('close', () => resolve(answer.statusCode!))
+    })
+    const giveUp = (): void => void sent.destroy(new Error(`no answer in ${requestTimeoutMs} ms`))
+    const timer = setTimeout(giveUp, requestTimeoutMs)
+    sent.on('error', reject).on('close', () => clearTimeout(timer))
+    sent.end(body)
+  })
+}

@@ -1,0 +1,233 @@
+/**
+ * Sends one signal to a collector, and never makes the process wait for it.
+ *
+ *     add ─► bytes of the open batch ─► full, or 500 ms old ─► queue ─► one request at a time
+ *      └► no room in the queue: dropped, counted, said            ▲──── failed: backoff
+ *
+ * An item is written when it comes, so that it is garbage at once, and what waits is limited in bytes.
+ */
+import {
+  backoffMs,
+  callWithContext,
+  messageOf,
+  Span,
+  type Clock,
+  type Counter,
+  type Logger,
+  type Meter,
+  type Random,
+  type Timer,
+} from '@settee/kit'
+import { observeError } from '../errors.ts'
+import { post, requestTimeoutMs, type Collector } from './collectors.ts'
+import { ProtobufWriter } from './protobuf-writer.ts'
+
+/** A kind of items, in the form in which a collector takes them. */
+export interface Signal<Item> {
+  readonly name: 'traces' | 'logs' | 'metrics'
+  /** Below the address of the collector. */
+  readonly path: string
+  readonly contentType: string
+  /** @param originMs ms since 1970 at which {@link Clock.monotonic} was 0. */
+  readonly write: (writer: ProtobufWriter, item: Item, originMs: number) => void
+  /** The body of a request, as a copy, from what `write` has written. */
+  readonly wrap: (records: Buffer) => Buffer
+}
+
+export interface ExporterOptions {
+  readonly collector: Collector
+  readonly clock: Clock
+  readonly random: Random
+  readonly meter: Meter
+  /** Told once when something is dropped or cannot be sent, and once when that is over. */
+  readonly log: Pick<Logger, 'info' | 'warn'>
+  /** Most that waits, in bytes. Default 8 MiB, some 40,000 spans. */
+  readonly maxBytes?: number
+}
+
+interface Batch {
+  readonly body: Buffer
+  readonly count: number
+}
+
+/** Longest time for which an item waits for others, in ms. */
+const pauseMs = 500
+const batchBytes = 256 * 1024
+const backoff = { minMs: 500, maxMs: 10_000 }
+/** Fewer are a restart, and no news. */
+const failuresToTell = 3
+/** Answers that are about the body: it would be refused for ever, and keep back all that follows. */
+const refusals: ReadonlySet<number> = new Set([400, 413, 415, 422])
+/** So long without trouble, and it is over, in ms. */
+const calmMs = 10_000
+const droppedName = 'settee_observe_dropped_total'
+/** Whoever traces HTTP would else send spans of sending spans, for ever. */
+const untraced = { span: new Span('0', '0', { isSampled: false }) }
+
+export class Exporter<Item> {
+  readonly #signal: Signal<Item>
+  readonly #options: ExporterOptions
+  readonly #dropped: Counter
+  readonly #writer = new ProtobufWriter()
+  readonly #queue: Batch[] = []
+  #roomBytes: number
+  #openCount = 0
+  #originMs = 0
+  #failures = 0
+  #hasOverflowed = false
+  /** When the last trouble was, of which the log knows. */
+  #troubleMs: number | undefined
+  #timer: Timer | undefined
+  #sending: Promise<void> | undefined
+  #isRunning = false
+
+  constructor(signal: Signal<Item>, options: ExporterOptions) {
+    this.#signal = signal
+    this.#options = options
+    this.#roomBytes = options.maxBytes ?? 8 * 2 ** 20
+    this.#dropped = options.meter.counter(droppedName, {
+      summary: 'Spans, log lines and metrics that were dropped: the collector is slow or gone.',
+      labels: { signal: signal.name },
+    })
+  }
+
+  /** Takes an item, or drops it. Never throws. */
+  readonly add = (item: Item): void => {
+    const writer = this.#writer
+    const start = writer.length
+    if (start >= this.#roomBytes) {
+      this.#hasOverflowed = true
+      return this.#dropped.add()
+    }
+    if (start === 0) this.#originMs = originOf(this.#options.clock)
+    try {
+      this.#signal.write(writer, item, this.#originMs)
+    } catch {
+      // A value that cannot be looked at must not fail the work that it tells of.
+      writer.length = start
+      return this.#dropped.add()
+    }
+    this.#openCount++
+    if (writer.length >= batchBytes) {
+      this.#seal()
+      // A failure has its pause, however much comes.
+      if (this.#failures === 0) this.#plan(0)
+    } else if (start === 0 && this.#timer === undefined) this.#plan(pauseMs)
+  }
+
+  start(): void {
+    this.#isRunning = true
+    this.#planNext()
+  }
+
+  /** Sends the rest, until a request fails or the time of one is over. */
+  async stop(): Promise<void> {
+    this.#isRunning = false
+    this.#timer?.cancel()
+    // Of the machine, as the limit of a request is.
+    const endMs = performance.now() + requestTimeoutMs
+    await this.#sending
+    await this.#sendWhile(() => performance.now() < endMs)
+  }
+
+  #seal(): void {
+    if (this.#openCount === 0) return
+    const body = this.#signal.wrap(this.#writer.bytes())
+    this.#queue.push({ body, count: this.#openCount })
+    this.#roomBytes -= body.length
+    this.#writer.length = 0
+    this.#openCount = 0
+  }
+
+  #planNext(): void {
+    if (this.#queue.length + this.#openCount === 0) return
+    const { random } = this.#options
+    this.#plan(this.#failures === 0 ? pauseMs : backoffMs(this.#failures, backoff, random))
+  }
+
+  #plan(delayMs: number): void {
+    if (!this.#isRunning || this.#sending !== undefined) return
+    this.#timer?.cancel()
+    // What follows is no part of the request whose item came first.
+    this.#timer = this.#options.clock.after(delayMs, () => callWithContext({}, this.#onDue))
+  }
+
+  readonly #onDue = (): void => {
+    this.#timer = undefined
+    this.#sending = this.#sendWhile(() => this.#isRunning).finally(() => {
+      this.#sending = undefined
+      this.#planNext()
+    })
+  }
+
+  async #sendWhile(mayGoOn: () => boolean): Promise<void> {
+    if (this.#queue.length === 0 || !this.#isRunning) this.#seal()
+    while (this.#queue.length > 0 && mayGoOn()) {
+      try {
+        await this.#sendFirst()
+        this.#failures = 0
+      } catch (error) {
+        if (++this.#failures >= failuresToTell) this.#tellTrouble(messageOf(error))
+        return
+      }
+    }
+  }
+
+  async #sendFirst(): Promise<void> {
+    const { collector } = this.#options
+    const { name, path, contentType } = this.#signal
+    const { body, count } = this.#queue[0]!
+    const status = await callWithContext(untraced, async () => {
+      const url = new URL(`${await collector.findUrl(this.#failures)}/${path}`)
+      return post(url, contentType, collector.authorization, body)
+    })
+    // Jaeger and Tempo know traces alone, and who names them expects no more.
+    const isDone = status < 300 || (status === 404 && name !== 'traces')
+    if (!isDone && !refusals.has(status)) throw new Error(explainStatus(status))
+    this.#queue.shift()
+    this.#roomBytes += body.length
+    if (!isDone) {
+      this.#dropped.add(count)
+      this.#tellTrouble(explainStatus(status))
+    } else if (this.#hasOverflowed) this.#tellTrouble('more come than it takes')
+    else this.#tellCalm()
+    this.#hasOverflowed = false
+  }
+
+  #tellTrouble(reason: string): void {
+    const { collector, clock, log } = this.#options
+    const isNews = this.#troubleMs === undefined
+    this.#troubleMs = clock.monotonic()
+    if (!isNews) return
+    const message =
+      `${collector.name} does not get all ${this.#signal.name}: ${reason}; what cannot wait is ` +
+      `dropped, and counted in ${droppedName}`
+    log.warn(observeError('SETTEE_OBSERVE_NO_COLLECTOR', message))
+  }
+
+  #tellCalm(): void {
+    const { collector, clock, log } = this.#options
+    if (this.#troubleMs === undefined || clock.monotonic() - this.#troubleMs < calmMs) return
+    this.#troubleMs = undefined
+    log.info(`${collector.name} gets all ${this.#signal.name} again`)
+  }
+}
+
+function explainStatus(status: number): string {
+  const fix =
+    status === 401 || status === 403
+      ? '; check --token, or --observe.authorization for a collector'
+      : status === 404
+        ? '; give its address without /v1/traces or /api/v2/spans'
+        : ''
+  return `it answered ${status}${fix}`
+}
+
+/**
+ * The wall clock has whole ms, by which spans would begin before their parents; Node knows the start
+ * of the process to the µs, which holds until somebody sets the clock.
+ */
+function originOf(clock: Clock): number {
+  const originMs = clock.now() - clock.monotonic()
+  return Math.abs(originMs - performance.timeOrigin) < 5 ? performance.timeOrigin : originMs
+}

@@ -1,0 +1,50 @@
+/**
+ * A span as OTLP has it.
+ *
+ *     1 trace id  2 id  4 parent  5 name  6 kind  7 start  8 end  9 attributes  15 status
+ */
+import {
+  clientSpanId,
+  parentPathOf,
+  spanIdOf,
+  wideTraceId,
+  type AttributeValue,
+  type SpanKind,
+} from '@settee/kit'
+import type { RecordedSpan } from '../trace/recorder.ts'
+import { eachAttribute, nameOfError, nameOfSpan } from './attributes.ts'
+import { writeAttribute, writeTime } from './otlp.ts'
+import type { ProtobufWriter } from './protobuf-writer.ts'
+
+const kinds: readonly SpanKind[] = ['internal', 'server', 'client', 'producer', 'consumer']
+const errorStatus = 2
+
+export function writeOtlpSpan(writer: ProtobufWriter, span: RecordedSpan, originMs: number): void {
+  const { traceId, startMs, error } = span
+  // Ours and those of W3C are wide as they are.
+  if (traceId.length !== 32 || !writer.hex(1, traceId)) writer.hex(1, wideTraceId(traceId))
+  writer.hex(2, spanIdOf(span))
+  const parentId = parentSpanIdOf(span)
+  if (parentId !== '') writer.hex(4, parentId)
+  writer.text(5, nameOfSpan(span))
+  writer.varint(6, kinds.indexOf(span.kind) + 1)
+  writeTime(writer, 7, originMs + startMs)
+  writeTime(writer, 8, originMs + startMs + span.durationMs)
+  eachAttribute(span, writer, writeSpanAttribute)
+  if (error === undefined) return
+  const status = writer.open(15)
+  writer.text(2, nameOfError(error))
+  writer.varint(3, errorStatus)
+  writer.close(status)
+}
+
+function writeSpanAttribute(writer: ProtobufWriter, name: string, value: AttributeValue): void {
+  writeAttribute(writer, 9, name, value)
+}
+
+/** The id of the span above; empty for the first of a trace. */
+function parentSpanIdOf({ id, isShared, isBelowServer }: RecordedSpan): string {
+  if (isShared) return clientSpanId(id)
+  if (id === '0') return ''
+  return spanIdOf({ id: parentPathOf(id), kind: isBelowServer ? 'server' : 'client' })
+}

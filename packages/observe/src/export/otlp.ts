@@ -1,0 +1,88 @@
+/**
+ * What all signals of OTLP share, as protobuf, https://opentelemetry.io/docs/specs/otlp/.
+ *
+ *     request 1 ─► 1 resource ─► 1 attributes       who sends
+ *               └► 2          ─► 1 scope
+ *                             └► 2 records          spans, log lines or metrics
+ */
+import { hostname } from 'node:os'
+import type { AttributeValue, Identity } from '@settee/kit'
+import type { Signal } from './exporter.ts'
+import { encodeMessage, type ProtobufWriter } from './protobuf-writer.ts'
+
+/** @param writeRecord writes the fields of one record. */
+export function otlpSignal<Item>(
+  name: Signal<Item>['name'],
+  identity: Identity,
+  writeRecord: Signal<Item>['write'],
+): Signal<Item> {
+  const resource = encodeResource(identity)
+  return {
+    name,
+    path: `v1/${name}`,
+    contentType: 'application/x-protobuf',
+    write(writer, item, originMs) {
+      const record = writer.open(2)
+      writeRecord(writer, item, originMs)
+      writer.close(record)
+    },
+    wrap: (records) => Buffer.concat(inField(1, [resource, ...inField(2, [scope, records])])),
+  }
+}
+
+/** A KeyValue. */
+export function writeAttribute(
+  writer: ProtobufWriter,
+  field: number,
+  name: string,
+  value: AttributeValue,
+): void {
+  const pair = writer.open(field)
+  writer.text(1, name)
+  writeValue(writer, 2, value)
+  writer.close(pair)
+}
+
+/** An AnyValue. */
+export function writeValue(writer: ProtobufWriter, field: number, value: AttributeValue): void {
+  const start = writer.open(field)
+  if (typeof value === 'string') writer.text(1, value)
+  else if (typeof value === 'boolean') writer.varint(2, Number(value))
+  else if (Number.isSafeInteger(value)) writer.varint(3, value)
+  else writer.double(4, value)
+  writer.close(start)
+}
+
+/** @param timeMs since 1970; it is written as ns, to the µs. */
+export function writeTime(writer: ProtobufWriter, field: number, timeMs: number): void {
+  writer.fixed64(field, Math.round(timeMs * 1000), 1000)
+}
+
+const scope = encodeMessage((writer) => {
+  const start = writer.open(1)
+  writer.text(1, 'settee')
+  writer.close(start)
+})
+
+function encodeResource({ name, namespace, version, zone, labels }: Identity): Buffer {
+  const attributes = {
+    ...labels,
+    'service.name': name,
+    'service.namespace': namespace,
+    'service.version': version,
+    'service.instance.id': `${hostname()}:${process.pid}`,
+    'cloud.availability_zone': zone,
+  }
+  return encodeMessage((writer) => {
+    const start = writer.open(1)
+    for (const [key, value] of Object.entries(attributes)) {
+      if (value !== '') writeAttribute(writer, 1, key, value)
+    }
+    writer.close(start)
+  })
+}
+
+function inField(field: number, parts: readonly Buffer[]): readonly Buffer[] {
+  const sizeBytes = parts.reduce((sum, { length }) => sum + length, 0)
+  return [encodeMessage((writer) => writer.head(field, sizeBytes)), ...parts]
+}

@@ -1,0 +1,158 @@
+/**
+ * Writes Protocol Buffers into one growing arena, https://protobuf.dev/programming-guides/encoding/.
+ * By hand, because a span is written on the path of each call and a library wants a tree of objects
+ * first.
+ *
+ *     field = tag (number * 8 + type)  value      type 0 varint, 1 eight bytes, 2 length and bytes
+ *
+ * Numbers of fields are 1 to 15, which take one byte.
+ */
+
+const two32 = 2 ** 32
+/** Up to so many characters a loop is cheaper than a call of Node's encoder. */
+const shortTextLength = 48
+
+/** The value of each hex digit by its character, and -1 for others. */
+const hexValues = Int8Array.from({ length: 128 }, (_, code) =>
+  '0123456789abcdef'.indexOf(String.fromCharCode(code)),
+)
+
+export class ProtobufWriter {
+  #bytes = Buffer.allocUnsafeSlow(1024)
+  #view = new DataView(this.#bytes.buffer)
+  /** Bytes written so far; a smaller one takes back what is behind it. */
+  length = 0
+
+  /** What was written, valid until the next write. */
+  bytes(): Buffer {
+    return this.#bytes.subarray(0, this.length)
+  }
+
+  /** Begins a message as a field; {@link close} takes what it returns. */
+  open(field: number): number {
+    const at = this.#claim(2)
+    this.#bytes[at] = field * 8 + 2
+    return at + 2
+  }
+
+  close(start: number): void {
+    const end = this.length
+    const size = end - start
+    // One byte was left for the length, which is enough for most.
+    if (size >= 128) {
+      const moreBytes = varintBytes(size) - 1
+      this.#claim(moreBytes)
+      this.#bytes.copyWithin(start + moreBytes, start, end)
+    }
+    this.#putVarint(start - 1, size)
+  }
+
+  /** @param value a safe integer; one below zero is an int64. */
+  varint(field: number, value: number): void {
+    const at = this.#claim(11)
+    this.#bytes[at] = field * 8
+    if (value >= 0) {
+      this.length = this.#putVarint(at + 1, value)
+      return
+    }
+    for (let i = 1, rest = value; i < 10; i++, rest = Math.floor(rest / 128)) {
+      this.#bytes[at + i] = rest | 128
+    }
+    this.#bytes[at + 10] = 1
+  }
+
+  double(field: number, value: number): void {
+    const at = this.#claim(9)
+    this.#bytes[at] = field * 8 + 1
+    this.#view.setFloat64(at + 1, value, true)
+  }
+
+  /** `value * factor`, exact also where no number holds it, as the ns since 1970. */
+  fixed64(field: number, value: number, factor = 1): void {
+    const at = this.#claim(9)
+    const high = Math.floor(value / two32)
+    const low = (value - high * two32) * factor
+    this.#bytes[at] = field * 8 + 1
+    this.#view.setUint32(at + 1, low >>> 0, true)
+    this.#view.setUint32(at + 5, high * factor + Math.floor(low / two32), true)
+  }
+
+  /** As UTF-8; half a character becomes U+FFFD. */
+  text(field: number, text: string): void {
+    const { length } = text
+    if (length <= shortTextLength) {
+      const at = this.#claim(2 + length)
+      const bytes = this.#bytes
+      let all = 0
+      for (let i = 0; i < length; i++) all |= bytes[at + 2 + i] = text.charCodeAt(i)
+      bytes[at] = field * 8 + 2
+      bytes[at + 1] = length
+      if (all < 128) return
+      this.length = at
+    }
+    const start = this.open(field)
+    this.utf8(text)
+    this.close(start)
+  }
+
+  /** The bytes that pairs of small hex digits stand for; false, and nothing, for another text. */
+  hex(field: number, digits: string): boolean {
+    const size = digits.length >> 1
+    const at = this.#claim(2 + size)
+    const bytes = this.#bytes
+    let all = 0
+    for (let i = 0; i < size; i++) {
+      const high = hexValues[digits.charCodeAt(2 * i)] ?? -1
+      all |= bytes[at + 2 + i] = (high << 4) | (hexValues[digits.charCodeAt(2 * i + 1)] ?? -1)
+    }
+    bytes[at] = field * 8 + 2
+    bytes[at + 1] = size
+    if (all < 0) this.length = at
+    return all >= 0
+  }
+
+  /** Begins a field of a known size, whose bytes the caller puts behind. */
+  head(field: number, sizeBytes: number): void {
+    const at = this.length
+    this.varint(field, sizeBytes)
+    this.#bytes[at] = field * 8 + 2
+  }
+
+  /** Appends a text that is no field. */
+  utf8(text: string): void {
+    const at = this.#claim(3 * text.length)
+    this.length = at + this.#bytes.write(text, at)
+  }
+
+  #putVarint(at: number, value: number): number {
+    for (; value >= 128; value = Math.floor(value / 128)) this.#bytes[at++] = value | 128
+    this.#bytes[at] = value
+    return at + 1
+  }
+
+  /** Takes the next `size` bytes, and returns where they begin. */
+  #claim(size: number): number {
+    const at = this.length
+    this.length = at + size
+    if (at + size > this.#bytes.length) this.#grow()
+    return at
+  }
+
+  #grow(): void {
+    const grown = Buffer.allocUnsafeSlow(2 * this.length)
+    grown.set(this.#bytes)
+    this.#bytes = grown
+    this.#view = new DataView(grown.buffer)
+  }
+}
+
+/** The bytes that `write` writes. */
+export function encodeMessage(write: (writer: ProtobufWriter) => void): Buffer {
+  const writer = new ProtobufWriter()
+  write(writer)
+  return writer.bytes()
+}
+
+function varintBytes(value: number): number {
+  return Math.ceil((32 - Math.clz32(value)) / 7)
+}
