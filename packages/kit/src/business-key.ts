@@ -19,6 +19,6 @@ export function withBusinessKey<Result>(key: string, work: () => Result): Result
 }
 
 /** The business key of the running request; undefined when nobody has set one. */
-export function currentBusinessKey(): string | undefined {
-  return currentContext().baggage?.[baggageName]
+export function currentBusinessKey(context = currentContext()): string | undefined {
+  return context.baggage?.[baggageName]
 }

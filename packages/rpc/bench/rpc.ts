@@ -17,7 +17,7 @@ const inFlight = 64
 
 const titles: Readonly<Record<SystemName, string>> = {
   settee: 'settee',
-  traced: 'settee, every call traced',
+  traced: 'settee, everything observed',
   bolt: 'raw echo, Bolt frames',
   raw: 'raw echo, length and bytes',
   'grpc-js': '@grpc/grpc-js',

@@ -89,7 +89,7 @@ const registryKey = Symbol('registry client')
 
 function createSharedServer(house: House, config: Config<typeof settings>): Shared<RpcServer> {
   const { host, port, advertise, 'drain-limit': drainLimitMs } = config
-  const { identity, clock, tracer, log, allowRemote } = house
+  const { identity, clock, tracer, meter, log, allowRemote } = house
   const server = createRpcServer({
     application: identity.name,
     identity,
@@ -101,6 +101,7 @@ function createSharedServer(house: House, config: Config<typeof settings>): Shar
     drainLimitMs,
     clock,
     tracer,
+    meter,
     log: log.component('rpc'),
   })
   const part = {
@@ -114,13 +115,14 @@ function createSharedServer(house: House, config: Config<typeof settings>): Shar
 }
 
 function createSharedClient(house: House): Shared<RpcClient> {
-  const { identity, clock, random, tracer, log } = house
+  const { identity, clock, random, tracer, meter, log } = house
   const value = createRpcClient({
     application: identity.name,
     registry: registryOf(house),
     clock,
     random,
     tracer,
+    meter,
     log: log.component('rpc'),
   })
   return { value, part: { stop: async () => value.close() } }

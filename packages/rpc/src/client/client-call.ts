@@ -21,14 +21,21 @@ import {
 } from '@settee/bolt'
 import { formatSpan, isSetteeError, messageOf, SetteeError, type RequestContext } from '@settee/kit'
 import { describeUnsendable, markFailureOfCall, messageRange, rpcError } from '../errors.ts'
+import type { MethodMetrics } from '../metrics.ts'
 import { cancelTemplate, errorHeader, xidHeader } from '../protocol.ts'
+
+export interface CalledMethod {
+  /** Service and method, for messages. */
+  readonly where: string
+  readonly metrics?: MethodMetrics
+}
 
 export class ClientCall extends BoltCall {
   readonly template: RequestTemplate
   readonly timeoutMs: number
   content: unknown
   readonly #context: RequestContext
-  readonly #where: string
+  readonly #method: CalledMethod
   /** Of the promise that waits for the answer. */
   resolve: (value: unknown) => void = ignore
   #reject: (error: SetteeError) => void = ignore
@@ -38,14 +45,14 @@ export class ClientCall extends BoltCall {
     content: unknown,
     timeoutMs: number,
     context: RequestContext,
-    where: string,
+    method: CalledMethod,
   ) {
     super()
     this.template = template
     this.content = content
     this.timeoutMs = timeoutMs
     this.#context = context
-    this.#where = where
+    this.#method = method
   }
 
   /** The answer; called once, before the call is sent. */
@@ -80,13 +87,16 @@ export class ClientCall extends BoltCall {
     } else if (frame.headerStart !== frame.contentStart && isFailure(frame)) {
       this.#fail(frame)
     } else {
-      this.#context.span?.set('rpc.response.size', frame.contentEnd - frame.contentStart)
+      const sizeBytes = frame.contentEnd - frame.contentStart
+      this.#context.span?.set('rpc.response.size', sizeBytes)
+      this.#method.metrics?.receivedBytes.record(sizeBytes)
       this.resolve(this.template.codec.decode(frame.bytes, frame.contentStart, frame.contentEnd))
     }
   }
 
   onFailure(error: SetteeError): void {
-    this.reject(this.wasSent ? explainLoss(error, this.#where) : explainUnsent(error, this.#where))
+    const { where } = this.#method
+    this.reject(this.wasSent ? explainLoss(error, where) : explainUnsent(error, where))
   }
 
   /** What is done with the request behind the call must not change the call. */
@@ -114,7 +124,7 @@ export class ClientCall extends BoltCall {
 /** Tells the provider that nobody waits for a call any more. */
 export class CancelCall extends ClientCall {
   constructor(requestId: number, timeoutMs: number) {
-    super(cancelTemplate, requestId, timeoutMs, {}, 'the cancellation')
+    super(cancelTemplate, requestId, timeoutMs, {}, { where: 'the cancellation' })
   }
 }
 

@@ -20,6 +20,8 @@ import {
   type AnyMethod,
   type BackoffOptions,
   type Clock,
+  type Counter,
+  type Meter,
   type OptionNames,
   type Random,
   type RequestContext,
@@ -38,8 +40,9 @@ import {
   markRetries,
   rpcError,
 } from '../errors.ts'
+import { countRetries, describeCall, MethodMetrics } from '../metrics.ts'
 import type { MethodTemplates } from '../protocol.ts'
-import { CancelCall, ClientCall } from './client-call.ts'
+import { CancelCall, ClientCall, type CalledMethod } from './client-call.ts'
 import type { Endpoint } from './endpoint.ts'
 import type { Providers } from './providers.ts'
 import type { RetryBudget } from './retry-budget.ts'
@@ -66,6 +69,7 @@ export interface MethodCallerOptions {
   readonly clock: Clock
   readonly random: Random
   readonly tracer: Tracer
+  readonly meter: Meter
   readonly maxAttempts: number
   readonly backoff: BackoffOptions
   readonly connectWaitMs: number
@@ -90,30 +94,54 @@ const failuresToReach: ReadonlySet<string> = new Set([
   'SETTEE_RPC_UNREACHABLE',
 ])
 
-export class MethodCaller {
+export class MethodCaller implements CalledMethod {
+  readonly where: string
+  readonly metrics: MethodMetrics
+  readonly #retries: Counter
   readonly #options: MethodCallerOptions
   readonly #mustFollow: boolean
 
   constructor(options: MethodCallerOptions) {
+    const { meter, clock, where } = options
     this.#options = options
+    this.where = where
+    this.metrics = new MethodMetrics(meter, clock, 'client', where)
+    this.#retries = countRetries(meter, where)
     const { isIdempotent, responseSchema } = options.method
     this.#mustFollow = isIdempotent || responseSchema !== undefined
   }
 
   readonly call = (request: unknown, options?: CallOptions): Promise<unknown> => {
-    const { method, where, tracer } = this.#options
+    const { method, where, tracer, clock } = this.#options
     const context = currentContext()
     const span = tracer.open('client', where, context.span)
     const traced = span === undefined ? context : { ...context, span }
-    const answer = traceWork(span, this.#start(request, options, traced))
+    if (span !== undefined) describeCall(span, context)
+    const nowMs = clock.monotonic()
+    let answer = this.#start(request, options, traced, nowMs)
+    if (span !== undefined || this.metrics.isOn) answer = this.#measure(answer, span, nowMs)
     // Nobody awaits a message.
     return method.isOneway ? answer : trackWork(where, answer, context)
+  }
+
+  #measure(answer: Promise<unknown>, span: Span | undefined, startMs: number): Promise<unknown> {
+    return answer.then(
+      (value) => {
+        this.metrics.end(span, startMs)
+        return value
+      },
+      (error: unknown) => {
+        this.metrics.end(span, startMs, error)
+        throw error
+      },
+    )
   }
 
   #start(
     request: unknown,
     options: CallOptions | undefined,
     context: RequestContext,
+    nowMs: number,
   ): Promise<unknown> {
     if (options !== undefined) {
       try {
@@ -122,8 +150,7 @@ export class MethodCaller {
         return Promise.reject(error)
       }
     }
-    const { clock, method, providers } = this.#options
-    const nowMs = clock.monotonic()
+    const { method, providers } = this.#options
     const timeoutMs = options?.timeoutMs ?? method.timeoutMs
     const signal = options?.signal ?? undefined
     // What is below the range is a deadline that has passed, and is said to be one.
@@ -152,7 +179,8 @@ export class MethodCaller {
     for (let failures = 1; ; failures++) {
       try {
         const attempt = failures === 1 ? wish.context : this.#openRepeat(wish, failures)
-        const value = await this.#attemptOnce(wish, attempt, avoid)
+        const answer = this.#attemptOnce(wish, attempt, avoid)
+        const value = await (failures === 1 ? answer : traceWork(attempt.span, answer))
         if (method.responseSchema === undefined) return value
         return await checkShape(method.responseSchema, value, 'SETTEE_RPC_BAD_RESULT', where)
       } catch (error) {
@@ -176,6 +204,7 @@ export class MethodCaller {
   /** The context of another attempt, which has a span of its own below that of the call. */
   #openRepeat({ context }: Wish, attempt: number): RequestContext {
     const { tracer, where } = this.#options
+    this.#retries.add()
     const span = context.span && tracer.open('client', where, context.span)
     span?.set('rpc.resend_count', attempt - 1)
     return span === undefined ? context : { ...context, span }
@@ -197,8 +226,7 @@ export class MethodCaller {
     const nowMs = clock.monotonic()
     const call = this.#createCall(wish.request, context, wish.deadlineMs - nowMs, endpoint)
     wish.running = { call, endpoint }
-    const answer = this.#send(call, endpoint, nowMs)
-    return await (context === wish.context ? answer : traceWork(context.span, answer))
+    return await this.#send(call, endpoint, nowMs)
   }
 
   #attemptUntilAborted(wish: Wish, signal: AbortSignal): Promise<unknown> {
@@ -253,11 +281,11 @@ export class MethodCaller {
     leftMs: number,
     endpoint: Endpoint,
   ): ClientCall {
-    const { templates, where } = this.#options
-    const { settee, sofa } = templates
+    const { settee, sofa } = this.#options.templates
     const template = endpoint.isSettee ? settee : sofa
-    if (context.span !== undefined) tellCall(context.span, context, endpoint)
-    return new ClientCall(template, request, Math.ceil(leftMs), context, where)
+    context.span?.set('server.address', endpoint.host)
+    context.span?.set('server.port', endpoint.port)
+    return new ClientCall(template, request, Math.ceil(leftMs), context, this)
   }
 
   #send(call: ClientCall, endpoint: Endpoint, nowMs: number): Promise<unknown> {
@@ -275,13 +303,6 @@ export class MethodCaller {
     }
     return answer
   }
-}
-
-function tellCall(span: Span, { xid }: RequestContext, { host, port }: Endpoint): void {
-  span.set('rpc.system', 'sofarpc')
-  span.set('server.address', host)
-  span.set('server.port', port)
-  if (xid !== undefined) span.set('xid', xid)
 }
 
 function noTimeLeft(where: string): SetteeError {

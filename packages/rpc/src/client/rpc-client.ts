@@ -8,6 +8,7 @@ import {
   numberOptions,
   processLogger,
   systemClock,
+  silentMeter,
   silentTracer,
   systemRandom,
   type AnyMethod,
@@ -19,6 +20,7 @@ import {
   type OptionNames,
   type Random,
   type SetteeError,
+  type Meter,
   type Tracer,
 } from '@settee/kit'
 import type { RegistryClient, Subscription } from '@settee/registry'
@@ -52,6 +54,8 @@ export interface RpcClientOptions {
   readonly random?: Random
   /** Gets a span for each call. Default: none. */
   readonly tracer?: Tracer
+  /** Gets times, sizes and failures of each method. Default: none. */
+  readonly meter?: Meter
   /** Told of addresses that are none. Default: warnings of the process. */
   readonly log?: Logger
 }
@@ -94,6 +98,7 @@ export interface RpcClient {
  */
 export function createRpcClient(options: RpcClientOptions): RpcClient {
   const { application, clock = systemClock, random = systemRandom, tracer = silentTracer } = options
+  const ports = { clock, random, tracer, meter: options.meter ?? silentMeter }
   const { balancing, maxFrameBytes, ...limits } = readLimits(options)
   const wheel = new TimerWheel({ clock })
   const { warn } = options.log ?? processLogger.component('rpc')
@@ -144,9 +149,7 @@ export function createRpcClient(options: RpcClientOptions): RpcClient {
           templates: createMethodTemplates({ application, serviceName, methodName, isOneway }),
           providers: service.providersOf(methodName),
           retryBudget: service.retryBudget,
-          clock,
-          random,
-          tracer,
+          ...ports,
           ...limits,
         })
         client[methodName] = caller.call
@@ -182,6 +185,7 @@ const optionNames: OptionNames<RpcClientOptions> = {
   clock: true,
   random: true,
   tracer: true,
+  meter: true,
   log: true,
 }
 

@@ -22,6 +22,7 @@ import {
   portRange,
   processLogger,
   runRequest,
+  silentMeter,
   silentTracer,
   sleep,
   systemClock,
@@ -35,7 +36,7 @@ import {
   type OptionNames,
   type Service,
   type SetteeError,
-  type Span,
+  type Meter,
   type Tracer,
   PendingWork,
 } from '@settee/kit'
@@ -43,6 +44,7 @@ import type { Publication, RegistryClient } from '@settee/registry'
 import { Listener, TimerWheel, type Connection } from '@settee/wire'
 import { checkShape } from '../check-shape.ts'
 import { badOption, describeUnsendable, messageRange, rpcError } from '../errors.ts'
+import { describeCall, MethodMetrics } from '../metrics.ts'
 import { cancelClass, dataIdOf, encodeMethods, findCodec } from '../protocol.ts'
 import { addressToAnnounce, isOutOfReach, parseAdvertise, type Advertised } from './announcement.ts'
 import { CallRing } from './call-ring.ts'
@@ -90,6 +92,8 @@ export interface RpcServerOptions {
   readonly clock?: Clock
   /** Gets a span for each call. Default: none. */
   readonly tracer?: Tracer
+  /** Gets times, sizes and failures of each method. Default: none. */
+  readonly meter?: Meter
 }
 
 /** What serves a contract: see {@link ServedBy}. */
@@ -124,11 +128,13 @@ const optionNames: OptionNames<RpcServerOptions> = {
   log: true,
   clock: true,
   tracer: true,
+  meter: true,
 }
 
 type Handler = (request: unknown, call: CallInfo) => unknown
 
 interface ServedMethod extends FailedMethod {
+  readonly metrics: MethodMetrics
   readonly handle: (request: unknown, call: ServerCall) => unknown
 }
 
@@ -216,7 +222,14 @@ class BoltRpcServer implements RpcServer {
         throw rpcError('SETTEE_RPC_BAD_CONTRACT', `there is no handler for ${where}`)
       }
       const handle = this.#withValidation(handler, method, where)
-      served.set(methodName, { where, isIdempotent: method.isIdempotent, application, handle })
+      const metrics = new MethodMetrics(
+        this.#options.meter ?? silentMeter,
+        this.#clock,
+        'server',
+        where,
+      )
+      const { isIdempotent } = method
+      served.set(methodName, { where, isIdempotent, application, handle, metrics })
     }
     this.#services.set(serviceName, served)
     if (this.#isStarted) this.#announce(serviceName)
@@ -438,12 +451,16 @@ class BoltRpcServer implements RpcServer {
 
   #run(method: ServedMethod, request: unknown, call: ServerCall): void {
     this.#runningCount++
-    const span = this.#tracer.open('server', method.where, call.context.span)
-    if (span !== undefined && span !== call.context.span) {
-      call.context = { ...call.context, span }
-      tellCall(span, call)
+    const { context, sizeBytes } = call
+    const span = this.#tracer.open('server', method.where, context.span)
+    if (span !== undefined && span !== context.span) {
+      context.span = span
+      describeCall(span, context)
+      span.set('client.address', call.remoteAddress)
+      span.set('rpc.request.size', sizeBytes)
     }
-    const { context } = call
+    call.arrivalMs = this.#readArrival()
+    method.metrics.receivedBytes.record(sizeBytes)
     const pending = context.xid === undefined ? undefined : new PendingWork(context)
     let result: unknown
     try {
@@ -466,14 +483,16 @@ class BoltRpcServer implements RpcServer {
 
   #settle(method: ServedMethod, call: ServerCall, outcome: unknown, hasFailed: boolean): void {
     this.#runningCount--
-    call.context.span?.end(hasFailed ? outcome : undefined)
+    // Also `undefined` can be thrown.
+    let failure: unknown = hasFailed ? (outcome ?? null) : undefined
     try {
       if (hasFailed) this.#fail(method, call, outcome)
-      else this.#succeed(method, call, outcome)
+      else failure = this.#succeed(method, call, outcome)
     } catch (error) {
       // The caller does not read its answers; without the connection it knows that one is lost.
       call.hangUp(error)
     }
+    method.metrics.end(call.context.span, call.arrivalMs, failure)
     if (this.#runningCount === 0) this.#onIdle?.()
   }
 
@@ -483,15 +502,18 @@ class BoltRpcServer implements RpcServer {
     call.fail(callWithContext(call.context, explain))
   }
 
-  #succeed(method: ServedMethod, call: ServerCall, result: unknown): void {
+  /** Returns why the result could not be sent. */
+  #succeed(method: ServedMethod, call: ServerCall, result: unknown): SetteeError | undefined {
     try {
       call.succeed(result)
+      return undefined
     } catch (error) {
       // Nothing has left yet: the caller is told instead of waiting for its timeout.
       const message = `${method.where}: ${describeUnsendable(error, 'result')}`
       const failure = rpcError('SETTEE_RPC_BAD_RESULT', message, { cause: error })
       callWithContext(call.context, () => this.#tell(failure))
       call.fail(encodeFailure(failure, this.#tell))
+      return failure
     }
   }
 
@@ -509,13 +531,6 @@ class BoltRpcServer implements RpcServer {
       this.#log.warn(`onWarning failed: ${messageOf(failure)}`)
     }
   }
-}
-
-function tellCall(span: Span, { context: { xid }, remoteAddress, sizeBytes }: ServerCall): void {
-  span.set('rpc.system', 'sofarpc')
-  span.set('client.address', remoteAddress)
-  span.set('rpc.request.size', sizeBytes)
-  if (xid !== undefined) span.set('xid', xid)
 }
 
 function cancel(frame: BoltFrame, { running }: Caller): void {

@@ -71,9 +71,14 @@ export const requestHeaders: readonly HeaderKey[] = [
 /** Length of a message that fits into the smallest frame that can be allowed, in characters. */
 const shortMessageLength = 200
 
+/** A context until the handler sees it; a copy for each field would cost as much as the call. */
+type ArrivingContext = { -readonly [Key in keyof RequestContext]: RequestContext[Key] }
+
 export class ServerCall extends RingEntry implements CallInfo, BoltAnswer {
   readonly requestId: number
-  context: RequestContext
+  readonly context: ArrivingContext
+  /** In ms of {@link Clock.monotonic}. */
+  arrivalMs = 0
   readonly expectsAnswer: boolean
   /** Of its content. */
   readonly sizeBytes: number
@@ -216,17 +221,13 @@ export function readContext(
   const trace = headers.text(sofaHeader.traceContext)
   const span = trace === undefined ? readOlderSpan(headers) : parseSpan(trace)
   const hasDeadline = frame.expectsAnswer && frame.timeoutMs > 0
-  const deadline = hasDeadline
+  const context: ArrivingContext = hasDeadline
     ? { deadlineMs: arrivalMs + frame.timeoutMs, [servedRequest]: {} }
     : {}
-  // The rule, and cheaper than the spreads below.
-  if (xid === undefined && span === undefined && !headers.hasPrefixed) return deadline
-  return {
-    ...deadline,
-    ...(xid !== undefined && { xid }),
-    ...(span !== undefined && { span }),
-    ...(headers.hasPrefixed && { baggage: readBaggage(frame) }),
-  }
+  if (span !== undefined) context.span = span
+  if (xid !== undefined) context.xid = xid
+  if (headers.hasPrefixed) context.baggage = readBaggage(frame)
+  return context
 }
 
 /** As SOFARPC before 5.1 sends it, and any of them that does not know whom it calls. */

@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { reportReady } from '@settee/bench'
+import { reportReady } from './harness.ts'
 
 const server = createServer((request, response) => {
   request.resume().on('end', () => response.end('{}'))
