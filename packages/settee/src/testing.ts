@@ -97,4 +97,6 @@ const inMemory = [
   '--observe.port=0',
   '--registry.push-pause=0',
   '--registry.warm-up=0',
+  // The thread of the traces ends in real time, in which hours pass here.
+  '--stop-limit=24h',
 ]
