@@ -19,6 +19,9 @@ export interface Clock {
 /** Longest delay that setTimeout honours; a longer one would fire at once. */
 const longestDelayMs = 2 ** 31 - 1
 
+/** The global is a getter, which would be called each time. */
+const { performance } = globalThis
+
 /** The machine's own clock. */
 export const systemClock: Clock = {
   now: Date.now,

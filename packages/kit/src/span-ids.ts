@@ -13,29 +13,9 @@
  */
 import type { Span } from './tracer.ts'
 
-/** Paths of which the hash is kept, and their longest; a service has the same few in every trace. */
-const maxKnownPaths = 4096
-const maxKnownLength = 12
-
-const hashClient = createPathHash('')
-const hashServer = createPathHash('|s')
-
-function createPathHash(suffix: string): (path: string) => string {
-  const known = new Map<string, string>()
-  return (path) => {
-    if (path.length > maxKnownLength) return hashText(path + suffix)
-    let hash = known.get(path)
-    if (hash === undefined) {
-      if (known.size === maxKnownPaths) known.clear()
-      known.set(path, (hash = hashText(path + suffix)))
-    }
-    return hash
-  }
-}
-
 /** 16 hex digits for a span, whatever its kind. */
 export function spanIdOf({ id, kind }: Pick<Span, 'id' | 'kind'>): string {
-  return kind === 'server' ? hashServer(id) : clientSpanId(id)
+  return kind === 'server' ? hashText(`${id}|s`) : clientSpanId(id)
 }
 
 /** The path above; empty for the first. */
@@ -51,7 +31,7 @@ export function pathBelow(spanId: string): string {
 
 /** The id of a client, which Zipkin gives to both sides of a call. */
 export function clientSpanId(id: string): string {
-  if (id === '0' || id.includes('.')) return hashClient(id)
+  if (id === '0' || id.includes('.')) return hashText(id)
   return BigInt.asUintN(64, BigInt(id)).toString(16).padStart(16, '0')
 }
 

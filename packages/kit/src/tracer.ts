@@ -24,6 +24,8 @@ export class Span {
   readonly isSampled: boolean
   /** What else peers with SOFATracer let travel with the trace, as they wrote it: `name=value&`. */
   readonly baggage: string
+  /** How long it took, in ms; -1 before its end, and where nobody records. */
+  durationMs = -1
   #childCount = 0
 
   constructor(

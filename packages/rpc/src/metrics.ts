@@ -44,7 +44,8 @@ export class MethodMetrics {
   end(span: Span | undefined, startMs: number, error?: unknown): void {
     span?.end(error)
     if (!this.isOn) return
-    this.#seconds.record((this.#clock.monotonic() - startMs) / 1000, span)
+    const knownMs = span?.durationMs ?? -1
+    this.#seconds.record((knownMs < 0 ? this.#clock.monotonic() - startMs : knownMs) / 1000, span)
     if (error !== undefined) this.#failures.add()
   }
 }

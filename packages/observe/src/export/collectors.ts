@@ -51,19 +51,30 @@ async function findStore({ controlPlane, parts }: House): Promise<string> {
 }
 
 /** Resolves with the status. Not by `fetch`, which copies the body and takes long to load. */
-export function post(url: URL, type: string, authorization: Secret, body: Buffer): Promise<number> {
+export function post(
+  url: URL,
+  type: string,
+  authorization: Secret,
+  body: readonly Buffer[],
+): Promise<number> {
   const send = url.protocol === 'https:' ? process.getBuiltinModule('node:https').request : request
   const headers = {
     'content-type': type,
+    'content-length': body.reduce((sum, { length }) => sum + length, 0),
     ...(!authorization.isEmpty && { authorization: authorization.reveal() }),
   }
   return new Promise((resolve, reject) => {
     const sent = send(url, { method: 'POST', headers }, (answer) => {
-      answer.resume().on('close', () => resolve(answer.statusCode!))
+      answer.resume().on('close', () => {
+        // The caller writes into the body again.
+        if (!sent.writableFinished) sent.destroy()
+        resolve(answer.statusCode!)
+      })
     })
     const giveUp = (): void => void sent.destroy(new Error(`no answer in ${requestTimeoutMs} ms`))
     const timer = setTimeout(giveUp, requestTimeoutMs)
     sent.on('error', reject).on('close', () => clearTimeout(timer))
-    sent.end(body)
+    for (const part of body) sent.write(part)
+    sent.end()
   })
 }

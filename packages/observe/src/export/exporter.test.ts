@@ -86,10 +86,10 @@ function decode(body: Buffer): TraceSpan[] {
 test('a full batch leaves without a pause, and the rest at the stop', async (t) => {
   const { record, until, bodies, heads, exporter, spans, said, clock } = await start(t)
   assert.equal(clock.pendingCount, 0)
-  record(10_000)
+  record(20_000)
   await until(() => bodies.length === 2, 0)
   await exporter.stop()
-  assert.equal(spans().length, 10_000)
+  assert.equal(spans().length, 20_000)
   assert.deepEqual(heads, Array(3).fill('/gateway/v1/traces Basic a'))
   assert.deepEqual([said, clock.pendingCount], [[], 0])
 })
@@ -197,7 +197,9 @@ test('any attributes arrive as they were, under any id of a trace', async (t) =>
   const text = fc.oneof(fc.string(), fc.string({ unit: 'binary', maxLength: 100, size: 'max' }))
   const fraction = fc.double({ noNaN: true, noDefaultInfinity: true }).filter((one) => one !== 0)
   const value = fc.oneof(text, fc.boolean(), fc.maxSafeInteger(), fraction)
-  const all = fc.sample(fc.dictionary(text, value), { seed: 1, numRuns: 300 })
+  // What comes again is not written anew.
+  const often = <Value>(any: fc.Arbitrary<Value>) => fc.oneof(any, fc.constantFrom('a', 'bc'))
+  const all = fc.sample(fc.dictionary(often(text), often(value)), { seed: 1, numRuns: 300 })
   for (const [i, attributes] of all.entries()) {
     const above = parseSpan(`tcid=${'aZ'[i % 2]!.repeat(30 + (i % 3))}&spid=0`)
     const span = recorder.open('server', 'a', above)

@@ -30,8 +30,8 @@ export interface Signal<Item> {
   readonly contentType: string
   /** @param originMs ms since 1970 at which {@link Clock.monotonic} was 0. */
   readonly write: (writer: ProtobufWriter, item: Item, originMs: number) => void
-  /** The body of a request, as a copy, from what `write` has written. */
-  readonly wrap: (records: Buffer) => Buffer
+  /** The parts of a body around what `write` has written. */
+  readonly wrap: (records: Buffer) => readonly Buffer[]
 }
 
 export interface ExporterOptions {
@@ -46,13 +46,14 @@ export interface ExporterOptions {
 }
 
 interface Batch {
-  readonly body: Buffer
+  readonly writer: ProtobufWriter
   readonly count: number
 }
 
 /** Longest time for which an item waits for others, in ms. */
 const pauseMs = 500
-const batchBytes = 256 * 1024
+/** With the item that fills it, it fits an arena of 512 KiB. */
+const batchBytes = 500_000
 const backoff = { minMs: 500, maxMs: 10_000 }
 /** Fewer are a restart, and no news. */
 const failuresToTell = 3
@@ -68,7 +69,9 @@ export class Exporter<Item> {
   readonly #signal: Signal<Item>
   readonly #options: ExporterOptions
   readonly #dropped: Counter
-  readonly #writer = new ProtobufWriter()
+  #writer = new ProtobufWriter()
+  /** Of the last batch that has left: a new arena for each would keep the garbage collector busy. */
+  #spare: ProtobufWriter | undefined
   readonly #queue: Batch[] = []
   #roomBytes: number
   #openCount = 0
@@ -132,9 +135,10 @@ export class Exporter<Item> {
 
   #seal(): void {
     if (this.#openCount === 0) return
-    const body = this.#signal.wrap(this.#writer.bytes())
-    this.#queue.push({ body, count: this.#openCount })
-    this.#roomBytes -= body.length
+    this.#queue.push({ writer: this.#writer, count: this.#openCount })
+    this.#roomBytes -= this.#writer.length
+    this.#writer = this.#spare ?? new ProtobufWriter()
+    this.#spare = undefined
     this.#writer.length = 0
     this.#openCount = 0
   }
@@ -175,17 +179,18 @@ export class Exporter<Item> {
 
   async #sendFirst(): Promise<void> {
     const { collector } = this.#options
-    const { name, path, contentType } = this.#signal
-    const { body, count } = this.#queue[0]!
+    const { name, path, contentType, wrap } = this.#signal
+    const { writer, count } = this.#queue[0]!
     const status = await callWithContext(untraced, async () => {
       const url = new URL(`${await collector.findUrl(this.#failures)}/${path}`)
-      return post(url, contentType, collector.authorization, body)
+      return post(url, contentType, collector.authorization, wrap(writer.bytes()))
     })
     // Jaeger and Tempo know traces alone, and who names them expects no more.
     const isDone = status < 300 || (status === 404 && name !== 'traces')
     if (!isDone && !refusals.has(status)) throw new Error(explainStatus(status))
     this.#queue.shift()
-    this.#roomBytes += body.length
+    this.#roomBytes += writer.length
+    this.#spare = writer
     if (!isDone) {
       this.#dropped.add(count)
       this.#tellTrouble(explainStatus(status))

@@ -23,11 +23,7 @@ export function writeOtlpSpan(writer: ProtobufWriter, span: RecordedSpan, origin
   const { traceId, startMs, error } = span
   // Ours and those of W3C are wide as they are.
   if (traceId.length !== 32 || !writer.hex(1, traceId)) writer.hex(1, wideTraceId(traceId))
-  writer.hex(2, spanIdOf(span))
-  const parentId = parentSpanIdOf(span)
-  if (parentId !== '') writer.hex(4, parentId)
-  writer.text(5, nameOfSpan(span))
-  writer.varint(6, kinds.indexOf(span.kind) + 1)
+  writePlace(writer, span)
   writeTime(writer, 7, originMs + startMs)
   writeTime(writer, 8, originMs + startMs + span.durationMs)
   eachAttribute(span, writer, writeSpanAttribute)
@@ -38,8 +34,50 @@ export function writeOtlpSpan(writer: ProtobufWriter, span: RecordedSpan, origin
   writer.close(status)
 }
 
+/**
+ * A span is mostly as the last of its name was, and an attribute often is: then its bytes are used
+ * again.
+ */
+interface Written {
+  value: AttributeValue | undefined
+  form: number
+  readonly bytes: Int32Array
+}
+const maxKnownNames = 1024
+const places = new Map<string, Written>()
+const attributes = new Map<string, Written>()
+
+function lastOf(known: Map<string, Written>, name: string): Written {
+  let last = known.get(name)
+  if (last === undefined) {
+    if (known.size === maxKnownNames) known.clear()
+    known.set(name, (last = { value: undefined, form: 0, bytes: new Int32Array(32) }))
+  }
+  return last
+}
+
+function writePlace(writer: ProtobufWriter, span: RecordedSpan): void {
+  const name = nameOfSpan(span)
+  const kind = kinds.indexOf(span.kind) + 1
+  const form = 4 * kind + (span.isShared ? 2 : 0) + (span.isBelowServer ? 1 : 0)
+  const last = lastOf(places, name)
+  if (last.value === span.id && last.form === form) return writer.repeat(last.bytes)
+  const start = writer.length
+  writer.hex(2, spanIdOf(span))
+  const parentId = parentSpanIdOf(span)
+  if (parentId !== '') writer.hex(4, parentId)
+  writer.text(5, name)
+  writer.varint(6, kind)
+  last.form = form
+  last.value = writer.keep(start, last.bytes) ? span.id : undefined
+}
+
 function writeSpanAttribute(writer: ProtobufWriter, name: string, value: AttributeValue): void {
+  const last = lastOf(attributes, name)
+  if (last.value === value) return writer.repeat(last.bytes)
+  const start = writer.length
   writeAttribute(writer, 9, name, value)
+  if (writer.keep(start, last.bytes)) last.value = value
 }
 
 /** The id of the span above; empty for the first of a trace. */

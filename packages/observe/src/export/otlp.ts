@@ -22,11 +22,11 @@ export function otlpSignal<Item>(
     path: `v1/${name}`,
     contentType: 'application/x-protobuf',
     write(writer, item, originMs) {
-      const record = writer.open(2)
+      const record = writer.open(2, 2)
       writeRecord(writer, item, originMs)
       writer.close(record)
     },
-    wrap: (records) => Buffer.concat(inField(1, [resource, ...inField(2, [scope, records])])),
+    wrap: (records) => inField(1, [resource, ...inField(2, [scope, records])]),
   }
 }
 

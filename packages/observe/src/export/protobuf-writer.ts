@@ -28,23 +28,46 @@ export class ProtobufWriter {
     return this.#bytes.subarray(0, this.length)
   }
 
-  /** Begins a message as a field; {@link close} takes what it returns. */
-  open(field: number): number {
-    const at = this.#claim(2)
+  /**
+   * Begins a message as a field; {@link close} takes what it returns.
+   * @param lengthBytes left for its length: 1 up to 127 bytes. A wrong guess moves the message.
+   */
+  open(field: number, lengthBytes = 1): number {
+    const at = this.#claim(1 + lengthBytes)
     this.#bytes[at] = field * 8 + 2
-    return at + 2
+    this.#bytes[at + 1] = lengthBytes
+    return at + 1
   }
 
-  close(start: number): void {
+  close(lengthAt: number): void {
+    const start = lengthAt + this.#bytes[lengthAt]!
     const end = this.length
     const size = end - start
-    // One byte was left for the length, which is enough for most.
-    if (size >= 128) {
-      const moreBytes = varintBytes(size) - 1
-      this.#claim(moreBytes)
-      this.#bytes.copyWithin(start + moreBytes, start, end)
+    const rightStart = lengthAt + (size < 128 ? 1 : Math.ceil((32 - Math.clz32(size)) / 7))
+    if (rightStart !== start) {
+      this.#claim(rightStart - start)
+      this.#bytes.copyWithin(rightStart, start, end)
     }
-    this.#putVarint(start - 1, size)
+    this.#putVarint(lengthAt, size)
+  }
+
+  /** Keeps what was written from `start` on, if it fits, to {@link repeat} it. */
+  keep(start: number, kept: Int32Array): boolean {
+    const size = this.length - start
+    if (size > 4 * (kept.length - 1)) return false
+    this.length = this.#claim(3)
+    kept[0] = size
+    for (let i = 0; i < size; i += 4) kept[1 + (i >> 2)] = this.#view.getInt32(start + i, true)
+    return true
+  }
+
+  /** Four bytes a step, where encoding takes several steps a byte. */
+  repeat(kept: Int32Array): void {
+    const size = kept[0]!
+    const at = this.#claim(size + 3)
+    const view = this.#view
+    for (let i = 0; i < size; i += 4) view.setInt32(at + i, kept[1 + (i >> 2)]!, true)
+    this.length = at + size
   }
 
   /** @param value a safe integer; one below zero is an int64. */
@@ -125,7 +148,7 @@ export class ProtobufWriter {
   }
 
   #putVarint(at: number, value: number): number {
-    for (; value >= 128; value = Math.floor(value / 128)) this.#bytes[at++] = value | 128
+    for (; value >= 128; value = (value - (value & 127)) / 128) this.#bytes[at++] = value | 128
     this.#bytes[at] = value
     return at + 1
   }
@@ -139,7 +162,7 @@ export class ProtobufWriter {
   }
 
   #grow(): void {
-    const grown = Buffer.allocUnsafeSlow(2 * this.length)
+    const grown = Buffer.allocUnsafeSlow(2 ** Math.ceil(Math.log2(this.length)))
     grown.set(this.#bytes)
     this.#bytes = grown
     this.#view = new DataView(grown.buffer)
@@ -151,8 +174,4 @@ export function encodeMessage(write: (writer: ProtobufWriter) => void): Buffer {
   const writer = new ProtobufWriter()
   write(writer)
   return writer.bytes()
-}
-
-function varintBytes(value: number): number {
-  return Math.ceil((32 - Math.clz32(value)) / 7)
 }

@@ -13,7 +13,7 @@ export function zipkinSignal({ name }: Identity): Signal<RecordedSpan> {
     path: 'api/v2/spans',
     contentType: 'application/json',
     write: (writer, span, originMs) => writer.utf8(`,${formatZipkinSpan(span, name, originMs)}`),
-    wrap: (records) => Buffer.concat([Buffer.from('['), records.subarray(1), Buffer.from(']')]),
+    wrap: (records) => [Buffer.from('['), records.subarray(1), Buffer.from(']')],
   }
 }
 

@@ -44,7 +44,6 @@ export class RecordedSpan extends Span {
   readonly isShared: boolean
   /** In ms of {@link Clock.monotonic}. */
   startMs: number
-  durationMs = -1
   /** What was thrown, when the work has failed. */
   error: unknown
   /** Names and values by turns; a name may be there twice, then the last one counts. */
