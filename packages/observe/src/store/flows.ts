@@ -37,7 +37,9 @@ export function countSpans(counts: FlowCounts, spans: readonly TraceSpan[], trac
     const { service, name, kind } = span
     const system = kind === 'server' || kind === 'internal' ? '' : systemOf(span)
     if (kind === 'server' || kind === 'consumer') {
-      count(counts, keyOf('service', service), span, traceId)
+      // Ends of branches would double the calls of a service, and hide how long they take.
+      const isPhaseTwo = span.attributes['tx.resource'] !== undefined
+      if (!isPhaseTwo) count(counts, keyOf('service', service), span, traceId)
       count(counts, keyOf('call', service, name), span, traceId)
       clients ??= clientsOf(spans)
       const client = clients.get(span.parentId)
@@ -81,11 +83,13 @@ function clientsOf(spans: readonly TraceSpan[]): Map<string, TraceSpan> {
   return clients
 }
 
-/** The database or broker that a span asks, such as `postgresql`; empty when it asks none. */
+/** The database or broker that a span asks, as `postgresql orders`; empty when it asks none. */
 function systemOf({ attributes }: TraceSpan): string {
   const system =
     attributes['db.system.name'] ?? attributes['db.system'] ?? attributes['messaging.system']
-  return system === undefined ? '' : String(system)
+  if (system === undefined) return ''
+  const database = attributes['db.namespace']
+  return database === undefined ? String(system) : `${system} ${database}`
 }
 
 function isStatement({ attributes }: TraceSpan): boolean {

@@ -27,7 +27,7 @@ export class Sampling {
 
   /** @param nowMs on a clock that only runs forward. */
   keeps(traceId: string, spans: readonly TraceSpan[], nowMs: number): boolean {
-    if (spans.some((span) => this.#isRemarkable(span))) return true
+    if (spans.some((span) => this.#isRemarkable(span)) || isUndecided(spans)) return true
     this.#count++
     this.#adapt(nowMs)
     return hashText(traceId) < this.#share * 2 ** 32
@@ -52,4 +52,18 @@ export class Sampling {
     this.#startMs = nowMs
     this.#count = 0
   }
+}
+
+/** A transaction whose end nobody has told yet may time out long after its spans were dropped. */
+function isUndecided(spans: readonly TraceSpan[]): boolean {
+  const begun = spans.filter(
+    ({ name }) => name === 'tx GlobalBegin' || name === 'tx BranchRegister',
+  )
+  if (begun.length === 0) return false
+  const ended = new Set<unknown>()
+  for (const { id, attributes } of spans) {
+    if (attributes['tx.outcome'] !== undefined) ended.add(id).add(attributes['xid'])
+  }
+  // A begin has no xid yet, and is below the span of its transaction.
+  return begun.some(({ parentId, attributes }) => !ended.has(attributes['xid'] ?? parentId))
 }

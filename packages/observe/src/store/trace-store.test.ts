@@ -220,3 +220,21 @@ test('figures of a day come from wider intervals and have the same sums', () => 
   assert.equal(sumOf(1), 0)
   store.close()
 })
+
+test('a transaction that times out long after its spans came is kept whole', () => {
+  const { store, add, pass, find } = open({ tracesPerSecond: 0 })
+  const branch = { name: 'tx BranchRegister', attributes: { xid: 'x' } }
+  const ending = (outcome: string) => ({ attributes: { xid: 'x', 'tx.outcome': outcome } })
+  add(1, branch)
+  add(2, { name: 'tx GlobalBegin', parentId: 'is still open' })
+  add(3, branch)
+  add(3, { name: 'tx GlobalBegin', parentId: add(3, ending('committed')) })
+  pass(300_000)
+  for (const trace of [1, 2]) {
+    add(trace, ending('rolledBack'))
+    pass(30_000)
+    assert.equal(store.trace(idOf(trace))?.spanCount, 2)
+  }
+  assert.ok(!find().includes(3))
+  store.close()
+})

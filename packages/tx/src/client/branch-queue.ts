@@ -81,8 +81,9 @@ export class BranchQueue {
   async #run({ request, requestId, peer }: BranchJob): Promise<void> {
     const place = placeOf(request.applicationData)
     const name = request.type === MessageType.BranchCommit ? 'tx BranchCommit' : 'tx BranchRollback'
-    // Of a branch without a trace nobody could tell to what it belongs.
-    const span = place === undefined ? undefined : this.#tracer.open('server', name, place)
+    // Of a branch without a trace nobody could tell to what it belongs. As a consumer each attempt
+    // gets an id of its own.
+    const span = place === undefined ? undefined : this.#tracer.open('consumer', name, place)
     span?.set('xid', request.xid)
     span?.set('tx.resource', request.resourceId)
     peer.answer(requestId, await endBranch(this.resource, request, span))

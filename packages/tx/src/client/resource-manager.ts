@@ -19,7 +19,6 @@ import {
   runWithContext,
   sleep,
   type SetteeError,
-  type Tracer,
 } from '@settee/kit'
 import type { Long } from '@settee/wire'
 import { badOption, txError } from '../errors.ts'
@@ -258,7 +257,7 @@ export class ResourceManager implements BranchPort {
       skipCheckLock: false,
       lockWaitMs,
       statement,
-      trace: placeOfPhaseTwo(this.#link.tracer),
+      trace: placeOfPhaseTwo(),
     })
     const request: BranchRegisterRequest = {
       type: MessageType.BranchRegister,
@@ -317,13 +316,9 @@ export class ResourceManager implements BranchPort {
 }
 
 /** The coordinator gives it back to whoever ends the branch, in whichever process. */
-function placeOfPhaseTwo(tracer: Tracer): string | undefined {
+function placeOfPhaseTwo(): string | undefined {
   const { span } = currentContext()
-  if (span === undefined) return undefined
-  // The end may come minutes later, and needs something to be below.
-  const place = tracer.open('producer', 'tx PhaseTwo', span)
-  place?.end()
-  return place === undefined ? undefined : formatSpan(place)
+  return span === undefined ? undefined : formatSpan(span)
 }
 
 /** What is left for the request that is being served, in ms. */

@@ -298,11 +298,11 @@ class SeataTx implements Tx {
     work: () => Result | PromiseLike<Result>,
   ): Promise<Result> {
     this.#checkOpen(`"${name}"`, outer)
-    const xid = await this.#manager.begin(joinName(name, currentBusinessKey()), timeoutMs)
     const { span } = outer
-    span?.set('xid', xid)
     const businessKey = currentBusinessKey()
     if (businessKey !== undefined) span?.set('business.key', businessKey)
+    const xid = await this.#manager.begin(joinName(name, businessKey), timeoutMs)
+    span?.set('xid', xid)
     const timesOutAtMs = this.#clock.monotonic() + timeoutMs
     const deadlineMs = Math.min(outer.deadlineMs ?? Infinity, timesOutAtMs)
     const context = { ...outer, xid, deadlineMs }
