@@ -98,8 +98,8 @@ export class WatchedStatement {
     this.#isOver = true
     this.leaveDriver()
     const { clock, metrics } = this.#watch
-    metrics.statement.record((clock.monotonic() - this.#startMs) / 1000)
-    metrics.driver.record(this.#driverMs / 1000)
+    metrics.statement.record((clock.monotonic() - this.#startMs) / 1000, this.#span)
+    metrics.driver.record(this.#driverMs / 1000, this.#span)
     this.#span?.set('at.driver_ms', Math.floor(this.#driverMs * 100) / 100)
     this.#span?.end(error)
   }
@@ -219,7 +219,7 @@ function runStep<Result>(
   const startMs = clock.monotonic()
   const begun = span === undefined ? work() : callWithContext({ ...currentContext(), span }, work)
   return tellEnd(begun, (error) => {
-    seconds.record((clock.monotonic() - startMs) / 1000)
+    seconds.record((clock.monotonic() - startMs) / 1000, span)
     span?.end(error)
   })
 }

@@ -87,7 +87,7 @@ export class RunningProcess implements RunningApp {
 
   async start(): Promise<void> {
     const { journals } = this.#options
-    measureJournal(this.house, journals.journal('changes'))
+    measureJournal(this.house, journals)
     const claims: Service = {
       name: 'state',
       start: async () => refuseForgotten(journals.unclaimed),

@@ -12,7 +12,7 @@
  * A snapshot is due by the growth of the whole log behind a stream's oldest record, so that a quiet
  * stream saves one too, right after a busy one, and does not hold the log back.
  */
-import type { SetteeError } from '@settee/kit'
+import type { Meter, SetteeError } from '@settee/kit'
 import { ByteReader, ByteWriter } from '@settee/wire'
 import { FileJournal } from './file-journal.ts'
 import { resolveOptions, type FileJournalOptions } from './file-journal-options.ts'
@@ -31,6 +31,7 @@ import {
   singleStreamError,
 } from './stream-format.ts'
 import { listIfThere } from './stream-reader.ts'
+import { measureFlushes } from './metrics.ts'
 
 export interface FileJournalGroupOptions extends FileJournalOptions {
   /**
@@ -76,6 +77,10 @@ class FileJournalGroup implements JournalGroup, JournalOwner, SharedLog {
     this.options = resolveOptions(options)
     this.log = new FileJournal(this.options)
     this.#formerDirs = options.formerDirs ?? []
+  }
+
+  measure(meter: Meter): void {
+    this.log.onFlush = measureFlushes(meter)
   }
 
   get leader(): Leader | undefined {

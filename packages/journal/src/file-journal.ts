@@ -27,6 +27,7 @@ import { segmentHeaderBytes } from './segment-header.ts'
 import { writeLeave, writeProof } from './segment.ts'
 import { SegmentSupply, tailOf, type LogTail, type SegmentSupplyOptions } from './segment-supply.ts'
 import { parseSnapshotName, snapshotSize, writeSnapshot, type LogStart } from './snapshot-file.ts'
+import type { OnFlush } from './metrics.ts'
 
 /**
  * A durable log in a directory of its own, for one state machine: put a {@link createReplica} on it.
@@ -48,6 +49,8 @@ export function createFileJournal(options: FileJournalOptions): Journal {
 }
 
 export class FileJournal implements Journal {
+  /** Set by whoever measures. */
+  onFlush: OnFlush | undefined
   readonly #options: Required<FileJournalOptions>
   #state: JournalState = 'closed'
   /** Why it is full. */
@@ -258,9 +261,12 @@ export class FileJournal implements Journal {
 
   async #flushOldest(): Promise<void> {
     const batch = this.#batches.peek()
+    const { clock } = this.#options
+    const startMs = clock.monotonic()
     const isWritten = batch !== undefined && (await this.#writeBatch(batch))
     if (isWritten && this.#state !== 'failed') {
       this.#flushCount++
+      this.onFlush?.(batch, clock.monotonic() - startMs)
       this.#queuedBytes -= batch.length
       this.#durableIndex = batch.lastIndex
       this.#unused = batch

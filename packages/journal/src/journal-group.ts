@@ -9,7 +9,7 @@
  *
  * `createFileJournalGroup` keeps it on the disk, `createMemoryJournalGroup` serves tests.
  */
-import type { Service } from '@settee/kit'
+import type { Meter, Service } from '@settee/kit'
 import { badOption } from './errors.ts'
 import type { Journal, Leader } from './journal.ts'
 
@@ -27,6 +27,8 @@ export interface JournalGroup extends Service {
    * their records and so grows: refuse a start when its modules leave streams behind.
    */
   readonly unclaimed: readonly string[]
+  /** From now on measures time and size of its flushes; absent where nothing is flushed. */
+  measure?(meter: Meter): void
 }
 
 /** Where there is nobody else to lead. */

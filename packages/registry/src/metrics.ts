@@ -1,5 +1,5 @@
 /** What the registry measures. */
-import type { Meter } from '@settee/kit'
+import type { Histogram, Meter } from '@settee/kit'
 import type { Datum, RegistryServer } from './server.ts'
 
 export function measureRegistry(meter: Meter, server: RegistryServer): void {
@@ -28,4 +28,12 @@ export function measureRegistry(meter: Meter, server: RegistryServer): void {
     consumers,
     sum(({ subscriptions }) => subscriptions.size),
   )
+}
+
+/** Takes the seconds from a change of a list until a consumer has acknowledged it. */
+export function measurePushes(meter: Meter): Histogram {
+  return meter.histogram('settee_registry_push_delay_seconds', {
+    summary: 'From the oldest change that a consumer lacks until it has acknowledged the list.',
+    unit: 'seconds',
+  })
 }

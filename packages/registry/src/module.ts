@@ -42,6 +42,7 @@ export const registry: Module = defineModule({
       pushPauseMs,
       clock,
       log,
+      meter,
     })
     measureRegistry(meter, server)
     return {

@@ -6,14 +6,18 @@
 import type { Clock, Timer } from '@settee/kit'
 
 export interface PushPacer {
-  /** Calls `push` now, or once at the end of the pause that runs for `key`. */
-  changed(key: string, push: () => void): void
+  /**
+   * Calls `push` now, or once at the end of the pause that runs for `key`; with the monotonic time of
+   * the first change that it carries.
+   */
+  changed(key: string, push: (changedMs: number) => void): void
   stop(): void
 }
 
 interface Pause {
   timer: Timer
-  push: (() => void) | undefined
+  push: ((changedMs: number) => void) | undefined
+  changedMs: number
 }
 
 /** @param pauseMs least time between two pushes of the same key; 0 is none. */
@@ -28,23 +32,26 @@ export function createPushPacer(clock: Clock, pauseMs: number): PushPacer {
     }
     pause.push = undefined
     pause.timer = clock.after(pauseMs, () => endPause(key, pause))
-    push()
+    push(pause.changedMs)
   }
 
   return {
     changed(key, push) {
-      if (pauseMs === 0) return push()
+      const changedMs = clock.monotonic()
+      if (pauseMs === 0) return push(changedMs)
       const running = pauses.get(key)
       if (running !== undefined) {
+        if (running.push === undefined) running.changedMs = changedMs
         running.push = push
         return
       }
       const pause: Pause = {
         push: undefined,
+        changedMs,
         timer: clock.after(pauseMs, () => endPause(key, pause)),
       }
       pauses.set(key, pause)
-      push()
+      push(changedMs)
     },
     stop() {
       for (const pause of pauses.values()) pause.timer.cancel()

@@ -30,6 +30,8 @@ export interface PushesOptions {
   readonly isPartial: () => boolean
   /** Told when a subscriber has acknowledged a list. */
   readonly onPushed: () => void
+  /** Told when it has all of a changed list, with the time of the oldest change that it lacked. */
+  readonly onCaughtUp: (changedMs: number) => void
 }
 
 /** How long a consumer that is heard of may take to answer a push, in ms. */
@@ -40,6 +42,8 @@ export class Pushes {
   heardCount = 0
   readonly #options: PushesOptions
   readonly #underWay = new Map<Subscription, PushCall>()
+  /** The oldest change that the consumer lacks. */
+  readonly #changedMs = new WeakMap<Subscription, number>()
 
   constructor(options: PushesOptions) {
     this.#options = options
@@ -54,11 +58,17 @@ export class Pushes {
     return true
   }
 
-  /** The list of `subscription` has changed. */
-  onChange(subscription: Subscription): void {
+  /** The list of `subscription` has changed at the monotonic `changedMs`; without it, is new. */
+  onChange(subscription: Subscription, changedMs?: number): void {
+    if (changedMs !== undefined && !this.#changedMs.has(subscription)) {
+      this.#changedMs.set(subscription, changedMs)
+    }
     const call = this.#underWay.get(subscription)
     if (call === undefined) this.#push(subscription)
-    else if (call.wasSent) call.isDueAgain = true
+    else if (call.wasSent) {
+      call.isDueAgain = true
+      call.nextChangedMs ??= changedMs
+    }
   }
 
   /** Compares what the consumer has with what it should have, whatever has happened before. */
@@ -76,6 +86,7 @@ export class Pushes {
       subscription.pushedVersion = version
       subscription.withdrawnVersion = listVersion
       this.#options.onPushed()
+      if (version === listVersion) this.#catchUp(call)
     } else if (outcome === 'refused') {
       subscription.pushedVersion = 0
     }
@@ -88,6 +99,13 @@ export class Pushes {
     if (call.heardBefore !== this.heardCount) return false
     this.#options.wheel.arm(call, pushTimeoutMs)
     return true
+  }
+
+  #catchUp({ subscription, nextChangedMs }: PushCall): void {
+    const changedMs = this.#changedMs.get(subscription)
+    if (changedMs !== undefined && changedMs !== nextChangedMs) this.#options.onCaughtUp(changedMs)
+    if (nextChangedMs === undefined) this.#changedMs.delete(subscription)
+    else this.#changedMs.set(subscription, nextChangedMs)
   }
 
   #push(subscription: Subscription): void {
@@ -117,6 +135,7 @@ class PushCall extends BoltCall {
   listVersion = 0
   /** The list has changed since. */
   isDueAgain = false
+  nextChangedMs: number | undefined
   readonly #pushes: Pushes
   readonly #isPartial: () => boolean
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { afterEach, describe, test } from 'node:test'
+import { silentMeter, type Clock } from '@settee/kit'
 import { createRegistryClient, type RegistryClient } from './client/registry-client.ts'
 import { createRegistryServer, type RegistryServer } from './server.ts'
 
@@ -167,3 +168,32 @@ for (const [options, message] of [
     })
   })
 }
+
+test('the delay of a push runs from the first change that waited to its acknowledgement', async () => {
+  const pushPauseMs = 123_000
+  let nowMs = 0
+  let endPause = (): void => {}
+  const clock: Clock = {
+    now: () => nowMs,
+    monotonic: () => nowMs,
+    after(delayMs, run) {
+      if (delayMs === pushPauseMs) endPause = run
+      return { cancel() {} }
+    },
+  }
+  const delay = Promise.withResolvers<number>()
+  const meter = { ...silentMeter, histogram: () => ({ record: delay.resolve }) }
+  const server = createRegistryServer({ port: 0, warmUpMs: 0, pushPauseMs, clock, meter })
+  await server.start()
+  cleanups.push(() => server.stop())
+  const client = connectClient(server)
+  await client.publish('shop', 'a:1').acknowledged
+  await collect(client, 'shop').next()
+  for (const url of ['a:2', 'a:3']) {
+    nowMs += 10
+    await client.publish('shop', url).acknowledged
+  }
+  nowMs = 50
+  endPause()
+  assert.equal(await delay.promise, 0.04)
+})

@@ -7,9 +7,12 @@ import {
   numberOptions,
   portRange,
   processLogger,
+  silentMeter,
   systemClock,
   type Clock,
+  type Histogram,
   type Logger,
+  type Meter,
   type OptionNames,
   type Service,
   type Timer,
@@ -36,6 +39,7 @@ import {
 import { createPushPacer, type PushPacer } from './push-pacer.ts'
 import { Pushes } from './pushes.ts'
 import { contentOf, createAnswer } from './protocol/templates.ts'
+import { measurePushes } from './metrics.ts'
 
 export type { Datum, Publisher, RegistryLimits, Session, Subscription } from './core/registry.ts'
 
@@ -57,6 +61,8 @@ export interface RegistryServerOptions {
   readonly clock?: Clock
   /** Default: warnings of the process. */
   readonly log?: Logger
+  /** Gets the delay of pushes. Default: none. */
+  readonly meter?: Meter
 }
 
 export interface RegistryServer extends Service {
@@ -83,6 +89,7 @@ const optionNames: OptionNames<RegistryServerOptions> = {
   limits: true,
   clock: true,
   log: true,
+  meter: true,
 }
 
 /** How often what consumers have is compared with what they should have, in ms. */
@@ -118,6 +125,7 @@ class BoltRegistryServer implements RegistryServer {
   readonly #warmUpMs: number
   readonly #pushes = new Map<Session, Pushes>()
   readonly #log: Logger
+  readonly #pushSeconds: Histogram
   /** Services that somebody provides, by dataInfoId. */
   readonly #provided = new Set<string>()
   #version = 0
@@ -130,6 +138,7 @@ class BoltRegistryServer implements RegistryServer {
     const { warmUpMs, pushPauseMs, port } = numberOptions('', options, numbers, badOption)
     this.#clock = options.clock ?? systemClock
     this.#log = options.log ?? processLogger.component('registry')
+    this.#pushSeconds = measurePushes(options.meter ?? silentMeter)
     this.#wheel = new TimerWheel({ clock: this.#clock })
     this.#registry = new Registry(options.limits)
     this.#pacer = createPushPacer(this.#clock, pushPauseMs)
@@ -227,6 +236,8 @@ class BoltRegistryServer implements RegistryServer {
       wheel: this.#wheel,
       isPartial: () => this.#warmUp !== undefined,
       onPushed: () => this.#version++,
+      onCaughtUp: (changedMs) =>
+        this.#pushSeconds.record((this.#clock.monotonic() - changedMs) / 1000),
     })
     this.#pushes.set(session, pushes)
     return {
@@ -265,9 +276,9 @@ class BoltRegistryServer implements RegistryServer {
 
   #pushToAll(datum: Datum): void {
     this.#tellProviders(datum)
-    this.#pacer.changed(datum.dataInfoId, () => {
+    this.#pacer.changed(datum.dataInfoId, (changedMs) => {
       for (const subscription of datum.subscriptions.values()) {
-        this.#pushes.get(subscription.session)?.onChange(subscription)
+        this.#pushes.get(subscription.session)?.onChange(subscription, changedMs)
       }
     })
   }

@@ -282,6 +282,24 @@ describe('a control plane with transactions of every state', () => {
     assert.equal((await repair({ choice: 'before', by: 'Ada' })).status, 409)
   })
 
+  test('all of that was measured', async () => {
+    await ask(url, '/api/v1/tx/transactions/none')
+    const lines = (await ask(url, '/metrics')).text.split('\n')
+    const route = 'method="GET",route="/api/v1/tx/transactions/:xid"'
+    for (const series of [
+      'settee_tx_begin_seconds_count{outcome="ok"}',
+      'settee_tx_branch_register_seconds_count{outcome="ok"}',
+      'settee_tx_lock_wait_seconds_count{outcome="ok"}',
+      'settee_tx_phase_two_seconds_count{direction="commit",outcome="ok"}',
+      'settee_tx_phase_two_seconds_count{direction="rollback",outcome="failed"}',
+      `settee_http_request_seconds_count{${route},status="200"}`,
+      `settee_http_request_seconds_count{${route},status="404"}`,
+    ]) {
+      const count = lines.find((line) => line.startsWith(series))?.slice(series.length)
+      assert.ok(Number(count) > 0, series)
+    }
+  })
+
   test('an unknown transaction or service is 404 with a sentence', async () => {
     for (const path of [
       '/api/v1/tx/transactions/127.0.0.1:8091:7',
@@ -310,6 +328,9 @@ describe('a control plane that starts again on its data', () => {
     )
     const { text } = await ask(addressOf(first, 'http'), '/metrics')
     assert.match(text, /^settee_tx_committed_total 1$/m)
+    for (const name of ['flush_seconds', 'batch_bytes', 'batch_records']) {
+      assert.match(text, new RegExp(`^settee_journal_${name}_count [1-9]`, 'm'))
+    }
     await shop.close()
     await first.stop()
     assert.equal(await stream.ended, true)

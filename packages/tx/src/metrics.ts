@@ -1,8 +1,11 @@
 /** What the coordinator measures. */
-import type { Meter } from '@settee/kit'
+import type { Clock, Histogram, Meter } from '@settee/kit'
 import type { TransactionCounts } from './api.ts'
 import { countTransactions } from './core/read-model.ts'
 import type { TxServer } from './server.ts'
+import type { BranchCall } from './core/phase-two.ts'
+import type { Refusal } from './core/refusal.ts'
+import { BranchStatus, ExceptionCode } from './protocol/status.ts'
 
 const figures: readonly (readonly [
   name: string,
@@ -26,4 +29,90 @@ export function measureCoordinator(meter: Meter, server: TxServer): void {
       countTransactions(server.state, server.lockWaiterCount, origin)[figure]
     meter.gauge(name, { summary }, read)
   }
+}
+
+/** `failed`: the journal could not take it. */
+type ByOutcome = Readonly<Record<'ok' | 'refused' | 'failed', Histogram>>
+
+/** How long the coordinator takes. Each `startMs` is one of {@link StepMetrics.start}. */
+export class StepMetrics {
+  readonly #clock: Clock
+  readonly #begin: ByOutcome
+  readonly #register: ByOutcome
+  readonly #lockWait: Readonly<Record<'ok' | 'refused', Histogram>>
+  readonly #phaseTwo: Readonly<Record<BranchCall['direction'], Record<'ok' | 'failed', Histogram>>>
+
+  constructor(meter: Meter, clock: Clock) {
+    const bind = <Outcome extends string>(
+      name: string,
+      summary: string,
+      outcomes: readonly Outcome[],
+      labels = {},
+    ) =>
+      Object.fromEntries(
+        outcomes.map((outcome) => [
+          outcome,
+          meter.histogram(name, { summary, unit: 'seconds', labels: { ...labels, outcome } }),
+        ]),
+      ) as Record<Outcome, Histogram>
+    const all = ['ok', 'refused', 'failed'] as const
+    const phaseTwo = (direction: string) =>
+      bind('settee_tx_phase_two_seconds', 'Attempts to end a branch.', ['ok', 'failed'], {
+        direction,
+      })
+    this.#clock = clock
+    this.#begin = bind('settee_tx_begin_seconds', 'Begins, until they are durable.', all)
+    this.#register = bind(
+      'settee_tx_branch_register_seconds',
+      'Registrations, with their wait for locks.',
+      all,
+    )
+    this.#lockWait = bind(
+      'settee_tx_lock_wait_seconds',
+      'Registrations that met a row of another transaction.',
+      ['ok', 'refused'],
+    )
+    this.#phaseTwo = { commit: phaseTwo('commit'), rollback: phaseTwo('rollback') }
+  }
+
+  start(): number {
+    return this.#clock.monotonic()
+  }
+
+  begun(startMs: number, refusal: Refusal | null, error?: unknown): void {
+    choose(this.#begin, refusal, error).record(this.#since(startMs))
+  }
+
+  registered(startMs: number, refusal: Refusal | null, error: unknown): void {
+    const seconds = this.#since(startMs)
+    choose(this.#register, refusal, error).record(seconds)
+    if (refusal !== null && lockCodes.has(refusal.code)) this.#lockWait.refused.record(seconds)
+  }
+
+  /** A registration has got its rows after a wait. */
+  waited(waitedMs: number): void {
+    this.#lockWait.ok.record(waitedMs / 1000)
+  }
+
+  attempted(startMs: number, { direction }: BranchCall, status: BranchStatus): void {
+    const { ok, failed } = this.#phaseTwo[direction]
+    const hasEnded =
+      status === BranchStatus.PhaseTwo_Committed || status === BranchStatus.PhaseTwo_Rollbacked
+    const attempts = hasEnded ? ok : failed
+    attempts.record(this.#since(startMs))
+  }
+
+  #since(startMs: number): number {
+    return (this.#clock.monotonic() - startMs) / 1000
+  }
+}
+
+const lockCodes: ReadonlySet<number> = new Set([
+  ExceptionCode.LockKeyConflict,
+  ExceptionCode.LockKeyConflictFailFast,
+])
+
+function choose(histograms: ByOutcome, refusal: Refusal | null, error: unknown): Histogram {
+  if (error !== undefined) return histograms.failed
+  return refusal === null ? histograms.ok : histograms.refused
 }

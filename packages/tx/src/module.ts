@@ -64,6 +64,7 @@ export const tx: Module = defineModule({
       undoLogSaveDays: settings['undo-log-days'],
       onFailed: fail,
       log,
+      meter: house.meter,
       clock,
       random,
     })

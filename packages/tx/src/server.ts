@@ -8,6 +8,7 @@ import {
   systemRandom,
   type Clock,
   type Logger,
+  type Meter,
   type OptionNames,
   type Random,
   type Service,
@@ -61,6 +62,8 @@ export interface TxServerOptions {
   readonly onBadPeer?: (error: SetteeError) => void
   /** Default: warnings of the process. */
   readonly log?: Logger
+  /** Gets the times of begins, registrations, lock waits and phase two. Default: none. */
+  readonly meter?: Meter
   /** Limits of transactions, branches, locks and history. */
   readonly limits?: CoordinatorOptions
   /** Retries, breakers and calls in flight of phase two. */
@@ -138,6 +141,7 @@ const optionNames: OptionNames<TxServerOptions> = {
   onFailed: true,
   onBadPeer: true,
   log: true,
+  meter: true,
   limits: true,
   phaseTwo: true,
   lockQueue: true,
@@ -199,6 +203,7 @@ class SeataTxServer implements TxServer {
       address: () => advertisedAddress ?? this.#listener.address,
       callBranch: (call, done) => this.#callBranch(call, done),
       onFailed: options.onFailed,
+      meter: options.meter,
       ...(options.limits !== undefined && { core: options.limits }),
       ...(options.phaseTwo !== undefined && { phaseTwo: options.phaseTwo }),
       ...(options.lockQueue !== undefined && { lockQueue: options.lockQueue }),

@@ -11,12 +11,14 @@ import {
   messageOf,
   runWithContext,
   type AnyMethod,
+  type Histogram,
 } from '@settee/kit'
 import { Hono, type Context } from 'hono'
 import { bootError } from '../errors.ts'
 import { jsonSchemaOf, readTexts } from '../json-schema.ts'
 import type { ApiCall, Difference, House, RunningPart } from '../module.ts'
 import { describeApi } from '../open-api.ts'
+import { measureRoute } from '../metrics.ts'
 
 type Handler = (request: unknown, call: ApiCall) => unknown
 
@@ -85,8 +87,11 @@ export function createApiRoutes(house: House, version: string): Hono {
       if (method.http === undefined) continue
       const [verb, path] = method.http.split(' ') as [string, string]
       const route = `/api/v1/${module.name}${path}`
+      const secondsOf = measureRoute(house, verb, route)
       routes.on(verb, route, (context) =>
-        trace(context, house, route, () => answer(context, house, running, name, method)),
+        trace(context, house, route, () =>
+          time(house, secondsOf, () => answer(context, house, running, name, method)),
+        ),
       )
     }
   }
@@ -117,6 +122,23 @@ async function trace(
     // What the caller has done wrong is no failure of the server.
     span.end(status < 500 ? undefined : error)
     throw error
+  }
+}
+
+async function time(
+  { clock }: House,
+  secondsOf: (status: number) => Histogram,
+  work: () => Promise<Response>,
+): Promise<Response> {
+  const startMs = clock.monotonic()
+  let status = 200
+  try {
+    return await work()
+  } catch (error) {
+    status = explainError(error).status
+    throw error
+  } finally {
+    secondsOf(status).record((clock.monotonic() - startMs) / 1000, currentContext().span)
   }
 }
 

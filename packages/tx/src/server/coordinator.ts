@@ -13,8 +13,10 @@ import {
   durationOrZeroRange,
   messageOf,
   numberOptions,
+  silentMeter,
   sizeRange,
   type Clock,
+  type Meter,
   type Random,
   type Service,
   type SetteeError,
@@ -47,6 +49,7 @@ import { badOption } from '../errors.ts'
 import { GlobalStatus } from '../protocol/status.ts'
 import { createCoordinatorTime } from './coordinator-time.ts'
 import { SettleWaiters, type Reply } from './settle-waiters.ts'
+import { StepMetrics } from '../metrics.ts'
 
 /** A command without what the coordinator itself adds to it. */
 export type BeginRequest = Pick<
@@ -63,6 +66,7 @@ export interface CoordinatorShellOptions {
   readonly callBranch: (call: BranchCall, done: (outcome: BranchOutcome) => void) => void
   /** The journal failed: nothing will be accepted any more, the process should end. */
   readonly onFailed: (error: SetteeError) => void
+  readonly meter?: Meter | undefined
   readonly core?: CoordinatorOptions
   readonly phaseTwo?: PhaseTwoOptions
   readonly lockQueue?: LockQueueOptions
@@ -97,6 +101,8 @@ export class CoordinatorShell implements Service {
   readonly #registrar: Registrar
   readonly #beginRate: BeginRate
   readonly #settleWaiters: SettleWaiters
+  /** Undefined where nobody measures: then the clock is not read for it. */
+  readonly #metrics: StepMetrics | undefined
   readonly #outcomes: BranchOutcome[] = []
   #ids = new IdSequence(0)
   #timer: Timer | undefined
@@ -110,6 +116,8 @@ export class CoordinatorShell implements Service {
     this.#options = options
     this.#clock = options.clock
     this.#now = () => options.clock.now()
+    const { meter = silentMeter } = options
+    this.#metrics = meter === silentMeter ? undefined : new StepMetrics(meter, options.clock)
     this.#machine = createCoordinatorMachine(options.core)
     this.#replica = createReplica<Command, CommandResult>({
       journal: options.journal,
@@ -174,6 +182,7 @@ export class CoordinatorShell implements Service {
     request: BeginRequest,
     reply: (result: CommandResult | undefined, error: SetteeError | undefined, xid: string) => void,
   ): void {
+    const startMs = this.#metrics?.start() ?? 0
     const now = this.#now()
     const transactionId = this.#ids.next(now)
     const xid = `${this.#options.address()}:${transactionId}`
@@ -190,8 +199,12 @@ export class CoordinatorShell implements Service {
     }
     // What is refused anyhow needs no record: who asks too much must not fill the journal.
     const refusal = refusalOf(this.state, command) ?? this.#beginRate.refusalOf(xid, now)
-    if (refusal !== null) return reply(refused(refusal), undefined, xid)
-    this.#propose(command, (error, result) => reply(result, error, xid), false)
+    const done: Reply = (error, result) => {
+      this.#metrics?.begun(startMs, result?.refusal ?? null, error)
+      reply(result, error, xid)
+    }
+    if (refusal === null) this.#propose(command, done, false)
+    else done(undefined, refused(refusal))
   }
 
   /**
@@ -204,7 +217,17 @@ export class CoordinatorShell implements Service {
     isCallerOpen: () => boolean,
   ): void {
     const branchId = this.#ids.next(this.#now())
-    this.#registrar.register({ request, branchId, reply, isCallerOpen })
+    this.#registrar.register({ request, branchId, reply: this.#timed(reply), isCallerOpen })
+  }
+
+  #timed(reply: Registration['reply']): Registration['reply'] {
+    const metrics = this.#metrics
+    if (metrics === undefined) return reply
+    const startMs = metrics.start()
+    return (refusal, error, branchId) => {
+      metrics.registered(startMs, refusal, error)
+      reply(refusal, error, branchId)
+    }
   }
 
   /** Who holds one of the rows against `xid`; null when all are free for it. */
@@ -283,6 +306,8 @@ export class CoordinatorShell implements Service {
       (error, result) => {
         if (result !== undefined) {
           this.#version++
+          const hasWaited = command.kind === 'registerBranch' && command.lockWaitedMs > 0
+          if (hasWaited && result.refusal === null) this.#metrics?.waited(command.lockWaitedMs)
           // The answer leaves first: effects are what follows from it.
           reply(undefined, result)
           this.#carryOut(result.effects)
@@ -339,10 +364,12 @@ export class CoordinatorShell implements Service {
   }
 
   #call(call: BranchCall): void {
+    const startMs = this.#metrics?.start() ?? 0
     let isDone = false
     const done = (outcome: BranchOutcome): void => {
       if (isDone) return
       isDone = true
+      this.#metrics?.attempted(startMs, call, outcome.status)
       this.#onOutcome(outcome)
     }
     try {
