@@ -29,13 +29,14 @@ export async function runDemo(
 
   async function buyer(): Promise<void> {
     while (!signal.aborted) {
+      const purchase = makePurchase(nextNumber++, seed)
       try {
-        await shop.orders.purchase(makePurchase(nextNumber++, seed), { signal })
+        await shop.orders.purchase(purchase, { signal })
         boughtCount++
       } catch (error) {
         if (signal.aborted) return
         failedCount++
-        lastFailure = isSetteeError(error) ? error.code : String(error)
+        lastFailure = `${purchase.orderId}, ${isSetteeError(error) ? error.code : String(error)}`
       }
       progress.update(
         `${boughtCount} bought, ${failedCount} rolled back` +

@@ -2,13 +2,14 @@
  * `npm start -- --once`: a bounded number of purchases while processes are killed, then the audit.
  * Its last line is one JSON object for machines; it succeeds only if every invariant holds.
  */
-import { isSetteeError } from '@settee/kit'
+import { isSetteeError, runWithContext, traceWork } from '@settee/kit'
 import { formatTable } from 'settee/table'
 import { auditWhenQuiet, type Audit } from './audit.ts'
 import { makePurchase } from './purchases.ts'
 import { waitUntilSettled, type Doubt } from './settle.ts'
 import type { Shop, Victim } from './shop.ts'
 import { bar, type ProgressLine } from './terminal.ts'
+import { auditTraces, type Bought, type TraceAudit } from './trace-audit.ts'
 
 export interface OnceOptions {
   readonly purchases: number
@@ -33,7 +34,7 @@ export async function runOnce(
   progress: ProgressLine,
 ): Promise<boolean> {
   const startedMs = performance.now()
-  const { outcomes, killed } = await buy(shop, options, progress)
+  const { outcomes, killed, bought } = await buy(shop, options, progress)
   const tell = (what: string): void => {
     options.signal.throwIfAborted()
     progress.update(`settling: ${what}`)
@@ -44,8 +45,11 @@ export async function runOnce(
   const audit = await auditWhenQuiet(shop.databases, ({ undoRowCount }) =>
     tell(`${undoRowCount} undo rows are being deleted`),
   )
+  const traces = await auditTraces(shop.httpUrl, bought, audit, (count) =>
+    tell(`${count} traces are on their way`),
+  )
   progress.end()
-  return report({ options, outcomes, killed, doubt, audit, startedMs })
+  return report({ options, outcomes, killed, doubt, audit, traces, startedMs })
 }
 
 /** Number of purchases by what their caller was told: `ok` or an error code. */
@@ -55,11 +59,12 @@ async function buy(
   shop: Shop,
   options: OnceOptions,
   progress: ProgressLine,
-): Promise<{ outcomes: Outcomes; killed: readonly Victim[] }> {
+): Promise<{ outcomes: Outcomes; killed: readonly Victim[]; bought: readonly Bought[] }> {
   const { purchases, concurrency, seed, signal } = options
   const outcomes: Outcomes = new Map()
   const killed: Victim[] = []
   const killing: Promise<void>[] = []
+  const bought: Bought[] = []
   let nextNumber = 0
   let doneCount = 0
 
@@ -67,13 +72,17 @@ async function buy(
     progress.log(`  ✗ SIGKILL to ${victim} after ${doneCount} purchases`)
     await shop.killAndRestart(victim)
     killed.push(victim)
+    for (const one of bought) one.killed.push(victim)
     progress.log(`  ✓ ${victim} is back`)
   }
 
   async function lane(): Promise<void> {
     while (nextNumber < purchases) {
       const purchase = makePurchase(nextNumber++, seed)
-      const outcome = await shop.orders.purchase(purchase, { signal }).then(
+      const span = shop.tracer.open('internal', 'buy', undefined)!
+      bought.push({ orderId: purchase.orderId, traceId: span.traceId, killed: [] })
+      const answer = runWithContext({ span }, () => shop.orders.purchase(purchase, { signal }))
+      const outcome = await traceWork(span, answer).then(
         () => 'ok',
         (error: unknown) => (isSetteeError(error) ? error.code : 'unknown error'),
       )
@@ -92,7 +101,7 @@ async function buy(
 
   await Promise.all(Array.from({ length: concurrency }, lane))
   await Promise.all(killing)
-  return { outcomes, killed }
+  return { outcomes, killed, bought }
 }
 
 interface Findings {
@@ -101,11 +110,12 @@ interface Findings {
   readonly killed: readonly Victim[]
   readonly doubt: Doubt
   readonly audit: Audit
+  readonly traces: TraceAudit
   readonly startedMs: number
 }
 
 function report(findings: Findings): boolean {
-  const { options, outcomes, killed, doubt, audit, startedMs } = findings
+  const { options, outcomes, killed, doubt, audit, traces, startedMs } = findings
   const { purchases } = options
   const committed = audit.xidOfOrder.size
   const told = outcomes.get('ok') ?? 0
@@ -121,6 +131,7 @@ function report(findings: Findings): boolean {
     ['stock and money conserved', audit.isConserved ? 'yes' : 'NO', audit.isConserved],
     ['undo rows left', String(audit.undoRowCount), audit.undoRowCount === 0],
     ['global locks left', String(doubt.lockCount), doubt.lockCount === 0],
+    ['complete traces', describeTraces(traces), traces.completeCount === purchases],
     ['killed and restarted', killed.join(', '), killed.length === kills.length],
   ]
   const rows = checks.map(([name, value, holds]) => [holds ? '✓' : '✗', name, value])
@@ -144,11 +155,19 @@ function report(findings: Findings): boolean {
       conserved: audit.isConserved && audit.halfDone.length === 0,
       undoRows: audit.undoRowCount,
       locks: doubt.lockCount,
+      traces: traces.completeCount,
       killed,
       seconds: Number(((performance.now() - startedMs) / 1000).toFixed(1)),
     }),
   )
   return checks.every(([, , holds]) => holds)
+}
+
+function describeTraces({ completeCount, cutCount, firstGap }: TraceAudit): string {
+  if (firstGap !== undefined) return `${completeCount}; ${firstGap}`
+  return cutCount === 0
+    ? `${completeCount}`
+    : `${completeCount} (${cutCount} without spans of who was killed)`
 }
 
 function print(text: string): void {

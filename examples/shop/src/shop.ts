@@ -7,6 +7,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { createApp, type RunningApp } from '@settee/boot'
+import type { Tracer } from '@settee/kit'
+import { observe } from '@settee/observe/module'
 import { client, type ClientOf } from '@settee/rpc'
 import { orderContract, type ServiceName } from './contracts.ts'
 import { createDatabases, serviceNames, type Databases, type ServerName } from './databases.ts'
@@ -36,6 +38,8 @@ export type Victim = 'server' | Instance | ServerName
 export interface Shop {
   readonly databases: Databases
   readonly orders: ClientOf<(typeof orderContract)['methods']>
+  /** That of the buyer. */
+  readonly tracer: Tracer
   /** Base address of the control plane's HTTP API. */
   readonly httpUrl: string
   /** Name, address, protocol of everything that runs. */
@@ -81,6 +85,9 @@ class RunningShop implements Shop {
   get orders(): Shop['orders'] {
     return this.#orders!
   }
+  get tracer(): Tracer {
+    return this.#buyer!.house.tracer
+  }
   get httpUrl(): string {
     return this.#addressOf('http')
   }
@@ -95,7 +102,9 @@ class RunningShop implements Shop {
     signal?.throwIfAborted()
     onProgress('Starting the services order, stock and account')
     await Promise.all(this.#instances.map((instance) => this.#startService(instance)))
-    this.#buyer = await createApp({ name: 'buyer' }).start({ argv: ['--url', this.httpUrl] })
+    this.#buyer = await createApp({ name: 'buyer' })
+      .use(observe)
+      .start({ argv: ['--url', this.httpUrl] })
     this.#orders = client(this.#buyer.house, orderContract)
   }
 
@@ -156,6 +165,8 @@ class RunningShop implements Shop {
         `--tx.port=${portOf('tx')}`,
         `--registry.port=${portOf('registry')}`,
         `--observe.port=${portOf('observe')}`,
+        // Every order is to be found, however fast the machine buys.
+        '--observe.traces-per-second=100000',
       ],
     })
     this.#processes.set('server', server)

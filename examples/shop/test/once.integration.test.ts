@@ -33,6 +33,7 @@ describe('a bounded run', () => {
         conserved: true,
         undoRows: 0,
         locks: 0,
+        traces: 60,
       })
     })
   }

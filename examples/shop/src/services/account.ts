@@ -27,6 +27,7 @@ export const account = createApp({ name: 'account' }).use(
             [amount, userId],
           )
           if (rowCount !== 1) {
+            house.log.info(`${userId} has less than ${amount} cents`, { userId, amount })
             throw shopError('SHOP_NOT_ENOUGH_MONEY', `${userId} cannot pay ${amount} cents`)
           }
           await local.query('INSERT INTO account_entries VALUES ($1, $2, $3)', [
@@ -41,6 +42,7 @@ export const account = createApp({ name: 'account' }).use(
         })
         // The money is gone already when the answer is late: the coordinator brings it back.
         if (delayMs > 0) {
+          house.log.info(`the bank takes ${delayMs} ms to confirm`, { delayMs })
           await pause(delayMs, undefined, { signal }).catch(() => signal.throwIfAborted())
         }
         return { balance }

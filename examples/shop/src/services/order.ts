@@ -24,6 +24,7 @@ export const order = createApp({ name: 'order' }).use(
     const account = client(house, accountContract)
 
     async function purchase({ orderId, userId, productId, quantity, paymentDelayMs }: Purchase) {
+      house.log.info(`${userId} orders ${quantity} of ${productId}`, { userId, productId })
       const { price } = await stock.deduct({ orderId, productId, quantity })
       const amount = price * quantity
       await database.query('INSERT INTO orders VALUES ($1, $2, $3, $4, $5, $6)', [
@@ -36,6 +37,7 @@ export const order = createApp({ name: 'order' }).use(
         tx.currentXid(),
       ])
       await account.debit({ orderId, userId, amount, delayMs: paymentDelayMs })
+      house.log.info(`${userId} has paid ${amount} cents`, { userId, amount })
       return { amount }
     }
     return {

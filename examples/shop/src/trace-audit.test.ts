@@ -1,0 +1,65 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { TraceSpan } from '@settee/observe/api'
+import { findGaps } from './trace-audit.ts'
+
+function traceOf(end: string): readonly TraceSpan[] {
+  const spans: TraceSpan[] = []
+  function add(
+    parentId: string,
+    service: string,
+    name: string,
+    kind: TraceSpan['kind'] = 'internal',
+  ): string {
+    const id = String(spans.length)
+    const attributes = { 'business.key': 'order-1' }
+    spans.push({
+      id,
+      parentId,
+      service,
+      name,
+      kind,
+      attributes,
+      error: '',
+      startedAt: 0,
+      durationMs: 1,
+    })
+    return id
+  }
+  function call(parentId: string, caller: string, service: string, name: string): string {
+    const server = add(add(parentId, caller, name, 'client'), service, name, 'server')
+    const statement = add(server, service, 'INSERT INTO t VALUES (?)', 'client')
+    add(statement, service, 'undo log write')
+    add(statement, service, end)
+    return server
+  }
+  const order = call(add('', 'buyer', 'buy'), 'buyer', 'order', 'shop.OrderService.purchase')
+  call(order, 'order', 'stock', 'shop.StockService.deduct')
+  call(order, 'order', 'account', 'shop.AccountService.debit')
+  return spans
+}
+
+const blamed = (spans: readonly TraceSpan[], isCommitted: boolean): string[] => [
+  ...new Set(findGaps(spans, 'order-1', isCommitted).map(([service]) => service)),
+]
+
+test('whichever span of a purchase is missing, its service is named', () => {
+  const spans = traceOf('undo log delete')
+  assert.deepEqual(blamed(spans, true), [])
+  for (const [index, { service, name }] of spans.entries()) {
+    assert.deepEqual(blamed(spans.toSpliced(index, 1), true), [service], name)
+  }
+})
+
+test('a purchase that failed shows who answered, and each undo log applied', () => {
+  const spans = traceOf('undo log apply')
+  assert.deepEqual(blamed(spans, false), [])
+  assert.deepEqual(blamed(spans.slice(0, -1), false), ['account'])
+  assert.deepEqual(
+    blamed(
+      spans.filter(({ service }) => service !== 'stock'),
+      false,
+    ),
+    ['stock'],
+  )
+})
