@@ -50,8 +50,7 @@ export const tx: Module = defineModule({
     },
   },
   api: txApi,
-  create(house, settings) {
-    const { clock, random, allowRemote, journal, log, fail } = house
+  create({ clock, random, allowRemote, journal, log, meter, fail }, settings) {
     const { host, port, advertise } = settings
     const server = createTxServer({
       host,
@@ -64,11 +63,11 @@ export const tx: Module = defineModule({
       undoLogSaveDays: settings['undo-log-days'],
       onFailed: fail,
       log,
-      meter: house.meter,
+      meter,
       clock,
       random,
     })
-    measureCoordinator(house.meter, server)
+    measureCoordinator(meter, server)
     const throughput = new Throughput(() => server.state, clock)
     return {
       async start() {

@@ -203,8 +203,8 @@ export class CoordinatorShell implements Service {
       this.#metrics?.begun(startMs, result?.refusal ?? null, error)
       reply(result, error, xid)
     }
-    if (refusal === null) this.#propose(command, done, false)
-    else done(undefined, refused(refusal))
+    if (refusal !== null) return done(undefined, refused(refusal))
+    this.#propose(command, done, false)
   }
 
   /**

@@ -59,7 +59,7 @@ export const clientMutants: readonly Mutant[] = [
     patches: [
       {
         path: `${server}/coordinator.ts`,
-        from: `    this.#propose(command, (error, result) => reply(result, error, xid), false)`,
+        from: `    this.#propose(command, done, false)\n`,
         to: `    this.#propose(command, () => {}, false)`,
       },
       {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { TraceSpan } from '@settee/observe/api'
-import { findGaps } from './trace-audit.ts'
+import { findGaps } from '../src/trace-audit.ts'
 
 function traceOf(end: string): readonly TraceSpan[] {
   const spans: TraceSpan[] = []
@@ -40,7 +40,7 @@ function traceOf(end: string): readonly TraceSpan[] {
 }
 
 const blamed = (spans: readonly TraceSpan[], isCommitted: boolean): string[] => [
-  ...new Set(findGaps(spans, 'order-1', isCommitted).map(([service]) => service)),
+  ...new Set(Array.from(findGaps(spans, 'order-1', isCommitted), ([service]) => service)),
 ]
 
 test('whichever span of a purchase is missing, its service is named', () => {
