@@ -24,15 +24,20 @@ export { http, type HttpModuleOptions } from './http-module.ts'
 export { jsonSchemaOf, readTexts, type JsonSchema } from './json-schema.ts'
 export {
   defineModule,
+  defineSettings,
   type ApiCall,
   type ApiHandlers,
   type Difference,
   type House,
+  type Instance,
   type Module,
   type ModuleDefinition,
   type Part,
   type RunningPart,
+  type SettingsModule,
   type Shared,
+  type Traffic,
 } from './module.ts'
 export { describeApi } from './open-api.ts'
 export { exitCodeOf, runUntilStopped } from './run-until-stopped.ts'
+export type { ProcessSettings, Settings, SettingTexts, Trial } from './settings.ts'

@@ -24,6 +24,7 @@ import type { Door, Need, Shown, StoryLine } from './api.ts'
 import type { ChangeLog } from './changes.ts'
 import type { ControlPlaneAddresses } from './control-plane-addresses.ts'
 import { badOption } from './errors.ts'
+import type { ProcessSettings, Settings } from './settings.ts'
 
 /** A part that can join a process; made by {@link defineModule}. */
 export interface Module {
@@ -48,7 +49,7 @@ export interface ModuleDefinition<Schema extends ConfigSchema, Offered extends M
    */
   readonly api?: Contract<Offered>
   /** Makes it and opens nothing: that is for {@link Part.start}. */
-  create(house: House, settings: Config<Schema>): Part<Offered>
+  create(house: House, settings: Settings<Schema>): Part<Offered>
 }
 
 /**
@@ -76,6 +77,50 @@ export function defineModule<const Schema extends ConfigSchema = {}, Offered ext
 }
 
 const definitionNames = { name: true, summary: true, settings: true, api: true, create: true }
+
+/** Settings of an application's own; made by {@link defineSettings}. */
+export interface SettingsModule<Schema extends ConfigSchema> extends Module {
+  /** @throws SETTEE_BOOT_BAD_MODULE when the application does not use them. */
+  of(house: House): Settings<Schema>
+}
+
+/**
+ * A module that is settings alone. They can be changed while the process runs, unless one says
+ * `isDynamic: false`.
+ *
+ * ```ts
+ * const shop = defineSettings('shop', {
+ *   hotLimit: { type: 'integer', default: 5, summary: 'Most pieces for one buyer.' },
+ * })
+ * createApp({ name: 'stock' }).use(shop).use(serve(stockContract, (house) => {
+ *   const settings = shop.of(house)
+ *   return { mayBuy: ({ count }) => count <= settings.hotLimit }
+ * }))
+ * ```
+ */
+export function defineSettings<const Schema extends ConfigSchema>(
+  name: string,
+  schema: Schema,
+): SettingsModule<Schema> {
+  const dynamic = Object.entries(schema).map(([key, one]) => [key, { isDynamic: true, ...one }])
+  const settings = Object.fromEntries(dynamic) as ConfigSchema
+  const module = defineModule({ name, summary: 'Settings.', settings, create: () => ({}) })
+  return { ...module, of: (house) => house.settings.of(module) as Settings<Schema> }
+}
+
+/** One process of an application, as the control plane knows it. */
+export interface Instance extends Identity {
+  /** The same for as long as the process runs. */
+  readonly id: string
+  readonly ip: string
+}
+
+/** Calls that a process has served or refused since its start; all three only grow. */
+export interface Traffic {
+  readonly callCount: number
+  readonly errorCount: number
+  readonly sumMs: number
+}
 
 /** A module that was made. Whatever it leaves out, it does not need. */
 export interface Part<Offered extends Methods = Methods> {
@@ -105,6 +150,17 @@ export interface Part<Offered extends Methods = Methods> {
   stop?(): Promise<void>
   /** Why it cannot do its work, in one sentence; undefined when it can. */
   trouble?(): string | undefined
+  /** By this a change of settings is judged. */
+  traffic?(): Traffic
+  /**
+   * What it has to tell the part of its name in the control plane, fit for JSON; undefined when
+   * nothing. Asked once a second while connected, on the one connection that brings settings. A
+   * report that is lost is not sent again.
+   */
+  report?(): unknown
+  /** In the control plane: takes a report, unchecked. What it returns is the answer. */
+  onReport?(report: unknown, from: Instance): unknown
+  onAnswer?(answer: unknown): void
   /** What waits for a person, here. */
   needs?(): readonly Omit<Need, 'module'>[]
   /** What belongs to `key`: an xid, a business key or a name. */
@@ -170,6 +226,8 @@ export interface House {
     machine: StateMachine<Command, Result>,
     options?: Omit<ReplicaOptions<Command, Result>, 'journal' | 'machine'>,
   ) => Replica<Command, Result>
+  /** Of all modules; for who brings new values. */
+  readonly settings: ProcessSettings
   /** What people change by hand. */
   readonly changes: ChangeLog
   /** Where the other ports of the control plane are. */

@@ -8,8 +8,6 @@ import {
   startAll,
   stopAll,
   type Clock,
-  type Config,
-  type ConfigSchema,
   type Identity,
   type Logger,
   type Random,
@@ -25,6 +23,7 @@ import {
 import { bootError } from './errors.ts'
 import { measureJournal } from './metrics.ts'
 import type { House, Module, Part, RunningPart, Shared } from './module.ts'
+import { ProcessSettings } from './settings.ts'
 
 export interface ProcessOptions {
   readonly identity: Identity
@@ -49,6 +48,7 @@ export class RunningProcess implements RunningApp {
   readonly #replicas: Service[] = []
   readonly #shared = new Map<symbol, object>()
   readonly #lives = new Map<RunningPart, Service>()
+  readonly #settings: ProcessSettings
   readonly #changes: ChangeLog
   readonly #controlPlane: ControlPlaneAddresses
   #services: Service[] = []
@@ -59,13 +59,15 @@ export class RunningProcess implements RunningApp {
     const { identity, modules, config, clock } = options
     this.identity = identity
     this.#options = options
+    this.#settings = new ProcessSettings(config, this.#warn)
+    for (const module of modules) this.#settings.of(module)
     this.#controlPlane = createControlPlaneAddresses(config['url'], config['token'])
     const machine = new ChangeMachine()
     this.#changes = createChangeLog(machine, this.#replicate('changes', machine), clock, this.#warn)
     this.house = this.#houseOf(nobody)
     try {
       for (const module of modules) {
-        const part = module.create(this.#houseOf(module), this.#settingsOf(module))
+        const part = module.create(this.#houseOf(module), this.#settings.of(module))
         this.parts.push({ module, part })
         checkHandlers(module, part)
       }
@@ -204,6 +206,7 @@ export class RunningProcess implements RunningApp {
         return journals.journal(name)
       },
       replicate: (machine, options) => this.#replicate(name, machine, options),
+      settings: this.#settings,
       changes: this.#changes,
       controlPlane: this.#controlPlane,
       parts,
@@ -246,13 +249,6 @@ export class RunningProcess implements RunningApp {
       this.#services.push(this.#lifeOf(running), this.#openingOf(running))
     }
     return value
-  }
-
-  #settingsOf({ name, settings }: Module): Config<ConfigSchema> {
-    const { config } = this.#options
-    return Object.fromEntries(
-      Object.keys(settings).map((key) => [key, config[`${name}.${key}`]!]),
-    ) as Config<ConfigSchema>
   }
 }
 

@@ -5,6 +5,7 @@
  * the file, the file over the default. Nothing else in Settee reads the environment. A name that no
  * option has is refused everywhere: a setting that is ignored may be one that protects.
  */
+import { readVerdict, type StandardSchema } from './contract.ts'
 import { defineErrors, messageOf, type ErrorFactory } from './errors.ts'
 import { nearestOf } from './nearest.ts'
 import { Secret } from './secret.ts'
@@ -20,6 +21,10 @@ const configError: ErrorFactory<keyof typeof configErrors> = defineErrors(config
 interface Described {
   /** One sentence for `--help` and the reference. */
   readonly summary: string
+  /** Whether it can be changed while the process runs. Default false. */
+  readonly isDynamic?: boolean
+  /** What a value must fit beyond its type, such as a range; it has to answer at once. */
+  readonly schema?: StandardSchema<unknown>
 }
 /** One option. */
 export type Setting =
@@ -28,6 +33,12 @@ export type Setting =
   /** A token or password: its value never prints. */
   | (Described & { readonly type: 'secret'; readonly default: '' })
   | (Described & { readonly type: 'boolean'; readonly default: boolean })
+  /** Lists, objects, fractions: its type is that of its schema. */
+  | (Described & {
+      readonly type: 'json'
+      readonly default: unknown
+      readonly schema: StandardSchema<unknown>
+    })
   | (Described & {
       /** `port` is 0 to 65535; `durationMs` takes 500ms, 10s, 5m; `sizeBytes` takes 4KiB, 64MiB. */
       readonly type: 'integer' | 'port' | 'durationMs' | 'sizeBytes'
@@ -42,7 +53,9 @@ type ValueOf<One extends Setting> = One['type'] extends 'string' | 'urls'
     ? Secret
     : One['type'] extends 'boolean'
       ? boolean
-      : number
+      : One extends { readonly type: 'json'; readonly schema: StandardSchema<infer Value> }
+        ? Value
+        : number
 
 export type Config<Schema extends ConfigSchema> = {
   readonly [Key in keyof Schema]: ValueOf<Schema[Key]>
@@ -84,8 +97,8 @@ export function parseConfig<Schema extends ConfigSchema>(
   for (const [key, setting] of Object.entries(schema)) {
     const name = environmentName(key)
     const text = variables.get(name)
-    const given: unknown = inFile.get(key) ?? defaultOf(setting)
-    values[key] = isGiven(setting, text) ? parseValue(name, setting, text) : given
+    const given: unknown = inFile.has(key) ? inFile.get(key) : defaultOf(setting)
+    values[key] = isGiven(setting, text) ? parseSetting(name, setting, text) : given
     variables.delete(name)
   }
   refuseUnknown(variables, Object.keys(schema), sources.otherKeys ?? [])
@@ -106,7 +119,7 @@ export function parseConfig<Schema extends ConfigSchema>(
     if (text === undefined || (inline === undefined && text.startsWith('--'))) {
       throw configError('SETTEE_CONFIG_BAD_VALUE', `--${key} needs a value: ${setting.summary}`)
     }
-    if (isGiven(setting, text)) values[key] = parseValue(`--${key}`, setting, text)
+    if (isGiven(setting, text)) values[key] = parseSetting(`--${key}`, setting, text)
   }
   return { config: values as Config<Schema>, positional }
 }
@@ -132,11 +145,11 @@ function readFile(schema: ConfigSchema, { path, text }: ConfigFile): Map<string,
   const values = new Map<string, unknown>()
   const visit = (value: unknown, key: string): void => {
     const setting = Object.hasOwn(schema, key) ? schema[key] : undefined
-    if (setting !== undefined && !isGroup(value)) {
+    if (setting !== undefined && (setting.type === 'json' || !isGroup(value))) {
       // Numbers and switches are written as in JSON, all the rest as in a flag.
-      const text = String(value)
+      const text = setting.type === 'json' ? JSON.stringify(value) : String(value)
       if (isGiven(setting, text)) {
-        values.set(key, parseValue(`${key} in ${path}`, setting, text))
+        values.set(key, parseSetting(`${key} in ${path}`, setting, text))
       }
       return
     }
@@ -228,6 +241,8 @@ function describeValue(setting: Setting): object {
   if (type === 'secret') return { type: 'string', description }
   const known = { description, default: setting.default }
   switch (type) {
+    case 'json':
+      return known
     case 'urls':
       return { type: 'string', ...known }
     case 'string':
@@ -265,6 +280,7 @@ const valueNames: Readonly<Record<string, string>> = { durationMs: 'DURATION', s
 
 /** In the largest unit that holds it whole, and so in a form that the option takes: `25s`. */
 function writeDefault({ type, default: preset }: Setting): string {
+  if (type === 'json') return JSON.stringify(preset)
   const scales = type === 'durationMs' ? durations : type === 'sizeBytes' ? sizes : {}
   const fitting = Object.entries(scales).findLast(
     ([unit, scale]) => unit !== '' && Number(preset) >= scale && Number(preset) % scale === 0,
@@ -279,8 +295,36 @@ function splitFlag(argument: string): [key: string, inline: string | undefined] 
     : [argument.slice(2, equals), argument.slice(equals + 1)]
 }
 
-function parseValue(origin: string, setting: Setting, text: string): unknown {
+/**
+ * The value of a setting from its text, as it stands behind a flag.
+ *
+ * @param origin where the text is from, for the error.
+ * @throws SETTEE_CONFIG_BAD_VALUE.
+ */
+export function parseSetting(origin: string, setting: Setting, text: string): unknown {
+  const value = parseType(origin, setting, text)
+  const isSecret = setting.type === 'secret'
+  const verdict = setting.schema?.['~standard'].validate(isSecret ? text : value)
+  if (verdict === undefined) return value
+  if (verdict instanceof Promise) {
+    verdict.catch(() => {})
+    throw configError('SETTEE_CONFIG_BAD_VALUE', `the schema of ${origin} must not be async`)
+  }
+  const checked = readVerdict(verdict, origin)
+  if (checked.problem === undefined) return setting.type === 'json' ? checked.value : value
+  // Schemas quote what they refuse.
+  const problem = isSecret ? `${origin} does not fit its schema` : checked.problem
+  throw configError('SETTEE_CONFIG_BAD_VALUE', problem)
+}
+
+function parseType(origin: string, setting: Setting, text: string): unknown {
   switch (setting.type) {
+    case 'json':
+      try {
+        return JSON.parse(text)
+      } catch (error) {
+        throw badValue(origin, text, `JSON: ${messageOf(error)}`)
+      }
     case 'string':
       return text
     case 'urls':
@@ -354,7 +398,7 @@ function parseScaled(
 function badValue(origin: string, text: string, expected: string): Error {
   return configError(
     'SETTEE_CONFIG_BAD_VALUE',
-    `${origin} is ${JSON.stringify(text)}, but must be ${expected}`,
+    `${origin} is ${JSON.stringify(text.slice(0, 200))}, but must be ${expected}`,
   )
 }
 

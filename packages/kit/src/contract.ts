@@ -219,7 +219,14 @@ export async function checkValue<Value>(
   value: unknown,
   name: string,
 ): Promise<Checked<Value>> {
-  const result = await schema['~standard'].validate(value)
+  return readVerdict(await schema['~standard'].validate(value), name)
+}
+
+/** What a schema has said of the value `name`. */
+export function readVerdict<Value>(
+  result: StandardSchemaResult<Value>,
+  name: string,
+): Checked<Value> {
   if (result.issues === undefined) return { value: result.value }
   const problems = result.issues.slice(0, maxProblems).map(({ path, message }) => {
     const keys = Array.isArray(path) ? path.map(pathKey) : []

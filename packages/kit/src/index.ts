@@ -15,6 +15,7 @@ export {
   describeConfig,
   environmentName,
   parseConfig,
+  parseSetting,
   type Config,
   type ConfigFile,
   type ConfigSchema,
@@ -93,6 +94,7 @@ export { PendingWork, trackWork } from './pending-work.ts'
 export { Queue } from './queue.ts'
 export { describeWords, fillLines, helpWidth, wrapText } from './wrap-text.ts'
 export { Secret } from './secret.ts'
+export { isInShare } from './share.ts'
 export { createSeededRandom, systemRandom, type Random } from './random.ts'
 export {
   clientSpanId,
