@@ -161,6 +161,11 @@ export interface Part<Offered extends Methods = Methods> {
   /** In the control plane: takes a report, unchecked. What it returns is the answer. */
   onReport?(report: unknown, from: Instance): unknown
   onAnswer?(answer: unknown): void
+  /**
+   * What of a request to its API stands in the record of changes: no secrets, nothing large. null
+   * for one that changes nothing, as a dry run. Default: all of it.
+   */
+  recordOf?(request: Readonly<Record<string, unknown>>): Readonly<Record<string, unknown>> | null
   /** What waits for a person, here. */
   needs?(): readonly Omit<Need, 'module'>[]
   /** What belongs to `key`: an xid, a business key or a name. */

@@ -158,13 +158,15 @@ async function answer(
     return context.json((await handler(request, reading)) as object)
   }
   const { by, why, ...fields } = await readBody(context)
-  const request = await check(method, { ...fields, ...inPath })
+  const request = (await check(method, { ...fields, ...inPath })) as Record<string, unknown>
+  const recorded = part.recordOf === undefined ? request : part.recordOf(request)
+  if (recorded === null) return context.json((await handler(request, reading)) as object)
   const change = {
     by: readLine('by', by, maxNameLength),
     why: readLine('why', why ?? '', maxReasonLength),
     module: module.name,
     method: name,
-    request: request as Readonly<Record<string, unknown>>,
+    request: recorded,
     sentence: method.summary,
   }
   if (change.by === '') throw badRequest('by must say who asks')

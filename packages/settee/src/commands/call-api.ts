@@ -44,6 +44,8 @@ export interface Call {
   readonly summary: string
   /** Fields that are given by position: those of the path, and others that must be there. */
   readonly positions: readonly string[]
+  /** A list, or an object of KEY=VALUE, that takes all arguments behind those. */
+  readonly rest: string | undefined
   readonly schema: JsonSchema
 }
 
@@ -59,11 +61,16 @@ export function listCalls(): readonly Call[] {
 function describeCall(module: Module, name: string, method: AnyMethod): Call {
   const schema = jsonSchemaOf(method.requestSchema)
   const inPath = [...method.http!.matchAll(/:(\w+)/g)].map(([, field]) => field!)
-  const positions = [...new Set([...inPath, ...(schema.required ?? [])])]
+  const needed = [...new Set([...inPath, ...(schema.required ?? [])])]
+  const typeOf = (field: string) => schema.properties?.[field]?.type
+  const rest = needed.find((field) => typeOf(field) === 'object' || typeOf(field) === 'array')
+  const positions = needed.filter((field) => field !== rest)
   const verb = toWords(name)
   const words = module.name === 'system' ? verb : `${module.name} ${verb}`
-  const usage = [words, ...positions.map((field) => toWords(field).toUpperCase())].join(' ')
-  return { module, method, words, usage, summary: method.summary, positions, schema }
+  const names = positions.map(toWords)
+  if (rest !== undefined) names.push(typeOf(rest) === 'object' ? 'key=value…' : `${toWords(rest)}…`)
+  const usage = [words, ...names.map((one) => one.toUpperCase())].join(' ')
+  return { module, method, words, usage, summary: method.summary, positions, rest, schema }
 }
 
 /** `repairBranch` to `repair-branch`. */
@@ -98,15 +105,16 @@ export function optionsOf(call: Call): ConfigSchema {
     },
     why: { type: 'string', default: '', summary: 'Why; kept in the record of changes.' },
   }
-  const fields = Object.entries(call.schema.properties ?? {}).map(
-    ([field, schema]) => [toWords(field), describeField(schema)] as const,
-  )
+  const fields = Object.entries(call.schema.properties ?? {})
+    .filter(([field]) => field !== call.rest)
+    .map(([field, schema]) => [toWords(field), describeField(schema)] as const)
   return { ...Object.fromEntries(fields), ...(isChange(call) && accountable), ...connection }
 }
 
 function describeField({ description = '', enum: choices, default: preset }: JsonSchema): Setting {
   const choice = choices === undefined ? '' : `One of ${choices.join(', ')}.`
   const summary = `${description} ${choice}`.trim()
+  if (preset === false) return { type: 'boolean', default: false, summary }
   return typeof preset === 'number'
     ? { type: 'integer', default: preset, summary }
     : { type: 'string', default: typeof preset === 'string' ? preset : '', summary }
@@ -132,7 +140,7 @@ export async function callApi(argv: readonly string[]): Promise<boolean> {
     throw cliError('SETTEE_CLI_USAGE', 'say who asks, with --by NAME')
   }
   const given = parsed.positional.slice(call.words.split(' ').length)
-  const requests = readRequests(call, config, given).map((texts) => readTexts(call.schema, texts))
+  const requests = readRequests(call, config, given)
   for (const fields of requests) await refuseMisfits(call, fields)
   const target = { urls: String(url), token: token as Secret, timeoutMs: Number(timeout) }
   const reason = isChange(call) && { by, why }
@@ -218,21 +226,31 @@ function readRequests(
   call: Call,
   flags: Readonly<Record<string, unknown>>,
   given: readonly string[],
-): readonly Readonly<Record<string, string>>[] {
-  const { schema, positions, usage } = call
+): readonly Readonly<Record<string, unknown>>[] {
+  const { schema, positions, rest, usage } = call
   const texts: Record<string, string> = {}
   for (const field of Object.keys(schema.properties ?? {})) {
     const text = String(flags[toWords(field)])
-    if (text !== '') texts[field] = text
+    if (text !== '' && field !== rest) texts[field] = text
   }
   const waiting = positions.filter((field) => texts[field] === undefined)
   const size = waiting.length
+  const more = rest === undefined ? {} : { [rest]: readRest(call, given.slice(size)) }
+  if (rest !== undefined) given = given.slice(0, size)
   const count = isChange(call) && size > 0 ? Math.max(1, Math.ceil(given.length / size)) : 1
   if (given.length !== count * size) throw cliError('SETTEE_CLI_USAGE', `usage: settee ${usage}`)
   return Array.from({ length: count }, (_none, index) => {
     const own = waiting.map((field, at) => [field, given[index * size + at]!])
-    return { ...texts, ...Object.fromEntries(own) }
+    return { ...readTexts(schema, { ...texts, ...Object.fromEntries(own) }), ...more }
   })
+}
+
+function readRest({ schema, rest, usage }: Call, given: readonly string[]): unknown {
+  const isList = schema.properties?.[rest!]?.type === 'array'
+  if (given.length === 0 || (!isList && given.some((pair) => pair.indexOf('=') < 1))) {
+    throw cliError('SETTEE_CLI_USAGE', `usage: settee ${usage}`)
+  }
+  return isList ? given : Object.fromEntries(given.map((pair) => pair.split(/=(.*)/s, 2)))
 }
 
 function refuseUnknownVerb(calls: readonly Call[], [noun, verb = '']: readonly string[]): void {

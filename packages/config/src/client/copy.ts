@@ -1,0 +1,68 @@
+/** The last good settings on disk, for a start without the control plane. Secrets are left out. */
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { House, SettingTexts } from '@settee/boot'
+import { hashText, messageOf } from '@settee/kit'
+import * as v from 'valibot'
+import { State } from '../protocol/messages.ts'
+import { writeWhole } from '../write-whole.ts'
+
+const Saved = v.object({ state: State, secretKeys: v.array(v.string()) })
+
+export class Copy {
+  readonly path: string
+  readonly #house: House
+  #unsaved: State | undefined
+  #writing: Promise<void> | undefined
+  #hasFailed = false
+
+  constructor(house: House, dir: string) {
+    const { name, namespace, zone, labels } = house.identity
+    // A canary may share the folder with the others, but not its values.
+    const which = hashText(JSON.stringify([namespace, zone, labels]))
+    this.path = join(dir, `settings-${encodeURIComponent(name)}-${which}.json`)
+    this.#house = house
+  }
+
+  /** undefined when there is none. Rejects when it cannot be read. */
+  async read(): Promise<v.InferOutput<typeof Saved> | undefined> {
+    try {
+      return v.parse(Saved, JSON.parse(await readFile(this.path, 'utf8')))
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined
+      throw error
+    }
+  }
+
+  /** Never rejects. Without `state` it makes up for what has failed. */
+  async save(state = this.#unsaved): Promise<void> {
+    this.#unsaved = state
+    if (state !== undefined) this.#writing ??= this.#write()
+    await this.#writing
+  }
+
+  async #write(): Promise<void> {
+    try {
+      for (let state = this.#unsaved; state !== undefined; state = this.#unsaved) {
+        await writeWhole(this.path, this.#encode(state))
+        if (this.#unsaved === state) this.#unsaved = undefined
+      }
+      this.#hasFailed = false
+    } catch (error) {
+      const sentence = `the copy of the settings cannot be written: ${messageOf(error)}`
+      if (!this.#hasFailed) this.#house.log.warn(sentence)
+      this.#hasFailed = true
+    }
+    this.#writing = undefined
+  }
+
+  #encode(state: State): string {
+    const { schema } = this.#house.settings
+    // What only another version of the program declares may be a secret too.
+    const isPlain = ([key]: [string, string]) => (schema[key]?.type ?? 'secret') !== 'secret'
+    const plain = (texts: SettingTexts) => Object.fromEntries(Object.entries(texts).filter(isPlain))
+    const trial = state.trial && { ...state.trial, texts: plain(state.trial.texts) }
+    const secretKeys = Object.keys(state.texts).filter((key) => schema[key]?.type === 'secret')
+    return JSON.stringify({ state: { ...state, texts: plain(state.texts), trial }, secretKeys })
+  }
+}

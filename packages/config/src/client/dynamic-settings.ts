@@ -1,0 +1,195 @@
+/** The one connection of an application: settings come on it, traffic and reports go. */
+import { frameLength } from '@settee/bolt'
+import { defineModule, type House, type Module, type Part } from '@settee/boot'
+import { messageOf, runWithContext, type Config, type Secret, type Timer } from '@settee/kit'
+import { Dialer, TimerWheel, type Connection, type ConnectionHandler } from '@settee/wire'
+import { configError } from '../errors.ts'
+import { BoltLink } from '../protocol/link.ts'
+import type { Link } from '../protocol/messages.ts'
+import { Copy } from './copy.ts'
+import { Follower } from './follower.ts'
+
+const settings = {
+  'copy-dir': {
+    type: 'string',
+    default: '',
+    summary: 'Folder for a copy of the released settings; without it, that of --data.',
+  },
+  wait: { type: 'durationMs', default: 3000, summary: 'Longest wait for settings at the start.' },
+  required: {
+    type: 'boolean',
+    default: false,
+    summary: 'Refuses to start with neither released settings nor a copy of them.',
+  },
+} as const
+
+/**
+ * Brings the values that are released for this application, before the parts behind it start and
+ * whenever they change. Without the control plane it starts with its copy.
+ *
+ * Its start rejects with SETTEE_CONFIG_UNREACHABLE when the control plane gives no settings and the
+ * copy cannot be read, or there is none and `--config.required` is set.
+ */
+export const dynamicSettings: Module = defineModule({
+  name: 'config',
+  summary: 'Brings released settings while the process runs.',
+  settings,
+  create: (house, options) => new Client(house, options),
+})
+
+const reportPeriodMs = 1000
+/** A restart of the control plane is no news; so many failures in a row are. */
+const failuresOfOutage = 5
+
+class Client implements Part<{}> {
+  readonly #house: House
+  readonly #options: Config<typeof settings>
+  readonly #follower: Follower
+  readonly #copy: Copy | undefined
+  readonly #dialer: Dialer
+  /** Resolves when the start need not wait any more. */
+  readonly #settled = Promise.withResolvers<void>()
+  /** Why the released settings are not here; empty when they are. */
+  #problem = 'the control plane has not answered in time'
+  /** Why it must not start without them; empty when it may. */
+  #obstacle = ''
+  #missingSecrets: readonly string[] = []
+  #link: Link | undefined
+  #timer: Timer | undefined
+  #isReporting = false
+  #reportedCallCount = 0
+  #hasWarned = false
+
+  constructor(house: House, options: Config<typeof settings>) {
+    const { clock, random, controlPlane } = house
+    const dir = options['copy-dir'] || house.dataDir
+    const wheel = new TimerWheel({ clock })
+    this.#house = house
+    this.#options = options
+    this.#copy = dir === null ? undefined : new Copy(house, dir)
+    this.#follower = new Follower(house, (state) => {
+      this.#missingSecrets = []
+      void this.#copy?.save(state)
+    })
+    this.#dialer = new Dialer({
+      host: 'config',
+      port: 0,
+      find: controlPlane.addressOf('config'),
+      clock,
+      random,
+      backoff: { minMs: 250, maxMs: 2000 },
+      frameLength,
+      open: (connection) => this.#open(connection, wheel),
+      onFailure: (error, count) => {
+        this.#problem = messageOf(error.cause)
+        if (this.#obstacle === '') this.#settled.resolve()
+        if (count === failuresOfOutage) this.#warn()
+      },
+    })
+  }
+
+  async start(): Promise<void> {
+    this.#obstacle = await this.#takeCopy()
+    const timer = this.#house.clock.after(this.#options.wait, this.#settled.resolve)
+    runWithContext({}, () => {
+      this.#dialer.start()
+      this.#tick()
+    })
+    await this.#settled.promise
+    timer.cancel()
+    if (this.#problem === '') return
+    if (this.#obstacle === '') return this.#warn()
+    await this.stop()
+    throw configError('SETTEE_CONFIG_UNREACHABLE', `${this.#obstacle}, and ${this.#problem}`)
+  }
+
+  async stop(): Promise<void> {
+    this.#timer?.cancel()
+    // It leaves with the last bytes; nobody waits for its answer.
+    this.#link?.ask('leave', null).catch(() => {})
+    this.#dialer.close()
+    await this.#copy?.save()
+  }
+
+  trouble(): string | undefined {
+    if (this.#missingSecrets.length === 0) return undefined
+    return `waits for the secrets ${this.#missingSecrets.join(', ')} from the control plane`
+  }
+
+  /** @returns the obstacle. */
+  async #takeCopy(): Promise<string> {
+    try {
+      const saved = await this.#copy?.read()
+      if (saved === undefined) return this.#options.required ? 'settings are required' : ''
+      const { refusal } = this.#follower.take(saved.state)
+      if (refusal !== '') throw new Error(refusal)
+      const values = this.#house.settings.values as Readonly<Record<string, Secret | undefined>>
+      this.#missingSecrets = saved.secretKeys.filter((key) => values[key]?.isEmpty === true)
+      return ''
+    } catch (error) {
+      return `the copy ${this.#copy!.path} cannot be used (${messageOf(error)}; remove it to do without)`
+    }
+  }
+
+  #warn(): void {
+    if (this.#hasWarned) return
+    this.#hasWarned = true
+    const version = this.#follower.state?.version ?? 0
+    const held = version === 0 ? 'as at the start' : `at version ${version}`
+    const message = `settings stay ${held}: ${this.#problem}`
+    this.#house.log.warn(configError('SETTEE_CONFIG_UNREACHABLE', message))
+  }
+
+  #open(connection: Connection, wheel: TimerWheel): ConnectionHandler {
+    const { clock } = this.#house
+    const onClose = (): void => (this.#link = undefined)
+    const link = new BoltLink({ connection, clock, wheel, onClose }, this.#follower)
+    this.#greet(link).catch((error: unknown) => link.close(messageOf(error)))
+    return link.peer
+  }
+
+  async #greet(link: Link): Promise<void> {
+    this.#problem = (await link.ask('hello', this.#follower.introduce())).refusal
+    this.#link = link
+    this.#settled.resolve()
+    if (this.#problem !== '') return this.#warn()
+    if (this.#hasWarned) this.#house.log.info('settings come from the control plane again')
+    this.#hasWarned = false
+  }
+
+  readonly #tick = (): void => {
+    this.#timer = this.#house.clock.after(reportPeriodMs, this.#tick)
+    void this.#copy?.save()
+    if (this.#link === undefined || this.#isReporting) return
+    this.#isReporting = true
+    void this.#report(this.#link)
+      .catch(this.#house.log.debug)
+      .finally(() => (this.#isReporting = false))
+  }
+
+  async #report(link: Link): Promise<void> {
+    const reports: Record<string, unknown> = {}
+    this.#forEachPart((part, name) => {
+      const report = part.report?.()
+      if (report !== undefined) reports[name] = report
+    })
+    const { traffic } = this.#follower
+    if (Object.keys(reports).length === 0 && traffic.callCount === this.#reportedCallCount) return
+    const answers = await link.ask('report', { traffic, reports })
+    this.#reportedCallCount = traffic.callCount
+    this.#forEachPart((part, name) => {
+      if (Object.hasOwn(answers, name)) part.onAnswer?.(answers[name])
+    })
+  }
+
+  /** One that throws does not silence the others. */
+  #forEachPart(visit: (part: Part, name: string) => void): void {
+    for (const { module, part } of this.#house.parts) {
+      try {
+        visit(part, module.name)
+      } catch (error) {
+        this.#house.log.component(module.name).warn(error)
+      }
+    }
+  }
+}

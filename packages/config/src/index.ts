@@ -1,0 +1,2 @@
+export { dynamicSettings } from './client/dynamic-settings.ts'
+export { releaseErrors } from './errors.ts'

@@ -1,0 +1,86 @@
+/**
+ * What an application and the control plane ask each other. The state is sent, never what happened.
+ *
+ *     application                      control plane
+ *        hello   ───────────────────►   answered after the first `apply`
+ *                ◄───────────────────   apply    whenever it should have something else
+ *                ◄───────────────────   check    before a release
+ *                ◄───────────────────   read     when the control plane has lost its state
+ *        report  ───────────────────►   once a second, if there is something to say
+ *        leave   ───────────────────►   it stops in order, and so has not vanished
+ */
+import type { ShownBy } from '@settee/boot/api'
+import * as v from 'valibot'
+
+const name = v.pipe(v.string(), v.maxLength(256))
+const amount = v.pipe(v.number(), v.finite(), v.minValue(0))
+const Texts = v.record(v.string(), v.string())
+const Traffic = v.object({ callCount: amount, errorCount: amount, sumMs: amount })
+
+/** What an instance should have. */
+export const State = v.object({
+  version: amount,
+  /** Of the version, by the clock of the control plane. */
+  at: amount,
+  texts: Texts,
+  trial: v.optional(v.object({ texts: Texts, percent: amount, salt: v.string() })),
+})
+export type State = ShownBy<typeof State>
+
+export const Declaration = v.record(
+  name,
+  v.object({
+    type: name,
+    default: v.string(),
+    summary: v.string(),
+    schema: v.nullable(v.looseObject({})),
+  }),
+)
+
+const Identity = v.object({
+  id: name,
+  name,
+  namespace: name,
+  zone: name,
+  version: name,
+  labels: v.pipe(v.record(name, name), v.maxEntries(64)),
+})
+
+/** A refusal is empty when there is none. */
+export const messages = {
+  hello: {
+    request: v.object({
+      token: v.string(),
+      identity: Identity,
+      /** A {@link Declaration} as JSON: the same text in all instances of one program. */
+      declared: v.pipe(v.string(), v.maxLength(256 * 1024)),
+      has: v.pick(State, ['version', 'at']),
+      traffic: Traffic,
+    }),
+    response: v.object({ refusal: v.string() }),
+  },
+  apply: { request: State, response: v.object({ refusal: v.string(), traffic: Traffic }) },
+  check: { request: Texts, response: v.object({ refusal: v.string(), traffic: Traffic }) },
+  read: { request: v.null(), response: Texts },
+  report: {
+    request: v.object({ traffic: Traffic, reports: v.record(name, v.unknown()) }),
+    response: v.record(name, v.unknown()),
+  },
+  leave: { request: v.null(), response: v.null() },
+}
+
+export type Kind = keyof typeof messages
+export type Request<Of extends Kind> = ShownBy<(typeof messages)[Of]['request']>
+export type Response<Of extends Kind> = ShownBy<(typeof messages)[Of]['response']>
+
+/** One side of the conversation. */
+export type Answerer = {
+  readonly [Of in Kind]?: (request: Request<Of>) => Response<Of> | Promise<Response<Of>>
+}
+
+/** The other side. */
+export interface Link {
+  /** Rejects with SETTEE_CONFIG_REFUSED, or with what has happened to the connection. */
+  ask<Of extends Kind>(kind: Of, request: Request<Of>): Promise<Response<Of>>
+  close(reason: string): void
+}

@@ -1,0 +1,58 @@
+/** The store behind the journal. */
+import type { House } from '@settee/boot'
+import { runWithContext } from '@settee/kit'
+import { Store, type Command, type Document, type Refusal } from '../core/store.ts'
+import { configError } from '../errors.ts'
+
+export interface DurableStore extends Pick<Store, 'documents' | 'get'> {
+  /** Each is told of a document that has changed, when that is durable. */
+  readonly listeners: Set<(document: Document) => void>
+  /** Throws as {@link DurableStore.commit} would. */
+  foresee(command: Command): Document
+  /** Rejects with SETTEE_CONFIG_CONFLICT, SETTEE_CONFIG_LIMIT, and the errors of the journal. */
+  commit(command: Command): Promise<Document>
+}
+
+/** Documents are read from JSON at each start: less than the default keeps that short. */
+const snapshotEveryBytes = 8 * 2 ** 20
+
+export function createDurableStore({ replicate, log }: House): DurableStore {
+  const store = new Store()
+  const listeners: DurableStore['listeners'] = new Set()
+  const replica = replicate<Command, Document | Refusal>(
+    {
+      encode: (command, writer) => void writer.utf8(JSON.stringify(command)),
+      decode: (reader) => JSON.parse(reader.utf8(reader.remaining)) as Command,
+      apply: (command) => store.apply(command),
+      snapshot: () => Buffer.from(JSON.stringify([...store.documents.values()])),
+      restore: (bytes) => store.restore(JSON.parse(Buffer.from(bytes).toString()) as Document[]),
+    },
+    { snapshotEveryBytes },
+  )
+  return {
+    documents: store.documents,
+    listeners,
+    get: (key) => store.get(key),
+    foresee: (command) => accept(store.foresee(command)),
+    async commit(command) {
+      // What will be refused is not written.
+      accept(store.foresee(command))
+      // A rollout can be taken back on a full disk too.
+      const reserve = command.kind === 'move'
+      const document = accept(await replica.proposeAsync(command, { reserve }))
+      for (const listener of listeners) {
+        try {
+          runWithContext({}, () => listener(document))
+        } catch (error) {
+          log.warn(error)
+        }
+      }
+      return document
+    },
+  }
+}
+
+function accept(result: Document | Refusal): Document {
+  if ('code' in result) throw configError(result.code, result.message)
+  return result
+}

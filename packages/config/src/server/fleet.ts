@@ -1,0 +1,267 @@
+/**
+ * The instances that are connected. What each has acknowledged is compared with what it should have,
+ * at every change and once a second; at most one state is on its way to each.
+ */
+import { isDeepStrictEqual } from 'node:util'
+import type { House, Instance, Traffic } from '@settee/boot'
+import { messageOf } from '@settee/kit'
+import * as v from 'valibot'
+import { settingsGroup, type InstanceRow } from '../api.ts'
+import { isInRollout, noTraffic } from '../core/rollout.ts'
+import { idOf, versionOf } from '../core/store.ts'
+import type { Declaration, Document, DocumentKey } from '../core/store.ts'
+import type { ConfigMetrics } from '../metrics.ts'
+import { Declaration as DeclarationSchema } from '../protocol/messages.ts'
+import type { Link, Request, State } from '../protocol/messages.ts'
+import type { DurableStore } from './durable-store.ts'
+import { contentOf, parseValues, revealTexts } from './values.ts'
+import type { Vault } from './vault.ts'
+
+/** Shared by the instances that declare the same. */
+interface Program {
+  readonly key: DocumentKey
+  readonly text: string
+  readonly declared: Declaration
+  /** Resolves when the declaration is durable. */
+  stored?: Promise<unknown> | undefined
+}
+
+export interface Session {
+  readonly instance: Instance
+  readonly program: Program
+  readonly link: Link
+  has: Pick<State, 'version' | 'at'>
+  /** The {@link tagOf} what it has answered last, when, and why it has refused that. */
+  tag: string
+  since: number
+  refusal: string
+  sending: Promise<void> | undefined
+  traffic: Traffic
+  /** Its traffic when it answered, and at the last two turns of a minute. */
+  atAnswer: Traffic
+  earlier: readonly [Traffic, Traffic]
+}
+
+export function keyOf(of: { namespace: string; application: string }): DocumentKey {
+  return { namespace: of.namespace, group: settingsGroup, dataId: of.application }
+}
+
+/** The same for as long as an instance should have the same. */
+function tagOf({ version, rollout }: Document, instance: Instance): string {
+  return isInRollout(rollout, instance) ? `${rollout.version}/${rollout.step}` : `${version}`
+}
+
+export function stateOf(document: Document, session: Session): InstanceRow['state'] {
+  // Both times are the control plane's: it has once released something that it does not know now.
+  if (session.has.at > (document.versions.at(-1)?.at ?? 0)) return 'ahead'
+  if (session.sending || session.tag !== tagOf(document, session.instance)) return 'pending'
+  return session.refusal === '' ? 'applied' : 'refused'
+}
+
+export function refusalOf({ instance }: Session, refusal: string): string {
+  return `instance ${instance.id} at ${instance.ip}: ${refusal}`
+}
+
+/** Once a minute what was refused is offered again: its cause may have passed. */
+const ticksPerTurn = 60
+
+export class Fleet {
+  /** Grows with everything that people may see. */
+  version = 0
+  /** By the id of the document, then by that of the instance. */
+  readonly #applications = new Map<string, Map<string, Session>>()
+  readonly #states = new WeakMap<Document, Map<string, State>>()
+  readonly #house: House
+  readonly #store: DurableStore
+  readonly #vault: Vault
+  readonly #metrics: ConfigMetrics
+  #tickCount = 0
+
+  constructor(house: House, store: DurableStore, vault: Vault, metrics: ConfigMetrics) {
+    this.#house = house
+    this.#store = store
+    this.#vault = vault
+    this.#metrics = metrics
+    store.listeners.add(({ key }) => {
+      this.version++
+      const document = store.get(key)
+      for (const session of this.of(key)) this.#compare(document, session)
+    })
+  }
+
+  of(key: DocumentKey): Session[] {
+    return [...(this.#applications.get(idOf(key))?.values() ?? [])]
+  }
+
+  count(state: InstanceRow['state']): number {
+    let count = 0
+    for (const [id, sessions] of this.#applications) {
+      const document = this.#store.documents.get(id)
+      for (const one of sessions.values()) if (document && stateOf(document, one) === state) count++
+    }
+    return count
+  }
+
+  join(
+    { identity, declared: text, has, traffic }: Request<'hello'>,
+    ip: string,
+    link: Link,
+  ): Session {
+    const key = keyOf({ namespace: identity.namespace, application: identity.name })
+    const sessions = this.#applications.get(idOf(key)) ?? new Map<string, Session>()
+    const program = sessions.values().find((one) => one.program.text === text)?.program ?? {
+      key,
+      text,
+      declared: v.parse(DeclarationSchema, JSON.parse(text)) as Declaration,
+    }
+    const session: Session = {
+      instance: { ip, ...identity },
+      program,
+      link,
+      has,
+      tag: '',
+      since: this.#house.clock.now(),
+      refusal: '',
+      sending: undefined,
+      traffic,
+      atAnswer: traffic,
+      earlier: [noTraffic, noTraffic],
+    }
+    sessions.get(identity.id)?.link.close('the instance has connected anew')
+    this.#applications.set(idOf(key), sessions.set(identity.id, session))
+    this.version++
+    return session
+  }
+
+  /** Gives a session its settings. @returns why it does not have them; empty when it does. */
+  async welcome(session: Session): Promise<string> {
+    const { key } = session.program
+    this.#compare(this.#store.get(key), session)
+    await Promise.all([this.#declare(session.program), session.sending])
+    const isAhead = stateOf(this.#store.get(key), session) === 'ahead'
+    return isAhead ? 'the control plane has lost them; see settee needs' : session.refusal
+  }
+
+  drop(session: Session): void {
+    const id = idOf(session.program.key)
+    const sessions = this.#applications.get(id)
+    if (sessions?.get(session.instance.id) !== session) return
+    sessions.delete(session.instance.id)
+    if (sessions.size === 0) this.#applications.delete(id)
+    this.version++
+  }
+
+  tick(): void {
+    const isTurn = ++this.#tickCount % ticksPerTurn === 0
+    for (const sessions of this.#applications.values()) {
+      let document: Document | undefined
+      for (const session of sessions.values()) {
+        if (isTurn) {
+          session.earlier = [session.earlier[1], session.traffic]
+          if (session.refusal !== '') session.tag = ''
+          void this.#declare(session.program)
+        }
+        this.#compare((document ??= this.#store.get(session.program.key)), session)
+      }
+    }
+  }
+
+  /** Resolves when all instances have answered what is on its way, or after `limitMs`. */
+  async settle(key: DocumentKey, limitMs: number): Promise<void> {
+    const late = Promise.withResolvers<void>()
+    const timer = this.#house.clock.after(limitMs, late.resolve)
+    await Promise.race([
+      late.promise,
+      Promise.all(this.of(key).flatMap((one) => one.sending ?? [])),
+    ])
+    timer.cancel()
+  }
+
+  /** A key stays declared while it has a value, or a program that runs knows it. */
+  #declare(program: Program): Promise<unknown> {
+    if (program.stored !== undefined) return program.stored
+    const { key } = program
+    const document = this.#store.get(key)
+    const values = parseValues(contentOf(document))
+    const programs = [...new Set(this.of(key).map((one) => one.program)), program]
+    const declared = Object.fromEntries([
+      ...Object.entries(document.declared).filter(([name]) => name in values),
+      ...programs.flatMap((one) => Object.entries(one.declared)),
+    ])
+    const isKnown =
+      this.#store.documents.has(idOf(key)) && isDeepStrictEqual(declared, document.declared)
+    const stored = isKnown
+      ? Promise.resolve()
+      : this.#store.commit({ kind: 'declare', key, declared })
+    return (program.stored = stored.catch((error: unknown) => {
+      // It gets its settings all the same.
+      program.stored = undefined
+      this.#house.log.warn(`what ${key.dataId} declares is not kept yet: ${messageOf(error)}`)
+    }))
+  }
+
+  #compare(document: Document, session: Session): void {
+    if (session.sending !== undefined || stateOf(document, session) !== 'pending') return
+    const tag = tagOf(document, session.instance)
+    let state: State
+    try {
+      state = this.#stateFor(document, session.instance, tag)
+    } catch (error) {
+      return this.#note(session, tag, messageOf(error))
+    }
+    session.sending = this.#send(session, tag, state)
+  }
+
+  async #send(session: Session, tag: string, state: State): Promise<void> {
+    const { clock, log } = this.#house
+    const startMs = clock.monotonic()
+    try {
+      const { refusal, traffic } = await session.link.ask('apply', state)
+      session.traffic = session.atAnswer = traffic
+      // What a version did that was taken back is no measure for the next one.
+      if (state.version < session.has.version) session.earlier = [traffic, traffic]
+      if (refusal === '') session.has = state
+      this.#note(session, tag, refusal)
+      this.#metrics.pushSeconds.record((clock.monotonic() - startMs) / 1000)
+    } catch (error) {
+      // It may have applied it or not. The next tick sends what holds then.
+      session.tag = ''
+      return log.debug(error)
+    } finally {
+      session.sending = undefined
+    }
+    this.#compare(this.#store.get(session.program.key), session)
+    await (session as Session).sending
+  }
+
+  #note(session: Session, tag: string, refusal: string): void {
+    if (refusal === '' || refusal !== session.refusal) session.since = this.#house.clock.now()
+    if (refusal !== '') this.#metrics.refusals.add()
+    session.tag = tag
+    session.refusal = refusal
+    this.version++
+  }
+
+  #stateFor(document: Document, instance: Instance, tag: string): State {
+    const states = this.#states.get(document) ?? new Map<string, State>()
+    if (!states.has(tag))
+      this.#states.set(document, states.set(tag, this.#make(document, instance)))
+    return states.get(tag)!
+  }
+
+  #make(document: Document, instance: Instance): State {
+    const stateAt = (version: number): State => ({
+      version,
+      at: versionOf(document, version)?.at ?? 0,
+      texts: revealTexts(this.#vault, document, contentOf(document, version)),
+    })
+    const { rollout } = document
+    if (!isInRollout(rollout, instance)) return stateAt(document.version)
+    const tried = stateAt(rollout.version)
+    const percent = rollout.plan.steps[rollout.step]!
+    // With all users, plain reads and listeners are tried as well.
+    if (rollout.plan.shareOf === 'instances' || percent === 100) return tried
+    const trial = { texts: tried.texts, percent, salt: `${document.key.dataId}/${rollout.version}` }
+    return { ...tried, texts: stateAt(document.version).texts, trial }
+  }
+}

@@ -1,0 +1,213 @@
+/**
+ * Drives the rollouts: gathers evidence once a second, asks the health gate, does what it says.
+ * Evidence is not durable: after a restart the step is watched anew, for its whole time.
+ */
+import type { House, Traffic } from '@settee/boot'
+import { isSetteeError } from '@settee/kit'
+import { addTraffic, chooseMembers, controlOf, isInRollout } from '../core/rollout.ts'
+import { isSelected, judge, noTraffic } from '../core/rollout.ts'
+import type { Evidence, Plan, Rollout, Verdict } from '../core/rollout.ts'
+import { idOf, type Document, type Move, type Publish } from '../core/store.ts'
+import { refused } from '../errors.ts'
+import type { ConfigMetrics } from '../metrics.ts'
+import { describeChanges, undoOf } from './record.ts'
+import type { DurableStore } from './durable-store.ts'
+import { refusalOf, stateOf, type Fleet, type Session } from './fleet.ts'
+import { contentOf, differenceOf } from './values.ts'
+
+/** One step, as long as this process has seen it. Its time is counted in ticks: a pause is none. */
+interface Watch {
+  readonly version: number
+  readonly step: number
+  /** Up to where the traffic of each is counted. */
+  readonly counted: WeakMap<Session, Traffic>
+  /** Members that have stopped in order. */
+  readonly left: Set<string>
+  missingMs: ReadonlyMap<string, number>
+  heldMs: number
+  tried: Traffic
+  others: Traffic
+  control: Traffic
+  verdict: Verdict
+  isBusy: boolean
+}
+
+export const tickMs = 1000
+
+export class Rollouts {
+  readonly #watches = new Map<string, Watch>()
+  readonly #asked = new WeakSet<Session>()
+  readonly #house: House
+  readonly #store: DurableStore
+  readonly #fleet: Fleet
+  readonly #metrics: ConfigMetrics
+
+  constructor(house: House, store: DurableStore, fleet: Fleet, metrics: ConfigMetrics) {
+    this.#house = house
+    this.#store = store
+    this.#fleet = fleet
+    this.#metrics = metrics
+  }
+
+  watchOf({ key, rollout }: Document): Watch | undefined {
+    const watch = this.#watches.get(idOf(key))
+    return watch?.version === rollout?.version && watch?.step === rollout?.step ? watch : undefined
+  }
+
+  /** How a rollout would begin now. */
+  prepare({ key, versions }: Document, plan: Plan): Publish['rollout'] {
+    if (plan.steps.some((percent, index) => percent <= (plan.steps[index - 1] ?? 0))) {
+      throw refused(`the steps must rise, as 10,50,100, not ${plan.steps.join(',')}`)
+    }
+    const sessions = this.#fleet.of(key)
+    const instances = sessions.map(({ instance }) => instance)
+    if (!instances.some((one) => isSelected(plan, one))) {
+      throw refused(`none of the ${instances.length} instances of ${key.dataId} would take part`)
+    }
+    const version = (versions.at(-1)?.version ?? 0) + 1
+    return {
+      plan,
+      members: chooseMembers({ version, plan, step: 0, members: [] }, instances),
+      before: sessions.reduce(
+        (sum, one) => addTraffic(sum, one.earlier[0], one.traffic),
+        noTraffic,
+      ),
+    }
+  }
+
+  advance(document: Document, rollout: Rollout, toAll = false): Promise<Document> {
+    const step = rollout.step + 1
+    if (toAll || step === rollout.plan.steps.length) return this.end(document, 'released', '')
+    const members = this.#choose(document, { ...rollout, step })
+    return this.#move(document, { step, members, since: this.#house.clock.now() })
+  }
+
+  async end(document: Document, state: Rollout['state'], reason: string): Promise<Document> {
+    const since = this.#house.clock.now()
+    const after = await this.#move(document, { state, reason, since, members: [] })
+    if (document.rollout?.state === 'running') this.#metrics.rolloutsEnded(state).add()
+    return after
+  }
+
+  onLeave({ program, instance }: Session): void {
+    const document = this.#store.get(program.key)
+    const { rollout } = document
+    if (isInRollout(rollout, instance)) this.#watch(document, rollout).left.add(instance.id)
+  }
+
+  tick(): void {
+    for (const [id, document] of this.#store.documents) {
+      const { rollout } = document
+      if (rollout === undefined) this.#watches.delete(id)
+      if (rollout?.state !== 'running') continue
+      const watch = this.#watch(document, rollout)
+      if (watch.isBusy) continue
+      watch.verdict = judge(rollout, this.#gather(document, rollout, watch))
+      watch.control = controlOf(rollout, watch.others)
+      watch.heldMs += tickMs
+      watch.isBusy = true
+      this.#fleet.version++
+      void this.#act(document, rollout, watch.verdict)
+        .catch((error: unknown) => {
+          // A person was faster; or the next tick tries again.
+          if (!isSetteeError(error, 'SETTEE_CONFIG_CONFLICT')) this.#house.log.warn(error)
+        })
+        .finally(() => (watch.isBusy = false))
+    }
+  }
+
+  #watch(document: Document, { version, step, before }: Rollout): Watch {
+    const last = this.#watches.get(idOf(document.key))
+    const watch = this.watchOf(document) ?? {
+      version,
+      step,
+      counted: new WeakMap(),
+      left: last?.version === version ? last.left : new Set(),
+      missingMs: new Map(),
+      heldMs: 0,
+      tried: noTraffic,
+      others: noTraffic,
+      control: before,
+      verdict: { kind: 'holding', reason: '' },
+      isBusy: false,
+    }
+    this.#watches.set(idOf(document.key), watch)
+    return watch
+  }
+
+  #gather(document: Document, rollout: Rollout, watch: Watch): Evidence {
+    const present = new Set<string>()
+    let refusal: string | undefined
+    for (const session of this.#fleet.of(document.key)) {
+      const { instance, traffic, atAnswer } = session
+      const state = stateOf(document, session)
+      const counted = watch.counted.get(session)
+      if (!isInRollout(rollout, instance)) {
+        watch.others = addTraffic(watch.others, counted ?? traffic, traffic)
+      } else if (state === 'applied') {
+        const from = counted && counted.callCount > atAnswer.callCount ? counted : atAnswer
+        watch.tried = addTraffic(watch.tried, from, traffic)
+        if (this.#isAnswering(session)) present.add(instance.id)
+      } else if (state === 'refused') refusal ??= refusalOf(session, session.refusal)
+      watch.counted.set(session, traffic)
+    }
+    const missing = rollout.members
+      .filter((id) => !present.has(id) && !watch.left.has(id))
+      .map((id) => ({ id, forMs: (watch.missingMs.get(id) ?? 0) + tickMs }))
+      .toSorted((a, b) => b.forMs - a.forMs)
+    watch.missingMs = new Map(missing.map(({ id, forMs }) => [id, forMs]))
+    return { ...watch, appliedCount: present.size, refusal, missing: missing[0] }
+  }
+
+  /** A process that hangs keeps its connection and reports no error: so it is asked. */
+  #isAnswering(session: Session): boolean {
+    const wasAnswering = !this.#asked.has(session)
+    this.#asked.add(session)
+    session.link.ask('check', {}).then(({ traffic }) => {
+      session.traffic = traffic
+      this.#asked.delete(session)
+    }, this.#house.log.debug)
+    return wasAnswering
+  }
+
+  async #act(document: Document, rollout: Rollout, { kind, reason }: Verdict): Promise<void> {
+    if (kind === 'harmful') {
+      await this.#record(await this.end(document, 'takenBack', reason), reason)
+    } else if (kind === 'healthy' && !rollout.plan.manual) {
+      const after = await this.advance(document, rollout)
+      if (after.version === rollout.version) await this.#record(after, 'every step was healthy')
+    } else {
+      const members = this.#choose(document, rollout)
+      if (members.join() !== rollout.members.join()) await this.#move(document, { members })
+    }
+  }
+
+  /** After the deed, unlike a change by hand: a record that cannot be written must not hold it up. */
+  async #record(document: Document, why: string): Promise<void> {
+    const { dataId: application, namespace } = document.key
+    const { version, base, isTakenBack } = document.versions.at(-1)!
+    const [from, to] = isTakenBack ? [version, base] : [base, version]
+    const sentence = `${isTakenBack ? 'took back' : 'released'} version ${version} of ${application}`
+    this.#house.log[isTakenBack ? 'warn' : 'info'](`${sentence}: ${why}`)
+    const changes = differenceOf(document, contentOf(document, from), contentOf(document, to))
+    const method = isTakenBack ? 'abort' : 'advance'
+    const request = { application, namespace }
+    const undo = isTakenBack ? null : undoOf(document.key, base, version)
+    await this.#house.changes.record(
+      { by: 'health gate', why, module: 'config', method, request, sentence },
+      async () => ({ result: null, end: { sentence, ...describeChanges(changes), undo } }),
+    )
+  }
+
+  #choose({ key }: Document, rollout: Rollout): readonly string[] {
+    const left = this.#watches.get(idOf(key))?.left
+    const members = rollout.members.filter((id) => left?.has(id) !== true)
+    const instances = this.#fleet.of(key).map(({ instance }) => instance)
+    return chooseMembers({ ...rollout, members }, instances)
+  }
+
+  #move({ key, rollout }: Document, to: Move['to']): Promise<Document> {
+    const { version, step } = rollout!
+    return this.#store.commit({ kind: 'move', key, version, step, to })
+  }
+}

@@ -1,0 +1,78 @@
+/** Secrets at rest: AES-256-GCM, each bound to its place, so that it opens under no other name. */
+import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from 'node:crypto'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { messageOf, type Secret } from '@settee/kit'
+import { configError } from '../errors.ts'
+import { writeWhole } from '../write-whole.ts'
+
+const algorithm = 'aes-256-gcm'
+const nonceBytes = 12
+const authTagLength = 16
+/** A key is random, not a password: nothing here makes guessing slow. */
+const minKeyLength = 32
+
+export class Vault {
+  readonly #path: string | undefined
+  /** The first one encrypts; the others are former ones. */
+  #keys: readonly Buffer[] | undefined
+  #making: Promise<void> | undefined
+
+  /** @param given keys, comma-separated. Without any, one is made in `dataDir` when it is needed. */
+  constructor(given: Secret, dataDir: string | null) {
+    if (!given.isEmpty) this.#keys = deriveKeys(given.reveal())
+    else if (dataDir === null) this.#keys = [randomBytes(32)]
+    else this.#path = join(dataDir, 'config.key')
+  }
+
+  async seal(place: string, text: string): Promise<string> {
+    if (this.#read().length === 0) {
+      this.#making ??= writeWhole(this.#path!, randomBytes(32).toString('hex'))
+    }
+    await this.#making?.finally(() => (this.#making = undefined))
+    const nonce = randomBytes(nonceBytes)
+    const cipher = createCipheriv(algorithm, this.#read()[0]!, nonce).setAAD(Buffer.from(place))
+    const parts = [nonce, cipher.update(text), cipher.final(), cipher.getAuthTag()]
+    return Buffer.concat(parts).toString('base64')
+  }
+
+  /** undefined when no key opens it. `isStale` when a former one does. */
+  open(place: string, sealed: string): { text: string; isStale: boolean } | undefined {
+    const bytes = Buffer.from(sealed, 'base64')
+    const [nonce, body] = [
+      bytes.subarray(0, nonceBytes),
+      bytes.subarray(nonceBytes, -authTagLength),
+    ]
+    for (const [index, key] of this.#read().entries()) {
+      const cipher = createDecipheriv(algorithm, key, nonce, { authTagLength })
+      cipher.setAAD(Buffer.from(place)).setAuthTag(bytes.subarray(-authTagLength))
+      try {
+        const text = Buffer.concat([cipher.update(body), cipher.final()]).toString()
+        return { text, isStale: index > 0 }
+      } catch {
+        // It is another key's.
+      }
+    }
+    return undefined
+  }
+
+  #read(): readonly Buffer[] {
+    try {
+      return (this.#keys ??= deriveKeys(readFileSync(this.#path!, 'utf8')))
+    } catch (cause) {
+      if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return []
+      const message = `${this.#path} cannot be read: ${messageOf(cause)}`
+      throw configError('SETTEE_CONFIG_BAD_KEY', message, { cause })
+    }
+  }
+}
+
+function deriveKeys(text: string): readonly Buffer[] {
+  return text.split(',').map((one) => {
+    if (one.trim().length < minKeyLength) {
+      const message = `config.key needs ${minKeyLength} characters; make one: openssl rand -hex 32`
+      throw configError('SETTEE_CONFIG_BAD_KEY', message)
+    }
+    return Buffer.from(hkdfSync('sha256', one.trim(), '', 'settee config', 32))
+  })
+}
