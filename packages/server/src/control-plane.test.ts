@@ -344,19 +344,19 @@ describe('a control plane that starts again on its data', () => {
 })
 
 async function assertMeasured(url: string): Promise<void> {
-    await ask(url, '/api/v1/tx/transactions/none')
-    const lines = (await ask(url, '/metrics')).text.split('\n')
-    const route = 'method="GET",route="/api/v1/tx/transactions/:xid"'
-    for (const series of [
-      'settee_tx_begin_seconds_count{outcome="ok"}',
-      'settee_tx_branch_register_seconds_count{outcome="ok"}',
-      'settee_tx_lock_wait_seconds_count{outcome="ok"}',
-      'settee_tx_phase_two_seconds_count{direction="commit",outcome="ok"}',
-      'settee_tx_phase_two_seconds_count{direction="rollback",outcome="failed"}',
-      `settee_http_request_seconds_count{${route},status="200"}`,
-      `settee_http_request_seconds_count{${route},status="404"}`,
-    ]) {
-      const count = lines.find((line) => line.startsWith(series))?.slice(series.length)
-      assert.ok(Number(count) > 0, series)
-    }
+  await ask(url, '/api/v1/tx/transactions/none')
+  const lines = (await ask(url, '/metrics')).text.split('\n')
+  const route = 'method="GET",route="/api/v1/tx/transactions/:xid"'
+  for (const series of [
+    'settee_tx_begin_seconds_count{outcome="ok"}',
+    'settee_tx_branch_register_seconds_count{outcome="ok"}',
+    'settee_tx_lock_wait_seconds_count{outcome="ok"}',
+    'settee_tx_phase_two_seconds_count{direction="commit",outcome="ok"}',
+    'settee_tx_phase_two_seconds_count{direction="rollback",outcome="failed"}',
+    `settee_http_request_seconds_count{${route},status="200"}`,
+    `settee_http_request_seconds_count{${route},status="404"}`,
+  ]) {
+    const count = lines.find((line) => line.startsWith(series))?.slice(series.length)
+    assert.ok(Number(count) > 0, series)
+  }
 }

@@ -60,13 +60,13 @@ export const clientMutants: readonly Mutant[] = [
       {
         path: `${server}/coordinator.ts`,
         from: `    this.#propose(command, done, false)\n`,
-        to: `    this.#propose(command, () => {}, false)`,
+        to: `    this.#propose(command, () => {}, false)\n`,
       },
       {
         path: `${server}/coordinator.ts`,
-        from: `    if (refusal !== null) return reply(refused(refusal), undefined, xid)
+        from: `    if (refusal !== null) return done(undefined, refused(refusal))
 `,
-        to: `    if (refusal !== null) return reply(refused(refusal), undefined, xid)
+        to: `    if (refusal !== null) return done(undefined, refused(refusal))
     reply({ refusal: null, status: GlobalStatus.Begin, effects: [] }, undefined, xid)
 `,
       },
