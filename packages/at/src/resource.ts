@@ -164,6 +164,7 @@ export function createAtResource(
   return watchPhaseTwo(environment, {
     resourceId: environment.resourceId,
     branchType: BranchType.AT,
+    maxBatchedCommits: maxDeletionBatch,
     async commitBranch(xid, branchId) {
       await runOutside(() => deletion.add({ xid, branchId }))
       return BranchStatus.PhaseTwo_Committed

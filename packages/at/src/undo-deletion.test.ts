@@ -19,12 +19,14 @@ function createTable() {
 
 const settle = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
 
-test('the first deletion starts at once, the next ones share a batch', async () => {
+test('deletions that come together start at once, the next ones share a batch', async () => {
   const { calls, remove } = createTable()
   const clock = createManualClock()
   const deletion = createUndoDeletion(clock, remove)
-  const deleted = Array.from({ length: 1501 }, (_, i) => deletion.add(branch(i)))
-  assert.deepEqual(calls[0]!.branches, [branch(0)])
+  const deleted = [deletion.add(branch(0)), deletion.add(branch(1))]
+  await settle()
+  for (let i = 2; i < 1502; i++) deleted.push(deletion.add(branch(i)))
+  assert.deepEqual(calls[0]!.branches, [branch(0), branch(1)])
   calls[0]!.succeed()
   await deleted[0]
   await settle()
@@ -59,6 +61,7 @@ test('a deletion that fails is told to those who wait, and the next ones go on',
   const { calls, remove } = createTable()
   const deletion = createUndoDeletion(createManualClock(), remove)
   const first = deletion.add(branch(1))
+  await settle()
   const second = deletion.add(branch(2))
   calls[0]!.fail()
   await assert.rejects(first, /no connection/)

@@ -60,6 +60,8 @@ export function createUndoDeletion(
   }
 
   async function run(): Promise<void> {
+    // Orders that have come in one read share the first batch.
+    await Promise.resolve()
     while (queue.length > 0) {
       await removeBatch()
       // A full batch says that more are waiting than one can take.

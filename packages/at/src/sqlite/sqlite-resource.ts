@@ -17,7 +17,7 @@ import type { Resource } from '@settee/tx/resource'
 import type { BranchEnvironment } from '../branch.ts'
 import { atOption, branchEnvironmentOf, type AtOptions } from '../resource.ts'
 import { describeChanges, sendDirtyReport, type DirtyReport } from '../dirty-report.ts'
-import { createUndoDeletion, type UndoDeletion } from '../undo-deletion.ts'
+import { createUndoDeletion, maxDeletionBatch, type UndoDeletion } from '../undo-deletion.ts'
 import { checkOpen, type Connection, openConnection } from './connection.ts'
 import { openReadConnection } from './read-connection.ts'
 import { createSqlitePool, type SqlitePool } from './sqlite-pool.ts'
@@ -117,6 +117,7 @@ function createResource(
   return {
     resourceId,
     branchType: BranchType.AT,
+    maxBatchedCommits: maxDeletionBatch,
     async commitBranch(xid, branchId) {
       checkOpen(connection)
       await deletion.add({ xid, branchId })

@@ -44,6 +44,8 @@ export class BranchQueue {
   readonly #tracer: Tracer
   readonly #waiting = new Queue<BranchJob>()
   readonly #running = new Set<Promise<void>>()
+  /** Commits that wait for a batch of the resource: they take no place of a rollback. */
+  readonly #batched = new Set<Promise<void>>()
 
   constructor(resource: Resource, limits: BranchQueueLimits, tracer: Tracer) {
     this.#tracer = tracer
@@ -52,10 +54,9 @@ export class BranchQueue {
   }
 
   push(job: BranchJob): void {
-    const { maxRunning, maxWaiting } = this.#limits
-    if (this.#running.size < maxRunning) {
-      this.#start(job)
-    } else if (this.#waiting.length < maxWaiting) {
+    const { maxWaiting } = this.#limits
+    if (this.#start(job)) return
+    if (this.#waiting.length < maxWaiting) {
       this.#waiting.push(job)
     } else {
       const why = `${maxWaiting} branches of ${this.resource.resourceId} wait already`
@@ -66,16 +67,22 @@ export class BranchQueue {
   /** Drops what waits, for the coordinator asks again, and resolves when nothing runs any more. */
   async stop(): Promise<void> {
     this.#waiting.clear()
-    await Promise.all(this.#running)
+    await Promise.all([...this.#running, ...this.#batched])
   }
 
-  #start(job: BranchJob): void {
+  /** False when there is no place for it. */
+  #start(job: BranchJob): boolean {
+    const isBatched =
+      job.request.type === MessageType.BranchCommit &&
+      this.#batched.size < (this.resource.maxBatchedCommits ?? 0)
+    if (!isBatched && this.#running.size >= this.#limits.maxRunning) return false
+    const runs = isBatched ? this.#batched : this.#running
     const run: Promise<void> = this.#run(job).then(() => {
-      this.#running.delete(run)
-      const next = this.#waiting.shift()
-      if (next !== undefined) this.#start(next)
+      runs.delete(run)
+      while (this.#waiting.length > 0 && this.#start(this.#waiting.peek()!)) this.#waiting.shift()
     })
-    this.#running.add(run)
+    runs.add(run)
+    return true
   }
 
   async #run({ request, requestId, peer }: BranchJob): Promise<void> {

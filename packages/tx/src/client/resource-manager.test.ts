@@ -345,6 +345,33 @@ describe('phase two', () => {
     assert.equal(most, 2)
   })
 
+  test('commits that share a batch have a limit of their own, and hold up no rollback', async () => {
+    const gate = Promise.withResolvers<void>()
+    let begun = 0
+    const { coordinator } = await serve(
+      {
+        maxBatchedCommits: 3,
+        async commitBranch() {
+          begun++
+          await gate.promise
+          return BranchStatus.PhaseTwo_Committed
+        },
+      },
+      { maxRunningBranches: 1, maxWaitingBranches: 1 },
+    )
+    const commit = (branchId: number) => coordinator.endBranch('commit', { ...branch, branchId })
+    const answers = [1, 2, 3].map(commit)
+    const { branchStatus } = await coordinator.endBranch('rollback', branch)
+    assert.equal(branchStatus, BranchStatus.PhaseTwo_Rollbacked)
+    answers.push(commit(4), commit(5))
+    assert.match((await commit(6)).msg, /wait already/)
+    assert.equal(begun, 4)
+    gate.resolve()
+    for (const answer of answers) {
+      assert.equal((await answer).branchStatus, BranchStatus.PhaseTwo_Committed)
+    }
+  })
+
   test('does not run in the transaction in which the connection was opened', async () => {
     const { coordinator, manager } = await setUp()
     const seen: unknown[] = []

@@ -61,6 +61,11 @@ export interface UndoLogKey {
 export interface Resource {
   readonly resourceId: string
   readonly branchType: BranchType
+  /**
+   * Commits that it takes beside `maxRunningBranches`, because it carries them out together.
+   * Default 0.
+   */
+  readonly maxBatchedCommits?: number
   /** Phase two, commit. Idempotent. Resolves with the status to report; rejects to be retried. */
   commitBranch(xid: string, branchId: Long): Promise<BranchStatus>
   /**

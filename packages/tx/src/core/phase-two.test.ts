@@ -23,6 +23,60 @@ function start(options: Partial<PhaseTwoOptions> = {}): {
   }
 }
 
+describe('phase two under load', () => {
+  /** Behind a tenth of a second with `count` commits. */
+  function startAfter(count: number) {
+    const started = start()
+    const { scenario, calls, pass } = started
+    const end = (how: 'commit' | 'rollback', type: BranchType = BranchType.AT): number => {
+      const xid = scenario.begin()
+      scenario.register(xid, { type })
+      pass(scenario[how](xid))
+      return calls().length
+    }
+    for (let i = 0; i < count; i++) assert.equal(end('commit'), 1)
+    scenario.now += 100
+    return { ...started, end }
+  }
+
+  it('tells the AT commits of a tenth of a second together', () => {
+    const { scenario, driver, calls, end } = startAfter(4)
+    assert.equal(end('commit'), 0)
+    scenario.now += 99
+    assert.equal(end('commit'), 0)
+    assert.equal(driver.nextDueAt, ++scenario.now)
+    assert.equal(calls().length, 2)
+    assert.equal(driver.nextDueAt, Infinity)
+  })
+
+  it('lets no full batch wait', () => {
+    const { end } = startAfter(4)
+    for (let i = 1; i < 128; i++) assert.equal(end('commit'), 0)
+    assert.equal(end('commit'), 128)
+  })
+
+  it('keeps nothing back for which somebody waits', () => {
+    const { end } = startAfter(4)
+    assert.equal(end('rollback'), 1)
+    assert.equal(end('commit', BranchType.TCC), 1)
+  })
+
+  it('keeps nothing back when little happens, or the rush is over', () => {
+    assert.equal(startAfter(3).end('commit'), 1)
+    const { scenario, end } = startAfter(4)
+    scenario.now += 100
+    assert.equal(end('commit'), 1)
+  })
+
+  it('tells after a restart what was kept', () => {
+    const { scenario, end } = startAfter(4)
+    assert.equal(end('commit'), 0)
+    const restarted = new PhaseTwo(scenario.state)
+    restarted.recover()
+    assert.equal(restarted.takeCalls(scenario.now).length, 5)
+  })
+})
+
 describe('phase two', () => {
   it('commits all AT branches at once, each only once', () => {
     const { scenario, calls, pass } = start()

@@ -10,7 +10,7 @@
  * branch whose attempt failed is tried again after a growing delay, or at once when a resource
  * manager for its resource connects. What is due next is found by an index, never by a scan. A
  * resource that fails for all is asked by one branch at a time (resource-gate.ts), so that it costs
- * others nothing.
+ * others nothing. Under load the AT commits of many transactions go together (commit-batch.ts).
  */
 import {
   backoffOption,
@@ -24,6 +24,7 @@ import { badOption } from '../errors.ts'
 import { encodeRepair } from '../protocol/repair.ts'
 import { BranchStatus, BranchType, GlobalStatus, nameOf } from '../protocol/status.ts'
 import type { BranchOutcome } from './commands.ts'
+import { CommitBatch } from './commit-batch.ts'
 import { pendingWork } from './coordinator.ts'
 import { DueIndex } from './due-index.ts'
 import {
@@ -92,6 +93,7 @@ export class PhaseTwo {
   readonly #gates: ResourceGates<Attempt>
   readonly #retries = new DueIndex<Attempt>()
   readonly #timeouts = new DueIndex<string>()
+  readonly #commits = new CommitBatch()
   #inFlightCount = 0
 
   /** Throws SETTEE_TX_BAD_OPTION. */
@@ -121,7 +123,7 @@ export class PhaseTwo {
   handle(effects: readonly Effect[], now: number): void {
     for (const effect of effects) {
       if (effect.kind === 'begun') this.#timeouts.set(effect.xid, effect.timesOutAt)
-      else if (effect.kind === 'drive') this.#drive(effect.xid)
+      else if (effect.kind === 'drive') this.#drive(effect.xid, now)
       else if (effect.kind === 'settled') this.#timeouts.delete(effect.xid)
       else if (effect.kind === 'attempted') this.#attempted(effect, now)
     }
@@ -130,7 +132,12 @@ export class PhaseTwo {
   /** Instant in ms at which there is something to take; 0 at once, Infinity never. */
   get nextDueAt(): number {
     if (this.#ready.size > 0 && this.#inFlightCount < this.#maxCallsInFlight) return 0
-    return Math.min(this.#retries.nextDueAt, this.#timeouts.nextDueAt, this.#gates.nextDueAt)
+    return Math.min(
+      this.#retries.nextDueAt,
+      this.#timeouts.nextDueAt,
+      this.#gates.nextDueAt,
+      this.#commits.nextDueAt,
+    )
   }
 
   /** Calls to make now; each is in flight until its outcome comes back as a command. */
@@ -138,6 +145,7 @@ export class PhaseTwo {
     // Gates first: one whose branches are all about to be tried anew is not idle.
     for (const attempt of this.#gates.takeDue(now)) this.#retryNow(attempt)
     for (const attempt of this.#retries.takeAllDue(now)) this.#retryNow(attempt)
+    for (const xid of this.#commits.takeDue(now)) this.#ready.add(xid)
     const calls: BranchCall[] = []
     for (const xid of this.#ready) {
       if (this.#inFlightCount >= this.#maxCallsInFlight) break
@@ -184,9 +192,10 @@ export class PhaseTwo {
     return this.#attempts.get(xid)?.get(branchId)?.gate.openSince ?? null
   }
 
-  #drive(xid: string): void {
+  #drive(xid: string, now: number): void {
     this.#timeouts.delete(xid)
-    this.#ready.add(xid)
+    const isAnswered = this.#state.transactions.get(xid)?.status === GlobalStatus.AsyncCommitting
+    if (!isAnswered || !this.#commits.keep(xid, now)) this.#ready.add(xid)
   }
 
   /** False when the limit of calls in flight cut it short. */
