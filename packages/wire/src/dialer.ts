@@ -43,6 +43,9 @@ export interface DialerOptions extends ConnectionLimits, DialTarget {
 
 const defaultBackoff: BackoffOptions = { minMs: 50, maxMs: 5000 }
 
+/** All connections read into it: by itself Node allocates as much for each read, however short. */
+const readBuffer = Buffer.allocUnsafeSlow(64 * 1024)
+
 export class Dialer {
   readonly #options: DialerOptions
   readonly #limits: ConnectionLimits
@@ -122,7 +125,19 @@ export class Dialer {
 
   #connect(): void {
     const { host, port } = this.#target
-    const socket = connect({ host, port, noDelay: true })
+    const onRead = (sizeBytes: number): boolean => {
+      // A copy, for what is decoded from a chunk may point into it.
+      const chunk = Buffer.allocUnsafe(sizeBytes)
+      readBuffer.copy(chunk, 0, 0, sizeBytes)
+      socket.emit('data', chunk)
+      return true
+    }
+    const socket: Socket = connect({
+      host,
+      port,
+      noDelay: true,
+      onread: { buffer: readBuffer, callback: onRead },
+    })
     this.#socket = socket
     const onFailed = (error: Error): void => {
       socket.destroy()
