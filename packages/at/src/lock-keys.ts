@@ -67,12 +67,11 @@ function addKey(keysByTable: LockKeys, tableName: string, key: readonly string[]
 }
 
 function formatKeys(keysByTable: LockKeys): string {
-  return formatLockKeys(
-    Array.from(keysByTable, ([tableName, keys]) => ({
-      table: escape(tableName, /[,;:]/g),
-      keys: [...keys],
-    })),
-  )
+  const tables = []
+  for (const [name, keys] of keysByTable) {
+    tables.push({ table: escape(name, /[,;:]/g), keys: [...keys] })
+  }
+  return formatLockKeys(tables)
 }
 
 function escapeKey(key: string): string {
@@ -80,6 +79,8 @@ function escapeKey(key: string): string {
 }
 
 function escape(text: string, pattern: RegExp): string {
+  // Looking is far cheaper than replacing nothing.
+  if (!pattern.test(text)) return text
   return text.replace(pattern, (character) => escapes[character]!)
 }
 

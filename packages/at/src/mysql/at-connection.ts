@@ -10,6 +10,7 @@
 import { parseSqlMode, type MysqlMode } from '@settee/sql/mysql'
 import { retryOnConflict, type Conflict, type Outcome } from '../global-lock.ts'
 import { LocalTransaction } from '../local-transaction.ts'
+import { memoize } from '../memoize.ts'
 import { refuse } from '../refuse.ts'
 import {
   ServerStatus,
@@ -384,21 +385,24 @@ function runStep(
 
 async function stepsOf(call: StatementCall, plans: readonly Plan[]): Promise<readonly Step[]> {
   const rows = call.batch ?? [call.values]
-  const named = await nameValues(rows.flat(), (text) => inDriver(() => call.run(text)))
+  const named = await nameValues(call.batch?.flat() ?? call.values, (text) =>
+    inDriver(() => call.run(text)),
+  )
   let start = 0
-  return rows.flatMap((values, row) => {
+  const isWhole = plans.length === 1 && call.batch === undefined
+  const steps: Step[] = []
+  for (const values of rows) {
     const ownValues = named.slice(start, (start += values.length))
-    return plans.map((plan, i) => ({
-      plan,
-      values,
-      ownValues,
-      isWhole: plans.length === 1 && call.batch === undefined,
-      isAppended: row > 0 || i > 0,
-    }))
-  })
+    for (const plan of plans) {
+      steps.push({ plan, values, ownValues, isWhole, isAppended: steps.length > 0 })
+    }
+  }
+  return steps
 }
 
-function modeOf({ sqlMode, hasNoBackslashEscapes, hasAnsiQuotes }: SessionState): MysqlMode {
+const modeOf = memoize(readMode)
+
+function readMode({ sqlMode, hasNoBackslashEscapes, hasAnsiQuotes }: SessionState): MysqlMode {
   let mode: MysqlMode
   try {
     mode = parseSqlMode(sqlMode)

@@ -1,9 +1,11 @@
 /** Runs UPDATE and DELETE and keeps the rows as they were before and after. */
 import { assert } from '@settee/kit'
+import { memoize } from '../memoize.ts'
 import { refuse } from '../refuse.ts'
 import type { StatementUndoLog } from '../undo/undo-log.ts'
 import { quoteName } from './column-types.ts'
 import type { RawResult, RawValue } from './driver/session.ts'
+import type { AtEnvironment } from './environment.ts'
 import { runOwn, type Change, type Execution } from './execution.ts'
 import {
   imageColumns,
@@ -14,7 +16,7 @@ import {
   storedColumns,
   type Image,
 } from './images.ts'
-import { runTogether } from './own-trip.ts'
+import { runTogether, type OwnStatement } from './own-trip.ts'
 import type { DeletePlan, NamedUse, UpdatePlan } from './plan.ts'
 import { join, type Fragment } from './sql-fragment.ts'
 import type { Column, Table, TableCheck } from './table-meta.ts'
@@ -110,7 +112,7 @@ async function checkSafeUpdates(
   execution: Execution,
   { isMultiTable, kind, rows: source, text }: UpdatePlan | DeletePlan,
 ): Promise<void> {
-  if (!execution.state.hasSafeUpdates || source.hasLimit) return
+  if (source.hasLimit) return
   const { fields, rows } = await runOwn(execution, join('EXPLAIN', text))
   const column = fields.findIndex(({ name }) => name === 'type')
   const usesKey = isMultiTable ? /^(?!ALL$)/ : /^(?:range|index_merge|ref|eq_ref|const|system)$/
@@ -129,13 +131,12 @@ async function findRows(
   targets: readonly WriteTarget[],
 ): Promise<readonly FoundRows[]> {
   const { environment } = execution
-  await checkSafeUpdates(execution, plan)
-  const checks = targets.flatMap(({ table }) => checkOf(execution, table, mayCascade(plan, table)))
-  const { answers } = await runOwn(
-    execution,
-    imageText(plan, targets, environment.limits.maxRows),
-    checks.flatMap(({ statements }) => statements),
-  )
+  if (execution.state.hasSafeUpdates) await checkSafeUpdates(execution, plan)
+  const search = searchOf(targets, plan, environment)
+  const checks = search.checks.filter((check) => isDue(execution, check))
+  const statements: OwnStatement[] = []
+  for (const check of checks) statements.push(...check.statements)
+  const { answers } = await runOwn(execution, search.text, statements)
   const rows = answers[0]!
   verify(checks, answers.slice(1))
   if (rows.length > environment.limits.maxRows) {
@@ -154,6 +155,18 @@ async function findRows(
     return { target, image, hasMissing: own.some((row) => isMissing(row, target)) }
   })
 }
+
+/** How the rows of the targets of a plan are found, and what is looked at in the same trip. */
+const searchOf = memoize(
+  (
+    targets: readonly WriteTarget[],
+    plan: UpdatePlan | DeletePlan,
+    { limits, tables }: AtEnvironment,
+  ) => ({
+    text: imageText(plan, targets, limits.maxRows),
+    checks: targets.map(({ table }) => tables.checkOf(table, mayCascade(plan, table))),
+  }),
+)
 
 /** Other tables can refer to a row that goes, or to a value of one of its unique keys. */
 function mayCascade(plan: UpdatePlan | DeletePlan, { uniqueKeys }: Table): boolean {
@@ -213,6 +226,7 @@ const noRow = 'RAND() < 0'
 
 /** A table may be written under two aliases: then its rows are those of both. */
 function mergeByTable(found: readonly FoundRows[]): readonly FoundRows[] {
+  if (found.length === 1) return found
   const merged = new Map<string, FoundRows>()
   for (const one of found) {
     const { table } = one.target
@@ -231,23 +245,17 @@ export async function checkTable(
   table: Table,
   cascades: boolean,
 ): Promise<void> {
-  const checks = checkOf(execution, table, cascades)
-  if (checks.length === 0) return
-  const statements = checks.flatMap((check) => check.statements)
-  const { answers } = await runTogether(execution.session, statements)
-  verify(checks, answers)
+  const check = execution.environment.tables.checkOf(table, cascades)
+  if (!isDue(execution, check)) return
+  const { answers } = await runTogether(execution.session, check.statements)
+  check.verify(answers)
 }
 
-/** What is to be looked at; nothing when it was in this local transaction. */
-function checkOf(
-  { checked, environment }: Execution,
-  table: Table,
-  cascades: boolean,
-): readonly TableCheck[] {
-  const level = `${table.sql}${cascades ? ' cascades' : ''}`
-  if (checked.has(level)) return []
-  checked.add(level)
-  return [environment.tables.checkOf(table, cascades)]
+/** True once in a local transaction. */
+function isDue({ checked }: Execution, { name }: TableCheck): boolean {
+  if (checked.has(name)) return false
+  checked.add(name)
+  return true
 }
 
 function verify(checks: readonly TableCheck[], answers: RawResult['answers']): void {

@@ -34,7 +34,7 @@ export interface Change {
  * Runs an own statement with the parameters of the call, in one trip with those that wait.
  * @param others statements to run behind it, in the same trip.
  */
-export async function runOwn(
+export function runOwn(
   { session, values, waiting }: Execution,
   fragment: Fragment,
   others: readonly OwnStatement[] = [],

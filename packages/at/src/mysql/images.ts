@@ -1,5 +1,6 @@
 /** Rows of a table as images: read in a form that loses nothing, found again by primary key. */
 import { epochMs } from '../undo/jackson-time.ts'
+import { memoize } from '../memoize.ts'
 import { refuse } from '../refuse.ts'
 import type { LockableRow } from '../lock-keys.ts'
 import type { Field, Row, TableRecords } from '../undo/undo-log.ts'
@@ -40,7 +41,7 @@ export function imageOf(
   const found = new Map<string, LockableRow>()
   for (const raw of rows) {
     const row = rowOf(table, columns, raw)
-    if (row !== undefined) found.set(keyOf(table, row), row)
+    if (row !== undefined) found.set(rows.length === 1 ? '' : keyOf(table, row), row)
   }
   return { tableName: table.name, rows: [...found.values()] }
 }
@@ -51,9 +52,8 @@ function rowOf(
   raw: readonly RawValue[],
 ): LockableRow | undefined {
   const fields: Field[] = []
-  for (const [i, column] of columns.entries()) {
-    const { name, type, isPrimaryKey } = column
-    const value = toUndoValue(type, raw[i]!)
+  for (const { name, type, isPrimaryKey } of columns) {
+    const value = toUndoValue(type, raw[fields.length]!)
     if (value === undefined) {
       throw refuse(
         `a change of ${table.name}`,
@@ -90,8 +90,8 @@ const maxInValues = 900
 export function keyCondition(table: Table, rows: readonly Row[], alias?: string): string {
   if (rows.length === 0) return 'FALSE'
   const prefix = alias === undefined ? '' : `${quoteName(alias)}.`
-  const [first, ...others] = table.primaryKey
-  if (others.length > 0) {
+  const first = table.primaryKey[0]
+  if (table.primaryKey.length > 1) {
     const isRow = (row: Row): string =>
       table.primaryKey.map((column) => isEqual(column, prefix, row)).join(' AND ')
     return `(${rows.map((row) => `(${isRow(row)})`).join(' OR ')})`
@@ -116,6 +116,8 @@ function literalOf({ name, type }: Column, row: Row): string {
   return writeLiteral(type, fieldOf(row, name)?.value ?? null)
 }
 
+const listOf = memoize((columns: readonly Column[]) => imageColumns(columns, 't'))
+
 /** Reads the rows that `condition` finds, locked. */
 export async function readImage(
   session: MysqlSession,
@@ -123,7 +125,7 @@ export async function readImage(
   columns: readonly Column[],
   condition: string,
 ): Promise<Image> {
-  const list = imageColumns(columns, 't')
+  const list = listOf(columns)
   const { rows } = await session.run(
     `SELECT ${list} FROM ${table.sql} AS t WHERE ${condition} FOR UPDATE`,
   )

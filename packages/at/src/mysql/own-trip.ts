@@ -10,7 +10,7 @@
  * The first that fails ends them either way; a transaction that they began is open then.
  */
 import { assert } from '@settee/kit'
-import type { BoundValue, MysqlSession, RawResult } from './driver/session.ts'
+import type { BoundValue, MysqlSession, RawResult, SessionState } from './driver/session.ts'
 
 export interface OwnStatement {
   readonly sql: string
@@ -25,16 +25,17 @@ export async function runTogether(
   session: MysqlSession,
   statements: readonly OwnStatement[],
 ): Promise<RawResult> {
-  const [first, ...others] = statements
+  const first = statements[0]
   assert(first !== undefined, 'a trip without a statement')
-  if (others.length > 0 && (await takesCompound(session))) {
+  if (statements.length > 1 && takesCompound(await session.state())) {
     const text = statements.map(({ sql }) => sql).join(';\n')
-    const values = statements.flatMap((one) => one.values ?? [])
+    const values: BoundValue[] = []
+    for (const one of statements) for (const value of one.values ?? []) values.push(value)
     return session.run(`BEGIN NOT ATOMIC ${text};\nEND`, values)
   }
   let result = await session.run(first.sql, first.values)
   const answers = [...result.answers]
-  for (const { sql, values } of others) {
+  for (const { sql, values } of statements.slice(1)) {
     result = await session.run(sql, values)
     answers.push(...result.answers)
   }
@@ -42,7 +43,6 @@ export async function runTogether(
 }
 
 /** Settings that have to be changed around a statement are so for each statement by itself. */
-async function takesCompound(session: MysqlSession): Promise<boolean> {
-  const { changedForShow, isMariadb } = await session.state()
+function takesCompound({ changedForShow, isMariadb }: SessionState): boolean {
   return isMariadb && changedForShow.length === 0
 }

@@ -11,7 +11,7 @@ import { quoteName } from './column-types.ts'
 import type { Change, Execution } from './execution.ts'
 import { runInsert } from './insert-rows.ts'
 import { runLock } from './lock-rows.ts'
-import type { ChangePlan, InsertPlan, NamedUse } from './plan.ts'
+import type { ChangePlan, InsertPlan, NamedUse, UpdatePlan } from './plan.ts'
 import type { Table, UniqueKey } from './table-meta.ts'
 
 /** A change that may be made: nothing has been sent but looks at information_schema. */
@@ -46,8 +46,7 @@ export async function prepareChange(
     }
     case 'UPDATE': {
       if (tables.length === 0) return () => runUnknown(execution, plan)
-      const targets = updateTargets(plan, tables)
-      for (const target of targets) checkUpdate(target, plan.columns)
+      const targets = checkedTargetsOf(plan, tables)
       return () => runUpdate(execution, plan, targets)
     }
     case 'DELETE': {
@@ -61,6 +60,23 @@ export async function prepareChange(
       return () => runLock(execution, plan, tables)
     }
   }
+}
+
+type Tables = readonly (readonly [NamedUse, Table])[]
+
+const lastTargets = new WeakMap<UpdatePlan, { tables: Tables; targets: readonly WriteTarget[] }>()
+
+/** The same object as long as the names of the statement mean the same descriptions. */
+function checkedTargetsOf(plan: UpdatePlan, tables: Tables): readonly WriteTarget[] {
+  const last = lastTargets.get(plan)
+  const isSame =
+    last?.tables.length === tables.length &&
+    last.tables.every(([, table], i) => table === tables[i]![1])
+  if (isSame) return last.targets
+  const targets = updateTargets(plan, tables)
+  for (const target of targets) checkUpdate(target, plan.columns)
+  lastTargets.set(plan, { tables, targets })
+  return targets
 }
 
 /** A table that does not exist is the server's to complain about. */

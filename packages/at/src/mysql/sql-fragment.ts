@@ -52,11 +52,14 @@ export function slice(
 
 /** Joins pieces by spaces; empty ones are left out. */
 export function join(...pieces: readonly (Fragment | string)[]): Fragment {
-  const present = pieces.filter((piece) => piece.length > 0)
-  return present.flatMap((piece, i) => {
-    const parts = typeof piece === 'string' ? [piece] : piece
-    return i === 0 ? parts : [' ', ...parts]
-  })
+  const parts: (string | ParameterUse)[] = []
+  for (const piece of pieces) {
+    if (piece.length === 0) continue
+    if (parts.length > 0) parts.push(' ')
+    if (typeof piece === 'string') parts.push(piece)
+    else for (const part of piece) parts.push(part)
+  }
+  return parts
 }
 
 /** A fragment as the driver runs it for the user. */

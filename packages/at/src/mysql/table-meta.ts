@@ -79,6 +79,8 @@ export interface TableCache {
 }
 
 export interface TableCheck {
+  /** The same for checks that look at the same. */
+  readonly name: string
   readonly statements: readonly OwnStatement[]
   /**
    * @param answers of the statements.
@@ -143,7 +145,7 @@ export function createTableCache(options: TableCacheOptions): TableCache {
           : 'it was altered or got a trigger or a foreign key that points at it meanwhile'
         throw refuse(`a change of ${table.name}`, why, 'try again, or use a table of another name')
       }
-      return { statements, verify }
+      return { name: `${table.sql}${mayCascade ? ' cascades' : ''}`, statements, verify }
     },
     clear: () => tables.clear(),
   }

@@ -4,11 +4,11 @@
  */
 import type { Field, Row, UndoValue } from '../undo/undo-log.ts'
 import { toUndoValue } from './column-values.ts'
-import type { LockableRecords } from '../lock-keys.ts'
+import type { LockableRecords, LockableRow } from '../lock-keys.ts'
 import { rawText, type PgSession, type PgField, type PgQuery, type PgResult } from './pg-driver.ts'
 import { markName } from './returning.ts'
 import { refuse } from '../refuse.ts'
-import { keyText, type Column, type Table } from './table-meta.ts'
+import { keyText, type Table } from './table-meta.ts'
 
 /** The texts of a row's columns. */
 export type RawRow = readonly (string | null)[]
@@ -44,7 +44,7 @@ export async function runMarked(
   const result = await runRaw(client, query, text)
   const { fields } = result
   const rows = result.rows as RawRow[]
-  const marks = fields.flatMap((field, i) => (field.name === markName ? [i] : []))
+  const marks = fields.map((field, i) => (field.name === markName ? i : -1)).filter((i) => i >= 0)
   const images = marks.map((mark, i) => {
     const end = marks[i + 1] ?? fields.length
     return {
@@ -80,44 +80,33 @@ export function answerOf(
   const isArray = query.rowMode === 'array'
   const parsed = (row: RawRow): unknown[] =>
     parsers.map((parse, i) => (row[i] === null ? null : parse(row[i]!)))
-  const rows = (result.rows as RawRow[]).map((row) => {
+  const rows = (count === 0 ? [] : (result.rows as RawRow[])).map((row) => {
     const cells = parsed(row)
     return isArray ? cells : Object.fromEntries(fields.map((field, i) => [field.name, cells[i]]))
   })
-  return Object.assign(result, { fields, rows: count === 0 ? [] : rows, rowAsArray: isArray })
+  return Object.assign(result, { fields, rows, rowAsArray: isArray })
 }
 
 /** Rows as records: the columns that can be written, of an UPDATE only those in `stored`. */
 export function recordsOf(
   table: Table,
   rows: readonly RawRow[],
-  stored?: ReadonlySet<string>,
+  stored?: readonly string[],
 ): LockableRecords {
-  const columns = table.columns.flatMap((column, i) => {
-    const isKept = column.isPrimaryKey || stored === undefined || stored.has(column.name)
-    return column.isGenerated || !isKept ? [] : [{ column, i }]
-  })
-  return {
-    tableName: table.name,
-    rows: rows.map((row) => {
-      const fields = columns.map(({ column, i }) => ({
-        name: column.name,
-        isPrimaryKey: column.isPrimaryKey,
-        jdbcType: column.jdbcType,
-        value: toUndoValue(column.typeName, row[i]!),
-      }))
-      return { fields, lockTexts: [lockKeyOf(columns, fields)] }
-    }),
+  const recordOf = (row: RawRow): LockableRow => {
+    const fields: Field[] = []
+    const key: string[] = []
+    table.columns.forEach((column, i) => {
+      const { name, isPrimaryKey, jdbcType } = column
+      const isKept = isPrimaryKey || stored === undefined || stored.includes(name)
+      if (column.isGenerated || !isKept) return
+      const value = toUndoValue(column.typeName, row[i]!)
+      fields.push({ name, isPrimaryKey, jdbcType, value })
+      if (isPrimaryKey) key.push(keyText(column, value?.text ?? ''))
+    })
+    return { fields, lockTexts: [key] }
   }
-}
-
-function lockKeyOf(
-  columns: readonly { readonly column: Column }[],
-  fields: readonly Field[],
-): readonly string[] {
-  return fields.flatMap(({ isPrimaryKey, value }, i) =>
-    isPrimaryKey ? [keyText(columns[i]!.column, value?.text ?? '')] : [],
-  )
+  return { tableName: table.name, rows: rows.map(recordOf) }
 }
 
 /** A peer may have written a number of the same value in another form. */

@@ -19,6 +19,7 @@ import {
   type WritePlan,
 } from './plan.ts'
 import { rehearse } from './rehearsal.ts'
+import { memoize } from '../memoize.ts'
 import { refuse } from '../refuse.ts'
 import { matchesFields, type Table } from './table-meta.ts'
 import type { Run, TouchedRow, TouchedTable } from './touched.ts'
@@ -54,7 +55,7 @@ export async function prepareChange(
         : [plan.relation]
   const tables: Table[] = []
   for (const relation of relations) {
-    const table = await environment.tables.byName(client, referenceOf(relation))
+    const table = await environment.tables.byName(client, knownReferenceOf(relation))
     if (table === undefined) return () => runUnknown(client, relation, query)
     tables.push(table)
   }
@@ -68,10 +69,12 @@ export async function prepareChange(
       ? prepareWith(environment, client, { plan, query, tables })
       : prepareWrite(environment, client, { plan, query, table: tables[0]! })
   const targets = plan.kind === 'WITH' ? plan.targets : [plan]
-  for (const [i, target] of targets.entries()) checkUndoable(tables[i]!, target)
+  targets.forEach((target, i) => checkUndoable(tables[i]!, target))
   const mustRehearse = targets.some(({ image }) => image === 'touched')
   return async () => changeOf(mustRehearse ? await rehearse(client, run) : await run())
 }
+
+const knownReferenceOf = memoize(referenceOf)
 
 /** A table that does not exist is the server's to complain about. */
 async function runUnknown(client: PgSession, relation: Relation, query: PgQuery): Promise<never> {
@@ -217,9 +220,11 @@ async function tableOf(
 // ----------------------------------------------------------------------- what is to be undone
 
 function changeOf({ result, touched }: Run): Change {
+  const statements: Undo[] = []
+  for (const table of touched) statements.push(...statementsOf(table))
   return {
     result,
-    undo: orderForUndo(touched.flatMap(statementsOf)).map(({ undo }) => undo),
+    undo: orderForUndo(statements).map(({ undo }) => undo),
     locked: [],
   }
 }
@@ -240,7 +245,7 @@ function statementsOf({ table, target, rows }: TouchedTable): readonly Undo[] {
   const statements: Undo[] = []
   if (deleted.length > 0) statements.push(undoOf('DELETE', table, deleted))
   if (updated.length > 0) {
-    const update = undoOf('UPDATE', table, updated, new Set(target.columns))
+    const update = undoOf('UPDATE', table, updated, target.columns)
     const { beforeImage, afterImage } = update.undo
     if (beforeImage.rows.some((row, i) => !hasKeyOf(row, afterImage.rows[i]!))) {
       throw refuseNewKey(table, table.primaryKey[0]!.name)
@@ -256,7 +261,7 @@ function undoOf(
   sqlType: StatementUndoLog['sqlType'],
   table: Table,
   rows: readonly TouchedRow[],
-  stored?: ReadonlySet<string>,
+  stored?: readonly string[],
 ): Undo {
   const none = { tableName: table.name, rows: [] }
   const imageOf = (which: 'before' | 'after'): LockableRecords =>

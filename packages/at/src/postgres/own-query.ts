@@ -59,7 +59,12 @@ function createOwnQueryClass(Query: PlainQueryClass): OwnQueryClass {
     #rows: unknown[] = []
     #tag = ''
 
-    constructor(...[config, host, resolve, reject]: ConstructorParameters<OwnQueryClass>) {
+    constructor(
+      config: PlainQueryConfig,
+      host: OwnQueryHost,
+      resolve: (result: PgResult) => void,
+      reject: (error: unknown) => void,
+    ) {
       super()
       this.name = config.name ?? ''
       this.text = config.text
@@ -96,9 +101,8 @@ function createOwnQueryClass(Query: PlainQueryClass): OwnQueryClass {
       this.#host.rest()
       if (this.#failure !== undefined) return this.#reject(this.#failure.error)
       // `UPDATE 2`, `INSERT 0 2`, `BEGIN`
-      const [command, first, second] = this.#tag.split(' ')
-      const count = Number(second ?? first)
-      const rowCount = Number.isNaN(count) ? null : count
+      const [, command, count] = /^(\S*)(?:.* (\d+)$)?/.exec(this.#tag)!
+      const rowCount = count === undefined ? null : Number(count)
       this.#resolve({ command: command!, rowCount, rows: this.#rows, fields: this.#fields })
     }
   }

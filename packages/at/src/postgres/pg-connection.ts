@@ -417,7 +417,7 @@ export class PgConnection implements OwnQueryHost {
 
   /** Runs two statements of our own in one trip, and gives the answer of the second. */
   #runAfter(first: LeadingStatement, query: PgQuery): Promise<PgResult> {
-    const config = { ...query, queryMode: 'extended' } as const
+    const config = { queryMode: 'extended', ...query } as const
     this.#takesPairs ??= new this.#Query({
       text: 'COMMIT',
       queryMode: 'extended',

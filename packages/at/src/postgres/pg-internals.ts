@@ -126,7 +126,7 @@ export function answerQuery(
   answer: PgResult,
   connection: DriverConnection,
 ): void {
-  for (const result of [answer].flat()) {
+  for (const result of Array.isArray(answer) ? (answer as PgResult[]) : [answer]) {
     const { command, rowCount, fields } = result
     const isSelect = command === 'SELECT'
     if (fields.length > 0 || isSelect) query.handleRowDescription({ fields })

@@ -78,6 +78,7 @@ export function failureOfCommit(
   xid: string,
   answer: GlobalCommitResponse,
 ): SetteeError | undefined {
+  if (endingOf(answer) === 'committed') return undefined
   const status = nameOf(GlobalStatus, answer.globalStatus)
   const details = { details: { xid, status } }
   switch (endingOf(answer)) {
@@ -103,14 +104,12 @@ export function failureOfCommit(
           'person has to settle it in the console',
         details,
       )
-    case 'gone':
+    default:
       return txError(
         'SETTEE_TX_OUTCOME_UNKNOWN',
         `Global transaction[${xid}] not found, may be rollbacked.`,
         details,
       )
-    default:
-      return undefined
   }
 }
 

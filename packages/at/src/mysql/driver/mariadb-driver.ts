@@ -29,15 +29,8 @@ export interface MariadbOk {
 
 export interface MariadbColumn {
   readonly columnType: number
-  readonly columnLength: number
-  readonly flags: number
-  readonly scale: number
   readonly collation: { readonly index: number } | undefined
   name(): string
-  orgName(): string
-  table(): string
-  orgTable(): string
-  schema(): string
   /** The two read the value; for `typeCast` only. */
   string(): string | null
   buffer(): Buffer | null

@@ -195,11 +195,7 @@ describe('mariadb: a held statement', () => {
     recorder.before = async (_, session) => {
       const { rows, fields } = await session.run('SELECT * FROM kinds k')
       assert.deepEqual(rows, [kinds])
-      const { name, orgName, table, orgTable, schema, type } = fields[0]!
-      assert.deepEqual(
-        [name, orgName, table, orgTable, schema, type],
-        ['big', 'big', 'k', 'kinds', 'shop', 8],
-      )
+      assert.equal(fields[0]!.name, 'big')
       const values = ['\\ \' "', 1.5, 2n ** 63n, null, Buffer.from([0, 39])]
       const [row] = (await session.run('SELECT ?, ?, ?, ?, ?', values)).rows
       assert.deepEqual(row, ['\\ \' "', '1.5', '9223372036854775808', null, Buffer.from([0, 39])])

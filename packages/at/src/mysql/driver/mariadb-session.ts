@@ -10,7 +10,6 @@ import { OwnStatements } from './own-statements.ts'
 import {
   ServerStatus,
   type MysqlAddress,
-  type RawField,
   type RawResult,
   type RawValue,
   type StatementResult,
@@ -81,7 +80,7 @@ export class MariadbSession extends OwnStatements {
     return {
       ...result,
       rows: answers.at(-1) ?? [],
-      fields: (columns ?? []).map(readField),
+      fields: (columns ?? []).map((column) => ({ name: column.name() })),
       answers,
     }
   }
@@ -109,21 +108,6 @@ function readRaw(column: MariadbColumn): RawValue {
   if (!isBytes) return column.string()
   const bytes = column.buffer()
   return bytes === null ? null : Buffer.from(bytes)
-}
-
-function readField(column: MariadbColumn): RawField {
-  return {
-    name: column.name(),
-    orgName: column.orgName(),
-    table: column.table(),
-    orgTable: column.orgTable(),
-    schema: column.schema(),
-    type: column.columnType,
-    flags: column.flags,
-    charset: column.collation?.index ?? 0,
-    length: column.columnLength,
-    decimals: column.scale,
-  }
 }
 
 /** The last OK packet in a result, in any of the shapes that the driver's options give it. */

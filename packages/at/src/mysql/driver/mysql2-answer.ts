@@ -7,24 +7,23 @@
  * EOF packet: fe | warnings 2 | status 2
  * ```
  */
-import type { Mysql2Command, Mysql2Packet, ResultHeader } from './mysql2-driver.ts'
+import type { Mysql2Packet, ResultHeader } from './mysql2-driver.ts'
 import type { StatementResult } from './session.ts'
 
+/** Who keeps the status bits of a session. */
+export interface StatusListener {
+  noteStatus(serverStatus: number): void
+}
+
 export class AnswerReader {
-  readonly #onStatus: (serverStatus: number) => void
+  readonly #session: StatusListener
   #packet: Mysql2Packet | undefined
   #offset = 0
   #result: StatementResult = withRows(-1, 0)
   #expectsHeader = false
 
-  /** Starts to read along with `command`, once. */
-  constructor(command: Mysql2Command, onStatus: (serverStatus: number) => void) {
-    this.#onStatus = onStatus
-    const execute = command.execute
-    command.execute = (packet, connection) => {
-      if (packet !== undefined) this.#read(packet)
-      return execute.call(command, packet, connection)
-    }
+  constructor(session: StatusListener) {
+    this.#session = session
   }
 
   /** The last result that came. */
@@ -32,12 +31,14 @@ export class AnswerReader {
     return this.#result
   }
 
-  #read(packet: Mysql2Packet): void {
+  /** Takes each packet before the driver does. */
+  read(packet: Mysql2Packet | undefined): void {
+    if (packet === undefined) return
     this.#packet = packet
     this.#offset = packet.offset
     if (!packet.isEOF()) return
     this.#result = withRows(packet.eofStatusFlags(), packet.eofWarningCount())
-    this.#onStatus(this.#result.serverStatus)
+    this.#session.noteStatus(this.#result.serverStatus)
   }
 
   /** Takes the events of the command; true for one that tells of an OK packet. */
@@ -55,7 +56,7 @@ export class AnswerReader {
       warningCount: header.warningStatus,
       serverStatus: header.serverStatus,
     }
-    this.#onStatus(header.serverStatus)
+    this.#session.noteStatus(header.serverStatus)
     return true
   }
 

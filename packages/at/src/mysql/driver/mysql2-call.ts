@@ -66,8 +66,13 @@ export class Mysql2Call implements StatementCall {
     this.values = values
     this.#onResult = command.onResult
     this.#emit = command.emit
-    this.#fresh = stateOf(command)
-    this.#answer = new AnswerReader(command, (status) => session.noteStatus(status))
+    this.#fresh = { ...(command as object) }
+    this.#answer = new AnswerReader(session)
+    const { execute } = command
+    command.execute = (packet, connection) => {
+      this.#answer.read(packet)
+      return execute.call(command, packet, connection)
+    }
     if (command.onResult !== undefined) command.onResult = (...args) => this.#hearResult(args)
     command.emit = (name, ...args: unknown[]) => this.#hearEvent(name, args)
     // A file of the client's would reach rows that no image shows; the driver refuses without this.
@@ -183,7 +188,7 @@ export class Mysql2Call implements StatementCall {
     const command = this.#command as unknown as Record<string, unknown>
     const { _rows: rows, _fields: fields } = command
     for (const [key, value] of Object.entries(this.#fresh)) {
-      command[key] = Array.isArray(value) ? [] : value
+      if (!lasting.has(key)) command[key] = Array.isArray(value) ? [] : value
     }
     if (!isAppended) return
     const results = rows as (unknown[] | { serverStatus: number })[]
@@ -228,11 +233,6 @@ const lasting: ReadonlySet<string> = new Set([
   '_eventsCount',
   '_maxListeners',
 ])
-
-/** What the driver keeps in a command while it runs. */
-function stateOf(command: Statement): Record<string, unknown> {
-  return Object.fromEntries(Object.entries(command).filter(([key]) => !lasting.has(key)))
-}
 
 function isTimeout(error: unknown): boolean {
   return error instanceof Error && 'code' in error && error.code === 'PROTOCOL_SEQUENCE_TIMEOUT'

@@ -29,6 +29,21 @@ export interface QueryCommand extends Mysql2Command {
   _streamFactory?: unknown
 }
 
+/** The class of COM_QUERY, for who extends it. */
+export type QueryClass = new (
+  options: object,
+  callback: ResultCallback,
+) => Omit<QueryCommand, 'emit' | 'execute'> & {
+  emit(name: string | symbol, ...args: unknown[]): boolean
+  execute(packet: Mysql2Packet | undefined, connection: Mysql2Connection): boolean
+  /** The method that takes the next packet. */
+  readonly next: unknown
+  /** Takes a row, or the end of the rows. Returns the method for the next packet. */
+  row(packet: Mysql2Packet, connection: Mysql2Connection): unknown
+  /** The answer is complete. */
+  done(): null
+}
+
 /** COM_STMT_EXECUTE. */
 export interface ExecuteCommand extends Mysql2Command {
   sql?: string | undefined
@@ -50,6 +65,8 @@ export interface Mysql2Packet {
   isEOF(): boolean
   eofStatusFlags(): number
   eofWarningCount(): number
+  readLengthCodedString(encoding: string): string | null
+  readLengthCodedBuffer(): Buffer | null
 }
 
 /** The OK packet of a statement without rows. */
@@ -63,15 +80,9 @@ export interface ResultHeader {
 
 export interface ColumnDefinition {
   readonly name: string
-  readonly orgName: string
-  readonly table: string
-  readonly orgTable: string
-  readonly schema: string
   readonly columnType: number
-  readonly flags: number
   readonly characterSet: number
-  readonly columnLength: number
-  readonly decimals: number
+  readonly encoding: string
 }
 
 export interface Mysql2Config {

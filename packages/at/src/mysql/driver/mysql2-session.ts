@@ -4,11 +4,9 @@
  * the application.
  */
 import { txError } from '@settee/tx/resource'
-import { AnswerReader } from './mysql2-answer.ts'
 import {
   resetsSession,
   sqlOf,
-  type ColumnDefinition,
   type ExecuteCommand,
   type Mysql2Command,
   type Mysql2Connection,
@@ -17,29 +15,13 @@ import {
   type QueryFactory,
   type ResultHeader,
 } from './mysql2-driver.ts'
+import { ownQueryClassOf } from './mysql2-own-query.ts'
 import { OwnStatements } from './own-statements.ts'
 import { dividesTransactions } from './session-state.ts'
 import { writeLiteral, type QuotingMode } from './sql-literals.ts'
-import {
-  ServerStatus,
-  type BoundValue,
-  type MysqlAddress,
-  type RawField,
-  type RawResult,
-  type RawValue,
-} from './session.ts'
+import { ServerStatus, type BoundValue, type MysqlAddress, type RawResult } from './session.ts'
 
 const defaultPort = 3306
-const binaryCharset = 63
-const jsonType = 245
-/** BIT, the four BLOBs, VAR_STRING, STRING, GEOMETRY; VARCHAR is never sent. */
-const byteTypes: ReadonlySet<number> = new Set([16, 249, 250, 251, 252, 253, 254, 255])
-
-/** What the driver hands to `typeCast`. */
-interface CastField {
-  string(encoding?: string): string | null
-  buffer(): Buffer | null
-}
 
 export class Mysql2Session extends OwnStatements {
   readonly connection: Mysql2Connection
@@ -102,17 +84,20 @@ export class Mysql2Session extends OwnStatements {
   }
 
   /** `promise`, or the error with which the connection is lost before. */
-  async watch<Result>(promise: Promise<Result>): Promise<Result> {
-    let waiter: ((error: Error) => void) | undefined
-    const lost = new Promise<never>((_, reject) => {
-      waiter = reject
+  watch<Result>(promise: Promise<Result>): Promise<Result> {
+    return new Promise((resolve, reject) => {
       this.#waiters.add(reject)
+      promise.then(
+        (result) => {
+          this.#waiters.delete(reject)
+          resolve(result)
+        },
+        (error: Error) => {
+          this.#waiters.delete(reject)
+          reject(error)
+        },
+      )
     })
-    try {
-      return await Promise.race([promise, lost])
-    } finally {
-      this.#waiters.delete(waiter!)
-    }
   }
 
   /** The connection is over; the first reason counts. */
@@ -180,38 +165,9 @@ export class Mysql2Session extends OwnStatements {
   }
 
   protected override runText(sql: string): Promise<RawResult> {
+    const OwnQuery = ownQueryClassOf(this.connection.constructor as unknown as QueryFactory)
     return this.watch(
-      new Promise<RawResult>((resolve, reject) => {
-        let fields: readonly ColumnDefinition[] = []
-        let column = 0
-        let answerCount = 0
-        const typeCast = (field: CastField): RawValue => {
-          const definition = fields[column++ % fields.length]!
-          return readRaw(field, definition)
-        }
-        const { createQuery } = this.connection.constructor as unknown as QueryFactory
-        const options = { sql, typeCast, rowsAsArray: true, nestTables: false, timeout: 0 }
-        const command = createQuery(
-          options,
-          undefined,
-          (error, rows) => {
-            if (error !== null && error !== undefined) reject(error as Error)
-            else resolve({ ...answer.result, ...readRows(rows, fields, answerCount) })
-          },
-          {},
-        )
-        const answer = new AnswerReader(command, (status) => this.noteStatus(status))
-        command.on('fields', (definitions) => {
-          answer.onEvent('fields', definitions)
-          // The word behind the last answer of a compound statement has no columns.
-          if (definitions === undefined) return
-          fields = definitions as ColumnDefinition[]
-          column = 0
-          answerCount++
-        })
-        command.on('result', (header) => answer.onEvent('result', header))
-        this.send(command)
-      }),
+      new Promise((resolve, reject) => this.send(new OwnQuery(sql, this, resolve, reject))),
     )
   }
 }
@@ -221,46 +177,5 @@ export function addressOf({ config }: Pick<Mysql2Connection, 'config'>): MysqlAd
     host: config.host ?? '127.0.0.1',
     port: Number(config.port ?? defaultPort),
     database: config.database === '' ? undefined : config.database,
-  }
-}
-
-function readRaw(field: CastField, { columnType, characterSet }: ColumnDefinition): RawValue {
-  if (columnType === jsonType) return field.string('utf8')
-  const isBytes = characterSet === binaryCharset && byteTypes.has(columnType)
-  return isBytes ? copy(field.buffer()) : field.string()
-}
-
-/** The driver's bytes lie in the buffer of the socket, which would be kept as a whole. */
-function copy(bytes: Buffer | null): Buffer | null {
-  return bytes === null ? null : Buffer.from(bytes)
-}
-
-/** @param answerCount how many answers had columns. */
-function readRows(
-  rows: unknown,
-  fields: readonly ColumnDefinition[],
-  answerCount: number,
-): Pick<RawResult, 'rows' | 'fields' | 'answers'> {
-  if (answerCount === 0) return { rows: [], fields: [], answers: [] }
-  // The driver hands out a single answer as it is, and several with the last word behind them.
-  const all = rows as RawValue[][][]
-  const isSeveral = all.length > 0 && !Array.isArray(all.at(-1))
-  const answers = isSeveral ? all.slice(0, answerCount) : [rows as RawValue[][]]
-  return { rows: answers.at(-1)!, fields: fields.map(readField), answers }
-}
-
-function readField(definition: ColumnDefinition): RawField {
-  const { name, orgName, table, orgTable, schema, flags, decimals } = definition
-  return {
-    name,
-    orgName,
-    table,
-    orgTable,
-    schema,
-    type: definition.columnType,
-    flags,
-    charset: definition.characterSet,
-    length: definition.columnLength,
-    decimals,
   }
 }

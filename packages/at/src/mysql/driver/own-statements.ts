@@ -49,9 +49,15 @@ export abstract class OwnStatements implements ApplicationSession {
   protected abstract runText(text: string): Promise<RawResult>
 
   async run(sql: string, values: readonly BoundValue[] = []): Promise<RawResult> {
-    const text = values.length === 0 ? sql : await this.#textOf(sql, values)
+    const known = this.#knownState()
+    let text = sql
+    if (values.length > 0) {
+      const mode = known ?? (hasText(sql, values) ? await this.state() : defaultQuoting)
+      text = writeValues(sql, values, mode, (value) => writeLiteral(value as BoundValue, mode))
+    }
     try {
-      return await this.#runAgainstSettings(text)
+      const isUnchanged = known?.changedForShow.length === 0
+      return await (isUnchanged ? this.#runOwn(text) : this.#runAgainstSettings(text))
     } catch (error) {
       this.forgetState()
       throw error
@@ -61,10 +67,15 @@ export abstract class OwnStatements implements ApplicationSession {
   }
 
   async state(): Promise<SessionState> {
-    if (this.#state === undefined || this.serverStatus === -1) {
-      this.#state = readState(await this.#runOwn(stateQuery))
-      this.#reading.state = this.#state
-    }
+    const known = this.#knownState()
+    if (known !== undefined) return known
+    this.#state = readState(await this.#runOwn(stateQuery))
+    this.#reading.state = this.#state
+    return withStatus(this.#state, this.serverStatus)
+  }
+
+  #knownState(): SessionState | undefined {
+    if (this.#state === undefined || this.serverStatus === -1) return undefined
     return withStatus(this.#state, this.serverStatus)
   }
 
@@ -153,10 +164,9 @@ export abstract class OwnStatements implements ApplicationSession {
       this.destroy()
     }
   }
+}
 
-  async #textOf(sql: string, values: readonly BoundValue[]): Promise<string> {
-    const hasText = sql.includes('\\') || values.some((value) => typeof value === 'string')
-    const mode = hasText ? await this.state() : defaultQuoting
-    return writeValues(sql, values, mode, (value) => writeLiteral(value as BoundValue, mode))
-  }
+/** Whether it matters how the session reads strings. */
+function hasText(sql: string, values: readonly BoundValue[]): boolean {
+  return sql.includes('\\') || values.some((value) => typeof value === 'string')
 }

@@ -78,14 +78,16 @@ function isOn(value: string | undefined): boolean {
   return value === '1' || value === 'ON'
 }
 
-/** The same state with the bits of a later result. */
+/** The same state with the bits of a later result; the same object when they are its own. */
 export function withStatus(state: SessionState, serverStatus: number): SessionState {
-  return {
-    ...state,
-    isInTransaction: (serverStatus & ServerStatus.IN_TRANSACTION) !== 0,
-    isAutocommit: (serverStatus & ServerStatus.AUTOCOMMIT) !== 0,
-    hasNoBackslashEscapes: (serverStatus & ServerStatus.NO_BACKSLASH_ESCAPES) !== 0,
-  }
+  const isInTransaction = (serverStatus & ServerStatus.IN_TRANSACTION) !== 0
+  const isAutocommit = (serverStatus & ServerStatus.AUTOCOMMIT) !== 0
+  const hasNoBackslashEscapes = (serverStatus & ServerStatus.NO_BACKSLASH_ESCAPES) !== 0
+  const isSame =
+    state.isInTransaction === isInTransaction &&
+    state.isAutocommit === isAutocommit &&
+    state.hasNoBackslashEscapes === hasNoBackslashEscapes
+  return isSame ? state : { ...state, isInTransaction, isAutocommit, hasNoBackslashEscapes }
 }
 
 const harmless =

@@ -29,21 +29,6 @@ export type RawValue = string | Buffer | null
 export interface RawField {
   /** As the query calls it. */
   readonly name: string
-  /** As the table calls it; empty for an expression. */
-  readonly orgName: string
-  /** As the query calls the table; empty for an expression. */
-  readonly table: string
-  readonly orgTable: string
-  readonly schema: string
-  /** Number of the protocol: 3 LONG, 253 VAR_STRING, …; text of MariaDB JSON is 252 BLOB. */
-  readonly type: number
-  /** Bits of the protocol: 1 NOT NULL, 2 primary key, 32 unsigned, 128 binary, … */
-  readonly flags: number
-  /** Collation number of the values as sent; 63 is binary. */
-  readonly charset: number
-  /** Longest value in bytes. */
-  readonly length: number
-  readonly decimals: number
 }
 
 /** What the server says of a statement without rows, and of one with rows as far as it goes. */

@@ -27,7 +27,7 @@ export interface Placeholder {
 export function findPlaceholders(sql: string, mode: QuotingMode, isNamed: boolean): Placeholder[] {
   const found: Placeholder[] = []
   let at = 0
-  while (at < sql.length) {
+  while ((at = findMark(sql, at)) !== -1) {
     const end = skipQuiet(sql, at, mode)
     if (end > at) {
       at = end
@@ -45,6 +45,14 @@ export function findPlaceholders(sql: string, mode: QuotingMode, isNamed: boolea
     at++
   }
   return found
+}
+
+const marks = /[?:'"`#/-]/g
+
+/** Where the next placeholder, string, quoted name or comment may start; -1 when nowhere. */
+function findMark(sql: string, from: number): number {
+  marks.lastIndex = from
+  return marks.test(sql) ? marks.lastIndex - 1 : -1
 }
 
 /** Behind the string, quoted name or comment that starts at `at`; `at` when none does. */
