@@ -77,7 +77,11 @@ export function* findGaps(
   if (!spans.some(({ parentId }) => parentId === '')) yield ['buyer', 'the first span']
   // Whoever asks in vain for the service of the orders has a trace of that alone.
   const isUnserved = spans.some(
-    ({ service, error }) => service === 'buyer' && error.includes('NO_PROVIDER'),
+    ({ service, kind, error, attributes }) =>
+      service === 'buyer' &&
+      kind === 'client' &&
+      error.includes('NO_PROVIDER') &&
+      !('server.address' in attributes),
   )
   const hasKey = spans.some(
     ({ service, attributes }) => service === 'order' && attributes['business.key'] === orderId,

@@ -101,6 +101,10 @@ export class WatchedStatement {
     metrics.statement.record((clock.monotonic() - this.#startMs) / 1000, this.#span)
     metrics.driver.record(this.#driverMs / 1000, this.#span)
     this.#span?.set('at.driver_ms', Math.floor(this.#driverMs * 100) / 100)
+    // The message of a database quotes values; its number does not.
+    const { errcode, errno, code } = (error ?? {}) as Record<string, string | number | undefined>
+    const status = isSetteeError(error) ? undefined : (errcode ?? errno ?? code)
+    if (status !== undefined) this.#span?.set('db.response.status_code', String(status))
     this.#span?.end(error)
   }
 }
@@ -186,7 +190,8 @@ function spanAbove({ tracer }: Watch): Span | undefined {
 
 function openStatementSpan(watch: Watch, text: unknown): Span | undefined {
   const above = spanAbove(watch)
-  if (above === undefined) return undefined
+  // An empty text only asks for the state of a connection.
+  if (above === undefined || text === '') return undefined
   const digest = typeof text === 'string' ? rememberDigest(watch, text) : 'a statement'
   const span = watch.tracer.open('client', digest.slice(0, maxNameLength), above)
   span?.set('db.system.name', watch.system)
@@ -217,8 +222,8 @@ function runStep<Result>(
   work: () => Promise<Result>,
 ): Promise<Result> {
   const startMs = clock.monotonic()
-  const begun = span === undefined ? work() : callWithContext({ ...currentContext(), span }, work)
-  return tellEnd(begun, (error) => {
+  // Nothing goes below a step: the end of a branch belongs to its statement, not to its wait.
+  return tellEnd(work(), (error) => {
     seconds.record((clock.monotonic() - startMs) / 1000, span)
     span?.end(error)
   })

@@ -137,6 +137,7 @@ async function checkRollback(opened: Opened, database: string): Promise<void> {
     ],
   )
   assert.equal(spans[1]!.attributes['db.namespace'], database)
+  assert.match(String(spans[3]!.attributes['db.response.status_code']), /^(42703|1054|1)$/)
   assert.ok(Number(spans[1]!.attributes['at.driver_ms']) > 0)
 }
 
