@@ -1,11 +1,12 @@
 /** `observe` of the control plane: as everywhere, and it keeps the traces of all processes. */
 import { join } from 'node:path'
-import { bootError, defineModule, type House, type Module, type StoryLine } from '@settee/boot'
+import { bootError, defineModule, type House, type Module } from '@settee/boot'
 import { assertMayServe } from '@settee/boot/access'
 import type { Meter } from '@settee/kit'
-import { observeApi, type TraceSummary } from './api.ts'
+import { observeApi } from './api.ts'
 import { observe } from './module.ts'
 import { StoreThread } from './store/store-thread.ts'
+import { tellTraces } from './store/story.ts'
 
 const dayMs = 86_400_000
 
@@ -55,10 +56,7 @@ export const observeAll: Module = defineModule({
         const { address, figures } = thread
         return [{ address, protocol: 'OTLP', connectionCount: figures.connectionCount }]
       },
-      async story(key) {
-        const query = { service: '', name: '', minDurationMs: 0, onlyFailed: false, before: 0 }
-        return (await ask('traces', { ...query, key, limit: 20 })).map(tellTrace)
-      },
+      story: (key) => tellTraces(ask, key),
       handlers: {
         traces: (query) => ask('traces', query),
         async trace({ traceId }) {
@@ -110,18 +108,4 @@ function measureStore(meter: Meter, thread: StoreThread): void {
   gauge('dropped_spans_total', dropped, () => thread.figures.droppedSpanCount)
   const unsampled = 'Ordinary traces that were counted and not kept.'
   gauge('unsampled_traces_total', unsampled, () => thread.figures.unsampledTraceCount)
-}
-
-function tellTrace(trace: TraceSummary): StoryLine {
-  const { traceId, service, name, startedAt, durationMs, spanCount, errorCount } = trace
-  const hasFailed = errorCount > 0
-  return {
-    at: startedAt,
-    kind: hasFailed ? 'traceFailed' : 'trace',
-    sentence: hasFailed ? 'a call has failed on its way' : 'a call was traced',
-    subject: `${service} ${name}`,
-    why: '',
-    values: { durationMs: Math.round(durationMs), spanCount, errorCount },
-    page: `/traces/${traceId}`,
-  }
 }

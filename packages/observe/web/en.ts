@@ -3,6 +3,7 @@ export const en = {
   nav: 'Traces',
   'tab.traces': 'One by one',
   'tab.map': 'Map of services',
+  'tab.statements': 'Statements',
 
   'list.outcome': 'Outcome',
   'list.all': 'All',
@@ -36,6 +37,7 @@ export const en = {
   'trace.unnamed': 'unnamed',
   'trace.fine': 'Succeeded',
   'trace.failed': 'Failed',
+  'trace.withFailures': 'Ended, with failures on the way',
   'trace.failedCount': '{count} failed',
   'trace.began': 'Began',
   'trace.duration': 'Duration',
@@ -46,6 +48,7 @@ export const en = {
   'trace.omitted':
     '{count} span was beyond the limit of a trace and is missing; {shown} are shown | {count} spans were beyond the limit of a trace and are missing; {shown} are shown',
   'trace.timeWent': 'The time went to',
+  'trace.changed': 'Changed just before',
   'trace.waterfall': 'In the order of time',
   'trace.path': 'critical path: what the whole waited for',
   'trace.logs': '{count} log line | {count} log lines',
@@ -60,7 +63,10 @@ export const en = {
   'details.kind': 'Kind',
   'details.start': 'Start',
   'details.onPath': 'On the critical path',
+  'details.inDriver': 'In driver and database',
+  'details.inSettee': 'In Settee, with its waits',
   'details.transaction': 'Its transaction',
+  'details.holder': 'Who held the row',
   'details.similar': 'Traces with it',
   'details.service': 'Its service',
   'details.zoom': 'Zoom in',
@@ -89,7 +95,8 @@ export const en = {
   'map.call': 'Call',
   'map.caller': 'calls others only',
   'map.foreign': 'another system',
-  'map.legend': 'On the arrows: calls · what 99 of 100 do not exceed · failures.',
+  'map.legend':
+    'On the arrows: calls, as a mean of the chosen time · what 99 of 100 do not exceed · failures.',
   'map.quiet': 'Nobody has called in this time',
   'map.quietHint': 'Choose a longer time, or look again when there are calls.',
 
@@ -116,6 +123,9 @@ export const en = {
   'operations.lockWait': 'Waits for locks',
   'operations.name': 'Name',
   'operations.example': 'Show one of the slowest',
+  'statements.title': 'Slow statements and lock waits',
+  'statements.none': 'No statement in this time',
+  'statements.noneHint': 'Those inside of global transactions show here by themselves.',
 
   'card.title': 'Calls',
   'card.none': 'No service has been called in the last minutes.',

@@ -118,10 +118,12 @@ function Service(props: {
     onPointerLeave: () => onFocus(undefined),
   }
   if (flow === undefined && !props.isCaller) {
+    // A database is called as `postgresql orders`.
+    const [system = '', ...database] = name.split(' ')
     return (
       <span {...looks} data-foreign="true">
-        <strong>{shortText(name)}</strong>
-        <span className="quiet">{t('map.foreign')}</span>
+        <strong>{shortText(system)}</strong>
+        <span className="quiet">{shortText(database.join(' ')) || t('map.foreign')}</span>
       </span>
     )
   }

@@ -1,13 +1,16 @@
-/** The two ways into what was observed: one by one, or all together. */
+/** The ways into what was observed: one by one, or all together. */
 import { FilterLinks, linkTo, useWords } from '@settee/console/web'
 import type { ReactNode } from 'react'
 import { observeWords } from './words.ts'
 
-export function ObserveTabs(props: { readonly current: '/traces' | '/map' }): ReactNode {
+export function ObserveTabs(props: {
+  readonly current: '/traces' | '/map' | '/statements'
+}): ReactNode {
   const { t } = useWords(observeWords)
   const tabs = [
     ['/traces', t('tab.traces')],
     ['/map', t('tab.map')],
+    ['/statements', t('tab.statements')],
   ] as const
   return (
     <FilterLinks

@@ -49,7 +49,8 @@ function SpanDetails(props: DetailsContext & { readonly span: TraceSpan }): Reac
   const { span, criticalPath, startedAt } = props
   const own = criticalPath.get(span.id)
   const ownMs = own?.reduce((sum, [from, to]) => sum + to - from, 0)
-  const { xid } = span.attributes
+  const { xid, 'tx.lock.holder': holder, 'at.driver_ms': driverMs } = span.attributes
+  const isSplit = typeof driverMs === 'number'
   return (
     <>
       <Title name={span.name || t('trace.unnamed')} service={span.service} />
@@ -59,12 +60,20 @@ function SpanDetails(props: DetailsContext & { readonly span: TraceSpan }): Reac
           [t('details.kind'), t(`kind.${span.kind}`)],
           [t('details.start'), `+${formatElapsed(span.startedAt - startedAt, t)}`],
           [t('trace.duration'), formatElapsed(span.durationMs, t)],
+          [t('details.inDriver'), isSplit ? formatElapsed(driverMs, t) : null],
+          [
+            t('details.inSettee'),
+            isSplit ? formatElapsed(Math.max(span.durationMs - driverMs, 0), t) : null,
+          ],
           [t('details.onPath'), ownMs === undefined ? null : formatElapsed(ownMs, t)],
         ]}
       />
       <p className="span-details-links">
         {xid === undefined ? null : (
           <a href={linkTo('/transactions/:xid', { xid })}>{t('details.transaction')}</a>
+        )}
+        {holder === undefined ? null : (
+          <a href={linkTo('/transactions/:xid', { xid: holder })}>{t('details.holder')}</a>
         )}
         <a href={linkTo('/traces', { service: span.service, name: span.name })}>
           {t('details.similar')}

@@ -13,6 +13,7 @@ export const section: Section = {
   pages: {
     '/traces': latePage(async () => (await import('./traces-page.tsx')).TracesPage),
     '/traces/:traceId': latePage(async () => (await import('./trace-page.tsx')).TracePage),
+    '/statements': latePage(async () => (await import('./statements-page.tsx')).StatementsPage),
     '/map': latePage(async () => (await import('./map-page.tsx')).MapPage),
     '/map/:service': latePage(async () => (await import('./service-page.tsx')).ServicePage),
   },

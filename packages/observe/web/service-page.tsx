@@ -7,23 +7,20 @@ import {
   EmptyState,
   linkTo,
   Loaded,
-  Panel,
-  RecordTable,
-  system,
   useAnswer,
   useServerNow,
-  useTell,
   useTitle,
   useWords,
-  type Column,
   type PageProps,
 } from '@settee/console/web'
 import { useState, type ReactNode } from 'react'
-import { seriesStepOf, type Operation, type SeriesPoint } from '../src/api.ts'
+import { seriesStepOf, type SeriesPoint } from '../src/api.ts'
 import { observe } from './api.ts'
-import { useFlowColumns, useFlowTeller } from './flow.tsx'
+import { Marks, useChangeMarks } from './changes.tsx'
+import { useFlowTeller } from './flow.tsx'
+import { Operations } from './operations.tsx'
 import { shortText } from './plain-text.ts'
-import { SeriesChart, type ChartMark } from './series-chart.tsx'
+import { SeriesChart } from './series-chart.tsx'
 import { fillIntervals } from './series-shape.ts'
 import { minutesOf, TimeRange } from './time-range.tsx'
 import { observeWords } from './words.ts'
@@ -129,95 +126,4 @@ function Charts(props: {
 
 function durationOf({ callCount }: SeriesPoint, durationMs: number): number | undefined {
   return callCount === 0 ? undefined : durationMs
-}
-
-/** Changes that are listed below the charts. */
-const maxMarks = 5
-
-function useChangeMarks(since: number): readonly ChartMark[] {
-  const { data = [] } = useAnswer(system, 'changes')
-  const tell = useTell()
-  return data
-    .filter(({ at, outcome }) => at >= since && outcome !== 'refused')
-    .map((change) => ({
-      at: change.at,
-      text: `${change.by}: ${tell(change, `change.${change.method}`, change.request as Record<string, string>)}`,
-    }))
-}
-
-function Marks({ marks }: { readonly marks: readonly ChartMark[] }): ReactNode {
-  const { t, format } = useWords(observeWords)
-  const now = useServerNow()
-  if (marks.length === 0) return null
-  return (
-    <ul className="series-changes">
-      {marks.slice(0, maxMarks).map(({ at, text }) => (
-        <li key={`${at} ${text}`}>
-          <span className="quiet digits">{format.time(at, now)}</span> {text}
-        </li>
-      ))}
-      {marks.length > maxMarks ? (
-        <li>
-          <a href={linkTo('/changes')}>
-            {t('chart.moreChanges', { count: marks.length - maxMarks })}
-          </a>
-        </li>
-      ) : null}
-    </ul>
-  )
-}
-
-const kinds = ['call', 'statement', 'lockWait'] as const
-
-function Operations(props: {
-  readonly operations: readonly Operation[]
-  readonly minutes: number
-}): ReactNode {
-  const { t } = useWords(observeWords)
-  const columns = useOperationColumns(props.minutes)
-  return kinds.map((kind) => {
-    const rows = props.operations.filter((one) => one.kind === kind)
-    if (rows.length === 0) return null
-    return (
-      <Panel key={kind} title={t(`operations.${kind}`)} className="flows">
-        <RecordTable
-          label={t(`operations.${kind}`)}
-          columns={columns}
-          rows={rows}
-          rowKey={({ service, name }) => JSON.stringify([service, name])}
-        />
-      </Panel>
-    )
-  })
-}
-
-function useOperationColumns(minutes: number): readonly Column<Operation>[] {
-  const { t } = useWords(observeWords)
-  const tell = useFlowTeller(minutes * 60_000)
-  return [
-    {
-      key: 'name',
-      title: t('operations.name'),
-      place: 'lead',
-      render: ({ service, name }) => (
-        <a className="breakable" href={linkTo(page, { service, name, minutes })}>
-          {shortText(name, 300) || t('trace.unnamed')}
-        </a>
-      ),
-    },
-    ...useFlowColumns<Operation>(minutes * 60_000),
-    {
-      key: 'max',
-      title: t('details.slowest'),
-      align: 'end',
-      render: ({ maxMs, exampleTraceId: traceId }) =>
-        traceId === '' ? (
-          tell.elapsed(maxMs)
-        ) : (
-          <a href={linkTo('/traces/:traceId', { traceId })} title={t('operations.example')}>
-            {tell.elapsed(maxMs)}
-          </a>
-        ),
-    },
-  ]
 }

@@ -10,6 +10,7 @@ import {
 } from '@settee/console/web'
 import type { ReactNode } from 'react'
 import type { Trace, TraceSpan } from '../src/api.ts'
+import { Marks, useChangeMarks } from './changes.tsx'
 import type { Share } from './critical-path.ts'
 import { formatElapsed } from './elapsed.ts'
 import { shortText, showText } from './plain-text.ts'
@@ -21,6 +22,8 @@ const maxXids = 3
 const maxCauses = 3
 /** Whoever spent less of the time on the critical path is not named. */
 const minShare = 0.05
+/** What was changed so long before a trace began is shown with it, in ms. */
+const justBeforeMs = 15 * 60_000
 
 export function TraceHead(props: {
   readonly trace: Trace
@@ -40,9 +43,7 @@ export function TraceHead(props: {
           <Breakable text={shortText(name, 200) || t('trace.unnamed')} />
         </h1>
         <span className="quiet">{showText(service)}</span>
-        <Label tone={causes.length > 0 ? 'bad' : 'good'}>
-          {causes.length > 0 ? t('trace.failed') : t('trace.fine')}
-        </Label>
+        <Outcome trace={trace} />
         <span className="xid">
           <code className="breakable">{traceId}</code>
           <CopyButton what={t('trace.id')} text={traceId} />
@@ -70,6 +71,7 @@ export function TraceHead(props: {
           ],
         ]}
       />
+      <ChangedBefore trace={trace} />
       {omittedCount === 0 ? null : (
         <p>
           <Label tone="waiting">
@@ -77,6 +79,27 @@ export function TraceHead(props: {
           </Label>
         </p>
       )}
+    </div>
+  )
+}
+
+/** What fails on the way and is tried again, as a COMMIT that meets a lock, fails no request. */
+function Outcome({ trace }: { readonly trace: Trace }): ReactNode {
+  const { t } = useWords(observeWords)
+  if (trace.errorCount === 0) return <Label tone="good">{t('trace.fine')}</Label>
+  const first = trace.spans.find(({ parentId }) => parentId === '')
+  if (first?.error === '') return <Label tone="waiting">{t('trace.withFailures')}</Label>
+  return <Label tone="bad">{t('trace.failed')}</Label>
+}
+
+function ChangedBefore({ trace }: { readonly trace: Trace }): ReactNode {
+  const { t } = useWords(observeWords)
+  const marks = useChangeMarks(trace.startedAt - justBeforeMs, trace.startedAt + trace.durationMs)
+  if (marks.length === 0) return null
+  return (
+    <div className="trace-changes">
+      <span className="quiet">{t('trace.changed')}</span>
+      <Marks marks={marks} />
     </div>
   )
 }

@@ -96,3 +96,25 @@ test('a cause is the failed span below which nothing has failed', () => {
     ['b'],
   )
 })
+
+test('what the whole has failed of is named before what was overcome', () => {
+  const [some] = makeHostileTrace().spans
+  const span = (id: string, parentId: string, startedAt: number, error: string) => ({
+    ...some!,
+    id,
+    parentId,
+    startedAt,
+    durationMs: 1,
+    error,
+  })
+  const tree = buildSpanTree([
+    span('buy', '', 0, 'poor'),
+    span('deduct', 'buy', 1, ''),
+    span('commit', 'deduct', 2, 'locked'),
+    span('debit', 'buy', 3, 'poor'),
+  ])
+  assert.deepEqual(
+    findCauses(tree).map(({ id }) => id),
+    ['debit', 'commit'],
+  )
+})

@@ -20,7 +20,7 @@ export interface SpanRow extends Place {
   readonly node: SpanNode
   /** Undefined when there is nothing below it. */
   readonly isOpen: boolean | undefined
-  /** What tells it from the others of its run, such as `order=order-42`. */
+  /** What tells it from the others of its run, such as `order=order-42`; else the row it waits for. */
   readonly mark: string
 }
 
@@ -103,7 +103,7 @@ export function listRows(
       depth,
       node: first!,
       isOpen: hasMore ? isOpen : undefined,
-      mark: value === undefined ? '' : `${runKey}=${value}`,
+      mark: value === undefined ? String(span.attributes['tx.lock'] ?? '') : `${runKey}=${value}`,
     })
     if (hasMore && isOpen) put(children, ownLogs, depth + 1)
   }
@@ -159,12 +159,21 @@ function isAlike(one: TraceSpan, other: TraceSpan): boolean {
   return one.service === other.service && one.name === other.name
 }
 
-/** Failed spans that no failed child explains, in the order of their end: causes, not their echo. */
+/**
+ * Failed spans that no failed child explains: causes, not their echo. In the order of their end, but
+ * first those that the whole has failed of.
+ */
 export function findCauses(tree: SpanTree): readonly TraceSpan[] {
   return [...tree.byId.values()]
     .filter(
       ({ span, children }) => span.error !== '' && !children.some((one) => one.span.error !== ''),
     )
+    .map((node) => ({ span: node.span, rank: wasOvercome(node) ? 1 : 0 }))
+    .toSorted((one, other) => one.rank - other.rank || endOf(one.span) - endOf(other.span))
     .map(({ span }) => span)
-    .toSorted((one, other) => endOf(one) - endOf(other))
+}
+
+function wasOvercome({ parent }: SpanNode): boolean {
+  for (let at = parent; at !== undefined; at = at.parent) if (at.span.error === '') return true
+  return false
 }

@@ -4,6 +4,8 @@ import { en } from './en.ts'
 import { zh } from './zh.ts'
 
 export const observeWords = defineWords(en, zh, {
-  'story.trace': '一次调用留下了链路',
-  'story.traceFailed': '一次调用在途中失败',
+  'story.trace': '链路开始：{durationMs} 毫秒，{spanCount} 个 Span',
+  'story.traceFailed': '链路开始：{durationMs} 毫秒，{spanCount} 个 Span，{errorCount} 个失败',
+  'story.logged': '日志：{message}',
+  'story.lockWait': '为行 {row} 等待了 {waitedMs} 毫秒',
 })

@@ -25,7 +25,7 @@ const hostileId = 'c'.repeat(32)
 const kinds = ['', 'internal', 'server', 'client', 'producer', 'consumer']
 
 /** What an SDK of OpenTelemetry sends of these spans: a resource for each service. */
-function toOtlp({ spans }: Trace, traceId: string): object {
+function toOtlp({ spans }: Pick<Trace, 'spans'>, traceId: string): object {
   const nanos = (ms: number): string => `${Math.round(ms * 1000)}000`
   const textOf = (key: string, value: unknown): object => ({
     key,
@@ -68,7 +68,7 @@ describe('the pages of traces in Chromium', () => {
     await page.waitForFunction(() => document.querySelector('main [aria-busy]') === null)
   }
 
-  async function send(trace: Trace, traceId: string): Promise<void> {
+  async function send(trace: Pick<Trace, 'spans'>, traceId: string): Promise<void> {
     const answer = await fetch(`${addressOf('observe')}/v1/traces`, {
       method: 'POST',
       headers: { 'content-type': 'application/json' },
@@ -152,12 +152,38 @@ describe('the pages of traces in Chromium', () => {
     await page.getByRole('heading', { name: 'settle orders' }).waitFor()
   })
 
+  test('statements of all services lead to an example, with what was changed just before', async () => {
+    await fetch(`${addressOf('http')}/api/v1/log/levels`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ levels: 'warn', by: 'Ada', why: 'too loud' }),
+    })
+    const attributes = { 'tx.lock': 'stock:7', 'tx.lock.holder': 'x:1:2' }
+    const wait = { id: 'w', parentId: '', service: 'stock', name: 'lock wait stock', attributes }
+    const time = { startedAt: Date.now(), durationMs: 1000 }
+    await send({ spans: [{ ...wait, ...time, kind: 'internal', error: '' }] }, 'd'.repeat(32))
+    await open('/statements')
+    await page.getByRole('heading', { name: 'Statements', exact: true }).waitFor()
+    await page
+      .locator('.panel', { hasText: wait.name })
+      .getByTitle('Show one of the slowest')
+      .click()
+    await page.getByText('too loud').waitFor()
+    await open('/find?key=stock:7')
+    await page.getByText('Waits 1000 ms for the row stock:7').waitFor()
+    await page.locator('.story').getByRole('link', { name: 'stock', exact: true }).click()
+    await page.getByRole('link', { name: 'Who held the row' }).waitFor()
+    const ofHolder = await fetch(`${addressOf('http')}/api/v1/observe/traces?key=x:1:2`)
+    assert.deepEqual(await ofHolder.json(), [])
+  })
+
   test('nothing scrolls sideways, at any width, in either language, light and dark', async () => {
     const pages = {
       traces: '/traces',
       trace: `/traces/${bigId}`,
       hostile: `/traces/${hostileId}`,
       map: '/map',
+      statements: '/statements',
       service: '/map/account',
       unknown: '/map/nobody',
     }

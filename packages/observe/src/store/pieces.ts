@@ -47,7 +47,8 @@ export function matches(trace: Trace, query: TraceQuery): boolean {
   const attribute = readAttribute(key)
   const hasKey = ({ attributes }: TraceSpan): boolean =>
     attribute === undefined
-      ? Object.values(attributes).includes(key)
+      ? // Who has waited for a transaction is no part of it.
+        Object.values(attributes).includes(key) && attributes['tx.lock.holder'] !== key
       : Object.hasOwn(attributes, attribute[0]) && String(attributes[attribute[0]]) === attribute[1]
   return (
     (before === 0 || trace.startedAt < before) &&

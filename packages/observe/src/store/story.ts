@@ -1,0 +1,68 @@
+/** What traces add to the story of a key: that they exist, what was logged, where was waited. */
+import type { StoryLine } from '@settee/boot'
+import type { Trace, TraceSummary } from '../api.ts'
+import type { StoreThread } from './store-thread.ts'
+
+const maxTraces = 20
+/** The newest traces are told with what happened in them; the others have a line each. */
+const maxOpenedTraces = 3
+/** Log lines of one trace, and as many waits. */
+const maxLines = 20
+
+export async function tellTraces(
+  ask: StoreThread['ask'],
+  key: string,
+): Promise<readonly StoryLine[]> {
+  const query = { service: '', name: '', minDurationMs: 0, onlyFailed: false, before: 0 }
+  const found = await ask('traces', { ...query, key, limit: maxTraces })
+  const opened = await Promise.all(
+    found.slice(0, maxOpenedTraces).map(({ traceId }) => ask('trace', traceId)),
+  )
+  return [
+    ...found.map(tellTrace),
+    ...opened.flatMap((trace) => (trace === null ? [] : tellInside(trace))),
+  ]
+}
+
+function tellTrace(trace: TraceSummary): StoryLine {
+  const { traceId, service, name, startedAt, spanCount, errorCount } = trace
+  const durationMs = Math.round(trace.durationMs)
+  const failed = errorCount > 0 ? `, ${errorCount} failed` : ''
+  return {
+    at: startedAt,
+    kind: errorCount > 0 ? 'traceFailed' : 'trace',
+    sentence: `its trace begins: ${durationMs} ms, ${spanCount} ${spanCount === 1 ? 'span' : 'spans'}${failed}`,
+    subject: `${service} ${name}`,
+    why: '',
+    values: { durationMs, spanCount, errorCount },
+    page: `/traces/${traceId}`,
+  }
+}
+
+function tellInside({ traceId, spans, logs }: Trace): readonly StoryLine[] {
+  const pageOf = (spanId: string): string => `/traces/${traceId}?span=${spanId}`
+  const waits = spans.filter(({ attributes }) => attributes['tx.lock'] !== undefined)
+  return [
+    ...logs.slice(0, maxLines).map(({ at, service, message, spanId }) => ({
+      at,
+      kind: 'logged',
+      sentence: `log: ${message}`,
+      subject: service,
+      why: '',
+      values: { message },
+      page: pageOf(spanId),
+    })),
+    ...waits.slice(0, maxLines).map(({ id, startedAt, durationMs, service, attributes, error }) => {
+      const values = { row: String(attributes['tx.lock']), waitedMs: Math.round(durationMs) }
+      return {
+        at: startedAt,
+        kind: 'lockWait',
+        sentence: `waits ${values.waitedMs} ms for the row ${values.row}`,
+        subject: service,
+        why: error,
+        values,
+        page: pageOf(id),
+      }
+    }),
+  ]
+}

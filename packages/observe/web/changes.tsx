@@ -1,0 +1,42 @@
+/** What people have changed by hand, beside what was observed at that time. */
+import { linkTo, system, useAnswer, useServerNow, useTell, useWords } from '@settee/console/web'
+import type { ReactNode } from 'react'
+import type { ChartMark } from './series-chart.tsx'
+import { observeWords } from './words.ts'
+
+/** Changes that are listed. */
+const maxMarks = 5
+
+/** The newest first; both instants in ms since the Unix epoch. */
+export function useChangeMarks(since: number, until = Infinity): readonly ChartMark[] {
+  const { data = [] } = useAnswer(system, 'changes')
+  const tell = useTell()
+  return data
+    .filter(({ at, outcome }) => at >= since && at <= until && outcome !== 'refused')
+    .map((change) => ({
+      at: change.at,
+      text: `${change.by}: ${tell(change, `change.${change.method}`, change.request as Record<string, string>)}${change.why && ` (${change.why})`}`,
+    }))
+}
+
+export function Marks({ marks }: { readonly marks: readonly ChartMark[] }): ReactNode {
+  const { t, format } = useWords(observeWords)
+  const now = useServerNow()
+  if (marks.length === 0) return null
+  return (
+    <ul className="series-changes">
+      {marks.slice(0, maxMarks).map(({ at, text }) => (
+        <li key={`${at} ${text}`}>
+          <span className="quiet digits">{format.time(at, now)}</span> {text}
+        </li>
+      ))}
+      {marks.length > maxMarks ? (
+        <li>
+          <a href={linkTo('/changes')}>
+            {t('chart.moreChanges', { count: marks.length - maxMarks })}
+          </a>
+        </li>
+      ) : null}
+    </ul>
+  )
+}

@@ -1,0 +1,69 @@
+/** Methods, waits for locks and statements, a table for each kind, each row with an example. */
+import { linkTo, Panel, RecordTable, useWords, type Column } from '@settee/console/web'
+import type { ReactNode } from 'react'
+import type { Operation } from '../src/api.ts'
+import { useFlowColumns, useFlowTeller } from './flow.tsx'
+import { shortText } from './plain-text.ts'
+import { observeWords } from './words.ts'
+
+const kinds = ['call', 'lockWait', 'statement'] as const
+
+export function Operations(props: {
+  readonly operations: readonly Operation[]
+  readonly minutes: number
+  readonly namesServices?: boolean
+}): ReactNode {
+  const { t } = useWords(observeWords)
+  const columns = useOperationColumns(props.minutes, props.namesServices)
+  return kinds.map((kind) => {
+    const rows = props.operations.filter((one) => one.kind === kind)
+    if (rows.length === 0) return null
+    return (
+      <Panel key={kind} title={t(`operations.${kind}`)} className="flows">
+        <RecordTable
+          label={t(`operations.${kind}`)}
+          columns={columns}
+          rows={rows}
+          rowKey={({ service, name }) => JSON.stringify([service, name])}
+        />
+      </Panel>
+    )
+  })
+}
+
+function useOperationColumns(minutes: number, namesServices = false): readonly Column<Operation>[] {
+  const { t } = useWords(observeWords)
+  const tell = useFlowTeller(minutes * 60_000)
+  const owner: Column<Operation> = {
+    key: 'service',
+    title: t('list.service'),
+    render: ({ service }) => shortText(service),
+  }
+  return [
+    {
+      key: 'name',
+      title: t('operations.name'),
+      place: 'lead',
+      render: ({ service, name }) => (
+        <a className="breakable" href={linkTo('/map/:service', { service, name, minutes })}>
+          {shortText(name, 300) || t('trace.unnamed')}
+        </a>
+      ),
+    },
+    ...(namesServices ? [owner] : []),
+    ...useFlowColumns<Operation>(minutes * 60_000),
+    {
+      key: 'max',
+      title: t('details.slowest'),
+      align: 'end',
+      render: ({ maxMs, exampleTraceId: traceId }) =>
+        traceId === '' ? (
+          tell.elapsed(maxMs)
+        ) : (
+          <a href={linkTo('/traces/:traceId', { traceId })} title={t('operations.example')}>
+            {tell.elapsed(maxMs)}
+          </a>
+        ),
+    },
+  ]
+}

@@ -1,0 +1,46 @@
+/** What all services ask of their databases, the slowest first, and for which tables they wait. */
+import {
+  EmptyState,
+  Loaded,
+  PageHead,
+  useAnswer,
+  useWords,
+  type PageProps,
+} from '@settee/console/web'
+import type { ReactNode } from 'react'
+import { observe } from './api.ts'
+import { ObserveTabs } from './observe-tabs.tsx'
+import { Operations } from './operations.tsx'
+import { minutesOf, TimeRange } from './time-range.tsx'
+import { observeWords } from './words.ts'
+import './section.css'
+
+/** The most that the API gives; those that have taken the least time in all are left out. */
+const limit = 500
+
+export function StatementsPage({ fields }: PageProps): ReactNode {
+  const { t } = useWords(observeWords)
+  const minutes = minutesOf(fields)
+  const query = useAnswer(observe, 'operations', { minutes, limit }, true)
+  return (
+    <>
+      <PageHead title={t('statements.title')} />
+      <div className="toolbar">
+        <ObserveTabs current="/statements" />
+        <TimeRange page="/statements" fields={{}} minutes={minutes} />
+      </div>
+      <Loaded query={query}>
+        {(all) => {
+          const slowest = all
+            .filter(({ kind }) => kind !== 'call')
+            .toSorted((one, other) => other.p99Ms - one.p99Ms)
+          return slowest.length === 0 ? (
+            <EmptyState title={t('statements.none')} hint={t('statements.noneHint')} />
+          ) : (
+            <Operations operations={slowest} minutes={minutes} namesServices />
+          )
+        }}
+      </Loaded>
+    </>
+  )
+}
