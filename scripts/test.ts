@@ -7,7 +7,7 @@
  */
 import './answer-help.ts'
 import { globSync } from 'node:fs'
-import { sep } from 'node:path'
+import { join, sep } from 'node:path'
 import { parseArgs } from 'node:util'
 import { useTemporaryFolder } from './testing/temporary-folder.ts'
 import { runTestFiles, TestRunStopped, type FileResult } from './testing/test-run.ts'
@@ -25,6 +25,8 @@ const files = findTestFiles()
 const ownProcess = files.filter((file) => flags.integration || isScenario(file))
 const shared = files.filter((file) => !ownProcess.includes(file))
 useTemporaryFolder()
+// Tests start hundreds of processes, each of which would strip the types of the same files.
+process.env['NODE_COMPILE_CACHE'] ??= join(rootDirectory, 'node_modules', '.cache', 'node')
 const ended: FileResult[] = []
 try {
   const results = [...(await runTestFiles(shared, printProgress)), ...(await runEach(ownProcess))]

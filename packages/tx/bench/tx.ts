@@ -24,14 +24,20 @@ import manifest from '../package.json' with { type: 'json' }
 
 const inFlight = 64
 const { version } = manifest
+const cases = [
+  [0, 'plain'],
+  [0, 'observed'],
+  [2, 'plain'],
+  [2, 'observed'],
+] as const
 
 export async function run(options: BenchOptions): Promise<Row[]> {
   const report = createReport('tx', options)
-  for (const branchCount of [0, 2]) {
+  for (const [branchCount, mode] of cases) {
     const folder = await mkdtemp(join(tmpdir(), 'settee-bench-tx-'))
     const coordinator = await startProcess(
       new URL('./tx/coordinator-process.ts', import.meta.url),
-      [folder],
+      [folder, mode],
     )
     const load = await connectLoad(String(coordinator.ready))
     const figures = await measure(
@@ -48,9 +54,9 @@ export async function run(options: BenchOptions): Promise<Row[]> {
     await rm(folder, { recursive: true })
     report.add({
       case: `${branchCount} branches`,
-      system: 'settee',
+      system: mode === 'plain' ? 'settee' : 'settee, everything observed',
       version,
-      ours: true,
+      ours: mode === 'plain',
       figures,
     })
   }

@@ -1,14 +1,21 @@
 /** The coordinator of the tx bench, alone in its process, durable in the folder it is given. */
-import { createFileJournal } from '@settee/journal'
+import { createFileJournalGroup } from '@settee/journal'
 import { createTxServer } from '@settee/tx/server'
 import { reportReady } from '@settee/bench'
+import { startObservers } from '@settee/bench/observers'
 
+const [dir = '', mode] = process.argv.slice(2)
+const journals = createFileJournalGroup({ dir })
+const meter = mode === 'observed' ? (await startObservers()).meter : undefined
+if (meter !== undefined) journals.measure?.(meter)
 const server = createTxServer({
   port: 0,
-  journal: createFileJournal({ dir: process.argv[2]! }),
+  journal: journals.journal('tx'),
+  ...(meter !== undefined && { meter }),
   onFailed: (error) => {
     throw error
   },
 })
+await journals.start()
 await server.start()
 reportReady(server.address)
