@@ -17,6 +17,8 @@ export interface Change {
   readonly end: number
   /** What comes in their place. */
   readonly text: string
+  /** Of a condition that is fixed: offset of what runs when it holds. */
+  readonly branch?: number
 }
 
 type Rule<Type> = (node: Extract<Node, { type: Type }>, source: string) => readonly Change[]
@@ -79,8 +81,8 @@ const rules: { readonly [Type in Node['type']]?: Rule<Type> } = {
   },
   ArrayExpression: ({ elements, start, end }) =>
     elements.length === 0 ? [] : [{ start, end, text: '[]' }],
-  IfStatement: ({ test }) => fix(test),
-  ConditionalExpression: ({ test }) => fix(test),
+  IfStatement: fix,
+  ConditionalExpression: fix,
   // For ever would only show that a hanging test is ended.
   WhileStatement: ({ test: { start, end } }) => [{ start, end, text: 'false' }],
   ForStatement: ({ test }) =>
@@ -165,8 +167,9 @@ function swapOperator(source: string, operator: string, from: number): readonly 
   return (operators[operator] ?? []).map((text) => ({ start, end, text }))
 }
 
-function fix({ start, end }: Node): readonly Change[] {
-  return ['true', 'false'].map((text) => ({ start, end, text }))
+function fix({ test, consequent }: { test: Node; consequent: Node }): readonly Change[] {
+  const { start, end } = test
+  return ['true', 'false'].map((text) => ({ start, end, text, branch: consequent.start }))
 }
 
 function dropValue(node: Node): readonly Change[] {

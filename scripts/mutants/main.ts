@@ -1,8 +1,9 @@
 /**
- * `npm run mutants -- [PACKAGE...] [--count N] [--seed S] [--integration]`: shows that the tests can
- * fail. It makes N small changes to the pure cores of the packages, and to all code of those without
- * one, one at a time, and runs the tests that reach the change, and the simulation. At least 90 %
- * must be caught. Code that is tested before real databases needs `--integration`.
+ * `npm run mutants -- [PACKAGE...] [--count N] [--seed S]`: shows that the tests can fail. It makes
+ * N small changes to the pure cores of the packages, and to all code of those without one, one at a
+ * time, and runs the tests that reach the change, and the simulation. At least 90 % must be caught.
+ * `at` needs MariaDB: `npm run setup:integration`. `--jobs N` tries so many at a time, by default
+ * one for each processor; `--verbose` names the test that caught each.
  *
  * What survives is printed: a test is missing, or the code is not needed, or no test can notice and
  * accepted.json says why.
@@ -16,11 +17,19 @@ import { rootDirectory } from '../tool.ts'
 import { findReasons, readAccepted } from './accepted.ts'
 import { drawMutants, type Mutant } from './draw.ts'
 import { defaultPackages, findMutants, findTests } from './packages.ts'
-import { measureTests, testMutant, type MeasuredTests, type Outcome } from './test-process.ts'
+import {
+  measureTests,
+  testMutant,
+  type MeasuredTests,
+  type Outcome,
+  type TestResult,
+} from './test-process.ts'
 
 const leastShare = 0.9
 /** Survivors are printed at once, and besides a line for so many mutants. */
 const progressEvery = 20
+/** An exponent: tests that reach a fifth more of a file go first, though they take twice as long. */
+const knowledgeWeight = 4
 
 try {
   process.exitCode = (await main()) ? 0 : 1
@@ -35,13 +44,13 @@ async function main(): Promise<boolean> {
     options: {
       count: { type: 'string', default: '200' },
       seed: { type: 'string', default: '1' },
-      integration: { type: 'boolean', default: false },
+      jobs: { type: 'string', default: String(availableParallelism()) },
+      verbose: { type: 'boolean', default: false },
     },
     allowPositionals: true,
   })
-  const count = Number(values.count)
-  if (!Number.isInteger(count) || count < 1)
-    throw new Error('--count must be a whole number from 1')
+  const count = parseCount('--count', values.count)
+  const jobs = parseCount('--jobs', values.jobs)
   const packages = positionals.length === 0 ? defaultPackages : positionals
   const repository = openRepository(rootDirectory)
   const mutants = packages.flatMap((name) => findMutants(repository, name))
@@ -50,51 +59,79 @@ async function main(): Promise<boolean> {
   console.log(`${drawn.length} of ${mutants.length} mutants of ${packages.join(', ')}`)
 
   useTemporaryFolder()
-  const testFiles = packages.flatMap((name) => findTests(repository, name, values))
-  const tests = await eachInParallel(testFiles, (file) => measureTests(file, drawn))
+  const testFiles = packages.flatMap((name) => findTests(repository, name))
+  const tests = await eachInParallel(jobs, testFiles, (file) => measureTests(file, mutants))
   console.log(`${tests.length} test files pass without a change`)
 
   let triedCount = 0
-  const outcomes = await eachInParallel(drawn, async (mutant) => {
-    const reaching = tests.filter(({ reached }) => reached.has(mutant))
+  const outcomes = await eachInParallel(jobs, drawn, async (mutant) => {
+    const reaching = findReaching(mutant, tests)
     const reason = reasons.get(mutant)
-    const outcome = reason === undefined ? await tryMutant(mutant, reaching) : 'passed'
-    if (outcome === 'passed') {
-      printSurvivor(mutant, reason ?? `${reaching.length} test files reach it and pass`)
+    const caught = reason === undefined ? await tryMutant(mutant, reaching) : undefined
+    if (caught === undefined) {
+      const seen =
+        reaching.length === 0
+          ? 'no test has the case'
+          : `${reaching.length} test files reach it and pass`
+      printMutant(mutant, `survived: ${reason ?? seen}`)
+    } else if (values.verbose || caught.outcome === 'hung') {
+      printMutant(mutant, `caught, a test ${caught.outcome}: ${caught.test}`)
     }
     triedCount++
     if (triedCount % progressEvery === 0) console.log(`${triedCount} of ${drawn.length}`)
-    return outcome
+    return caught?.outcome ?? 'passed'
   })
   return summarize(outcomes)
 }
 
-/** Runs the tests that reach the mutant, its own and quick ones first, until one fails. */
-async function tryMutant(mutant: Mutant, reaching: readonly MeasuredTests[]): Promise<Outcome> {
+function parseCount(option: string, text: string): number {
+  if (!/^[1-9]\d*$/.test(text)) throw new Error(`${option} must be a whole number from 1`)
+  return Number(text)
+}
+
+/** The tests that reach a mutant: first its own, then quick ones that know much of its file. */
+function findReaching(mutant: Mutant, tests: readonly MeasuredTests[]): readonly MeasuredTests[] {
   const ownTest = mutant.file.replace(/\.ts$/, '.test.ts')
-  const rankOf = ({ file, durationMs }: MeasuredTests): number =>
-    file === ownTest ? 0 : durationMs
-  const waiting = reaching.toSorted((a, b) => rankOf(a) - rankOf(b))
+  const rankOf = ({ file, durationMs, reached }: MeasuredTests): number => {
+    const known = [...reached].filter((one) => one.file === mutant.file)
+    return file === ownTest ? 0 : durationMs / known.length ** knowledgeWeight
+  }
+  const reaching = tests.filter(({ reached }) => reached.has(mutant))
+  return reaching.toSorted((a, b) => rankOf(a) - rankOf(b))
+}
+
+/** Runs the tests in their order until one fails; undefined when none does. */
+async function tryMutant(
+  mutant: Mutant,
+  reaching: readonly MeasuredTests[],
+): Promise<TestResult | undefined> {
+  const waiting = [...reaching]
   let triedMs = 0
   while (waiting.length > 0) {
     // Each process does about as much as those before it together, so that most mutants cost one
     // short process, and the others not many.
-    const batch: string[] = []
+    const batch: MeasuredTests[] = []
     let batchMs = 0
     do {
-      const { file, durationMs } = waiting.shift()!
-      batch.push(file)
-      batchMs += durationMs
+      batchMs += waiting[0]!.durationMs
+      batch.push(waiting.shift()!)
     } while (waiting.length > 0 && batchMs + waiting[0]!.durationMs <= 2 * triedMs)
-    const outcome = await testMutant(mutant, batch, batchMs)
-    if (outcome !== 'passed') return outcome
+    const result = await testMutant(mutant, batch)
     triedMs += batchMs
+    if (result.outcome === 'passed') continue
+    if (batch.length === 1) return result
+    // Only alone is a file known to pass without the change, so that only alone it can catch.
+    const suspect = batch.findIndex(({ file }) => result.test.startsWith(file))
+    for (const one of [...batch.splice(suspect), ...batch]) {
+      const alone = await testMutant(mutant, [one])
+      if (alone.outcome !== 'passed') return alone
+    }
   }
-  return 'passed'
+  return undefined
 }
 
-function printSurvivor({ file, line, before, after }: Mutant, reason: string): void {
-  console.log(`\n${file}:${line} survived: ${reason}\n  - ${before}\n  + ${after}\n`)
+function printMutant({ file, line, before, after }: Mutant, verdict: string): void {
+  console.log(`\n${file}:${line} ${verdict}\n  - ${before}\n  + ${after}\n`)
 }
 
 /** Prints the closing lines; whether enough were caught. */
@@ -117,8 +154,8 @@ function summarize(outcomes: readonly Outcome[]): boolean {
   return isEnough
 }
 
-/** As many at a time as there are processors. */
 async function eachInParallel<Item, Result>(
+  jobs: number,
   items: readonly Item[],
   work: (item: Item) => Promise<Result>,
 ): Promise<readonly Result[]> {
@@ -130,6 +167,6 @@ async function eachInParallel<Item, Result>(
       results[index] = await work(item)
     }
   }
-  await Promise.all(Array.from({ length: availableParallelism() }, worker))
+  await Promise.all(Array.from({ length: jobs }, worker))
   return results
 }

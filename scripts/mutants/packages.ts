@@ -19,7 +19,7 @@ export const defaultPackages: readonly string[] = [
  * decides nothing, and a test could only repeat it.
  */
 export function findMutants(repository: Repository, name: string): readonly Mutant[] {
-  const core = codeFiles(repository, `packages/${name}/src/core`)
+  const core = findCore(repository, name)
   const files = core.length > 0 ? core : codeFiles(repository, `packages/${name}/src`)
   if (files.length === 0) throw new Error(`there is no package ${name}`)
   return files
@@ -28,16 +28,17 @@ export function findMutants(repository: Repository, name: string): readonly Muta
 }
 
 /**
- * Those beside its code, and the short run of its simulation; with `integration` also those in its
- * folder `test` and those that need other programs, such as a database.
+ * Those beside its code, and the short run of its simulation. A package without a pure core is
+ * changed where it meets disks and databases too, so that all its tests count.
  */
-export function findTests(
-  repository: Repository,
-  name: string,
-  { integration }: { readonly integration: boolean },
-): readonly string[] {
-  const tests = integration
-    ? /\/(src|test)\/.*\.test\.ts$|\/sim\/.*\/simulation\.test\.ts$/
-    : /\/src\/.*(?<!\.integration)\.test\.ts$|\/sim\/.*\/simulation\.test\.ts$/
+export function findTests(repository: Repository, name: string): readonly string[] {
+  const tests =
+    findCore(repository, name).length === 0
+      ? /\/(src|test)\/.*\.test\.ts$|\/sim\/.*\/simulation\.test\.ts$/
+      : /\/src\/.*(?<!\.integration)\.test\.ts$|\/sim\/.*\/simulation\.test\.ts$/
   return codeFiles(repository, `packages/${name}`).filter((file) => tests.test(file))
+}
+
+function findCore(repository: Repository, name: string): readonly string[] {
+  return codeFiles(repository, `packages/${name}/src/core`)
 }

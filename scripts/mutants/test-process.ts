@@ -7,16 +7,25 @@ import { pathToFileURL } from 'node:url'
 import type { TestMessage } from '../testing/reporter.ts'
 import { startTestProcess } from '../testing/test-run.ts'
 import { rootDirectory, sourceEnvironment } from '../tool.ts'
+import { isReached, type CoveredRange } from './coverage.ts'
 import type { Mutant } from './draw.ts'
 
 export type Outcome = 'passed' | 'failed' | 'hung'
 
+export interface TestResult {
+  readonly outcome: Outcome
+  /** The test that failed or ran last, behind its file and suites; empty when none began. */
+  readonly test: string
+  /** The longest time in which no test began or ended. */
+  readonly silenceMs: number
+}
+
 /** What is known of a test file from a run without any change. */
-export interface MeasuredTests {
+export interface MeasuredTests extends Pick<TestResult, 'silenceMs'> {
   readonly file: string
   /** From the start of the process to its end. */
   readonly durationMs: number
-  /** The mutants whose code it runs. */
+  /** The mutants that it could notice. */
   readonly reached: ReadonlySet<Mutant>
 }
 
@@ -25,17 +34,15 @@ interface CoveredScript {
   readonly functions: readonly { readonly ranges: readonly CoveredRange[] }[]
 }
 
-interface CoveredRange {
-  readonly startOffset: number
-  readonly endOffset: number
-  readonly count: number
-}
-
 /** Compiled code, which halves the time that a process needs to start. */
 const compileCache = join(tmpdir(), `settee-mutants-${process.getuid?.() ?? ''}`)
 
 /** A file of a scenario or simulation may take this long without a change, in ms. */
 const measureLimitMs = 5 * 60_000
+
+/** Tests hang when silent so many times as long as ever without a change, and so many ms more. */
+const hangFactor = 4
+const hangMarginMs = 15_000
 
 /** @throws when the tests fail without any change. */
 export async function measureTests(
@@ -45,22 +52,25 @@ export async function measureTests(
   const directory = await mkdtemp(join(tmpdir(), 'settee-mutants-'))
   try {
     const startMs = performance.now()
-    const outcome = await runTests([file], { NODE_V8_COVERAGE: directory }, measureLimitMs)
+    const environment = { NODE_V8_COVERAGE: directory }
+    const { outcome, test, silenceMs } = await runTests([file], environment, measureLimitMs)
     const durationMs = performance.now() - startMs
-    if (outcome !== 'passed')
-      throw new Error(`${file} ${outcome} without any change: mend it first`)
+    if (outcome !== 'passed') {
+      throw new Error(`${test || file} ${outcome} without any change: mend it first`)
+    }
     const reached = new Set<Mutant>()
     for (const name of await readdir(directory)) {
       const { result } = JSON.parse(await readFile(join(directory, name), 'utf8')) as {
         result: readonly CoveredScript[]
       }
       const scripts = new Map(result.map((script) => [script.url, script]))
-      for (const mutant of mutants) {
-        const script = scripts.get(urlOf(mutant))
-        if (script !== undefined && hasRun(script, mutant.start)) reached.add(mutant)
+      for (const [source, ofSource] of Map.groupBy(mutants, (mutant) => mutant.file)) {
+        const ranges = scripts.get(urlOf(source))?.functions.flatMap((one) => one.ranges)
+        if (ranges === undefined) continue
+        for (const mutant of ofSource) if (isReached(ranges, mutant)) reached.add(mutant)
       }
     }
-    return { file, durationMs, reached }
+    return { file, durationMs, silenceMs, reached }
   } finally {
     await rm(directory, { recursive: true, force: true })
   }
@@ -68,45 +78,63 @@ export async function measureTests(
 
 /**
  * Runs the files against the mutant; stops at the first failure.
- * @param durationMs how long they take without it.
+ * @throws when a database cannot start, which says nothing about the mutant.
  */
-export function testMutant(
-  mutant: Mutant,
-  files: readonly string[],
-  durationMs: number,
-): Promise<Outcome> {
-  const { start, end, text } = mutant
-  const query = new URLSearchParams({ url: urlOf(mutant), start: `${start}`, end: `${end}`, text })
+export function testMutant(mutant: Mutant, tests: readonly MeasuredTests[]): Promise<TestResult> {
+  const { file, start, end, text } = mutant
+  const query = new URLSearchParams({ url: urlOf(file), start: `${start}`, end: `${end}`, text })
   const hook = `${pathToFileURL(join(import.meta.dirname, 'serve-mutant.ts')).href}?${query}`
   // A loop that fills the memory ends soon.
   const options = `${sourceEnvironment()['NODE_OPTIONS']} --max-old-space-size=1024 --import=${hook}`
-  return runTests(files, { NODE_OPTIONS: options }, 2000 + 10 * durationMs)
+  const files = tests.map((one) => one.file)
+  const silenceMs = Math.max(...tests.map((one) => one.silenceMs))
+  return runTests(files, { NODE_OPTIONS: options }, hangMarginMs + hangFactor * silenceMs)
 }
 
 function runTests(
   files: readonly string[],
   environment: NodeJS.ProcessEnv,
-  limitMs: number,
-): Promise<Outcome> {
-  return new Promise((resolve) => {
+  silenceLimitMs: number,
+): Promise<TestResult> {
+  return new Promise((resolve, reject) => {
     const child = startTestProcess(files, {
       env: { NODE_COMPILE_CACHE: compileCache, ...environment },
       stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
     })
     let outcome: Outcome | undefined
     let endedCount = 0
+    let test = ''
+    let heardMs = performance.now()
+    let silenceMs = 0
     const end = (because: Outcome): void => {
       outcome ??= because
       killTree(child.pid!)
     }
-    const timer = setTimeout(end, limitMs, 'hung')
-    child.on('message', ({ type }: TestMessage) => {
-      if (type === 'fail') end('failed')
-      else if (type === 'end') endedCount++
+    const timer = setTimeout(end, silenceLimitMs, 'hung')
+    const hear = (): void => {
+      silenceMs = Math.max(silenceMs, performance.now() - heardMs)
+      heardMs = performance.now()
+      timer.refresh()
+    }
+    child.on('message', (message: TestMessage) => {
+      if (outcome !== undefined || message.type === 'open') return
+      hear()
+      if (message.type === 'start') test = message.file
+      else if (message.type === 'begin') test = message.path
+      else if (message.type === 'end') endedCount++
+      else if (message.type === 'fail') {
+        test = message.report?.split('\n')[0] ?? test
+        end('failed')
+      } else if (message.type === 'stop') {
+        reject(new Error(message.reason))
+        end('failed')
+      }
     })
     child.on('close', (code) => {
+      hear()
       clearTimeout(timer)
-      resolve(outcome ?? (code === 0 && endedCount === files.length ? 'passed' : 'failed'))
+      outcome ??= code === 0 && endedCount === files.length ? 'passed' : 'failed'
+      resolve({ outcome, test, silenceMs })
     })
   })
 }
@@ -142,15 +170,6 @@ function readParents(): ReadonlyMap<number, number> {
   return parents
 }
 
-/** The innermost range around a place says whether it ran. */
-function hasRun({ functions }: CoveredScript, offset: number): boolean {
-  const around = functions
-    .flatMap(({ ranges }) => ranges)
-    .filter(({ startOffset, endOffset }) => startOffset <= offset && offset < endOffset)
-  const sizeOf = (range: CoveredRange): number => range.endOffset - range.startOffset
-  return around.toSorted((a, b) => sizeOf(a) - sizeOf(b))[0]?.count !== 0
-}
-
-function urlOf({ file }: Mutant): string {
+function urlOf(file: string): string {
   return pathToFileURL(join(rootDirectory, file)).href
 }

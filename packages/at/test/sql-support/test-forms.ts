@@ -7,17 +7,9 @@ import { checkForm } from './check-form.ts'
 import type { Dialect } from './form.ts'
 import type { FormDatabase } from './form-database.ts'
 import { formGroups } from './forms.ts'
-import { openMysqlDatabase } from './mysql-database.ts'
-import { openPostgresDatabase } from './postgres-database.ts'
-import { openSqliteDatabase } from './sqlite-database.ts'
 
-const openers: Readonly<Record<Dialect, () => Promise<FormDatabase>>> = {
-  postgres: openPostgresDatabase,
-  mysql: openMysqlDatabase,
-  sqlite: openSqliteDatabase,
-}
-
-for (const [dialect, open] of Object.entries(openers) as [Dialect, typeof openMysqlDatabase][]) {
+/** Makes a test of each form that the dialect has. */
+export function testForms(dialect: Dialect, open: () => Promise<FormDatabase>): void {
   describe(`forms of SQL: ${dialect}`, () => {
     let database: FormDatabase
     before(async () => {
