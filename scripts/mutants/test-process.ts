@@ -67,7 +67,7 @@ export async function measureTests(
       for (const [source, ofSource] of Map.groupBy(mutants, (mutant) => mutant.file)) {
         const ranges = scripts.get(urlOf(source))?.functions.flatMap((one) => one.ranges)
         if (ranges === undefined) continue
-        for (const mutant of ofSource) if (isReached(ranges, mutant)) reached.add(mutant)
+        for (const mutant of ofSource.filter((one) => isReached(ranges, one))) reached.add(mutant)
       }
     }
     return { file, durationMs, silenceMs, reached }

@@ -17,6 +17,13 @@ export function planInsert(text: string, statement: InsertStatement): InsertPlan
   if (statement.priority === 'delayed') {
     throw refuse('INSERT DELAYED', 'it runs at some later time', 'leave DELAYED out')
   }
+  if (statement.isIgnore && statement.returning !== undefined) {
+    throw refuse(
+      'INSERT IGNORE … RETURNING',
+      'the server does not count the rows that it has made',
+      'leave RETURNING out and read them with a SELECT',
+    )
+  }
   const isUpsert = statement.kind === 'replace' || onDuplicate !== undefined
   if (source.kind === 'query' && isUpsert && callsIn(source.query).some(isRandom)) {
     throw refuse(

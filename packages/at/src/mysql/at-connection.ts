@@ -15,6 +15,7 @@ import { refuse } from '../refuse.ts'
 import {
   ServerStatus,
   type AtConnection,
+  type BoundValue,
   type ApplicationSession,
   type SessionState,
   type StatementCall,
@@ -27,15 +28,14 @@ import { endOf, forgetTables, isFatal, rollBack, rollbackSql } from './local-bra
 import { runTogether, type OwnStatement } from './own-trip.ts'
 import type { AutocommitPlan, ChangePlan, Plan, TransactionPlan } from './plan.ts'
 import { prepareChange } from './prepare-change.ts'
-import { bindText, nameValues, type Fragment, type OwnValue } from './sql-fragment.ts'
+import { bindText, type Fragment } from './sql-fragment.ts'
 import { errnoOf } from './catalog.ts'
 import { inDriver, watchStatement } from '../watch.ts'
 
 /** One statement of a call, or one row of its batch. */
 interface Step {
   readonly plan: Plan
-  readonly values: readonly unknown[]
-  readonly ownValues: readonly OwnValue[]
+  readonly values: readonly BoundValue[]
   /** It is all that the call has, so that the driver can run it as it came. */
   readonly isWhole: boolean
   /** Its answer comes behind those of others. */
@@ -101,7 +101,7 @@ class OpenConnection implements AtConnection {
       throw otherTransaction(began, xid)
     }
     const running = { call, state, xid: xid ?? began! }
-    const steps = await stepsOf(call, plans)
+    const steps = stepsOf(call, plans)
     const isDivided = plans.some(({ kind }) => kind === 'TRANSACTION' || kind === 'AUTOCOMMIT')
     if (this.#local === undefined && !isDivided) await this.#runOutside(running, steps)
     else for (const step of steps) await this.#runInside(running, step)
@@ -330,7 +330,7 @@ class OpenConnection implements AtConnection {
       environment,
       session,
       state: running.state,
-      values: step.ownValues,
+      values: step.values,
       run,
       buffer: () => running.call.buffer(),
       checked: this.#checked,
@@ -383,19 +383,13 @@ function runStep(
   return inDriver(() => call.run(text, { isAppended }))
 }
 
-async function stepsOf(call: StatementCall, plans: readonly Plan[]): Promise<readonly Step[]> {
-  const rows = call.batch ?? [call.values]
-  const named = await nameValues(call.batch?.flat() ?? call.values, (text) =>
-    inDriver(() => call.run(text)),
-  )
-  let start = 0
+function stepsOf(call: StatementCall, plans: readonly Plan[]): readonly Step[] {
+  // A call has dates and objects as the texts that its driver makes of them.
+  const rows = (call.batch ?? [call.values]) as readonly (readonly BoundValue[])[]
   const isWhole = plans.length === 1 && call.batch === undefined
   const steps: Step[] = []
   for (const values of rows) {
-    const ownValues = named.slice(start, (start += values.length))
-    for (const plan of plans) {
-      steps.push({ plan, values, ownValues, isWhole, isAppended: steps.length > 0 })
-    }
+    for (const plan of plans) steps.push({ plan, values, isWhole, isAppended: steps.length > 0 })
   }
   return steps
 }

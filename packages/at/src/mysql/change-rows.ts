@@ -138,7 +138,7 @@ async function findRows(
   for (const check of checks) statements.push(...check.statements)
   const { answers } = await runOwn(execution, search.text, statements)
   const rows = answers[0]!
-  verify(checks, answers.slice(1))
+  verify(execution, checks, answers.slice(1))
   if (rows.length > environment.limits.maxRows) {
     throw refuse(
       `${plan.kind} of more than ${environment.limits.maxRows} rows`,
@@ -248,21 +248,24 @@ export async function checkTable(
   const check = execution.environment.tables.checkOf(table, cascades)
   if (!isDue(execution, check)) return
   const { answers } = await runTogether(execution.session, check.statements)
-  check.verify(answers)
+  verify(execution, [check], answers)
 }
 
-/** True once in a local transaction. */
+/** Until it has held once in a local transaction: the statement with which it travels may fail. */
 function isDue({ checked }: Execution, { name }: TableCheck): boolean {
-  if (checked.has(name)) return false
-  checked.add(name)
-  return true
+  return !checked.has(name)
 }
 
-function verify(checks: readonly TableCheck[], answers: RawResult['answers']): void {
+function verify(
+  { checked }: Execution,
+  checks: readonly TableCheck[],
+  answers: RawResult['answers'],
+): void {
   let start = 0
   for (const check of checks) {
     const end = start + check.statements.length
     check.verify(answers.slice(start, end))
+    checked.add(check.name)
     start = end
   }
 }

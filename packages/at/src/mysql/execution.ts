@@ -1,9 +1,15 @@
 /** One statement of the application while AT mode runs it. */
 import type { AtEnvironment } from './environment.ts'
-import type { MysqlSession, RawResult, SessionState, StatementResult } from './driver/session.ts'
+import type {
+  BoundValue,
+  MysqlSession,
+  RawResult,
+  SessionState,
+  StatementResult,
+} from './driver/session.ts'
 import type { LockableRecords } from '../lock-keys.ts'
 import { runTogether, type OwnStatement } from './own-trip.ts'
-import { bindOwn, type Fragment, type OwnValue } from './sql-fragment.ts'
+import { bindOwn, type Fragment } from './sql-fragment.ts'
 import type { StatementUndoLog } from '../undo/undo-log.ts'
 
 export interface Execution {
@@ -12,7 +18,7 @@ export interface Execution {
   /** The session when the statement came. */
   readonly state: SessionState
   /** The values of the call, for own statements. */
-  readonly values: readonly OwnValue[]
+  readonly values: readonly BoundValue[]
   /** Runs the application's statement in a form that has the same answer. */
   readonly run: (fragment: Fragment) => Promise<StatementResult>
   /** Keeps rows back that were sent already, so that the statement can run again. */

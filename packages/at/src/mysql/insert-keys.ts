@@ -5,10 +5,10 @@
  */
 import { refuse } from '../refuse.ts'
 import { quoteName, textLiteral } from './column-types.ts'
-import type { RawValue } from './driver/session.ts'
+import type { BoundValue, RawValue } from './driver/session.ts'
 import { runOwn, type Execution } from './execution.ts'
 import type { InsertPlan, InsertValue } from './plan.ts'
-import { join, SessionVariable, type Fragment, type OwnValue } from './sql-fragment.ts'
+import { join, type Fragment } from './sql-fragment.ts'
 import type { Column, Table, UniqueKey } from './table-meta.ts'
 
 /** A value of a key: SQL, the next number of the table, NULL, or not to be known. */
@@ -185,8 +185,7 @@ function constantOf({ type }: Column, text: Fragment): Fragment {
 }
 
 /** A value of the call as the column would store it. */
-function boundLiteral({ type }: Column, value: OwnValue): string {
-  if (value instanceof SessionVariable) return value.sql
+function boundLiteral({ type }: Column, value: BoundValue): string {
   if (value instanceof Uint8Array) return `X'${Buffer.from(value).toString('hex')}'`
   const text = typeof value === 'boolean' ? String(Number(value)) : String(value)
   return keyLiteral(type.kind, text)

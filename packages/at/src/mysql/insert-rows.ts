@@ -64,7 +64,7 @@ export async function runInsert(
   const isPlain = !plan.isIgnore && plan.source.kind === 'rows'
   const expected = result.affectedRows === -1 ? rows.length : result.affectedRows
   if (made.length !== expected || (isPlain && made.length !== rows.length)) {
-    if (!plan.isIgnore || result.affectedRows !== -1) throw notFound(table)
+    throw notFound(table)
   }
   return { undo: insertLog(table, { ...after, rows: made }) }
 }
@@ -281,7 +281,7 @@ function replaced(
   after: Image,
 ): Change {
   const tableName = table.name
-  if (affectedRows !== -1 && after.rows.length === 0) throw notFound(table)
+  if (affectedRows > 0 && after.rows.length === 0) throw notFound(table)
   const isWhole = after.rows.length >= rows.length
   if (affectedRows !== -1 && isWhole && affectedRows > before.rows.length + rows.length) {
     throw racedBy(table)

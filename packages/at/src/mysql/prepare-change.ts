@@ -50,7 +50,8 @@ export async function prepareChange(
       return () => runUpdate(execution, plan, targets)
     }
     case 'DELETE': {
-      if (tables.length < plan.targets.length) return () => runUnknown(execution, plan)
+      const isKnown = plan.targets.every((target) => tables.some(([use]) => use === target))
+      if (!isKnown) return () => runUnknown(execution, plan)
       const targets = deleteTargets(plan, tables)
       for (const { table } of targets) checkDelete(table, 'DELETE')
       return () => runDelete(execution, plan, targets)

@@ -3,6 +3,7 @@
  * of the user's text, never by printing a tree, which could change a literal.
  */
 import type { MysqlStatement, Range } from '@settee/sql/mysql'
+import { txError } from '@settee/tx/resource'
 import type { BoundValue, StatementText } from './driver/session.ts'
 
 /** Texts and the parameters between them. */
@@ -66,7 +67,7 @@ export function join(...pieces: readonly (Fragment | string)[]): Fragment {
 export function bindText(fragment: Fragment, values: readonly unknown[]): StatementText {
   return {
     sql: fragment.map((part) => (typeof part === 'string' ? part : '?')).join(''),
-    values: values.length === 0 ? [] : usesOf(fragment).map(({ index }) => values[index]),
+    values: values.length === 0 ? [] : usesOf(fragment).map(({ index }) => valueAt(values, index)),
   }
 }
 
@@ -76,16 +77,12 @@ export interface OwnText {
   readonly values: readonly BoundValue[]
 }
 
-/**
- * A fragment as an own statement.
- * @param values those of the call, where {@link nameValues} has named what only the driver writes.
- */
-export function bindOwn(fragment: Fragment, values: readonly OwnValue[]): OwnText {
+/** A fragment as an own statement, with the values of the call. */
+export function bindOwn(fragment: Fragment, values: readonly BoundValue[]): OwnText {
   const bound: BoundValue[] = []
   const parts = fragment.map((part) => {
     if (typeof part === 'string') return part
-    const value = values[part.index]
-    if (value instanceof SessionVariable) return value.sql
+    const value = valueAt(values, part.index)
     bound.push(part.isCount ? countOf(value) : value)
     return '?'
   })
@@ -96,56 +93,16 @@ function usesOf(fragment: Fragment): readonly ParameterUse[] {
   return fragment.filter((part) => typeof part !== 'string')
 }
 
-/** Drivers take a count as text, which means a string in an own statement. */
-function countOf(value: BoundValue): BoundValue {
-  return typeof value === 'string' && /^\d{1,20}$/.test(value) ? BigInt(value) : value
-}
-
-// -------------------------------------------------------------------------------------- values
-
-/** Stands for a value that the driver itself has put into a variable of the session. */
-export class SessionVariable {
-  readonly sql: string
-
-  constructor(sql: string) {
-    this.sql = sql
-  }
-}
-
-export type OwnValue = BoundValue | SessionVariable
-
-/** The text of a Date and the like depends on settings of the driver that only it knows. */
-function isPlain(value: unknown): value is BoundValue {
-  return (
-    value === null ||
-    value === undefined ||
-    typeof value === 'string' ||
-    typeof value === 'number' ||
-    typeof value === 'bigint' ||
-    typeof value === 'boolean' ||
-    value instanceof Uint8Array
+/** One that is missing would be written as NULL. Without any the server complains itself. */
+function valueAt<Value>(values: readonly Value[], index: number): Value | undefined {
+  if (index < values.length || values.length === 0) return values[index]
+  throw txError(
+    'SETTEE_TX_BAD_QUERY',
+    `a statement has more placeholders than its ${values.length} values; pass one value for each`,
   )
 }
 
-/**
- * The values of a call for own statements. The driver itself writes what only it can write into
- * variables of the session.
- * @param run runs a statement as the driver does for the user.
- */
-export async function nameValues(
-  values: readonly unknown[],
-  run: (text: StatementText) => Promise<unknown>,
-): Promise<readonly OwnValue[]> {
-  if (values.every(isPlain)) return values
-  const named: OwnValue[] = []
-  for (const [i, value] of values.entries()) {
-    if (isPlain(value)) {
-      named.push(value)
-      continue
-    }
-    const variable = new SessionVariable(`@settee_value_${i}`)
-    await run({ sql: `SET ${variable.sql} = ?`, values: [value] })
-    named.push(variable)
-  }
-  return named
+/** Drivers take a count as text, which means a string in an own statement. */
+function countOf(value: BoundValue): BoundValue {
+  return typeof value === 'string' && /^\d{1,20}$/.test(value) ? BigInt(value) : value
 }

@@ -199,6 +199,7 @@ export class AtClient {
   ): Promise<Outcome<PgResult>> {
     const kinds = plan.statements.map((one) => one.plan)
     if (this.#local !== undefined || kinds[0]!.kind === 'BEGIN') {
+      checkEnclosed(kinds)
       return { result: await this.#runEach(plan, query, xid) }
     }
     if (kinds.some(isTransactionPlan)) {
@@ -298,6 +299,22 @@ export class AtClient {
 export function passingOf(plan: Plan): readonly PassPlan[] | undefined {
   const plans = plan.kind === 'MANY' ? plan.statements.map((one) => one.plan) : [plan]
   return plans.every((one): one is PassPlan => one.kind === 'PASS') ? plans : undefined
+}
+
+/** @param plans of a string that starts in a local transaction, or with its BEGIN. */
+function checkEnclosed(plans: readonly SinglePlan[]): void {
+  let isOpen = true
+  for (const plan of plans) {
+    if (plan.kind === 'BEGIN') isOpen = true
+    else if (plan.kind === 'COMMIT' || plan.kind === 'ROLLBACK') isOpen = false
+    else if (!isOpen && isChangePlan(plan)) {
+      throw refuse(
+        'a change behind the end of a transaction, in one string',
+        'it would belong to no branch',
+        'put BEGIN before it, or send the statements one by one',
+      )
+    }
+  }
 }
 
 /** In a failed transaction the server refuses this, as it refuses everything. */

@@ -53,7 +53,7 @@ export async function runMarked(
       rows: rows.map((row) => row.slice(mark + 1, end)),
     }
   })
-  return { result: answerOf(client, query, result, marks[0] ?? fields.length), images }
+  return { result: answerOf(result, marks[0] ?? fields.length), images }
 }
 
 /** Refuses what the session printed with loss. */
@@ -67,24 +67,10 @@ export function checkVersion(version: string | null | undefined): string | undef
   )
 }
 
-/** The answer's first `count` columns, its rows parsed as the caller wants them. */
-export function answerOf(
-  client: PgSession,
-  query: PgQuery,
-  result: PgResult,
-  count: number,
-): PgResult {
-  const types = query.types ?? client
-  const fields = result.fields.slice(0, count)
-  const parsers = fields.map((field) => types.getTypeParser(field.dataTypeID, 'text'))
-  const isArray = query.rowMode === 'array'
-  const parsed = (row: RawRow): unknown[] =>
-    parsers.map((parse, i) => (row[i] === null ? null : parse(row[i]!)))
-  const rows = (count === 0 ? [] : (result.rows as RawRow[])).map((row) => {
-    const cells = parsed(row)
-    return isArray ? cells : Object.fromEntries(fields.map((field, i) => [field.name, cells[i]]))
-  })
-  return Object.assign(result, { fields, rows, rowAsArray: isArray })
+/** The answer's first `count` columns, as texts still: the driver parses them for the caller. */
+export function answerOf(result: PgResult, count: number): PgResult {
+  const rows = count === 0 ? [] : (result.rows as RawRow[]).map((row) => row.slice(0, count))
+  return Object.assign(result, { fields: result.fields.slice(0, count), rows })
 }
 
 /** Rows as records: the columns that can be written, of an UPDATE only those in `stored`. */

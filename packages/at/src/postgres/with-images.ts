@@ -44,18 +44,18 @@ export function prepareWith(
       const table = await currentTable(environment, client, { target, known: tables[i]!, images })
       touched.push({ table, target, rows: images.map((image) => touchedRow(target, image)) })
     }
-    return { result: withAnswer(client, query, plan, result), touched }
+    return { result: withAnswer(plan, result), touched }
   }
 }
 
 /** The answer that the statement alone would have had. */
-function withAnswer(client: PgSession, query: PgQuery, plan: WithPlan, result: PgResult): PgResult {
+function withAnswer(plan: WithPlan, result: PgResult): PgResult {
   const rowMark = result.fields.findLastIndex(({ name }) => name === rowName)
   const rows = (result.rows as RawRow[]).filter((row) => row[rowMark] !== null)
   const ownCount = plan.command === 'SELECT' ? rowMark : rowMark - 1
   const { command } = plan
   const own = Object.assign(result, { command, rows, rowCount: rows.length })
-  return answerOf(client, query, own, plan.hasAnswer ? ownCount : 0)
+  return answerOf(own, plan.hasAnswer ? ownCount : 0)
 }
 
 interface Current {
@@ -71,7 +71,7 @@ async function currentTable(
   { target, known, images }: Current,
 ): Promise<Table> {
   const [version, oid] = images[0] ?? [known.version, known.oid]
-  if (oid === known.oid && checkVersion(version) === known.version) return known
+  if (checkVersion(version) === known.version && oid === known.oid) return known
   environment.tables.clear()
   const fresh = await environment.tables.byOid(client, oid)
   checkUndoable(fresh, target)

@@ -120,6 +120,17 @@ export const upserts: FormGroup = {
       sqlite: undone(both.replace('INSERT', 'INSERT OR IGNORE')),
     },
     {
+      name: '`INSERT IGNORE … RETURNING`',
+      postgres: absent,
+      mysql: refused(
+        `${both.replace('INSERT', 'INSERT IGNORE')} RETURNING id`,
+        'INSERT IGNORE … RETURNING',
+        'the server does not count the rows that it has made',
+        'leave RETURNING out and read them with a SELECT',
+      ),
+      sqlite: absent,
+    },
+    {
       name: '`ON CONFLICT (key) DO NOTHING`',
       postgres: undone(`${both} ON CONFLICT (id) DO NOTHING RETURNING id`),
       mysql: absent,

@@ -101,6 +101,17 @@ export const transactions: FormGroup = {
       sqlite: absent,
     },
     {
+      name: 'a string that goes on behind its `COMMIT`',
+      postgres: refused(
+        `BEGIN; ${first}; COMMIT; ${second}`,
+        'a change behind the end of a transaction, in one string',
+        'it would belong to no branch',
+        'put BEGIN before it, or send the statements one by one',
+      ),
+      mysql: undone(`BEGIN; ${first}; COMMIT; ${second}`),
+      sqlite: absent,
+    },
+    {
       name: '`BEGIN` in a local transaction',
       postgres: undone('BEGIN', first, 'BEGIN', second, 'COMMIT'),
       mysql: refused(

@@ -106,7 +106,7 @@ function combineBatch(outcomes: readonly unknown[], isFull: boolean): unknown {
     warningStatus: results.at(-1)!.warningStatus,
   }
   const combined = isFull ? results : sum
-  return isApart ? [combined, first[1]] : combined
+  return isApart ? [combined, undefined] : combined
 }
 
 /** The driver's streams do not stand a connection that is lost before they begin. */
@@ -122,7 +122,7 @@ export function describeBatch(
   { opts, sql, values }: MariadbParameters,
   connection: MariadbConnection,
 ): Omit<MariadbCallOptions, 'xid' | 'perform'> {
-  const sets = (Array.isArray(values) ? values : [values]).map((set) =>
+  const sets = batchRows(sql, values, modeOf(connection)).map((set) =>
     readStatement({ sql, values: set }, connection, true),
   )
   return {
@@ -131,6 +131,13 @@ export function describeBatch(
     batch: sets.map((set) => set.values),
     combine: (outcomes) => combineBatch(outcomes, opts?.fullResult === true),
   }
+}
+
+/** A flat list is one row for the driver, unless the statement takes one value or named ones. */
+function batchRows(sql: string, values: unknown, mode: QuotingMode): readonly unknown[] {
+  if (!Array.isArray(values)) return [values]
+  const isFlat = values.length > 0 && !Array.isArray(values[0])
+  return isFlat && findPlaceholders(sql, mode, false).length > 1 ? [values] : values
 }
 
 /**
@@ -184,5 +191,7 @@ function writeAll({ sql, values }: StatementText, connection: MariadbConnection)
 function asSent(value: unknown, connection: MariadbConnection): unknown {
   if (value === undefined) return null
   if (value instanceof Date) return connection.escape(value).slice(1, -1)
-  return isScalar(value) ? value : JSON.stringify(value)
+  if (isScalar(value)) return value
+  const own = value as { toSqlString?: () => unknown }
+  return typeof own.toSqlString === 'function' ? String(own.toSqlString()) : JSON.stringify(value)
 }

@@ -52,5 +52,9 @@ function beforeFormat(
 function asSent(value: unknown, connection: Mysql2Connection): unknown {
   if (value === undefined) return null
   if (value instanceof Date) return connection.escape(value).slice(1, -1)
-  return isScalar(value) ? value : JSON.stringify(value)
+  if (isScalar(value)) return value
+  // What `TypedParameter.BIGINT(1n)` and its like make; the driver does not export their class.
+  const typed = value as { readonly value?: unknown }
+  const isTyped = typed.constructor?.name === 'TypedParameter'
+  return isTyped ? asSent(typed.value, connection) : JSON.stringify(value)
 }

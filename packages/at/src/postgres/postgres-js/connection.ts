@@ -92,7 +92,8 @@ export class JsConnection {
         done()
       }
       query.reject = (error) => {
-        reject(error)
+        // Its caller hears of it only when the transaction has noted it.
+        query.reject = reject
         if (error instanceof this.#root.PostgresError) this.#at.fail(error)
         fail(error as Error)
       }

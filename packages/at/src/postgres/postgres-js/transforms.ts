@@ -18,8 +18,8 @@ export interface PlainColumns {
 }
 
 interface Seen {
-  /** The name that was transformed last. */
-  name: string
+  /** The name that was transformed last; none where only rows are. */
+  name?: string
   /** The row that is transformed next is one of our own. */
   isOwnRow: boolean
 }
@@ -40,12 +40,13 @@ export function keepFromTransforms(options: JsOptions, query: JsQuery): PlainCol
   let statement: object
   void Object.defineProperty(query, 'statement', {
     get: () => statement,
-    set(made: { columns?: JsColumn[] }) {
+    set(made: { columns?: JsColumn[] | null }) {
       let columns = made.columns
       statement = Object.defineProperty(made, 'columns', {
         get: () => columns,
-        set(described: JsColumn[]) {
-          columns = watchColumns(described, names, seen)
+        set(described: JsColumn[] | null) {
+          // Null between the answers to several statements.
+          columns = described && watchColumns(described, names, seen)
         },
       })
     },
@@ -56,7 +57,7 @@ export function keepFromTransforms(options: JsOptions, query: JsQuery): PlainCol
       seen.isOwnRow = false
       return columns
     },
-    nameOf: (one) => names.get(one) ?? one.name,
+    nameOf: (one) => names.get(one)!,
   }
 }
 
@@ -67,14 +68,14 @@ function watchColumns(described: JsColumn[], names: Map<JsColumn, string>, seen:
       return Reflect.get(target, key, receiver) as unknown
     },
     set(target, index, column: JsColumn) {
-      names.set(column, seen.name)
+      names.set(column, seen.name ?? column.name)
       return Reflect.set(target, index, column)
     },
   })
 }
 
 function watch(options: JsOptions): Seen {
-  const seen: Seen = { name: '', isOwnRow: false }
+  const seen: Seen = { isOwnRow: false }
   const { column, row } = options.transform
   const { from: columnFrom } = column
   const { from: rowFrom } = row

@@ -1,0 +1,202 @@
+/** The drivers' modules with AT mode, as an ORM has them: from the call to the rollback. */
+import assert from 'node:assert/strict'
+import { mkdtempDisposable, writeFile } from 'node:fs/promises'
+import { connect } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { beforeEach, test } from 'node:test'
+import { promisify } from 'node:util'
+import * as mariadb from 'mariadb'
+import * as mariadbCallbacks from 'mariadb/callback'
+import * as mysqlCallbacks from 'mysql2'
+import mysql from 'mysql2/promise'
+import type { Resource } from '@settee/tx/resource'
+import { MemoryCoordinator } from '../postgres/test-coordinator.ts'
+import { insert, useShop } from './driver/test-shop.ts'
+import { createMysqlDriver, type MysqlOptions } from './mysql-resource.ts'
+import { isRefused } from './test-fixture.ts'
+import { mysqlUndoLogDdl } from './undo-table.ts'
+
+const shop = useShop()
+const removal = 'DELETE FROM shop.stock LIMIT 1'
+let coordinator: MemoryCoordinator
+let resourceIds: string[]
+beforeEach(async () => {
+  coordinator = new MemoryCoordinator()
+  resourceIds = []
+  await shop.root.query(mysqlUndoLogDdl())
+})
+
+function wrap<Module extends object>(module: Module, options: Partial<MysqlOptions> = {}): Module {
+  const register = (resource: Resource): void => {
+    resourceIds.push(resource.resourceId)
+    coordinator.add(resource)
+    shop.atEnd(() => resource.close())
+  }
+  return createMysqlDriver({ ...options, module, port: coordinator, register })
+}
+
+async function opened<One extends { destroy(): void }>(opening: Promise<One> | One): Promise<One> {
+  const connection = await opening
+  shop.atEnd(() => connection.destroy())
+  return connection
+}
+
+/** Runs `work` in a global transaction that is rolled back, and gives what it gave. */
+async function undone<Result>(work: () => Promise<Result>): Promise<Result> {
+  const [earlier] = await shop.root.query('SELECT * FROM stock')
+  const { xid, result } = await coordinator.run(work)
+  assert.notEqual((await coordinator.rollback(xid)).length, 0)
+  assert.deepEqual((await shop.root.query('SELECT * FROM stock'))[0], earlier)
+  return result
+}
+
+test('all modules and connections of one database are one resource', async () => {
+  const { host, port, user, password } = shop.server
+  const callbacks = wrap(mysqlCallbacks).default
+  const first = await opened(callbacks.createConnection(shop.options))
+  const Connection = callbacks.Connection as unknown as new (options: object) => typeof first
+  const second = await opened(new Connection({ config: first.config }))
+  const third = await opened(wrap(mysql).createConnection(shop.options))
+  const pool = wrap(mariadb).createPool(`mariadb://${user}:${password}@${host}:${port}/shop`)
+  shop.atEnd(() => pool.end())
+  for (const one of [first.promise(), second.promise(), third])
+    await undone(() => one.query(removal))
+  assert.equal((pool as unknown as NodeJS.EventEmitter).removeAllListeners(), pool)
+  await undone(() => pool.query(removal))
+  assert.deepEqual(resourceIds, [`jdbc:mysql://${host}:${port}/shop`])
+  assert.equal(wrap(mysql).createPool, wrap(wrap(mysql)).createPool)
+  assert.equal(wrap(mariadb).version, mariadb.version)
+  assert.equal(callbacks.Types, mysqlCallbacks.default.Types)
+})
+
+test('a bad option is told of before any connection is opened', () => {
+  assert.throws(() => wrap(mysql, { maxPlans: 0 }), /maxPlans/)
+  assert.throws(() => wrap(mysql, { undoLogTable: 'a b' }), /must be a plain name/)
+})
+
+test('a connection whose changes nobody could undo reads only', async () => {
+  const { host, port } = shop.server
+  for (const [options, reason] of [
+    [{ database: '' }, /opened without a database/],
+    [{ stream: connect(port, host) }, /was given a socket/],
+  ] as const) {
+    const connection = await opened(wrap(mysql).createConnection({ ...shop.options, ...options }))
+    await coordinator.run(async () => {
+      await connection.query('SELECT 1')
+      await assert.rejects(connection.query(removal), isRefused(reason))
+    })
+  }
+  assert.deepEqual(resourceIds, [])
+})
+
+test('an option names the database for connections that do not', async () => {
+  const module = wrap(mysql, { database: 'shop' })
+  const connection = await opened(module.createConnection({ ...shop.options, database: '' }))
+  await undone(() => connection.query(removal))
+  const unnamed = coordinator.run(() => connection.query('DELETE FROM stock'))
+  await assert.rejects(unnamed, { code: 'ER_NO_DB_ERROR' })
+})
+
+const rows = [
+  ['x', 1],
+  ['y', 2],
+]
+const several = `${removal}; SELECT sku FROM stock`
+const calls: Readonly<Record<string, (connection: mariadb.Connection) => Promise<unknown>>> = {
+  'several statements': (one) => one.query(several),
+  'several statements with their columns': (one) => one.query({ sql: several, metaAsArray: true }),
+  'a batch of one value': (one) => one.batch('DELETE FROM stock WHERE id = ?', 2),
+  'a batch': (one) => one.batch(insert, rows),
+  'a batch of one row': (one) => one.batch(insert, rows[0]),
+  'a batch of single values': (one) => one.batch('DELETE FROM stock WHERE id = ?', [1, 2]),
+  'a batch with its columns': (one) => one.batch({ sql: insert, metaAsArray: true }, rows),
+  'a batch that returns rows': (one) => one.batch(`${insert} RETURNING sku`, rows),
+  'a date and an object': async (one) => {
+    await one.query('UPDATE stock SET sku = ? WHERE id = 1', [
+      new Date(2026, 10, 12, 13, 14, 15, 678),
+    ])
+    await one.execute('UPDATE stock SET sku = ? WHERE id = 2', [{ a: 1 }])
+    await one.query('UPDATE stock SET sku = ? WHERE id = 3', { b: 1 })
+    await one.execute('UPDATE stock SET amount = ?', [{ toSqlString: () => 7 }])
+    await one.execute('UPDATE stock SET sku = CONCAT(sku, ?)', [[1, 2]])
+    return one.query('SELECT sku, amount FROM stock')
+  },
+}
+
+for (const [name, call] of Object.entries(calls)) {
+  test(`mariadb answers as without AT mode: ${name}`, async () => {
+    const print = (answer: unknown): string =>
+      JSON.stringify(answer, (_, one: unknown) => (typeof one === 'bigint' ? `${one}n` : one))
+    const connection = await opened(wrap(mariadb).createConnection(shop.options as object))
+    const bare = await call(connection)
+    await shop.fill()
+    assert.equal(print(await undone(() => call(connection))), print(bare))
+  })
+}
+
+test('a value that is missing does not become NULL', async () => {
+  const connection = await opened(wrap(mariadb).createConnection(shop.options as object))
+  const other = await opened(wrap(mysql).createConnection(shop.options))
+  const sql = 'UPDATE stock SET sku = ?, amount = ?'
+  await coordinator.run(async () => {
+    await assert.rejects(connection.batch(insert, [['x', 1], ['y']]))
+    await assert.rejects(connection.query(sql, ['x']))
+    await assert.rejects(connection.execute(sql, ['x']))
+    await assert.rejects(other.execute(sql, ['x']))
+    await assert.rejects(other.execute('DELETE FROM stock WHERE sku = ? OR id = ?', ['a']))
+    await assert.rejects(connection.execute(several), { code: 'ER_PARSE_ERROR' })
+  })
+  assert.deepEqual(coordinator.registrations, [])
+})
+
+test('a typed parameter of mysql2 stands for its value', async () => {
+  const connection = await opened(wrap(mysql).createConnection(shop.options))
+  const values = [mysql.TypedParameter.VARCHAR('x'), mysql.TypedParameter.BIGINT(2n)]
+  const [found] = await undone(async () => {
+    await connection.execute('UPDATE stock SET sku = ? WHERE id = ?', values)
+    return connection.execute('SELECT id FROM stock WHERE sku = ? AND id = ?', values)
+  })
+  assert.deepEqual(found, [{ id: 2 }])
+})
+
+test('a pool gets AT mode once, and phase two hears why it is not let in', async () => {
+  for (const pool of [shop.mariadbPool(), shop.mysqlPool()]) {
+    assert.equal(shop.intercept(pool).source, shop.intercept(pool).source)
+  }
+  const { source, target } = shop.intercept(shop.mysqlPool({ password: 'wrong' }))
+  await assert.rejects(source.connect(), { code: 'ER_ACCESS_DENIED_ERROR' })
+  await assert.rejects(target.promise().query('DO 0'), { code: 'ER_ACCESS_DENIED_ERROR' })
+})
+
+test('mariadb prepares in a local transaction, for one database, and its end rolls back', async () => {
+  const connection = await wrap(mariadb).createConnection(shop.options as object)
+  await coordinator.run(async () => {
+    await connection.beginTransaction()
+    const prepared = await connection.prepare(removal)
+    await prepared.execute()
+    await connection.query('USE mysql')
+    await assert.rejects(prepared.execute(), isRefused(/prepared in the database shop/))
+    await connection.end()
+  })
+  assert.equal(connection.isValid(), false)
+  assert.equal(await shop.count(), 3)
+})
+
+test('mariadb imports a file with callbacks, outside of global transactions only', async () => {
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'settee-import-'))
+  const file = join(folder.path, 'removal.sql')
+  await writeFile(file, `${removal};`)
+  const module = wrap(mariadbCallbacks)
+  const options = { ...(shop.options as object), connectionLimit: 1, file }
+  const pool = module.createPool(options)
+  shop.atEnd(promisify(pool.end.bind(pool)))
+  for (const run of [promisify(pool.importFile.bind(pool)), promisify(module.importFile)]) {
+    await assert.rejects(
+      coordinator.run(() => run(options)),
+      isRefused(/^importFile /),
+    )
+    await run(options)
+  }
+  assert.equal(await shop.count(), 1)
+})
