@@ -6,14 +6,15 @@
  */
 import type { TraceLog } from '../api.ts'
 import {
+  addOtlpSpan,
   createAttributes,
   createOtlpSpan,
   cutText,
   isId,
   levelOf,
   maxAttributes,
+  maxEvents,
   maxNameLength,
-  toTraceSpan,
   type Attributes,
   type AttributeValue,
   type OtlpSpan,
@@ -25,12 +26,9 @@ type Json = Readonly<Record<string, unknown>>
 /** Returns how many spans could not be read. */
 export function decodeJsonSpans(body: unknown, sink: Sink): number {
   const levels = ['resourceSpans', 'scopeSpans', 'spans'] as const
-  return decodeRecords(body, levels, (service, _scope, json) => {
-    const otlp = readSpan(json)
-    const span = toTraceSpan(service, otlp)
-    if (span !== undefined) sink.addSpan(otlp.traceId, span)
-    return span !== undefined
-  })
+  return decodeRecords(body, levels, (service, _scope, json) =>
+    addOtlpSpan(sink, service, readSpan(json)),
+  )
 }
 
 /** Returns how many lines could not be read. */
@@ -77,10 +75,15 @@ function readSpan(json: Json): OtlpSpan {
   span.hasFailed = status['code'] === 2 || status['code'] === 'STATUS_CODE_ERROR'
   span.statusMessage = textOf(status['message'])
   span.attributes = readAttributes(json['attributes'])
-  if (span.hasFailed && span.statusMessage === '') {
-    const event = listOf(json['events']).findLast(({ name }) => name === 'exception')
-    const { 'exception.message': message } = readAttributes(event?.['attributes'])
-    span.exception = String(message ?? '')
+  for (const { timeUnixNano, name, attributes } of listOf(json['events']).slice(0, maxEvents)) {
+    span.events.push({
+      at: readTime(timeUnixNano),
+      name: textOf(name),
+      attributes: readAttributes(attributes),
+    })
+  }
+  for (const { traceId, spanId } of listOf(json['links']).slice(0, maxEvents)) {
+    span.links.push(`${textOf(traceId)}-${textOf(spanId)}`.toLowerCase())
   }
   return span
 }

@@ -8,14 +8,15 @@
  */
 import { ProtobufReader } from './protobuf-reader.ts'
 import {
+  addOtlpSpan,
   createAttributes,
   createOtlpSpan,
   cutText,
   isId,
   levelOf,
   maxAttributes,
+  maxEvents,
   maxNameLength,
-  toTraceSpan,
   type Attributes,
   type AttributeValue,
   type OtlpSpan,
@@ -24,12 +25,9 @@ import {
 
 /** Returns how many spans could not be read. Throws when the bytes are no protobuf. */
 export function decodeProtobufSpans(body: Buffer, sink: Sink): number {
-  return decodeRecords(body, (reader, end, service) => {
-    const otlp = readSpan(reader, end)
-    const span = toTraceSpan(service, otlp)
-    if (span !== undefined) sink.addSpan(otlp.traceId, span)
-    return span !== undefined
-  })
+  return decodeRecords(body, (reader, end, service) =>
+    addOtlpSpan(sink, service, readSpan(reader, end)),
+  )
 }
 
 /** Returns how many lines could not be read. Throws when the bytes are no protobuf. */
@@ -120,6 +118,9 @@ function readSpan(reader: ProtobufReader, end: number): OtlpSpan {
       case 11:
         readEvent(reader, reader.message(), span)
         break
+      case 13:
+        readLink(reader, reader.message(), span)
+        break
       case 15:
         readStatus(reader, reader.message(), span)
         break
@@ -130,17 +131,27 @@ function readSpan(reader: ProtobufReader, end: number): OtlpSpan {
   return span
 }
 
-/** Of events only the exception is of interest, which has its name before its attributes. */
-function readEvent(reader: ProtobufReader, end: number, span: OtlpSpan): void {
-  let isException = false
-  const attributes = createAttributes()
+function readEvent(reader: ProtobufReader, end: number, { events }: OtlpSpan): void {
+  const event = { at: 0, name: '', attributes: createAttributes() }
+  let attributeCount = 0
   while (reader.next(end)) {
-    if (reader.field === 2) isException = reader.text() === 'exception'
-    else if (reader.field === 3 && isException) {
-      readAttribute(reader, reader.message(), attributes)
+    if (reader.field === 1) event.at = reader.fixed64() / 1e6
+    else if (reader.field === 2) event.name = reader.text()
+    else if (reader.field === 3 && ++attributeCount <= maxAttributes) {
+      readAttribute(reader, reader.message(), event.attributes)
     } else reader.skip()
   }
-  if (isException) span.exception = String(attributes['exception.message'] ?? '')
+  if (events.length < maxEvents) events.push(event)
+}
+
+function readLink(reader: ProtobufReader, end: number, { links }: OtlpSpan): void {
+  let [traceId, spanId] = ['', '']
+  while (reader.next(end)) {
+    if (reader.field === 1) traceId = reader.hex()
+    else if (reader.field === 2) spanId = reader.hex()
+    else reader.skip()
+  }
+  if (links.length < maxEvents) links.push(`${traceId}-${spanId}`)
 }
 
 function readStatus(reader: ProtobufReader, end: number, span: OtlpSpan): void {

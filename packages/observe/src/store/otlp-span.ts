@@ -19,6 +19,15 @@ const maxTextLength = 4096
 
 const kinds = ['internal', 'internal', 'server', 'client', 'producer', 'consumer'] as const
 
+/** Further events of a span are left out, and so are further links. */
+export const maxEvents = 128
+
+export interface OtlpEvent {
+  at: number
+  name: string
+  attributes: Attributes
+}
+
 /** A span as it is being read. */
 export interface OtlpSpan {
   traceId: string
@@ -32,8 +41,9 @@ export interface OtlpSpan {
   endedAt: number
   hasFailed: boolean
   statusMessage: string
-  /** What its event `exception` says; some SDKs tell the reason only there. */
-  exception: string
+  events: OtlpEvent[]
+  /** Spans that it refers to, as `TRACE-SPAN`. */
+  links: string[]
   attributes: Attributes
 }
 
@@ -48,7 +58,8 @@ export function createOtlpSpan(): OtlpSpan {
     endedAt: 0,
     hasFailed: false,
     statusMessage: '',
-    exception: '',
+    events: [],
+    links: [],
     attributes: createAttributes(),
   }
 }
@@ -58,12 +69,37 @@ export function createAttributes(): Attributes {
   return Object.create(null) as Attributes
 }
 
+/** Its events become lines of the log, and its links attributes. False when it cannot be read. */
+export function addOtlpSpan(sink: Sink, service: string, otlp: OtlpSpan): boolean {
+  const span = toTraceSpan(service, otlp)
+  if (span === undefined) return false
+  for (const [i, link] of otlp.links.entries()) otlp.attributes[`link.${i + 1}`] = cutText(link)
+  sink.addSpan(otlp.traceId, span)
+  for (const { at, name, attributes } of otlp.events) {
+    sink.addLog(otlp.traceId, {
+      at: at > 0 && Number.isFinite(at) ? at : span.startedAt,
+      service,
+      component: 'event',
+      level: name === 'exception' ? 'warn' : 'info',
+      message: cutText(name),
+      spanId: span.id,
+      attributes,
+    })
+  }
+  return true
+}
+
+/** Some SDKs tell it only in the event `exception`. */
+function reasonOf({ statusMessage, events, attributes }: OtlpSpan): string {
+  const exception = events.findLast(({ name }) => name === 'exception')
+  const message = String(exception?.attributes['exception.message'] ?? '')
+  return statusMessage || message || String(attributes['error.type'] ?? 'failed')
+}
+
 /** Undefined for one that belongs nowhere: without ids, or without a time. */
-export function toTraceSpan(service: string, span: OtlpSpan): TraceSpan | undefined {
+function toTraceSpan(service: string, span: OtlpSpan): TraceSpan | undefined {
   const { traceId, id, parentId, startedAt, endedAt, hasFailed } = span
   if (!isId(traceId, 32) || !isId(id, 16) || !(startedAt > 0)) return undefined
-  const type = String(span.attributes['error.type'] ?? 'failed')
-  const reason = span.statusMessage || span.exception || type
   return {
     id,
     parentId: isId(parentId, 16) ? parentId : '',
@@ -72,7 +108,7 @@ export function toTraceSpan(service: string, span: OtlpSpan): TraceSpan | undefi
     kind: kinds[span.kind] ?? 'internal',
     startedAt: toMicroseconds(startedAt),
     durationMs: toMicroseconds(Math.max(0, endedAt - startedAt) || 0),
-    error: hasFailed ? cutText(reason) : '',
+    error: hasFailed ? cutText(reasonOf(span)) : '',
     attributes: span.attributes,
   }
 }

@@ -224,3 +224,24 @@ test('what is no OTLP is a typed error or nothing, never a fall', () => {
   const span = Buffer.concat([encodeSpan(spans[0]!), attribute])
   assert.equal(decodeProtobufSpans(encodeSpans('a', [span]), new List()), 0)
 })
+
+test('128 events of a span are lines of its log, and as many links are attributes', () => {
+  const [json, protobuf] = [new List(), new List()]
+  const events = Array.from({ length: 130 }, () => ({ name: 'miss' }))
+  const links = events.map(() => ({ traceId: '61', spanId: '62' }))
+  decodeJsonSpans(otlpSpans('a', [{ ...otlpSpan(spans[0]!), events, links }]), json)
+  const link = field(13, Buffer.concat([field(1, 'a'), field(2, 'b')]))
+  const fields = events.flatMap(({ name }) => [field(11, field(2, name)), link])
+  decodeProtobufSpans(
+    encodeSpans('a', [Buffer.concat([encodeSpan(spans[0]!), ...fields])]),
+    protobuf,
+  )
+  for (const list of [json, protobuf]) {
+    const { id, attributes } = list.spans[0]!
+    assert.deepEqual(
+      [list.logs.length, list.logs[0]!.message, list.logs[0]!.spanId],
+      [128, 'miss', id],
+    )
+    assert.deepEqual([attributes['link.128'], attributes['link.129']], ['61-62', undefined])
+  }
+})
