@@ -15,6 +15,10 @@ export const bootErrors = {
     retryable: true,
     summary: 'No address of SETTEE_URL answers.',
   },
+  SETTEE_BOOT_NOT_AWAITED: {
+    retryable: false,
+    summary: 'A request in a global transaction was answered while work of it still ran.',
+  },
   SETTEE_HTTP_NOT_FOUND: {
     retryable: false,
     summary: 'There is nothing of that name, or nothing at that address.',

@@ -35,4 +35,7 @@ export {
   type Shared,
 } from './module.ts'
 export { describeApi } from './open-api.ts'
+export { contextHeaders, type Observer, type PropagationOptions } from './propagation/crossing.ts'
+export { grpcClientInterceptor, grpcServerInterceptor } from './propagation/grpc.ts'
+export { createFetch, honoMiddleware, httpMiddleware } from './propagation/http.ts'
 export { exitCodeOf, runUntilStopped } from './run-until-stopped.ts'

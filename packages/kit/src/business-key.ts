@@ -4,7 +4,8 @@
  */
 import { currentContext, runWithContext } from './context.ts'
 
-const baggageName = 'business-key'
+/** Its name in the baggage. */
+export const businessKeyName = 'business-key'
 
 /**
  * Runs `work` as a part of what `key` names.
@@ -15,10 +16,13 @@ const baggageName = 'business-key'
  */
 export function withBusinessKey<Result>(key: string, work: () => Result): Result {
   const context = currentContext()
-  return runWithContext({ ...context, baggage: { ...context.baggage, [baggageName]: key } }, work)
+  return runWithContext(
+    { ...context, baggage: { ...context.baggage, [businessKeyName]: key } },
+    work,
+  )
 }
 
 /** The business key of the running request; undefined when nobody has set one. */
 export function currentBusinessKey(context = currentContext()): string | undefined {
-  return context.baggage?.[baggageName]
+  return context.baggage?.[businessKeyName]
 }

@@ -14,6 +14,9 @@ import type { Span } from './tracer.ts'
  */
 export const servedRequest: unique symbol = Symbol('servedRequest')
 
+/** Width of the column that holds xids in Seata's tables and in undo logs, in characters. */
+export const maxXidLength = 128
+
 export interface RequestContext {
   readonly [servedRequest]?: object
   /** The work that runs, in its trace; its `traceId` is for logs. */

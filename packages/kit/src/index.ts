@@ -1,6 +1,7 @@
 export { assert, AssertionError, unreachable } from './assert.ts'
 export { backoffMs, backoffOption, type BackoffOptions } from './backoff.ts'
-export { currentBusinessKey, withBusinessKey } from './business-key.ts'
+export { headerText, type TraceHeaders } from './baggage-headers.ts'
+export { businessKeyName, currentBusinessKey, withBusinessKey } from './business-key.ts'
 export {
   createManualClock,
   sleep,
@@ -45,6 +46,7 @@ export {
 export {
   callWithContext,
   currentContext,
+  maxXidLength,
   runRequest,
   runWithContext,
   servedRequest,
@@ -102,7 +104,7 @@ export {
   spanIdOf,
   wideTraceId,
 } from './span-ids.ts'
-export { readTrace, traceHeaderNames, writeTrace, type TraceHeaders } from './trace-headers.ts'
+export { readTrace, writeTrace } from './trace-headers.ts'
 export {
   formatSpan,
   parseSpan,

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import fc from 'fast-check'
+import type { TraceHeaders } from './baggage-headers.ts'
 import { spanIdOf, wideTraceId } from './span-ids.ts'
-import { readTrace, writeTrace, type TraceHeaders } from './trace-headers.ts'
+import { readTrace, writeTrace } from './trace-headers.ts'
 import { silentTracer, Span } from './tracer.ts'
 
 const trace = '4bf92f3577b34da6a3ce929d0e0e4736'
@@ -40,7 +42,7 @@ const parents: readonly [what: string, value: string, isRead: boolean][] = [
 
 for (const [what, traceparent, isRead] of parents) {
   test(`a traceparent ${what} is ${isRead ? 'read' : 'none'}`, () => {
-    const read = readTrace({ traceparent })
+    const read = readTrace({ traceparent }).span
     assert.equal(read !== undefined, isRead)
     if (read === undefined) return
     assert.deepEqual([read.traceId, spanIdOf(read)], [trace, span])
@@ -48,6 +50,10 @@ for (const [what, traceparent, isRead] of parents) {
   })
 }
 
+const signs = String.fromCharCode(...Array.from({ length: 95 }, (_, i) => 32 + i)).replace(
+  /[,=]/g,
+  '',
+)
 const many = (count: number): string => Array.from({ length: count }, (_, i) => `k${i}=1`).join(',')
 
 /** The cases of the test suite of W3C for `tracestate`. */
@@ -59,12 +65,16 @@ const states: readonly [what: string, value: string | string[], sent: string | u
   ['with a tenant', 'fw529a3039@dt=FfD0AAAA', 'fw529a3039@dt=FfD0AAAA'],
   ['with 32 members', many(32), many(32)],
   ['with 33 members', many(33), undefined],
-  ['with a name twice', 'foo=1,foo=2', undefined],
+  ['with a name twice', 'foo=1,foo=2', 'foo=1'],
   ['with a name in capitals', 'Foo=1', undefined],
   ['with a name that is too long', `${'z'.repeat(257)}=1`, undefined],
   ['with a space in a name', 'foo =1', undefined],
   ['with an at sign and no tenant', '@v=1', undefined],
-  ['with two at signs', 'foo@@bar=1', undefined],
+  ['with two at signs', 'foo@@bar=1', 'foo@@bar=1'],
+  ['with an at sign at the end of a name', 'foo@=1', 'foo@=1'],
+  ['with the longest name', `${'t'.repeat(254)}@v=1`, `${'t'.repeat(254)}@v=1`],
+  ['with a dot in a name', 'foo.bar=1', undefined],
+  ['with all signs', `0a_-*/=${signs}`, `0a_-*/=${signs}`],
   ['with an equals sign in a value', 'foo=bar=baz', undefined],
   ['without a value', 'foo=,bar=3', undefined],
   ['without an equals sign', 'foo', undefined],
@@ -78,10 +88,10 @@ const states: readonly [what: string, value: string | string[], sent: string | u
 
 for (const [what, tracestate, sent] of states) {
   test(`a tracestate ${what} ${sent === undefined ? 'ends here' : 'goes on'}`, () => {
-    const read = readTrace({ traceparent: good, tracestate })!
+    const read = readTrace({ traceparent: good, tracestate }).span!
     assert.equal(read.traceId, trace)
     const next = silentTracer.open('client', 'next', read)!
-    assert.equal(writeTrace(next)['tracestate'], sent)
+    assert.equal(writeTrace({ span: next })['tracestate'], sent)
   })
 }
 
@@ -96,6 +106,12 @@ const dialects: readonly [what: string, headers: TraceHeaders, read: readonly un
     ['a', '0.1', false],
   ],
   ['SOFARPC over REST before W3C', { ...sofa, traceparent: good }, [sofaTrace, '0.2', true]],
+  [
+    'SOFARPC over gRPC',
+    { 'tri-trace-traceid': sofaTrace, 'tri-trace-rpcid': '0.4', 'tri-trace-samp': 'false' },
+    [sofaTrace, '0.4', false],
+  ],
+  ['Zipkin in one header', { b3: `${trace}-${span}-0` }, [trace, span, false]],
   ['W3C when SOFA has no span', { 'sofa-traceid': 'a', traceparent: good }, [trace, span, true]],
   [
     'Zipkin',
@@ -116,23 +132,111 @@ const dialects: readonly [what: string, headers: TraceHeaders, read: readonly un
 
 for (const [what, headers, read] of dialects) {
   test(`of a request is read: ${what}`, () => {
-    const found = readTrace(headers)!
+    const found = readTrace(headers).span!
     const id = found.id.startsWith('0') ? found.id : spanIdOf(found)
     assert.deepEqual([found.traceId, id, found.isSampled], read)
   })
 }
 
-test('what is written is read by each reader as the same span', () => {
-  const client = new Span(sofaTrace, '0.1', { isSampled: true, baggage: 'user=ada&' }, 'client')
-  const headers = writeTrace(client)
-  assert.equal(readTrace(headers)?.baggage, 'user=ada&')
-  const w3c = readTrace({ traceparent: headers['traceparent'] })!
-  assert.deepEqual([w3c.traceId, spanIdOf(w3c)], [wideTraceId(sofaTrace), spanIdOf(client)])
+const client = new Span(sofaTrace, '0.1', { baggage: '_sys_mark=T&user=a%26b c&' }, 'client')
+
+function only(headers: TraceHeaders, names: RegExp): TraceHeaders {
+  return Object.fromEntries(Object.entries(headers).filter(([name]) => names.test(name)))
+}
+
+const readers = [
+  ['SOFARPC over REST', 'http', /^new_rpc/, true],
+  ['SOFARPC over gRPC', 'grpc', /^tri-/, true],
+  ['the plugins of SOFATracer', 'http', /^x-b3|^baggage-/, true],
+  ['SOFARPC with its own baggage', 'grpc', /^sofa-|^rpc_req/, false],
+  ['W3C', 'grpc', /^traceparent|^baggage$/, false],
+  ['Zipkin', 'http', /^b3|^baggage$/, false],
+] as const
+
+for (const [who, carrier, names, hasSpanBaggage] of readers) {
+  test(`the headers of ${who} alone tell span and business key`, () => {
+    const baggage = { 'business-key': 'order 4+2=%' }
+    const read = readTrace(only(writeTrace({ span: client, baggage }, carrier), names))
+    assert.equal(wideTraceId(read.span!.traceId), wideTraceId(sofaTrace))
+    assert.equal(spanIdOf(read.span!), spanIdOf(client))
+    assert.deepEqual(read.baggage, baggage)
+    assert.equal(/_sys_mark=T&.*user=a%26b c&/.test(read.span!.baggage), hasSpanBaggage)
+  })
+}
+
+const deeper = spanIdOf({ id: '0.1.1', kind: 'client' })
+const gateways = [
+  ['W3C', { traceparent: `00-${wideTraceId(sofaTrace)}-${span}-01` }, span],
+  ['Zipkin', { 'x-b3-traceid': wideTraceId(sofaTrace), 'x-b3-spanid': span }, span],
+  ['SOFATracer', { 'x-b3-spanid': '0.1.1' }, deeper],
+  ['SOFARPC', { new_rpc_trace_context: `tcid=${sofaTrace}&spid=0.1.1` }, deeper],
+] as const
+
+for (const [who, renewed, id] of gateways) {
+  test(`a gateway that renews only the headers of ${who} is the caller`, () => {
+    const read = readTrace({ ...writeTrace({ span: client }), ...renewed }).span!
+    assert.deepEqual([read.traceId, spanIdOf(read), read.baggage], [sofaTrace, id, client.baggage])
+  })
+}
+
+test('a span that is no client is the parent, and keeps its path to itself', () => {
+  const server = new Span(sofaTrace, '0.1', {}, 'server')
+  const read = readTrace(writeTrace({ span: server })).span!
+  assert.equal(spanIdOf(read), spanIdOf(server))
+  assert.notEqual(read.id, server.id)
+})
+
+test('the flag for random ids goes on, and unknown flags do not', () => {
+  for (const [given, sent] of [
+    ['02', '02'],
+    ['ff', '03'],
+    ['09', '01'],
+  ]) {
+    const headers = writeTrace(readTrace({ traceparent: `00-${trace}-${span}-${given}` }))
+    assert.equal(headers['traceparent'], `00-${trace}-${span}-${sent}`)
+  }
+})
+
+test('baggage of W3C is read as far as it is sound', () => {
+  const baggage = [' userId = %E6%A2%A8;ttl=1, none,a b=1', '__proto__=a=b,bad=%ff%,line=a%0Ab']
+  assert.deepEqual(Object.entries(readTrace({ baggage, 'rpc_req_baggage.userid': '?' }).baggage!), [
+    ['userId', '梨'],
+    ['__proto__', 'a=b'],
+    ['bad', '\uFFFD%'],
+  ])
+})
+
+test('any baggage gives legal headers below 6 KiB, with the business key', () => {
+  const long = fc.nat(300).map((length) => 'x'.repeat(length))
+  const text = fc.oneof(
+    fc.string({ unit: fc.constantFrom('a', 'B', '梨', '\ud800', '\n', ' ', '%', ',') }),
+    long,
+  )
+  const entries = fc.array(fc.tuple(text, text), { maxLength: 80, size: 'max' })
+  const property = fc.property(entries, fc.constantFrom('http', 'grpc'), (all, carrier) => {
+    const inSpan = all.map((entry) => entry.join('=')).join('&')
+    const loaded = new Span(sofaTrace, '0.1', { baggage: inSpan }, 'client')
+    const baggage = { ...Object.fromEntries(all), 'business-key': '订单-42' }
+    const headers = writeTrace({ span: loaded, baggage }, carrier)
+    const lines = Object.entries(headers).map((header) => header.join(': '))
+    for (const line of lines) assert.match(line, /^[a-z\d_.-]+: [ -~]*$/)
+    assert.ok(lines.join('\r\n').length < 6144)
+    assert.equal(readTrace(headers).baggage?.['business-key'], '订单-42')
+  })
+  fc.assert(property, { seed: 1, numRuns: 20 })
 })
 
 test('what is no trace is none', () => {
-  for (const headers of [{}, { 'x-b3-traceid': 'a b', 'x-b3-spanid': '0' }, sofaOf('0..1')]) {
-    assert.equal(readTrace(headers), undefined)
+  for (const headers of [
+    {},
+    { 'x-b3-traceid': 'a b', 'x-b3-spanid': '0' },
+    sofaOf('0..1'),
+    sofaOf('0&a=b'),
+    sofaOf('0'.padEnd(401, '.1')),
+    { tracestate: 'a=1' },
+    { 'trace-parent': good },
+  ]) {
+    assert.deepEqual(readTrace(headers), {})
   }
 })
 

@@ -56,6 +56,9 @@ export class Span {
    */
   set(_name: string, _value: AttributeValue): void {}
 
+  /** For work whose name is known only later, as the route of a request is. */
+  rename(_name: string): void {}
+
   /** The work is over; with what was thrown when it has failed. Only the first time counts. */
   end(_error?: unknown): void {}
 }

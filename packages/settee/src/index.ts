@@ -1,5 +1,17 @@
 /** The meta-package: what most applications need, under one name. */
-export { defineModule, http, type App, type House, type Module } from '@settee/boot'
+export {
+  contextHeaders,
+  createFetch,
+  defineModule,
+  grpcClientInterceptor,
+  grpcServerInterceptor,
+  honoMiddleware,
+  http,
+  httpMiddleware,
+  type App,
+  type House,
+  type Module,
+} from '@settee/boot'
 export { createApp } from './create-app.ts'
 export { defineErrors, isSetteeError, withBusinessKey } from '@settee/kit'
 export { client, defineContract, method, oneway, serve } from '@settee/rpc'

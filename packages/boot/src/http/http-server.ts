@@ -199,9 +199,8 @@ class NodeHttpServer implements HttpServer {
       method,
       ...(hasBody && { body: Readable.toWeb(request) as ReadableStream, duplex: 'half' }),
     }
-    const span = readTrace(request.headers)
     // Only who asks here is traced: what streams ask again and again is no request.
-    const answer = await runWithContext(span === undefined ? {} : { span }, () =>
+    const answer = await runWithContext(readTrace(request.headers), () =>
       routes.request(url.href, init, { isTraced: true }),
     )
     const body = Buffer.from(await answer.arrayBuffer())

@@ -4,6 +4,7 @@ import {
   SpanStatusCode,
   TraceFlags,
   type Exception,
+  type Link,
   type Span,
   type SpanAttributes,
   type SpanContext,
@@ -18,12 +19,20 @@ import {
   type AttributeValue,
   type Clock,
 } from '@settee/kit'
+import { nameOfError } from '../export/attributes.ts'
 import { RecordedSpan } from '../trace/recorder.ts'
+
+/** Of events, and of links; further ones are left out, so that attributes keep their room. */
+const maxNotes = 16
+
+/** The active span is wrapped anew whenever somebody asks for it, and must count on. */
+const noteCounts = new WeakMap<OwnSpan, Record<'event' | 'link', number>>()
 
 export class BridgeSpan implements Span {
   readonly own: OwnSpan
   #context: SpanContext | undefined
-  #failure: unknown
+  #status = SpanStatusCode.UNSET
+  #exception: Error | undefined
 
   constructor(own: OwnSpan) {
     this.own = own
@@ -49,34 +58,49 @@ export class BridgeSpan implements Span {
     return this
   }
   updateName(name: string): this {
-    if (this.own instanceof RecordedSpan) this.own.name = name
+    this.own.rename(name)
     return this
   }
-  setStatus({ code, message = 'failed' }: SpanStatus): this {
-    if (code === SpanStatusCode.ERROR) this.#failure ??= new Error(message)
-    else this.#failure = undefined
+  setStatus({ code }: SpanStatus): this {
+    // OK is final, says the specification.
+    if (code !== SpanStatusCode.UNSET && this.#status !== SpanStatusCode.OK) this.#status = code
     return this
   }
+  /** It may have been handled: only the status says that the work has failed. */
   recordException(exception: Exception): void {
-    if (exception instanceof Error) this.#failure = exception
+    if (exception instanceof Error) this.#exception = exception
+    this.setAttribute('exception.type', nameOfError(exception))
   }
-  addEvent(): this {
+  addEvent(name: string, attributes?: SpanAttributes | TimeInput): this {
+    const isTime =
+      typeof attributes === 'number' || Array.isArray(attributes) || attributes instanceof Date
+    return this.#note(
+      'event',
+      attributes === undefined || isTime ? name : `${name} ${valueOf(attributes)}`,
+    )
+  }
+  addLink({ context }: Link): this {
+    return this.#note('link', `${context.traceId}-${context.spanId}`)
+  }
+  addLinks(links: readonly Link[]): this {
+    for (const link of links) this.addLink(link)
     return this
   }
-  addLink(): this {
-    return this
-  }
-  addLinks(): this {
-    return this
+  #note(kind: 'event' | 'link', text: string): this {
+    const counts = noteCounts.get(this.own) ?? { event: 0, link: 0 }
+    noteCounts.set(this.own, counts)
+    return ++counts[kind] > maxNotes ? this : this.setAttribute(`${kind}.${counts[kind]}`, text)
   }
   isRecording(): boolean {
     return this.own instanceof RecordedSpan && this.own.isSampled && this.own.durationMs < 0
   }
   end(time?: TimeInput): void {
+    const hasFailed = this.#status === SpanStatusCode.ERROR
+    const failure = hasFailed ? (this.#exception ?? new Error('failed')) : undefined
     if (time !== undefined && this.own instanceof RecordedSpan) {
-      this.own.endAt(monotonicMs(time, this.own.clock), this.#failure)
+      this.own.endAt(monotonicMs(time, this.own.clock), failure)
     } else {
-      this.own.end(this.#failure)
+      this.own.end(failure)
     }
   }
 }

@@ -1,16 +1,24 @@
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
+import { EventEmitter, once } from 'node:events'
 import { createServer, type IncomingHttpHeaders } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { test } from 'node:test'
-import { context, propagation, SpanKind, trace } from '@opentelemetry/api'
+import { test, type TestContext } from 'node:test'
+import { context, propagation, SpanKind, SpanStatusCode, trace } from '@opentelemetry/api'
 import { UndiciInstrumentation } from '@opentelemetry/instrumentation-undici'
 import { createApp, defineModule } from '@settee/boot'
-import { currentContext, readTrace, runWithContext, spanIdOf, systemClock } from '@settee/kit'
+import {
+  currentBusinessKey,
+  currentContext,
+  readTrace,
+  runWithContext,
+  spanIdOf,
+  systemClock,
+  withBusinessKey,
+} from '@settee/kit'
 import { SpanRecorder, type RecordedSpan } from '../trace/recorder.ts'
 import { openTelemetry } from './module.ts'
 
-test('spans of an instrumentation are below ours, and ours below theirs', async (t) => {
+async function record(t: TestContext) {
   const spans: RecordedSpan[] = []
   const recorder = new SpanRecorder(systemClock, (span) => spans.push(span))
   const tracing = defineModule({
@@ -20,6 +28,11 @@ test('spans of an instrumentation are below ours, and ours below theirs', async 
   })
   const running = await createApp({ name: 'shop' }).use(tracing).use(openTelemetry).start()
   t.after(() => running.stop())
+  return { spans, recorder }
+}
+
+test('spans of an instrumentation are below ours, and ours below theirs', async (t) => {
+  const { spans, recorder } = await record(t)
   const instrumentation = new UndiciInstrumentation()
   t.after(() => instrumentation.disable())
   let sent: IncomingHttpHeaders = {}
@@ -58,7 +71,7 @@ test('spans of an instrumentation are below ours, and ours below theirs', async 
   const [request] = spans
   assert.ok(request!.attributes?.includes('http.response.status_code'))
   assert.notEqual(request!.error, undefined)
-  assert.equal(readTrace(sent)?.id, '0.1')
+  assert.equal(readTrace(sent).span?.id, '0.1')
   assert.match(String(sent['traceparent']), new RegExp(spanIdOf(request!)))
 })
 
@@ -73,4 +86,40 @@ test('what arrives with headers goes on below them', async (t) => {
     propagation.inject(context.active(), carrier)
     assert.equal(carrier['traceparent'], traceparent)
   })
+})
+
+test('the business key is baggage of OpenTelemetry, also for a bound emitter', async (t) => {
+  await record(t)
+  const carrier = {}
+  withBusinessKey('order-42', () => propagation.inject(context.active(), carrier))
+  const emitter = context.bind(propagation.extract(context.active(), carrier), new EventEmitter())
+  let key: string | undefined
+  emitter.on('end', () => (key = currentBusinessKey())).emit('end')
+  assert.equal(key, 'order-42')
+})
+
+test('lists, events, links and exceptions are told, and only a status fails a span', async (t) => {
+  const { spans } = await record(t)
+  const linked = { traceId: 'a'.repeat(32), spanId: 'b'.repeat(16), traceFlags: 1 }
+  const { OK, ERROR, UNSET } = SpanStatusCode
+  const error = new RangeError('card 4111')
+  for (const codes of [[], [OK, ERROR], [ERROR, UNSET]]) {
+    const span = trace.getTracer('theirs').startSpan('work', { links: [{ context: linked }] })
+    span.setAttribute('sizes', [1, 2]).addEvent('miss', { key: 'a' }).addEvent('hit', new Date())
+    span.recordException(error)
+    for (const code of codes) span.setStatus({ code })
+    span.end()
+  }
+  assert.deepEqual(
+    spans.map((span) => span.error),
+    [undefined, undefined, error],
+  )
+  const told = {
+    'link.1': `${linked.traceId}-${linked.spanId}`,
+    sizes: '[1,2]',
+    'event.1': 'miss {"key":"a"}',
+    'event.2': 'hit',
+    'exception.type': 'RangeError',
+  }
+  assert.deepEqual(spans[0]!.attributes, Object.entries(told).flat())
 })

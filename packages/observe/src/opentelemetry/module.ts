@@ -15,8 +15,9 @@ import { BridgeTracer } from './tracer.ts'
  * await createApp({ name: 'shop' }).use(openTelemetry).use(serve(…)).run()
  * ```
  *
- * Events and links of spans are left out. There is one provider in a process: beside an SDK of
- * OpenTelemetry this one only warns, and does nothing.
+ * Baggage is shared, with the business key. Events and links become attributes, `event.1` and `link.1`,
+ * 16 of each; lists become JSON; of an exception the type is told, never the message. There is one
+ * provider in a process: beside an SDK of OpenTelemetry this one only warns, and does nothing.
  */
 export const openTelemetry: Module = defineModule({
   name: 'opentelemetry',

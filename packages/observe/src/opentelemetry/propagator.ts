@@ -1,18 +1,23 @@
 /** The headers of our traces, for libraries that send and serve HTTP themselves. */
 import { trace, type TextMapPropagator } from '@opentelemetry/api'
-import { readTrace, traceHeaderNames, writeTrace } from '@settee/kit'
+import { readTrace, Span, writeTrace } from '@settee/kit'
 import { BridgeSpan, ownSpanOf } from './bridge-span.ts'
+import { baggageOf, withBaggage } from './context-manager.ts'
 
 export const propagator: TextMapPropagator = {
-  fields: () => [...traceHeaderNames],
+  fields: () => [...Object.keys(writeTrace({ span: new Span('1', '0') })), 'tracestate', 'baggage'],
   inject(context, carrier, setter) {
     const span = ownSpanOf(trace.getSpan(context))
-    if (span === undefined) return
-    for (const [name, value] of Object.entries(writeTrace(span))) setter.set(carrier, name, value)
+    const headers = writeTrace({ ...(span && { span }), baggage: baggageOf(context) ?? {} })
+    for (const [name, value] of Object.entries(headers)) setter.set(carrier, name, value)
   },
   extract(context, carrier, getter) {
-    const headers = traceHeaderNames.map((name) => [name, getter.get(carrier, name)] as const)
-    const span = readTrace(Object.fromEntries(headers))
-    return span === undefined ? context : trace.setSpan(context, new BridgeSpan(span))
+    // Headers of messages may be bytes or numbers.
+    const headers = getter
+      .keys(carrier)
+      .map((name) => [name.toLowerCase(), getter.get(carrier, name)?.toString?.()] as const)
+    const { span, baggage } = readTrace(Object.fromEntries(headers))
+    const loaded = withBaggage(context, baggage)
+    return span === undefined ? loaded : trace.setSpan(loaded, new BridgeSpan(span))
   },
 }

@@ -35,7 +35,7 @@ export class BridgeTracer implements Tracer {
   }
 
   startSpan(name: string, options: SpanOptions = {}, within: Context = context.active()): Span {
-    const { root = false, attributes, startTime } = options
+    const { root = false, attributes, links = [], startTime } = options
     const above = root ? undefined : ownSpanOf(trace.getSpan(within))
     const kind = kinds[options.kind ?? SpanKind.INTERNAL]
     // A server has the id of its caller, which one in this process needs for itself.
@@ -46,7 +46,7 @@ export class BridgeTracer implements Tracer {
     if (startTime !== undefined && own instanceof RecordedSpan) {
       own.startMs = monotonicMs(startTime, this.#clock)
     }
-    const span = new BridgeSpan(own)
+    const span = new BridgeSpan(own).addLinks(links)
     return attributes === undefined ? span : span.setAttributes(attributes)
   }
 

@@ -35,7 +35,7 @@ test('a trace over two processes has one path, and the time of each part', () =>
 test('two requests below one parent, and a message that comes twice, are told apart', () => {
   const { recorder } = createRecorder()
   const traceparent = `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`
-  const serve = () => recorder.open('server', 'a', readTrace({ traceparent })).id
+  const serve = () => recorder.open('server', 'a', readTrace({ traceparent }).span).id
   const consume = () => recorder.open('consumer', 'a', parseSpan('tcid=a&spid=0.1')).id
   assert.notEqual(serve(), serve())
   assert.notEqual(consume(), consume())

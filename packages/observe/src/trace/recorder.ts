@@ -65,6 +65,10 @@ export class RecordedSpan extends Span {
     else if (this.attributes.length < maxAttributeEntries) this.attributes.push(name, value)
   }
 
+  override rename(name: string): void {
+    this.name = name
+  }
+
   get clock(): Clock {
     return this.#recorder.clock
   }

@@ -1,24 +1,9 @@
 /**
- * The keys under which the xid travels, and the one place where an arriving xid becomes part of the
- * request. Originals: RootContext, and the interceptors and filters of
- * org.apache.seata.integration.
- *
- *     carrier          xid      branch type
- *     HTTP header      TX_XID   (none)
- *     gRPC metadata    tx_xid   tx_branch_type
- *     Bolt header      TX_XID   (`@settee/rpc` does it by itself)
+ * An xid that has arrived becomes part of the request, as with Seata's RootContext. For carriers of
+ * the application's own, such as a message: `rpc`, and the middlewares of `boot`, do it by themselves.
  */
-import { currentContext, PendingWork, runWithContext } from '@settee/kit'
+import { currentContext, maxXidLength, PendingWork, runWithContext } from '@settee/kit'
 import { txError } from '../errors.ts'
-import { maxXidLength } from '../protocol/xid.ts'
-
-/** Header of HTTP; names of headers are compared without regard to case. */
-export const xidHeaderName = 'TX_XID'
-
-/** The xid to send with a call; undefined outside of a global transaction. */
-export function xidToSend(): string | undefined {
-  return currentContext().xid
-}
 
 /**
  * Runs `work` in the global transaction `xid`, or in none when the caller sent no xid: also when

@@ -67,4 +67,4 @@ export {
   ResultCode,
 } from './status.ts'
 export type { UndoLogDeleteRequest } from './undo-log-delete.ts'
-export { formatXid, maxXidLength, parseXid, type XidParts } from './xid.ts'
+export { formatXid, parseXid, type XidParts } from './xid.ts'

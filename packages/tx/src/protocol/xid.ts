@@ -4,6 +4,7 @@
  *
  * An IPv6 host has colons of its own, so the text is cut at the last two.
  */
+import { maxXidLength } from '@settee/kit'
 import type { Long } from '@settee/wire'
 import { txError } from '../errors.ts'
 
@@ -14,9 +15,6 @@ export interface XidParts {
   /** A positive 64-bit integer. */
   readonly transactionId: Long
 }
-
-/** Width of the column that holds xids in Seata's tables and in undo logs, in characters. */
-export const maxXidLength = 128
 
 const largestTransactionId = 2n ** 63n - 1n
 

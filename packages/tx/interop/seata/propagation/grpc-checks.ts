@@ -1,8 +1,9 @@
 /** gRPC: `@grpc/grpc-js` here, grpc-java with Seata's interceptors there. */
 import assert from 'node:assert/strict'
 import grpc from '@grpc/grpc-js'
+import { grpcClientInterceptor, grpcServerInterceptor } from '@settee/boot'
 import { currentContext } from '@settee/kit'
-import { createXidInterceptor, runWithXid, xidOfMetadata } from '@settee/tx'
+import { runWithXid } from '@settee/tx'
 import type { JavaProgram } from '@settee/interop/java'
 import type { CheckGroup } from '@settee/interop/report'
 
@@ -25,7 +26,7 @@ export async function checkGrpc(
   javaPort: number,
 ): Promise<void> {
   const client = new grpc.Client(`127.0.0.1:${javaPort}`, grpc.credentials.createInsecure(), {
-    interceptors: [createXidInterceptor(grpc)],
+    interceptors: [grpcClientInterceptor(grpc)],
   })
   const call = (): Promise<string> =>
     new Promise((resolve, reject) => {
@@ -49,15 +50,13 @@ export async function checkGrpc(
   client.close()
 
   const arrived: string[] = []
-  const server = new grpc.Server()
+  const server = new grpc.Server({ interceptors: [grpcServerInterceptor(grpc)] })
   server.addService(
     { describe: method },
     {
       describe(request: grpc.ServerUnaryCall<string, string>, answer: grpc.sendUnaryData<string>) {
         arrived.push(String(request.metadata.get('tx_branch_type')[0] ?? 'none'))
-        runWithXid(xidOfMetadata(request.metadata), () =>
-          answer(null, currentContext().xid ?? 'none'),
-        )
+        answer(null, currentContext().xid ?? 'none')
       },
     },
   )

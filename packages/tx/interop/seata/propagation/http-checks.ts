@@ -3,12 +3,15 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { createFetch, httpMiddleware } from '@settee/boot'
 import { currentContext } from '@settee/kit'
-import { injectXid, joinTransaction, runWithXid, xidOf } from '@settee/tx'
+import { runWithXid } from '@settee/tx'
 import type { JavaProgram } from '@settee/interop/java'
 import type { CheckGroup } from '@settee/interop/report'
 
 const xid = '127.0.0.1:8091:4611686018427387904'
+const fetch = createFetch()
+const join = httpMiddleware()
 
 export async function checkHttp(
   group: CheckGroup,
@@ -16,7 +19,7 @@ export async function checkHttp(
   javaPort: number,
 ): Promise<void> {
   const url = `http://127.0.0.1:${javaPort}/`
-  const call = async (): Promise<string> => (await fetch(url, { headers: injectXid({}) })).text()
+  const call = async (): Promise<string> => (await fetch(url)).text()
 
   await group.check('Java is called in our transaction', async () => {
     assert.equal(await runWithXid(xid, call), `${xid} AT`)
@@ -26,10 +29,7 @@ export async function checkHttp(
     assert.equal(await call(), 'none none')
   })
   const server = createServer((request, response) => {
-    const answer = (): void => void response.end(currentContext().xid ?? 'none')
-    // Two ways to the same end.
-    if (request.headers['x-way'] === 'middleware') joinTransaction(request, response, answer)
-    else runWithXid(xidOf(request.headers), answer)
+    join(request, response, () => response.end(currentContext().xid ?? 'none'))
   })
   // The server is opened inside of a transaction, which must not reach its requests.
   runWithXid('127.0.0.1:8091:1', () => server.listen(0, '127.0.0.1'))
@@ -46,11 +46,8 @@ export async function checkHttp(
     await group.check('requests of one connection do not mix their transactions', async () => {
       const xids = Array.from({ length: 20 }, (_, i) => (i % 3 === 0 ? undefined : `${xid}${i}`))
       const answers = await Promise.all(
-        xids.map((one, i) =>
-          runWithXid(one, async () => {
-            const headers = injectXid({ 'x-way': i % 2 === 0 ? 'middleware' : 'function' })
-            return (await fetch(`http://127.0.0.1:${port}/`, { headers })).text()
-          }),
+        xids.map((one) =>
+          runWithXid(one, async () => (await fetch(`http://127.0.0.1:${port}/`)).text()),
         ),
       )
       assert.deepEqual(

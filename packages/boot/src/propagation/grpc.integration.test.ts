@@ -1,0 +1,73 @@
+import assert from 'node:assert/strict'
+import { test, type TestContext } from 'node:test'
+import { promisify } from 'node:util'
+import grpc from '@grpc/grpc-js'
+import { trackWork } from '@settee/kit'
+import { grpcClientInterceptor, grpcServerInterceptor } from './grpc.ts'
+import { createObserver, describeContext, inPurchase } from './test-observer.ts'
+
+const toBytes = (text: string): Buffer => Buffer.from(text)
+
+async function connect(t: TestContext) {
+  const house = createObserver()
+  const server = new grpc.Server({ interceptors: [grpcServerInterceptor(grpc, house)] })
+  const unary: grpc.handleUnaryCall<string, string> = ({ request }, answer) => {
+    if (request === 'forget') void trackWork('INSERT', new Promise(() => {}))
+    answer(request === 'miss' ? { code: grpc.status.NOT_FOUND } : null, describeContext())
+  }
+  const stream: grpc.handleBidiStreamingCall<string, string> = (call) =>
+    void call.on('data', () => call.write(describeContext()))
+  server.register('/Stock/Ask', unary, toBytes, String, 'unary')
+  server.register('/Stock/Talk', stream, toBytes, String, 'bidi')
+  const bind = promisify(server.bindAsync.bind(server))
+  const port = await bind('127.0.0.1:0', grpc.ServerCredentials.createInsecure())
+  const client = new grpc.Client(`127.0.0.1:${port}`, grpc.credentials.createInsecure(), {
+    interceptors: [grpcClientInterceptor(grpc, house)],
+  })
+  t.after(() => {
+    client.close()
+    server.forceShutdown()
+  })
+  const metadata = new grpc.Metadata()
+  const ask = (request: string): Promise<string> =>
+    new Promise((resolve) => {
+      client.makeUnaryRequest('/Stock/Ask', toBytes, String, request, metadata, (error, answer) =>
+        resolve(error?.message ?? `${answer}, back in ${describeContext()}`),
+      )
+    })
+  return { house, client, ask }
+}
+
+test('a call takes its context along and back, and leaves nothing to the next', async (t) => {
+  const { ask } = await connect(t)
+  assert.equal(await inPurchase(() => ask('pear')), 'abc a:1:2 订单, back in abc a:1:2 订单')
+  assert.equal(await ask('pear'), 'new - -, back in - - -')
+})
+
+test('both sides have a span, and a handler fails that leaves work running', async (t) => {
+  const { house, ask } = await connect(t)
+  await inPurchase(async () => {
+    await ask('miss')
+    assert.match(await ask('forget'), /INTERNAL: .*INSERT had not ended/)
+  })
+  assert.deepEqual(await house.notes(4), [
+    '0.1 client Stock/Ask NOT_FOUND',
+    '0.1 server Stock/Ask ok',
+    '0.2 client Stock/Ask INTERNAL',
+    '0.2 server Stock/Ask INTERNAL',
+  ])
+})
+
+test('each message of a stream has the context, and its spans end when it is cancelled', async (t) => {
+  const { house, client } = await connect(t)
+  const call = inPurchase(() => client.makeBidiStreamRequest('/Stock/Talk', toBytes, String))
+  for (const message of ['first', 'second']) {
+    call.write(message)
+    assert.equal(await new Promise((resolve) => call.once('data', resolve)), 'abc a:1:2 订单')
+  }
+  call.on('error', () => {}).cancel()
+  assert.deepEqual(await house.notes(2), [
+    '0.1 client Stock/Talk CANCELLED',
+    '0.1 server Stock/Talk ok',
+  ])
+})

@@ -1,0 +1,146 @@
+/**
+ * Servers and clients of gRPC that take part in traces and global transactions. Written against the
+ * shape of `@grpc/grpc-js` 1.10 and later, which is not a dependency.
+ */
+import { callWithContext, currentContext, messageOf, trackWork, type Span } from '@settee/kit'
+import {
+  arrive,
+  depart,
+  failure,
+  type Arrival,
+  type Observer,
+  type PropagationOptions,
+} from './crossing.ts'
+
+interface Metadata {
+  getMap(): Readonly<Record<string, unknown>>
+  set(key: string, value: string): void
+  clone(): Metadata
+}
+
+interface Status {
+  readonly code: number
+  readonly details: string
+}
+
+type Next<Value> = (value: Value) => void
+
+/** What is needed of `@grpc/grpc-js`. */
+interface Grpc {
+  readonly status: Readonly<Record<number, string>>
+}
+
+type Intercepting<Inner, Call> = new (inner: Inner, hooks: never) => Call
+
+const codes = { ok: 0, cancelled: 1, internal: 13 } as const
+/** The others are the caller's doing, by the conventions of OpenTelemetry. */
+const serverFailures =
+  /^(?:UNKNOWN|DEADLINE_EXCEEDED|UNIMPLEMENTED|INTERNAL|UNAVAILABLE|DATA_LOSS)$/
+
+/**
+ * Each call has a span, takes transaction, trace and baggage along, and is answered in the context in
+ * which it was made. In a global transaction it must be awaited.
+ *
+ * ```ts
+ * new StockClient(address, credentials, { interceptors: [grpcClientInterceptor(grpc, house)] })
+ * ```
+ */
+export function grpcClientInterceptor<Inner, Call>(
+  grpc: Grpc & { readonly InterceptingCall: Intercepting<Inner, Call> },
+  house?: Observer,
+  options: PropagationOptions = {},
+): <Options extends { readonly method_definition: { readonly path: string } }>(
+  call: Options,
+  nextCall: (call: Options) => Inner,
+) => Call {
+  return (call, nextCall) => {
+    // Now, because an interceptor before this one may start the call later.
+    const context = currentContext()
+    const name = call.method_definition.path.slice(1)
+    const { span, headers } = depart(house, name, 'grpc', options)
+    const pass = <Value>(value: Value, next: Next<Value>): void =>
+      callWithContext(context, () => next(value))
+    const hooks = {
+      start(given: Metadata, _listener: unknown, start: (sent: Metadata, hooks: object) => void) {
+        // The application may use its own again, in another transaction or in none.
+        const metadata = given.clone()
+        for (const [key, value] of Object.entries(headers)) metadata.set(key, value)
+        const ended = Promise.withResolvers<void>()
+        if (options.isPublic !== true) void trackWork(name, ended.promise, context)
+        start(metadata, {
+          onReceiveMetadata: pass,
+          onReceiveMessage: pass,
+          onReceiveStatus(status: Status, next: Next<Status>) {
+            endWithCode(grpc, span, name, status.code)
+            ended.resolve()
+            pass(status, next)
+          },
+        })
+      },
+    }
+    return new grpc.InterceptingCall(nextCall(call), hooks as never)
+  }
+}
+
+/**
+ * Each handler runs in a span of its own, with the transaction, trace and baggage of the caller. One
+ * that leaves work of a global transaction running fails with INTERNAL, which names it.
+ *
+ * ```ts
+ * new grpc.Server({ interceptors: [grpcServerInterceptor(grpc, house)] })
+ * ```
+ */
+export function grpcServerInterceptor<Inner, Call>(
+  grpc: Grpc & { readonly ServerInterceptingCall: Intercepting<Inner, Call> },
+  house?: Observer,
+  options: PropagationOptions = {},
+): (method: { readonly path: string }, call: Inner) => Call {
+  return ({ path }, call) => {
+    const name = path.slice(1)
+    let arrival: Arrival | undefined
+    let hasEnded = false
+    const enter = (next: () => void): void => callWithContext(arrival?.context ?? {}, next)
+    const end = (code: number): void => {
+      if (!hasEnded) endWithCode(grpc, arrival?.span, name, code)
+      hasEnded = true
+    }
+    const listener = {
+      onReceiveMetadata(metadata: Metadata, next: Next<Metadata>) {
+        const texts = Object.entries(metadata.getMap()).filter(
+          (entry): entry is [string, string] => typeof entry[1] === 'string',
+        )
+        arrival = arrive(house, name, Object.fromEntries(texts), options)
+        enter(() => next(metadata))
+      },
+      onReceiveMessage: (message: unknown, next: Next<unknown>) => enter(() => next(message)),
+      onReceiveHalfClose: enter,
+      // It is also told after each status.
+      onCancel: () => end(codes.cancelled),
+    }
+    const hooks = {
+      start: (next: Next<object>) => next(listener),
+      sendStatus(status: Status, next: Next<Status>) {
+        const send = (sent: Status): void => {
+          end(sent.code)
+          next(sent)
+        }
+        if (status.code !== codes.ok || arrival?.context.xid === undefined) return send(status)
+        arrival.finish().then(
+          () => send(status),
+          (error: unknown) => send({ code: codes.internal, details: messageOf(error) }),
+        )
+      },
+    }
+    return new grpc.ServerInterceptingCall(call, hooks as never)
+  }
+}
+
+function endWithCode(grpc: Grpc, span: Span | undefined, method: string, code: number): void {
+  if (span === undefined) return
+  const status = grpc.status[code] ?? 'UNKNOWN'
+  span.set('rpc.system', 'grpc')
+  span.set('rpc.method', method)
+  span.set('rpc.grpc.status_code', code)
+  const hasFailed = span.kind === 'client' ? code !== codes.ok : serverFailures.test(status)
+  span.end(hasFailed ? failure(status) : undefined)
+}

@@ -1,0 +1,145 @@
+/** Servers and clients of HTTP that take part in traces and global transactions. */
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import { callWithContext, processLogger, trackWork, type Span } from '@settee/kit'
+import { matchedRoutes } from 'hono/route'
+import { arrive, depart, failure, type Observer, type PropagationOptions } from './crossing.ts'
+
+/** Express adds the route that it has chosen. */
+type RoutedRequest = IncomingMessage & { readonly route?: { readonly path?: unknown } }
+
+/**
+ * A middleware for Express and `node:http`: what comes after it runs in a span of its own, with the
+ * transaction, trace and baggage of the caller.
+ *
+ * ```ts
+ * express().use(httpMiddleware(house))
+ *
+ * const join = httpMiddleware(house)
+ * createServer((request, response) => join(request, response, () => handle(request, response)))
+ * ```
+ *
+ * It hears of an answer when that has left, so SETTEE_BOOT_NOT_AWAITED can only be logged.
+ */
+export function httpMiddleware(
+  house?: Observer,
+  options: PropagationOptions = {},
+): (request: RoutedRequest, response: ServerResponse, next: () => unknown) => void {
+  return (request, response, next) => {
+    const { method = 'GET', url = '/', headers } = request
+    const { context, span, finish } = arrive(house, method, headers, options)
+    // Events come in the context of the connection: who waits for the body would lose the xid.
+    for (const emitter of [request, response] as NodeJS.EventEmitter[]) {
+      const emit = emitter.emit.bind(emitter)
+      emitter.emit = (...event) => callWithContext(context, () => emit(...event))
+    }
+    response.once('close', () => {
+      describeRequest(span, method, url.split('?', 1)[0]!, request.route?.path)
+      if (!response.writableEnded) return span?.end(failure('aborted'))
+      endWithStatus(span, response.statusCode)
+      finish().catch((house?.log ?? processLogger).error)
+    })
+    callWithContext(context, next)
+  }
+}
+
+/** What is needed of Hono's `Context`, in whichever version the application has. */
+interface HonoContext {
+  readonly req: { readonly raw: Request; readonly path: string; readonly routePath?: string }
+  readonly res: Response
+  readonly error: Error | undefined
+}
+
+/**
+ * As {@link httpMiddleware}, for Hono: `new Hono().use(honoMiddleware(house))`. A handler that leaves
+ * work of a global transaction running fails with SETTEE_BOOT_NOT_AWAITED.
+ */
+export function honoMiddleware(
+  house?: Observer,
+  options: PropagationOptions = {},
+): (hono: HonoContext, next: () => Promise<void>) => Promise<void> {
+  return async (hono, next) => {
+    const { method, headers } = hono.req.raw
+    const { context, span, finish } = arrive(house, method, Object.fromEntries(headers), options)
+    try {
+      await callWithContext(context, next)
+      describeRequest(span, method, hono.req.path, routeOf(hono))
+      if (hono.error === undefined) await finish()
+      endWithStatus(span, hono.res.status, hono.error)
+    } catch (error) {
+      span?.end(error)
+      throw error
+    }
+  }
+}
+
+/** Hono 4 says it itself, and Hono 5 only to its own copy of `matchedRoutes`. */
+function routeOf(hono: HonoContext): string | undefined {
+  try {
+    // A middleware takes `next` too.
+    return (
+      hono.req.routePath ??
+      matchedRoutes(hono as never).find(({ handler }) => handler.length < 2)?.path
+    )
+  } catch {
+    return undefined
+  }
+}
+
+/**
+ * A `fetch` whose requests have a span, which ends with the head of the answer, and take transaction,
+ * trace and baggage along, also through redirects. In a global transaction they must be awaited.
+ *
+ * ```ts
+ * const fetch = createFetch(house)
+ * ```
+ */
+export function createFetch(house?: Observer, options: PropagationOptions = {}): typeof fetch {
+  // Taken now, so that the result may take its place.
+  const { fetch: plainFetch } = globalThis
+  const send: typeof fetch = async (input, init) => {
+    const given = input instanceof Request ? input : undefined
+    const { origin, pathname, hostname } = new URL(input instanceof Request ? input.url : input)
+    const method = (init?.method ?? given?.method ?? 'GET').toUpperCase()
+    const all = new Headers(init?.headers ?? given?.headers)
+    const { span, headers } = depart(house, method, 'http', options)
+    span?.set('http.request.method', method)
+    span?.set('server.address', hostname)
+    // Without the query, where secrets are.
+    span?.set('url.full', origin + pathname)
+    try {
+      for (const [name, value] of Object.entries(headers)) all.set(name, value)
+      // A proxy passes the request that has arrived, whose fields cannot be spread.
+      const response = await (init instanceof Request
+        ? plainFetch(new Request(input, init), { headers: all })
+        : plainFetch(input, { ...init, headers: all }))
+      endWithStatus(span, response.status)
+      return response
+    } catch (error) {
+      span?.end(error)
+      throw error
+    }
+  }
+  if (options.isPublic === true) return send
+  return (input, init) => trackWork('a request of fetch', send(input, init))
+}
+
+function describeRequest(
+  span: Span | undefined,
+  method: string,
+  path: string,
+  route: unknown,
+): void {
+  span?.set('http.request.method', method)
+  span?.set('url.path', path)
+  // A path is no name: there are as many as there are orders.
+  if (typeof route !== 'string') return
+  span?.set('http.route', route)
+  span?.rename(`${method} ${route}`)
+}
+
+function endWithStatus(span: Span | undefined, status: number, error?: Error): void {
+  span?.set('http.response.status_code', status)
+  // What the caller has done wrong is no failure of the server.
+  const hasFailed = status >= (span?.kind === 'client' ? 400 : 500)
+  span?.end(hasFailed ? (error ?? failure(String(status))) : undefined)
+}
