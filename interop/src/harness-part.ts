@@ -20,4 +20,6 @@ export interface PartOptions {
   readonly capture: boolean
   /** Folder with clones of the drivers whose own tests are run; empty when none was named. */
   readonly suites: string
+  /** A binary of Jaeger 2; empty when none was named. */
+  readonly jaeger: string
 }

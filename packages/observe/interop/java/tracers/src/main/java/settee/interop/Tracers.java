@@ -1,0 +1,28 @@
+package settee.interop;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.util.Map;
+import java.util.Scanner;
+
+/** Takes requests as lines of JSON, and ends at the first that fails. Argument: where OTLP goes. */
+public final class Tracers {
+  private Tracers() {}
+
+  public static void main(String[] arguments) {
+    var json = new ObjectMapper();
+    try (var lines = new Scanner(System.in)) {
+      var openTelemetry = new OpenTelemetrySide(arguments[0]);
+      System.out.println("{\"ready\":true}");
+      while (lines.hasNextLine()) {
+        JsonNode request = json.readTree(lines.nextLine());
+        boolean isSofa = request.get("op").asText().equals("sofa");
+        Object result = isSofa ? SofaSide.handOn(request) : openTelemetry.buy(request);
+        System.out.println(json.writeValueAsString(Map.of("id", request.get("id"), "ok", result)));
+      }
+    } catch (Throwable thrown) {
+      thrown.printStackTrace();
+    }
+    System.exit(0);
+  }
+}

@@ -1,0 +1,7 @@
+/** `npm run interop -- observe`: traces between Settee and the tracers and collectors of others. */
+import type { Suite } from '@settee/interop/part'
+
+export const parts: Suite['parts'] = {
+  tracers: () => import('./observe/tracers.ts'),
+  collectors: () => import('./observe/collectors.ts'),
+}

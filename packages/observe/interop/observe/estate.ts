@@ -1,0 +1,77 @@
+/** A control plane with its store, applications around it, and how spans are compared. */
+import assert from 'node:assert/strict'
+import type { App, RunningApp } from '@settee/boot'
+import { eventually } from '@settee/interop/report'
+import type { StoreState, Trace, TraceSpan } from '@settee/observe/api'
+import { createControlPlane } from '@settee/server'
+
+export interface Estate {
+  readonly url: string
+  readonly otlpUrl: string
+  start(app: App, argv?: readonly string[]): Promise<RunningApp>
+  /** Waits until the store has so much of it. */
+  trace(traceId: string, spanCount: number, logCount?: number): Promise<Trace>
+}
+
+/** @param stack stops all of it. */
+export async function startEstate(stack: AsyncDisposableStack): Promise<Estate> {
+  const start = async (app: App, argv: readonly string[]): Promise<RunningApp> =>
+    stack.adopt(await app.start({ argv }), (running) => running.stop())
+  const ports = ['http', 'tx', 'registry', 'observe'].map((name) => `--${name}.port=0`)
+  const { doors } = await start(createControlPlane(), [...ports, '--log.level=warn'])
+  const url = doors.find(({ name }) => name === 'http')!.address
+  const { otlpAddress } = await waitForJson<StoreState>(`${url}/api/v1/observe/store`, () => true)
+  return {
+    url,
+    otlpUrl: otlpAddress,
+    start: (app, argv = []) => start(app, ['--url', url, ...argv]),
+    trace: (traceId, spanCount, logCount = 0) =>
+      waitForJson<Trace>(
+        `${url}/api/v1/observe/traces/${traceId}`,
+        ({ spans, logs }) => spans.length >= spanCount && logs.length >= logCount,
+      ),
+  }
+}
+
+/** Asks until the answer is complete; fails with the last one. */
+export async function waitForJson<Body>(
+  url: string,
+  isComplete: (body: Body) => boolean,
+): Promise<Body> {
+  let text = ''
+  await eventually(`${url} is complete`, async () => {
+    const response = await fetch(url)
+    text = await response.text()
+    return response.ok && isComplete(JSON.parse(text) as Body)
+  }).catch((cause: unknown) => {
+    throw new Error(`${url} says ${text}`, { cause })
+  })
+  return JSON.parse(text) as Body
+}
+
+/** Each field of each span; durations to 2 µs, and starts to `startErrorMs`. */
+export function assertSameSpans(
+  found: readonly TraceSpan[],
+  sent: readonly TraceSpan[],
+  startErrorMs = 0.002,
+): void {
+  assert.equal(found.length, sent.length)
+  for (const span of sent) {
+    const { id, kind, name, startedAt, durationMs } = span
+    const twin = found.find((one) => one.id === id && one.kind === kind)
+    assert.ok(twin !== undefined, `${kind} ${name} is missing`)
+    assert.deepEqual({ ...twin, startedAt, durationMs }, span)
+    assert.ok(Math.abs(twin.startedAt - startedAt) <= startErrorMs, `the start of ${name}`)
+    assert.ok(Math.abs(twin.durationMs - durationMs) <= 0.002, `the duration of ${name}`)
+  }
+}
+
+/** A line for each span that hangs together with the first, indented below its parent. */
+export function outline(spans: readonly TraceSpan[], above = ''): string[] {
+  return spans
+    .filter(({ parentId }) => parentId === above)
+    .flatMap(({ id, service, kind, name, error }) => [
+      `${service} ${kind} ${name}${error === '' ? '' : ' failed'}`,
+      ...outline(spans, id).map((line) => `  ${line}`),
+    ])
+}

@@ -1,0 +1,98 @@
+/** The original servers of Zipkin and Jaeger as child processes, with their traces in memory. */
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { createServer, type AddressInfo } from 'node:net'
+import { join } from 'node:path'
+import { buildJava } from '@settee/interop/java'
+import { eventually } from '@settee/interop/report'
+
+export const zipkinVersion = '3.6.1'
+
+/** Its first start on a busy machine takes most of a minute. */
+const startTimeoutMs = 120_000
+const project = join(import.meta.dirname, '../java/zipkin-server')
+
+/** Fetches it when that is needed, starts it on a free port, and returns its address. */
+export async function startZipkin(stack: AsyncDisposableStack): Promise<string> {
+  const { target } = buildJava(project, zipkinVersion)
+  const port = await freePort()
+  const url = `http://127.0.0.1:${port}`
+  await startServer(stack, `${url}/health`, 'java', [
+    '-Xmx256m',
+    '-XX:+UseSerialGC',
+    '-XX:TieredStopAtLevel=1',
+    '-Darmeria.ports[0].ip=127.0.0.1',
+    `-Darmeria.ports[0].port=${port}`,
+    '-Darmeria.ports[0].protocols[0]=http',
+    '-jar',
+    join(target, 'lib/zipkin-server.jar'),
+  ])
+  return url
+}
+
+/** @param binary of Jaeger 2. */
+export async function startJaeger(
+  stack: AsyncDisposableStack,
+  binary: string,
+): Promise<{ readonly url: string; readonly otlpUrl: string }> {
+  const ports = await Promise.all([freePort(), freePort(), freePort()])
+  const [http, grpc, otlp] = ports.map((port) => ({ endpoint: `127.0.0.1:${port}` }))
+  const config = {
+    service: {
+      extensions: ['jaeger_storage', 'jaeger_query'],
+      pipelines: { traces: { receivers: ['otlp'], exporters: ['jaeger_storage_exporter'] } },
+      telemetry: { metrics: { level: 'none' } },
+    },
+    extensions: {
+      jaeger_storage: { backends: { kept: { memory: { max_traces: 100 } } } },
+      jaeger_query: { storage: { traces: 'kept' }, http, grpc },
+    },
+    receivers: { otlp: { protocols: { http: otlp } } },
+    exporters: { jaeger_storage_exporter: { trace_storage: 'kept' } },
+  }
+  const url = `http://${http!.endpoint}`
+  await startServer(stack, `${url}/api/services`, binary, [
+    `--config=yaml:${JSON.stringify(config)}`,
+  ])
+  return { url, otlpUrl: `http://${otlp!.endpoint}` }
+}
+
+async function startServer(
+  stack: AsyncDisposableStack,
+  healthUrl: string,
+  program: string,
+  argv: readonly string[],
+): Promise<void> {
+  const child = spawn(program, argv, { stdio: 'ignore' })
+  await once(child, 'spawn')
+  const exited = once(child, 'exit')
+  const kill = (): void => void child.kill('SIGKILL')
+  process.once('exit', kill)
+  stack.defer(async () => {
+    process.off('exit', kill)
+    kill()
+    await exited
+  })
+  const isReady = (): Promise<boolean> => {
+    if (child.exitCode !== null) throw new Error(`it has ended: ${program} ${argv.join(' ')}`)
+    return isUp(healthUrl)
+  }
+  await eventually(`${healthUrl} answers`, isReady, startTimeoutMs)
+}
+
+async function isUp(url: string): Promise<boolean> {
+  try {
+    return (await fetch(url)).ok
+  } catch {
+    return false
+  }
+}
+
+async function freePort(): Promise<number> {
+  const probe = createServer().listen(0, '127.0.0.1')
+  await once(probe, 'listening')
+  const { port } = probe.address() as AddressInfo
+  probe.close()
+  await once(probe, 'close')
+  return port
+}
