@@ -107,7 +107,7 @@ export type SeriesPoint = ShownBy<typeof SeriesPoint>
 export const StoreState = v.object({
   spanCount: v.number(),
   sizeBytes: v.number(),
-  /** Since the start: came while the store was full or busy, or could not be read. */
+  /** Since the start: could not be read or written. */
   droppedSpanCount: v.number(),
   /** Traces that were not kept, as the rate says. */
   unsampledTraceCount: v.number(),

@@ -2,9 +2,10 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer, type AddressInfo } from 'node:net'
 import { test } from 'node:test'
-import { createApp, http, type StoryEntry } from '@settee/boot'
+import { createApp, defineModule, http, type StoryEntry } from '@settee/boot'
 import { ask } from '@settee/boot/testing'
 import type { Operation, ServiceMap, StoreState, Trace, TraceSummary } from './api.ts'
+import { createLogs } from './log/logs.ts'
 import { observeAll } from './store.ts'
 import { otlpSpan, otlpSpans } from './store/test-otlp.ts'
 
@@ -71,9 +72,14 @@ test('a collector that has the port already is no reason not to start', async (t
   await once(collector, 'listening')
   t.after(() => collector.close())
   const { port } = collector.address() as AddressInfo
-  const app = createApp({ name: 'settee' }).use(observeAll)
+  const lines: string[] = []
+  const log = createLogs({ service: 'settee', levels: 'warn', write: (line) => lines.push(line) })
+  const app = createApp({ name: 'settee' })
+    .use(defineModule({ name: 'log', summary: 'Listens.', create: () => ({ log }) }))
+    .use(observeAll)
   const running = await app.start({ argv: [`--observe.port=${port}`] })
   t.after(() => running.stop())
+  assert.match(lines.join(), /"component":"observe".*Until then traces are taken at/)
   const [{ address } = assert.fail()] = running.doors
   assert.notEqual(address, `http://127.0.0.1:${port}`)
   assert.equal((await ask(address, '/v1/traces')).status, 404)

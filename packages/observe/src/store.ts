@@ -31,7 +31,11 @@ export const observeAll: Module = defineModule({
       default: 1000,
       summary: 'A trace with something that took longer is always kept.',
     },
-    'max-size': { type: 'sizeBytes', default: 2 ** 30, summary: 'Space for traces.' },
+    'max-size': {
+      type: 'sizeBytes',
+      default: 2 ** 30,
+      summary: 'Space for traces; without --data 128 MiB at most.',
+    },
     'max-days': { type: 'integer', default: 7, summary: 'Age at which traces are deleted.' },
   },
   api: observeApi,
@@ -104,8 +108,10 @@ function measureStore(meter: Meter, thread: StoreThread): void {
     meter.gauge(`settee_observe_store_${name}`, { summary, unit }, read)
   gauge('spans', 'Spans that are kept.', () => thread.figures.spanCount)
   gauge('bytes', 'Space that traces take.', () => thread.figures.sizeBytes, 'bytes')
-  const dropped = 'Spans of all processes that were refused: too many came, or they made no sense.'
+  const dropped = 'Spans of all processes that made no sense, or could not be written.'
   gauge('dropped_spans_total', dropped, () => thread.figures.droppedSpanCount)
+  const refused = 'Requests for which there was no time; their senders may try again.'
+  gauge('refused_requests_total', refused, () => thread.figures.refusedCount)
   const unsampled = 'Ordinary traces that were counted and not kept.'
   gauge('unsampled_traces_total', unsampled, () => thread.figures.unsampledTraceCount)
 }

@@ -15,6 +15,9 @@ export interface GatheringLimits {
   readonly maxItems: number
   /** Spans and log lines of a piece; further ones are omitted. */
   readonly maxPieceItems: number
+  /** The same two limits in bytes, as {@link sizeOf} counts them. */
+  readonly maxBytes: number
+  readonly maxPieceBytes: number
 }
 
 export const gatheringLimits: GatheringLimits = {
@@ -22,6 +25,8 @@ export const gatheringLimits: GatheringLimits = {
   maxWaitMs: 20_000,
   maxItems: 100_000,
   maxPieceItems: 5000,
+  maxBytes: 128 * 2 ** 20,
+  maxPieceBytes: 8 * 2 ** 20,
 }
 
 /** How often all are looked at, in ms. */
@@ -33,6 +38,7 @@ interface OpenPiece extends Piece {
   omittedCount: number
   readonly firstMs: number
   lastMs: number
+  sizeBytes: number
 }
 
 export class Gathering implements Sink {
@@ -41,7 +47,7 @@ export class Gathering implements Sink {
   readonly #pieces = new Map<string, OpenPiece>()
   #itemCount = 0
   #searchedMs = 0
-  #takenCount = 0
+  #sizeBytes = 0
   /** On a clock that only runs forward, in ms; set before anything is added. */
   nowMs = 0
 
@@ -53,18 +59,13 @@ export class Gathering implements Sink {
     return this.#itemCount
   }
 
-  /** All that ever came. */
-  get takenCount(): number {
-    return this.#takenCount
-  }
-
   addSpan(traceId: string, span: TraceSpan): void {
-    const piece = this.#pieceOf(traceId)
+    const piece = this.#pieceOf(traceId, sizeOf(span) + span.name.length + span.error.length)
     if (piece !== undefined) piece.spans.push(span)
   }
 
   addLog(traceId: string, log: TraceLog): void {
-    const piece = this.#pieceOf(traceId)
+    const piece = this.#pieceOf(traceId, sizeOf(log) + log.component.length + log.message.length)
     if (piece !== undefined) piece.logs.push(log)
   }
 
@@ -88,45 +89,74 @@ export class Gathering implements Sink {
       keepOnly(piece.spans, ({ id }) => !ids.has(id))
       keepOnly(piece.logs, (log) => !lines.has(keyOfLog(log)))
       this.#itemCount += piece.spans.length + piece.logs.length
-      if (piece.spans.length + piece.logs.length === 0) this.#pieces.delete(traceId)
+      if (piece.spans.length + piece.logs.length === 0) this.#remove(piece)
     }
   }
 
   /** Removes traces that are complete, or all, and yields them; the oldest when there is no room. */
-  *takeComplete(all = false): Generator<Piece> {
-    const { quietMs, maxWaitMs, maxItems } = this.#limits
+  *takeComplete(all = false): Generator<readonly [piece: Piece, sizeBytes: number]> {
+    const { quietMs, maxWaitMs, maxItems, maxBytes } = this.#limits
     const isTime = all || this.nowMs - this.#searchedMs >= searchPeriodMs
     if (isTime) this.#searchedMs = this.nowMs
     for (const [traceId, piece] of this.#pieces) {
-      const isFull = this.#itemCount > maxItems
+      const isFull = this.#itemCount > maxItems || this.#sizeBytes > maxBytes
       if (!isFull && !isTime) return
       const isComplete =
         this.nowMs - piece.lastMs >= quietMs || this.nowMs - piece.firstMs >= maxWaitMs
       if (!all && !isComplete && !isFull) continue
-      this.#pieces.delete(traceId)
-      this.#itemCount -= piece.spans.length + piece.logs.length
+      this.#remove(piece)
       const { spans, logs, omittedCount } = piece
-      yield { traceId, spans, logs, omittedCount }
+      yield [{ traceId, spans, logs, omittedCount }, piece.sizeBytes]
     }
   }
 
+  #remove({ traceId, spans, logs, sizeBytes }: OpenPiece): void {
+    this.#pieces.delete(traceId)
+    this.#itemCount -= spans.length + logs.length
+    this.#sizeBytes -= sizeBytes
+  }
+
   /** Undefined when the piece is full. */
-  #pieceOf(traceId: string): OpenPiece | undefined {
+  #pieceOf(traceId: string, sizeBytes: number): OpenPiece | undefined {
     let piece = this.#pieces.get(traceId)
     if (piece === undefined) {
       const { nowMs } = this
-      piece = { traceId, spans: [], logs: [], omittedCount: 0, firstMs: nowMs, lastMs: nowMs }
+      piece = {
+        traceId,
+        spans: [],
+        logs: [],
+        omittedCount: 0,
+        firstMs: nowMs,
+        lastMs: nowMs,
+        sizeBytes: 0,
+      }
       this.#pieces.set(traceId, piece)
     }
     piece.lastMs = this.nowMs
-    this.#takenCount++
-    if (piece.spans.length + piece.logs.length >= this.#limits.maxPieceItems) {
+    const { maxPieceItems, maxPieceBytes } = this.#limits
+    const itemCount = piece.spans.length + piece.logs.length
+    if (itemCount >= maxPieceItems || piece.sizeBytes + sizeBytes > maxPieceBytes) {
       piece.omittedCount++
       return undefined
     }
     this.#itemCount++
+    this.#sizeBytes += sizeBytes
+    piece.sizeBytes += sizeBytes
     return piece
   }
+}
+
+/** What an attribute takes beside its texts. */
+const attributeBytes = 48
+
+/** About the memory of service and attributes, a byte for a character. */
+function sizeOf({ service, attributes }: TraceSpan | TraceLog): number {
+  let size = service.length
+  for (const name in attributes) {
+    const value = attributes[name]
+    size += attributeBytes + name.length + (typeof value === 'string' ? value.length : 0)
+  }
+  return size
 }
 
 function keyOfLog({ at, spanId, message }: TraceLog): string {

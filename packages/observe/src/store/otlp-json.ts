@@ -9,12 +9,12 @@ import {
   addOtlpSpan,
   createAttributes,
   createOtlpSpan,
+  cutName,
   cutText,
   isId,
   levelOf,
   maxAttributes,
   maxEvents,
-  maxNameLength,
   type Attributes,
   type AttributeValue,
   type OtlpSpan,
@@ -55,7 +55,7 @@ function decodeRecords(
     for (const scope of listOf(resource[scopes])) {
       const scopeName = textOf(objectOf(scope['scope'])['name'])
       for (const record of listOf(scope[records])) {
-        if (!read(service.slice(0, maxNameLength), scopeName, record)) rejectedCount++
+        if (!read(cutName(service), scopeName, record)) rejectedCount++
       }
     }
   }
@@ -69,7 +69,7 @@ function readSpan(json: Json): OtlpSpan {
   span.id = textOf(json['spanId']).toLowerCase()
   span.parentId = textOf(json['parentSpanId']).toLowerCase()
   span.name = textOf(json['name'])
-  span.kind = Number(json['kind'])
+  span.kind = numberOf(json['kind'])
   span.startedAt = readTime(json['startTimeUnixNano'])
   span.endedAt = readTime(json['endTimeUnixNano'])
   span.hasFailed = status['code'] === 2 || status['code'] === 'STATUS_CODE_ERROR'
@@ -95,8 +95,8 @@ function readLog(service: string, scope: string, json: Json): TraceLog | undefin
   return {
     at,
     service,
-    component: scope.slice(0, maxNameLength),
-    level: levelOf(Number(json['severityNumber'] ?? 0)),
+    component: cutName(scope),
+    level: levelOf(numberOf(json['severityNumber'] ?? 0)),
     message: cutText(String(readValue(objectOf(json['body'])))),
     spanId: isId(spanId, 16) ? spanId : '',
     attributes: readAttributes(json['attributes']),
@@ -104,13 +104,19 @@ function readLog(service: string, scope: string, json: Json): TraceLog | undefin
 }
 
 function readTime(nanoseconds: unknown): number {
-  return Number(nanoseconds ?? 0) / 1e6
+  const time = numberOf(nanoseconds)
+  return time < 2 ** 64 ? time / 1e6 : 0
+}
+
+/** `Number` throws for `{ "toString": 1 }`. */
+function numberOf(value: unknown): number {
+  return typeof value === 'object' ? NaN : Number(value)
 }
 
 function readAttributes(list: unknown): Attributes {
   const attributes = createAttributes()
   for (const { key, value } of listOf(list).slice(0, maxAttributes)) {
-    attributes[textOf(key).slice(0, maxNameLength)] = readValue(objectOf(value))
+    attributes[cutName(textOf(key))] = readValue(objectOf(value))
   }
   return attributes
 }
@@ -120,11 +126,11 @@ function readValue(value: Json): AttributeValue {
   if (typeof stringValue === 'string') return cutText(stringValue)
   if (typeof boolValue === 'boolean') return boolValue
   if (intValue !== undefined) {
-    return Number.isSafeInteger(Number(intValue)) ? Number(intValue) : cutText(textOf(intValue))
+    return Number.isSafeInteger(numberOf(intValue)) ? numberOf(intValue) : cutText(textOf(intValue))
   }
   // JSON has no word for what is no finite number.
   if (doubleValue !== undefined) {
-    return Number.isFinite(doubleValue) ? Number(doubleValue) : textOf(doubleValue)
+    return Number.isFinite(doubleValue) ? Number(doubleValue) : cutText(textOf(doubleValue))
   }
   if (typeof bytesValue === 'string') return cutText(bytesValue)
   const { arrayValue, kvlistValue } = value

@@ -11,12 +11,12 @@ import {
   addOtlpSpan,
   createAttributes,
   createOtlpSpan,
+  cutName,
   cutText,
   isId,
   levelOf,
   maxAttributes,
   maxEvents,
-  maxNameLength,
   type Attributes,
   type AttributeValue,
   type OtlpSpan,
@@ -60,7 +60,7 @@ function readResource(reader: ProtobufReader, end: number, read: ReadRecord): nu
         if (reader.field === 1) readAttribute(reader, reader.message(), attributes)
         else reader.skip()
       }
-      service = String(attributes['service.name'] ?? service).slice(0, maxNameLength)
+      service = cutName(String(attributes['service.name'] ?? service))
     } else if (reader.field === 2) {
       rejectedCount += readScope(reader, reader.message(), service, read)
     } else reader.skip()
@@ -75,7 +75,7 @@ function readScope(reader: ProtobufReader, end: number, service: string, read: R
     if (reader.field === 1) {
       const inner = reader.message()
       while (reader.next(inner)) {
-        if (reader.field === 1) scope = reader.text().slice(0, maxNameLength)
+        if (reader.field === 1) scope = cutName(reader.text())
         else reader.skip()
       }
     } else if (reader.field === 2) {
@@ -170,15 +170,16 @@ function readLog(
   sink: Sink,
 ): boolean {
   const attributes = createAttributes()
-  let [at, observedAt, severity] = [0, 0, 0]
+  let [at, observedAt, severity, attributeCount] = [0, 0, 0, 0]
   let message: AttributeValue = ''
   let [traceId, spanId] = ['', '']
   while (reader.next(end)) {
     if (reader.field === 1) at = reader.fixed64() / 1e6
     else if (reader.field === 2) severity = reader.varint()
     else if (reader.field === 5) message = readValue(reader, reader.message())
-    else if (reader.field === 6) readAttribute(reader, reader.message(), attributes)
-    else if (reader.field === 9) traceId = reader.hex()
+    else if (reader.field === 6 && ++attributeCount <= maxAttributes) {
+      readAttribute(reader, reader.message(), attributes)
+    } else if (reader.field === 9) traceId = reader.hex()
     else if (reader.field === 10) spanId = reader.hex()
     else if (reader.field === 11) observedAt = reader.fixed64() / 1e6
     else reader.skip()
@@ -207,7 +208,7 @@ function readAttribute(reader: ProtobufReader, end: number, attributes: Attribut
     else if (reader.field === 2) value = readValue(reader, reader.message())
     else reader.skip()
   }
-  attributes[name.slice(0, maxNameLength)] = value
+  attributes[cutName(name)] = value
 }
 
 function readValue(reader: ProtobufReader, end: number): AttributeValue {

@@ -86,8 +86,25 @@ test('what comes while there is no time for it is refused, counted and said', as
     body: new Uint8Array(body),
   })
   assert.deepEqual([answer.status, answer.headers.get('retry-after')], [503, '5'])
-  assert.ok(store.state().droppedSpanCount > droppedSpanCount)
+  // Whether they are lost, only the sender knows.
+  assert.deepEqual([server.refusedCount, store.state().droppedSpanCount], [1, droppedSpanCount])
   assert.match(warnings.at(-1)!, /more traces come than can be taken/)
   load.spend(-hourMs)
   assert.equal((await send(protobuf, body)).status, 200)
+})
+
+test('a batch that is sent again for want of an answer counts once', async () => {
+  const body = encodeSpans('twice', [encodeSpan({ ...span, id: '9', kind: 2 })])
+  for (let i = 0; i < 2; i++) assert.equal((await send(protobuf, body)).status, 200)
+  assert.equal(store.operations('twice', 15, 1)[0]!.callCount, 1)
+})
+
+test('what is no time spoils no figures, and is no reason to send again', async () => {
+  const spans = ['1e999', '1e30', { toString: 1 }].flatMap((odd) => [
+    { ...otlpSpan(span), startTimeUnixNano: odd, kind: odd },
+    { ...otlpSpan({ ...span, kind: 2 }), endTimeUnixNano: odd },
+  ])
+  const { bytes } = await send(json, JSON.stringify(otlpSpans('odd', spans)))
+  assert.match(String(bytes), /"rejectedSpans":"3"/)
+  assert.equal(store.operations('odd', 15, 1)[0]!.maxMs, 0)
 })

@@ -5,6 +5,7 @@
  *
  * 503 with Retry-After says that there is no room for now, and 400 that it makes no sense to try again.
  */
+import { hash } from 'node:crypto'
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { gunzipSync } from 'node:zlib'
@@ -40,6 +41,8 @@ export interface OtlpServerOptions {
 const maxBodyBytes = 16 * 2 ** 20
 /** Bodies that are on their way, of all connections, in bytes. */
 const maxWaitingBytes = 64 * 2 ** 20
+/** So many of the last bodies are known when they come again. */
+const maxKnownBodies = 10_000
 const maxConnections = 1000
 /** Time in which a request must have arrived, in ms. */
 const requestTimeoutMs = 10_000
@@ -67,8 +70,9 @@ export class OtlpServer {
   readonly #load: LoadLimit
   #connectionCount = 0
   #waitingBytes = 0
-  /** Of a span as it is sent, so that those which are refused can be counted. */
-  #spanBytes = 200
+  /** Digests of bodies, the oldest first. */
+  readonly #known = new Set<string>()
+  #refusedCount = 0
   #port: number
 
   constructor(options: OtlpServerOptions, store: TraceStore) {
@@ -94,6 +98,11 @@ export class OtlpServer {
 
   get connectionCount(): number {
     return this.#connectionCount
+  }
+
+  /** Requests that were answered with 503. Senders try again, and count what they give up. */
+  get refusedCount(): number {
+    return this.#refusedCount
   }
 
   /** Resolves when SDKs can send. When a collector has the port already, it takes another. */
@@ -122,8 +131,7 @@ export class OtlpServer {
       const bodies = [...(this.#recent?.read() ?? [])]
       this.#store.restore((sink) => {
         for (const { kind, bytes } of bodies) {
-          decoders[kind]?.(bytes, sink)
-          this.#remember(kind, bytes)
+          this.#takeOnce(kind, bytes, sink)
         }
       })
     } catch (error) {
@@ -151,7 +159,7 @@ export class OtlpServer {
     const isJson = isJsonType(request)
     const body = await this.#read(request)
     const startMs = performance.now()
-    if (!this.#load.hasRoom(startMs)) throw this.#refuse(body.length)
+    if (!this.#load.hasRoom(startMs)) throw this.#refuse()
     try {
       const rejectedCount = this.#take(path, isJson, request, body)
       accept(response, isJson, rejectedCount, path)
@@ -166,12 +174,19 @@ export class OtlpServer {
     const bytes = headers['content-encoding'] === 'gzip' ? unzip(body) : body
     const kind = kinds[path][isJson ? 'json' : 'protobuf']
     store.advance()
-    const before = store.takenCount
-    const rejectedCount = decoders[kind]!(bytes, store.sink)
+    const rejectedCount = this.#takeOnce(kind, bytes, store.sink)
     store.droppedSpanCount += rejectedCount
+    return rejectedCount
+  }
+
+  /** A sender that got no answer in time sends the same bytes again. */
+  #takeOnce(kind: number, bytes: Buffer, sink: Sink): number {
+    const known = this.#known
+    const digest = kind + hash('sha256', bytes, 'base64')
+    if (known.has(digest)) return 0
+    const rejectedCount = decoders[kind]?.(bytes, sink) ?? 0
+    if (known.add(digest).size > maxKnownBodies) known.delete(known.values().next().value!)
     this.#remember(kind, bytes)
-    const count = store.takenCount - before
-    if (count > 0) this.#spanBytes += (body.length / count - this.#spanBytes) / 16
     return rejectedCount
   }
 
@@ -185,8 +200,8 @@ export class OtlpServer {
     }
   }
 
-  #refuse(sizeBytes: number): Error {
-    this.#store.droppedSpanCount += Math.ceil(sizeBytes / this.#spanBytes)
+  #refuse(): Error {
+    this.#refusedCount++
     const error = busy()
     this.#options.onWarning(error)
     return error
@@ -201,7 +216,7 @@ export class OtlpServer {
         size += chunk.length
         this.#waitingBytes += chunk.length
         if (size > maxBodyBytes) throw tooLarge()
-        if (this.#waitingBytes > maxWaitingBytes) throw this.#refuse(size)
+        if (this.#waitingBytes > maxWaitingBytes) throw this.#refuse()
         chunks.push(chunk)
       }
     } finally {

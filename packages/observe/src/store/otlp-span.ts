@@ -13,7 +13,7 @@ export type Attributes = Record<string, AttributeValue>
 /** Further attributes of a span are left out. */
 export const maxAttributes = 128
 /** Longest name of a service, a span or an attribute, in characters. */
-export const maxNameLength = 256
+const maxNameLength = 256
 /** Longest text of an attribute or a message, in characters; the rest is cut off. */
 const maxTextLength = 4096
 
@@ -104,7 +104,7 @@ function toTraceSpan(service: string, span: OtlpSpan): TraceSpan | undefined {
     id,
     parentId: isId(parentId, 16) ? parentId : '',
     service,
-    name: span.name.slice(0, maxNameLength),
+    name: cutName(span.name),
     kind: kinds[span.kind] ?? 'internal',
     startedAt: toMicroseconds(startedAt),
     durationMs: toMicroseconds(Math.max(0, endedAt - startedAt) || 0),
@@ -126,7 +126,16 @@ export function isId(text: string, length: number): boolean {
 }
 
 export function cutText(text: string, maxLength = maxTextLength): string {
-  return text.length <= maxLength ? text : `${text.slice(0, maxLength - 1)}…`
+  return text.length <= maxLength ? text : `${copyText(text.slice(0, maxLength - 1))}…`
+}
+
+export function cutName(name: string): string {
+  return name.length <= maxNameLength ? name : copyText(name.slice(0, maxNameLength))
+}
+
+/** In V8 a slice keeps the whole text alive, which may have megabytes. */
+export function copyText(slice: string): string {
+  return Buffer.from(slice).toString()
 }
 
 /** The levels of OTLP are four times as fine. */

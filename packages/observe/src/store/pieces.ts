@@ -1,7 +1,7 @@
 /** Pieces of a trace, put together and looked through, wherever they come from. */
 import type { Trace, TraceSpan, TraceSummary } from '../api.ts'
 import type { Piece } from './trace-database.ts'
-import { attributeTerm, failedTerm, nameTerm, serviceTerm, slowTerm, valueTerm } from './terms.ts'
+import { failedTerm, nameTerm, serviceTerm, slowTerm, valueTerm } from './terms.ts'
 
 /** What somebody looks for; see the API. */
 export interface TraceQuery {
@@ -14,14 +14,21 @@ export interface TraceQuery {
   readonly limit: number
 }
 
+/**
+ * What one piece must have. An xid or a business key is rare enough alone, and the failure may be in
+ * a piece that came minutes later.
+ */
+export function clueOf(query: TraceQuery): TraceQuery {
+  if (query.key === '' || readAttribute(query.key) !== undefined) return query
+  return { ...query, service: '', name: '', minDurationMs: 0, onlyFailed: false }
+}
+
 /** What a trace must have in its index to be worth a look. */
 export function termsOf(query: TraceQuery): readonly number[] {
   const { service, name, key, minDurationMs, onlyFailed } = query
   const slow = slowTerm(minDurationMs)
-  const attribute = readAttribute(key)
   return [
-    ...(attribute === undefined ? [] : [attributeTerm(...attribute)]),
-    ...(key !== '' && attribute === undefined ? [valueTerm(key)] : []),
+    ...(key === '' ? [] : [valueTerm(key)]),
     ...(name === '' ? [] : [nameTerm(name)]),
     ...(onlyFailed ? [failedTerm] : []),
     ...(slow === undefined ? [] : [slow]),
@@ -46,10 +53,11 @@ export function matches(trace: Trace, query: TraceQuery): boolean {
   const { service, name, key, minDurationMs, onlyFailed, before } = query
   const attribute = readAttribute(key)
   const hasKey = ({ attributes }: TraceSpan): boolean =>
-    attribute === undefined
-      ? // Who has waited for a transaction is no part of it.
-        Object.values(attributes).includes(key) && attributes['tx.lock.holder'] !== key
-      : Object.hasOwn(attributes, attribute[0]) && String(attributes[attribute[0]]) === attribute[1]
+    // Who has waited for a transaction is no part of it.
+    (Object.values(attributes).includes(key) && attributes['tx.lock.holder'] !== key) ||
+    (attribute !== undefined &&
+      Object.hasOwn(attributes, attribute[0]) &&
+      String(attributes[attribute[0]]) === attribute[1])
   return (
     (before === 0 || trace.startedAt < before) &&
     trace.durationMs >= minDurationMs &&

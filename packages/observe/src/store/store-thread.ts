@@ -28,6 +28,7 @@ interface StoreFigures {
   readonly droppedSpanCount: number
   readonly unsampledTraceCount: number
   readonly connectionCount: number
+  readonly refusedCount: number
 }
 
 /** What can be asked of the thread. */
@@ -46,6 +47,9 @@ export interface Answer {
   readonly problem?: string
 }
 
+/** All that the thread says. */
+export type Told = Answer | { readonly address: string } | { readonly warning: string }
+
 interface Asker {
   readonly resolve: (result: never) => void
   readonly reject: (error: Error) => void
@@ -55,6 +59,8 @@ interface Asker {
 /** Longest time for an answer, in ms. */
 const answerLimitMs = 10_000
 const maxQuestions = 100
+/** A warning is news again when it has not come for so long, in ms. */
+const calmMs = 60_000
 /** Time until another thread takes the place of one that has died, in ms. */
 const restartDelayMs = 5000
 /** Memory of the thread beyond which it is given up, in MiB; it needs a quarter at full load. */
@@ -67,8 +73,10 @@ export class StoreThread {
   readonly #options: Omit<StoreThreadOptions, 'shared'>
   readonly #clock: Clock
   readonly #onWarning: (error: Error) => void
-  readonly #shared = new Float64Array(new SharedArrayBuffer(5 * 8))
+  readonly #shared = new Float64Array(new SharedArrayBuffer(6 * 8))
   readonly #asked = new Map<number, Asker>()
+  /** When each warning came last. */
+  readonly #warnedMs = new Map<string, number>()
   #thread: Worker | undefined
   #restart: Timer | undefined
   #isStopping = false
@@ -92,9 +100,22 @@ export class StoreThread {
 
   /** At most half a second old. */
   get figures(): StoreFigures {
-    const [spanCount, sizeBytes, droppedSpanCount, unsampledTraceCount, connectionCount] =
-      this.#shared as Iterable<number> as [number, number, number, number, number]
-    return { spanCount, sizeBytes, droppedSpanCount, unsampledTraceCount, connectionCount }
+    const [
+      spanCount,
+      sizeBytes,
+      droppedSpanCount,
+      unsampledTraceCount,
+      connectionCount,
+      refusedCount,
+    ] = this.#shared as Iterable<number> as [number, number, number, number, number, number]
+    return {
+      spanCount,
+      sizeBytes,
+      droppedSpanCount,
+      unsampledTraceCount,
+      connectionCount,
+      refusedCount,
+    }
   }
 
   /** Resolves when SDKs can send. */
@@ -113,9 +134,10 @@ export class StoreThread {
         reject(error)
       })
       thread.once('exit', () => this.#onExit(reason))
-      thread.once('message', (address: string) => {
-        this.#address = address
-        thread.on('message', (answer: Answer) => this.#settle(answer))
+      thread.on('message', (told: Told) => {
+        if ('id' in told) return this.#settle(told)
+        if ('warning' in told) return this.#warn(told.warning)
+        this.#address = told.address
         resolve()
       })
     })
@@ -161,11 +183,18 @@ export class StoreThread {
     // One that has never run is the affair of whoever starts it.
     if (this.#isStopping || this.#address === '') return
     const message = `the thread that keeps traces has ended and is started again: ${reason}`
-    this.#onWarning(observeError('SETTEE_OBSERVE_BUSY', message))
+    this.#warn(message)
     this.#restart = this.#clock.after(restartDelayMs, () => {
       // Its end is told by the event.
       this.start().catch(() => {})
     })
+  }
+
+  #warn(message: string): void {
+    const [warnedMs, nowMs] = [this.#warnedMs, this.#clock.monotonic()]
+    for (const [old, lastMs] of warnedMs) if (nowMs - lastMs >= calmMs) warnedMs.delete(old)
+    if (!warnedMs.has(message)) this.#onWarning(observeError('SETTEE_OBSERVE_BUSY', message))
+    warnedMs.set(message, nowMs)
   }
 
   #settle({ id, result, problem }: Answer): void {

@@ -2,10 +2,10 @@
 import { readlinkSync } from 'node:fs'
 import { setPriority } from 'node:os'
 import { parentPort, workerData } from 'node:worker_threads'
-import { messageOf, processLogger, Secret, systemClock } from '@settee/kit'
+import { messageOf, Secret, systemClock } from '@settee/kit'
 import { OtlpServer } from './otlp-server.ts'
 import { RecentBodies } from './recent-bodies.ts'
-import type { Answer, Question, StoreThreadOptions } from './store-thread.ts'
+import type { Answer, Question, StoreThreadOptions, Told } from './store-thread.ts'
 import { maxWaitMs, TraceStore } from './trace-store.ts'
 
 /** How often is looked for traces that are complete, in ms. */
@@ -15,7 +15,7 @@ const priority = 5
 
 const { token, shared, ...options } = workerData as StoreThreadOptions
 const port = parentPort!
-const { warn } = processLogger.component('observe')
+const warn = ({ message }: Error): void => port.postMessage({ warning: message } satisfies Told)
 yieldToOthers()
 const store = openStore()
 const recent = store.dir === undefined ? undefined : new RecentBodies({ dir: store.dir, maxWaitMs })
@@ -24,13 +24,20 @@ const server = new OtlpServer({ ...options, token: secret, recent, onWarning: wa
 await server.start()
 const ticking = setInterval(tick, tickMs)
 port.on('message', (question: Question) => void answer(question))
-port.postMessage(server.address)
+port.postMessage({ address: server.address } satisfies Told)
 server.restore()
 
 function tick(): void {
   store.advance()
   const { spanCount, sizeBytes, droppedSpanCount, unsampledTraceCount } = store.state()
-  shared.set([spanCount, sizeBytes, droppedSpanCount, unsampledTraceCount, server.connectionCount])
+  shared.set([
+    spanCount,
+    sizeBytes,
+    droppedSpanCount,
+    unsampledTraceCount,
+    server.connectionCount,
+    server.refusedCount,
+  ])
 }
 
 /** Linux has a priority for each thread; elsewhere all threads have that of the process. */

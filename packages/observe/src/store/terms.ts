@@ -6,7 +6,7 @@
 import type { TraceSpan } from '../api.ts'
 
 /** Longer texts, such as statements, are not searched for. */
-const maxTermLength = 200
+const maxTermLength = 256
 
 /** FNV-1a over UTF-16 units: fast, and the same in every process. */
 export function hashText(text: string, seed = 0x811c9dc5): number {
@@ -26,9 +26,10 @@ const seeds = {
 export const failedTerm = seeds.failed
 export const serviceTerm = (service: string): number => hashText(service, seeds.service)
 export const nameTerm = (name: string): number => hashText(name, seeds.name)
-export const valueTerm = (value: string): number => hashText(value, seeds.value)
-export const attributeTerm = (name: string, value: string): number =>
-  hashText(value, hashText(`${name}=`))
+/** Of a value, or of `name=value`: nobody can tell which of them `a=b` is. */
+export const valueTerm = (value: string): number =>
+  value.includes('=') ? hashText(value) : hashText(value, seeds.value)
+const attributeTerm = (name: string, value: string): number => hashText(value, hashText(`${name}=`))
 
 /** From 64 ms to 18 hours, doubling: a trace has the term of each time that it has taken. */
 const slowClasses = { first: 6, last: 26 }

@@ -15,6 +15,7 @@ import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib'
 import type { TraceLog, TraceSpan } from '../api.ts'
 import { addCounts, type FlowCounts } from './flows.ts'
 import type { Figures } from './figures.ts'
+import { copyText } from './otlp-span.ts'
 import { addTerms, hashText, hasTerms } from './terms.ts'
 
 /** What came of a trace within some seconds. */
@@ -34,6 +35,12 @@ const idStart = '{"traceId":"'
 
 /** Fine figures are kept for this long, in ms. */
 const fineAgeMs = 2 * 3_600_000
+
+/** By so much a block may be older than its writing, in ms; beyond, a sender's clock is wrong. */
+const maxDelayMs = 60_000
+/** Of one trace no more blocks and characters are read; somebody may use one id for ever. */
+const maxTraceBlocks = 200
+const maxTraceLength = 2 ** 25
 
 const schemaVersion = 1
 const schema = `
@@ -84,8 +91,11 @@ export class TraceDatabase {
     return Number(this.#statements.oldest.get()?.['first_at'] ?? 0)
   }
 
-  /** Writes a block. Its pieces can be found when this returns. */
-  write(pieces: readonly Piece[]): void {
+  /**
+   * Writes a block. Its pieces can be found when this returns.
+   * @param now in ms since the Unix epoch; its age counts from about then, whatever its spans say.
+   */
+  write(pieces: readonly Piece[], now: number): void {
     const terms = new Set<number>()
     let [firstAt, lastAt, spanCount] = [Infinity, 0, 0]
     for (const { spans, logs } of pieces) {
@@ -100,6 +110,7 @@ export class TraceDatabase {
       lastAt = Math.max(lastAt, startedAt)
       spanCount += spans.length
     }
+    lastAt = Math.min(now, Math.max(lastAt, now - maxDelayMs))
     const packed = new Uint8Array(Uint32Array.from(terms).sort().buffer)
     const body = compress(pieces.map((piece) => JSON.stringify(piece)).join('\n'))
     this.#transact(() => {
@@ -110,14 +121,18 @@ export class TraceDatabase {
     this.#spanCount += spanCount
   }
 
-  /** All pieces of a trace, the oldest first. */
+  /** The pieces of a trace, the oldest first; each beyond the limits counts as one omitted span. */
   read(traceId: string): readonly Piece[] {
     const start = `${idStart}${traceId}"`
-    return this.#statements.blocksOf.all(hashText(traceId)).flatMap(({ block }) =>
-      this.#linesOf(Number(block))
-        .filter((line) => line.startsWith(start))
-        .map((line) => JSON.parse(line) as Piece),
-    )
+    let length = 0
+    return this.#statements.blocksOf.all(hashText(traceId)).flatMap(({ block }, index): Piece[] => {
+      if (index >= maxTraceBlocks || length >= maxTraceLength) {
+        return [{ traceId, spans: [], logs: [], omittedCount: 1 }]
+      }
+      const lines = this.#linesOf(Number(block)).filter((line) => line.startsWith(start))
+      for (const line of lines) length += line.length
+      return lines.map((line) => JSON.parse(line) as Piece)
+    })
   }
 
   has(traceId: string): boolean {
@@ -142,7 +157,7 @@ export class TraceDatabase {
       const found = this.#linesOf(Number(id)).filter(mayMatch)
       yield {
         newestAt: Number(newestAt),
-        traceIds: found.map((line) => line.slice(idStart.length, idStart.length + 32)),
+        traceIds: found.map((line) => copyText(line.slice(idStart.length, idStart.length + 32))),
       }
     }
   }
@@ -175,6 +190,7 @@ export class TraceDatabase {
   /** Removes what began before `oldestAt`, and the oldest blocks beyond `maxBytes`. */
   prune(oldestAt: number, maxBytes: number): void {
     const { oldBlock, sums, deleteBlocks, deleteTraces, deleteFlows } = this.#statements
+    deleteFlows.run(flowSteps.coarse, oldestAt)
     let lastId = Number(oldBlock.get(oldestAt)?.['id'] ?? 0)
     const excess = this.sizeBytes - maxBytes
     if (excess > 0) {
@@ -185,10 +201,11 @@ export class TraceDatabase {
       lastId = Math.max(lastId, Number(firstId) + count - 1)
     }
     if (lastId === 0) return
+    // An empty table gives its ids anew.
+    this.#lastRead = undefined
     this.#transact(() => {
       deleteBlocks.run(lastId)
       deleteTraces.run(lastId)
-      deleteFlows.run(flowSteps.coarse, oldestAt)
     })
     this.#spanCount = Number(sums.get()!['span_count'])
   }

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { randomBytes } from 'node:crypto'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -236,5 +237,56 @@ test('a transaction that times out long after its spans came is kept whole', () 
     assert.equal(store.trace(idOf(trace))?.spanCount, 2)
   }
   assert.ok(!find().includes(3))
+  store.close()
+})
+
+test('the clock of a sender neither deletes the traces of others nor keeps its own for ever', () => {
+  const { store, add, find, pass } = open({ maxAgeMs: 600_000 })
+  for (const [i, startedAt] of [startAt, 1, startAt * 2].entries()) {
+    add(i + 1, { startedAt })
+    pass(30_000)
+  }
+  assert.deepEqual(find(), [3, 1, 2])
+  store.trace(idOf(1))
+  pass(700_000)
+  // Its block has the number of the one that was read last.
+  add(4)
+  pass(30_000)
+  assert.deepEqual(find(), [4])
+  store.close()
+})
+
+test('any business key is found, also of a trace that has failed much later', () => {
+  const { store, add, find, pass } = open()
+  const keys = ['order-42', 'b3JkZXI=', 'shop=7&order=1', '"\n', 'k'.repeat(256)]
+  for (const [i, key] of keys.entries()) add(i + 1, { attributes: { key } })
+  pass(30_000)
+  add(1, { service: 'stock', error: 'not undone' })
+  pass(30_000)
+  for (const [i, key] of keys.entries()) assert.deepEqual(find({ key }), [i + 1], key)
+  assert.deepEqual(find({ key: 'order-42', onlyFailed: true, service: 'stock' }), [1])
+  store.close()
+})
+
+test('few spans that are huge neither wait in memory nor outgrow the store', () => {
+  const limits = { maxBytes: 2 ** 20, maxPieceBytes: 2 ** 19 }
+  const { store, add } = open({ maxBytes: 2 ** 22, limits })
+  const huge = () => ({ attributes: { text: randomBytes(150_000).toString('base64') } })
+  for (let trace = 1; trace <= 100; trace++) add(trace, huge())
+  assert.ok(store.trace(idOf(1)) === null)
+  assert.ok(store.state().sizeBytes <= 2 ** 22)
+  for (let count = 0; count < 5; count++) add(101, huge())
+  assert.equal(store.trace(idOf(101))!.omittedCount, 3)
+  store.close()
+})
+
+test('a trace that goes on for hours is read in part, and says so', () => {
+  const { store, add, pass } = open()
+  for (let count = 0; count < 210; count++) {
+    add(1)
+    pass(15_000)
+  }
+  const { spanCount, omittedCount } = store.trace(idOf(1))!
+  assert.deepEqual([spanCount, omittedCount], [200, 10])
   store.close()
 })

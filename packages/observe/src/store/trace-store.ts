@@ -21,13 +21,22 @@ import { addFigures, createFigures, flowOf, type Figures } from './figures.ts'
 import { addCounts, countSpans, readKey, type FlowCounts } from './flows.ts'
 import { Gathering, gatheringLimits, type GatheringLimits } from './gathering.ts'
 import type { Sink } from './otlp-span.ts'
-import { createGlance, joinPieces, matches, summaryOf, termsOf, type TraceQuery } from './pieces.ts'
+import {
+  clueOf,
+  createGlance,
+  joinPieces,
+  matches,
+  summaryOf,
+  termsOf,
+  type TraceQuery,
+} from './pieces.ts'
 import { Sampling, type SamplingOptions } from './sampling.ts'
 import { flowSteps, TraceDatabase, type Piece } from './trace-database.ts'
 
 export interface TraceStoreOptions extends SamplingOptions {
   /** Folder for its file; undefined keeps all in memory. */
   readonly dir: string | undefined
+  /** In memory it is {@link maxMemoryBytes} at most. */
   readonly maxBytes: number
   readonly maxAgeMs: number
   readonly clock: Pick<Clock, 'now' | 'monotonic'>
@@ -38,6 +47,9 @@ export interface TraceStoreOptions extends SamplingOptions {
 
 /** Spans and log lines of a block; it is written when it has as many. */
 const maxBlockItems = 1000
+const maxBlockBytes = 2 * 2 ** 20
+/** Without a file, traces take the memory of the coordinator. */
+const maxMemoryBytes = 128 * 2 ** 20
 /** Longest time until it is written anyway, in ms. */
 const maxBlockWaitMs = 5000
 /** Everything is written at the latest after so many ms. */
@@ -49,15 +61,17 @@ const maxExamined = 20_000
 
 export class TraceStore {
   readonly sink: Sink
-  /** Spans that came while there was no room, or could not be read. */
+  /** Spans that could not be read or written. */
   droppedSpanCount = 0
   readonly #options: TraceStoreOptions
   readonly #database: TraceDatabase
   readonly #gathering: Gathering
   readonly #sampling: Sampling
+  readonly #maxBytes: number
   #unsampledTraceCount = 0
   #block: Piece[] = []
   #blockItemCount = 0
+  #blockBytes = 0
   #blockStartMs = 0
   #counts: FlowCounts = new Map()
   #countsAt: number
@@ -66,6 +80,10 @@ export class TraceStore {
   /** Throws when its file cannot be used. */
   constructor(options: TraceStoreOptions) {
     this.#options = options
+    this.#maxBytes = Math.min(
+      options.maxBytes,
+      options.dir === undefined ? maxMemoryBytes : Infinity,
+    )
     this.#database = new TraceDatabase(options.dir)
     this.#gathering = new Gathering({ ...gatheringLimits, ...options.limits })
     this.#sampling = new Sampling(options)
@@ -76,11 +94,6 @@ export class TraceStore {
   /** Where it is kept; undefined when in memory only. */
   get dir(): string | undefined {
     return this.#options.dir
-  }
-
-  /** Spans and log lines that ever came. */
-  get takenCount(): number {
-    return this.#gathering.takenCount
   }
 
   /**
@@ -98,18 +111,18 @@ export class TraceStore {
   advance(): void {
     const nowMs = this.#options.clock.monotonic()
     this.#gathering.nowMs = nowMs
-    for (const piece of this.#gathering.takeComplete()) this.#settle(piece)
+    for (const complete of this.#gathering.takeComplete()) this.#settle(...complete)
     if (this.#block.length > 0 && nowMs - this.#blockStartMs >= maxBlockWaitMs) this.#writeBlock()
     if (this.#interval !== this.#countsAt) this.#writeCounts()
     if (nowMs - this.#prunedMs < prunePeriodMs) return
     this.#prunedMs = nowMs
-    const { maxAgeMs, maxBytes, clock } = this.#options
-    this.#write(0, () => this.#database.prune(clock.now() - maxAgeMs, maxBytes))
+    const { maxAgeMs, clock } = this.#options
+    this.#write(0, () => this.#database.prune(clock.now() - maxAgeMs, this.#maxBytes))
   }
 
   /** Writes everything. */
   close(): void {
-    for (const piece of this.#gathering.takeComplete(true)) this.#settle(piece)
+    for (const complete of this.#gathering.takeComplete(true)) this.#settle(...complete)
     this.#writeBlock()
     this.#writeCounts()
     this.#database.close()
@@ -122,17 +135,20 @@ export class TraceStore {
   }
 
   traces(query: TraceQuery): readonly TraceSummary[] {
-    const found = new Map<string, Trace>()
+    const found = new Map<string, TraceSummary>()
+    const seen = new Set<string>()
     const add = (traceId: string): void => {
-      if (found.has(traceId)) return
+      if (seen.has(traceId)) return
+      seen.add(traceId)
       const trace = joinPieces(this.#piecesOf(traceId))
-      if (matches(trace, query)) found.set(traceId, trace)
+      if (matches(trace, query)) found.set(trace.traceId, summaryOf(trace))
     }
     for (const { traceId } of [...this.#gathering.pieces, ...this.#block]) add(traceId)
+    const clue = clueOf(query)
     let examinedCount = 0
     for (const { newestAt, traceIds } of this.#database.find(
-      termsOf(query),
-      createGlance(query),
+      termsOf(clue),
+      createGlance(clue),
       query.before || Infinity,
     )) {
       // No trace of this block or an older one is among the newest any more.
@@ -143,7 +159,6 @@ export class TraceStore {
     return [...found.values()]
       .toSorted((one, other) => other.startedAt - one.startedAt)
       .slice(0, query.limit)
-      .map(summaryOf)
   }
 
   map(minutes: number): ServiceMap {
@@ -209,13 +224,13 @@ export class TraceStore {
   }
 
   /** Begin of the last trace that would be shown. */
-  #lastOf(found: ReadonlyMap<string, Trace>, limit: number): number {
+  #lastOf(found: ReadonlyMap<string, TraceSummary>, limit: number): number {
     const starts = [...found.values()].map(({ startedAt }) => startedAt)
     return starts.toSorted((one, other) => other - one)[limit - 1]!
   }
 
   /** A trace is complete, for now. */
-  #settle(piece: Piece): void {
+  #settle(piece: Piece, sizeBytes: number): void {
     const { traceId, spans, logs } = piece
     const nowMs = this.#gathering.nowMs
     const isKept =
@@ -230,7 +245,10 @@ export class TraceStore {
     if (this.#block.length === 0) this.#blockStartMs = nowMs
     this.#block.push(piece)
     this.#blockItemCount += spans.length + logs.length
-    if (this.#blockItemCount >= maxBlockItems) this.#writeBlock()
+    this.#blockBytes += sizeBytes
+    if (this.#blockItemCount >= maxBlockItems || this.#blockBytes >= maxBlockBytes) {
+      this.#writeBlock()
+    }
   }
 
   #writeBlock(): void {
@@ -238,7 +256,12 @@ export class TraceStore {
     const itemCount = this.#blockItemCount
     this.#block = []
     this.#blockItemCount = 0
-    if (pieces.length > 0) this.#write(itemCount, () => this.#database.write(pieces))
+    this.#blockBytes = 0
+    if (pieces.length === 0) return
+    this.#write(itemCount, () => {
+      this.#database.write(pieces, this.#options.clock.now())
+      if (this.#database.sizeBytes > this.#maxBytes) this.#prunedMs = -Infinity
+    })
   }
 
   /** What comes next may fit again, so that the store goes on without what does not. */
