@@ -341,3 +341,23 @@ describe('a process', () => {
     })
   })
 })
+
+test('a part that cannot tell its story says so, and the others are heard', async (t) => {
+  const line = { at: 1, kind: 'sold', sentence: 'sold', subject: '', why: '', values: {}, page: '' }
+  const teller = (name: string, story: () => (typeof line)[]) =>
+    defineModule({ name, summary: 'Tells.', create: () => ({ story }) })
+  const running = await createApp({ name: 'shop' })
+    .use(teller('traces', () => assert.fail('too busy')))
+    .use(teller('sales', () => [line]))
+    .use(http({ port: 0 }))
+    .start()
+  t.after(() => running.stop())
+  const answer = await ask(running.doors[0]!.address, '/api/v1/system/find?key=a')
+  assert.deepEqual(
+    answer.json<StoryEntry[]>().map(({ sentence, why }) => [sentence, why]),
+    [
+      ['sold', ''],
+      ['what traces knows is missing here', 'too busy'],
+    ],
+  )
+})

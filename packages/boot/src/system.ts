@@ -1,4 +1,5 @@
 /** What exists once in a process, whatever runs in it: overview, needs, stories, changes. */
+import { messageOf } from '@settee/kit'
 import { systemApi, type Door, type Need, type StoryEntry, type StoryLine } from './api.ts'
 import type { AppOptions } from './app.ts'
 import { measureHouse } from './metrics.ts'
@@ -59,7 +60,10 @@ async function storyOf(house: House, key: string): Promise<readonly StoryEntry[]
   const { parts, changes } = house
   const told = await Promise.all(
     parts.map(async ({ module, part }) =>
-      ((await part.story?.(key)) ?? []).map((entry) => ({ module: module.name, ...entry })),
+      (await askForStory(house, { module, part }, key)).map((entry) => ({
+        module: module.name,
+        ...entry,
+      })),
     ),
   )
   const changed = changes
@@ -86,6 +90,23 @@ async function storyOf(house: House, key: string): Promise<readonly StoryEntry[]
   return entries
     .slice(-maxStoryLength)
     .map((entry) => ({ ...entry, needsPerson: waiting.has(entry) }))
+}
+
+/** One part that fails must neither silence the others, nor seem to know nothing. */
+async function askForStory(
+  { clock }: House,
+  { module: { name }, part }: Pick<House['parts'][number], 'module' | 'part'>,
+  key: string,
+): Promise<readonly StoryLine[]> {
+  try {
+    return (await part.story?.(key)) ?? []
+  } catch (error) {
+    const sentence = `what ${name} knows is missing here`
+    const why = messageOf(error)
+    return [
+      { at: clock.now(), kind: 'untold', sentence, subject: name, why, values: {}, page: '/' },
+    ]
+  }
 }
 
 /** What is tried again and again is one entry, so that it does not hide the others. */
