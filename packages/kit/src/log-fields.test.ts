@@ -63,3 +63,36 @@ test('whatever is said, the line stays short and fit for JSON', () => {
   assert.match(text, /"hostile":"cannot be read"/)
   assert.match(text, /… \(100000 characters\)/)
 })
+
+test('nothing that is said throws, or makes a line without end', () => {
+  const { proxy, revoke } = Proxy.revocable({}, {})
+  revoke()
+  const getter = { enumerable: true, get: () => assert.fail() }
+  const square: unknown[] = []
+  for (let i = 0; i < 30; i++) square.push(square)
+  const error = Object.defineProperty(new Error('odd'), 'code', getter)
+  const long = [{ square }, { ['n'.repeat(100_000)]: 1 }, { big: 10n ** 50_000n }]
+  for (const odd of [null, proxy, error, ...long]) {
+    assert.ok(jsonOf('said', odd as never).length < 20_000)
+    assert.ok(jsonOf(odd).length < 20_000)
+  }
+})
+
+test('no part of a secret is shown, however it is written or cut', () => {
+  const all = [
+    'mysql://ada:p@hunter2@db/shop',
+    `${' '.repeat(8172)}mysql://ada:hunter2hunter2@db`,
+    '{"password":"my hunter2, really"}',
+    "host=db password='my hunter2'",
+    JSON.stringify(JSON.stringify({ password: 'hunter2' })),
+    'Server=db;Pwd=hunter2',
+    'GET / HTTP/1.1\r\nCookie: a=1; id=hunter2\r\n',
+    { 'redis://:hunter2@cache': 'down' },
+    { rawHeaders: ['Authorization', 'Basic hunter2'] },
+    { pwd: 'hunter2', auth: 'ada:hunter2', pass: 'hunter2', password: 123_456 },
+  ]
+  assert.deepEqual(
+    all.filter((value) => /hunter2|123456/.test(jsonOf('', { value }))),
+    [],
+  )
+})

@@ -12,14 +12,24 @@ const maxTextLength = 8192
 const maxLineLength = 16_384
 const maxDepth = 5
 const maxEntries = 100
+const maxNameLength = 256
+/** What each value costs of the line beside its text, so that numbers and lists fill it too. */
+const valueLength = 8
+/** A secret is known by its end, which may be so far beyond a cut. */
+const maxSecretLength = 1024
+const unreadable = 'cannot be read'
 
 const shown = '***'
 const secretName =
-  /pass(?:word|wd|phrase)|secret|token|authorization|credential|cookie|(?:api|private)[-_]?key/i
+  /pass(?:word|wd|phrase)|secret|token|authorization|credential|cookie|(?:api|private)[-_]?key|^(?:pwd|pass|auth)$/i
+/** Other numbers are counts and times, as `tokenCount`. */
+const secretNumberName = /(?:pass(?:word|wd)|pwd|secret)$/i
 /** A password in a URL, what follows a secret's name, and tokens of HTTP. */
 const secretTexts = [
-  /(:\/\/[^\s/:@]*:)[^\s/@]+(?=@)/g,
-  /((?:password|passwd|secret|token|api[-_]?key)(?:=|["']?: ?["']))[^\s"'&,;]+/gi,
+  /(:\/\/[^\s/:@]*:)[^\s/]+(?=@)/g,
+  /((?:password|passwd|pwd|secret|token|api[-_]?key)\\?["']? ?[:=] ?\\?(["']))(?:\\.|(?!\2).)+/gi,
+  /((?:password|passwd|pwd|secret|token|api[-_]?key)=)[^\s"'&,;]+/gi,
+  /^((?:set-)?cookie: ).+/gim,
   /((?:authorization["']?[:=] ?["']?(?:\w+ )?|\bbearer ))[\w.~+/=-]{8,}/gi,
 ]
 
@@ -44,12 +54,24 @@ export function describeEntry(
 ): LogEntry {
   const reader = new FieldReader()
   const message = reader.text(messageOf(said))
-  const values = fields === undefined ? {} : reader.entries(Object.entries(fields), 1)
-  if (!isError(said)) return { message, fields: values }
-  const { message: _told, ...error } = reader.error(said, 1)
+  const values = tryToRead(() => reader.entries(Object.entries(fields ?? {}), 1))
+  const { message: _told, ...error } = tryToRead(() => (isError(said) ? reader.error(said, 1) : {}))
   return Object.keys(error).length === 0
     ? { message, fields: values }
     : { message, fields: { ...values, error } }
+}
+
+function tryToRead(read: () => Record<string, unknown>): Record<string, unknown> {
+  try {
+    return read()
+  } catch {
+    return { values: unreadable }
+  }
+}
+
+function isSecret(name: string, value: unknown): boolean {
+  if (typeof value === 'boolean' || value === undefined) return false
+  return (typeof value === 'number' ? secretNumberName : secretName).test(name)
 }
 
 function isError(value: unknown): value is Error {
@@ -61,10 +83,10 @@ class FieldReader {
   #left = maxLineLength
 
   text(text: string): string {
-    const length = Math.min(maxTextLength, this.#left)
+    const length = Math.max(0, Math.min(maxTextLength, this.#left))
     this.#left -= Math.min(text.length, length)
-    const safe = hideSecrets(text.slice(0, length))
-    return text.length > length ? `${safe}… (${text.length} characters)` : safe
+    const safe = hideSecrets(text.slice(0, length + maxSecretLength))
+    return text.length > length ? `${safe.slice(0, length)}… (${text.length} characters)` : safe
   }
 
   entries(
@@ -74,25 +96,34 @@ class FieldReader {
     const values: Record<string, unknown> = Object.create(null) as Record<string, unknown>
     for (const [name, value] of entries.slice(0, maxEntries)) {
       if (this.#left <= 0) break
-      this.#left -= name.length
-      const isSecret =
-        typeof value !== 'number' && typeof value !== 'boolean' && value !== undefined
-      values[name] = isSecret && secretName.test(name) ? shown : this.value(value, depth)
+      const safe = hideSecrets(name.slice(0, maxSecretLength)).slice(0, maxNameLength)
+      this.#left -= safe.length
+      values[safe] = isSecret(name, value) ? shown : this.value(value, depth)
+    }
+    return values
+  }
+
+  list(items: readonly unknown[], depth: number): unknown[] {
+    const values: unknown[] = []
+    for (let i = 0; i < Math.min(items.length, maxEntries) && this.#left > 0; i++) {
+      // Names and values by turns, as `rawHeaders` and the entries of a map are.
+      const name = i % 2 === 1 ? items[i - 1] : undefined
+      const isHidden = typeof name === 'string' && /^[\w-]+$/.test(name) && isSecret(name, items[i])
+      values.push(isHidden ? shown : this.value(items[i], depth))
     }
     return values
   }
 
   value(value: unknown, depth: number): unknown {
+    this.#left -= valueLength
     try {
       if (typeof value === 'string') return this.text(value)
-      if (typeof value === 'bigint') return String(value)
+      if (typeof value === 'bigint') return this.text(String(value))
       if (typeof value === 'function' || typeof value === 'symbol') return undefined
       if (typeof value !== 'object' || value === null) return value
       if (isError(value)) return this.error(value, depth)
       if (depth >= maxDepth) return '…'
-      if (Array.isArray(value)) {
-        return value.slice(0, maxEntries).map((one) => this.value(one, depth + 1))
-      }
+      if (Array.isArray(value)) return this.list(value, depth + 1)
       if (ArrayBuffer.isView(value)) return `${value.byteLength} bytes`
       // Dates, URLs and secrets say themselves what they show.
       if ('toJSON' in value && typeof value.toJSON === 'function') {
@@ -101,7 +132,7 @@ class FieldReader {
       const entries = value instanceof Map ? [...value].map(named) : Object.entries(value)
       return this.entries(entries, depth + 1)
     } catch {
-      return 'cannot be read'
+      return unreadable
     }
   }
 

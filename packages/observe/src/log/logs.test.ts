@@ -91,3 +91,35 @@ test('a terminal shows a short line, and the causes below it', () => {
   assert.match(plain, /^\d\d:\d\d:\d\d warn {2}tx {8}no coordinator {2}attempt=3\n/)
   assert.match(plain, /^ {4}because ECONNREFUSED: refused �\[2J$/m)
 })
+
+test('names of values neither spoil a line, nor forge its context, nor steer a terminal', () => {
+  const { logs, lines } = openLogs()
+  for (const name of Object.getOwnPropertyNames(Object.prototype)) {
+    logs.info('sold', { [name]: 'mine' })
+    assert.equal(lines.pop()![`${name}_`], 'mine')
+  }
+  const odd = 'a\u001b[2J\n10:42:07 info  tx        committed'
+  withBusinessKey('order-42', () =>
+    logs.info(odd, {
+      business_key: 'other',
+      [odd]: odd,
+      error: { code: odd, message: odd, stack: odd },
+    }),
+  )
+  assert.equal(lines[0]!['business_key'], 'order-42')
+  const shown = formatForTerminal(JSON.stringify(lines[0]))
+  assert.ok(!shown.includes('\u001b[2J') && !shown.includes('\n10:42'), shown)
+})
+
+test('a storm of warnings hides no error', () => {
+  const { logs, lines } = openLogs()
+  for (let i = 0; i < 100; i++) logs.warn(`failure ${i}`)
+  logs.error('a rollback has failed')
+  assert.equal(lines.at(-1)!['message'], 'a rollback has failed')
+})
+
+test('a terminal shows an error that is only a text', () => {
+  const { logs, lines } = openLogs()
+  logs.warn('not sold', { error: 'no money' })
+  assert.match(formatForTerminal(JSON.stringify(lines[0])), /error=no money/)
+})

@@ -56,7 +56,11 @@ export class Logs implements Logger {
   onLine: ((line: LogLine) => void) | undefined
   readonly #root: pino.Logger
   readonly #output: LogOutput | undefined
-  readonly #repeats = new Repeats((repeated) => this.#tellRepeated(repeated))
+  /** Apart, so that a storm of warnings leaves room for the error in which it ends. */
+  readonly #repeats = {
+    warn: new Repeats((repeated) => this.#tellRepeated('warn', repeated)),
+    error: new Repeats((repeated) => this.#tellRepeated('error', repeated)),
+  }
   readonly #components = new Map<string, { readonly logger: Logger; readonly lines: pino.Logger }>()
   #levels: Levels
   #levelText: string
@@ -119,11 +123,15 @@ export class Logs implements Logger {
         const { message, fields } = describeEntry(said, given)
         const { span } = currentContext()
         const isRepeated =
-          (level === 'warn' || level === 'error') && this.#repeats.isRepeated(name, message)
+          (level === 'warn' || level === 'error') && this.#repeats[level].isRepeated(name, message)
         // In a storm the log has it once, and each trace still says why it has failed.
         if (isRepeated && span === undefined) return
         const values = contextFields()
-        for (const key in fields) values[ownNames.has(key) ? `${key}_` : key] = fields[key]
+        for (const key in fields) {
+          // Inherited names too: pino takes `valueOf` for a function of its own, and calls it.
+          const isTaken = ownNames.has(key) || (key in values && values[key] !== fields[key])
+          values[isTaken ? `${key}_` : key] = fields[key]
+        }
         if (!isRepeated) lines[level](values, message)
         this.onLine?.({ level, component: name, message, values, span })
       }
@@ -140,13 +148,15 @@ export class Logs implements Logger {
 
   /** Writes what waits. For the end of the process. */
   readonly flush = (): void => {
-    this.#repeats.end()
+    this.#repeats.warn.end()
+    this.#repeats.error.end()
     this.#output?.flush()
   }
 
-  #tellRepeated({ component, message, count }: Repeated): void {
-    const what = message === undefined ? 'other warnings are left out' : `more times: ${message}`
-    this.#root.child({ component }).warn(`${count} ${what}`)
+  #tellRepeated(level: 'warn' | 'error', { component, message, count }: Repeated): void {
+    const others = level === 'warn' ? 'warnings' : 'errors'
+    const what = message === undefined ? `other ${others} are left out` : `more times: ${message}`
+    this.#root.child({ component })[level](`${count} ${what}`)
   }
 }
 

@@ -11,7 +11,7 @@ interface Line extends Readonly<Record<string, unknown>> {
 
 const colours = { debug: 'gray', info: 'green', warn: 'yellow', error: 'red' } as const
 /** What is the same in each line at one terminal, or too long for it. */
-const hidden = new Set(['time', 'level', 'service', 'component', 'message', 'span_id', 'error'])
+const hidden = new Set(['time', 'level', 'service', 'component', 'message', 'span_id'])
 
 /**
  *     10:42:07 warn  tx        a branch in orders could not be rolled back: timeout  xid=…
@@ -29,8 +29,10 @@ export function formatForTerminal(json: string): string {
     printable(message),
   ].join(' ')
   const fields = Object.entries(line)
-    .filter(([name]) => !hidden.has(name))
-    .map(([name, value]) => `  ${name}=${printable(textOf(value))}`)
+    .filter(
+      ([name, value]) => !hidden.has(name) && !(name === 'error' && typeof value === 'object'),
+    )
+    .map(([name, value]) => `  ${printable(name)}=${printable(textOf(value))}`)
   return `${head}${paint('dim', fields.join(''))}\n${describeCauses(line['error'])}`
 }
 
@@ -40,11 +42,11 @@ function describeCauses(error: unknown): string {
   for (let next = error; typeof next === 'object' && next !== null;) {
     const { type, code, message, stack, cause } = next as Readonly<Record<string, unknown>>
     if (message !== undefined) {
-      const name = [type, code].filter((one) => one !== undefined).map(String)
-      text += `    because ${name.join(' ')}: ${printable(textOf(message))}\n`
+      const name = [type, code].filter((one) => one !== undefined).map(textOf)
+      text += `    because ${printable(name.join(' '))}: ${printable(textOf(message))}\n`
     }
     if (typeof stack === 'string') {
-      text += stack.replaceAll(/^/gm, '      ') + '\n'
+      text += `      ${printable(stack)}\n`
     }
     next = cause
   }
@@ -55,10 +57,11 @@ function textOf(value: unknown): string {
   return typeof value === 'string' ? value : JSON.stringify(value)
 }
 
-/** What others have sent must not steer the terminal. */
+/** What others have sent must not steer the terminal, nor look like a line of its own. */
 function printable(text: string): string {
   // oxlint-disable-next-line no-control-regex
-  return text.replaceAll(/[\u0000-\u0008\u000b-\u001f\u007f-\u009f]/g, '�')
+  const safe = text.replaceAll(/[\u0000-\u0008\u000b-\u001f\u007f-\u009f]/g, '�')
+  return safe.replaceAll('\n', '\n      ')
 }
 
 function paint(style: Parameters<typeof styleText>[0], text: string): string {
