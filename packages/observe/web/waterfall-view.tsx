@@ -77,7 +77,9 @@ export function Waterfall(props: WaterfallProps): ReactNode {
         tabIndex={0}
         style={{ '--rows': rows.length } as React.CSSProperties}
         onKeyDown={press}
-        onFocus={() => {
+        onFocus={({ currentTarget }) => {
+          // A pointer chooses its own row, which must not scroll away below it.
+          if (!currentTarget.matches(':focus-visible')) return
           if (selectedIndex >= 0) scrollToRow(list.current!, selectedIndex)
           else if (rows[0] !== undefined) onSelect(rows[0].key)
         }}

@@ -53,7 +53,13 @@ function useHappenings(): (entry: StoryEntry, lastSubject?: string) => Happening
       what: tell(entry, isByHand ? kind : `story.${kind}`, values),
       who: (
         <>
-          {subject === lastSubject ? null : page === '' ? whose : <a href={`#${page}`}>{whose}</a>}{' '}
+          {subject === lastSubject ? null : page === '' ? (
+            whose
+          ) : (
+            <a className="breakable" href={`#${page}`}>
+              {whose}
+            </a>
+          )}{' '}
           {count === 1 ? null : repeated}
         </>
       ),
