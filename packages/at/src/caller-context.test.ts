@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { EventEmitter } from 'node:events'
 import { test } from 'node:test'
 import { callWithContext, currentContext } from '@settee/kit'
-import { bindListeners } from './caller-context.ts'
+import { bindListeners, override } from './caller-context.ts'
+import { replaceMethods } from './mysql/driver/replace-methods.ts'
 
 const ways = ['on', 'addListener', 'once', 'prependListener', 'prependOnceListener'] as const
 
@@ -37,3 +38,17 @@ for (const way of ways) {
     assert.equal(emitter.emit('end'), false)
   })
 }
+
+test('what is no listener gets the error of the emitter', () => {
+  const emitter = new EventEmitter()
+  bindListeners(emitter)
+  assert.throws(() => emitter.on('end', 'text' as never), { code: 'ERR_INVALID_ARG_TYPE' })
+})
+
+test('members of ours are listed by nobody, and others can replace and remove them', () => {
+  const target: { a?: number; b?: number } = {}
+  override(target, 'a', 1)
+  replaceMethods(target, { b: 1 })
+  const member = { value: 1, enumerable: false, writable: true, configurable: true }
+  assert.deepEqual(Object.getOwnPropertyDescriptors(target), { a: member, b: member })
+})

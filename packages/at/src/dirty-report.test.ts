@@ -65,3 +65,18 @@ test('of very many changed rows only some are told, and the others are counted',
   assert.ok(rows.length > 0 && JSON.stringify(rows).length <= 4 * 1024)
   assert.equal(rows.length + omittedRows, 400)
 })
+
+test('long values are cut, and rows beyond what may travel are counted', () => {
+  const tell = (count: number, note: string) =>
+    describeChanges([
+      statement(
+        'INSERT',
+        [],
+        Array.from({ length: count }, (_, i) => row({ note, id: `${i}` })),
+      ),
+    ])
+  const fitting = 'x'.repeat(200)
+  assert.deepEqual(Object.values(tell(1, fitting).rows[0]!.after!), ['0', fitting])
+  assert.equal(tell(1, `${fitting}y`).rows[0]!.after!['note'], `${fitting}… (201 characters)`)
+  assert.deepEqual([tell(60, '').omittedRows, tell(60, fitting).omittedRows], [10, 48])
+})

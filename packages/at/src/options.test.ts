@@ -1,7 +1,9 @@
-/** Options of `at` that do not exist, for each kind of database. */
+/** Options of `at` that do not exist or make no sense, for each kind of database. */
 import assert from 'node:assert/strict'
 import { DatabaseSync } from 'node:sqlite'
 import { test } from 'node:test'
+import mysql2 from 'mysql2'
+import pg from 'pg'
 import type { TransactionHost } from '@settee/tx/resource'
 import * as mysql from './mysql.ts'
 import * as postgres from './postgres.ts'
@@ -29,3 +31,43 @@ for (const [name, use] of Object.entries(uses)) {
     })
   })
 }
+
+const ofServers =
+  'lockWaitMs lockWaitWithRowLocksMs maxRows maxUndoLength tableTtlMs rollbackLockTimeoutMs phaseTwoTimeoutMs'
+const address = { database: 'shop' }
+const kinds: readonly [kind: string, numbers: string, use: (given: {}) => unknown][] = [
+  [
+    'PostgreSQL',
+    `${ofServers} maxPlanBytes`,
+    (given) => postgres.at(tx, new pg.Pool(address), given),
+  ],
+  ['MySQL', `${ofServers} maxPlans`, (given) => mysql.at(tx, mysql2.createPool(address), given)],
+  [
+    'SQLite',
+    'lockWaitMs maxUndoLength queueWaitMs maxWaiting transactionMs busyMs statementCacheSize',
+    (given) => at(tx, new DatabaseSync(':memory:'), { resourceId: 'shop', ...given }),
+  ],
+]
+
+for (const [kind, numbers, use] of kinds) {
+  test(`at() of ${kind} names the option that it cannot use`, () => {
+    for (const name of numbers.split(' '))
+      assert.throws(() => use({ [name]: NaN }), new RegExp(name))
+    assert.throws(() => use(options), /at\(\) has no option/)
+    assert.throws(() => use({ undoLogTable: 'a; b' }), /undoLogTable/)
+    assert.throws(() => use({}), /it was registered/)
+  })
+}
+
+test('what has only some members of a driver is refused', () => {
+  const members =
+    'prepare location Client Pool createPool createConnection query connectionParameters _clients _release unsafe reserve'
+  for (const use of [at, postgres.at, postgres.atDriver, mysql.at, mysql.atDriver]) {
+    for (const name of members.split(' ')) {
+      assert.throws(
+        () => Reflect.apply(use, undefined, [tx, { [name]: neverMade }]),
+        /@settee\/at\/\w+ takes /,
+      )
+    }
+  }
+})

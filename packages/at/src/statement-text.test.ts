@@ -10,3 +10,7 @@ it('a branch is described by kinds and tables, each once, and not at any length'
   assert.match(describeStatements(many), /^UPDATE table_0, .*…$/)
   assert.equal(describeStatements(many).length, 201)
 })
+
+it('a description that just fits is not cut', () => {
+  assert.doesNotMatch(describeStatements([{ sqlType: 'UPDATE', tableName: 'a'.repeat(193) }]), /…/)
+})

@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { defaultMysqlMode } from '@settee/sql/mysql'
 import { isRefused } from '../postgres/test-fixture.ts'
 import { analyzeMysql } from './analyze-sql.ts'
-import type { InsertPlan, LockPlan, UpdatePlan } from './plan.ts'
+import type { DeletePlan, InsertPlan, LockPlan, UpdatePlan } from './plan.ts'
 import { bindOwn, bindText, join } from './sql-fragment.ts'
 
 function planOf(sql: string) {
@@ -139,4 +139,86 @@ test('autocommit is known by each of its words', () => {
     }
   }
   assert.throws(() => planOf('SET autocommit = @a'), isRefused(/its value is not known/))
+})
+
+test('a refusal begins with what is refused', () => {
+  const refused = {
+    'SELECT @n := 1 FROM t FOR UPDATE': 'an assignment',
+    'UPDATE t SET a = 1 WHERE @n := 1': 'an assignment',
+    'INSERT INTO t VALUES (@n := 1)': 'an assignment',
+    'INSERT INTO t VALUES ((SELECT a FROM u FOR UPDATE))': 'FOR UPDATE in a subquery',
+    'UPDATE t SET a = (SELECT a FROM u FOR UPDATE)': 'FOR UPDATE in a subquery',
+    'DELETE FROM t WHERE (SELECT a FROM u FOR UPDATE)': 'FOR UPDATE in a subquery',
+    'UPDATE t, u SET a = 1 LIMIT 1': 'LIMIT in a UPDATE',
+    'DELETE t FROM t, u LIMIT 1': 'LIMIT in a DELETE',
+    'DELETE v FROM t, u': 'DELETE of v',
+    'REPLACE INTO t SELECT ABS(1), RAND()': 'a query with random',
+    'INSERT INTO t SELECT RAND() ON DUPLICATE KEY UPDATE a = 1': 'a query with random',
+    'SET ROLE clerk': 'SET ',
+    'SET completion_type = 1': 'SET completion_type',
+    'SET @a = 1, autocommit = 1': 'SET of autocommit',
+    'USE a; SELECT 1': 'USE with',
+    'UNLOCK TABLES': 'UNLOCK TABLES',
+    'COMMIT RELEASE': 'RELEASE',
+    'HANDLER t OPEN': 'HANDLER .* past the locks',
+    'DO 1': 'DO .* its functions',
+  }
+  for (const [sql, what] of Object.entries(refused)) {
+    assert.throws(() => planOf(sql), isRefused(new RegExp(`^${what}`)), sql)
+  }
+})
+
+test('what asks about the statement before is known', () => {
+  const questions = {
+    'SELECT @@warning_count': '@@warning_count',
+    'SET @a = row_count()': 'ROW_COUNT()',
+    'show errors': 'SHOW ERRORS',
+    'SELECT @@version, shop.row_count(), ABS(1) INTO @a, @b, @c': undefined,
+    'SET GLOBAL autocommit = 0': undefined,
+  }
+  for (const [sql, question] of Object.entries(questions)) {
+    assert.partialDeepStrictEqual(planOf(sql), { kind: 'PASS', question })
+  }
+})
+
+test('an alias means the table that has it to the letter, or else in another case', () => {
+  const { targets } = planOf('DELETE A, B FROM t a, (u A, v b), (SELECT 1) c') as DeletePlan
+  const { tables } = planOf('SELECT 1 FROM t a, u b, v c FOR UPDATE OF B, c') as LockPlan
+  for (const uses of [targets, tables])
+    assert.deepEqual(
+      uses.map(({ name }) => name),
+      ['u', 'v'],
+    )
+})
+
+test('a subquery that reads no table, or locks by itself, stays as it is', () => {
+  const condition = 'WHERE (SELECT 1) = (SELECT b FROM u LOCK IN SHARE MODE)'
+  assert.equal(
+    bindOwn((planOf(`DELETE FROM t ${condition}`) as DeletePlan).rows.tail, []).sql,
+    condition,
+  )
+})
+
+test('values of an INSERT are told by what is known of them before it runs', () => {
+  const kinds = {
+    constant: "'a', 1, 0xFF, b'1', DATE '2026-01-02', TRUE, ?, (NULL), +1",
+    expression: 'DEFAULT(a), ~1, (1 + 1)',
+    default: 'DEFAULT',
+    null: 'NULL',
+  }
+  for (const [kind, list] of Object.entries(kinds)) {
+    const { source } = planOf(`INSERT INTO t VALUES (${list})`) as InsertPlan
+    assert.ok(source.kind === 'rows' && source.rows[0]!.every((one) => one.kind === kind), kind)
+  }
+})
+
+test('an upsert leaves a column as it is only by its own name', () => {
+  const set = ['A', 'LAST_INSERT_ID(a)', 'b', 'LAST_INSERT_ID(b)', 'LAST_INSERT_ID()', 'ABS(a)']
+  const plan = planOf(
+    `INSERT INTO t VALUES (1) ON DUPLICATE KEY UPDATE a = ${set.join(', a = ')}`,
+  ) as InsertPlan
+  assert.deepEqual(
+    set.filter((_, i) => plan.onDuplicate![i]!.isSame),
+    set.slice(0, 2),
+  )
 })

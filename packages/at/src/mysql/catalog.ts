@@ -20,8 +20,7 @@ export function withNames(sql: string, names: readonly string[]): string {
 }
 
 export function textOf(value: RawValue): string | undefined {
-  if (value === null) return undefined
-  return typeof value === 'string' ? value : value.toString()
+  return value?.toString()
 }
 
 /** The server's number of an error. */

@@ -218,7 +218,7 @@ export function toUndoValue(type: ColumnType, raw: RawValue): UndoValue | undefi
     case 'decimal':
       return { javaType, text: text.replace(/^(-?)0+(?=\d)/, '$1') }
     case 'float':
-      return { javaType, text: shortestFloat(text) }
+      return { javaType, text: shortestFloat(Number(text)) }
     case 'double':
       return { javaType, text: text.replace('e+', 'e') }
     case 'timestamp':
@@ -268,8 +268,7 @@ function bitValue({ javaType }: ColumnType, text: string): UndoValue {
 }
 
 /** The shortest digits that make the same FLOAT. */
-function shortestFloat(text: string): string {
-  const value = Number(text)
+function shortestFloat(value: number): string {
   if (Object.is(value, -0)) return '-0'
   for (let digits = 1; digits < 9; digits++) {
     const short = Number(value.toPrecision(digits))
@@ -330,7 +329,7 @@ export function canonicalText({ kind }: ColumnType, value: UndoValue): string | 
     case 'decimal':
       return withoutFractionZeros(text)
     case 'float':
-      return shortestFloat(String(Math.fround(Number(text))))
+      return shortestFloat(Math.fround(Number(text)))
     case 'double':
       return Object.is(Number(text), -0) ? '-0' : numberText(Number(text))
     case 'year':

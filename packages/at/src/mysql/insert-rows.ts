@@ -132,14 +132,13 @@ function readMatches({ execution, table, matches }: Insert): Promise<Image> {
 
 async function readBy(execution: Execution, table: Table, condition: Fragment): Promise<Image> {
   const columns = storedColumns(table)
-  const { name } = table
   const list = imageColumns(columns, 't')
   const { rows } = await runOwn(execution, [
     `SELECT ${list} FROM ${table.sql} AS t WHERE `,
     ...condition,
     ' FOR UPDATE',
   ])
-  return rows.length === 0 ? { tableName: name, rows: [] } : imageOf(table, columns, rows)
+  return imageOf(table, columns, rows)
 }
 
 /** The rows of the statement and those that were there before, as they are now. */

@@ -29,5 +29,5 @@ export async function runLock(
     const image = imageOf(table, table.primaryKey, own)
     if (image.rows.length > 0) locked.push(image)
   }
-  return locked.length === 0 ? { undo: [] } : { undo: [], locked }
+  return { undo: [], locked }
 }

@@ -38,3 +38,11 @@ test('what a user is shown follows from its rights', () => {
     assert.deepEqual(sightOf(lines, 'my_shop', 'account', false), sight, lines.join('\n'))
   }
 })
+
+test('wildcards count in rights to a schema only, and `_` is one character', () => {
+  const shows = (on: string): boolean =>
+    sightOf([`GRANT TRIGGER ON ${on} TO a`], 'a`b.c', 'account', false).hasTriggers
+  for (const on of ['`A``b.c`.*', '`a_b%`.*', '`a``b.c`.`account`']) assert.ok(shows(on), on)
+  for (const on of ['`a_`.*', '`a.b.c`.*', '`a%`.`account`', '`a``b.c`.`acc%`'])
+    assert.ok(!shows(on), on)
+})

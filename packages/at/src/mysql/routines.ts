@@ -33,13 +33,18 @@ export function createRoutineCache(options: RoutineCacheOptions): RoutineCache {
   const known = new Map<string, readonly WritingFunction[]>()
   let expiresMs = 0
 
-  async function learn(session: MysqlSession, names: readonly string[]): Promise<void> {
+  /** The writing ones of the functions; others may clear what is known while the server answers. */
+  async function learn(
+    session: MysqlSession,
+    names: readonly string[],
+  ): Promise<readonly WritingFunction[]> {
     if (expiresMs <= clock.monotonic() || known.size >= maxNames) {
       known.clear()
       expiresMs = clock.monotonic() + ttlMs
     }
     const unknown = [...new Set(names)].filter((name) => !known.has(name))
-    if (unknown.length === 0) return
+    const kept = names.flatMap((name) => known.get(name) ?? [])
+    if (unknown.length === 0) return kept
     const { rows } = await session.run(
       'SELECT ROUTINE_SCHEMA, ROUTINE_NAME, SQL_DATA_ACCESS FROM information_schema.ROUTINES ' +
         "WHERE ROUTINE_TYPE = 'FUNCTION' AND SQL_DATA_ACCESS IN " +
@@ -53,27 +58,32 @@ export function createRoutineCache(options: RoutineCacheOptions): RoutineCache {
       access: String(access),
     }))
     for (const name of unknown) {
-      const functions = found.filter((one) => one.name.toLowerCase() === name.toLowerCase())
+      const functions = found.filter((one) => isCalled(one, name))
       known.set(name, functions)
     }
+    return [...kept, ...found]
   }
 
   return {
     async check(session, all) {
       const calls = all.filter(({ name, schema }) => schema !== undefined || !asksBack(name))
       if (calls.length === 0) return
-      await learn(
+      const functions = await learn(
         session,
         calls.map(({ name }) => name),
       )
       const database = (await session.state()).database
       for (const call of calls) {
         const schema = call.schema ?? database
-        const found = known.get(call.name)?.find((one) => one.schema === schema)
+        const found = functions.find((one) => one.schema === schema && isCalled(one, call.name))
         if (found !== undefined) throw refuseFunction(found)
       }
     },
   }
+}
+
+function isCalled(one: WritingFunction, name: string): boolean {
+  return one.name.toLowerCase() === name.toLowerCase()
 }
 
 /** Whether a function of the server tells of the statement before: none may come between. */

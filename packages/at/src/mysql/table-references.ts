@@ -42,7 +42,7 @@ export function findByAlias<One>(
 
 /** Aliases of tables are compared as the server compares names of tables on most systems. */
 export function isAlias(use: NamedUse, name: string): boolean {
-  return use.alias === name || use.alias.toLowerCase() === name.toLowerCase()
+  return use.alias.toLowerCase() === name.toLowerCase()
 }
 
 /** LOCK IN SHARE MODE for the subqueries of a condition, as a change locks what it reads. */

@@ -167,4 +167,89 @@ describe('splicing of statements', () => {
       assert.throws(() => planOf(older, sql), /was refused inside a global transaction/)
     }
   })
+
+  test('what a statement may do to its table is known', () => {
+    const merge = 'MERGE INTO t USING u ON true WHEN MATCHED AND x THEN UPDATE SET a = 1 WHEN'
+    const upsert =
+      'INSERT INTO t VALUES (1) ON CONFLICT (a) DO UPDATE SET a = excluded.a, b = excluded.a, c = t.c, d = excluded.d.e, e = 1'
+    for (const [sql, expected] of Object.entries({
+      'INSERT INTO t VALUES (1)': ['INSERT', '', '', false],
+      'UPDATE t SET a = 1': ['UPDATE', 'a', '', false],
+      'DELETE FROM t WHERE CURRENT OF c': ['DELETE', '', '', true],
+      [upsert]: ['UPSERT', 'abcde', 'a', false],
+      [`${merge} MATCHED THEN DELETE`]: ['MERGE', 'a', '', true],
+      [`${merge} NOT MATCHED THEN INSERT (b) VALUES (1)`]: ['MERGE', 'a', '', false],
+    })) {
+      const plan = analyzeSql(newer, sql)
+      assert.ok(plan.kind === 'WRITE')
+      assert.deepEqual(
+        [plan.verb, plan.columns.join(''), plan.proposed.join(''), plan.deletes],
+        expected,
+      )
+    }
+  })
+
+  test('only the tables that a SELECT locks are looked at', () => {
+    for (const [sql, expected] of Object.entries({
+      'SELECT 1 FROM t a, u, (SELECT 1) s, (SELECT 2), f() FOR UPDATE OF a': 't',
+      'SELECT 1 FROM t JOIN u ON true FOR UPDATE OF t NOWAIT FOR SHARE': 't,u NOWAIT',
+      'WITH t AS (SELECT 1) SELECT 1 FROM t, s.t x, u FOR UPDATE': 't,u',
+      'SELECT 1 FOR UPDATE': 'PASS',
+    })) {
+      const plan = analyzeSql(newer, sql)
+      const told =
+        plan.kind === 'LOCK'
+          ? plan.relations.map(({ name }) => name).join() + (plan.isNoWait ? ' NOWAIT' : '')
+          : plan.kind
+      assert.equal(told, expected)
+    }
+  })
+
+  test('what changes no rows passes', () => {
+    const texts =
+      '-- nothing|FETCH c|CLOSE c|SHOW a|SET CONSTRAINTS ALL DEFERRED|LISTEN a|UNLISTEN a|NOTIFY a|LOCK t|DISCARD ALL|DEALLOCATE a|COPY t TO STDOUT|DECLARE c CURSOR FOR TABLE t'
+    for (const sql of texts.split('|'))
+      assert.deepEqual(analyzeSql(newer, sql), { kind: 'PASS', calls: [] })
+  })
+
+  test('locks and changes are refused wherever they hide', () => {
+    for (const sql of [
+      'SELECT 1 FROM t, (TABLE u) s FOR UPDATE OF s',
+      'SELECT (WITH d AS (DELETE FROM t) SELECT 1)',
+      'COPY (SELECT (TABLE t FOR UPDATE)) TO STDOUT',
+      'COPY (DELETE FROM t RETURNING a) TO STDOUT',
+      "COPY t TO '/file'",
+      'INSERT INTO t VALUES ((TABLE t FOR UPDATE))',
+      ...['', 'FROM u', 'FROM s.t', 'FROM t, u', 'FROM f()'].map(
+        (from) => `DELETE FROM t WHERE (SELECT a ${from} FOR UPDATE)`,
+      ),
+    ]) {
+      assert.throws(() => analyzeSql(newer, sql), { code: 'SETTEE_TX_UNSUPPORTED_SQL' }, sql)
+    }
+  })
+
+  test('the rows before and after get other names only where theirs are taken', () => {
+    const isRenamed = (sql: string): boolean =>
+      JSON.stringify(planOf(newer, sql)).includes('OLD AS \\"settee:old')
+    for (const sql of [
+      'UPDATE old SET a = 1',
+      'UPDATE t new SET a = 1',
+      'WITH old AS (SELECT) UPDATE t SET a = 1',
+    ])
+      assert.ok(isRenamed(sql), sql)
+    for (const sql of [
+      'DELETE FROM old',
+      'UPDATE t SET old = 1',
+      'UPDATE old SET a = 1 RETURNING WITH (OLD AS o) 1',
+    ])
+      assert.ok(!isRenamed(sql), sql)
+  })
+
+  test('before PostgreSQL 18 the functions of a condition are known to run twice', () => {
+    const calls = [
+      { schema: 's', name: 'g', isRepeated: true },
+      { name: 'f', isRepeated: false },
+    ]
+    assert.partialDeepStrictEqual(planOf(older, 'UPDATE t SET a = f() WHERE s.g()'), { calls })
+  })
 })

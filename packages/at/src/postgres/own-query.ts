@@ -3,6 +3,7 @@
  * brings it the server's answer. It keeps texts as they come, and nothing that an application's
  * query needs is made for it.
  */
+import { memoize } from '../memoize.ts'
 import type { PgField, PgResult } from './pg-driver.ts'
 import {
   ownTypes,
@@ -29,14 +30,8 @@ export type OwnQueryClass = new (
   reject: (error: unknown) => void,
 ) => PlainQuery
 
-const classes = new WeakMap<PlainQueryClass, OwnQueryClass>()
-
 /** The class of our own statements beside that of the driver's queries. */
-export function ownQueryClassOf(Query: PlainQueryClass): OwnQueryClass {
-  let OwnQuery = classes.get(Query)
-  if (OwnQuery === undefined) classes.set(Query, (OwnQuery = createOwnQueryClass(Query)))
-  return OwnQuery
-}
+export const ownQueryClassOf: typeof createOwnQueryClass = memoize(createOwnQueryClass)
 
 function createOwnQueryClass(Query: PlainQueryClass): OwnQueryClass {
   // The driver's methods, by which a query is sent, without its constructor.

@@ -20,7 +20,7 @@ export interface ReadConnection {
 export function openReadConnection(writer: DatabaseSync): ReadConnection | undefined {
   const location = writer.location()
   const journalMode = writer.prepare('PRAGMA main.journal_mode').get()!['journal_mode']
-  if (location === null || location === '' || journalMode !== 'wal') return undefined
+  if (location === null || journalMode !== 'wal') return undefined
   const database = new DatabaseSync(location, { readOnly: true, timeout: 100 })
   // Lives as long as the writer's statement, which is compiled anew after changes of the schema.
   const compiled = new WeakMap<CompiledStatement, CompiledStatement | 'unportable'>()

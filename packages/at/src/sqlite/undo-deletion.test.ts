@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { openTestDatabase } from './test-database.ts'
+import { createManualClock } from '@settee/kit'
+import { BranchStatus } from '@settee/tx/resource'
+import { createUndoLogTable } from './undo-log-table.ts'
+import { openTestDatabase, undoRowCount } from './test-database.ts'
 
 const schema = `CREATE TABLE IF NOT EXISTS tag (name TEXT PRIMARY KEY NOT NULL)`
 
@@ -17,4 +20,35 @@ test('a commit whose undo log cannot be deleted fails, and works when asked agai
   database.exec('DROP TRIGGER broken')
   await resource.commitBranch(xid, id)
   assert.deepEqual(database.prepare('SELECT * FROM undo_log').all(), [])
+})
+
+test('old defence rows go however many they are, and old logs are told with their age', async (t) => {
+  const clock = createManualClock(2 * 86_400_000)
+  const { database, resource } = openTestDatabase(t, schema, { clock })
+  const table = createUndoLogTable(database)
+  for (let branchId = 0; branchId < 1001; branchId++)
+    table.insertDefence({ xid: 'old', branchId }, 0)
+  table.insertDefence({ xid: 'young', branchId: 1 }, clock.now() - 1000)
+  for (const branchId of [1, 3]) table.insert({ xid: 'x', branchId }, '{}', clock.now() - branchId)
+  await resource.deleteUndoLogs!(1)
+  assert.equal(undoRowCount(database), 3)
+  assert.deepEqual(await resource.findUndoLogs!(2, 10), [{ xid: 'x', branchId: 3, ageMs: 3 }])
+})
+
+test('a log tells its rows; one that cannot be read goes only when a person gives it up', async (t) => {
+  const { database, coordinator, pool, resource } = openTestDatabase(t, schema)
+  const xid = coordinator.begin()
+  await coordinator.within(xid, () => pool.query(`INSERT INTO tag VALUES ('a')`))
+  database.exec('UPDATE undo_log SET branch_id = 1')
+  const { rows } = await resource.describeBranch!(xid, 1)
+  assert.deepEqual(rows, [{ tableName: 'tag', sqlType: 'INSERT', after: { name: 'a' } }])
+  database.exec("UPDATE undo_log SET rollback_info = '['")
+  assert.equal(
+    await resource.rollbackBranch(xid, 1, 'before'),
+    BranchStatus.PhaseTwo_RollbackFailed_Unretryable,
+  )
+  assert.equal(await resource.rollbackBranch(xid, 1, 'now'), BranchStatus.PhaseTwo_Rollbacked)
+  assert.deepEqual((await resource.describeBranch!(xid, 1)).rows, [])
+  await pool.end()
+  await assert.rejects(resource.commitBranch(xid, 1), { code: 'SETTEE_TX_POOL_CLOSED' })
 })

@@ -47,7 +47,6 @@ export function timestampText(
 
 /** Base64 as lower-case hexadecimal. */
 export function bytesText(base64: string): string | undefined {
-  if (!/^[A-Za-z\d+/]*={0,2}$/.test(base64)) return undefined
   const bytes = Buffer.from(base64, 'base64')
   return bytes.toString('base64') === base64 ? bytes.toString('hex') : undefined
 }

@@ -3,7 +3,7 @@
  * with the keys of its rows in it.
  */
 export function restoreText(error: unknown, ran: string, given: string): void {
-  if (!(error instanceof Error) || ran === given) return
+  if (!(error instanceof Error)) return
   const texts = error as unknown as Record<string, unknown>
   for (const name of ['message', 'stack', 'sql']) {
     const text = texts[name]

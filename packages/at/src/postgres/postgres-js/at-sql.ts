@@ -10,7 +10,7 @@ import { retryOnConflict } from '../../global-lock.ts'
 import { refuse } from '../../refuse.ts'
 import { passingOf } from '../at-client.ts'
 import type { AtEnvironment } from '../environment.ts'
-import type { PgPool, PgResult } from '../pg-driver.ts'
+import type { Connection, PgResult } from '../pg-driver.ts'
 import { isTransactionPlan } from '../plan.ts'
 import { answerQuery } from './answer.ts'
 import { JsConnection, type Work } from './connection.ts'
@@ -25,7 +25,7 @@ import { watchQuery } from './watch-query.ts'
  * Puts AT mode on the function; `pool` has its connections for statements of our own.
  * @throws SETTEE_TX_BAD_OPTION when it has it already.
  */
-export function interceptSql(environment: AtEnvironment, pool: PgPool, sql: JsRoot): void {
+export function interceptSql(environment: AtEnvironment, pool: Connection, sql: JsRoot): void {
   if (isGoverned(sql)) {
     throw txError('SETTEE_TX_BAD_OPTION', 'the function is under global transactions already')
   }
@@ -104,7 +104,7 @@ function callOutside(method: Work, self: unknown, args: never[]): unknown {
 
 interface Root {
   readonly environment: AtEnvironment
-  readonly pool: PgPool
+  readonly pool: Connection
   readonly sql: JsRoot
   readonly withLease: <Result>(
     work: (connection: JsConnection) => Promise<Result>,

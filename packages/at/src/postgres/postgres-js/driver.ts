@@ -3,10 +3,10 @@
  * in the form of `pg`, which the rest of AT mode speaks.
  */
 import type { Socket } from 'node:net'
-import { rawText, type PgClient, type PgField, type PgPool } from '../pg-driver.ts'
+import { type PgClient, type PgField, type PgPool } from '../pg-driver.ts'
 import type { PgQuery, PgResult } from '../pg-driver.ts'
 import { ownTypes } from '../pg-internals.ts'
-import { leaseConnection, sendOwn, type Lease } from './lease.ts'
+import { sendOwn, type Lease } from './lease.ts'
 import { keepFromTransforms, type PlainColumns } from './transforms.ts'
 import { inDriver } from '../../watch.ts'
 
@@ -140,15 +140,11 @@ export interface JsAnswer extends PgResult {
   readonly Result: new () => JsResult
 }
 
-/** The root as a pool of connections, for statements of our own. */
-export function asPool(sql: JsRoot): PgPool {
+/** The root as any of its connections, for statements of our own. */
+export function asPool(sql: JsRoot): Omit<PgPool, 'connect'> {
   const { host, port, database } = sql.options
   return {
     options: { host: host[0], port: port[0], database },
-    async connect() {
-      const lease = await leaseConnection(sql)
-      return { ...asClient(sql, lease), release: () => lease.release() }
-    },
     query: (query) => runOwn(sql, sql, query),
   }
 }
@@ -209,7 +205,7 @@ function convert(query: PgQuery, result: JsResult, plain: PlainColumns): JsAnswe
     const cells = row.map((cell, i) =>
       cell === null ? null : parsers[i]!(Buffer.from(cell).toString()),
     )
-    if (query.rowMode === 'array' || types === rawText) return cells
+    if (query.rowMode === 'array') return cells
     return Object.fromEntries(fields.map(({ name }, i) => [name, cells[i]]))
   })
   const { command, count, state, statement } = result

@@ -19,7 +19,7 @@ before(async () => {
   server = await startTestPostgres()
   fixture = await createFixture(
     server,
-    'CREATE TABLE t (id int PRIMARY KEY, my_value int, ip inet)',
+    'CREATE TABLE t (id int PRIMARY KEY, my_value int, ip inet UNIQUE INITIALLY DEFERRED)',
   )
 })
 after(() => server.stop())
@@ -29,7 +29,7 @@ beforeEach(async () => {
 })
 
 function open(context: TestContext, options: postgres.Options<{}> = {}): postgres.Sql {
-  const sql = postgres({ ...(fixture.address as object), max: 1, ...options })
+  const sql = postgres({ ...(fixture.address as object), max: 1, onnotice: () => {}, ...options })
   context.after(() => sql.end({ timeout: 0 }))
   return sql
 }
@@ -56,6 +56,18 @@ type Use = [name: string, use: (sql: postgres.Sql) => Promise<unknown>, postgres
 
 const uses: readonly Use[] = [
   ['no transform', changeAndRead],
+  [
+    'a fragment',
+    (sql) => sql`DELETE FROM t ${sql`WHERE id IN ${sql([1, 2])} AND ${true}`}`.then(tell),
+  ],
+  [
+    'an error at COMMIT',
+    (sql) =>
+      sql`UPDATE t SET ip = ${'::1'} WHERE id = ${'2'}`.catch((error: postgres.PostgresError) => [
+        error.code,
+        error.parameters,
+      ]),
+  ],
   ['names of columns in camel case', changeAndRead, { transform: postgres.camel }],
   [
     'names of columns in capitals',

@@ -1,0 +1,179 @@
+/** What AT mode does on connections of its own, and what it asks the server. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { randomBytes } from 'node:crypto'
+import { createManualClock, systemRandom } from '@settee/kit'
+import { until } from '../postgres/test-fixture.ts'
+import { undoContext } from '../undo/undo-context.ts'
+import { readCascades } from './cascades.ts'
+import type { MysqlSession, OwnSession } from './driver/session.ts'
+import { useShop } from './driver/test-shop.ts'
+import { createOwnConnections, type OwnConnections } from './own-connections.ts'
+import { runTogether } from './own-trip.ts'
+import { createRoutineCache } from './routines.ts'
+import { withSession } from './undo-dialect.ts'
+import { createUndoTable, mysqlUndoLogDdl } from './undo-table.ts'
+
+const shop = useShop()
+const clock = createManualClock()
+
+function openOwn(driver: 'mysqlPool' | 'mariadbPool' = 'mysqlPool'): OwnConnections {
+  const { source } = shop.intercept(shop[driver]())
+  const own = createOwnConnections(source, 2500, {
+    clock,
+    firstAnswerMs: 1e9,
+    furtherAnswerMs: 1e9,
+  })
+  shop.atEnd(() => own.close())
+  return own
+}
+
+/** A session that notes its trips. */
+async function openSession(): Promise<{ session: OwnSession; trips: string[] }> {
+  const lent = await openOwn().connect()
+  shop.atEnd(() => lent.release())
+  const trips: string[] = []
+  const run: OwnSession['run'] = (sql, values) => {
+    trips.push(sql)
+    return lent.run(sql, values)
+  }
+  return { session: { ...lent, run }, trips }
+}
+
+const idOf = async (session: MysqlSession): Promise<string> =>
+  String((await session.run('SELECT CONNECTION_ID()')).rows)
+const heldSockets = (): number =>
+  process.getActiveResourcesInfo().filter((name) => name === 'TCPSocketWrap').length
+
+for (const driver of ['mysqlPool', 'mariadbPool'] as const) {
+  test(`beside a ${driver}, four connections are open at most, and one stays`, async () => {
+    const own = openOwn(driver)
+    await withSession(own, idOf)
+    const four = await Promise.all([own.connect(), own.connect(), own.connect(), own.connect()])
+    const [id, fifth] = [await idOf(four[0]), own.connect()]
+    four[0].release()
+    assert.equal(await idOf(await fifth), id)
+    const held = heldSockets()
+    ;(await fifth).release()
+    assert.equal(heldSockets(), held - 1)
+    const again = own.connect()
+    assert.equal(heldSockets(), held)
+    for (const one of four.slice(1)) one.release()
+    await until(() => four[2].isClosed && four[3].isClosed)
+    assert.equal(four[1].isClosed, false)
+    own.close()
+    ;(await again).release()
+    await until(() => four.every(({ isClosed }) => isClosed))
+  })
+
+  test(`beside a ${driver}, a connection is used until it fails or is lost`, async () => {
+    const own = openOwn(driver)
+    const id = await withSession(own, idOf)
+    assert.equal(await withSession(own, idOf), id)
+    await assert.rejects(withSession(own, (session) => session.run('SELECT nothing')))
+    const next = await own.connect()
+    assert.notEqual(await idOf(next), id)
+    next.release()
+    next.destroy()
+    await until(() => next.isClosed)
+    const sql =
+      "SELECT @@innodb_lock_wait_timeout, @@time_zone, @@sql_mode LIKE '%STRICT%', BINARY NULL"
+    const { rows } = await withSession(own, (session) => session.run(sql))
+    assert.deepEqual(rows, [['3', '+00:00', '1', null]])
+  })
+}
+
+test('statements travel together, or one by one with the same answers', async () => {
+  const { session, trips } = await openSession()
+  const statements = [{ sql: 'SELECT ?', values: [1] }, { sql: 'DO 0' }, { sql: 'SELECT 2' }]
+  assert.deepEqual((await runTogether(session, [{ sql: 'DO 0' }])).rows, [])
+  assert.deepEqual(trips, ['DO 0'])
+  for (const [limit, tripCount] of [
+    ['DEFAULT', 1],
+    ['0', 3],
+  ] as const) {
+    await session.run(`SET sql_select_limit = ${limit}`)
+    trips.length = 0
+    assert.deepEqual((await runTogether(session, statements)).answers, [[['1']], [['2']]])
+    assert.equal(trips.length, tripCount)
+  }
+})
+
+test('functions are asked about once, until their time is over or they are too many', async () => {
+  const { session, trips } = await openSession()
+  await shop.root.query('CREATE FUNCTION Pay() RETURNS INT MODIFIES SQL DATA RETURN 1')
+  const cache = createRoutineCache({ ttlMs: 100, maxNames: 3, clock })
+  const check = (...names: string[]): Promise<void> =>
+    cache.check(
+      session,
+      names.map((name) => ({ schema: undefined, name })),
+    )
+  await check('row_count')
+  await assert.rejects(check('abs', 'pay'), /function shop.Pay /)
+  await cache.check(session, [{ schema: 'other', name: 'pay' }])
+  clock.advance(99)
+  await check('abs')
+  assert.equal(trips.length, 1)
+  clock.advance(1)
+  await check('abs')
+  await check('sin', 'cos')
+  await check('abs')
+  assert.equal(trips.length, 4)
+
+  // Another statement forgets all while this one waits for the server.
+  await assert.rejects(check('pay'), /function shop.Pay /)
+  const waiting = assert.rejects(check('pay', 'tan'), /function shop.Pay /)
+  clock.advance(100)
+  await Promise.all([waiting, check('abs')])
+})
+
+test('foreign keys that change rows are known, each by itself and from any database', async () => {
+  const { session } = await openSession()
+  await shop.root.query(
+    'CREATE TABLE p (a INT PRIMARY KEY, b INT, UNIQUE (a, b), FOREIGN KEY (b) REFERENCES p (a) ON DELETE CASCADE)',
+  )
+  await shop.root.query('CREATE DATABASE far')
+  await shop.root.query(`CREATE TABLE far.p (x INT, y INT, FOREIGN KEY (x) REFERENCES shop.p (a),
+    FOREIGN KEY (x, y) REFERENCES shop.p (a, b) ON UPDATE CASCADE,
+    FOREIGN KEY (y) REFERENCES shop.p (a) ON DELETE SET NULL)`)
+  const far = { table: '`far`.`p`', columns: ['a'], isSelf: false, onDelete: true, onUpdate: false }
+  assert.deepEqual(await readCascades(session, 'shop', 'p'), [
+    { ...far, foreignColumns: ['x', 'y'], columns: ['a', 'b'], onDelete: false, onUpdate: true },
+    { ...far, foreignColumns: ['y'] },
+    { ...far, table: '`shop`.`p`', foreignColumns: ['b'], isSelf: true },
+  ])
+})
+
+test('a log of many packets is joined again, and refused when a part is missing', async () => {
+  await shop.root.query(mysqlUndoLogDdl())
+  await shop.root.query('SET GLOBAL max_allowed_packet = 16384')
+  const { session } = await openSession()
+  await shop.root.query('SET GLOBAL max_allowed_packet = DEFAULT')
+  const table = createUndoTable({
+    name: 'shop.undo_log',
+    database: undefined,
+    random: systemRandom,
+  })
+  const branch = { xid: 'x', branchId: 2 ** 40 }
+  const read = async () => (await table.select(session, branch))!.readLog()
+  for (const [size, context] of [
+    [100, /NONE$/],
+    [15_000, /subId=\d+,\d+$/],
+    [200_000, /subIds=/],
+  ] as const) {
+    await table.delete(session, [branch])
+    const log = { context: undoContext, bytes: randomBytes(size) }
+    for (const { sql, values } of await table.insertOf(session, branch, log))
+      await session.run(sql, values)
+    assert.deepEqual((await read()).bytes, log.bytes)
+    assert.match((await read()).context, context)
+  }
+  for (const [ids, reason] of [
+    ['0-0', /part 0 is missing/],
+    ['2-1', /names 0 parts/],
+    ['0-100000', /names 100001 parts/],
+  ] as const) {
+    await session.run('UPDATE undo_log SET context = ?', [`${undoContext}&subIds=${ids}`])
+    await assert.rejects(read(), reason)
+  }
+})

@@ -1,0 +1,228 @@
+/** What AT mode does on connections of its own, and what it asks the server. */
+import assert from 'node:assert/strict'
+import { after, before, test } from 'node:test'
+import { once } from 'node:events'
+import pg from 'pg'
+import postgres from 'postgres'
+import { createManualClock } from '@settee/kit'
+import { txError } from '@settee/tx/resource'
+import { limitPool } from './limited-pool.ts'
+import { inOwnTransaction } from './own-transaction.ts'
+import {
+  quoteIdentifier,
+  sqlState,
+  withConnection,
+  type Connection,
+  type PgPool,
+} from './pg-driver.ts'
+import { createPlanner } from './planner.ts'
+import { besidePool } from './pool-beside.ts'
+import type { JsRoot } from './postgres-js/driver.ts'
+import { openSqlBeside } from './postgres-js/sql-beside.ts'
+import { createSpareConnection, type PgSingle } from './spare-connection.ts'
+import { createTableCache } from './table-meta.ts'
+import { createFixture, until, type Fixture } from './test-fixture.ts'
+import { startTestPostgres, type TestPostgres } from './test-postgres.ts'
+import { createUndoTable, postgresUndoLogDdl } from './undo-table.ts'
+import { createFunctionCache } from './volatile-functions.ts'
+
+const schema = `CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE b (LIKE a INCLUDING ALL);
+CREATE TABLE c (LIKE a INCLUDING ALL); CREATE FUNCTION pay() RETURNS int RETURN 1`
+const clock = createManualClock()
+const limit = { clock, firstAnswerMs: 1e9, furtherAnswerMs: 1e9 }
+
+let server: TestPostgres
+let fixture: Fixture
+before(async () => {
+  server = await startTestPostgres()
+  fixture = await createFixture(server, schema)
+})
+after(() => server.stop())
+
+const openPool = (options: pg.PoolConfig): pg.Pool =>
+  server.openPool(fixture.address.database!, options)
+const heldSockets = (): number =>
+  process.getActiveResourcesInfo().filter((name) => name === 'TCPSocketWrap').length
+const pidOf = async (one: Connection): Promise<number> =>
+  Number((await one.query({ text: 'SELECT pg_backend_pid() AS pid' })).rows[0].pid)
+const ended = (pid: number): Promise<void> =>
+  until(
+    async () =>
+      (await fixture.plain.query(`SELECT FROM pg_stat_activity WHERE pid = ${pid}`)).rowCount === 0,
+  )
+
+/** How often `work` asks the server. */
+async function tripsOf(work: (client: Connection) => unknown): Promise<number> {
+  let count = 0
+  const query: PgPool['query'] = (one) => {
+    count++
+    return (fixture.plain as PgPool).query(one)
+  }
+  await work({ query })
+  return count
+}
+
+const singles: Readonly<Record<string, () => PgSingle>> = {
+  pg: () => new pg.Client(fixture.address) as unknown as PgSingle,
+  postgres: () => openSqlBeside(postgres(fixture.address as {}) as unknown as JsRoot, limit),
+}
+
+for (const [name, open] of Object.entries(singles)) {
+  test(`a spare connection of ${name} is used in turn, and replaced when it is broken or lost`, async () => {
+    const spare = createSpareConnection(open, {})
+    await spare.end()
+    const first = await spare.connect()
+    const waiting = spare.connect()
+    const pid = await pidOf(first)
+    assert.equal(await Promise.race([waiting, Promise.resolve('waits')]), 'waits')
+    const held = heldSockets()
+    first.release()
+    assert.equal(heldSockets(), held - 1)
+    const second = await waiting
+    assert.deepEqual([heldSockets(), await pidOf(second)], [held, pid])
+    second.release(true)
+    const pool = limitPool(spare, limit)
+    const next = await pidOf(pool)
+    await ended(pid)
+    assert.equal(await pidOf(pool), next)
+    await fixture.plain.query(`SELECT pg_terminate_backend(${next}, 60000)`)
+    await ended(next)
+    const last = pidOf(pool)
+    // What nobody uses keeps no process alive, so that the test has to.
+    await Promise.all([spare.end(), last.then(ended)])
+  })
+}
+
+test('a spare connection of postgres leaves alone the one that listens, and tries each host', async () => {
+  const { host, port } = fixture.address
+  const sql = postgres({ ...fixture.address, host: [host, host], port: [1, port] } as {})
+  const { state } = await sql.listen('news', () => {})
+  const single = openSqlBeside(sql as unknown as JsRoot, limit)
+  await single.connect()
+  const pid = await pidOf(single)
+  await Promise.all([single.end(), sql.end()])
+  assert.notEqual(pid, state.pid)
+  await ended(state.pid)
+})
+
+test('a connection that cannot be opened says why, each time anew', async () => {
+  const own = txError('SETTEE_TX_BAD_OPTION', 'no address')
+  const errors = [own, new Error('no route')]
+  const open = (): never => {
+    throw errors.shift()!
+  }
+  const pool = limitPool(createSpareConnection(open, {}), limit)
+  await assert.rejects(pool.connect(), own)
+  await assert.rejects(pool.connect(), /no connection to the database: no route/)
+})
+
+test('phase two takes a free connection of the pool, or else one that is set up like it', async () => {
+  const pool = openPool({ max: 1 })
+  const beside = besidePool(pool, 60_000)
+  await beside.end()
+  const limited = limitPool(beside, limit)
+  assert.equal(await pidOf(pool), await pidOf(limited))
+  const taken = await pool.connect()
+  const [client, [told]] = await Promise.all([beside.connect(), once(pool, 'connect')])
+  assert.equal(told, client)
+  const [pid, held] = [await pidOf(client), heldSockets()]
+  client.release()
+  assert.equal(heldSockets(), held - 1)
+  await Promise.all([once(told, 'error'), taken.query(`SELECT pg_terminate_backend(${pid})`)])
+  await pidOf(limited)
+  await beside.end()
+  await assert.rejects(beside.connect(), /after calling end/)
+  taken.release()
+})
+
+test('a connection goes back as it came, whatever was left open on it', async () => {
+  const pool = openPool({ max: 1 })
+  const pid = await pidOf(pool)
+  for (const text of ['BEGIN', 'BEGIN; SELECT 1 / 0']) {
+    await withConnection(pool, (client) => client.query({ text })).catch(() => {})
+    const client = await pool.connect()
+    assert.deepEqual([await pidOf(client), client.listenerCount('error')], [pid, 0])
+    await assert.rejects(client.query('SAVEPOINT a'), { code: '25P01' })
+    client.release()
+  }
+})
+
+test('phase two waits for the disk and minds foreign keys, and tries again for a right only', async () => {
+  const pool = openPool({
+    max: 1,
+    options: '-c synchronous_commit=off -c session_replication_role=replica',
+  })
+  const text =
+    "SELECT current_setting('synchronous_commit') || ' ' || current_setting('session_replication_role') AS said"
+  const { rows } = await inOwnTransaction(pool, 1000, (client) => client.query({ text }))
+  assert.deepEqual(rows, [{ said: 'on origin' }])
+  let attempts = 0
+  await assert.rejects(
+    inOwnTransaction(pool, 1000, (client) => client.query({ text: `SELECT ${++attempts} / 0` })),
+  )
+  assert.equal(attempts, 1)
+})
+
+test('plans are kept as far as their bytes allow, and the version is asked for once', async () => {
+  const planOf = createPlanner(500_000)
+  const long = `SELECT '${'x'.repeat(125_000)}'`
+  assert.equal(await tripsOf((client) => planOf(client, long)), 1)
+  assert.equal(await tripsOf((client) => planOf(client, 'SELECT 1')), 0)
+  const { plain } = fixture
+  assert.equal(await planOf(plain, 'SELECT 1'), await planOf(plain, 'SELECT 1'))
+  assert.notEqual(await planOf(plain, long), await planOf(plain, long))
+})
+
+test('tables and functions are asked about once, until their time is over or they are too many', async () => {
+  const undoTable = createUndoTable('undo_log')
+  await undoTable.find(fixture.plain)
+  const tables = createTableCache({ ttlMs: 100, maxTables: 2, undoLogTable: '', undoTable, clock })
+  const functions = createFunctionCache({ ttlMs: 100, maxNames: 3, clock })
+  for (const ask of [
+    (client: Connection, name: string) => tables.byName(client, name),
+    (client: Connection, name: string) =>
+      functions.check(client, [{ schema: undefined, name, isRepeated: false }]),
+  ]) {
+    const trips: number[] = []
+    for (const step of ['a', 99, 'a', 1, 'a', 'b', 'a', 'c', 'a']) {
+      if (typeof step === 'number') clock.advance(step)
+      else trips.push(await tripsOf((client) => ask(client, step)))
+    }
+    assert.deepEqual(trips, [1, 0, 1, 1, 0, 1, 1])
+  }
+  await assert.rejects(tables.byOid(fixture.plain, 1), /it was dropped/)
+})
+
+test('a volatile function is refused by its schema, a harmless one where it would run twice', async () => {
+  const functions = createFunctionCache({ ttlMs: 100, maxNames: 9, clock })
+  const check = (name: string, schema?: string, isRepeated = false): Promise<void> =>
+    functions.check(fixture.plain, [{ schema, name, isRepeated }])
+  await check('pay', 'other')
+  await check('random')
+  await assert.rejects(check('pay', 'public'), /what it writes cannot be undone/)
+  await assert.rejects(check('random', undefined, true), /in the condition of an UPDATE/)
+})
+
+test('an undo table may have a schema, and come later', async () => {
+  const { plain } = fixture
+  const table = createUndoTable('app.undo')
+  const defend = (): Promise<void> => table.insertDefence(plain, { xid: 'x', branchId: 1 })
+  await assert.rejects(defend(), /"app.undo" does not exist/)
+  await plain.query(`CREATE SCHEMA app; ${postgresUndoLogDdl('app.undo')}`)
+  await defend()
+  await assert.rejects(defend(), (error) => table.isTaken(error))
+  await assert.rejects(
+    plain.query('INSERT INTO a VALUES (1), (1)'),
+    (error) => !table.isTaken(error),
+  )
+  await plain.query("SELECT 'app.ux_app_undo'::regclass, 'app.ix_app_undo_created'::regclass")
+  assert.equal(await table.deleteOld(plain, -1, 10), 1)
+})
+
+test('only errors of the server have a state, and a name may have quotes', () => {
+  const errors = ['23505', 'ECONNRESET', 23_505].map((code) =>
+    Object.assign(new Error('x'), { code }),
+  )
+  assert.deepEqual([...errors, 'x'].map(sqlState), ['23505', undefined, undefined, undefined])
+  assert.equal(quoteIdentifier('a"b'), '"a""b"')
+})

@@ -1,0 +1,61 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { callWithContext, currentContext } from '@settee/kit'
+import { BranchStatus } from '@settee/tx/resource'
+import { MemoryCoordinator } from './postgres/test-coordinator.ts'
+import { answerLimitOf, branchEnvironmentOf, createAtResource, type UndoRows } from './resource.ts'
+import type { UndoDialect } from './undo-branch.ts'
+import { maxDeletionBatch } from './undo-deletion.ts'
+
+const port = new MemoryCoordinator()
+const environment = branchEnvironmentOf({ port }, 'db', 'sqlite')
+
+function open(dialect: Partial<UndoDialect>, rows: Partial<UndoRows> = {}, events = {}) {
+  return createAtResource(environment, dialect as UndoDialect, rows as UndoRows, events)
+}
+
+test('the defaults are those of the documents', () => {
+  assert.equal(environment.limits.maxUndoLength, 268_435_456)
+  assert.equal(environment.undoNamespace, 'org.apache.seata')
+  assert.partialDeepStrictEqual(answerLimitOf({ port }), {
+    firstAnswerMs: 10_000,
+    furtherAnswerMs: 60_000,
+  })
+})
+
+test('a rollback tries three times where a late phase one gets in its way, else once', async () => {
+  for (const [isTaken, last] of [
+    [true, /3/],
+    [false, /1/],
+  ] as const) {
+    let count = 0
+    const resource = open({
+      inTransaction: () => Promise.reject(new Error(`attempt ${++count}`)),
+      isTaken: () => isTaken && count < 9,
+    })
+    await assert.rejects(resource.rollbackBranch('x', 1), last)
+    await resource.close()
+  }
+})
+
+test('old rows go in batches until one is not full, in no transaction', async () => {
+  const found = [maxDeletionBatch, maxDeletionBatch, 1, 0]
+  const deleteOld = async (): Promise<number> => {
+    assert.deepEqual(currentContext(), {})
+    return found.shift()!
+  }
+  await callWithContext({ xid: 'x' }, () => open({}, { deleteOld }).deleteUndoLogs!(7))
+  assert.deepEqual(found, [0])
+})
+
+test('its connections end behind the deletions that are under way', async () => {
+  const events: string[] = []
+  const remove = async (): Promise<void> => {
+    await new Promise(setImmediate)
+    events.push('deleted')
+  }
+  const resource = open({}, { delete: remove }, { end: () => void events.push('ended') })
+  const [status] = await Promise.all([resource.commitBranch('x', 1), resource.close()])
+  assert.equal(status, BranchStatus.PhaseTwo_Committed)
+  assert.deepEqual(events, ['deleted', 'ended'])
+})

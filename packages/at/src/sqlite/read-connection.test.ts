@@ -1,0 +1,25 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { DatabaseSync } from 'node:sqlite'
+import { openReadConnection } from './read-connection.ts'
+import { createStatementCache } from './statement-cache.ts'
+import { temporaryFile } from './test-database.ts'
+
+test('a file in WAL mode has a second connection, for what that can read by itself', (t) => {
+  using writer = new DatabaseSync(temporaryFile(t))
+  assert.equal(openReadConnection(writer), undefined)
+  writer.exec('PRAGMA journal_mode = WAL; CREATE TABLE t (id)')
+  writer.function('own', () => 1)
+  const reader = openReadConnection(writer)!
+  const cache = createStatementCache(writer, 10)
+  const read = (sql: string): unknown => reader.run(cache.compile(sql, false), [])?.rows
+  assert.deepEqual(['SELECT 1 AS a', 'SELECT own()', 'SELECT changes()'].map(read), [
+    [{ a: 1 }],
+    undefined,
+    undefined,
+  ])
+  assert.throws(() => read('DELETE FROM t'), /readonly/)
+  reader.close()
+  reader.close()
+  assert.throws(() => read('SELECT 1 AS a'), { code: 'ERR_INVALID_STATE' })
+})

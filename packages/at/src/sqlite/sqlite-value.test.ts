@@ -1,0 +1,25 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import {
+  fromApplication,
+  fromUndoValue,
+  isSameValue,
+  jdbcTypeOf,
+  toLockText,
+  toUndoValue,
+} from './sqlite-value.ts'
+
+test('each kind of value has its type and lock, comes back from the log, and equals no other', () => {
+  const values = [undefined, true, false, -0, 1.5, '1', Buffer.of(1), Buffer.of(2)].map(
+    fromApplication,
+  )
+  assert.deepEqual(values.map(jdbcTypeOf), [0, -5, -5, 8, 8, 12, 2004, 2004])
+  assert.deepEqual(values.map(toLockText), ['null', '1', '0', '-0', '1.5', '1', '01', '02'])
+  for (const value of values) {
+    assert.deepEqual(
+      values.filter((one) => isSameValue(one, fromUndoValue(toUndoValue(value)))),
+      [value],
+    )
+  }
+  assert.equal(fromUndoValue({ javaType: 'java.lang.Integer', text: '1' }), 1n)
+})
