@@ -71,3 +71,18 @@ test('a deletion that fails is told to those who wait, and the next ones go on',
   await second
   await closed
 })
+
+test('after a time without work the next deletion starts at once, and closing leaves no timer', async () => {
+  const clock = createManualClock()
+  let count = 0
+  const deletion = createUndoDeletion(clock, async () => void count++)
+  for (const number of [1, 2]) {
+    clock.advance(1000)
+    await settle()
+    void deletion.add(branch(number))
+    await settle()
+    assert.equal(count, number)
+  }
+  await deletion.close()
+  assert.equal(clock.pendingCount, 0)
+})

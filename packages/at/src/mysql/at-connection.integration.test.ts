@@ -149,3 +149,46 @@ test('a reset of the session is noticed', async () => {
   await inside(change)
   assert.equal(fixture.coordinator.registrations.length, 1)
 })
+
+test('a change asks the server little, and less when its transaction has seen the table', async () => {
+  const counts = async (): Promise<number[]> => {
+    const sql = "SHOW STATUS WHERE Variable_name IN ('Com_select', 'Com_show_create_table')"
+    return ((await inside(sql)) as { Value: string }[]).map(({ Value }) => Number(Value))
+  }
+  const asked = async (...texts: string[]): Promise<number[]> => {
+    const earlier = await counts()
+    await inside(...texts)
+    return (await counts()).map((count, i) => count - earlier[i]!)
+  }
+  await inside(change)
+  // The images, the triggers, and for a row that goes the foreign keys.
+  assert.deepEqual(await asked(change), [3, 1])
+  assert.deepEqual(await asked('DELETE FROM t WHERE id = 2'), [3, 1])
+  assert.deepEqual(
+    await asked('BEGIN', change, change, 'INSERT INTO t VALUES (2, 2)', 'COMMIT'),
+    [6, 1],
+  )
+})
+
+test('what came behind a released savepoint stays locked, what was taken back does not', async () => {
+  await inside(
+    'BEGIN',
+    'SAVEPOINT a',
+    change,
+    'RELEASE SAVEPOINT a',
+    'SAVEPOINT b',
+    'DELETE FROM t',
+    'ROLLBACK TO b',
+    'COMMIT',
+  )
+  assert.equal(fixture.coordinator.registrations[0]!.lockKeys, 't:1')
+})
+
+test('a rollback that meets a rule leaves all rows as they are, for a person', async () => {
+  const { coordinator, dirty, plain } = fixture
+  await inside('BEGIN', 'DELETE FROM t', 'INSERT INTO t VALUES (3, 3)', 'COMMIT')
+  await plain.query('ALTER TABLE t ADD CHECK (v > 1)')
+  await coordinator.rollback(xid)
+  assert.match(dirty[0]!.error.message, /the DELETE of t cannot be undone: CONSTRAINT/)
+  assert.deepEqual(await values(), [3])
+})

@@ -20,12 +20,16 @@ CREATE TABLE pair (id INT PRIMARY KEY, a INT, b INT, c INT UNIQUE, UNIQUE (a, b)
 CREATE TABLE follower (id INT PRIMARY KEY, a INT, b INT,
   FOREIGN KEY (a, b) REFERENCES pair (a, b) ON UPDATE CASCADE);
 CREATE TABLE odd (id INT PRIMARY KEY, kind ENUM('', 'a'));
+CREATE SEQUENCE counter; CREATE TABLE big (id INT PRIMARY KEY, body LONGTEXT);
+INSERT INTO big VALUES (1, REPEAT('x', 8 * 1024 * 1024 - 1000));
+CREATE TABLE coded (id INT PRIMARY KEY DEFAULT 5, hidden INT INVISIBLE, a INT, b INT AS (a + 1) STORED UNIQUE);
+CREATE TABLE stamp (id INT, at TIMESTAMP DEFAULT 0, PRIMARY KEY (id, at));
 CREATE DATABASE far; CREATE TABLE far.\`a \`\`b\` (id INT PRIMARY KEY, v INT);
 INSERT INTO t (id, v, code) VALUES (1, 1, 1), (2, 2, 2), (3, 3, 3); INSERT INTO u VALUES (1, 1);
 INSERT INTO word VALUES ('1', 1), ('01', 1); INSERT INTO raw VALUES (X'FF', 1), ('ä', 1);
 INSERT INTO flag VALUES (1, 'a'); INSERT INTO tree VALUES (1, NULL), (2, 1), (3, 2);
 INSERT INTO pair VALUES (1, 1, 1, 1); INSERT IGNORE INTO odd VALUES (1, 'none')`
-const tables = 't, u, line, word, raw, flag, tree, twig, pair, odd, far.`a ``b`'
+const tables = 't, u, line, word, raw, flag, tree, twig, pair, odd, coded, stamp, far.`a ``b`'
 
 let server: TestMariadb
 let fixture: Fixture
@@ -66,6 +70,14 @@ const undone: readonly [sql: string, locks: RegExp, values?: unknown[]][] = [
   ['UPDATE t a JOIN t b ON b.id = a.id + 2 SET a.v = 9, b.v = 8', /^t:1,3$/],
   ['UPDATE t JOIN (SELECT 2 AS n) d ON n = id SET v = 9', /^t:2$/],
   ['UPDATE pair SET c = 2', /^pair:1$/],
+  ['INSERT INTO coded VALUES (DEFAULT, 1, DEFAULT)', /^coded:5$/],
+  ['INSERT INTO coded (a) SELECT RAND()', /^coded:5$/],
+  ['UPDATE t SET v = 9 WHERE FALSE', /^$/],
+  ['DELETE FROM t WHERE FALSE RETURNING id', /^$/],
+  ['DELETE FROM t WHERE id > ? ORDER BY id DESC LIMIT ?', /^t:3$/, [1, '1']],
+  ['SELECT 1 FOR UPDATE', /^$/],
+  ['SELECT id FROM (SELECT 1) d, t ORDER BY id LIMIT ? FOR UPDATE', /^$/, ['1']],
+  ['INSERT INTO stamp (id) VALUES (1)', /^stamp:1_0000-/],
   ['DELETE FROM pair', /^pair:1$/],
   ['DELETE IGNORE FROM t', /^t:2,3$/],
   ['DELETE FROM t WHERE id = 3 RETURNING v', /^t:3$/],
@@ -117,6 +129,10 @@ const refused: readonly [sql: string, reason: RegExp][] = [
   ['UPDATE t SET x.v = 1', /^UPDATE … SET x\.v /],
   ['UPDATE pair SET a = 2', /foreign key of .*`follower`/],
   ['UPDATE pair SET B = 2', /foreign key of .*`follower`/],
+  ['INSERT INTO counter VALUES (1, 1, 9, 1, 1, 0, 0, 0)', /it is a sequence/],
+  ['DELETE FROM big', /too long for a statement that would write it back/],
+  ['REPLACE INTO coded (a) VALUES (1)', /its unique key b is over a part/],
+  ['INSERT INTO word SELECT seq, 1 FROM seq_5_to_8', /^INSERT of more than 3 rows/],
   ['DELETE FROM odd', /column kind has no equal in UTF-8, or cannot be told from another/],
   ['DELETE FROM twig', /^DELETE of twig .*`twig` changes rows/],
   ['REPLACE INTO twig VALUES (1, NULL)', /^REPLACE of twig /],

@@ -12,6 +12,7 @@ import * as mysqlCallbacks from 'mysql2'
 import mysql from 'mysql2/promise'
 import type { Resource } from '@settee/tx/resource'
 import { MemoryCoordinator } from '../postgres/test-coordinator.ts'
+import { emitterBehind } from './driver/mariadb-driver.ts'
 import { insert, useShop } from './driver/test-shop.ts'
 import { createMysqlDriver, type MysqlOptions } from './mysql-resource.ts'
 import { isRefused } from './test-fixture.ts'
@@ -107,6 +108,31 @@ const calls: Readonly<Record<string, (connection: mariadb.Connection) => Promise
   'several statements': (one) => one.query(several),
   'several statements with their columns': (one) => one.query({ sql: several, metaAsArray: true }),
   'a batch of one value': (one) => one.batch('DELETE FROM stock WHERE id = ?', 2),
+  'queries of two rows between changes': (one) =>
+    one.query({ sql: `BEGIN; ${several}; COMMIT`, rowsAsArray: true }),
+  'a batch of lists of one value': (one) => one.batch('DELETE FROM stock WHERE id = ?', [[1], [2]]),
+  'a batch with names': (one) =>
+    one.batch({ sql: 'DELETE FROM stock WHERE id IN (:a, :b)', namedPlaceholders: true }, [
+      { a: 1, b: 2 },
+    ]),
+  'names, lists and marks in strings': async (one) => [
+    await one.query(
+      { sql: 'UPDATE stock SET sku = :sku WHERE id = :id LIMIT 1', namedPlaceholders: true },
+      { id: 1, sku: null },
+    ),
+    await one.query(`DELETE FROM stock WHERE sku <> "\\"?" AND id IN (?) AND id > ? LIMIT 2`, [
+      [2, 3],
+      2,
+    ]),
+    await one.query('SELECT * FROM stock WHERE id > ?', 0),
+  ],
+  'a stream of locked rows': async (one) => {
+    await one.query(removal)
+    const heard: unknown[] = []
+    const stream = one.queryStream('SELECT sku FROM stock FOR UPDATE')
+    stream.on('fields', (fields: unknown[]) => heard.push(fields.length))
+    return [heard, await stream.toArray()]
+  },
   'a batch': (one) => one.batch(insert, rows),
   'a batch of one row': (one) => one.batch(insert, rows[0]),
   'a batch of single values': (one) => one.batch('DELETE FROM stock WHERE id = ?', [1, 2]),
@@ -134,6 +160,102 @@ for (const [name, call] of Object.entries(calls)) {
     assert.equal(print(await undone(() => call(connection))), print(bare))
   })
 }
+
+const callsOfMysql2: readonly [name: string, mysql.QueryOptions, values?: unknown][] = [
+  ['a list', { sql: 'DELETE FROM stock WHERE id IN (?) AND id > ?' }, [[1, 2], 1]],
+  ['a value alone', { sql: 'DELETE FROM stock WHERE sku = ?' }, 'a'],
+  ['a name of a column', { sql: 'UPDATE stock SET ?? = ?' }, ['sku', "it's"]],
+  ['a mark in a string', { sql: "UPDATE stock SET sku = ? WHERE sku <> '?'" }, ['x']],
+  ['a value too many', { sql: 'UPDATE stock SET sku = ?' }, ['x', 'y']],
+  [
+    'undefined and a date',
+    { sql: 'UPDATE stock SET amount = ?, sku = ?' },
+    [undefined, new Date(0)],
+  ],
+  ['nested tables', { sql: `${removal} RETURNING sku`, nestTables: true }],
+]
+
+for (const [name, options, values] of callsOfMysql2) {
+  test(`mysql2 writes as without AT mode: ${name}`, async () => {
+    const connection = await opened(wrap(mysql).createConnection(shop.options))
+    const call = async (): Promise<unknown> => {
+      const [answer] = await connection.query({ ...options }, values as never)
+      const [left] = await shop.root.query('SELECT * FROM stock')
+      return ['affectedRows' in answer ? answer.affectedRows : answer, left]
+    }
+    const bare = await call()
+    await shop.fill()
+    assert.deepEqual(await undone(call), bare)
+  })
+}
+
+test('mysql2 keeps a format of its own, tells what cannot be prepared, and reads no binary log', async () => {
+  const queryFormat = (sql: string): string => sql.replace('?', '2')
+  const connection = await opened(wrap(mysql).createConnection({ ...shop.options, queryFormat }))
+  await undone(async () => {
+    await connection.query('DELETE FROM stock WHERE id = ?', [77])
+    await assert.rejects(connection.execute('DELETE FROM missing'), { code: 'ER_NO_SUCH_TABLE' })
+    const inner = Reflect.get(connection, 'connection') as Record<
+      string,
+      (options: object) => unknown
+    >
+    for (const method of ['createBinlogStream', '_binlogDump']) {
+      assert.throws(() => inner[method]!({}), isRefused(/^reading the binary log/))
+    }
+  })
+})
+
+test('each maker of mysql2 is replaced, and no listener of ours stays on a connection', async () => {
+  const makers =
+    'connect createConnectionPromise createPoolPromise createPoolClusterPromise Pool PoolCluster'
+  const module = mysqlCallbacks.default
+  for (const name of makers.split(' '))
+    assert.notEqual(Reflect.get(wrap(module), name), Reflect.get(module, name))
+  assert.equal(wrap(module).escape, module.escape)
+  const connection = await opened(wrap(module).createConnection(shop.options))
+  const other = await opened(wrap(mariadb).createConnection(shop.options as object))
+  const listeners = (): unknown =>
+    [connection, emitterBehind(other as never)].map((one) => [
+      one.listenerCount('error'),
+      one.listenerCount('settee'),
+    ])
+  const earlier = listeners()
+  await undone(() =>
+    connection
+      .promise()
+      .query(removal)
+      .then(() => other.query(removal)),
+  )
+  assert.deepEqual(listeners(), earlier)
+})
+
+test('what was done to a session outside of global transactions counts inside', async () => {
+  for (const connection of [
+    await opened(wrap(mysql).createConnection(shop.options)),
+    await opened(wrap(mariadb).createConnection(shop.options as object)),
+  ]) {
+    const one = connection as mysql.Connection
+    const remove = (): Promise<unknown> => one.query('DELETE FROM stock LIMIT 1')
+    for (const [method, begin, end] of [
+      ['query', 'BEGIN', 'COMMIT'],
+      ['execute', 'SET autocommit = 0', 'SET autocommit = 1'],
+    ] as const) {
+      await undone(remove)
+      await one[method](begin)
+      await one.query('SELECT * FROM stock')
+      await assert.rejects(coordinator.run(remove), isRefused(/began outside/))
+      await one[method](end)
+    }
+    await undone(remove)
+    await one.query('DO 1 / 0')
+    await coordinator.run(() => one.query('SELECT 1').then(() => one.query('SHOW WARNINGS')))
+    await coordinator.run(() => one.query('SET autocommit = 0').then(remove))
+    await one.reset()
+    await undone(remove)
+    await one.changeUser({ ...shop.options, database: 'mysql' })
+    await assert.rejects(coordinator.run(remove), { code: 'ER_NO_SUCH_TABLE' })
+  }
+})
 
 test('a value that is missing does not become NULL', async () => {
   const connection = await opened(wrap(mariadb).createConnection(shop.options as object))

@@ -70,14 +70,17 @@ function rowOf(
 /** A row's primary key as one string, the same whoever wrote the row down. */
 export function keyOf(table: Table, row: Row): string {
   return JSON.stringify(
-    table.primaryKey.map(({ name, type }) =>
-      canonicalText(type, fieldOf(row, name)?.value ?? null),
-    ),
+    table.primaryKey.map(({ name, type }) => canonicalText(type, valueIn(row, name))),
   )
 }
 
 export function fieldOf(row: Row, name: string): Field | undefined {
   return row.fields.find((field) => field.name === name)
+}
+
+/** Of a column that the image has. */
+export function valueIn(row: Row, name: string): Field['value'] {
+  return fieldOf(row, name)!.value
 }
 
 /** Most values of one IN: MariaDB makes a subquery of more, which would lock all rows. */
@@ -107,13 +110,15 @@ export function keyCondition(table: Table, rows: readonly Row[], alias?: string)
 function isEqual(column: Column, prefix: string, row: Row): string {
   const sql = prefix + quoteName(column.name)
   if (column.type.kind !== 'timestamp') return `${sql} = ${literalOf(column, row)}`
-  const { ms, nanos } = epochMs(fieldOf(row, column.name)?.value?.text ?? '') ?? { ms: 0, nanos: 0 }
+  const { ms, nanos } = epochMs(valueIn(row, column.name)!.text)!
+  // The date of zeros, which the server counts as 0.
+  if (ms < 0) return `UNIX_TIMESTAMP(${sql}) = 0`
   const micros = String(nanos / 1000).padStart(6, '0')
   return `UNIX_TIMESTAMP(${sql}) = ${Math.floor(ms / 1000)}.${micros}`
 }
 
 function literalOf({ name, type }: Column, row: Row): string {
-  return writeLiteral(type, fieldOf(row, name)?.value ?? null)
+  return writeLiteral(type, valueIn(row, name))
 }
 
 const listOf = memoize((columns: readonly Column[]) => imageColumns(columns, 't'))

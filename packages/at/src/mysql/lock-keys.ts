@@ -13,8 +13,8 @@ export function lockTextsOf(
   { primaryKey }: Pick<Table, 'primaryKey'>,
   fields: readonly Field[],
 ): readonly (readonly string[])[] {
-  const values = primaryKey.map(({ name }) => fields.find((field) => field.name === name)?.value)
-  const stored = values.map((value) => javaText(value ?? null))
+  const values = primaryKey.map(({ name }) => fields.find((field) => field.name === name)!.value!)
+  const stored = values.map(javaText)
   const folded = primaryKey.map((column, i) => foldText(column, stored[i]!))
   return folded.every((text, i) => text === stored[i]) ? [stored] : [stored, folded]
 }
@@ -26,9 +26,7 @@ function foldText({ type, isFolded }: Column, text: string): string {
   return trimmed.normalize('NFKD').replaceAll(/\p{M}/gu, '').toUpperCase().toLowerCase()
 }
 
-function javaText(value: UndoValue): string {
-  if (value === null) return ''
-  const { javaType, text } = value
+function javaText({ javaType, text }: NonNullable<UndoValue>): string {
   if (javaType === 'java.time.LocalDateTime') {
     const [day, time = ''] = text.split(' ')
     const [clock = '', fraction = ''] = time.split('.')

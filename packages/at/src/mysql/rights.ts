@@ -2,7 +2,7 @@
  * What a user is not shown. The server lists triggers and tables only to whoever has rights to them,
  * so that what is not listed need not be what is not there.
  */
-import { errnoOf, queryCatalog, textOf } from './catalog.ts'
+import { errnoOf, queryCatalog } from './catalog.ts'
 import type { MysqlSession } from './driver/session.ts'
 
 export interface Sight {
@@ -19,7 +19,7 @@ export async function readSight(
 ): Promise<Sight> {
   let lines: readonly string[]
   try {
-    lines = (await queryCatalog(session, 'SHOW GRANTS', [])).map(([line]) => textOf(line!) ?? '')
+    lines = (await queryCatalog(session, 'SHOW GRANTS', [])).map(([line]) => String(line))
   } catch (error) {
     if (errnoOf(error) === undefined) throw error
     // A server without grant tables shows everything to everybody.

@@ -6,7 +6,7 @@
 import type { Row } from '../undo/undo-log.ts'
 import { isForbidden, quoteName, writeLiteral } from './column-types.ts'
 import type { MysqlSession } from './driver/session.ts'
-import { fieldOf, keyCondition } from './images.ts'
+import { keyCondition, valueIn } from './images.ts'
 import type { Column, Table } from './table-meta.ts'
 import { errnoOf } from './catalog.ts'
 import { looseMode, strictMode } from './undo-settings.ts'
@@ -147,9 +147,9 @@ function* insertsOf(
 }
 
 function literal({ name, type }: Column, row: Row): string {
-  return writeLiteral(type, fieldOf(row, name)?.value ?? null)
+  return writeLiteral(type, valueIn(row, name))
 }
 
 function isLooseRow(columns: readonly Column[], row: Row): boolean {
-  return columns.some(({ name, type }) => isForbidden(type, fieldOf(row, name)?.value ?? null))
+  return columns.some(({ name, type }) => isForbidden(type, valueIn(row, name)))
 }

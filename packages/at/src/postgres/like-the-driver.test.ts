@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { after, before, beforeEach, test } from 'node:test'
 import pg from 'pg'
+import Cursor from 'pg-cursor'
 import { currentContext } from '@settee/kit'
 import { BranchStatus } from '@settee/tx/resource'
 import { createPostgresDriver, createPostgresResource } from './postgres-resource.ts'
@@ -55,6 +56,14 @@ const uses: Readonly<Record<string, readonly unknown[]>> = {
     { name: 'n', text: change },
     { name: 'n' },
     { name: 'n', text: 'DELETE FROM t' },
+  ],
+  'WITH clauses that write': [
+    'WITH c AS (INSERT INTO t VALUES (3), (4)) SELECT 1 WHERE false',
+    'WITH RECURSIVE r (n) AS (SELECT 3 UNION SELECT 4 FROM r), c (a) AS MATERIALIZED (DELETE FROM t USING r WHERE id = n RETURNING id) SELECT c.* FROM c ORDER BY 1',
+    `WITH c AS (${change}) SELECT FROM c`,
+  ],
+  'old and new rows by other names': [
+    'UPDATE t SET v = 7 RETURNING WITH (OLD AS a, NEW AS b) a.v, b.v AS w',
   ],
   'no rows': [
     'SELECT v FROM t WHERE false FOR UPDATE',
@@ -227,4 +236,76 @@ test('modules inside of the module have AT mode, and a client of another kind is
   const send = (): unknown => new module.native.Client().query(change)
   assert.equal(send(), 'sent')
   assert.throws(() => fixture.coordinator.within('x', send), isRefused(/not the one of pg 8/))
+})
+
+test('the callbacks of connect and end come in the context of their call, later events in none', async () => {
+  const { Client, Pool } = createPostgresDriver({ module: pg, port: fixture.coordinator })
+  const contextOf = (xid: string, call: (done: () => void) => void): Promise<unknown> =>
+    new Promise((resolve) =>
+      fixture.coordinator.within(xid, () => call(() => resolve(currentContext().xid))),
+    )
+  const client = new Client(fixture.address)
+  const pool = new Pool(fixture.address)
+  const seen = [
+    await contextOf('a', (done) => client.connect(done)),
+    await contextOf('b', (done) => void client.once('notice', done).query('ROLLBACK')),
+    await contextOf('c', (done) => client.query(new Cursor('SELECT 1')).read(9, done)),
+    await contextOf('d', (done) => {
+      const cursor = client.query(new Cursor('TABLE t'))
+      cursor.read(1, () => cursor.close(done))
+    }),
+    await contextOf('e', (done) => client.end(done)),
+    await contextOf('f', (done) => pool.query('SELECT 1 / 0', done)),
+    await contextOf('g', (done) => pool.query('SELECT 1', () => pool.end(done))),
+  ]
+  assert.deepEqual(seen, ['a', undefined, 'c', 'd', 'e', 'f', 'g'])
+  assert.equal(client.listenerCount('error'), 0)
+})
+
+test('a function that may write is refused in each place of a string', async () => {
+  await fixture.plain.query('CREATE FUNCTION pay() RETURNS int RETURN 1')
+  const texts = ['SELECT 1; SELECT pay()', `${change}; SELECT pay()`, 'BEGIN; COMMIT; SELECT pay()']
+  const { result } = await fixture.coordinator.run(() => send(fixture.pool, texts))
+  for (const answer of result) assert.match(String(answer), /volatile function public.pay/)
+})
+
+test('a resource is named as Java peers name it, from what the pool says', () => {
+  const idOf = (config: pg.PoolConfig): string =>
+    createPostgresResource({ pool: new pg.Pool(config), port: fixture.coordinator }).resource
+      .resourceId
+  assert.equal(idOf({ database: 'a' }), 'jdbc:postgresql://localhost:5432/a')
+  assert.equal(idOf({ database: 'a', host: 'b', port: 1 }), 'jdbc:postgresql://b:1/a')
+  assert.throws(() => idOf({}), /does not say which database/)
+})
+
+test('a rollback that breaks a deferred constraint needs a person', async () => {
+  const { coordinator, plain, pool, resource } = fixture
+  await plain.query('ALTER TABLE t ADD FOREIGN KEY (v) REFERENCES t INITIALLY DEFERRED')
+  const { xid } = await coordinator.run(() => pool.query('INSERT INTO t VALUES (3)'))
+  await plain.query('UPDATE t SET v = 3 WHERE id = 1')
+  assert.deepEqual(await coordinator.rollback(xid), [
+    BranchStatus.PhaseTwo_RollbackFailed_Unretryable,
+  ])
+  // Neither a branch without a log nor its defence row has rows to tell.
+  for (let i = 0; i < 2; i++) {
+    assert.deepEqual((await resource.describeBranch!(xid, 1)).rows, [])
+    assert.equal(await resource.rollbackBranch(xid, 1), BranchStatus.PhaseTwo_Rollbacked)
+  }
+})
+
+test('a rollback that comes while phase one commits takes back what that has done', async () => {
+  const { coordinator, plain, pool } = fixture
+  const earlier = await fixture.dump('t')
+  const { xid } = await coordinator.run(() => pool.query(change))
+  const late = await plain.connect()
+  await late.query('CREATE TEMP TABLE kept AS TABLE undo_log; DELETE FROM undo_log')
+  await late.query('BEGIN; INSERT INTO undo_log TABLE kept')
+  const rollback = coordinator.rollback(xid)
+  await until(
+    async () => (await late.query('SELECT FROM pg_locks WHERE NOT granted')).rowCount === 1,
+  )
+  await late.query('COMMIT')
+  late.release(true)
+  await rollback
+  assert.deepEqual(await fixture.dump('t'), earlier)
 })

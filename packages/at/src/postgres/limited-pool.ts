@@ -16,8 +16,8 @@ export function limitPool(pool: Omit<PgPool, 'query'>, limit: AnswerLimit): PgPo
         { cause: error },
       )
     })
-    const { connection } = client as unknown as Partial<DriverClient>
-    const ask = limitAnswers(limit, () => connection?.stream.destroy())
+    const { connection } = client as unknown as DriverClient
+    const ask = limitAnswers(limit, () => connection.stream.destroy())
     return withOwn(client, { query: (query: PgQuery) => ask(() => client.query(query)) })
   }
 

@@ -64,10 +64,6 @@ class BeginningClient implements PgSession {
     this.#begins = false
     return queryAfter(this.#client, begin, query)
   }
-
-  getTypeParser(...args: Parameters<PgSession['getTypeParser']>): (text: string) => unknown {
-    return this.#client.getTypeParser(...args)
-  }
 }
 
 /** Whether the statement is one that waits for no lock. */

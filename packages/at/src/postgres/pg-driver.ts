@@ -36,8 +36,8 @@ export interface PgQuery {
   binary?: boolean | undefined
 }
 
-/** What runs statements on one connection, and says how values are read. */
-export interface PgSession extends PgTypes {
+/** What runs statements on one connection. */
+export interface PgSession {
   query(query: PgQuery): Promise<PgResult>
 }
 

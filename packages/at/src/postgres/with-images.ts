@@ -38,7 +38,7 @@ export function prepareWith(
     const firstImage = result.fields.findLastIndex(({ name }) => name === rowName) + 1
     const touched: TouchedTable[] = []
     for (const [i, target] of plan.targets.entries()) {
-      const json = rows[0]![firstImage + i] ?? null
+      const json = rows[0]![firstImage + i] as string | null
       const images = (json === null ? [] : JSON.parse(json)) as readonly JsonImage[]
       checkRowCount(environment, images.length, target.verb)
       const table = await currentTable(environment, client, { target, known: tables[i]!, images })

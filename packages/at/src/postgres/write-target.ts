@@ -46,7 +46,6 @@ export function targetOf(statement: WriteNode, features: ServerFeatures): Target
   const changed: ImageForm = features.hasReturningOld ? 'both' : 'touched'
   switch (kind) {
     case 'DeleteStmt':
-      refuseCurrentOf(node.whereClause, true)
       return { relation, verb: 'DELETE', columns: [], proposed: [], deletes: true, image: 'before' }
     case 'UpdateStmt':
       refuseCurrentOf(node.whereClause, features.hasReturningOld)

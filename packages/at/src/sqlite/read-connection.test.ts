@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { existsSync } from 'node:fs'
 import { DatabaseSync } from 'node:sqlite'
 import { openReadConnection } from './read-connection.ts'
 import { createStatementCache } from './statement-cache.ts'
-import { temporaryFile } from './test-database.ts'
+import { createSqliteResource } from './sqlite-resource.ts'
+import { FakeCoordinator } from './test-coordinator.ts'
+import { openTestDatabase, temporaryFile } from './test-database.ts'
 
 test('a file in WAL mode has a second connection, for what that can read by itself', (t) => {
   using writer = new DatabaseSync(temporaryFile(t))
@@ -22,4 +25,18 @@ test('a file in WAL mode has a second connection, for what that can read by itse
   reader.close()
   reader.close()
   assert.throws(() => read('SELECT 1 AS a'), { code: 'ERR_INVALID_STATE' })
+})
+
+test('the end of a pool closes both connections, so that all is in the one file', async (t) => {
+  const path = temporaryFile(t)
+  const { database, pool } = openTestDatabase(t, 'CREATE TABLE t (id)', { path })
+  await pool.query('SELECT * FROM t')
+  assert.equal(database.prepare('PRAGMA busy_timeout').get()!['timeout'], 20)
+  await Promise.all([pool.transaction((one) => one.query('INSERT INTO t VALUES (1)')), pool.end()])
+  assert.equal(existsSync(`${path}-wal`), false)
+  for (const more of [{}, { resourceId: 'a' }]) {
+    assert.throws(() => createSqliteResource({ database, port: new FakeCoordinator(), ...more }), {
+      code: 'SETTEE_TX_SQLITE_UNUSABLE',
+    })
+  }
 })

@@ -151,7 +151,7 @@ function createResource(
 
 function defaultResourceId(database: DatabaseSync): string {
   const location = database.isOpen ? database.location() : null
-  if (location !== null && location !== '') return `jdbc:sqlite:${resolve(location)}`
+  if (location !== null) return `jdbc:sqlite:${resolve(location)}`
   throw txError(
     'SETTEE_TX_SQLITE_UNUSABLE',
     'the database is not open or has no file; open it, or name a resourceId',

@@ -53,7 +53,7 @@ export function createStatementCache(database: DatabaseSync, limit: number): Sta
     try {
       statement = database.prepare(text, exactArrays)
     } catch (error) {
-      const refusal = isTracked ? current.result.refusal : undefined
+      const { refusal } = current.result
       throw refusal === undefined || !isDenied(error) ? error : unsupported(text, refusal, error)
     } finally {
       analyzer = undefined

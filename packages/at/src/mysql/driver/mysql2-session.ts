@@ -142,7 +142,6 @@ export class Mysql2Session extends OwnStatements {
 
   /** A value in the text of a statement of the application. */
   write(value: unknown, mode: QuotingMode): string {
-    if (value instanceof Date) return this.connection.escape(value)
     return writeLiteral(value as BoundValue, mode)
   }
 

@@ -49,7 +49,7 @@ export function interceptSql(environment: AtEnvironment, pool: Connection, sql: 
     if (branchXid() === undefined || query.onlyDescribe === true) return send()
     const statement = watchQuery(environment, sql, query)
     const running = trackStatement(
-      query.strings?.[0],
+      query.strings[0],
       workFor(statement, () => runInside({ environment, pool, sql, withLease }, query)),
     )
     held.add(running)

@@ -156,7 +156,6 @@ export function asClient(root: JsRoot, lease: Lease, onSend?: (query: JsQuery) =
     async parse(text) {
       await sendOwn(lease.sql.unsafe(text).describe())
     },
-    ...ownTypes,
     isLost: () => lease.isLost,
     release: () => {},
     on: () => {},

@@ -1,16 +1,17 @@
 /** Each way to use `postgres` gives inside of a global transaction what it gives without AT mode. */
 import assert from 'node:assert/strict'
 import { mkdtempDisposable, writeFile } from 'node:fs/promises'
+import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, beforeEach, test, type TestContext } from 'node:test'
 import postgres from 'postgres'
-import { currentContext } from '@settee/kit'
+import { currentContext, silentMeter, type Meter } from '@settee/kit'
 import { createPostgresJsResource } from '../postgres-resource.ts'
 import { createFixture, isRefused, until, type Fixture } from '../test-fixture.ts'
 import { startTestPostgres, type TestPostgres } from '../test-postgres.ts'
 
-const fill = "DELETE FROM t; INSERT INTO t VALUES (1, 1, '::1'), (2, 2, NULL), (3, 3, NULL)"
+const fill = "TRUNCATE t; INSERT INTO t VALUES (1, 1, '::1'), (2, 2, NULL), (3, 3, NULL)"
 const change = 'UPDATE t SET my_value = my_value + 1 RETURNING *'
 
 let server: TestPostgres
@@ -56,6 +57,45 @@ type Use = [name: string, use: (sql: postgres.Sql) => Promise<unknown>, postgres
 
 const uses: readonly Use[] = [
   ['no transform', changeAndRead],
+  [
+    'a socket of its own',
+    changeAndRead,
+    { port: 1, socket: () => connect(server.port, '127.0.0.1') } as {},
+  ],
+  [
+    'a value that is undefined',
+    (sql) => sql`DELETE FROM t WHERE id = ${undefined as never}`.catch(codeOf),
+  ],
+  [
+    'describe of a change',
+    async (sql) => (await sql`DELETE FROM t WHERE id = ${1}`.describe()).types,
+  ],
+  [
+    'the stack of an error',
+    (sql) =>
+      sql`UPDATE t SET my_value = 1 / 0`.catch((error: Error) =>
+        /\n +at .*like-the-package/.test(error.stack!),
+      ),
+  ],
+  [
+    'a read in begin that is cancelled',
+    (sql) =>
+      sql
+        .begin(async (scope) => {
+          const query = scope`SELECT pg_sleep(60)`.execute()
+          await until(
+            async () =>
+              (
+                await fixture.plain.query(
+                  "SELECT FROM pg_stat_activity WHERE wait_event = 'PgSleep'",
+                )
+              ).rowCount === 1,
+          )
+          query.cancel()
+          await query
+        })
+        .catch(codeOf),
+  ],
   [
     'a fragment',
     (sql) => sql`DELETE FROM t ${sql`WHERE id IN ${sql([1, 2])} AND ${true}`}`.then(tell),
@@ -261,4 +301,27 @@ test('rows come in the context of their query, notifications in none', async (co
   })
   await until(() => seen.length === 3)
   assert.deepEqual(seen, [xid, xid, undefined])
+})
+
+test('each query is measured once however it ends, but no cursor', async (context) => {
+  const times: number[] = []
+  const meter: Meter = {
+    ...silentMeter,
+    histogram: (name) => ({ record: (seconds) => name.includes('driver') && times.push(seconds) }),
+  }
+  const { sql } = createPostgresJsResource({ sql: open(context), port: fixture.coordinator, meter })
+  await fixture.coordinator.run(async () => {
+    const reserved = await sql.reserve()
+    for (const one of [reserved, sql]) {
+      await one`SELECT 1`
+      await one`SELECT 1`.cursor(() => {})
+      await assert.rejects(one`SELECT 1 / 0`, { code: '22012' })
+      await assert.rejects(one`SELECT ${undefined as never}`, { code: 'UNDEFINED_VALUE' })
+      reserved.release()
+    }
+  })
+  assert.deepEqual(
+    times.map((seconds) => seconds > 0),
+    [true, true, false, true, true, false],
+  )
 })
