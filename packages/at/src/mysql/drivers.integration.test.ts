@@ -241,10 +241,10 @@ test('what was done to a session outside of global transactions counts inside', 
       ['execute', 'SET autocommit = 0', 'SET autocommit = 1'],
     ] as const) {
       await undone(remove)
-      await one[method](begin)
+      await one[method as 'query'](begin)
       await one.query('SELECT * FROM stock')
       await assert.rejects(coordinator.run(remove), isRefused(/began outside/))
-      await one[method](end)
+      await one[method as 'query'](end)
     }
     await undone(remove)
     await one.query('DO 1 / 0')

@@ -128,7 +128,10 @@ test('phase two takes a free connection of the pool, or else one that is set up 
   const [pid, held] = [await pidOf(client), heldSockets()]
   client.release()
   assert.equal(heldSockets(), held - 1)
-  await Promise.all([once(told, 'error'), taken.query(`SELECT pg_terminate_backend(${pid})`)])
+  await Promise.all([
+    once(told as unknown as pg.Client, 'error'),
+    taken.query(`SELECT pg_terminate_backend(${pid})`),
+  ])
   await pidOf(limited)
   await beside.end()
   await assert.rejects(beside.connect(), /after calling end/)
