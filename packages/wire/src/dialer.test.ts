@@ -64,6 +64,8 @@ interface Observed {
   readonly failureCounts: number[]
   readonly errors: SetteeError[]
   frameCount: number
+  /** The chunk of each frame, as whoever decodes in place keeps it. */
+  readonly chunks: Buffer[]
   /** Resolves when `predicate` holds, looked at after everything that happens to the dialer. */
   readonly until: (predicate: () => boolean) => Promise<void>
 }
@@ -81,7 +83,8 @@ function observe(port: number, clock: Clock, onFailure: () => void = () => {}): 
       open: () => {
         queueMicrotask(() => check())
         return {
-          onFrame: () => {
+          onFrame: ({ chunk }) => {
+            observed.chunks.push(chunk)
             observed.frameCount++
             queueMicrotask(() => check())
           },
@@ -98,6 +101,7 @@ function observe(port: number, clock: Clock, onFailure: () => void = () => {}): 
     failureCounts: [],
     errors: [],
     frameCount: 0,
+    chunks: [],
     until: (predicate) =>
       new Promise((resolve) => {
         check = () => {
@@ -168,6 +172,19 @@ describe('dialer', () => {
     talking.destroy()
     await until(() => failureCounts.length === 4)
     assert.deepEqual(failureCounts, [1, 2, 3, 1])
+  })
+
+  test('what was read stays as it is when more is read', async () => {
+    const peer = await startPeer()
+    const { dialer, chunks, until } = observe(peer.port, createManualClock())
+    dialer.start()
+    const socket = await peer.arrival(1)
+    const frames = [encodeTestFrames(['one']), encodeTestFrames(['two'])]
+    for (const [i, frame] of frames.entries()) {
+      socket.write(frame)
+      await until(() => chunks.length > i)
+    }
+    assert.deepEqual(chunks, frames)
   })
 
   test('closed while it waits, it never tries again', async () => {

@@ -369,6 +369,18 @@ test('undo rows of committed branches go, those of defence after some days', asy
   assert.deepEqual(await coordinator.rollback(late.xid), rolledBack)
 })
 
+test('an UPDATE that has run before keeps the columns that its table has now', async (context) => {
+  const fixture = await open(context)
+  const { coordinator, plain, pool } = fixture
+  const pay = (id: number): ReturnType<typeof coordinator.run> =>
+    coordinator.run(() => pool.query('UPDATE account SET money = money + 1 WHERE id = ?', [id]))
+  await pay(1)
+  await plain.query('ALTER TABLE account ADD paid DATETIME NULL ON UPDATE CURRENT_TIMESTAMP')
+  await assert.rejects(pay(2), isRefused(/was altered/))
+  await coordinator.rollback((await pay(2)).xid)
+  assert.deepEqual(await fixture.rows('SELECT paid FROM account WHERE id = 2'), [[null]])
+})
+
 test('a table altered or hidden meanwhile is refused, then seen as it is', async (context) => {
   const fixture = await open(context)
   const { coordinator, plain, pool } = fixture

@@ -68,13 +68,10 @@ export class Mysql2Call implements StatementCall {
     this.#emit = command.emit
     this.#fresh = { ...(command as object) }
     this.#answer = new AnswerReader(session)
-    const { execute } = command
-    command.execute = (packet, connection) => {
-      this.#answer.read(packet)
-      return execute.call(command, packet, connection)
-    }
-    if (command.onResult !== undefined) command.onResult = (...args) => this.#hearResult(args)
-    command.emit = (name, ...args: unknown[]) => this.#hearEvent(name, args)
+    // V8 takes a function that is written into a property for long-lived, with all that it holds.
+    command.execute = this.#hearPacket.bind(this, command.execute)
+    if (command.onResult !== undefined) command.onResult = this.#hearResult.bind(this)
+    command.emit = this.#hearEvent.bind(this)
     // A file of the client's would reach rows that no image shows; the driver refuses without this.
     command._streamFactory = undefined
   }
@@ -144,7 +141,12 @@ export class Mysql2Call implements StatementCall {
     return { held: this.#held, outcome: this.#outcome }
   }
 
-  #hearResult(outcome: Parameters<ResultCallback>): void {
+  #hearPacket(execute: Statement['execute'], ...args: Parameters<Statement['execute']>): boolean {
+    this.#answer.read(args[0])
+    return execute.apply(this.#command, args)
+  }
+
+  #hearResult(...outcome: Parameters<ResultCallback>): void {
     if (outcome[0] === null || outcome[0] === undefined) this.#outcome = outcome
     else this.#hearError(outcome[0])
     this.#settleIfDone()
@@ -161,7 +163,7 @@ export class Mysql2Call implements StatementCall {
     this.#report(error)
   }
 
-  #hearEvent(name: string | symbol, args: unknown[]): boolean {
+  #hearEvent(name: string | symbol, ...args: unknown[]): boolean {
     const isOk = this.#answer.onEvent(name, args[0])
     if (name === 'end') this.#hasEnded = true
     else if (name === 'error') this.#hearError(args[0])
