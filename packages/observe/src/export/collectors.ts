@@ -10,6 +10,8 @@ export interface Collector {
   readonly name: string
   /** Where the next request goes after so many failures in a row; paths are below it. */
   readonly findUrl: (failures: number) => string | Promise<string>
+  /** For who cannot wait; undefined until it was found once. */
+  readonly knownUrl: () => string | undefined
   /** Value of the header of that name; empty sends none. */
   readonly authorization: Secret
 }
@@ -20,9 +22,15 @@ export const requestTimeoutMs = 2000
 /** @param urls such as `http://127.0.0.1:4318`, comma-separated; after a failure the next is tried. */
 export function collectorAt(urls: string, authorization: Secret): Collector {
   const all = urls.split(',').map((url) => url.trim().replace(/\/+$/, ''))
+  let index = 0
   return {
     name: all.map((url) => new URL(url).origin).join(', '),
-    findUrl: (failures) => all[failures % all.length]!,
+    findUrl(failures) {
+      // The last choice stays: else each batch would wait for a first one that is gone.
+      if (failures > 0) index = failures % all.length
+      return all[index]!
+    },
+    knownUrl: () => all[index],
     authorization,
   }
 }
@@ -37,6 +45,7 @@ export function controlPlaneStore(house: House): Collector {
       if (failures > 0 || known === undefined) known = await findStore(house)
       return known
     },
+    knownUrl: () => known,
     authorization: token.isEmpty ? token : new Secret(`Bearer ${token.reveal()}`),
   }
 }
@@ -50,6 +59,13 @@ async function findStore({ controlPlane, parts }: House): Promise<string> {
   return address.includes('://') ? address : `http://${address}`
 }
 
+export function headersOf(type: string, authorization: Secret): Record<string, string> {
+  return {
+    'content-type': type,
+    ...(!authorization.isEmpty && { authorization: authorization.reveal() }),
+  }
+}
+
 /** Resolves with the status. Not by `fetch`, which copies the body and takes long to load. */
 export function post(
   url: URL,
@@ -59,9 +75,8 @@ export function post(
 ): Promise<number> {
   const send = url.protocol === 'https:' ? process.getBuiltinModule('node:https').request : request
   const headers = {
-    'content-type': type,
+    ...headersOf(type, authorization),
     'content-length': body.reduce((sum, { length }) => sum + length, 0),
-    ...(!authorization.isEmpty && { authorization: authorization.reveal() }),
   }
   return new Promise((resolve, reject) => {
     const sent = send(url, { method: 'POST', headers }, (answer) => {

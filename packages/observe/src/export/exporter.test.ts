@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -60,6 +61,7 @@ async function start(t: TestContext, { statuses = [], signal = otlp, ...limit }:
   exporter.start()
   const recorder = new SpanRecorder(clock, exporter.add)
   return {
+    url,
     bodies,
     heads,
     said,
@@ -211,4 +213,18 @@ test('any attributes arrive as they were, under any id of a trace', async (t) =>
     spans().map(({ attributes }) => ({ ...attributes })),
     all.map((attributes) => ({ ...attributes })),
   )
+})
+
+test('a process that crashes sends its last spans, and dies also when nobody answers', async (t) => {
+  const { url, spans, heads } = await start(t, { statuses: [202, 0] })
+  const file = new URL('./test-crash-process.ts', import.meta.url)
+  for (const limitMs of ['60000', '100']) {
+    assert.deepEqual(await once(fork(file, [url, limitMs], { stdio: 'ignore' }), 'exit'), [1, null])
+    assert.deepEqual([spans()[0]?.name, heads[0]], ['last', '/gateway/v1/traces Basic a'])
+  }
+})
+
+test('of several collectors the one that answers is kept', () => {
+  const { findUrl } = collectorAt('http://a,http://b', new Secret(''))
+  assert.deepEqual([0, 1, 0, 2].map(findUrl), ['http://a', 'http://b', 'http://b', 'http://a'])
 })

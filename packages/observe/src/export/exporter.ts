@@ -19,7 +19,8 @@ import {
   type Timer,
 } from '@settee/kit'
 import { observeError } from '../errors.ts'
-import { post, requestTimeoutMs, type Collector } from './collectors.ts'
+import { headersOf, post, requestTimeoutMs, type Collector } from './collectors.ts'
+import { sendAtExit, type LastRequest } from './last-requests.ts'
 import { ProtobufWriter } from './protobuf-writer.ts'
 
 /** A kind of items, in the form in which a collector takes them. */
@@ -43,6 +44,8 @@ export interface ExporterOptions {
   readonly log: Pick<Logger, 'info' | 'warn'>
   /** Most that waits, in bytes. Default 8 MiB, some 40,000 spans. */
   readonly maxBytes?: number
+  /** Longest that a process which crashes waits for the collector, in ms. Default 500. */
+  readonly exitLimitMs?: number
 }
 
 interface Batch {
@@ -83,6 +86,7 @@ export class Exporter<Item> {
   #timer: Timer | undefined
   #sending: Promise<void> | undefined
   #isRunning = false
+  #leaveExit: (() => void) | undefined
 
   constructor(signal: Signal<Item>, options: ExporterOptions) {
     this.#signal = signal
@@ -120,17 +124,31 @@ export class Exporter<Item> {
 
   start(): void {
     this.#isRunning = true
+    this.#leaveExit = sendAtExit(() => this.#lastRequests())
     this.#planNext()
   }
 
   /** Sends the rest, until a request fails or the time of one is over. */
   async stop(): Promise<void> {
     this.#isRunning = false
+    this.#leaveExit?.()
     this.#timer?.cancel()
     // Of the machine, as the limit of a request is.
     const endMs = performance.now() + requestTimeoutMs
     await this.#sending
     await this.#sendWhile(() => performance.now() < endMs)
+  }
+
+  #lastRequests(): readonly LastRequest[] {
+    const { collector, exitLimitMs: limitMs = 500 } = this.#options
+    const { path, contentType, wrap } = this.#signal
+    const known = collector.knownUrl()
+    if (known === undefined || this.#failures > 0) return []
+    this.#seal()
+    const url = new URL(`${known}/${path}`).href
+    const headers = headersOf(contentType, collector.authorization)
+    const bodies = this.#queue.map(({ writer }) => Buffer.concat(wrap(writer.bytes())))
+    return bodies.map((body) => ({ url, headers, body, limitMs }))
   }
 
   #seal(): void {

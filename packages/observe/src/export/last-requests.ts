@@ -1,0 +1,50 @@
+/**
+ * Sends what waits when the process ends without a stop, by an uncaught exception or `process.exit`:
+ * those are the spans that tell why. Its event loop turns no more, so a thread does it.
+ */
+import { Worker } from 'node:worker_threads'
+
+export interface LastRequest {
+  readonly url: string
+  readonly headers: Readonly<Record<string, string>>
+  readonly body: Uint8Array
+  /** Longest that it may delay the end, in ms. */
+  readonly limitMs: number
+}
+
+/** A text, so that it starts without loaders and files. */
+const program = `
+  const { requests, done } = require('node:worker_threads').workerData
+  const send = ({ url, headers, body }) => new Promise((resolve) =>
+    require('node:' + url.split(':')[0])
+      .request(url, { method: 'POST', headers }, resolve).on('error', resolve).end(body))
+  Promise.allSettled(requests.map(send)).then(() => {
+    Atomics.store(done, 0, 1)
+    Atomics.notify(done, 0)
+  })
+`
+
+const sources = new Set<() => readonly LastRequest[]>()
+
+/** Asks `source` at the end of the process. Returns what takes that back. */
+export function sendAtExit(source: () => readonly LastRequest[]): () => void {
+  if (sources.size === 0) process.on('exit', sendAll)
+  sources.add(source)
+  return () => {
+    sources.delete(source)
+    if (sources.size === 0) process.off('exit', sendAll)
+  }
+}
+
+function sendAll(): void {
+  try {
+    const requests = [...sources].flatMap((source) => source())
+    if (requests.length === 0) return
+    const done = new Int32Array(new SharedArrayBuffer(4))
+    const workerData = { requests, done }
+    new Worker(program, { eval: true, execArgv: [], env: {}, workerData }).unref()
+    Atomics.wait(done, 0, 0, Math.max(...requests.map(({ limitMs }) => limitMs)))
+  } catch {
+    // Where threads are forbidden, the process still ends with its own error and code.
+  }
+}
