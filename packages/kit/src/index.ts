@@ -65,7 +65,7 @@ export {
 } from './errors.ts'
 export { MinHeap } from './heap.ts'
 export { startAll, stopAll, type Service } from './lifecycle.ts'
-export { describeEntry, type LogEntry } from './log-fields.ts'
+export { describeEntry, hideSecretsOf, type LogEntry } from './log-fields.ts'
 export { processLogger, type LogFields, type Logger, type Say } from './logger.ts'
 export { nearestOf } from './nearest.ts'
 export {

@@ -40,6 +40,11 @@ export function hideSecrets(text: string): string {
   return secretTexts.reduce((rest, pattern) => rest.replace(pattern, `$1${shown}`), text)
 }
 
+/** The text of a named value as a log would show it: with `***` for secrets, or for all of it. */
+export function hideSecretsOf(name: string, text: string): string {
+  return isSecret(name, text) ? shown : hideSecrets(text)
+}
+
 /** A line of a log before it is written. */
 export interface LogEntry {
   readonly message: string

@@ -12,6 +12,7 @@ import {
   type TimeInput,
 } from '@opentelemetry/api'
 import {
+  hideSecretsOf,
   pathBelow,
   Span as OwnSpan,
   spanIdOf,
@@ -50,7 +51,10 @@ export class BridgeSpan implements Span {
   }
 
   setAttribute(name: string, value: unknown): this {
-    if (value !== undefined && value !== null) this.own.set(name, valueOf(value))
+    if (value === undefined || value === null) return this
+    const plain = valueOf(value)
+    // Instrumentations tell whole URLs, headers and connection strings.
+    this.own.set(name, typeof plain === 'string' ? hideSecretsOf(name, plain) : plain)
     return this
   }
   setAttributes(attributes: SpanAttributes): this {

@@ -3,9 +3,13 @@ import { randomBytes } from 'node:crypto'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { DatabaseSync } from 'node:sqlite'
 import { test, type TestContext } from 'node:test'
+import { systemClock } from '@settee/kit'
 import type { TraceSpan } from '../api.ts'
 import type { TraceQuery } from './pieces.ts'
+import { StoreThread } from './store-thread.ts'
+import { otlpSpan, otlpSpans } from './test-otlp.ts'
 import { TraceStore, type TraceStoreOptions } from './trace-store.ts'
 
 const startAt = 1_800_000_000_000
@@ -289,4 +293,46 @@ test('a trace that goes on for hours is read in part, and says so', () => {
   const { spanCount, omittedCount } = store.trace(idOf(1))!
   assert.deepEqual([spanCount, omittedCount], [200, 10])
   store.close()
+})
+
+/** No write succeeds until it is closed, as on a full disk. */
+function blockWrites(dir: string): DatabaseSync {
+  const other = new DatabaseSync(join(dir, 'traces.db'), { timeout: 60_000 })
+  other.exec('BEGIN IMMEDIATE')
+  return other
+}
+
+test('what cannot be written is counted, and the store heals', (t) => {
+  const dir = folder(t)
+  const { store, add, pass, find } = open({ dir, onWarning: () => {} })
+  const other = blockWrites(dir)
+  add(1)
+  pass(30_000)
+  other.close()
+  add(2)
+  pass(30_000)
+  assert.deepEqual([find(), store.state().droppedSpanCount], [[2], 1])
+  store.close()
+})
+
+test('the thread says once that it cannot write', async (t) => {
+  const dir = folder(t)
+  const local = { host: '127.0.0.1', port: 0, allowRemote: false, token: '' }
+  const limits = { maxBytes: 2 ** 30, maxAgeMs: 86_400_000, tracesPerSecond: 100, slowMs: 1 }
+  const said: string[] = []
+  const thread = new StoreThread({ ...local, ...limits, dir }, systemClock, ({ message }) =>
+    said.push(message),
+  )
+  await thread.start()
+  const other = blockWrites(dir)
+  await fetch(`${thread.address}/v1/traces`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify(
+      otlpSpans('a', [otlpSpan({ traceId: idOf(1), id: '1', name: 'a', kind: 2 })]),
+    ),
+  })
+  await thread.stop()
+  other.close()
+  assert.deepEqual(said, ['traces cannot be written and are lost: database is locked'])
 })

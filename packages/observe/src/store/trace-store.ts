@@ -70,6 +70,7 @@ export class TraceStore {
   readonly #maxBytes: number
   #unsampledTraceCount = 0
   #block: Piece[] = []
+  readonly #blockIds = new Set<string>()
   #blockItemCount = 0
   #blockBytes = 0
   #blockStartMs = 0
@@ -235,7 +236,7 @@ export class TraceStore {
     const nowMs = this.#gathering.nowMs
     const isKept =
       this.#sampling.keeps(traceId, spans, nowMs) ||
-      this.#block.some((one) => one.traceId === traceId) ||
+      this.#blockIds.has(traceId) ||
       this.#database.has(traceId)
     countSpans(this.#counts, spans, isKept ? traceId : '')
     if (!isKept) {
@@ -244,6 +245,7 @@ export class TraceStore {
     }
     if (this.#block.length === 0) this.#blockStartMs = nowMs
     this.#block.push(piece)
+    this.#blockIds.add(traceId)
     this.#blockItemCount += spans.length + logs.length
     this.#blockBytes += sizeBytes
     if (this.#blockItemCount >= maxBlockItems || this.#blockBytes >= maxBlockBytes) {
@@ -255,6 +257,7 @@ export class TraceStore {
     const pieces = this.#block
     const itemCount = this.#blockItemCount
     this.#block = []
+    this.#blockIds.clear()
     this.#blockItemCount = 0
     this.#blockBytes = 0
     if (pieces.length === 0) return

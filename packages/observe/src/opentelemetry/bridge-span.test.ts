@@ -1,0 +1,15 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { systemClock } from '@settee/kit'
+import { RecordedSpan, SpanRecorder } from '../trace/recorder.ts'
+import { BridgeSpan } from './bridge-span.ts'
+
+test('secrets that an instrumentation tells stay in the process', () => {
+  const own = new RecordedSpan(new SpanRecorder(systemClock, () => {}), 'client', 'GET', undefined)
+  new BridgeSpan(own)
+    .setAttribute('url.full', 'https://bank/pay?access_token=hunter2&order=42')
+    .setAttribute('http.request.header.authorization', ['Basic hunter2'])
+    .addEvent('login', { password: 'hunter2' })
+  assert.doesNotMatch(String(own.attributes), /hunter2/)
+  assert.match(String(own.attributes), /order=42/)
+})
