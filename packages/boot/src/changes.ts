@@ -9,6 +9,7 @@
 import type { Replica, StateMachine } from '@settee/journal'
 import { messageOf, processLogger, type Clock, type Say } from '@settee/kit'
 import type { Change } from './api.ts'
+import { JsonCommands } from './json-commands.ts'
 
 /** A change that begins. */
 export type ChangeStart = Pick<Change, 'by' | 'why' | 'module' | 'method' | 'request' | 'sentence'>
@@ -42,19 +43,13 @@ type ChangeCommand =
 const maxChanges = 10_000
 
 /** The record as a state machine; `apply` gives the id of the change. */
-export class ChangeMachine implements StateMachine<ChangeCommand, number> {
+export class ChangeMachine
+  extends JsonCommands<ChangeCommand>
+  implements StateMachine<ChangeCommand, number>
+{
   readonly changes = new Map<number, Change>()
   #lastId = 0
 
-  encode(
-    command: ChangeCommand,
-    writer: Parameters<StateMachine<ChangeCommand, number>['encode']>[1],
-  ): void {
-    writer.utf8(JSON.stringify(command))
-  }
-  decode(reader: Parameters<StateMachine<ChangeCommand, number>['decode']>[0]): ChangeCommand {
-    return JSON.parse(reader.utf8(reader.remaining)) as ChangeCommand
-  }
   apply(command: ChangeCommand): number {
     if (command.kind === 'end') {
       const change = this.changes.get(command.id)

@@ -21,6 +21,7 @@ export type { ChangeEnd, ChangeLog, ChangeStart } from './changes.ts'
 export type { ControlPlaneAddresses } from './control-plane-addresses.ts'
 export { bootError, bootErrors } from './errors.ts'
 export { http, type HttpModuleOptions } from './http-module.ts'
+export { JsonCommands } from './json-commands.ts'
 export { jsonSchemaOf, readTexts, type JsonSchema } from './json-schema.ts'
 export {
   defineModule,
@@ -39,3 +40,4 @@ export { contextHeaders, type Observer, type PropagationOptions } from './propag
 export { grpcClientInterceptor, grpcServerInterceptor } from './propagation/grpc.ts'
 export { createFetch, honoMiddleware, httpMiddleware } from './propagation/http.ts'
 export { exitCodeOf, runUntilStopped } from './run-until-stopped.ts'
+export { needsOf } from './system.ts'

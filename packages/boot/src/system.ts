@@ -48,7 +48,8 @@ function doorsOf({ parts }: House): readonly Door[] {
   )
 }
 
-function needsOf({ parts }: House): readonly Need[] {
+/** What waits for a person in all parts of a process, the longest wait first. */
+export function needsOf({ parts }: House): readonly Need[] {
   return parts
     .flatMap(({ module, part }) =>
       (part.needs?.() ?? []).map((need) => ({ module: module.name, ...need })),

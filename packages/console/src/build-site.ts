@@ -20,7 +20,8 @@ const sources = [
   'package-lock.json',
   'packages/console/src/*.ts',
   'packages/*/web/**/*.*',
-  'packages/*/src/api.ts',
+  'packages/*/src/**/api.ts',
+  'packages/observe/src/core/readings.ts',
   'packages/kit/src/*.ts',
 ]
 
@@ -81,7 +82,7 @@ async function compressSite(): Promise<void> {
   await Promise.all(
     paths.map(async (path) => {
       const text = await readFile(join(consoleDir, path))
-      const params = { [constants.BROTLI_PARAM_QUALITY]: 9 }
+      const params = { [constants.BROTLI_PARAM_QUALITY]: 10 }
       await writeFile(join(consoleDir, `${path}.br`), await compress(text, { params }))
     }),
   )

@@ -1,7 +1,7 @@
 /**
  * The sections of the console: each service brings its own as `packages/NAME/web/section.tsx`, which
- * exports it as `section` and is found by its path. Each is a file of its own, and so may be its
- * pages, see `late-page.ts`.
+ * exports it as `section` and is found by its path; a second one has a folder below `web`. Each is a
+ * file of its own, and so may be its pages, see `late-page.ts`.
  */
 import type { ComponentType, ReactNode } from 'react'
 import type { Api } from './live/api.ts'
@@ -42,7 +42,7 @@ export interface Speaker<Key extends string> {
   readonly now: number
 }
 
-const files = import.meta.glob<{ readonly section: Section }>('../../*/web/section.tsx')
+const files = import.meta.glob<{ readonly section: Section }>('../../*/web/**/section.tsx')
 
 export async function loadSections(): Promise<readonly Section[]> {
   const modules = await Promise.all(Object.values(files).map((load) => load()))

@@ -293,7 +293,7 @@ function parseValue(origin: string, setting: Setting, text: string): unknown {
     case 'integer':
       return parseScaled(origin, text, { '': 1 }, 'a whole number')
     case 'durationMs':
-      return parseScaled(origin, text, durations, 'a duration such as 500ms, 10s or 5m')
+      return parseDuration(origin, text)
     case 'sizeBytes':
       return parseScaled(origin, text, sizes, 'a size such as 4096, 64KiB or 8MiB')
     case 'port': {
@@ -302,6 +302,11 @@ function parseValue(origin: string, setting: Setting, text: string): unknown {
       return port
     }
   }
+}
+
+/** `5m` in ms. Throws SETTEE_CONFIG_BAD_VALUE, whose message calls the text `origin`. */
+export function parseDuration(origin: string, text: string): number {
+  return parseScaled(origin, text, durations, 'a duration such as 500ms, 10s or 5m')
 }
 
 function parseUrls(origin: string, text: string): string {

@@ -16,6 +16,7 @@ export {
   describeConfig,
   environmentName,
   parseConfig,
+  parseDuration,
   type Config,
   type ConfigFile,
   type ConfigSchema,

@@ -22,6 +22,18 @@ export const observeErrors = {
     retryable: true,
     summary: 'The store of traces has no room or no time for now.',
   },
+  SETTEE_OBSERVE_BAD_ALERT: {
+    retryable: false,
+    summary: 'A rule, a quiet time or a silence that makes no sense, or one too many.',
+  },
+  SETTEE_OBSERVE_NOT_DELIVERED: {
+    retryable: false,
+    summary: 'A test of alerts has not reached each webhook.',
+  },
 } as const
 
 export const observeError: ErrorFactory<keyof typeof observeErrors> = defineErrors(observeErrors)
+
+export function badAlert(message: string): Error {
+  return observeError('SETTEE_OBSERVE_BAD_ALERT', message)
+}

@@ -1,14 +1,15 @@
 /** Measuring and tracing as a part of a process. */
 import { bootError, defineModule, type House, type Module } from '@settee/boot'
-import type { Meter, Secret } from '@settee/kit'
+import { longestTimerMs, type Meter, type Secret } from '@settee/kit'
 import { collectorAt, controlPlaneStore } from './export/collectors.ts'
 import { Exporter } from './export/exporter.ts'
 import { writeOtlpLog } from './export/otlp-logs.ts'
+import { writeOtlpMetric } from './export/otlp-metrics.ts'
 import { writeOtlpSpan } from './export/otlp-spans.ts'
 import { otlpSignal } from './export/otlp.ts'
 import { zipkinSignal } from './export/zipkin-spans.ts'
 import type { Logs } from './log/logs.ts'
-import { createMetrics } from './metrics/metrics.ts'
+import { createMetrics, type Metrics } from './metrics/metrics.ts'
 import { measureNode } from './metrics/node-metrics.ts'
 import { formatMetrics } from './metrics/prometheus-text.ts'
 import { SpanRecorder } from './trace/recorder.ts'
@@ -26,6 +27,11 @@ export const observe: Module = defineModule({
       type: 'boolean',
       default: true,
       summary: 'Sends traces to the control plane, unless a collector is named.',
+    },
+    'metrics-every': {
+      type: 'durationMs',
+      default: 15_000,
+      summary: 'Sends metrics this often, to the control plane or to observe.otlp; 0 is never.',
     },
     otlp: {
       type: 'urls',
@@ -46,6 +52,10 @@ export const observe: Module = defineModule({
   create(house, settings) {
     const metrics = createMetrics()
     const { tracer, exporters = [] } = settings.traces ? exportAll(house, metrics, settings) : {}
+    const all =
+      settings['metrics-every'] > 0
+        ? [...exporters, exportMetrics(house, metrics, settings)]
+        : exporters
     let stopMeasuring = (): void => {}
     return {
       meter: metrics,
@@ -55,17 +65,18 @@ export const observe: Module = defineModule({
       },
       async start() {
         stopMeasuring = measureNode(metrics)
-        for (const exporter of exporters) exporter.start()
+        for (const exporter of all) exporter.start()
       },
       async stop() {
         stopMeasuring()
-        await Promise.all(exporters.map((exporter) => exporter.stop()))
+        await Promise.all(all.map((exporter) => exporter.stop()))
       },
     }
   },
 })
 
 interface ExportSettings {
+  readonly 'metrics-every': number
   readonly otlp: string
   readonly zipkin: string
   readonly authorization: Secret
@@ -91,4 +102,31 @@ function exportAll(house: House, meter: Meter, { otlp, zipkin, authorization }: 
     }
   }
   return { tracer: new SpanRecorder(clock, spans.add), exporters: [spans, lines] }
+}
+
+function exportMetrics(house: House, meter: Metrics, settings: ExportSettings) {
+  const { identity, clock, random, log } = house
+  const { otlp, authorization, 'metrics-every': everyMs } = settings
+  const collector = otlp === '' ? controlPlaneStore(house) : collectorAt(otlp, authorization)
+  const signal = otlpSignal('metrics', identity, writeOtlpMetric)
+  const exporter = new Exporter(signal, { collector, clock, random, meter, log })
+  const startedAt = clock.now()
+  let timer: NodeJS.Timeout | undefined
+  function report(): void {
+    const at = clock.now()
+    for (const reading of meter.read()) exporter.add({ ...reading, startedAt, at })
+  }
+  return {
+    start(): void {
+      exporter.start()
+      // Not of the clock, whose timers keep a process alive.
+      timer = setInterval(report, Math.min(everyMs, longestTimerMs)).unref()
+    },
+    stop(): Promise<void> {
+      clearInterval(timer)
+      // The control plane keeps no history, and has no use for last values.
+      if (otlp !== '') report()
+      return exporter.stop()
+    },
+  }
 }

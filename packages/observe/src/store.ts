@@ -1,12 +1,22 @@
 /** `observe` of the control plane: as everywhere, and it keeps the traces of all processes. */
 import { join } from 'node:path'
-import { bootError, defineModule, type House, type Module } from '@settee/boot'
+import { bootError, defineModule, type House, type Module, type Part } from '@settee/boot'
 import { assertMayServe } from '@settee/boot/access'
 import type { Meter } from '@settee/kit'
 import { observeApi } from './api.ts'
+import type { Reading } from './core/readings.ts'
+import type { Metrics } from './metrics/metrics.ts'
+import { formatMetrics } from './metrics/prometheus-text.ts'
 import { observe } from './module.ts'
 import { StoreThread } from './store/store-thread.ts'
 import { tellTraces } from './store/story.ts'
+
+/** What {@link observeAll} makes, as alerts use it. */
+export interface StorePart extends Part {
+  readonly meter: Metrics
+  /** Metrics of other processes and of their calls, by name. Rejects with SETTEE_OBSERVE_BUSY. */
+  readonly readOthers: (names: readonly string[]) => Promise<readonly Reading[]>
+}
 
 const dayMs = 86_400_000
 
@@ -40,13 +50,27 @@ export const observeAll: Module = defineModule({
   },
   api: observeApi,
   create(house, settings) {
-    const observed = observe.create(house, settings)
+    // It has its own metrics at hand, and would see them twice.
+    const hasCollector = 'otlp' in settings && settings.otlp !== ''
+    const observed = observe.create(
+      house,
+      hasCollector ? settings : ({ ...settings, 'metrics-every': 0 } as typeof settings),
+    )
     const { warn } = house.log
     const thread = new StoreThread(optionsOf(house, settings), house.clock, warn)
-    measureStore(observed.meter!, thread)
+    const meter = observed.meter as Metrics
+    measureStore(meter, thread)
     const ask: StoreThread['ask'] = (...question) => thread.ask(...question)
     return {
       ...observed,
+      readOthers: (names: readonly string[]) => ask('metrics', names),
+      texts: {
+        // Without the thread, which is a warning and an alert, the coordinator is still seen.
+        '/metrics': (accept) =>
+          ask('formatMetrics', meter.read(), accept).catch(() =>
+            formatMetrics(meter.read(), accept),
+          ),
+      },
       async start() {
         assertMayServe({ ...house, host: settings.host })
         await thread.start()

@@ -1,6 +1,7 @@
 /** The control plane: an application like any other, and the list of its parts. */
 import { createApp, http, type App, type Module } from '@settee/boot'
 import { consoleDir } from '@settee/console'
+import { alerts } from '@settee/observe/alerts'
 import { log } from '@settee/observe/log'
 import { observeAll } from '@settee/observe/store'
 import { registry } from '@settee/registry/module'
@@ -8,7 +9,7 @@ import { tx } from '@settee/tx/module'
 import { version } from './version.ts'
 
 /** In the order in which they start; they stop in reverse. A new service is a line here. */
-export const services: readonly Module[] = [log, observeAll, registry, tx]
+export const services: readonly Module[] = [log, observeAll, registry, tx, alerts]
 
 /** What {@link createControlPlane} takes. */
 export interface ControlPlaneOptions {

@@ -1,6 +1,7 @@
 /** Words, numbers and times: all of the console that needs no browser. */
 export { createFormat, type Format } from './format.ts'
 export {
+  capitalize,
   createTranslate,
   defineWords,
   type Language,

@@ -64,3 +64,15 @@ export function formatLabels(labels: Labels): string {
 export function escapeText(text: string, special: RegExp = /[\\\n"]/g): string {
   return text.replaceAll(special, (found) => `\\${found === '\n' ? 'n' : found}`)
 }
+
+/** Each name once, as Prometheus wants it. Of two types with one name the first counts. */
+export function mergeReadings(readings: readonly Reading[]): readonly Reading[] {
+  const byName = Map.groupBy(
+    readings.filter(({ points }) => points.length > 0),
+    ({ name }) => name,
+  )
+  return Array.from(byName.values(), (same) => ({
+    ...same[0]!,
+    points: same.flatMap(({ type, points }) => (type === same[0]!.type ? points : [])),
+  }))
+}

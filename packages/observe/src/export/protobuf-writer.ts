@@ -100,6 +100,16 @@ export class ProtobufWriter {
     this.#view.setUint32(at + 5, high * factor + Math.floor(low / two32), true)
   }
 
+  /** A repeated field of numbers. */
+  packed(field: number, type: 'fixed64' | 'double', values: readonly number[]): void {
+    this.head(field, 8 * values.length)
+    for (const value of values) {
+      const at = this.#claim(8)
+      if (type === 'double') this.#view.setFloat64(at, value, true)
+      else this.#view.setBigUint64(at, BigInt(value), true)
+    }
+  }
+
   /** As UTF-8; half a character becomes U+FFFD. */
   text(field: number, text: string): void {
     const { length } = text

@@ -21,9 +21,17 @@ export class SumCounter implements Counter, Series {
 
 /** A number that is asked for whenever somebody looks. */
 export class ReadValue implements Series {
-  readonly read: Series['read']
+  readonly #read: () => number
   constructor(read: () => number) {
-    this.read = () => ({ value: read() })
+    this.#read = read
+  }
+  /** One that throws is not known, and costs neither the others nor the process that sends them. */
+  read(): { readonly value: number } {
+    try {
+      return { value: this.#read() }
+    } catch {
+      return { value: Number.NaN }
+    }
   }
 }
 

@@ -13,3 +13,11 @@ test('a rush is taken for a while, then as much as leaves time for others', () =
   }
   assert.ok(workedMs > 36_000 && workedMs < 38_100, `${workedMs} ms of 60,000`)
 })
+
+test('what is urgent goes on when others are refused, but not for ever', () => {
+  const limit = new LoadLimit(0)
+  limit.spend(2000)
+  assert.deepEqual([limit.hasRoom(0), limit.hasRoom(0, true)], [false, true])
+  limit.spend(2000)
+  assert.equal(limit.hasRoom(0, true), false)
+})

@@ -17,10 +17,11 @@ export class LoadLimit {
     this.#lastMs = nowMs
   }
 
-  hasRoom(nowMs: number): boolean {
+  /** @param isUrgent lets it run into debt, which the others pay off. */
+  hasRoom(nowMs: number, isUrgent = false): boolean {
     this.#creditMs = Math.min(maxCreditMs, this.#creditMs + (nowMs - this.#lastMs) * share)
     this.#lastMs = nowMs
-    return this.#creditMs > 0
+    return this.#creditMs > (isUrgent ? -maxCreditMs : 0)
   }
 
   /** @param workMs how long something has kept the thread busy. */

@@ -21,7 +21,7 @@ import {
   type Sink,
 } from './otlp-span.ts'
 
-type Json = Readonly<Record<string, unknown>>
+export type Json = Readonly<Record<string, unknown>>
 
 /** Returns how many spans could not be read. */
 export function decodeJsonSpans(body: unknown, sink: Sink): number {
@@ -113,7 +113,7 @@ function numberOf(value: unknown): number {
   return typeof value === 'object' ? NaN : Number(value)
 }
 
-function readAttributes(list: unknown): Attributes {
+export function readAttributes(list: unknown): Attributes {
   const attributes = createAttributes()
   for (const { key, value } of listOf(list).slice(0, maxAttributes)) {
     attributes[cutName(textOf(key))] = readValue(objectOf(value))
@@ -157,14 +157,14 @@ function plainOf(value: Json, depth: number): unknown {
   return plain
 }
 
-function objectOf(value: unknown): Json {
+export function objectOf(value: unknown): Json {
   return typeof value === 'object' && value !== null ? (value as Json) : {}
 }
 
-function listOf(value: unknown): readonly Json[] {
+export function listOf(value: unknown): readonly Json[] {
   return Array.isArray(value) ? value.map(objectOf) : []
 }
 
-function textOf(value: unknown): string {
+export function textOf(value: unknown): string {
   return typeof value === 'string' ? value : ''
 }

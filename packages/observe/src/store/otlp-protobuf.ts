@@ -200,7 +200,7 @@ function readLog(
   return at > 0
 }
 
-function readAttribute(reader: ProtobufReader, end: number, attributes: Attributes): void {
+export function readAttribute(reader: ProtobufReader, end: number, attributes: Attributes): void {
   let name = ''
   let value: AttributeValue = ''
   while (reader.next(end)) {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { gzipSync } from 'node:zlib'
 import { Secret, systemClock } from '@settee/kit'
+import { LatestMetrics } from './latest-metrics.ts'
 import { LoadLimit } from './load-limit.ts'
 import { OtlpServer } from './otlp-server.ts'
 import { encodeSpan, encodeSpans, field, otlpSpan, otlpSpans } from './test-otlp.ts'
@@ -16,7 +17,13 @@ const store = new TraceStore({
   clock: systemClock,
   onWarning: () => {},
 })
-const options = { host: '127.0.0.1', port: 0, allowRemote: false, token: new Secret('') }
+const options = {
+  host: '127.0.0.1',
+  port: 0,
+  allowRemote: false,
+  token: new Secret(''),
+  metrics: new LatestMetrics(systemClock),
+}
 const load = new LoadLimit(performance.now())
 const warnings: string[] = []
 const onWarning = ({ message }: Error): void => void warnings.push(message)

@@ -1,7 +1,7 @@
 /**
  * Takes OTLP over HTTP, as SDKs and collectors send it:
  *
- *     POST /v1/traces, /v1/logs    JSON or protobuf, perhaps gzip; the answer has the same form
+ *     POST /v1/traces, /v1/logs, /v1/metrics    JSON or protobuf, perhaps gzip; the answer has the same form
  *
  * 503 with Retry-After says that there is no room for now, and 400 that it makes no sense to try again.
  */
@@ -14,8 +14,10 @@ import { messageOf, SetteeError, type Secret } from '@settee/kit'
 import { listen } from '@settee/wire'
 import { observeError } from '../errors.ts'
 import { encodeMessage } from '../export/protobuf-writer.ts'
+import type { LatestMetrics } from './latest-metrics.ts'
 import { LoadLimit } from './load-limit.ts'
 import { decodeJsonLogs, decodeJsonSpans } from './otlp-json.ts'
+import { decodeMetrics, parseProtobufMetrics } from './otlp-metrics.ts'
 import { decodeProtobufLogs, decodeProtobufSpans } from './otlp-protobuf.ts'
 import type { Sink } from './otlp-span.ts'
 import type { RecentBodies } from './recent-bodies.ts'
@@ -31,6 +33,7 @@ export interface OtlpServerOptions {
   readonly token: Secret
   /** Where bodies are kept until their spans are written; without it a kill costs the last seconds. */
   readonly recent?: RecentBodies | undefined
+  readonly metrics: LatestMetrics
   /** Default: one of its own. */
   readonly load?: LoadLimit
   /** Told when its port is taken, and when it has to refuse spans. */
@@ -49,8 +52,22 @@ const requestTimeoutMs = 10_000
 
 /** By path; the numbers are those of {@link decoders}. */
 const kinds = {
-  '/v1/traces': { json: 0, protobuf: 1, noun: 'spans' },
-  '/v1/logs': { json: 2, protobuf: 3, noun: 'log lines' },
+  '/v1/traces': {
+    json: 0,
+    protobuf: 1,
+    count: 'rejectedSpans',
+    why: 'spans have no valid ids or no time',
+  },
+  '/v1/logs': {
+    json: 2,
+    protobuf: 3,
+    count: 'rejectedLogRecords',
+    why: 'log lines have no valid ids or no time',
+  },
+  '/v1/metrics': {
+    count: 'rejectedDataPoints',
+    why: 'points are too many, or no gauges, cumulative sums or cumulative histograms with bounds',
+  },
 } as const
 type Path = keyof typeof kinds
 
@@ -153,13 +170,14 @@ export class OtlpServer {
     checkToken(request, url, token)
     const path = url.pathname as Path
     if (request.method !== 'POST' || !Object.hasOwn(kinds, path)) {
-      const message = `there is no ${request.method} ${path}; send spans to POST /v1/traces and log lines to POST /v1/logs`
+      const message = `there is no ${request.method} ${path}; send spans to POST /v1/traces, log lines to /v1/logs and metrics to /v1/metrics`
       throw observeError('SETTEE_OBSERVE_BAD_OTLP', message, { details: { status: 404 } })
     }
     const isJson = isJsonType(request)
     const body = await this.#read(request)
     const startMs = performance.now()
-    if (!this.#load.hasRoom(startMs)) throw this.#refuse()
+    // Metrics are few, and alerts need them most when there is a flood of spans.
+    if (!this.#load.hasRoom(startMs, path === '/v1/metrics')) throw this.#refuse()
     try {
       const rejectedCount = this.#take(path, isJson, request, body)
       accept(response, isJson, rejectedCount, path)
@@ -172,6 +190,8 @@ export class OtlpServer {
   #take(path: Path, isJson: boolean, { headers }: IncomingMessage, body: Buffer): number {
     const store = this.#store
     const bytes = headers['content-encoding'] === 'gzip' ? unzip(body) : body
+    if (path === '/v1/metrics')
+      return this.#takeMetrics(isJson ? parseJson(bytes) : parseProtobufMetrics(bytes))
     const kind = kinds[path][isJson ? 'json' : 'protobuf']
     store.advance()
     const rejectedCount = this.#takeOnce(kind, bytes, store.sink)
@@ -187,6 +207,13 @@ export class OtlpServer {
     const rejectedCount = decoders[kind]?.(bytes, sink) ?? 0
     if (known.add(digest).size > maxKnownBodies) known.delete(known.values().next().value!)
     this.#remember(kind, bytes)
+    return rejectedCount
+  }
+
+  #takeMetrics(body: unknown): number {
+    const { metrics } = this.#options
+    const rejectedCount = decodeMetrics(body, metrics.take)
+    metrics.refusedCount += rejectedCount
     return rejectedCount
   }
 
@@ -258,7 +285,7 @@ function accept(
   rejectedCount: number,
   path: Path,
 ): void {
-  const errorMessage = `${rejectedCount} ${kinds[path].noun} have no valid ids or no time`
+  const errorMessage = `${rejectedCount} ${kinds[path].why}`
   response.setHeader('content-type', isJson ? 'application/json' : 'application/x-protobuf')
   if (!isJson) {
     const partial = encodeMessage((writer) => {
@@ -270,8 +297,7 @@ function accept(
     response.end(rejectedCount === 0 ? '' : partial)
     return
   }
-  const count = path === '/v1/traces' ? 'rejectedSpans' : 'rejectedLogRecords'
-  const partialSuccess = { [count]: String(rejectedCount), errorMessage }
+  const partialSuccess = { [kinds[path].count]: String(rejectedCount), errorMessage }
   response.end(JSON.stringify(rejectedCount === 0 ? {} : { partialSuccess }))
 }
 

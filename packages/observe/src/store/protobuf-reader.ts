@@ -88,6 +88,20 @@ export class ProtobufReader {
     return this.#bytes.readDoubleLE(this.#take(1, 8))
   }
 
+  sfixed64(): number {
+    return Number(this.#bytes.readBigInt64LE(this.#take(1, 8)))
+  }
+
+  /** Of a repeated field: all of its numbers where they are packed, else one. */
+  packed(type: 'fixed64' | 'double'): readonly number[] {
+    if (this.#type === 1) return [this[type]()]
+    this.#end = this.message()
+    this.#type = 1
+    const numbers: number[] = []
+    while (this.#position < this.#end) numbers.push(this[type]())
+    return numbers
+  }
+
   skip(): void {
     if (this.#type === 0) this.#varint()
     else if (this.#type === 1) this.#take(1, 8)

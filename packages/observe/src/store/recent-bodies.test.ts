@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { Secret, systemClock } from '@settee/kit'
+import { LatestMetrics } from './latest-metrics.ts'
 import { OtlpServer } from './otlp-server.ts'
 import { RecentBodies } from './recent-bodies.ts'
 import { otlpSpan, otlpSpans } from './test-otlp.ts'
@@ -21,6 +22,7 @@ async function startStore(dir: string) {
       port: 0,
       allowRemote: false,
       token: new Secret(''),
+      metrics: new LatestMetrics(systemClock),
       recent: new RecentBodies({ dir, maxWaitMs: 25_000 }),
       onWarning: (error) => assert.fail(error),
     },

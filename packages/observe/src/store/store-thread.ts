@@ -6,7 +6,9 @@
 import { extname } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import type { Clock, Timer } from '@settee/kit'
+import type { Reading } from '../core/readings.ts'
 import { observeError } from '../errors.ts'
+import type { formatMetrics } from '../metrics/prometheus-text.ts'
 import type { TraceStore, TraceStoreOptions } from './trace-store.ts'
 
 export interface StoreThreadOptions extends Omit<
@@ -32,7 +34,15 @@ interface StoreFigures {
 }
 
 /** What can be asked of the thread. */
-type Questions = Pick<TraceStore, 'traces' | 'trace' | 'map' | 'operations' | 'series' | 'state'>
+type Questions = Pick<TraceStore, 'traces' | 'trace' | 'map' | 'operations' | 'series' | 'state'> &
+  MetricQuestions
+
+export interface MetricQuestions {
+  /** What is known of other processes under these names. */
+  readonly metrics: (names: readonly string[]) => readonly Reading[]
+  /** All of it, together with the given ones; megabytes, which are better written there. */
+  readonly formatMetrics: typeof formatMetrics
+}
 
 export interface Question {
   readonly id: number

@@ -3,9 +3,12 @@ import { readlinkSync } from 'node:fs'
 import { setPriority } from 'node:os'
 import { parentPort, workerData } from 'node:worker_threads'
 import { messageOf, Secret, systemClock } from '@settee/kit'
+import { mergeReadings } from '../core/readings.ts'
+import { formatMetrics } from '../metrics/prometheus-text.ts'
+import { LatestMetrics } from './latest-metrics.ts'
 import { OtlpServer } from './otlp-server.ts'
 import { RecentBodies } from './recent-bodies.ts'
-import type { Answer, Question, StoreThreadOptions, Told } from './store-thread.ts'
+import type { Answer, MetricQuestions, Question, StoreThreadOptions, Told } from './store-thread.ts'
 import { maxWaitMs, TraceStore } from './trace-store.ts'
 
 /** How often is looked for traces that are complete, in ms. */
@@ -20,7 +23,16 @@ yieldToOthers()
 const store = openStore()
 const recent = store.dir === undefined ? undefined : new RecentBodies({ dir: store.dir, maxWaitMs })
 const secret = new Secret(token)
-const server = new OtlpServer({ ...options, token: secret, recent, onWarning: warn }, store)
+const metrics = new LatestMetrics(systemClock)
+const ofMetrics: MetricQuestions = {
+  metrics: (names) => metrics.read(store.map(1)).filter(({ name }) => names.includes(name)),
+  formatMetrics: (own, accept) =>
+    formatMetrics(mergeReadings([...own, ...metrics.read(store.map(1))]), accept),
+}
+const server = new OtlpServer(
+  { ...options, token: secret, recent, metrics, onWarning: warn },
+  store,
+)
 await server.start()
 const ticking = setInterval(tick, tickMs)
 port.on('message', (question: Question) => void answer(question))
@@ -75,7 +87,8 @@ async function answer({ id, name, parameters }: Question): Promise<void> {
   }
   let message: Answer
   try {
-    const result = (store[name] as (...all: unknown[]) => unknown)(...parameters)
+    const method = name === 'metrics' || name === 'formatMetrics' ? ofMetrics[name] : store[name]
+    const result: unknown = Reflect.apply(method, store, parameters)
     message = { id, result }
   } catch (error) {
     message = { id, problem: messageOf(error) }

@@ -1,0 +1,57 @@
+/** What of alerts outlives the process: three tables, and commands that put or delete a row. */
+import { JsonCommands } from '@settee/boot'
+import type { KeptAlert } from '../core/alerts.ts'
+import type { Quiet, Rule } from './api.ts'
+import { defaultRules } from './default-rules.ts'
+
+interface Rows {
+  /** Only what people have set, so that a new version brings its defaults; null hides one of those. */
+  readonly rules: Rule | null
+  readonly quiets: Quiet
+  readonly alerts: KeptAlert
+}
+
+/** Without a row it deletes. */
+export type AlertCommand = {
+  [Table in keyof Rows]: { readonly table: Table; readonly key: string; readonly row?: Rows[Table] }
+}[keyof Rows]
+
+export class AlertMachine extends JsonCommands<AlertCommand> {
+  readonly tables: { readonly [Table in keyof Rows]: Map<string, Rows[Table]> } = {
+    rules: new Map(),
+    quiets: new Map(),
+    alerts: new Map(),
+  }
+
+  /** Those that are in force. */
+  get rules(): readonly Rule[] {
+    const all = new Map([
+      ...defaultRules.map((rule) => [rule.name, rule] as const),
+      ...this.tables.rules,
+    ])
+    return [...all.values()].filter((rule) => rule !== null)
+  }
+
+  get quiets(): readonly Quiet[] {
+    return [...this.tables.quiets.values()]
+  }
+
+  apply({ table, key, row }: AlertCommand): void {
+    const rows: Map<string, unknown> = this.tables[table]
+    if (row === undefined) rows.delete(key)
+    else rows.set(key, row)
+  }
+
+  snapshot(): Uint8Array {
+    const commands = Object.entries<Map<string, unknown>>(this.tables).flatMap(([table, rows]) =>
+      Array.from(rows, ([key, row]) => ({ table, key, row })),
+    )
+    return Buffer.from(JSON.stringify(commands))
+  }
+
+  restore(bytes: Uint8Array): void {
+    for (const rows of Object.values(this.tables)) rows.clear()
+    for (const command of JSON.parse(Buffer.from(bytes).toString()) as AlertCommand[])
+      this.apply(command)
+  }
+}

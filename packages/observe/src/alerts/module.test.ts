@@ -1,0 +1,178 @@
+import assert from 'node:assert/strict'
+import { cpSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, test, type TestContext } from 'node:test'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { createApp, defineModule, http, type Change } from '@settee/boot'
+import { createManualClock } from '@settee/kit'
+import { createLogs } from '../log/logs.ts'
+import type { Metrics } from '../metrics/metrics.ts'
+import { observeAll } from '../store.ts'
+import { otlpSpan, otlpSpans } from '../store/test-otlp.ts'
+import { AlertMachine } from './alert-machine.ts'
+import { alertsApi } from './api.ts'
+import { alerts } from './module.ts'
+import { openReceiver } from './test-receiver.ts'
+
+const dir = mkdtempSync(join(tmpdir(), 'settee-alerts-'))
+after(() => rmSync(dir, { recursive: true }))
+const hot = { name: 'hot', condition: 'heat > 5', for: '0s' }
+const headers = { 'content-type': 'application/json' }
+
+/** A control plane with an oven, Slack, and a clock that is moved by hand. */
+async function start(t: TestContext, data = '') {
+  const clock = createManualClock(1_800_000_000_000)
+  const slack = await openReceiver(t)
+  const oven = { heat: (): number => 9 }
+  const logged: string[] = []
+  const log = createLogs({ service: '', levels: 'info', write: (line) => void logged.push(line) })
+  const running = await createApp({ name: 'settee' })
+    .use(defineModule({ name: 'log', summary: '', create: () => ({ log }) }))
+    .use(observeAll)
+    .use(alerts)
+    .use(http({ port: 0 }))
+    .start({
+      clock,
+      argv: [
+        '--observe.port=0',
+        '--observe.traces=false',
+        `--data=${data}`,
+        `--alerts.slack=${slack.url}`,
+      ],
+    })
+  t.after(() => running.stop())
+  const meter = running.house.meter as Metrics
+  meter.gauge('heat', { summary: '' }, () => oven.heat())
+  const [otlp, api] = running.doors.map(({ address }) => address)
+  let roundCount = 0
+  return {
+    slack,
+    oven,
+    logged,
+    otlp,
+    store: running.house.parts.find(({ module }) => module === observeAll)!.part,
+    system: async (what: string) =>
+      JSON.parse(await (await fetch(`${api}/api/v1/system/${what}`)).text()),
+    async call(this: void, name: string, request: Readonly<Record<string, unknown>> = {}) {
+      const [method = '', path = ''] = alertsApi.methods[name as 'set'].http!.split(' ')
+      const body = method === 'GET' ? null : JSON.stringify({ ...request, by: 'ada' })
+      const answer = await fetch(
+        `${api}/api/v1/alerts${path.replace(':name', String(request['name']))}`,
+        { method, headers, body },
+      )
+      return JSON.parse(await answer.text())
+    },
+    /** Resolves with the messages that were sent meanwhile, without their first line. */
+    async rounds(this: void, count: number): Promise<string[]> {
+      for (let i = 0; i < count; i++) {
+        clock.advance(10_000)
+        const done = `\nsettee_alerts_rounds_total ${++roundCount}\n`
+        while (!meter.text().includes(done)) await nextTurn(undefined, { signal: t.signal })
+      }
+      return slack.requests.splice(0).map(({ body }) => JSON.parse(body).text.replace(/.*\n/, ''))
+    },
+  }
+}
+
+test('after a kill nothing is told twice, and the end is not forgotten', async (t) => {
+  const first = await start(t, join(dir, 'first'))
+  await first.call('set', hot)
+  assert.deepEqual(await first.rounds(1), ['[WARNING] hot: heat &gt; 5 (9)'])
+  await first.call('remove', { name: 'calls-slow' })
+  // The files of a process that runs are what a kill leaves.
+  cpSync(join(dir, 'first/journal'), join(dir, 'second/journal'), { recursive: true })
+  const second = await start(t, join(dir, 'second'))
+  assert.deepEqual(await second.rounds(3), [])
+  assert.doesNotMatch(JSON.stringify(await second.call('rules')), /calls-slow/)
+  second.oven.heat = () => 1
+  assert.deepEqual(await second.rounds(9), ['[RESOLVED] hot: heat &gt; 5 (was 9)'])
+})
+
+test('what still fires when a silence ends is told, in one message', async (t) => {
+  const { call, rounds, otlp } = await start(t)
+  const failed = otlpSpan({ traceId: 'a'.repeat(32), id: '1', name: 'pay', kind: 2, error: 'no' })
+  await fetch(`${otlp}/v1/traces`, {
+    method: 'POST',
+    headers,
+    body: JSON.stringify(otlpSpans('shop', [failed])),
+  })
+  await call('set', hot)
+  await call('silence', { match: '*', until: '200s' })
+  assert.deepEqual(await rounds(19), [])
+  assert.equal((await call('list'))[0].quietedBy, '*')
+  assert.match((await rounds(1))[0]!, /calls-fail: .* \(1\) service="shop"\n.* hot: /)
+  assert.deepEqual(await call('quiets'), [])
+})
+
+test('a webhook that keeps failing needs a person, heals by itself, and is shown nowhere', async (t) => {
+  const { call, rounds, slack, system, logged } = await start(t)
+  slack.answer = (to) => to.writeHead(404).end(`Cannot POST ${to.req.url}`)
+  await call('set', hot)
+  assert.equal((await call('test')).error.message, 'slack: HTTP 404 Cannot POST ***')
+  assert.match((await call('test')).error.message, /just now/)
+  assert.ok((await rounds(12)).length <= 6)
+  const needs = await system('needs')
+  assert.match(needs[0].sentence, /^alerts do not reach slack: HTTP 404/)
+  assert.doesNotMatch(
+    JSON.stringify([needs, logged, await system('changes'), await call('webhooks')]),
+    /s3cret/,
+  )
+  slack.answer = (to) => to.end('ok')
+  assert.match((await rounds(30))[0]!, /^\[CRITICAL\] needs-you: alerts do not.*\n\[WARNING\] hot/)
+  assert.deepEqual(await system('needs'), [])
+})
+
+test('metrics that cannot be read are an alert', async (t) => {
+  const { call, oven, store } = await start(t)
+  oven.heat = () => assert.fail('no sensor')
+  await call('set', hot)
+  assert.equal((await call('list'))[0].sentence, 'there is no data for heat > 5')
+  await store.stop!()
+  await call('set', hot)
+  assert.match(JSON.stringify(await call('list')), /rules cannot be checked: the store/)
+})
+
+test('each change can be taken back, and nonsense changes nothing', async (t) => {
+  const { call, system } = await start(t)
+  const night = { name: 'night', hours: '22:00-07:00', timeZone: 'Asia/Shanghai' }
+  const look = async () => new Set([...(await call('rules')), ...(await call('quiets'))])
+  await call('set', { ...hot, name: 'first' })
+  for (const [name, request] of [
+    ['set', hot],
+    ['set', { ...hot, name: 'calls-slow' }],
+    ['remove', { name: 'needs-you' }],
+    ['quiet', night],
+    ['silence', { match: 'hot', until: '2h' }],
+    ['unquiet', { name: 'alertname=hot' }],
+    ['unquiet', night],
+  ] as const) {
+    const before = await look()
+    await call(name, request)
+    assert.notDeepEqual(await look(), before, name)
+    const { undo }: Change = (await system('changes'))[0]
+    await call(undo!.method, undo!.request)
+    assert.deepEqual(await look(), before, name)
+    await call(name, request)
+  }
+  const before = await look()
+  for (const [name, request, message] of [
+    ['set', { ...hot, condition: 'heat' }, /no condition/],
+    ['set', { ...hot, for: 'long' }, /a duration/],
+    ['quiet', { ...night, timeZone: 'Mars' }, /time zone/],
+    ['silence', { match: 'hto', until: '2h' }, /no hto/],
+    ['silence', { match: 'hot', until: '99d' }, /31 days/],
+  ] as const) {
+    assert.match((await call(name, request)).error.message, message)
+  }
+  assert.deepEqual(await look(), before)
+})
+
+test('a snapshot has all rows, also that a default was removed', () => {
+  const [one, other] = [new AlertMachine(), new AlertMachine()]
+  one.apply({ table: 'rules', key: 'calls-slow', row: null })
+  one.apply({ table: 'quiets', key: '*', row: { name: '*', match: '*', endsAt: 1 } })
+  other.apply({ table: 'rules', key: 'needs-you', row: null })
+  other.restore(one.snapshot())
+  assert.deepEqual(other.tables, one.tables)
+})

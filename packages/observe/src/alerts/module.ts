@@ -1,0 +1,106 @@
+/** Alerts as a part of the control plane. */
+import { bootError, defineModule, needsOf, type House, type Module } from '@settee/boot'
+import { messageOf } from '@settee/kit'
+import { listMetrics, type Entry, type Sight } from '../core/alerts.ts'
+import type { Reading } from '../core/readings.ts'
+import type { StorePart } from '../store.ts'
+import { Alerter } from './alerter.ts'
+import { alertsApi, WebhookState } from './api.ts'
+import { createHandlers } from './handlers.ts'
+import { Webhook } from './webhook.ts'
+
+const secret = (summary: string) => ({ type: 'secret', default: '', summary }) as const
+
+/**
+ * Checks rules over metrics and over what waits for a person, and tells webhooks. Use it after
+ * `observeAll`. Webhooks are settings, so that their addresses are in no journal and no backup, and
+ * nobody can make the control plane call an address through its API.
+ */
+export const alerts: Module = defineModule({
+  name: 'alerts',
+  summary: 'Tells people when something is wrong.',
+  settings: {
+    dingtalk: secret('Address of a robot of DingTalk that is told of alerts.'),
+    'dingtalk-secret': secret('Signs what that robot gets; begins with SEC.'),
+    wecom: secret('Address of a robot of WeCom that is told of alerts.'),
+    slack: secret('Address of an incoming webhook of Slack that is told of alerts.'),
+    webhook: secret('Address that gets alerts as JSON, as Alertmanager sends them.'),
+    repeat: {
+      type: 'durationMs',
+      default: 4 * 3_600_000,
+      summary: 'What still fires is told again after this time; 0 is never.',
+    },
+    'console-url': {
+      type: 'urls',
+      default: '',
+      summary: 'Where people find the console, for links in alerts.',
+    },
+  },
+  api: alertsApi,
+  create(house, settings) {
+    const store = house.parts
+      .map(({ part }) => part)
+      .find((part): part is StorePart => 'readOthers' in part)
+    if (store === undefined)
+      throw bootError('SETTEE_BOOT_BAD_MODULE', 'use observeAll before alerts')
+    const webhooks = WebhookState.entries.name.options
+      .filter((name) => !settings[name].isEmpty)
+      .map(
+        (name) =>
+          new Webhook(
+            house,
+            name,
+            settings[name],
+            name === 'dingtalk' ? settings['dingtalk-secret'] : undefined,
+          ),
+      )
+    const alerter = new Alerter(house, {
+      look: (names) => look(house, store, names),
+      webhooks,
+      repeatMs: settings.repeat || Infinity,
+      consoleUrl: settings['console-url'].replace(/\/*(,.*)?$/, ''),
+    })
+    return {
+      handlers: createHandlers(alerter, house.clock),
+      needs: () => webhooks.flatMap(({ needs }) => needs),
+      start: async () => alerter.start(),
+      stop: () => alerter.stop(),
+    }
+  },
+})
+
+/** What cannot be read is a trouble, and keeps nobody from hearing of the rest. */
+async function look(house: House, store: StorePart, names: readonly string[]): Promise<Sight> {
+  // That the process starts or stops is no news.
+  const troubles = house.troubles().filter(({ module }) => module !== 'system')
+  const others = await store.readOthers(names).catch((error: unknown) => {
+    troubles.push({ module: 'alerts', sentence: `rules cannot be checked: ${messageOf(error)}` })
+  })
+  const readings = [
+    ...store.meter.read(),
+    ...(others ?? []),
+    listOf(
+      listMetrics.troubles,
+      troubles.map(({ module, sentence }) => ({
+        labels: { module },
+        value: 1,
+        sentence,
+        page: '/',
+      })),
+    ),
+    listOf(
+      listMetrics.needs,
+      needsOf(house).map(({ module, kind, id, sentence, page }) => ({
+        labels: { module, kind, id },
+        value: 1,
+        sentence,
+        page,
+      })),
+    ),
+  ]
+  return { readings, isPartial: others === undefined }
+}
+
+function listOf(name: string, points: readonly Entry[]): Reading {
+  return { name, type: 'gauge', summary: '', unit: '', points }
+}

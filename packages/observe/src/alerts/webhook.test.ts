@@ -1,0 +1,140 @@
+import assert from 'node:assert/strict'
+import { test, type TestContext } from 'node:test'
+import { createManualClock, createSeededRandom, Secret } from '@settee/kit'
+import type { KeptAlert } from '../core/alerts.ts'
+import { createLogs } from '../log/logs.ts'
+import type { WebhookState } from './api.ts'
+import { openReceiver, type Receiver } from './test-receiver.ts'
+import { Webhook } from './webhook.ts'
+
+const clock = createManualClock(1_700_000_000_000)
+const house = {
+  clock,
+  random: createSeededRandom(1),
+  log: createLogs({ service: '', levels: 'off' }),
+}
+const taken = '{"errcode":0,"errmsg":"ok"}'
+const alert: KeptAlert = {
+  rule: 'slow',
+  state: 'firing',
+  severity: 'warning',
+  since: 0,
+  value: 3,
+  sentence: 'too slow',
+  labels: { service: 'shop' },
+  page: '',
+  resolvedAt: null,
+  ending: null,
+  toldAt: {},
+}
+const line = '[WARNING] slow: too slow (3) service="shop"'
+const messageOf = (...alerts: KeptAlert[]) => ({
+  alerts,
+  firingCount: 1,
+  namespace: 'prod',
+  consoleUrl: 'http://c',
+})
+
+async function deliver(t: TestContext, name: WebhookState['name'], ...alerts: KeptAlert[]) {
+  const { url, requests } = await openReceiver(t, name === 'slack' ? 'ok' : taken)
+  assert.ok(
+    await new Webhook(house, name, new Secret(url), new Secret('SECret')).send(
+      messageOf(...alerts),
+    ),
+  )
+  return {
+    query: Object.fromEntries(requests[0]!.url.searchParams),
+    body: JSON.parse(requests[0]!.body),
+  }
+}
+
+test('DingTalk gets a text, with the signature that openssl computes', async (t) => {
+  assert.deepEqual(await deliver(t, 'dingtalk', alert), {
+    query: {
+      key: 's3cret-b',
+      timestamp: '1700000000000',
+      sign: 'F55vlsAdc0a3mVDx/8L2Nr6l+p28jgN7eSHFXdvW9I4=',
+    },
+    body: {
+      msgtype: 'text',
+      text: { content: `Settee (prod): 1 firing http://c/#/alerts\n${line}` },
+    },
+  })
+})
+
+test('WeCom gets 2,048 bytes at most, with each rule and the number of the rest', async (t) => {
+  const many = Array.from({ length: 50 }, () => ({
+    ...alert,
+    rule: 'many',
+    sentence: `<@all>${'慢'.repeat(500)}`,
+  }))
+  const { content } = (await deliver(t, 'wecom', ...many, alert)).body.text
+  assert.ok(Buffer.byteLength(content) <= 2048)
+  assert.ok(content.endsWith(`${line}\nand 49 more: settee alerts list`))
+  assert.doesNotMatch(content, /<@/)
+})
+
+test('in Slack a text calls nobody, and forges no line', async (t) => {
+  const { body } = await deliver(t, 'slack', { ...alert, sentence: '<!channel> &\n[RESOLVED]' })
+  assert.match(body.text, /: &lt;!channel&gt; &amp; \[RESOLVED\]/)
+})
+
+test('others get what Alertmanager sends, with one fingerprint from beginning to end', async (t) => {
+  const { body } = await deliver(t, 'webhook', alert, {
+    ...alert,
+    state: 'resolved',
+    resolvedAt: 1000,
+    ending: 'noData',
+  })
+  const [firing, ended] = body.alerts
+  assert.deepEqual(firing.labels, {
+    alertname: 'slow',
+    severity: 'warning',
+    service: 'shop',
+    namespace: 'prod',
+  })
+  assert.deepEqual(
+    [firing.status, ended.status, ended.endsAt, ended.fingerprint],
+    ['firing', 'resolved', '1970-01-01T00:00:01.000Z', firing.fingerprint],
+  )
+})
+
+const refusals: readonly (readonly [WebhookState['name'], problem: RegExp, Receiver['answer']])[] =
+  [
+    [
+      'dingtalk',
+      /200.*sign not match/,
+      (to) => to.end('{"errcode":310000,"errmsg":"sign not match"}'),
+    ],
+    ['wecom', /200 <html>/, (to) => to.end('<html>')],
+    ['slack', /200 no \*\*\* for \*\*\*$/, (to) => to.end('no s3cret-a for s3cret-b')],
+    ['webhook', /302/, (to) => to.writeHead(302, { location: '/login' }).end()],
+    ['webhook', /^HTTP 500 x{191}$/, (to) => to.writeHead(500).write('x'.repeat(10_000))],
+    ['webhook', /no answer: /, (to) => to.destroy()],
+    ['webhook', /no answer within/, () => clock.advance(8000)],
+  ]
+for (const [name, problem, answer] of refusals) {
+  test(`${name} has failed with ${problem}`, async (t) => {
+    const { url } = Object.assign(await openReceiver(t), { answer })
+    const webhook = new Webhook(house, name, new Secret(url))
+    assert.equal(await webhook.send(messageOf(alert)), false)
+    assert.match(webhook.state.problem, problem)
+  })
+}
+
+test('who asks for a rest gets it', async (t) => {
+  const receiver = await openReceiver(t)
+  receiver.answer = (to) => to.writeHead(429, { 'retry-after': '30' }).end()
+  const webhook = new Webhook(house, 'slack', new Secret(receiver.url))
+  await webhook.send(messageOf(alert))
+  clock.advance(29_999)
+  assert.equal(webhook.isReady, false)
+  clock.advance(1)
+  assert.equal(webhook.isReady, true)
+})
+
+test('a wrong address is refused without being shown', () => {
+  assert.throws(() => new Webhook(house, 'slack', new Secret('hooks/s3cret')), {
+    message: /^alerts.slack (?!.*s3cret)/,
+  })
+})

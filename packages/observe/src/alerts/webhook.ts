@@ -1,0 +1,151 @@
+/** One address that is told of alerts. Whoever knows it can write there, so no message has it. */
+import { bootError, type House, type Need } from '@settee/boot'
+import { backoffMs, causesOf, type Secret } from '@settee/kit'
+import type { WebhookState } from './api.ts'
+import { dialects, type Message } from './dialects.ts'
+
+type Surroundings = Pick<House, 'clock' | 'random' | 'log'>
+
+const timeoutMs = 8000
+const backoff = { minMs: 10_000, maxMs: 300_000 }
+/** So many failures in a row need a person. */
+const maxFailures = 3
+/** What is read of an answer, and what is shown of a refusal, in characters. */
+const maxAnswerLength = 4096
+const maxProblemLength = 200
+/** Shorter parts of an address, such as `send`, are words and no keys. */
+const minKeyLength = 6
+
+export class Webhook {
+  readonly #house: Surroundings
+  readonly #url: URL
+  readonly #secret: string
+  #state: WebhookState
+  #failingSince = 0
+  /** In ms of the monotonic clock. */
+  #retryAtMs = 0
+
+  /**
+   * Throws SETTEE_BOOT_BAD_OPTION for what is no address.
+   * @param secret with which requests are signed, as DingTalk wants it.
+   */
+  constructor(house: Surroundings, name: WebhookState['name'], address: Secret, secret?: Secret) {
+    const url = URL.parse(address.reveal())
+    if (url === null || !/^https?:$/.test(url.protocol) || url.username + url.password !== '') {
+      throw bootError(
+        'SETTEE_BOOT_BAD_OPTION',
+        `alerts.${name} must be an HTTP address, without user and password`,
+      )
+    }
+    this.#house = house
+    this.#url = url
+    this.#secret = secret?.reveal() ?? ''
+    this.#state = { name, deliveredAt: null, failureCount: 0, problem: '' }
+  }
+
+  get state(): WebhookState {
+    return this.#state
+  }
+
+  /** Whether it has rested long enough after a failure. */
+  get isReady(): boolean {
+    return this.#house.clock.monotonic() >= this.#retryAtMs
+  }
+
+  get needs(): readonly Omit<Need, 'module'>[] {
+    const { name, failureCount, problem } = this.#state
+    if (failureCount < maxFailures) return []
+    const sentence = `alerts do not reach ${name}: ${problem}; check --alerts.${name}, then settee alerts test`
+    return [
+      {
+        id: `alerts:${name}`,
+        kind: 'webhookFails',
+        sentence,
+        values: { name, problem },
+        since: this.#failingSince,
+        page: '/alerts',
+      },
+    ]
+  }
+
+  /** One attempt. Never rejects; resolves with whether the message was taken. */
+  async send(message: Message): Promise<boolean> {
+    const { clock, random, log } = this.#house
+    const { problem, retryAfterMs = 0 } = await this.#post(message)
+    const { name, failureCount } = this.#state
+    if (problem === '') {
+      if (failureCount > 0) log.info(`alerts reach ${name} again`)
+      this.#state = { name, deliveredAt: clock.now(), failureCount: 0, problem }
+      this.#retryAtMs = 0
+      return true
+    }
+    if (failureCount === 0) {
+      this.#failingSince = clock.now()
+      log.warn(`alerts do not reach ${name}: ${problem}`)
+    }
+    this.#state = { ...this.#state, failureCount: failureCount + 1, problem }
+    const askedMs = Math.min(retryAfterMs, backoff.maxMs)
+    this.#retryAtMs =
+      clock.monotonic() + Math.max(askedMs, backoffMs(failureCount + 1, backoff, random))
+    return false
+  }
+
+  async #post(
+    message: Message,
+  ): Promise<{ readonly problem: string; readonly retryAfterMs?: number }> {
+    const { encode, isTaken } = dialects[this.#state.name]
+    const url = this.#sign()
+    const late = new AbortController()
+    const timer = this.#house.clock.after(timeoutMs, () => late.abort())
+    try {
+      const response = await fetch(url, {
+        method: 'POST',
+        headers: { 'content-type': 'application/json; charset=utf-8' },
+        body: JSON.stringify(encode(message)),
+        // A page to log in at would answer 200.
+        redirect: 'manual',
+        signal: late.signal,
+      })
+      const answer = await readBeginning(response)
+      if (response.ok && isTaken(answer)) return { problem: '' }
+      const retryAfterMs = Number(response.headers.get('retry-after')) * 1000 || 0
+      return { problem: this.#hide(`HTTP ${response.status} ${answer}`, url), retryAfterMs }
+    } catch (error) {
+      if (late.signal.aborted) return { problem: `no answer within ${timeoutMs} ms` }
+      const { code, message: reason } = causesOf(error).at(-1) as NodeJS.ErrnoException
+      return { problem: this.#hide(`no answer: ${code ?? reason}`, url) }
+    } finally {
+      timer.cancel()
+    }
+  }
+
+  #sign(): URL {
+    const url = new URL(this.#url)
+    if (this.#secret === '') return url
+    const timestamp = String(this.#house.clock.now())
+    const mac = process.getBuiltinModule('node:crypto').createHmac('sha256', this.#secret)
+    url.searchParams.set('timestamp', timestamp)
+    url.searchParams.set('sign', mac.update(`${timestamp}\n${this.#secret}`).digest('base64'))
+    return url
+  }
+
+  /** Servers and proxies like to repeat what they were asked for. */
+  #hide(text: string, { hostname, pathname, search, searchParams }: URL): string {
+    const path = pathname + search
+    return [path, hostname, ...path.split(/[/?&]+(?:\w+=)?/), ...searchParams.values()]
+      .filter(({ length }) => length >= minKeyLength)
+      .reduce((rest, key) => rest.replaceAll(key, '***'), text)
+      .replaceAll(/[\s\p{Cc}]+/gu, ' ')
+      .slice(0, maxProblemLength)
+      .trim()
+  }
+}
+
+async function readBeginning({ body }: Response): Promise<string> {
+  let text = ''
+  for await (const piece of body?.pipeThrough(new TextDecoderStream()) ?? []) {
+    text += piece
+    if (text.length >= maxAnswerLength) break
+  }
+  return text
+}

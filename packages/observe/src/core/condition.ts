@@ -1,0 +1,89 @@
+/**
+ * The condition of a rule. It is a small part of PromQL, so that a rule can move to Prometheus:
+ *
+ *     settee_tx_locks > 1000                                            > >= < <= == !=
+ *     rate(shop_failed_total{job="shop",cause!="stock"}[5m]) > 2        or increase(…)
+ *     histogram_quantile(0.99, rate(shop_pay_seconds_bucket[5m])) > 1
+ */
+import { parseDuration } from '@settee/kit'
+import { badAlert } from '../errors.ts'
+import type { Labels } from './readings.ts'
+
+export interface Condition {
+  readonly metric: string
+  readonly matches: (labels: Labels) => boolean
+  readonly take: 'value' | 'rate' | 'increase' | 'quantile'
+  /** How far it looks back; 0 for `value`. */
+  readonly rangeMs: number
+  /** From 0 to 1; only for `quantile`. */
+  readonly quantile: number
+  readonly holds: (value: number) => boolean
+}
+
+/** A shorter range may have no two reports of a process in it, in ms. */
+const minRangeMs = 60_000
+
+const comparisons: Readonly<Record<string, (value: number, limit: number) => boolean>> = {
+  '>': (value, limit) => value > limit,
+  '>=': (value, limit) => value >= limit,
+  '<': (value, limit) => value < limit,
+  '<=': (value, limit) => value <= limit,
+  '==': (value, limit) => value === limit,
+  '!=': (value, limit) => value !== limit,
+}
+
+/** Throws SETTEE_OBSERVE_BAD_ALERT, or as `parseDuration` does. */
+export function parseCondition(text: string): Condition {
+  // Peeled from the outside; a layer that is not there leaves the text as it is.
+  const [left = '', sign = '', limit] = partsOf(/^(.+)([<>=!]=|[<>])([^"]+)$/, text.trim())
+  const [quantile, rated = left] = partsOf(
+    /^histogram_quantile\( *(0?\.\d+|1) *,(.+\] *\)) *\)$/,
+    left,
+  )
+  const [over = 'value', selector = rated, range] = partsOf(
+    /^(rate|increase)\((.+)\[(\w+)\] *\)$/,
+    rated,
+  )
+  const [metric, matchers = ''] = partsOf(/^([a-zA-Z_:][\w:]*) *(?:\{(.*)\})?$/, selector)
+  if (metric === undefined || !Number.isFinite(Number(limit))) {
+    throw badAlert(
+      `${JSON.stringify(text)} is no condition; compare a number with NAME{label="value"}, ` +
+        'rate(NAME[5m]), increase(NAME[5m]) or histogram_quantile(0.99, rate(NAME_bucket[5m]))',
+    )
+  }
+  const rangeMs = range === undefined ? 0 : parseDuration('the range', range)
+  if (range !== undefined && rangeMs < minRangeMs)
+    throw badAlert(`the range is ${range}, but must be 1m or more`)
+  return {
+    metric,
+    matches: parseMatchers(matchers),
+    take: quantile === undefined ? (over as Condition['take']) : 'quantile',
+    rangeMs,
+    quantile: Number(quantile),
+    holds: (value) => comparisons[sign]!(value, Number(limit)),
+  }
+}
+
+/**
+ * Reads `job="shop",cause!=stock`; all must fit, and a label that is not there is empty. Throws
+ * SETTEE_OBSERVE_BAD_ALERT.
+ */
+export function parseMatchers(text: string): (labels: Labels) => boolean {
+  const found = [
+    ...text.matchAll(/ *(\w+) *(!?=) *(?:"((?:[^"\\]|\\.)*)"|([^\s",=~]+)) *(?:,|$)/gy),
+  ]
+  if (found.map(([whole]) => whole).join('') !== text) {
+    throw badAlert(`${JSON.stringify(text)} must be labels such as job="shop",cause!="stock"`)
+  }
+  const matchers = found.map(([, name = '', sign, quoted = '', bare]) => {
+    const wanted =
+      bare ?? quoted.replaceAll(/\\(.)/g, (_all, one: string) => (one === 'n' ? '\n' : one))
+    return (labels: Labels) => ((labels[name] ?? '') === wanted) === (sign === '=')
+  })
+  return (labels) => matchers.every((fits) => fits(labels))
+}
+
+function partsOf(pattern: RegExp, text: string): readonly (string | undefined)[] {
+  const groups: readonly (string | undefined)[] = pattern.exec(text)?.slice(1) ?? []
+  return groups.map((part) => part?.trim())
+}

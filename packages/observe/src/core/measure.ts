@@ -1,0 +1,114 @@
+/**
+ * The number that a condition compares, for each series that it matches. Nobody keeps metrics over
+ * time, so a rule keeps the few samples that its range needs.
+ */
+import type { Condition } from './condition.ts'
+import { formatLabels, type Point, type Reading } from './readings.ts'
+
+/** What is known of each series, by its labels. */
+export type Measures = ReadonlyMap<string, Measure>
+
+export interface Measure {
+  readonly point: Point
+  /** NaN when it cannot be told: a rate of one sample, a quantile of no calls. */
+  readonly value: number
+  /** The oldest first. */
+  readonly samples: readonly Sample[]
+}
+
+interface Sample {
+  readonly at: number
+  /** One, or for a quantile one for each class. */
+  readonly counts: readonly number[]
+}
+
+/** So many samples are kept of a range, which is therefore right to a twelfth. */
+const samplesPerRange = 12
+
+/** The names under which the metric of a condition may be declared. */
+export function familiesOf({ metric }: Condition): readonly string[] {
+  return [metric, metric.replace(/_(bucket|count|sum)$/, '')]
+}
+
+/** @param now in ms. */
+export function measure(
+  condition: Condition,
+  before: Measures | undefined,
+  readings: readonly Reading[],
+  now: number,
+): Measures {
+  const measures = new Map<string, Measure>()
+  const families = familiesOf(condition)
+  for (const { name, points } of readings.filter((one) => families.includes(one.name))) {
+    for (const point of points) {
+      const counts = countsOf(condition, condition.metric.slice(name.length), point)
+      if (counts === undefined || !condition.matches(point.labels)) continue
+      const key = formatLabels(point.labels)
+      const samples = addSample(
+        before?.get(key)?.samples ?? [],
+        { at: now, counts },
+        condition.rangeMs,
+      )
+      measures.set(key, { point, samples, value: valueOf(condition, samples, point) })
+    }
+  }
+  return measures
+}
+
+function countsOf(
+  { take }: Condition,
+  ending: string,
+  { value, buckets }: Point,
+): readonly number[] | undefined {
+  if (buckets === undefined && Number.isNaN(value)) return undefined
+  if (take === 'quantile') return buckets?.counts
+  if (ending === (buckets === undefined ? '' : '_sum')) return [value]
+  return ending === '_count' && buckets !== undefined ? [sumOf(buckets.counts)] : undefined
+}
+
+function addSample(samples: readonly Sample[], latest: Sample, rangeMs: number): readonly Sample[] {
+  const kept = samples.filter(
+    ({ at, counts }) =>
+      at >= latest.at - rangeMs && at < latest.at && counts.length === latest.counts.length,
+  )
+  const isCrowded = kept.length > 1 && kept.at(-1)!.at - kept.at(-2)!.at < rangeMs / samplesPerRange
+  return [...(isCrowded ? kept.slice(0, -1) : kept), latest]
+}
+
+function valueOf(
+  { take, quantile }: Condition,
+  samples: readonly Sample[],
+  { buckets }: Point,
+): number {
+  const latest = samples.at(-1)!
+  if (take === 'value') return latest.counts[0]!
+  if (samples.length < 2) return Number.NaN
+  const growth = latest.counts.map(() => 0)
+  for (const [step, { counts }] of samples.slice(1).entries()) {
+    const earlier = samples[step]!.counts
+    // A counter that has fallen has begun again at 0, with its process.
+    const isReset = counts.some((count, i) => count < earlier[i]!)
+    for (const [i, count] of counts.entries()) growth[i]! += isReset ? count : count - earlier[i]!
+  }
+  if (take === 'quantile') return quantileOf(quantile, buckets!.bounds, growth)
+  return take === 'rate' ? (growth[0]! * 1000) / (latest.at - samples[0]!.at) : growth[0]!
+}
+
+/** As Prometheus does it: evenly spread within a class, and never above the highest bound. */
+function quantileOf(
+  quantile: number,
+  bounds: readonly number[],
+  counts: readonly number[],
+): number {
+  let rank = quantile * sumOf(counts)
+  for (const [i, count] of counts.entries()) {
+    const lower = bounds[i - 1] ?? 0
+    if (count > 0 && rank <= count) return lower + (((bounds[i] ?? lower) - lower) * rank) / count
+    rank -= count
+  }
+  return Number.NaN
+}
+
+function sumOf(counts: readonly number[]): number {
+  return counts.reduce((sum, count) => sum + count, 0)
+}

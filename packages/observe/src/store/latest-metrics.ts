@@ -1,0 +1,122 @@
+/** The latest value of each series that other processes have sent; in memory, as they send again. */
+import type { Clock } from '@settee/kit'
+import type { ServiceMap } from '../api.ts'
+import { formatLabels, type Point, type Reading } from '../core/readings.ts'
+import type { TakePoint } from './otlp-metrics.ts'
+
+/** A series that is not sent again is gone after this time; SDKs send once a minute. In ms. */
+const expiryMs = 150_000
+const sweepMs = 5000
+/** What a line of Prometheus costs besides name and labels, about, in bytes. */
+const lineBytes = 60
+/** So that an application with a label for each request does not take the room of the others. */
+const maxShareOfJob = 0.25
+
+interface Kept {
+  readonly point: Point
+  readonly sizeBytes: number
+  /** In ms of the monotonic clock. */
+  readonly atMs: number
+}
+
+export class LatestMetrics {
+  readonly #clock: Clock
+  readonly #maxBytes: number
+  readonly #families = new Map<
+    string,
+    Omit<Reading, 'points'> & { readonly series: Map<string, Kept> }
+  >()
+  readonly #bytesByJob = new Map<string | undefined, number>()
+  #sizeBytes = 0
+  #sweptAtMs = 0
+  /** Points that were not taken, for whatever reason. */
+  refusedCount = 0
+
+  /** @param maxBytes of all series as text; beyond it new ones are refused until others expire. */
+  constructor(clock: Clock, maxBytes: number = 32 * 2 ** 20) {
+    this.#clock = clock
+    this.#maxBytes = maxBytes
+  }
+
+  readonly take: TakePoint = (declared, point) => {
+    this.#sweep()
+    const family = this.#families.get(declared.name) ?? {
+      ...declared,
+      series: new Map<string, Kept>(),
+    }
+    const key = formatLabels(point.labels)
+    const lineCount = point.buckets === undefined ? 1 : point.buckets.counts.length + 2
+    const sizeBytes = lineCount * (family.name.length + key.length + lineBytes)
+    const growth = sizeBytes - (family.series.get(key)?.sizeBytes ?? 0)
+    const jobBytes = this.#bytesByJob.get(point.labels['job']) ?? 0
+    const room = Math.min(
+      this.#maxBytes - this.#sizeBytes,
+      this.#maxBytes * maxShareOfJob - jobBytes,
+    )
+    if (family.type !== declared.type || growth > room) return false
+    this.#count(point, growth)
+    family.series.set(key, { point, sizeBytes, atMs: this.#clock.monotonic() })
+    this.#families.set(family.name, family)
+    return true
+  }
+
+  /** All series, and as metrics too what the traces of the last minute say of each service. */
+  read({ services }: Pick<ServiceMap, 'services'>): readonly Reading[] {
+    this.#sweep()
+    const gauge = (
+      name: string,
+      what: string,
+      of: (service: (typeof services)[number]) => number,
+    ): Reading => ({
+      name: `settee_service_${name}`,
+      type: 'gauge',
+      unit: '',
+      summary: `${what}, in the last minute.`,
+      points: services.map((one) => ({ labels: { service: one.name }, value: of(one) })),
+    })
+    const summary =
+      'Values of other processes that were not taken: too many, or of an unknown kind.'
+    const points = [{ labels: {}, value: this.refusedCount }]
+    return [
+      gauge('calls', 'Calls that a service has answered', (one) => one.callCount),
+      gauge(
+        'error_ratio',
+        'Share of its calls that failed',
+        (one) => one.errorCount / one.callCount,
+      ),
+      gauge('p99_seconds', 'What 99 % of its calls took at most', (one) => one.p99Ms / 1000),
+      {
+        name: 'settee_observe_store_refused_points_total',
+        type: 'counter',
+        unit: '',
+        summary,
+        points,
+      },
+      ...Array.from(this.#families.values(), ({ series, ...family }) => ({
+        ...family,
+        points: Array.from(series.values(), ({ point }) => point),
+      })),
+    ]
+  }
+
+  #sweep(): void {
+    const nowMs = this.#clock.monotonic()
+    if (nowMs - this.#sweptAtMs < sweepMs) return
+    this.#sweptAtMs = nowMs
+    for (const { name, series } of this.#families.values()) {
+      for (const [key, { point, sizeBytes, atMs }] of series) {
+        if (nowMs - atMs < expiryMs) continue
+        series.delete(key)
+        this.#count(point, -sizeBytes)
+      }
+      if (series.size === 0) this.#families.delete(name)
+    }
+  }
+
+  #count({ labels: { job } }: Point, growth: number): void {
+    this.#sizeBytes += growth
+    const jobBytes = (this.#bytesByJob.get(job) ?? 0) + growth
+    if (jobBytes === 0) this.#bytesByJob.delete(job)
+    else this.#bytesByJob.set(job, jobBytes)
+  }
+}

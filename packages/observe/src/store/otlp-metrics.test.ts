@@ -1,0 +1,124 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { createApp, http } from '@settee/boot'
+import { createManualClock, Span } from '@settee/kit'
+import { mergeReadings } from '../core/readings.ts'
+import { formatMetrics } from '../metrics/prometheus-text.ts'
+import { observe } from '../module.ts'
+import { observeAll } from '../store.ts'
+import { LatestMetrics } from './latest-metrics.ts'
+import { decodeMetrics, parseProtobufMetrics } from './otlp-metrics.ts'
+
+/** What @opentelemetry/sdk-metrics 2.12.2 has sent; its last metric is an exponential histogram. */
+const recorded = Buffer.from(
+  'Cp0DCjYKFgoMc2VydmljZS5uYW1lEgYKBHNob3AKGgoTc2VydmljZS5pbnN0YW5jZS5pZBIDCgFhEAAS4gIKAwoBdBJV' +
+    'CgNleHBSTgpKEcB54zqdUvQYGQDObDudUvQYIQEAAAAAAAAAKQAAAAAAAPA/MCg5AAAAAAAAAABCBQgBEgEBSgBhAAAA' +
+    'AAAA8D9pAAAAAAAA8D8QAhJCCglzaG9wLnNvbGQ6NQovEYA31DqdUvQYGQDObDudUvQYIQAAAAAAAAhAOhIKC2h0dHAu' +
+    'c3RhdHVzEgMYyAEQAhgBEisKBGRlYnQaAkJ5Oh8KGxHAeeM6nVL0GBkAzmw7nVL0GDH7/////////xACEigKBGxvYWQa' +
+    'ATEqHQobEcB54zqdUvQYGQDObDudUvQYIQAAAAAAAOA/EmkKDHBheS5kdXJhdGlvbhoBc0pWClIRwHnjOp1S9BgZAM5s' +
+    'O51S9BghAgAAAAAAAAApAAAAAAAABEAyEAEAAAAAAAAAAQAAAAAAAAA6CAAAAAAAAPA/WQAAAAAAAOA/YQAAAAAAAABA' +
+    'EAI=',
+  'base64',
+)
+
+function linesOf(metrics: LatestMetrics): string[] {
+  const { text } = formatMetrics(mergeReadings(metrics.read({ services: [] })))
+  return text.split('\n').filter((line) => line.includes('job='))
+}
+
+test('what an SDK sends gets the names of Prometheus', () => {
+  const metrics = new LatestMetrics(createManualClock())
+  assert.equal(decodeMetrics(parseProtobufMetrics(recorded), metrics.take), 1)
+  assert.deepEqual(
+    linesOf(metrics).map((line) => line.replace('instance="a",job="shop"', '…')),
+    [
+      'shop_sold_total{http_status="200",…} 3',
+      'debt_bytes{…} -5',
+      'load_ratio{…} 0.5',
+      'pay_duration_seconds_bucket{…,le="1"} 1',
+      'pay_duration_seconds_bucket{…,le="+Inf"} 2',
+      'pay_duration_seconds_sum{…} 2.5',
+      'pay_duration_seconds_count{…} 2',
+    ],
+  )
+})
+
+test('with any byte changed it is read, or refused with a reason', () => {
+  for (const at of recorded.keys()) {
+    try {
+      decodeMetrics(parseProtobufMetrics(Buffer.from(recorded.with(at, 0xff))), () => true)
+    } catch (error) {
+      assert.match(String(error), /no protobuf of OTLP/)
+    }
+  }
+})
+
+test('nothing that is sent spoils the text for Prometheus', () => {
+  const attributes = ['__name__', 'job', 'le'].map((key) => ({
+    key,
+    value: { stringValue: '"\n' },
+  }))
+  const dataPoints = [{ asInt: '7', attributes }]
+  const crooked = [
+    { explicitBounds: [2, 1], bucketCounts: [0, 0, 0] },
+    { explicitBounds: [1], bucketCounts: [1] },
+  ]
+  const sent = [
+    { name: '9 lives', gauge: { dataPoints } },
+    { name: '9 lives', histogram: { aggregationTemporality: 2, dataPoints } },
+    { name: 'delta', sum: { aggregationTemporality: 1, dataPoints } },
+    { name: 'crooked', histogram: { aggregationTemporality: 2, dataPoints: crooked } },
+    null,
+  ]
+  const metrics = new LatestMetrics(createManualClock())
+  assert.equal(
+    decodeMetrics({ resourceMetrics: [{ scopeMetrics: [{ metrics: sent }] }] }, metrics.take),
+    4,
+  )
+  assert.deepEqual(linesOf(metrics), [
+    String.raw`key_9_lives{job="unknown",key___name__="\" ",key_le="\" "} 7`,
+  ])
+})
+
+test('one job cannot take all room, and what expires makes room again', () => {
+  const clock = createManualClock()
+  const metrics = new LatestMetrics(clock, 4 * 80)
+  const take = (job: string, id = '1'): boolean =>
+    metrics.take(
+      { name: 'm', type: 'gauge', summary: '', unit: '' },
+      { labels: { job, id }, value: 1 },
+    )
+  assert.deepEqual(
+    [take('a'), take('a', '2'), take('b'), take('c'), take('d'), take('e')],
+    [true, false, true, true, true, false],
+  )
+  clock.advance(100_000)
+  assert.ok(take('b'))
+  clock.advance(50_000)
+  assert.ok(take('a', '2'))
+  assert.deepEqual(linesOf(metrics), ['m{id="1",job="b"} 1', 'm{id="2",job="a"} 1'])
+})
+
+test('an application without a port is seen at the control plane, with its exemplars', async (t) => {
+  const often = '--observe.metrics-every=100ms'
+  const controlPlane = await createApp({ name: 'settee' })
+    .use(observeAll)
+    .use(http({ port: 0 }))
+    .start({ argv: ['--observe.port=0', often] })
+  const url = controlPlane.doors.at(-1)!.address
+  const shop = await createApp({ name: 'shop' })
+    .use(observe)
+    .start({ argv: ['--url', url, often] })
+  t.after(() => shop.stop().then(() => controlPlane.stop()))
+  const options = { summary: 'Time.', unit: 'seconds', labels: { by: 'card' } }
+  shop.house.meter.histogram('pay_seconds', options).record(0.3, new Span('a1', '0'))
+  const asking = { headers: { accept: 'application/openmetrics-text' }, signal: t.signal }
+  let text = ''
+  while (!text.includes('pay_seconds')) text = await (await fetch(`${url}/metrics`, asking)).text()
+  assert.match(
+    text,
+    /^pay_seconds_bucket{by="card",instance=".+",job="shop",le="0.5"} 1 # {trace_id="0+a1"} 0.3$/m,
+  )
+  assert.match(text, /^process_cpu_seconds_total \S+\nprocess_cpu_seconds_total{.*job="shop"}/m)
+  assert.doesNotMatch(text, /job="settee"/)
+})

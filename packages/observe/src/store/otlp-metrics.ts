@@ -1,0 +1,217 @@
+/**
+ * Metrics of OTLP under the names that Prometheus would give them:
+ *
+ *     http.server.request.duration in s     http_server_request_duration_seconds
+ *     a sum that only grows                 …_total
+ *     service.name, service.instance.id     the labels job and instance
+ *
+ * They come a few times a minute, so protobuf is simply brought into the form of JSON first.
+ */
+import {
+  bucketOf,
+  type Buckets,
+  type Labels,
+  type MetricType,
+  type Point,
+  type Reading,
+} from '../core/readings.ts'
+import { listOf, objectOf, readAttributes, textOf, type Json } from './otlp-json.ts'
+import { readAttribute } from './otlp-protobuf.ts'
+import { createAttributes, cutText, isId, maxNameLength } from './otlp-span.ts'
+import { ProtobufReader } from './protobuf-reader.ts'
+
+/** Returns whether it has taken the series. */
+export type TakePoint = (family: Omit<Reading, 'points'>, point: Point) => boolean
+
+const cumulative: readonly unknown[] = [2, 'AGGREGATION_TEMPORALITY_CUMULATIVE']
+/** The flag of a point which says that its series has ended. */
+const noRecordedValue = 1
+const units = new Map(
+  Object.entries({
+    s: 'seconds',
+    ms: 'milliseconds',
+    us: 'microseconds',
+    ns: 'nanoseconds',
+    By: 'bytes',
+    '%': 'percent',
+  }),
+)
+
+/** Returns how many points were not taken; deltas, exponential histograms and summaries never are. */
+export function decodeMetrics(body: unknown, take: TakePoint): number {
+  let rejectedCount = 0
+  for (const { resource, scopeMetrics } of listOf(objectOf(body)['resourceMetrics'])) {
+    const origin = originOf(objectOf(resource))
+    for (const metric of listOf(scopeMetrics).flatMap(({ metrics }) => listOf(metrics))) {
+      const { gauge, sum, histogram, exponentialHistogram, summary } = metric
+      const content = objectOf(gauge ?? sum ?? histogram ?? exponentialHistogram ?? summary)
+      const type = typeOf(metric, content)
+      const family = type && familyOf(metric, type)
+      for (const json of listOf(content['dataPoints'])) {
+        if (json['flags'] === noRecordedValue) continue
+        const point = readPoint(json, type, origin)
+        if (family === undefined || point === undefined || !take(family, point)) rejectedCount++
+      }
+    }
+  }
+  return rejectedCount
+}
+
+function originOf({ attributes }: Json): Labels {
+  const all = readAttributes(attributes)
+  const place = [all['host.name'], all['process.pid']].filter(Boolean).join(':')
+  return {
+    job: String(all['service.name'] ?? 'unknown'),
+    instance: String(all['service.instance.id'] ?? place),
+  }
+}
+
+function typeOf(
+  { gauge, sum, histogram }: Json,
+  { aggregationTemporality, isMonotonic }: Json,
+): MetricType | undefined {
+  if (gauge) return 'gauge'
+  if (!cumulative.includes(aggregationTemporality)) return undefined
+  if (sum) return isMonotonic ? 'counter' : 'gauge'
+  return histogram ? 'histogram' : undefined
+}
+
+function familyOf(metric: Json, type: MetricType): Omit<Reading, 'points'> {
+  const isRatio = metric['unit'] === '1' && metric['gauge'] !== undefined
+  const unit = isRatio ? 'ratio' : (units.get(textOf(metric['unit'])) ?? '')
+  const given = nameOf(textOf(metric['name']))
+  const stem = type === 'counter' ? given.replace(/_total$/, '') : given
+  const name = stem + (stem.endsWith(unit) ? '' : `_${unit}`) + (type === 'counter' ? '_total' : '')
+  return {
+    name,
+    type,
+    unit,
+    summary: plainOf(cutText(textOf(metric['description']), maxNameLength)),
+  }
+}
+
+function nameOf(text: string): string {
+  const name = text.slice(0, maxNameLength).replaceAll(/\W+/g, '_')
+  return /^[a-z]/i.test(name) && name !== 'le' ? name : `key_${name}`
+}
+
+/** One character that Prometheus cannot read would cost it the metrics of everybody. */
+function plainOf(text: string): string {
+  return text.toWellFormed().replaceAll(/\p{Cc}/gu, ' ')
+}
+
+function readPoint(json: Json, type: MetricType | undefined, origin: Labels): Point | undefined {
+  const all = Object.entries({ ...readAttributes(json['attributes']), ...origin })
+  const labels = Object.fromEntries(
+    all
+      .filter(([, value]) => value !== '')
+      .map(([name, value]) => [nameOf(name), plainOf(String(value))]),
+  )
+  if (type !== 'histogram') return { labels, value: valueOf(json) }
+  const buckets = readBuckets(json)
+  return buckets && { labels, value: numberOf(json['sum']), buckets }
+}
+
+function readBuckets(json: Json): Buckets | undefined {
+  const bounds = numbersOf(json['explicitBounds'])
+  const counts =
+    bounds.length === 0 ? [numberOf(json['count'] ?? 0)] : numbersOf(json['bucketCounts'])
+  const isRising = bounds.every((bound, i) => bound < (bounds[i + 1] ?? Infinity))
+  const isCounted = counts.every((count) => Number.isSafeInteger(count) && count >= 0)
+  if (!isRising || !isCounted || counts.length !== bounds.length + 1) return undefined
+  const exemplars = listOf(json['exemplars'])
+    .map((one) => ({ traceId: textOf(one['traceId']).toLowerCase(), value: valueOf(one) }))
+    .filter(({ traceId }) => isId(traceId, 32))
+  const byBucket = new Map(exemplars.map((one) => [bucketOf(bounds, one.value), one]))
+  return { bounds, counts, exemplars: [...byBucket.values()] }
+}
+
+function valueOf({ asDouble, asInt }: Json): number {
+  return numberOf(asDouble ?? asInt)
+}
+
+function numberOf(value: unknown): number {
+  return typeof value === 'object' ? Number.NaN : Number(value)
+}
+
+function numbersOf(list: unknown): readonly number[] {
+  return Array.isArray(list) ? list.flat().map(numberOf) : []
+}
+
+type Read = (reader: ProtobufReader) => unknown
+/** By the numbers of opentelemetry-proto 1. */
+type Fields = Readonly<Record<number, readonly [name: string, read: Read, repeated?: 'repeated']>>
+
+const message =
+  (fields: Fields): Read =>
+  (reader) =>
+    readFields(reader, reader.message(), fields)
+const list = (name: string, fields: Fields) => [name, message(fields), 'repeated'] as const
+const scalar = (name: string, type: 'text' | 'hex' | 'varint' | 'double' | 'sfixed64') =>
+  [name, (reader: ProtobufReader) => reader[type]()] as const
+const points = (fields: Fields): Read =>
+  message({
+    1: list('dataPoints', fields),
+    2: scalar('aggregationTemporality', 'varint'),
+    3: scalar('isMonotonic', 'varint'),
+  })
+
+const attributeList = ['attributes', readKeyValue, 'repeated'] as const
+const numberPoints = points({
+  4: scalar('asDouble', 'double'),
+  6: scalar('asInt', 'sfixed64'),
+  7: attributeList,
+  8: scalar('flags', 'varint'),
+})
+const histogramPoints = points({
+  4: scalar('count', 'sfixed64'),
+  5: scalar('sum', 'double'),
+  6: ['bucketCounts', (reader) => reader.packed('fixed64'), 'repeated'],
+  7: ['explicitBounds', (reader) => reader.packed('double'), 'repeated'],
+  8: list('exemplars', {
+    3: scalar('asDouble', 'double'),
+    5: scalar('traceId', 'hex'),
+    6: scalar('asInt', 'sfixed64'),
+  }),
+  9: attributeList,
+  10: scalar('flags', 'varint'),
+})
+const metricList = list('metrics', {
+  1: scalar('name', 'text'),
+  2: scalar('description', 'text'),
+  3: scalar('unit', 'text'),
+  5: ['gauge', numberPoints],
+  7: ['sum', numberPoints],
+  9: ['histogram', histogramPoints],
+  10: ['exponentialHistogram', points({})],
+  11: ['summary', points({})],
+})
+const request: Fields = {
+  1: list('resourceMetrics', {
+    1: ['resource', message({ 1: attributeList })],
+    2: list('scopeMetrics', { 2: metricList }),
+  }),
+}
+
+/** What {@link decodeMetrics} takes. Throws SETTEE_OBSERVE_BAD_OTLP when the bytes are no protobuf. */
+export function parseProtobufMetrics(body: Buffer): Json {
+  return readFields(new ProtobufReader(body), body.length, request)
+}
+
+function readFields(reader: ProtobufReader, end: number, fields: Fields): Json {
+  const json: Record<string, unknown> = {}
+  while (reader.next(end)) {
+    const [name = '', read, repeated] = fields[reader.field] ?? []
+    if (read === undefined) reader.skip()
+    else if (repeated === undefined) json[name] = read(reader)
+    else ((json[name] ??= []) as unknown[]).push(read(reader))
+  }
+  return json
+}
+
+function readKeyValue(reader: ProtobufReader): Json {
+  const attributes = createAttributes()
+  readAttribute(reader, reader.message(), attributes)
+  const [key, value] = Object.entries(attributes)[0]!
+  return { key, value: { stringValue: String(value) } }
+}

@@ -1,0 +1,103 @@
+/** Alerts, the most urgent first, each with a way to silence it. */
+import {
+  linkTo,
+  RecordTable,
+  system,
+  useAnswer,
+  useServerNow,
+  useTell,
+  useWords,
+  type Column,
+} from '@settee/console/web'
+import type { ReactNode } from 'react'
+import type { Alert } from '../../src/alerts/api.ts'
+import { formatLabels } from '../../src/core/readings.ts'
+import { showText } from '../plain-text.ts'
+import { StateLabel } from './alert-card.tsx'
+import { FieldDialog } from './field-dialog.tsx'
+import { alertWords, tellSentence } from './words.ts'
+
+const matchOf = ({ rule, labels }: Alert): string => formatLabels({ ...labels, alertname: rule })
+
+export function AlertList({ rows }: { readonly rows: readonly Alert[] }): ReactNode {
+  const { t, format } = useWords(alertWords)
+  const now = useServerNow()
+  if (rows.length === 0) return <p className="quiet">{t('list.none')}</p>
+  const columns: readonly Column<Alert>[] = [
+    {
+      key: 'what',
+      title: t('list.what'),
+      place: 'lead',
+      render: (alert) => <What alert={alert} />,
+    },
+    {
+      key: 'state',
+      title: t('list.state'),
+      isObvious: true,
+      render: (alert) => <StateLabel alert={alert} />,
+    },
+    { key: 'value', title: t('list.value'), align: 'end', render: ({ value }) => value },
+    {
+      key: 'since',
+      title: t('list.since'),
+      render: ({ since, resolvedAt }) =>
+        format.time(since, now) + (resolvedAt === null ? '' : ` – ${format.time(resolvedAt, now)}`),
+    },
+    {
+      key: 'action',
+      title: t('actions'),
+      isObvious: true,
+      align: 'end',
+      render(alert) {
+        if (alert.state === 'resolved') return null
+        if (alert.quietedBy !== '')
+          return (
+            <span className="quiet" title={alert.quietedBy}>
+              {t('list.quieted')}
+            </span>
+          )
+        const preset = { match: matchOf(alert), until: '2h' }
+        return (
+          <FieldDialog
+            method="silence"
+            action={t('silence')}
+            hint={t('quiets.hint')}
+            preset={preset}
+          />
+        )
+      },
+    },
+  ]
+  return (
+    <RecordTable
+      label={t('list.title')}
+      columns={columns}
+      rows={rows}
+      rowKey={(alert) => matchOf(alert) + alert.since}
+    />
+  )
+}
+
+function What({ alert }: { readonly alert: Alert }): ReactNode {
+  const { t } = useWords(alertWords)
+  const tell = useTell()
+  const { rule, labels, page, value } = alert
+  const { service } = labels
+  // With a job it is a label of some application, and no name on the map.
+  const isOnMap = service !== undefined && labels['job'] === undefined
+  const link = isOnMap ? linkTo('/map/:service', { service }) : page && `#${page}`
+  const need = useAnswer(system, 'needs').data?.find(({ id }) => id === labels['id'])
+  const sentence = showText(
+    need === undefined
+      ? tellSentence(t, alert.sentence)
+      : tell(need, `need.${need.kind}`, need.values),
+  )
+  return (
+    <span className="stacked">
+      {link === '' ? sentence : <a href={link}>{sentence}</a>}
+      <code className="quiet">
+        {rule} {value === null ? '' : showText(formatLabels(labels))}
+      </code>
+    </span>
+  )
+}

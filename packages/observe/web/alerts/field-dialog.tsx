@@ -1,0 +1,80 @@
+/** A change with fields to fill in. The control plane checks them, and the dialog shows what it says. */
+import { ReasonDialog, useWords } from '@settee/console/web'
+import { Input } from 'antd'
+import { useEffect, useState, type ReactNode } from 'react'
+import type { QuietTime, Rule } from '../../src/alerts/api.ts'
+import { Choice } from '../choice.tsx'
+import { alerts } from './api.ts'
+import { alertWords } from './words.ts'
+import '../section.css'
+
+type Field = keyof Rule | keyof QuietTime | 'until'
+type Fields = Readonly<Partial<Record<Field, string>>>
+
+const choices = { severity: ['warning', 'critical'], missing: ['alert', 'ignore'] } as const
+
+export function FieldDialog(props: {
+  readonly method: 'set' | 'quiet' | 'silence'
+  readonly action: string
+  readonly hint: string
+  /** The fields that are shown, in their order. */
+  readonly preset: Fields
+  /** Of what is changed, where that is no field. */
+  readonly name?: string
+}): ReactNode {
+  const { method, action, name } = props
+  const [typed, setTyped] = useState<Fields>({})
+  const fields = { ...props.preset, ...typed }
+  return (
+    <ReasonDialog
+      api={alerts}
+      method={method}
+      request={{ name, ...fields }}
+      action={action}
+      title={name ?? action}
+    >
+      <p>{props.hint}</p>
+      <Inputs fields={fields} onChange={setTyped} />
+    </ReasonDialog>
+  )
+}
+
+function Inputs({
+  fields,
+  onChange,
+}: {
+  readonly fields: Fields
+  readonly onChange: (fields: Fields) => void
+}): ReactNode {
+  const { t } = useWords(alertWords)
+  // What was typed ends with the dialog.
+  useEffect(() => () => onChange({}), [onChange])
+  return (
+    <div className="alerts-fields">
+      {(Object.entries(fields) as [Field, string][]).map(([field, value]) => {
+        const set = (next: string): void => onChange({ ...fields, [field]: next })
+        const label = t(`field.${field}`)
+        return (
+          <label key={field} data-field={field}>
+            {label}
+            {field === 'severity' || field === 'missing' ? (
+              <Choice
+                label={label}
+                value={value}
+                options={choices[field].map((one) => [one, t(`state.${one}`)])}
+                onChange={set}
+              />
+            ) : (
+              <Input
+                required={field !== 'summary'}
+                spellCheck={false}
+                value={value}
+                onChange={({ target }) => set(target.value)}
+              />
+            )}
+          </label>
+        )
+      })}
+    </div>
+  )
+}

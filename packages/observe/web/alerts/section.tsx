@@ -1,0 +1,23 @@
+/** Alerts in the console. While one fires, the overview is not green. */
+import { AlertOutlined } from '@ant-design/icons'
+import { addressOf, latePage, type Section, type Speaker } from '@settee/console/web'
+import type { Alert } from '../../src/alerts/api.ts'
+import { AlertCard } from './alert-card.tsx'
+import { alerts } from './api.ts'
+import { alertWords } from './words.ts'
+
+export const section: Section = {
+  api: alerts,
+  words: alertWords,
+  icon: <AlertOutlined />,
+  order: 40,
+  pages: { '/alerts': latePage(async () => (await import('./alerts-page.tsx')).AlertsPage) },
+  Card: AlertCard,
+  delays: {
+    address: addressOf(alerts, 'list'),
+    tell(all: readonly Alert[], { t }: Speaker<'firing'>) {
+      const count = all.filter(({ state }) => state === 'firing').length
+      return count === 0 ? [] : [t('firing', { count })]
+    },
+  },
+}

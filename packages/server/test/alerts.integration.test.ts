@@ -1,0 +1,53 @@
+/// <reference lib="dom" />
+/** The page of alerts in a real Chromium. With `--keep-screenshots` it leaves pictures. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { createControlPlane } from '../src/index.ts'
+import {
+  assertNoHorizontalScrolling,
+  keepScreenshot,
+  narrow,
+  openTestBrowser,
+} from './test-browser.ts'
+
+test('a rule is added, fires, is silenced and removed, in the console', async (t) => {
+  const ports = ['tx', 'registry', 'observe', 'http'].map((part) => `--${part}.port=0`)
+  const browser = await openTestBrowser()
+  t.after(() => browser.close())
+  const controlPlane = await createControlPlane().start({ argv: [...ports, '--log.level=off'] })
+  t.after(() => controlPlane.stop())
+  const labels = { oven: `<img src=x>"${'long'.repeat(40)}` }
+  controlPlane.house.meter.gauge('heat', { summary: 'Heat.', labels }, () => 9)
+  const home = controlPlane.doors.find(({ name }) => name === 'http')!.address
+  const page = await browser.openPage({ viewport: narrow })
+
+  async function decide(
+    action: string,
+    fields: Readonly<Record<string, string>> = {},
+  ): Promise<void> {
+    await page.getByRole('button', { name: action }).last().click()
+    const dialog = page.getByRole('dialog')
+    for (const [name, text] of Object.entries(fields))
+      await dialog.getByLabel(name, { exact: true }).fill(text)
+    await dialog.locator('form input').fill('ada')
+    await dialog.locator('form textarea').fill('to see it')
+    await dialog.getByRole('button', { name: action }).click()
+    await dialog.waitFor({ state: 'detached' })
+  }
+
+  await page.goto(`${home}/#/alerts`)
+  await page.getByText('Nobody would be told').waitFor()
+  await decide('Add a rule', { Name: 'hot', Condition: 'heat > 5', For: '0s' })
+  await page.getByText('<img src=x>').waitFor()
+  await decide('Silence')
+  await page.getByText('Held back').waitFor()
+  await assertNoHorizontalScrolling(page, 'alerts')
+  await keepScreenshot(page, '390-alerts')
+  await page.goto(`${home}/#/`)
+  await page.getByText('An alert is firing').waitFor()
+  await page.goBack()
+  await page.getByRole('table', { name: 'Rules' }).waitFor()
+  await decide('Remove')
+  await page.getByText('Rule removed').waitFor()
+  assert.deepEqual(browser.complaints, [])
+})
