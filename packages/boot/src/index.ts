@@ -21,6 +21,7 @@ export type { ChangeEnd, ChangeLog, ChangeStart } from './changes.ts'
 export type { ControlPlaneAddresses } from './control-plane-addresses.ts'
 export { bootError, bootErrors } from './errors.ts'
 export { http, type HttpModuleOptions } from './http-module.ts'
+export { JsonCommands } from './json-commands.ts'
 export { jsonSchemaOf, readTexts, type JsonSchema } from './json-schema.ts'
 export {
   defineModule,
@@ -39,5 +40,9 @@ export {
   type Traffic,
 } from './module.ts'
 export { describeApi } from './open-api.ts'
+export { contextHeaders, type Observer, type PropagationOptions } from './propagation/crossing.ts'
+export { grpcClientInterceptor, grpcServerInterceptor } from './propagation/grpc.ts'
+export { createFetch, honoMiddleware, httpMiddleware } from './propagation/http.ts'
 export { exitCodeOf, runUntilStopped } from './run-until-stopped.ts'
 export type { ProcessSettings, Settings, SettingTexts, Trial } from './settings.ts'
+export { needsOf } from './system.ts'

@@ -1,6 +1,7 @@
 export { assert, AssertionError, unreachable } from './assert.ts'
 export { backoffMs, backoffOption, type BackoffOptions } from './backoff.ts'
-export { currentBusinessKey, withBusinessKey } from './business-key.ts'
+export { headerText, type TraceHeaders } from './baggage-headers.ts'
+export { businessKeyName, currentBusinessKey, withBusinessKey } from './business-key.ts'
 export {
   createManualClock,
   sleep,
@@ -16,6 +17,7 @@ export {
   environmentName,
   parseConfig,
   parseSetting,
+  parseDuration,
   type Config,
   type ConfigFile,
   type ConfigSchema,
@@ -46,6 +48,7 @@ export {
 export {
   callWithContext,
   currentContext,
+  maxXidLength,
   runRequest,
   runWithContext,
   servedRequest,
@@ -64,7 +67,7 @@ export {
 } from './errors.ts'
 export { MinHeap } from './heap.ts'
 export { startAll, stopAll, type Service } from './lifecycle.ts'
-export { describeEntry, type LogEntry } from './log-fields.ts'
+export { describeEntry, hideSecretsOf, type LogEntry } from './log-fields.ts'
 export { processLogger, type LogFields, type Logger, type Say } from './logger.ts'
 export { nearestOf } from './nearest.ts'
 export {
@@ -104,7 +107,7 @@ export {
   spanIdOf,
   wideTraceId,
 } from './span-ids.ts'
-export { readTrace, traceHeaderNames, writeTrace, type TraceHeaders } from './trace-headers.ts'
+export { readTrace, writeTrace } from './trace-headers.ts'
 export {
   formatSpan,
   parseSpan,

@@ -1,11 +1,22 @@
 /** `observe` of the control plane: as everywhere, and it keeps the traces of all processes. */
 import { join } from 'node:path'
-import { bootError, defineModule, type House, type Module, type StoryLine } from '@settee/boot'
+import { bootError, defineModule, type House, type Module, type Part } from '@settee/boot'
 import { assertMayServe } from '@settee/boot/access'
 import type { Meter } from '@settee/kit'
-import { observeApi, type TraceSummary } from './api.ts'
+import { observeApi } from './api.ts'
+import type { Reading } from './core/readings.ts'
+import type { Metrics } from './metrics/metrics.ts'
+import { formatMetrics } from './metrics/prometheus-text.ts'
 import { observe } from './module.ts'
 import { StoreThread } from './store/store-thread.ts'
+import { tellTraces } from './store/story.ts'
+
+/** What {@link observeAll} makes, as alerts use it. */
+export interface StorePart extends Part {
+  readonly meter: Metrics
+  /** Metrics of other processes and of their calls, by name. Rejects with SETTEE_OBSERVE_BUSY. */
+  readonly readOthers: (names: readonly string[]) => Promise<readonly Reading[]>
+}
 
 const dayMs = 86_400_000
 
@@ -30,18 +41,36 @@ export const observeAll: Module = defineModule({
       default: 1000,
       summary: 'A trace with something that took longer is always kept.',
     },
-    'max-size': { type: 'sizeBytes', default: 2 ** 30, summary: 'Space for traces.' },
+    'max-size': {
+      type: 'sizeBytes',
+      default: 2 ** 30,
+      summary: 'Space for traces; without --data 128 MiB at most.',
+    },
     'max-days': { type: 'integer', default: 7, summary: 'Age at which traces are deleted.' },
   },
   api: observeApi,
   create(house, settings) {
-    const observed = observe.create(house, settings)
+    // It has its own metrics at hand, and would see them twice.
+    const hasCollector = 'otlp' in settings && settings.otlp !== ''
+    const observed = observe.create(
+      house,
+      hasCollector ? settings : ({ ...settings, 'metrics-every': 0 } as typeof settings),
+    )
     const { warn } = house.log
     const thread = new StoreThread(optionsOf(house, settings), house.clock, warn)
-    measureStore(observed.meter!, thread)
+    const meter = observed.meter as Metrics
+    measureStore(meter, thread)
     const ask: StoreThread['ask'] = (...question) => thread.ask(...question)
     return {
       ...observed,
+      readOthers: (names: readonly string[]) => ask('metrics', names),
+      texts: {
+        // Without the thread, which is a warning and an alert, the coordinator is still seen.
+        '/metrics': (accept) =>
+          ask('formatMetrics', meter.read(), accept).catch(() =>
+            formatMetrics(meter.read(), accept),
+          ),
+      },
       async start() {
         assertMayServe({ ...house, host: settings.host })
         await thread.start()
@@ -55,10 +84,7 @@ export const observeAll: Module = defineModule({
         const { address, figures } = thread
         return [{ address, protocol: 'OTLP', connectionCount: figures.connectionCount }]
       },
-      async story(key) {
-        const query = { service: '', name: '', minDurationMs: 0, onlyFailed: false, before: 0 }
-        return (await ask('traces', { ...query, key, limit: 20 })).map(tellTrace)
-      },
+      story: (key) => tellTraces(ask, key),
       handlers: {
         traces: (query) => ask('traces', query),
         async trace({ traceId }) {
@@ -106,22 +132,10 @@ function measureStore(meter: Meter, thread: StoreThread): void {
     meter.gauge(`settee_observe_store_${name}`, { summary, unit }, read)
   gauge('spans', 'Spans that are kept.', () => thread.figures.spanCount)
   gauge('bytes', 'Space that traces take.', () => thread.figures.sizeBytes, 'bytes')
-  const dropped = 'Spans of all processes that were refused: too many came, or they made no sense.'
+  const dropped = 'Spans of all processes that made no sense, or could not be written.'
   gauge('dropped_spans_total', dropped, () => thread.figures.droppedSpanCount)
+  const refused = 'Requests for which there was no time; their senders may try again.'
+  gauge('refused_requests_total', refused, () => thread.figures.refusedCount)
   const unsampled = 'Ordinary traces that were counted and not kept.'
   gauge('unsampled_traces_total', unsampled, () => thread.figures.unsampledTraceCount)
-}
-
-function tellTrace(trace: TraceSummary): StoryLine {
-  const { traceId, service, name, startedAt, durationMs, spanCount, errorCount } = trace
-  const hasFailed = errorCount > 0
-  return {
-    at: startedAt,
-    kind: hasFailed ? 'traceFailed' : 'trace',
-    sentence: hasFailed ? 'a call has failed on its way' : 'a call was traced',
-    subject: `${service} ${name}`,
-    why: '',
-    values: { durationMs: Math.round(durationMs), spanCount, errorCount },
-    page: `/traces/${traceId}`,
-  }
 }

@@ -64,7 +64,7 @@ export async function runInsert(
   const isPlain = !plan.isIgnore && plan.source.kind === 'rows'
   const expected = result.affectedRows === -1 ? rows.length : result.affectedRows
   if (made.length !== expected || (isPlain && made.length !== rows.length)) {
-    if (!plan.isIgnore || result.affectedRows !== -1) throw notFound(table)
+    throw notFound(table)
   }
   return { undo: insertLog(table, { ...after, rows: made }) }
 }
@@ -132,14 +132,13 @@ function readMatches({ execution, table, matches }: Insert): Promise<Image> {
 
 async function readBy(execution: Execution, table: Table, condition: Fragment): Promise<Image> {
   const columns = storedColumns(table)
-  const { name } = table
   const list = imageColumns(columns, 't')
   const { rows } = await runOwn(execution, [
     `SELECT ${list} FROM ${table.sql} AS t WHERE `,
     ...condition,
     ' FOR UPDATE',
   ])
-  return rows.length === 0 ? { tableName: name, rows: [] } : imageOf(table, columns, rows)
+  return imageOf(table, columns, rows)
 }
 
 /** The rows of the statement and those that were there before, as they are now. */
@@ -281,7 +280,7 @@ function replaced(
   after: Image,
 ): Change {
   const tableName = table.name
-  if (affectedRows !== -1 && after.rows.length === 0) throw notFound(table)
+  if (affectedRows > 0 && after.rows.length === 0) throw notFound(table)
   const isWhole = after.rows.length >= rows.length
   if (affectedRows !== -1 && isWhole && affectedRows > before.rows.length + rows.length) {
     throw racedBy(table)

@@ -3,6 +3,7 @@
  * brings it the server's answer. It keeps texts as they come, and nothing that an application's
  * query needs is made for it.
  */
+import { memoize } from '../memoize.ts'
 import type { PgField, PgResult } from './pg-driver.ts'
 import {
   ownTypes,
@@ -29,14 +30,8 @@ export type OwnQueryClass = new (
   reject: (error: unknown) => void,
 ) => PlainQuery
 
-const classes = new WeakMap<PlainQueryClass, OwnQueryClass>()
-
 /** The class of our own statements beside that of the driver's queries. */
-export function ownQueryClassOf(Query: PlainQueryClass): OwnQueryClass {
-  let OwnQuery = classes.get(Query)
-  if (OwnQuery === undefined) classes.set(Query, (OwnQuery = createOwnQueryClass(Query)))
-  return OwnQuery
-}
+export const ownQueryClassOf: typeof createOwnQueryClass = memoize(createOwnQueryClass)
 
 function createOwnQueryClass(Query: PlainQueryClass): OwnQueryClass {
   // The driver's methods, by which a query is sent, without its constructor.
@@ -59,7 +54,12 @@ function createOwnQueryClass(Query: PlainQueryClass): OwnQueryClass {
     #rows: unknown[] = []
     #tag = ''
 
-    constructor(...[config, host, resolve, reject]: ConstructorParameters<OwnQueryClass>) {
+    constructor(
+      config: PlainQueryConfig,
+      host: OwnQueryHost,
+      resolve: (result: PgResult) => void,
+      reject: (error: unknown) => void,
+    ) {
       super()
       this.name = config.name ?? ''
       this.text = config.text
@@ -96,9 +96,8 @@ function createOwnQueryClass(Query: PlainQueryClass): OwnQueryClass {
       this.#host.rest()
       if (this.#failure !== undefined) return this.#reject(this.#failure.error)
       // `UPDATE 2`, `INSERT 0 2`, `BEGIN`
-      const [command, first, second] = this.#tag.split(' ')
-      const count = Number(second ?? first)
-      const rowCount = Number.isNaN(count) ? null : count
+      const [, command, count] = /^(\S*)(?:.* (\d+)$)?/.exec(this.#tag)!
+      const rowCount = count === undefined ? null : Number(count)
       this.#resolve({ command: command!, rowCount, rows: this.#rows, fields: this.#fields })
     }
   }

@@ -40,7 +40,6 @@ import {
   activeOf,
   answerQuery,
   keepCalls,
-  ownTypes,
   queryClassOf,
   queueOf,
   setActive,
@@ -409,7 +408,6 @@ export class PgConnection implements OwnQueryHost {
     parse: (text) => this.#parse(text),
     getTransactionStatus: () => this.#status ?? null,
     isLost: () => this.isLost,
-    ...ownTypes,
     release: () => {},
     on: () => {},
     removeListener: () => {},
@@ -417,7 +415,7 @@ export class PgConnection implements OwnQueryHost {
 
   /** Runs two statements of our own in one trip, and gives the answer of the second. */
   #runAfter(first: LeadingStatement, query: PgQuery): Promise<PgResult> {
-    const config = { ...query, queryMode: 'extended' } as const
+    const config = { queryMode: 'extended', ...query } as const
     this.#takesPairs ??= new this.#Query({
       text: 'COMMIT',
       queryMode: 'extended',

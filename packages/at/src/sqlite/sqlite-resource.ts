@@ -17,7 +17,7 @@ import type { Resource } from '@settee/tx/resource'
 import type { BranchEnvironment } from '../branch.ts'
 import { atOption, branchEnvironmentOf, type AtOptions } from '../resource.ts'
 import { describeChanges, sendDirtyReport, type DirtyReport } from '../dirty-report.ts'
-import { createUndoDeletion, type UndoDeletion } from '../undo-deletion.ts'
+import { createUndoDeletion, maxDeletionBatch, type UndoDeletion } from '../undo-deletion.ts'
 import { checkOpen, type Connection, openConnection } from './connection.ts'
 import { openReadConnection } from './read-connection.ts'
 import { createSqlitePool, type SqlitePool } from './sqlite-pool.ts'
@@ -117,6 +117,7 @@ function createResource(
   return {
     resourceId,
     branchType: BranchType.AT,
+    maxBatchedCommits: maxDeletionBatch,
     async commitBranch(xid, branchId) {
       checkOpen(connection)
       await deletion.add({ xid, branchId })
@@ -150,7 +151,7 @@ function createResource(
 
 function defaultResourceId(database: DatabaseSync): string {
   const location = database.isOpen ? database.location() : null
-  if (location !== null && location !== '') return `jdbc:sqlite:${resolve(location)}`
+  if (location !== null) return `jdbc:sqlite:${resolve(location)}`
   throw txError(
     'SETTEE_TX_SQLITE_UNUSABLE',
     'the database is not open or has no file; open it, or name a resourceId',

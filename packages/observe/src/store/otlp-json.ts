@@ -6,31 +6,29 @@
  */
 import type { TraceLog } from '../api.ts'
 import {
+  addOtlpSpan,
   createAttributes,
   createOtlpSpan,
+  cutName,
   cutText,
   isId,
   levelOf,
   maxAttributes,
-  maxNameLength,
-  toTraceSpan,
+  maxEvents,
   type Attributes,
   type AttributeValue,
   type OtlpSpan,
   type Sink,
 } from './otlp-span.ts'
 
-type Json = Readonly<Record<string, unknown>>
+export type Json = Readonly<Record<string, unknown>>
 
 /** Returns how many spans could not be read. */
 export function decodeJsonSpans(body: unknown, sink: Sink): number {
   const levels = ['resourceSpans', 'scopeSpans', 'spans'] as const
-  return decodeRecords(body, levels, (service, _scope, json) => {
-    const otlp = readSpan(json)
-    const span = toTraceSpan(service, otlp)
-    if (span !== undefined) sink.addSpan(otlp.traceId, span)
-    return span !== undefined
-  })
+  return decodeRecords(body, levels, (service, _scope, json) =>
+    addOtlpSpan(sink, service, readSpan(json)),
+  )
 }
 
 /** Returns how many lines could not be read. */
@@ -57,7 +55,7 @@ function decodeRecords(
     for (const scope of listOf(resource[scopes])) {
       const scopeName = textOf(objectOf(scope['scope'])['name'])
       for (const record of listOf(scope[records])) {
-        if (!read(service.slice(0, maxNameLength), scopeName, record)) rejectedCount++
+        if (!read(cutName(service), scopeName, record)) rejectedCount++
       }
     }
   }
@@ -71,16 +69,21 @@ function readSpan(json: Json): OtlpSpan {
   span.id = textOf(json['spanId']).toLowerCase()
   span.parentId = textOf(json['parentSpanId']).toLowerCase()
   span.name = textOf(json['name'])
-  span.kind = Number(json['kind'])
+  span.kind = numberOf(json['kind'])
   span.startedAt = readTime(json['startTimeUnixNano'])
   span.endedAt = readTime(json['endTimeUnixNano'])
   span.hasFailed = status['code'] === 2 || status['code'] === 'STATUS_CODE_ERROR'
   span.statusMessage = textOf(status['message'])
   span.attributes = readAttributes(json['attributes'])
-  if (span.hasFailed && span.statusMessage === '') {
-    const event = listOf(json['events']).findLast(({ name }) => name === 'exception')
-    const { 'exception.message': message } = readAttributes(event?.['attributes'])
-    span.exception = String(message ?? '')
+  for (const { timeUnixNano, name, attributes } of listOf(json['events']).slice(0, maxEvents)) {
+    span.events.push({
+      at: readTime(timeUnixNano),
+      name: textOf(name),
+      attributes: readAttributes(attributes),
+    })
+  }
+  for (const { traceId, spanId } of listOf(json['links']).slice(0, maxEvents)) {
+    span.links.push(`${textOf(traceId)}-${textOf(spanId)}`.toLowerCase())
   }
   return span
 }
@@ -92,8 +95,8 @@ function readLog(service: string, scope: string, json: Json): TraceLog | undefin
   return {
     at,
     service,
-    component: scope.slice(0, maxNameLength),
-    level: levelOf(Number(json['severityNumber'] ?? 0)),
+    component: cutName(scope),
+    level: levelOf(numberOf(json['severityNumber'] ?? 0)),
     message: cutText(String(readValue(objectOf(json['body'])))),
     spanId: isId(spanId, 16) ? spanId : '',
     attributes: readAttributes(json['attributes']),
@@ -101,13 +104,19 @@ function readLog(service: string, scope: string, json: Json): TraceLog | undefin
 }
 
 function readTime(nanoseconds: unknown): number {
-  return Number(nanoseconds ?? 0) / 1e6
+  const time = numberOf(nanoseconds)
+  return time < 2 ** 64 ? time / 1e6 : 0
 }
 
-function readAttributes(list: unknown): Attributes {
+/** `Number` throws for `{ "toString": 1 }`. */
+function numberOf(value: unknown): number {
+  return typeof value === 'object' ? NaN : Number(value)
+}
+
+export function readAttributes(list: unknown): Attributes {
   const attributes = createAttributes()
   for (const { key, value } of listOf(list).slice(0, maxAttributes)) {
-    attributes[textOf(key).slice(0, maxNameLength)] = readValue(objectOf(value))
+    attributes[cutName(textOf(key))] = readValue(objectOf(value))
   }
   return attributes
 }
@@ -117,11 +126,11 @@ function readValue(value: Json): AttributeValue {
   if (typeof stringValue === 'string') return cutText(stringValue)
   if (typeof boolValue === 'boolean') return boolValue
   if (intValue !== undefined) {
-    return Number.isSafeInteger(Number(intValue)) ? Number(intValue) : cutText(textOf(intValue))
+    return Number.isSafeInteger(numberOf(intValue)) ? numberOf(intValue) : cutText(textOf(intValue))
   }
   // JSON has no word for what is no finite number.
   if (doubleValue !== undefined) {
-    return Number.isFinite(doubleValue) ? Number(doubleValue) : textOf(doubleValue)
+    return Number.isFinite(doubleValue) ? Number(doubleValue) : cutText(textOf(doubleValue))
   }
   if (typeof bytesValue === 'string') return cutText(bytesValue)
   const { arrayValue, kvlistValue } = value
@@ -148,14 +157,14 @@ function plainOf(value: Json, depth: number): unknown {
   return plain
 }
 
-function objectOf(value: unknown): Json {
+export function objectOf(value: unknown): Json {
   return typeof value === 'object' && value !== null ? (value as Json) : {}
 }
 
-function listOf(value: unknown): readonly Json[] {
+export function listOf(value: unknown): readonly Json[] {
   return Array.isArray(value) ? value.map(objectOf) : []
 }
 
-function textOf(value: unknown): string {
+export function textOf(value: unknown): string {
   return typeof value === 'string' ? value : ''
 }

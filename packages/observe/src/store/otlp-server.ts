@@ -1,10 +1,11 @@
 /**
  * Takes OTLP over HTTP, as SDKs and collectors send it:
  *
- *     POST /v1/traces, /v1/logs    JSON or protobuf, perhaps gzip; the answer has the same form
+ *     POST /v1/traces, /v1/logs, /v1/metrics    JSON or protobuf, perhaps gzip; the answer has the same form
  *
  * 503 with Retry-After says that there is no room for now, and 400 that it makes no sense to try again.
  */
+import { hash } from 'node:crypto'
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { gunzipSync } from 'node:zlib'
@@ -13,8 +14,10 @@ import { messageOf, SetteeError, type Secret } from '@settee/kit'
 import { listen } from '@settee/wire'
 import { observeError } from '../errors.ts'
 import { encodeMessage } from '../export/protobuf-writer.ts'
+import type { LatestMetrics } from './latest-metrics.ts'
 import { LoadLimit } from './load-limit.ts'
 import { decodeJsonLogs, decodeJsonSpans } from './otlp-json.ts'
+import { decodeMetrics, parseProtobufMetrics } from './otlp-metrics.ts'
 import { decodeProtobufLogs, decodeProtobufSpans } from './otlp-protobuf.ts'
 import type { Sink } from './otlp-span.ts'
 import type { RecentBodies } from './recent-bodies.ts'
@@ -30,6 +33,7 @@ export interface OtlpServerOptions {
   readonly token: Secret
   /** Where bodies are kept until their spans are written; without it a kill costs the last seconds. */
   readonly recent?: RecentBodies | undefined
+  readonly metrics: LatestMetrics
   /** Default: one of its own. */
   readonly load?: LoadLimit
   /** Told when its port is taken, and when it has to refuse spans. */
@@ -40,14 +44,30 @@ export interface OtlpServerOptions {
 const maxBodyBytes = 16 * 2 ** 20
 /** Bodies that are on their way, of all connections, in bytes. */
 const maxWaitingBytes = 64 * 2 ** 20
+/** So many of the last bodies are known when they come again. */
+const maxKnownBodies = 10_000
 const maxConnections = 1000
 /** Time in which a request must have arrived, in ms. */
 const requestTimeoutMs = 10_000
 
 /** By path; the numbers are those of {@link decoders}. */
 const kinds = {
-  '/v1/traces': { json: 0, protobuf: 1, noun: 'spans' },
-  '/v1/logs': { json: 2, protobuf: 3, noun: 'log lines' },
+  '/v1/traces': {
+    json: 0,
+    protobuf: 1,
+    count: 'rejectedSpans',
+    why: 'spans have no valid ids or no time',
+  },
+  '/v1/logs': {
+    json: 2,
+    protobuf: 3,
+    count: 'rejectedLogRecords',
+    why: 'log lines have no valid ids or no time',
+  },
+  '/v1/metrics': {
+    count: 'rejectedDataPoints',
+    why: 'points are too many, or no gauges, cumulative sums or cumulative histograms with bounds',
+  },
 } as const
 type Path = keyof typeof kinds
 
@@ -67,8 +87,9 @@ export class OtlpServer {
   readonly #load: LoadLimit
   #connectionCount = 0
   #waitingBytes = 0
-  /** Of a span as it is sent, so that those which are refused can be counted. */
-  #spanBytes = 200
+  /** Digests of bodies, the oldest first. */
+  readonly #known = new Set<string>()
+  #refusedCount = 0
   #port: number
 
   constructor(options: OtlpServerOptions, store: TraceStore) {
@@ -94,6 +115,11 @@ export class OtlpServer {
 
   get connectionCount(): number {
     return this.#connectionCount
+  }
+
+  /** Requests that were answered with 503. Senders try again, and count what they give up. */
+  get refusedCount(): number {
+    return this.#refusedCount
   }
 
   /** Resolves when SDKs can send. When a collector has the port already, it takes another. */
@@ -122,8 +148,7 @@ export class OtlpServer {
       const bodies = [...(this.#recent?.read() ?? [])]
       this.#store.restore((sink) => {
         for (const { kind, bytes } of bodies) {
-          decoders[kind]?.(bytes, sink)
-          this.#remember(kind, bytes)
+          this.#takeOnce(kind, bytes, sink)
         }
       })
     } catch (error) {
@@ -145,13 +170,14 @@ export class OtlpServer {
     checkToken(request, url, token)
     const path = url.pathname as Path
     if (request.method !== 'POST' || !Object.hasOwn(kinds, path)) {
-      const message = `there is no ${request.method} ${path}; send spans to POST /v1/traces and log lines to POST /v1/logs`
+      const message = `there is no ${request.method} ${path}; send spans to POST /v1/traces, log lines to /v1/logs and metrics to /v1/metrics`
       throw observeError('SETTEE_OBSERVE_BAD_OTLP', message, { details: { status: 404 } })
     }
     const isJson = isJsonType(request)
     const body = await this.#read(request)
     const startMs = performance.now()
-    if (!this.#load.hasRoom(startMs)) throw this.#refuse(body.length)
+    // Metrics are few, and alerts need them most when there is a flood of spans.
+    if (!this.#load.hasRoom(startMs, path === '/v1/metrics')) throw this.#refuse()
     try {
       const rejectedCount = this.#take(path, isJson, request, body)
       accept(response, isJson, rejectedCount, path)
@@ -164,14 +190,30 @@ export class OtlpServer {
   #take(path: Path, isJson: boolean, { headers }: IncomingMessage, body: Buffer): number {
     const store = this.#store
     const bytes = headers['content-encoding'] === 'gzip' ? unzip(body) : body
+    if (path === '/v1/metrics')
+      return this.#takeMetrics(isJson ? parseJson(bytes) : parseProtobufMetrics(bytes))
     const kind = kinds[path][isJson ? 'json' : 'protobuf']
     store.advance()
-    const before = store.takenCount
-    const rejectedCount = decoders[kind]!(bytes, store.sink)
+    const rejectedCount = this.#takeOnce(kind, bytes, store.sink)
     store.droppedSpanCount += rejectedCount
+    return rejectedCount
+  }
+
+  /** A sender that got no answer in time sends the same bytes again. */
+  #takeOnce(kind: number, bytes: Buffer, sink: Sink): number {
+    const known = this.#known
+    const digest = kind + hash('sha256', bytes, 'base64')
+    if (known.has(digest)) return 0
+    const rejectedCount = decoders[kind]?.(bytes, sink) ?? 0
+    if (known.add(digest).size > maxKnownBodies) known.delete(known.values().next().value!)
     this.#remember(kind, bytes)
-    const count = store.takenCount - before
-    if (count > 0) this.#spanBytes += (body.length / count - this.#spanBytes) / 16
+    return rejectedCount
+  }
+
+  #takeMetrics(body: unknown): number {
+    const { metrics } = this.#options
+    const rejectedCount = decodeMetrics(body, metrics.take)
+    metrics.refusedCount += rejectedCount
     return rejectedCount
   }
 
@@ -185,8 +227,8 @@ export class OtlpServer {
     }
   }
 
-  #refuse(sizeBytes: number): Error {
-    this.#store.droppedSpanCount += Math.ceil(sizeBytes / this.#spanBytes)
+  #refuse(): Error {
+    this.#refusedCount++
     const error = busy()
     this.#options.onWarning(error)
     return error
@@ -201,7 +243,7 @@ export class OtlpServer {
         size += chunk.length
         this.#waitingBytes += chunk.length
         if (size > maxBodyBytes) throw tooLarge()
-        if (this.#waitingBytes > maxWaitingBytes) throw this.#refuse(size)
+        if (this.#waitingBytes > maxWaitingBytes) throw this.#refuse()
         chunks.push(chunk)
       }
     } finally {
@@ -243,7 +285,7 @@ function accept(
   rejectedCount: number,
   path: Path,
 ): void {
-  const errorMessage = `${rejectedCount} ${kinds[path].noun} have no valid ids or no time`
+  const errorMessage = `${rejectedCount} ${kinds[path].why}`
   response.setHeader('content-type', isJson ? 'application/json' : 'application/x-protobuf')
   if (!isJson) {
     const partial = encodeMessage((writer) => {
@@ -255,8 +297,7 @@ function accept(
     response.end(rejectedCount === 0 ? '' : partial)
     return
   }
-  const count = path === '/v1/traces' ? 'rejectedSpans' : 'rejectedLogRecords'
-  const partialSuccess = { [count]: String(rejectedCount), errorMessage }
+  const partialSuccess = { [kinds[path].count]: String(rejectedCount), errorMessage }
   response.end(JSON.stringify(rejectedCount === 0 ? {} : { partialSuccess }))
 }
 

@@ -19,6 +19,15 @@ const maxTextLength = 4096
 
 const kinds = ['internal', 'internal', 'server', 'client', 'producer', 'consumer'] as const
 
+/** Further events of a span are left out, and so are further links. */
+export const maxEvents = 128
+
+export interface OtlpEvent {
+  at: number
+  name: string
+  attributes: Attributes
+}
+
 /** A span as it is being read. */
 export interface OtlpSpan {
   traceId: string
@@ -32,8 +41,9 @@ export interface OtlpSpan {
   endedAt: number
   hasFailed: boolean
   statusMessage: string
-  /** What its event `exception` says; some SDKs tell the reason only there. */
-  exception: string
+  events: OtlpEvent[]
+  /** Spans that it refers to, as `TRACE-SPAN`. */
+  links: string[]
   attributes: Attributes
 }
 
@@ -48,7 +58,8 @@ export function createOtlpSpan(): OtlpSpan {
     endedAt: 0,
     hasFailed: false,
     statusMessage: '',
-    exception: '',
+    events: [],
+    links: [],
     attributes: createAttributes(),
   }
 }
@@ -58,21 +69,46 @@ export function createAttributes(): Attributes {
   return Object.create(null) as Attributes
 }
 
+/** Its events become lines of the log, and its links attributes. False when it cannot be read. */
+export function addOtlpSpan(sink: Sink, service: string, otlp: OtlpSpan): boolean {
+  const span = toTraceSpan(service, otlp)
+  if (span === undefined) return false
+  for (const [i, link] of otlp.links.entries()) otlp.attributes[`link.${i + 1}`] = cutText(link)
+  sink.addSpan(otlp.traceId, span)
+  for (const { at, name, attributes } of otlp.events) {
+    sink.addLog(otlp.traceId, {
+      at: at > 0 && Number.isFinite(at) ? at : span.startedAt,
+      service,
+      component: 'event',
+      level: name === 'exception' ? 'warn' : 'info',
+      message: cutText(name),
+      spanId: span.id,
+      attributes,
+    })
+  }
+  return true
+}
+
+/** Some SDKs tell it only in the event `exception`. */
+function reasonOf({ statusMessage, events, attributes }: OtlpSpan): string {
+  const exception = events.findLast(({ name }) => name === 'exception')
+  const message = String(exception?.attributes['exception.message'] ?? '')
+  return statusMessage || message || String(attributes['error.type'] ?? 'failed')
+}
+
 /** Undefined for one that belongs nowhere: without ids, or without a time. */
-export function toTraceSpan(service: string, span: OtlpSpan): TraceSpan | undefined {
+function toTraceSpan(service: string, span: OtlpSpan): TraceSpan | undefined {
   const { traceId, id, parentId, startedAt, endedAt, hasFailed } = span
   if (!isId(traceId, 32) || !isId(id, 16) || !(startedAt > 0)) return undefined
-  const type = String(span.attributes['error.type'] ?? 'failed')
-  const reason = span.statusMessage || span.exception || type
   return {
     id,
     parentId: isId(parentId, 16) ? parentId : '',
     service,
-    name: span.name.slice(0, maxNameLength),
+    name: cutName(span.name),
     kind: kinds[span.kind] ?? 'internal',
     startedAt: toMicroseconds(startedAt),
     durationMs: toMicroseconds(Math.max(0, endedAt - startedAt) || 0),
-    error: hasFailed ? cutText(reason) : '',
+    error: hasFailed ? cutText(reasonOf(span)) : '',
     attributes: span.attributes,
   }
 }
@@ -90,7 +126,16 @@ export function isId(text: string, length: number): boolean {
 }
 
 export function cutText(text: string, maxLength = maxTextLength): string {
-  return text.length <= maxLength ? text : `${text.slice(0, maxLength - 1)}…`
+  return text.length <= maxLength ? text : `${copyText(text.slice(0, maxLength - 1))}…`
+}
+
+export function cutName(name: string): string {
+  return name.length <= maxNameLength ? name : copyText(name.slice(0, maxNameLength))
+}
+
+/** In V8 a slice keeps the whole text alive, which may have megabytes. */
+export function copyText(slice: string): string {
+  return Buffer.from(slice).toString()
 }
 
 /** The levels of OTLP are four times as fine. */

@@ -66,10 +66,12 @@ export class Mysql2Call implements StatementCall {
     this.values = values
     this.#onResult = command.onResult
     this.#emit = command.emit
-    this.#fresh = stateOf(command)
-    this.#answer = new AnswerReader(command, (status) => session.noteStatus(status))
-    if (command.onResult !== undefined) command.onResult = (...args) => this.#hearResult(args)
-    command.emit = (name, ...args: unknown[]) => this.#hearEvent(name, args)
+    this.#fresh = { ...(command as object) }
+    this.#answer = new AnswerReader(session)
+    // V8 takes a function that is written into a property for long-lived, with all that it holds.
+    command.execute = this.#hearPacket.bind(this, command.execute)
+    if (command.onResult !== undefined) command.onResult = this.#hearResult.bind(this)
+    command.emit = this.#hearEvent.bind(this)
     // A file of the client's would reach rows that no image shows; the driver refuses without this.
     command._streamFactory = undefined
   }
@@ -139,7 +141,12 @@ export class Mysql2Call implements StatementCall {
     return { held: this.#held, outcome: this.#outcome }
   }
 
-  #hearResult(outcome: Parameters<ResultCallback>): void {
+  #hearPacket(execute: Statement['execute'], ...args: Parameters<Statement['execute']>): boolean {
+    this.#answer.read(args[0])
+    return execute.apply(this.#command, args)
+  }
+
+  #hearResult(...outcome: Parameters<ResultCallback>): void {
     if (outcome[0] === null || outcome[0] === undefined) this.#outcome = outcome
     else this.#hearError(outcome[0])
     this.#settleIfDone()
@@ -156,7 +163,7 @@ export class Mysql2Call implements StatementCall {
     this.#report(error)
   }
 
-  #hearEvent(name: string | symbol, args: unknown[]): boolean {
+  #hearEvent(name: string | symbol, ...args: unknown[]): boolean {
     const isOk = this.#answer.onEvent(name, args[0])
     if (name === 'end') this.#hasEnded = true
     else if (name === 'error') this.#hearError(args[0])
@@ -183,7 +190,7 @@ export class Mysql2Call implements StatementCall {
     const command = this.#command as unknown as Record<string, unknown>
     const { _rows: rows, _fields: fields } = command
     for (const [key, value] of Object.entries(this.#fresh)) {
-      command[key] = Array.isArray(value) ? [] : value
+      if (!lasting.has(key)) command[key] = Array.isArray(value) ? [] : value
     }
     if (!isAppended) return
     const results = rows as (unknown[] | { serverStatus: number })[]
@@ -228,11 +235,6 @@ const lasting: ReadonlySet<string> = new Set([
   '_eventsCount',
   '_maxListeners',
 ])
-
-/** What the driver keeps in a command while it runs. */
-function stateOf(command: Statement): Record<string, unknown> {
-  return Object.fromEntries(Object.entries(command).filter(([key]) => !lasting.has(key)))
-}
 
 function isTimeout(error: unknown): boolean {
   return error instanceof Error && 'code' in error && error.code === 'PROTOCOL_SEQUENCE_TIMEOUT'
