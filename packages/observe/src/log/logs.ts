@@ -103,11 +103,6 @@ export class Logs implements Logger {
     for (const [name, { lines }] of this.#components) lines.level = pinoLevel(this.levelOf(name))
   }
 
-  /** Everybody who has a logger. */
-  get components(): readonly string[] {
-    return [...this.#components.keys()]
-  }
-
   levelOf(component: string): LogLevel {
     return this.#levels.byComponent.get(component) ?? this.#levels.others
   }

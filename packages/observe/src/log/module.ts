@@ -1,14 +1,27 @@
 /** The log as a part of a process. */
 import { defineModule, type Module } from '@settee/boot'
-import { logApi, type ComponentLevel } from './api.ts'
+import { messageOf } from '@settee/kit'
+import * as v from 'valibot'
+import { parseLevels } from './levels.ts'
 import { createLogs } from './logs.ts'
+
+const LevelText = v.pipe(
+  v.string(),
+  v.rawCheck(({ dataset, addIssue }) => {
+    try {
+      parseLevels(String(dataset.value))
+    } catch (error) {
+      addIssue({ message: messageOf(error) })
+    }
+  }),
+)
 
 /**
  * Writes down what the parts of a process say, on stderr: lines of JSON with trace, transaction and
  * business key, or readable ones at a terminal. Use it first.
  *
- * `--log.level info,tx=debug` says what is written of each part, and `settee log level` changes that
- * while the process runs.
+ * `--log.level info,tx=debug` says what is written of each part, and
+ * `settee config set stock log.level=debug` changes that while the process runs.
  */
 export const log: Module = defineModule({
   name: 'log',
@@ -17,14 +30,14 @@ export const log: Module = defineModule({
     level: {
       type: 'string',
       default: 'info',
+      isDynamic: true,
+      schema: LevelText,
       summary: 'Least that is written: debug, info, warn, error or off; as info,tx=debug for each.',
     },
   },
-  api: logApi,
-  create({ identity }, { level }) {
-    const logs = createLogs({ service: identity.name, levels: level })
-    const list = (): readonly ComponentLevel[] =>
-      logs.components.map((component) => ({ component, level: logs.levelOf(component) }))
+  create({ identity }, settings) {
+    const logs = createLogs({ service: identity.name, levels: settings.level })
+    settings.onChange(() => (logs.levels = settings.level))
     const onCrash = (error: Error): void => logs.component('system').error(error)
     return {
       log: logs,
@@ -37,20 +50,6 @@ export const log: Module = defineModule({
         process.off('exit', logs.flush)
         process.off('uncaughtExceptionMonitor', onCrash)
         logs.flush()
-      },
-      handlers: {
-        levels: list,
-        level({ levels }, { describe }) {
-          const before = logs.levels
-          logs.levels = levels
-          describe({
-            sentence: `set the level of the log to ${levels}`,
-            before,
-            after: levels,
-            undo: { method: 'level', request: { levels: before } },
-          })
-          return list()
-        },
       },
     }
   },
