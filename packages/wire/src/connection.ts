@@ -59,6 +59,8 @@ export type Encoder<Message> = (writer: ByteWriter, message: Message) => void
 
 const defaultMaxFrameBytes = 8 * 2 ** 20
 const defaultMaxBacklogBytes = 64 * 2 ** 20
+/** Most connections of a server are idle; the arena of one that is not doubles as it needs. */
+const firstArenaBytes = 256
 const arenaBytes = 16 * 1024
 /**
  * What is handed to the operating system at once, in bytes. Parts show that a slow peer goes on
@@ -117,7 +119,7 @@ export class Connection {
     this.#socket = socket
     this.#isAccepted = options.isAccepted ?? false
     this.#maxBacklogBytes = maxBacklogBytes
-    this.#writer = new ByteWriter(arenaBytes, partBytes + maxBacklogBytes)
+    this.#writer = new ByteWriter(firstArenaBytes, partBytes + maxBacklogBytes)
     this.remoteAddress = formatAddress(socket.remoteAddress, socket.remotePort)
     this.localAddress = formatAddress(socket.localAddress, socket.localPort)
     this.maxFrameBytes = maxFrameBytes

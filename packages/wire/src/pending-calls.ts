@@ -32,9 +32,9 @@ export class PendingCalls<Call extends object> {
   constructor(limit?: number, firstId = 1) {
     this.#limit = callLimit(limit)
     this.#nextId = firstId >>> 0
-    this.#slots = new Array<Call | undefined>(64)
-    this.#ids = new Uint32Array(64)
-    this.#mask = 63
+    this.#slots = new Array<Call | undefined>(4)
+    this.#ids = new Uint32Array(4)
+    this.#mask = 3
   }
 
   get size(): number {
