@@ -33,7 +33,7 @@ export const shop = defineSettings('shop', {
 type Methods = typeof configApi.methods
 
 /** Calls the API about `stock`; rejects with the code and message of a refusal. */
-export async function callApi<Name extends keyof Methods>(
+async function callApi<Name extends keyof Methods>(
   url: string,
   name: Name,
   fields: object = {},
@@ -49,7 +49,7 @@ export async function callApi<Name extends keyof Methods>(
   throw Object.assign(new Error('refused'), answer.json<{ error: object }>().error)
 }
 
-export function moduleOf(name: string, part: Part) {
+function moduleOf(name: string, part: Part) {
   return defineModule({ name, summary: '', create: () => part })
 }
 
@@ -96,8 +96,12 @@ export class Estate {
     return callApi(this.url, name, fields)
   }
 
-  async needs(): Promise<readonly Need[]> {
-    return (await ask(this.url, '/api/v1/system/needs')).json()
+  async get<Answer>(path: string): Promise<Answer> {
+    return (await ask(this.url, `/api/v1/system/${path}`)).json()
+  }
+
+  needs(): Promise<readonly Need[]> {
+    return this.get('needs')
   }
 
   get changes(): readonly Change[] {

@@ -8,6 +8,7 @@ import { State } from '../protocol/messages.ts'
 import { writeWhole } from '../write-whole.ts'
 
 const Saved = v.object({ state: State, secretKeys: v.array(v.string()) })
+export type Saved = v.InferOutput<typeof Saved>
 
 export class Copy {
   readonly path: string
@@ -25,7 +26,7 @@ export class Copy {
   }
 
   /** undefined when there is none. Rejects when it cannot be read. */
-  async read(): Promise<v.InferOutput<typeof Saved> | undefined> {
+  async read(): Promise<Saved | undefined> {
     try {
       return v.parse(Saved, JSON.parse(await readFile(this.path, 'utf8')))
     } catch (error) {

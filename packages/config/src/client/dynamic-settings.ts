@@ -2,11 +2,17 @@
 import { frameLength } from '@settee/bolt'
 import { defineModule, type House, type Module, type Part } from '@settee/boot'
 import { messageOf, runWithContext, type Config, type Secret, type Timer } from '@settee/kit'
-import { Dialer, TimerWheel, type Connection, type ConnectionHandler } from '@settee/wire'
-import { configError } from '../errors.ts'
+import {
+  Dialer,
+  readTarget,
+  TimerWheel,
+  type Connection,
+  type ConnectionHandler,
+} from '@settee/wire'
+import { configError, refused } from '../errors.ts'
 import { BoltLink } from '../protocol/link.ts'
 import type { Link } from '../protocol/messages.ts'
-import { Copy } from './copy.ts'
+import { Copy, type Saved } from './copy.ts'
 import { Follower } from './follower.ts'
 
 const settings = {
@@ -54,6 +60,7 @@ class Client implements Part<{}> {
   /** Why it must not start without them; empty when it may. */
   #obstacle = ''
   #missingSecrets: readonly string[] = []
+  #saved: Saved | undefined
   #link: Link | undefined
   #timer: Timer | undefined
   #isReporting = false
@@ -72,9 +79,7 @@ class Client implements Part<{}> {
       void this.#copy?.save(state)
     })
     this.#dialer = new Dialer({
-      host: 'config',
-      port: 0,
-      find: controlPlane.addressOf('config'),
+      ...readTarget(controlPlane.addressOf('config'), '', refused),
       clock,
       random,
       backoff: { minMs: 250, maxMs: 2000 },
@@ -89,7 +94,7 @@ class Client implements Part<{}> {
   }
 
   async start(): Promise<void> {
-    this.#obstacle = await this.#takeCopy()
+    await this.#readCopy()
     const timer = this.#house.clock.after(this.#options.wait, this.#settled.resolve)
     runWithContext({}, () => {
       this.#dialer.start()
@@ -98,6 +103,7 @@ class Client implements Part<{}> {
     await this.#settled.promise
     timer.cancel()
     if (this.#problem === '') return
+    if (this.#saved && this.#follower.state === undefined) this.#takeCopy(this.#saved)
     if (this.#obstacle === '') return this.#warn()
     await this.stop()
     throw configError('SETTEE_CONFIG_UNREACHABLE', `${this.#obstacle}, and ${this.#problem}`)
@@ -112,29 +118,38 @@ class Client implements Part<{}> {
   }
 
   trouble(): string | undefined {
+    if (this.#link !== undefined && this.#follower.state === undefined) {
+      return `settings are released, but not in force: ${this.#problem}`
+    }
     if (this.#missingSecrets.length === 0) return undefined
     return `waits for the secrets ${this.#missingSecrets.join(', ')} from the control plane`
   }
 
-  /** @returns the obstacle. */
-  async #takeCopy(): Promise<string> {
+  async #readCopy(): Promise<void> {
     try {
-      const saved = await this.#copy?.read()
-      if (saved === undefined) return this.#options.required ? 'settings are required' : ''
-      const { refusal } = this.#follower.take(saved.state)
-      if (refusal !== '') throw new Error(refusal)
-      const values = this.#house.settings.values as Readonly<Record<string, Secret | undefined>>
-      this.#missingSecrets = saved.secretKeys.filter((key) => values[key]?.isEmpty === true)
-      return ''
+      this.#saved = await this.#copy?.read()
+      if (this.#options.required && !this.#saved) this.#obstacle = 'settings are required'
     } catch (error) {
-      return `the copy ${this.#copy!.path} cannot be used (${messageOf(error)}; remove it to do without)`
+      this.#refuseCopy(messageOf(error))
     }
+  }
+
+  /** Only as a last resort: it may have what has killed the process, and was taken back since. */
+  #takeCopy({ state, secretKeys }: Saved): void {
+    const { refusal } = this.#follower.take(state)
+    if (refusal !== '') this.#refuseCopy(refusal)
+    const values = this.#house.settings.values as Readonly<Record<string, Secret | undefined>>
+    this.#missingSecrets = secretKeys.filter((key) => values[key]?.isEmpty === true)
+  }
+
+  #refuseCopy(why: string): void {
+    this.#obstacle = `the copy ${this.#copy!.path} cannot be used (${why}; remove it to do without)`
   }
 
   #warn(): void {
     if (this.#hasWarned) return
     this.#hasWarned = true
-    const version = this.#follower.state?.version ?? 0
+    const version = (this.#follower.state ?? this.#saved?.state)?.version ?? 0
     const held = version === 0 ? 'as at the start' : `at version ${version}`
     const message = `settings stay ${held}: ${this.#problem}`
     this.#house.log.warn(configError('SETTEE_CONFIG_UNREACHABLE', message))
@@ -149,7 +164,7 @@ class Client implements Part<{}> {
   }
 
   async #greet(link: Link): Promise<void> {
-    this.#problem = (await link.ask('hello', this.#follower.introduce())).refusal
+    this.#problem = (await link.ask('hello', this.#follower.introduce(this.#saved?.state))).refusal
     this.#link = link
     this.#settled.resolve()
     if (this.#problem !== '') return this.#warn()

@@ -27,8 +27,10 @@ export class Follower implements Answerer {
     )
   }
 
-  introduce(): Request<'hello'> {
+  /** @param kept what it falls back on while nothing is in force. */
+  introduce(kept?: State): Request<'hello'> {
     const { identity, token, settings } = this.#house
+    const { version = 0, at = 0 } = this.state ?? kept ?? {}
     const declared = Object.entries(settings.schema).map(([key, setting]) => {
       const { type, summary } = setting
       const text = type === 'json' ? JSON.stringify(setting.default ?? null) : `${setting.default}`
@@ -38,7 +40,7 @@ export class Follower implements Answerer {
       token: token.reveal(),
       identity: { ...identity, id: this.#id },
       declared: JSON.stringify(Object.fromEntries(declared)),
-      has: { version: this.state?.version ?? 0, at: this.state?.at ?? 0 },
+      has: { version, at },
       traffic: this.traffic,
     }
   }

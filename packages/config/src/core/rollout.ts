@@ -30,7 +30,7 @@ export interface Rollout {
   readonly since: number
   /** Ids of the instances that were given it: the same ones after a restart, or they are missed. */
   readonly members: readonly string[]
-  /** Of all instances, shortly before it began. */
+  /** Without it: of all shortly before it began, and of the others in the steps so far. */
   readonly before: Traffic
 }
 
@@ -105,7 +105,7 @@ export interface Verdict {
 }
 
 /** Time for a member to come back, in ms: several attempts to connect. */
-export const maxMissingMs = 15_000
+const maxMissingMs = 15_000
 /** A mean latency that rises by less is noise, in ms. */
 const leastRiseMs = 5
 /** Latency is judged before the end of a step only with so many calls: one pause spoils a mean. */
@@ -147,9 +147,12 @@ export function judge(rollout: Rollout, evidence: Evidence): Verdict {
 function judgeErrors(tried: Traffic, control: Traffic, maxRise: number): Verdict | undefined {
   const [now, usual] = [meanOf(tried, 'errorCount'), meanOf(control, 'errorCount')]
   if ((now - usual) * 100 <= maxRise) return undefined
-  // Three standard deviations, and more than two errors, are no chance.
-  const expected = usual * tried.callCount
-  const isCertain = tried.errorCount > expected + 3 * Math.sqrt(expected * (1 - usual)) + 2
+  // The test of two proportions: three standard deviations and two errors more are no chance.
+  // With nothing to compare with, no errors are usual.
+  const pooled = meanOf(addTraffic(tried, noTraffic, control), 'errorCount')
+  const spread = 1 + tried.callCount / (control.callCount || Infinity)
+  const deviation = Math.sqrt(pooled * (1 - pooled) * tried.callCount * spread)
+  const isCertain = (now - usual) * tried.callCount > 3 * deviation + 2
   const reason = `errors rose from ${(usual * 100).toFixed(1)} % to ${(now * 100).toFixed(1)} %`
   return { kind: isCertain ? 'harmful' : 'unproven', reason }
 }

@@ -56,7 +56,7 @@ export interface Publish extends Pick<Version, 'content' | 'type' | 'at' | 'by' 
 export interface Move extends Pick<Rollout, 'version' | 'step'> {
   readonly kind: 'move'
   readonly key: DocumentKey
-  readonly to: Partial<Pick<Rollout, 'state' | 'reason' | 'step' | 'since' | 'members'>>
+  readonly to: Partial<Pick<Rollout, 'state' | 'reason' | 'step' | 'since' | 'members' | 'before'>>
 }
 
 export type Command =
@@ -117,7 +117,7 @@ export class Store {
         : { ...before, declared: command.declared }
     if ('code' in after) return after
     const isNew = !this.documents.has(idOf(command.key))
-    if (isNew && this.documents.size >= maxDocuments && !this.documents.values().some(isUnused)) {
+    if (isNew && this.documents.size >= maxDocuments && !this.#findUnused()) {
       return limit(`there are ${maxDocuments} documents, which is the limit; remove some`)
     }
     const growth = lengthOf(inUse(after)) - (isNew ? 0 : lengthOf(inUse(before)))
@@ -130,7 +130,7 @@ export class Store {
     if ('code' in after) return after
     this.#put(after.key, undefined)
     if (this.documents.size >= this.#limits.maxDocuments) {
-      this.#put(this.documents.values().find(isUnused)!.key, undefined)
+      this.#put(this.#findUnused()!.key, undefined)
     }
     this.#put(after.key, after)
     for (const document of this.documents.values()) {
@@ -143,6 +143,10 @@ export class Store {
   restore(documents: readonly Document[]): void {
     for (const { key } of this.documents.values()) this.#put(key, undefined)
     for (const document of documents) this.#put(document.key, document)
+  }
+
+  #findUnused(): Document | undefined {
+    return [...this.documents.values()].find(isUnused)
   }
 
   #put(key: DocumentKey, after: Document | undefined): void {

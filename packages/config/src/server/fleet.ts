@@ -22,6 +22,8 @@ interface Program {
   readonly key: DocumentKey
   readonly text: string
   readonly declared: Declaration
+  /** Of the newest version that one of them has come with. */
+  newestAt: number
   /** Resolves when the declaration is durable. */
   stored?: Promise<unknown> | undefined
 }
@@ -51,9 +53,13 @@ function tagOf({ version, rollout }: Document, instance: Instance): string {
   return isInRollout(rollout, instance) ? `${rollout.version}/${rollout.step}` : `${version}`
 }
 
+/** Both times are the control plane's: it has once released something that it does not know now. */
+function isUnknown({ versions }: Document, at: number): boolean {
+  return at > (versions.at(-1)?.at ?? 0)
+}
+
 export function stateOf(document: Document, session: Session): InstanceRow['state'] {
-  // Both times are the control plane's: it has once released something that it does not know now.
-  if (session.has.at > (document.versions.at(-1)?.at ?? 0)) return 'ahead'
+  if (isUnknown(document, session.has.at)) return 'ahead'
   if (session.sending || session.tag !== tagOf(document, session.instance)) return 'pending'
   return session.refusal === '' ? 'applied' : 'refused'
 }
@@ -109,11 +115,8 @@ export class Fleet {
   ): Session {
     const key = keyOf({ namespace: identity.namespace, application: identity.name })
     const sessions = this.#applications.get(idOf(key)) ?? new Map<string, Session>()
-    const program = sessions.values().find((one) => one.program.text === text)?.program ?? {
-      key,
-      text,
-      declared: v.parse(DeclarationSchema, JSON.parse(text)) as Declaration,
-    }
+    const program = findProgram(sessions.values(), key, text)
+    program.newestAt = Math.max(program.newestAt, has.at)
     const session: Session = {
       instance: { ip, ...identity },
       program,
@@ -138,8 +141,11 @@ export class Fleet {
     const { key } = session.program
     this.#compare(this.#store.get(key), session)
     await Promise.all([this.#declare(session.program), session.sending])
-    const isAhead = stateOf(this.#store.get(key), session) === 'ahead'
-    return isAhead ? 'the control plane has lost them; see settee needs' : session.refusal
+    const document = this.#store.get(key)
+    const isLost =
+      isUnknown(document, session.program.newestAt) &&
+      this.of(key).some(({ has }) => isUnknown(document, has.at))
+    return isLost ? 'the control plane has lost them; see settee needs' : session.refusal
   }
 
   drop(session: Session): void {
@@ -264,4 +270,10 @@ export class Fleet {
     const trial = { texts: tried.texts, percent, salt: `${document.key.dataId}/${rollout.version}` }
     return { ...tried, texts: stateAt(document.version).texts, trial }
   }
+}
+
+function findProgram(sessions: Iterable<Session>, key: DocumentKey, text: string): Program {
+  for (const { program } of sessions) if (program.text === text) return program
+  const declared = v.parse(DeclarationSchema, JSON.parse(text)) as Declaration
+  return { key, text, declared, newestAt: 0 }
 }

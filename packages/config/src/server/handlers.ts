@@ -23,7 +23,8 @@ function serveSettings(shell: Shell) {
     request.undeclared ? store.get(keyOf(request)) : find(shell, keyOf(request))
   return {
     applications: () =>
-      [...store.documents.values().filter(isSettings)]
+      [...store.documents.values()]
+        .filter(isSettings)
         .toSorted((a, b) => (idOf(a.key) < idOf(b.key) ? -1 : 1))
         .map((document) => summarize(shell, document)),
     show: (request) => describeApplication(shell, find(shell, keyOf(request))),
@@ -37,9 +38,11 @@ function serveSettings(shell: Shell) {
       return publish(shell, toChange(request), { ...request, content }, call)
     },
     async adopt(request, call) {
-      const [newest] = findAhead(shell, find(shell, keyOf(request)))
-      if (newest === undefined) throw refused(`no instance of ${request.application} is ahead`)
-      const texts = Object.entries(await newest.link.ask('read', null))
+      // What most of them have, not the newest: that may be a rollout that nobody has proven.
+      const alike = Map.groupBy(findAhead(shell, find(shell, keyOf(request))), ({ has }) => has.at)
+      const typical = [...alike.values()].toSorted((a, b) => a.length - b.length).at(-1)?.[0]
+      if (typical === undefined) throw refused(`no instance of ${request.application} is ahead`)
+      const texts = Object.entries(await typical.link.ask('read', null))
       const document = find(shell, keyOf(request))
       // What nobody declares may be a secret, and nobody misses it.
       const known = texts.filter(([key]) => declaredOf(document, key) !== undefined)
@@ -93,7 +96,8 @@ function serveDocuments(shell: Shell) {
       return release(shell, document, contentAt(document, request.to), options, call)
     },
     documents: ({ limit }) =>
-      [...store.documents.values().filter((one) => contentOf(one) !== null)]
+      [...store.documents.values()]
+        .filter((one) => contentOf(one) !== null)
         .map((one) => describeDocument(one, versionOf(one)!))
         .toSorted((a, b) => b.at - a.at)
         .slice(0, limit),

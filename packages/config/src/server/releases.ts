@@ -149,7 +149,7 @@ async function prove(
   const answering = fleet.of(document.key).filter(({ sending }) => sending === undefined)
   const provers = new Map(answering.map((one) => [one.program, one]))
   await Promise.all(
-    provers.values().map(async (session) => {
+    [...provers.values()].map(async (session) => {
       const answer = await session.link.ask('check', texts).catch(() => undefined)
       if (answer === undefined) return
       if (answer.refusal !== '') throw refused(`refused by ${refusalOf(session, answer.refusal)}`)

@@ -79,7 +79,12 @@ export class Rollouts {
     const step = rollout.step + 1
     if (toAll || step === rollout.plan.steps.length) return this.end(document, 'released', '')
     const members = this.#choose(document, { ...rollout, step })
-    return this.#move(document, { step, members, since: this.#house.clock.now() })
+    const before = addTraffic(
+      rollout.before,
+      noTraffic,
+      this.watchOf(document)?.others ?? noTraffic,
+    )
+    return this.#move(document, { step, members, before, since: this.#house.clock.now() })
   }
 
   async end(document: Document, state: Rollout['state'], reason: string): Promise<Document> {

@@ -99,11 +99,11 @@ export async function storeValue(
   if (given === null) return null
   const text = textOf(given)
   if (isSecret(document, key, before)) {
-    if (text === hidden) return before ?? null
     const place = idOf(document.key) + key
     const opened = isSealed(before) ? vault.open(place, before.$secret) : undefined
-    if (opened?.text === text && !opened.isStale) return before
-    return { $secret: await vault.seal(place, text) }
+    const meant = text === hidden ? opened?.text : text
+    if (meant === undefined || (meant === opened?.text && !opened.isStale)) return before ?? null
+    return { $secret: await vault.seal(place, meant) }
   }
   const value = parseOrKeep(text)
   const type = declaredOf(document, key)?.type

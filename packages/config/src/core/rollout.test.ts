@@ -1,0 +1,98 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { createSeededRandom } from '@settee/kit'
+import { addTraffic, chooseMembers, isSelected, judge, noTraffic } from './rollout.ts'
+import type { Evidence, Plan, Verdict } from './rollout.ts'
+import { rollout } from './test-rollout.ts'
+
+const calls = (callCount: number, errorCount = 0, eachMs = 10) => ({
+  callCount,
+  errorCount,
+  sumMs: callCount * eachMs,
+})
+const calm: Evidence = {
+  heldMs: 60_000,
+  tried: calls(100),
+  others: calls(1000),
+  appliedCount: 1,
+  refusal: undefined,
+  missing: undefined,
+}
+
+const cases: readonly [string, Verdict['kind'], Partial<Evidence>, Partial<Plan>?][] = [
+  ['as the others', 'healthy', {}],
+  ['too early', 'holding', { heldMs: 59_999 }],
+  ['one call too few', 'unproven', { tried: calls(19) }],
+  ['just enough calls', 'healthy', { tried: calls(20) }],
+  ['nobody has it', 'unproven', { appliedCount: 0 }, { minCalls: 0 }],
+  ['errors, at once', 'harmful', { heldMs: 0, tried: calls(10, 10) }],
+  ['errors within the allowance', 'healthy', { tried: calls(100, 5) }],
+  ['errors that may be chance', 'unproven', { tried: calls(20, 2) }],
+  ['errors that all have', 'healthy', { tried: calls(100, 50), others: calls(100, 50) }],
+  ['errors of a tenth of users', 'harmful', { tried: calls(1000, 30) }, { shareOf: 'users' }],
+  ['few calls of a tenth of users', 'unproven', {}, { shareOf: 'users' }],
+  ['twice the latency', 'healthy', { tried: calls(100, 0, 20) }],
+  ['more than that', 'harmful', { tried: calls(100, 0, 21) }],
+  ['a slow beginning', 'holding', { heldMs: 0, tried: calls(100, 0, 21) }],
+  ['slow in many calls', 'harmful', { heldMs: 0, tried: calls(500, 0, 21) }],
+  ['fast either way', 'healthy', { tried: calls(100, 0, 3), others: calls(100, 0, 1) }],
+  ['away for a moment', 'holding', { missing: { id: 'a', forMs: 14_000 } }],
+  ['gone', 'harmful', { missing: { id: 'a', forMs: 15_000 } }],
+]
+
+test('the health gate', () => {
+  for (const [name, kind, seen, plan] of cases) {
+    const planned = { ...rollout, plan: { ...rollout.plan, ...plan } }
+    assert.equal(judge(planned, { ...calm, ...seen }).kind, kind, name)
+  }
+})
+
+test('in simulated steps chance hardly ever takes one back, and harm never passes', () => {
+  const random = createSeededRandom(1)
+  const second = (rate: number) =>
+    calls(10, Array.from({ length: 10 }).filter(() => random.float() < rate).length)
+  const simulate = (usual: number, rise: number): Verdict['kind'] => {
+    let [tried, others] = [noTraffic, noTraffic]
+    const begun = { ...rollout, before: calls(1000, 1000 * usual) }
+    for (let heldMs = 0; ; heldMs += 1000) {
+      tried = addTraffic(tried, noTraffic, second(usual + rise))
+      others = addTraffic(others, noTraffic, second(usual))
+      const { kind } = judge(begun, { ...calm, heldMs, tried, others })
+      if (kind === 'healthy' || kind === 'harmful') return kind
+    }
+  }
+  for (const usual of [0, 0.02, 0.1, 0.3]) {
+    const takenBack = (rise: number) =>
+      Array.from({ length: 200 }).filter(() => simulate(usual, rise) === 'harmful').length
+    const byChance = takenBack(0)
+    assert.ok(byChance <= 2, `${byChance} of 200 by chance, where ${usual} of calls fail`)
+    assert.equal(takenBack(0.2), 200)
+  }
+})
+
+const instance = {
+  id: 'a',
+  ip: '10.0.0.1',
+  name: 'stock',
+  namespace: '',
+  version: '',
+  zone: 'east',
+  labels: { team: 'x' },
+}
+
+test('an instance takes part when it fits every selector', () => {
+  const fits = (plan: Partial<Plan>) => isSelected({ ...rollout.plan, ...plan }, instance)
+  assert.ok(fits({ atAddresses: '10.0.0.2, 10.0.0.1', inZone: 'east', withLabels: 'team=x' }))
+  assert.ok(fits({ atAddresses: 'a' }))
+  assert.ok(
+    ![{ atAddresses: '10.0.0.11' }, { inZone: 'west' }, { withLabels: 'team=x,b=c' }].some(fits),
+  )
+})
+
+test('members are counted, stay members, and keep their place while they are away', () => {
+  const all = ['a', 'b', 'c', 'd', 'e'].map((id) => ({ ...instance, id }))
+  const members = chooseMembers(rollout, all)
+  const more = chooseMembers({ ...rollout, members, step: 1 }, all)
+  assert.deepEqual([members.length, new Set(more).size, more[0]], [1, 3, members[0]])
+  assert.deepEqual(chooseMembers({ ...rollout, members: ['gone'] }, all), ['gone'])
+})

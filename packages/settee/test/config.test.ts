@@ -1,0 +1,66 @@
+import assert from 'node:assert/strict'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { createApp, defineModule, defineSettings } from '@settee/boot'
+import { follow } from '@settee/boot/testing'
+import { dynamicSettings } from '@settee/config'
+import type { ApplicationView } from '@settee/config/api'
+import { anyPorts, runSettee, startSettee } from './process.ts'
+
+const shop = defineSettings('shop', {
+  motto: { type: 'string', default: '', summary: '' },
+  sale: { type: 'boolean', default: false, summary: '' },
+})
+
+test('a rollout from the command line goes on where it was when the control plane is killed', async (t) => {
+  const dir = mkdtempSync(join(tmpdir(), 'settee-config-'))
+  const startPlane = (...flags: string[]) =>
+    startSettee(['server', '--data', dir, ...anyPorts, ...flags])
+  let plane = startPlane()
+  t.after(async () => {
+    plane.child.kill('SIGKILL')
+    await plane.ended
+    rmSync(dir, { recursive: true })
+  })
+  const ready = /(?:console|http) +(http:\S+:(\d+))\S*\s/i
+  const [, url = '', port] = ready.exec(await plane.waitFor(ready))!
+  let callCount = 0
+  let callsPerLook = 0
+  const traffic = () => ({ callCount: (callCount += callsPerLook), errorCount: 0, sumMs: 0 })
+  const busy = defineModule({ name: 'busy', summary: '', create: () => ({ traffic }) })
+  const app = createApp({ name: 'stock' }).use(dynamicSettings).use(shop).use(busy)
+  const told: number[] = []
+  const stocks = await Promise.all(
+    [0, 1, 2].map(async (index) => {
+      const running = await app.start({
+        argv: ['--url', url, '--config.required', '--config.wait=1m'],
+      })
+      t.after(() => running.stop())
+      shop.of(running.house).onChange(() => told.push(index))
+      return shop.of(running.house)
+    }),
+  )
+  const until = async (holds: (view: ApplicationView) => boolean): Promise<void> => {
+    const topic = '/config/applications/stock'
+    const following = await follow(url, topic)
+    await following.until(topic, holds).finally(() => following.close())
+  }
+  const command = 'config rollout stock shop.sale=true shop.motto=a=b --steps 10 --hold-ms 0'
+  const { stdout, stderr } = await runSettee([...command.split(' '), '--by=ada', '--url', url])
+  assert.match(stdout, /shop\.motto +a=b/, stderr)
+  await until(({ appliedCount }) => appliedCount === 3)
+
+  plane.child.kill('SIGKILL')
+  await plane.ended
+  plane = startPlane(`--http.port=${port}`)
+  await plane.waitFor(ready)
+  await until(({ appliedCount, isRollingOut }) => appliedCount === 3 && isRollingOut)
+  assert.equal(told.length, 1, 'the same one has it, and has had it all the time')
+
+  callsPerLook = 100
+  await until(({ version, appliedCount }) => version === 1 && appliedCount === 3)
+  assert.equal(told.length, 3)
+  assert.ok(stocks.every(({ sale, motto }) => sale && motto === 'a=b'))
+})
