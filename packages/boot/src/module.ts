@@ -10,6 +10,7 @@ import type {
   Clock,
   Config,
   ConfigSchema,
+  Guard,
   Identity,
   Logger,
   Method,
@@ -137,6 +138,8 @@ export interface Part<Offered extends Methods = Methods> {
   readonly meter?: Meter
   /** Records the traces of all modules that come after this one. */
   readonly tracer?: Tracer
+  /** Has the limits and circuit breakers of all modules that come after this one. */
+  readonly guard?: Guard
   /** Writes down what all modules that come after this one say. */
   readonly log?: Logger
   /** Texts for programs at the root of the HTTP port, by path, as `/metrics`; each is given `Accept`. */
@@ -213,6 +216,8 @@ export interface House {
   readonly random: Random
   readonly meter: Meter
   readonly tracer: Tracer
+  /** Runs code behind limits and circuit breakers: `guard('stock.deduct', () => …)`. */
+  readonly guard: Guard
   /** Says what an operator has to know, under the name of this module. */
   readonly log: Logger
   /** Whether it may listen where other machines can connect. */

@@ -2,6 +2,7 @@
 import { createReplica, type JournalGroup, type StateMachine } from '@settee/journal'
 import {
   messageOf,
+  openGuard,
   processLogger,
   silentMeter,
   silentTracer,
@@ -198,6 +199,9 @@ export class RunningProcess implements RunningApp {
       },
       get tracer() {
         return parts.find(({ part }) => part.tracer)?.part.tracer ?? silentTracer
+      },
+      get guard() {
+        return parts.find(({ part }) => part.guard)?.part.guard ?? openGuard
       },
       get log() {
         return log()

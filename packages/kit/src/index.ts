@@ -65,6 +65,7 @@ export {
   type ErrorSpec,
   type SetteeErrorOptions,
 } from './errors.ts'
+export { openGuard, type Direction, type Guard, type GuardOptions } from './guard.ts'
 export { MinHeap } from './heap.ts'
 export { startAll, stopAll, type Service } from './lifecycle.ts'
 export { describeEntry, hideSecretsOf, type LogEntry } from './log-fields.ts'

@@ -99,6 +99,7 @@ function createSharedServer(house: House, config: Config<typeof settings>): Shar
     allowRemote,
     ...(advertise !== '' && { advertise }),
     drainLimitMs,
+    guard: house.guard,
     clock,
     tracer,
     meter,
@@ -122,6 +123,7 @@ function createSharedClient(house: House): Shared<RpcClient> {
     clock,
     random,
     tracer,
+    guard: house.guard,
     meter,
     log: log.component('rpc'),
   })

@@ -1,6 +1,7 @@
 /** `createApp` of boot, with what every application should have without a word. */
 import { createApp as createBareApp, type App, type AppOptions } from '@settee/boot'
 import { dynamicSettings } from '@settee/config'
+import { guard } from '@settee/guard/module'
 import { log } from '@settee/observe/log'
 import { observe } from '@settee/observe/module'
 
@@ -17,5 +18,5 @@ import { observe } from '@settee/observe/module'
  * stderr, as `--log.level` says. It keeps state only with `--data DIR`, and stops within 25,000 ms.
  */
 export function createApp(options: AppOptions): App {
-  return createBareApp(options).use(log).use(observe).use(dynamicSettings)
+  return createBareApp(options).use(log).use(observe).use(guard).use(dynamicSettings)
 }

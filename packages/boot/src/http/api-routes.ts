@@ -9,11 +9,13 @@ import {
   currentContext,
   isSetteeError,
   messageOf,
+  openGuard,
   runWithContext,
   type AnyMethod,
   type Histogram,
 } from '@settee/kit'
 import { Hono, type Context } from 'hono'
+import type { ChangeStart } from '../changes.ts'
 import { bootError } from '../errors.ts'
 import { jsonSchemaOf, readTexts } from '../json-schema.ts'
 import type { ApiCall, Difference, House, RunningPart } from '../module.ts'
@@ -21,23 +23,29 @@ import { describeApi } from '../open-api.ts'
 import { measureRoute } from '../metrics.ts'
 
 type Handler = (request: unknown, call: ApiCall) => unknown
+/** What only reads leaves no record. */
+type Serve = (
+  request: unknown,
+  record: Pick<ChangeStart, 'by' | 'why' | 'request'> | undefined,
+) => unknown
 
 const maxBodyBytes = 64 * 1024
 const maxNameLength = 128
 const maxReasonLength = 1000
 
-const statusOf: Readonly<Record<string, 400 | 401 | 403 | 404 | 405 | 500 | 503>> = {
+const statusOf: Readonly<Record<string, 400 | 401 | 403 | 404 | 405 | 429 | 500 | 503>> = {
   SETTEE_HTTP_BAD_REQUEST: 400,
   SETTEE_HTTP_UNAUTHORIZED: 401,
   SETTEE_HTTP_FORBIDDEN: 403,
   SETTEE_HTTP_NOT_FOUND: 404,
   SETTEE_HTTP_METHOD_NOT_ALLOWED: 405,
   SETTEE_HTTP_INTERNAL: 500,
+  SETTEE_GUARD_REFUSED: 429,
 }
 
 /** Status and body for anything that was thrown. */
 export function explainError(error: unknown): {
-  readonly status: 400 | 401 | 403 | 404 | 405 | 409 | 500 | 503
+  readonly status: 400 | 401 | 403 | 404 | 405 | 409 | 429 | 500 | 503
   readonly body: { readonly error: { readonly code: string; readonly message: string } }
 } {
   if (!isSetteeError(error)) {
@@ -88,9 +96,12 @@ export function createApiRoutes(house: House, version: string): Hono {
       const [verb, path] = method.http.split(' ') as [string, string]
       const route = `/api/v1/${module.name}${path}`
       const secondsOf = measureRoute(house, verb, route)
+      // An operator must be able to ask a process that is overloaded.
+      const { around } = module.name === 'system' ? openGuard : house.guard
+      const serve = around(`${verb}:${route}`, 'inbound', createServe(house, running, name, method))
       routes.on(verb, route, (context) =>
         trace(context, house, route, () =>
-          time(house, secondsOf, () => answer(context, house, running, name, method)),
+          time(house, secondsOf, () => answer(context, running, method, serve)),
         ),
       )
     }
@@ -144,40 +155,54 @@ async function time(
 
 async function answer(
   context: Context,
-  house: House,
-  { module, part }: RunningPart,
-  name: string,
+  { part }: RunningPart,
   method: AnyMethod,
+  serve: Serve,
 ): Promise<Response> {
-  const handler = part.handlers?.[name] as Handler
   const schema = jsonSchemaOf(method.requestSchema)
   const inPath = readTexts(schema, context.req.param())
   if (method.http!.startsWith('GET ')) {
     const fields = { ...readTexts(schema, context.req.query()), ...inPath }
     const request = await check(method, fields)
-    return context.json((await handler(request, reading)) as object)
+    return context.json((await serve(request, undefined)) as object)
   }
   const { by, why, ...fields } = await readBody(context)
   const request = (await check(method, { ...fields, ...inPath })) as Record<string, unknown>
   const recorded = part.recordOf === undefined ? request : part.recordOf(request)
-  if (recorded === null) return context.json((await handler(request, reading)) as object)
-  const change = {
+  if (recorded === null) return context.json((await serve(request, undefined)) as object)
+  const record = {
     by: readLine('by', by, maxNameLength),
     why: readLine('why', why ?? '', maxReasonLength),
-    module: module.name,
-    method: name,
     request: recorded,
-    sentence: method.summary,
   }
-  if (change.by === '') throw badRequest('by must say who asks')
-  const result = await house.changes.record(change, async () => {
-    let difference: Difference = {}
-    const describe = (told: Difference): void => void (difference = told)
-    const answered = await handler(request, { by: change.by, why: change.why, describe })
-    const { sentence = change.sentence, before = '', after = '', undo = null } = difference
-    return { result: answered, end: { sentence, before, after, undo } }
-  })
-  return context.json((result ?? null) as object)
+  if (record.by === '') throw badRequest('by must say who asks')
+  return context.json(((await serve(request, record)) ?? null) as object)
+}
+
+/** The handler with its record of the change: what a guard refuses costs the journal nothing. */
+function createServe(
+  house: House,
+  { module, part }: RunningPart,
+  name: string,
+  method: AnyMethod,
+): Serve {
+  const handler = part.handlers?.[name] as Handler
+  return (request, record) => {
+    if (record === undefined) return handler(request, reading)
+    const change = {
+      ...record,
+      module: module.name,
+      method: name,
+      sentence: method.summary,
+    }
+    return house.changes.record(change, async () => {
+      let difference: Difference = {}
+      const describe = (told: Difference): void => void (difference = told)
+      const answered = await handler(request, { by: change.by, why: change.why, describe })
+      const { sentence = change.sentence, before = '', after = '', undo = null } = difference
+      return { result: answered, end: { sentence, before, after, undo } }
+    })
+  }
 }
 
 const reading: ApiCall = { by: '', why: '', describe() {} }

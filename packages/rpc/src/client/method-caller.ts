@@ -21,6 +21,7 @@ import {
   type BackoffOptions,
   type Clock,
   type Counter,
+  type Guard,
   type Meter,
   type OptionNames,
   type Random,
@@ -70,9 +71,17 @@ export interface MethodCallerOptions {
   readonly random: Random
   readonly tracer: Tracer
   readonly meter: Meter
+  readonly guard: Guard
   readonly maxAttempts: number
   readonly backoff: BackoffOptions
   readonly connectWaitMs: number
+}
+
+/** How and when a call was made. */
+interface Start {
+  readonly options: CallOptions | undefined
+  readonly context: RequestContext
+  readonly nowMs: number
 }
 
 /** What the application asked for, however many times it is sent. */
@@ -100,11 +109,14 @@ export class MethodCaller implements CalledMethod {
   readonly #retries: Counter
   readonly #options: MethodCallerOptions
   readonly #mustFollow: boolean
+  /** Once for all attempts: a breaker sees what the application sees. */
+  readonly #guarded: (request: unknown, start: Start) => Promise<unknown>
 
   constructor(options: MethodCallerOptions) {
     const { meter, clock, where } = options
     this.#options = options
     this.where = where
+    this.#guarded = options.guard.around(`call:${where}`, 'outbound', this.#start.bind(this))
     this.metrics = new MethodMetrics(meter, clock, 'client', where)
     this.#retries = countRetries(meter, where)
     const { isIdempotent, responseSchema } = options.method
@@ -118,7 +130,7 @@ export class MethodCaller implements CalledMethod {
     const traced = span === undefined ? context : { ...context, span }
     if (span !== undefined) describeCall(span, context)
     const nowMs = clock.monotonic()
-    let answer = this.#start(request, options, traced, nowMs)
+    let answer = this.#guarded(request, { options, context: traced, nowMs })
     if (span !== undefined || this.metrics.isOn) answer = this.#measure(answer, span, nowMs)
     // Nobody awaits a message.
     return method.isOneway ? answer : trackWork(where, answer, context)
@@ -137,12 +149,7 @@ export class MethodCaller implements CalledMethod {
     )
   }
 
-  #start(
-    request: unknown,
-    options: CallOptions | undefined,
-    context: RequestContext,
-    nowMs: number,
-  ): Promise<unknown> {
+  #start(request: unknown, { options, context, nowMs }: Start): Promise<unknown> {
     if (options !== undefined) {
       try {
         checkOptionNames('a call', options, callOptionNames, badOption)

@@ -8,6 +8,7 @@ import {
   numberOptions,
   processLogger,
   systemClock,
+  openGuard,
   silentMeter,
   silentTracer,
   systemRandom,
@@ -20,6 +21,7 @@ import {
   type OptionNames,
   type Random,
   type SetteeError,
+  type Guard,
   type Meter,
   type Tracer,
 } from '@settee/kit'
@@ -54,6 +56,8 @@ export interface RpcClientOptions {
   readonly random?: Random
   /** Gets a span for each call. Default: none. */
   readonly tracer?: Tracer
+  /** Each method is its resource, as `call:shop.Stock:1.0.deduct`. Default: none. */
+  readonly guard?: Guard
   /** Gets times, sizes and failures of each method. Default: none. */
   readonly meter?: Meter
   /** Told of addresses that are none. Default: warnings of the process. */
@@ -98,7 +102,8 @@ export interface RpcClient {
  */
 export function createRpcClient(options: RpcClientOptions): RpcClient {
   const { application, clock = systemClock, random = systemRandom, tracer = silentTracer } = options
-  const ports = { clock, random, tracer, meter: options.meter ?? silentMeter }
+  const { meter = silentMeter, guard = openGuard } = options
+  const ports = { clock, random, tracer, meter, guard }
   const { balancing, maxFrameBytes, ...limits } = readLimits(options)
   const wheel = new TimerWheel({ clock })
   const { warn } = options.log ?? processLogger.component('rpc')
@@ -185,6 +190,7 @@ const optionNames: OptionNames<RpcClientOptions> = {
   clock: true,
   random: true,
   tracer: true,
+  guard: true,
   meter: true,
   log: true,
 }

@@ -19,6 +19,7 @@ import {
   isSetteeError,
   messageOf,
   numberOptions,
+  openGuard,
   portRange,
   processLogger,
   runRequest,
@@ -29,6 +30,7 @@ import {
   type AnyMethod,
   type Clock,
   type Contract,
+  type Guard,
   type HandlersOf as ServedBy,
   type Identity,
   type Logger,
@@ -94,6 +96,8 @@ export interface RpcServerOptions {
   readonly tracer?: Tracer
   /** Gets times, sizes and failures of each method. Default: none. */
   readonly meter?: Meter
+  /** Each method is its resource, as `shop.Stock:1.0.deduct`. Default: none. */
+  readonly guard?: Guard
 }
 
 /** What serves a contract: see {@link ServedBy}. */
@@ -129,6 +133,7 @@ const optionNames: OptionNames<RpcServerOptions> = {
   clock: true,
   tracer: true,
   meter: true,
+  guard: true,
 }
 
 type Handler = (request: unknown, call: CallInfo) => unknown
@@ -213,7 +218,7 @@ class BoltRpcServer implements RpcServer {
     if (this.#services.has(serviceName)) {
       throw rpcError('SETTEE_RPC_BAD_CONTRACT', `${serviceName} is already served`)
     }
-    const { application } = this.#options
+    const { application, guard = openGuard } = this.#options
     const served = new Map<string, ServedMethod>()
     for (const [methodName, method] of Object.entries(methods)) {
       const handler = (handlers as Readonly<Record<string, Handler | undefined>>)[methodName]
@@ -221,7 +226,7 @@ class BoltRpcServer implements RpcServer {
       if (typeof handler !== 'function') {
         throw rpcError('SETTEE_RPC_BAD_CONTRACT', `there is no handler for ${where}`)
       }
-      const handle = this.#withValidation(handler, method, where)
+      const handle = guard.around(where, 'inbound', this.#withValidation(handler, method, where))
       const metrics = new MethodMetrics(
         this.#options.meter ?? silentMeter,
         this.#clock,

@@ -1,0 +1,223 @@
+/** Where a name says "as Sentinel", rule and figures are those that Sentinel's own tests expect. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { checkRules } from '../create-guard.ts'
+import type { WrittenRules } from '../rules.ts'
+import type { Entry, Outcome } from './limit.ts'
+import { maxResources, overflowName, Resources } from './resources.ts'
+
+const resource = 'pay'
+
+function rig(rules: WrittenRules) {
+  const world = { nowMs: 0, patienceMs: Infinity, cpuUsage: 0, systemLoad: 0 }
+  const told: string[] = []
+  const all = new Resources({
+    readPatienceMs: () => world.patienceMs,
+    readLoad: () => world,
+    onAct() {},
+    onFirstUse() {},
+    onBreaker: (_rule, state) => told.push(state),
+    onMissingParameter: () => told.push('missing'),
+  })
+  all.load(checkRules(rules))
+  const pay = all.use(resource, 'inbound')
+  /** Those of `count` calls that are let in, `afterMs` from now. */
+  const burst = (count: number, afterMs = 0, request?: unknown): Entry[] => {
+    world.nowMs += afterMs
+    const answers = Array.from({ length: count }, () => pay.enter(world.nowMs, request))
+    return answers.filter((answer) => 'waitMs' in answer)
+  }
+  const end = (entry?: Entry, outcome: Outcome = 'done') => pay.end(world.nowMs, entry!, outcome)
+  /** `+20` passes and takes 20 ms, `!` passes and fails, `-` is refused, `1000` is a pause. */
+  const play = (script: string): void => {
+    for (const [index, step] of script.split(' ').entries()) {
+      const [entry] = /^\d/.test(step) ? [] : burst(1)
+      assert.equal(entry !== undefined, /^[+!]/.test(step), `step ${index} of ${script}`)
+      world.nowMs += Number(step) || 0
+      if (entry !== undefined) end(entry, step === '!' ? 'failed' : 'done')
+    }
+  }
+  return { world, told, all, pay, burst, end, play }
+}
+
+const waitsOf = (entries: readonly Entry[]) => entries.map(({ waitMs }) => Math.round(waitMs))
+
+test('10 a second and 8 at once, as Sentinel; the second slides', () => {
+  const rate = rig({ flow: [{ resource, count: 10 }] })
+  assert.deepEqual(
+    [900, 100, 899, 1].map((ms) => rate.burst(20, ms).length),
+    [10, 0, 0, 10],
+  )
+  const { burst, end } = rig({ flow: [{ resource, count: 8, grade: 0 }] })
+  const running = burst(20)
+  end(running[0])
+  assert.deepEqual([running.length, burst(20, 5000).length], [8, 1])
+})
+
+test('warming up follows the formula of Sentinel, and rest makes it cold again', () => {
+  for (const count of [10, 100, 1000]) {
+    const { burst } = rig({ flow: [{ resource, count, controlBehavior: 1 }] })
+    const slope = 2 / count / (5 * count)
+    for (let above = 5 * count; above > 0;) {
+      const expected = Math.floor(1 / (above * slope + 1 / count) + 1e-9)
+      assert.equal(burst(count + 1, 1000).length, expected)
+      above -= expected
+    }
+    const later = [1000, 1000, 60_000].map((ms) => burst(count + 1, ms).length)
+    assert.deepEqual(later, [count, count, Math.floor(count / 3)])
+  }
+  assert.equal(rig({ flow: [{ resource, count: 2, controlBehavior: 1 }] }).burst(5).length, 1)
+})
+
+test('a queue spaces calls as Sentinel, and takes none whose caller would be gone', () => {
+  const { burst, world } = rig({ flow: [{ resource, count: 10, controlBehavior: 2 }] })
+  assert.deepEqual(waitsOf(burst(10)), [0, 100, 200, 300, 400, 500])
+  world.patienceMs = 150
+  assert.deepEqual(waitsOf(burst(10, 1000)), [0, 100])
+  rig({ flow: [{ resource, count: 0, controlBehavior: 2 }] }).play('- -')
+  const cold = rig({ flow: [{ resource, count: 10, controlBehavior: 3 }] })
+  assert.deepEqual(waitsOf(cold.burst(10)), [0, 300])
+  for (let step = 0; step < 200; step++) cold.burst(2, 100)
+  assert.deepEqual(waitsOf(cold.burst(3, 600)), [0, 100, 200])
+})
+
+test('a resource gives way to the one that it refers to', () => {
+  const { all, play } = rig({ flow: [{ resource, count: 1, strategy: 1, refResource: 'write' }] })
+  play('+ + +')
+  all.use('write', 'local').enter(0)
+  play('- 1000 +')
+})
+
+test('breakers open, probe and close as Sentinel', () => {
+  const base = { resource, timeWindow: 5, statIntervalMs: 20_000, minRequestAmount: 10 }
+  const slow = { ...base, count: 50, slowRatioThreshold: 0.8 }
+  const twice = ['open', 'halfOpen', 'open', 'halfOpen', 'closed']
+  for (const [rule, script] of [
+    [{ ...base, count: 10, minRequestAmount: 3 }, '+20 +20 +20 - 1000 - 4000 +20 - 5000 +10'],
+    [slow, `${'+60 '.repeat(7)}+35 +35 +35 ${'+60 '.repeat(6)}- 1000 - 5000 +60 6000 +35 +60`],
+    [{ ...base, grade: 1, count: 0.5 }, '! ! ! ! ! ! + + + ! - 2000 - 5000 ! 6000 + !'],
+    [
+      { ...base, grade: 1, count: 0.2, minRequestAmount: 1, timeWindow: 10 },
+      '+10 ! - - 5000 - 5000 ! - - 10000 + + + + + + + ! +',
+    ],
+    [{ ...base, grade: 2, count: 2, minRequestAmount: 1 }, '! ! 20000 ! ! ! 4999 - 1 ! 5000 +'],
+  ] as const) {
+    const { play, told } = rig({ degrade: [rule] })
+    play(script)
+    assert.deepEqual(told, twice)
+  }
+  const two = [2, 4].map((timeWindow) => ({ ...slow, minRequestAmount: 1, timeWindow }))
+  rig({ degrade: two }).play('+100 3000 - - - 3000 +1 +1 +1')
+})
+
+const touchy = { resource, grade: 2, count: 0, minRequestAmount: 1, timeWindow: 1 } as const
+
+test('probes do not pile up behind a peer that hangs, and it heals when they are lost', () => {
+  const { burst, end, play, told } = rig({ degrade: [{ ...touchy, probeNum: 3 }] })
+  play('!')
+  const probes = burst(100, 1000)
+  assert.deepEqual([probes.length, burst(100, 20_000).length], [3, 0])
+  end(probes[0], 'failed')
+  assert.equal(burst(100, 1000).length, 1)
+  play('61000 + +')
+  assert.equal(told.at(-1), 'halfOpen')
+  play('+')
+  end(probes[1], 'failed')
+  assert.equal(told.at(-1), 'closed')
+})
+
+test('neither an old call, a cancelled probe nor a change of other rules closes a breaker', () => {
+  const { all, burst, end, play, told } = rig({ degrade: [touchy] })
+  const [old] = burst(1)
+  play('!')
+  all.load(checkRules({ degrade: [{ ...touchy, resource: 'other' }, touchy] }))
+  play('-')
+  end(burst(1, 1000)[0], 'void')
+  end(old)
+  assert.deepEqual([told, burst(5).length], [['open', 'halfOpen'], 1])
+})
+
+test('each value has its tokens, as Sentinel', () => {
+  for (const [more, pauses, expected] of [
+    [{}, [0, 3000, 48 * 3_600_000], [5, 5, 5]],
+    [{ burstCount: 3 }, [0, 1002, 1002, 2000, 1002], [8, 5, 5, 8, 5]],
+    [{ durationInSec: 60 }, [0, 1000, 10_000, 30_000, 30_000], [5, 0, 0, 0, 5]],
+    [{ controlBehavior: 2, maxQueueingTimeMs: 400 }, [0, 200], [3, 1]],
+    [{ grade: 0 }, [0, 5000], [5, 0]],
+  ] as const) {
+    const { burst, end } = rig({ 'param-flow': [{ resource, count: 5, ...more }] })
+    for (const entry of burst(20, 0, 'a')) end(entry)
+    burst(0, 120_000)
+    assert.deepEqual(
+      pauses.map((ms) => burst(20, ms, 'a').length),
+      expected,
+    )
+  }
+})
+
+test('a hot value is found by its field, and not forgotten among many cold ones', () => {
+  const paramFlowItemList = [{ object: '-1', count: 3 }]
+  const { burst, told } = rig({
+    'param-flow': [{ resource, count: 1, paramKey: 'item.id', paramFlowItemList }],
+  })
+  let hotCount = 0
+  for (let id = 0; id < 10_000; id++) {
+    assert.equal(burst(2, 0, { item: { id } }).length, 1)
+    hotCount += burst(1, 0, { item: { id: -1 } }).length
+  }
+  assert.deepEqual([hotCount, burst(5, 0, null).length, told], [3, 5, ['missing']])
+})
+
+test('system rules hold for what is served, and heal', () => {
+  rig({ system: [{ qps: 2 }] }).play('+ + - 1000 +')
+  rig({ system: [{ avgRt: 50 }] }).play('+40 +80 - 1000 +')
+  assert.equal(rig({ system: [{ maxThread: 3 }] }).burst(9).length, 3)
+  const { all, world, play, burst } = rig({
+    system: [{ highestCpuUsage: 0.8, highestSystemLoad: 4 }],
+  })
+  world.cpuUsage = 0.9
+  play('-')
+  assert.ok('waitMs' in all.use('bank', 'outbound').enter(0))
+  Object.assign(world, { cpuUsage: 0.5, systemLoad: 5 })
+  assert.equal(burst(9).length, 2)
+})
+
+test('monitor mode refuses nothing, and counts just what the rule would refuse', () => {
+  const [real, monitored] = [false, true].map((monitor) => {
+    const { burst, pay } = rig({ flow: [{ resource, count: 10, monitor }] })
+    for (let step = 0; step < 50; step++) burst(3, 100)
+    return pay.total
+  })
+  assert.deepEqual(
+    [real!.refusedCount, monitored!.monitoredCount, monitored!.passedCount],
+    [100, 100, 150],
+  )
+})
+
+test('the adaptive limit keeps a pool busy and its queue short, also when it becomes slower', () => {
+  const { burst, end, world, pay } = rig({ adaptive: [{ resource }] })
+  const freeAtMs = Array.from({ length: 50 }, () => 0)
+  const running: { entry: Entry; endMs: number }[] = []
+  for (const workMs of [20, 100]) {
+    for (let step = 0; step < 8000; step++) {
+      for (const entry of burst(25, 5)) {
+        const endMs = Math.max(freeAtMs.shift()!, world.nowMs) + workMs
+        freeAtMs.push(endMs)
+        running.push({ entry, endMs })
+      }
+      while (running.length > 0 && running[0]!.endMs <= world.nowMs) end(running.shift()!.entry)
+    }
+    for (const { endedCount, sumMs } of pay.takeSeconds(world.nowMs)) {
+      assert.ok(endedCount > (0.8 * 50_000) / workMs, `${endedCount} a second`)
+      assert.ok(sumMs / endedCount < 3 * workMs, `${sumMs / endedCount} ms`)
+    }
+  }
+})
+
+test('names without end fill no memory, and a rule holds all the same', () => {
+  const { all } = rig({})
+  for (let id = 0; id < 2 * maxResources; id++) all.use(`order ${id}`, 'local')
+  assert.equal(all.use('late', 'local').name, overflowName)
+  all.load(checkRules({ flow: [{ resource: 'late', count: 0 }] }))
+  assert.ok('rule' in all.use('late', 'local').enter(0))
+})

@@ -1,0 +1,32 @@
+/** Limits and circuit breakers as a part of an application. */
+import { defineModule, type Module, type Traffic } from '@settee/boot'
+import type { Resources } from './core/resources.ts'
+import { ruleSettings } from './settings.ts'
+import { GuardShell } from './shell.ts'
+
+/**
+ * Gives `house.guard` to all parts that come after it: calls that are served or made, and handlers of
+ * the HTTP API, are resources by themselves. An application of the package `settee` has it already.
+ */
+export const guard: Module = defineModule({
+  name: 'guard',
+  summary: 'Limits and circuit breakers.',
+  settings: ruleSettings,
+  create(house, rules) {
+    const shell = new GuardShell(house)
+    shell.resources.load(rules)
+    rules.onChange(() => shell.resources.load(rules))
+    return { guard: shell.guard, traffic: () => trafficOf(shell.resources) }
+  },
+})
+
+function trafficOf({ byName }: Resources): Traffic {
+  const traffic = { callCount: 0, errorCount: 0, sumMs: 0 }
+  for (const { direction, total, refusedLaterCount } of byName.values()) {
+    if (direction !== 'inbound') continue
+    traffic.callCount += total.endedCount + total.refusedCount
+    traffic.errorCount += total.errorCount + total.refusedCount + refusedLaterCount
+    traffic.sumMs += total.sumMs
+  }
+  return traffic
+}

@@ -1,0 +1,168 @@
+/** Around the pure core: the clock, promises, errors and the log. */
+import { loadavg } from 'node:os'
+import {
+  currentContext,
+  sleep,
+  type Clock,
+  type Guard,
+  type GuardOptions,
+  type Logger,
+  type Meter,
+} from '@settee/kit'
+import type { Entry, Limit, Outcome } from './core/limit.ts'
+import type { ActiveRule, Resource } from './core/resource.ts'
+import { maxResources, overflowName, Resources, type Ports } from './core/resources.ts'
+import { guardError, outcomeOf } from './errors.ts'
+import { measureResource } from './metrics.ts'
+import type { RuleKind } from './rules.ts'
+
+export interface ShellOptions {
+  readonly clock: Clock
+  readonly meter: Meter
+  readonly log: Logger
+}
+
+type Handle = (request: unknown, call: unknown) => unknown
+type IsFailure = GuardOptions['isFailure']
+
+/** Least time between two lines of the log about one rule. */
+const tellEveryMs = 60_000
+const loadEveryMs = 250
+
+const reasons: Readonly<Record<RuleKind, string>> = {
+  flow: 'too many calls',
+  degrade: 'the circuit breaker is open',
+  'param-flow': 'too many calls with this value',
+  system: 'the process is overloaded',
+  adaptive: 'more calls at once would only wait',
+}
+
+export class GuardShell {
+  readonly resources: Resources
+  readonly guard: Guard
+  readonly #clock: Clock
+  readonly #originMs: number
+
+  constructor(options: ShellOptions) {
+    this.#clock = options.clock
+    this.#originMs = options.clock.now() - options.clock.monotonic()
+    this.resources = new Resources(createPorts(options))
+    const guard = (name: string, work: () => unknown, given?: GuardOptions): Promise<unknown> => {
+      try {
+        if (typeof name !== 'string' || typeof work !== 'function') {
+          throw guardError('SETTEE_GUARD_BAD_OPTION', 'guard() takes a name and a function')
+        }
+        const resource = this.resources.use(name, 'local')
+        return Promise.resolve(
+          this.#run(resource, callWork, given?.request, work, given?.isFailure),
+        )
+      } catch (error) {
+        return Promise.reject(error)
+      }
+    }
+    const around: Guard['around'] = (name, direction, handle) => {
+      const resource = this.resources.use(name, direction)
+      return (request, call) => this.#run(resource, handle as Handle, request, call) as never
+    }
+    this.guard = Object.assign(guard, { around }) as Guard
+  }
+
+  /** Never jumps, and its seconds begin with those of the wall clock, so that instances agree. */
+  now(): number {
+    return this.#originMs + this.#clock.monotonic()
+  }
+
+  #run(resource: Resource, handle: Handle, request: unknown, call: unknown, isFailure?: IsFailure) {
+    const entry = resource.enter(this.now(), request)
+    if ('rule' in entry) return Promise.reject(refusalOf(resource.name, entry))
+    let result: unknown
+    try {
+      result =
+        entry.waitMs === 0 ? handle(request, call) : this.#queue(entry, handle, request, call)
+    } catch (error) {
+      this.#fail(resource, entry, error, isFailure)
+    }
+    if (typeof (result as Partial<PromiseLike<unknown>> | undefined)?.then !== 'function') {
+      resource.end(this.now(), entry, 'done')
+      return result
+    }
+    return Promise.resolve(result).then(
+      (value) => {
+        resource.end(this.now(), entry, 'done')
+        return value
+      },
+      (error: unknown) => this.#fail(resource, entry, error, isFailure),
+    )
+  }
+
+  async #queue({ waitMs }: Entry, handle: Handle, request: unknown, call: unknown) {
+    await sleep(waitMs, this.#clock)
+    return handle(request, call)
+  }
+
+  #fail(resource: Resource, entry: Entry, error: unknown, isFailure: IsFailure): never {
+    let outcome: Outcome = 'failed'
+    try {
+      if (isFailure === undefined) outcome = outcomeOf(error)
+      else if (!isFailure(error)) outcome = 'done'
+    } finally {
+      resource.end(this.now(), entry, outcome)
+    }
+    throw error
+  }
+}
+
+function callWork(_request: unknown, work: unknown): unknown {
+  return (work as () => unknown)()
+}
+
+function describe(resource: string, { kind, index, rule }: ActiveRule): string {
+  const limit = kind !== 'degrade' && 'count' in rule ? ` (count ${rule.count})` : ''
+  const verb = rule.monitor ? 'would refuse' : 'refuses'
+  return `the rule guard.${kind}[${index}]${limit} ${verb} ${resource}: ${reasons[kind]}`
+}
+
+function refusalOf(resource: string, active: ActiveRule): Error {
+  const details = { resource, kind: active.kind, index: active.index }
+  const message = `${describe(resource, active)}; try again later`
+  // Refusing must be cheaper than serving, and the stack is most of what an error costs.
+  const { stackTraceLimit } = Error
+  Reflect.set(Error, 'stackTraceLimit', 0)
+  const error = guardError('SETTEE_GUARD_REFUSED', message, { details })
+  Reflect.set(Error, 'stackTraceLimit', stackTraceLimit)
+  return error
+}
+
+function createPorts({ clock, meter, log }: ShellOptions): Ports {
+  const toldMs = new WeakMap<Limit, number>()
+  let load = { cpuUsage: 0, systemLoad: 0, atMs: -Infinity, cpuMs: 0 }
+  return {
+    readPatienceMs: () => (currentContext().deadlineMs ?? Infinity) - clock.monotonic(),
+    readLoad(atMs) {
+      if (atMs - load.atMs < loadEveryMs) return load
+      const { user, system } = process.cpuUsage()
+      const cpuMs = (user + system) / 1000
+      const cpuUsage = Math.min(1, (cpuMs - load.cpuMs) / (atMs - load.atMs))
+      return (load = { cpuUsage, systemLoad: loadavg()[0]!, atMs, cpuMs })
+    },
+    onFirstUse(resource) {
+      measureResource(meter, resource)
+      if (resource.name !== overflowName) return
+      log.warn(`more than ${maxResources} resources; put ids into \`request\`, not into names`)
+    },
+    onAct(resource, active, nowMs) {
+      if (nowMs - (toldMs.get(active.limit) ?? -Infinity) < tellEveryMs) return
+      toldMs.set(active.limit, nowMs)
+      log[active.rule.monitor ? 'info' : 'warn'](describe(resource, active))
+    },
+    onBreaker({ resource, monitor, timeWindow }, state) {
+      const breaker = `the circuit breaker of ${resource} ${monitor ? 'would be' : 'is'}`
+      if (state === 'open') log[monitor ? 'info' : 'warn'](`${breaker} open for ${timeWindow} s`)
+      if (state === 'closed') log.info(`${breaker} closed again`)
+    },
+    onMissingParameter({ resource, paramKey, paramIdx }) {
+      const lack = `a request of ${resource} has no text or number at ${paramKey ?? paramIdx}`
+      log.warn(`${lack}, so guard.param-flow does not limit it; is paramKey right?`)
+    },
+  }
+}
