@@ -3,6 +3,7 @@ export {
   contextHeaders,
   createFetch,
   defineModule,
+  defineSettings,
   grpcClientInterceptor,
   grpcServerInterceptor,
   honoMiddleware,
