@@ -153,10 +153,12 @@ function useSelectionInAddress(traceId: string, selected: string, inAddress: str
   const span = selected.includes(' ') ? '' : selected
   useEffect(() => {
     if (span === inAddress) return
-    const timer = setTimeout(
-      () => follow(linkTo('/traces/:traceId', { traceId, span }), { replace: true }),
-      pauseMs,
-    )
+    const { hash } = location
+    const timer = setTimeout(() => {
+      // Who has left, while the next page still loads, is not brought back.
+      if (location.hash !== hash) return
+      follow(linkTo('/traces/:traceId', { traceId, span }), { replace: true })
+    }, pauseMs)
     return () => clearTimeout(timer)
   }, [traceId, span, inAddress])
 }

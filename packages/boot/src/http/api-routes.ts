@@ -107,7 +107,10 @@ async function trace(
 ): Promise<Response> {
   const { isTraced = false } = (env ?? {}) as { readonly isTraced?: boolean }
   const context = currentContext()
-  const span = isTraced ? tracer.open('server', `${req.method} ${route}`, context.span) : undefined
+  // A look begins no trace: the console would fill its list of traces with itself.
+  const isLook = req.method === 'GET' && context.span === undefined
+  const span =
+    isTraced && !isLook ? tracer.open('server', `${req.method} ${route}`, context.span) : undefined
   if (span === undefined) return work()
   span.set('http.request.method', req.method)
   span.set('http.route', route)
