@@ -5,8 +5,9 @@
  */
 import { currentContext, type RequestContext } from './context.ts'
 
-/** No field of the context, because it stays here and ends with it: a copy has none. */
-const ofContexts = new WeakMap<RequestContext, PendingWork>()
+/** A field, so that a copy of the context with a business key or a span has it too. */
+const pendingWork: unique symbol = Symbol('pendingWork')
+type WatchedContext = RequestContext & { [pendingWork]?: PendingWork }
 
 /** `work`, which must have ended when the function does that runs in `context`. */
 export function trackWork<Result>(
@@ -15,15 +16,18 @@ export function trackWork<Result>(
   context: RequestContext = currentContext(),
 ): Promise<Result> {
   if (context.xid === undefined) return work
-  return ofContexts.get(context)?.track(name, work) ?? work
+  const pending = (context as WatchedContext)[pendingWork]
+  return pending?.xid === context.xid ? pending.track(name, work) : work
 }
 
 export class PendingWork {
+  readonly xid: string | undefined
   readonly #names = new Map<Promise<unknown>, string>()
 
-  /** @param context in which the function is going to run. */
-  constructor(context: RequestContext) {
-    ofContexts.set(context, this)
+  /** @param context in which the function is going to run; one that nobody else has yet. */
+  constructor(context: WatchedContext) {
+    this.xid = context.xid
+    if (context.xid !== undefined) context[pendingWork] = this
   }
 
   track<Result>(name: string, work: Promise<Result>): Promise<Result> {

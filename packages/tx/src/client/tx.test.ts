@@ -9,6 +9,7 @@ import {
   SetteeError,
   systemClock,
   trackWork,
+  withBusinessKey,
 } from '@settee/kit'
 import { ExceptionCode, GlobalStatus, MessageType } from '../protocol/index.ts'
 import { failed, success, TestCoordinator, type React } from './test-coordinator.ts'
@@ -59,7 +60,7 @@ describe('run', () => {
       return { ...currentContext(), asked: tx.currentXid() }
     })
     const { deadlineMs, ...rest } = seen
-    assert.deepEqual(rest, { xid, asked: xid })
+    assert.deepEqual(structuredClone(rest), { xid, asked: xid })
     assert.ok(Math.abs(deadlineMs! - systemClock.monotonic() - 3000) < 500)
     assert.deepEqual(sent(), [GlobalBegin, GlobalCommit])
     assert.deepEqual(coordinator.ofType(MessageType.RegisterTM), [
@@ -107,7 +108,7 @@ describe('run', () => {
     const late = Promise.withResolvers<void>()
     const work = (running: Promise<void>) => async (): Promise<string> => {
       await trackWork('hotel.Payment.charge', Promise.resolve())
-      void trackWork('hotel.Payment.charge', running)
+      void withBusinessKey('room-7', () => trackWork('hotel.Payment.charge', running))
       return 'booked'
     }
     await assert.rejects(tx.run({ name: 'booking' }, work(late.promise)), {
@@ -247,7 +248,7 @@ describe('run', () => {
     const deadlineMs = systemClock.monotonic() + 5000
     const outer = { deadlineMs, baggage: { tenant: 'a' } }
     const inner = await runWithContext(outer, () => tx.run({ name: 'p' }, () => currentContext()))
-    assert.deepEqual({ ...inner, xid: undefined }, { ...outer, xid: undefined })
+    assert.deepEqual(structuredClone({ ...inner, xid: undefined }), { ...outer, xid: undefined })
   })
 
   test('transactions that run at once do not see each other', async () => {
