@@ -52,6 +52,9 @@ export const en = {
   'trace.waterfall': 'In the order of time',
   'trace.path': 'critical path: what the whole waited for',
   'trace.logs': '{count} log line | {count} log lines',
+  'trace.services': 'Services',
+  'trace.download': 'Download JSON',
+  'trace.find': 'Find in this trace',
   'trace.nextFailure': 'Next failure',
   'trace.whole': 'Whole trace',
   'trace.lostCaller': 'without its caller',
@@ -60,6 +63,7 @@ export const en = {
 
   'details.title': 'Details of the selected line',
   'details.close': 'Close the details',
+  'details.id': 'Span id',
   'details.kind': 'Kind',
   'details.start': 'Start',
   'details.onPath': 'On the critical path',

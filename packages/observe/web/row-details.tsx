@@ -66,6 +66,7 @@ function SpanDetails(props: DetailsContext & { readonly span: TraceSpan }): Reac
             isSplit ? formatElapsed(Math.max(span.durationMs - driverMs, 0), t) : null,
           ],
           [t('details.onPath'), ownMs === undefined ? null : formatElapsed(ownMs, t)],
+          [t('details.id'), <code key="id">{span.id}</code>],
         ]}
       />
       <p className="span-details-links">
@@ -87,7 +88,7 @@ function SpanDetails(props: DetailsContext & { readonly span: TraceSpan }): Reac
           {t('details.zoom')}
         </button>
       </p>
-      <Attributes attributes={span.attributes} />
+      <Attributes attributes={span.attributes} onSelect={props.onSelect} />
     </>
   )
 }
@@ -151,7 +152,7 @@ function LogDetails(props: DetailsContext & { readonly log: TraceLog }): ReactNo
           [t('details.component'), log.component === '' ? null : showText(log.component)],
         ]}
       />
-      <Attributes attributes={log.attributes} />
+      <Attributes attributes={log.attributes} onSelect={props.onSelect} />
     </>
   )
 }
@@ -165,7 +166,9 @@ function Title(props: { readonly name: string; readonly service: string }): Reac
   )
 }
 
-function Attributes(props: { readonly attributes: TraceSpan['attributes'] }): ReactNode {
+function Attributes(
+  props: Pick<DetailsContext, 'onSelect'> & { readonly attributes: TraceSpan['attributes'] },
+): ReactNode {
   const { t } = useWords(observeWords)
   const entries = Object.entries(props.attributes)
   if (entries.length === 0) return <p className="quiet">{t('details.noAttributes')}</p>
@@ -175,12 +178,31 @@ function Attributes(props: { readonly attributes: TraceSpan['attributes'] }): Re
         <div key={name}>
           <dt>{shortText(name, shownLength)}</dt>
           <dd>
-            <LongText text={String(value)} />
+            <AttributeText name={name} text={String(value)} onSelect={props.onSelect} />
             <CopyButton what={cutText(name, 40).text} text={String(value)} />
           </dd>
         </div>
       ))}
     </dl>
+  )
+}
+
+/** A link of a span leads to the span that it names, in this trace or another. */
+function AttributeText({
+  name,
+  text,
+  onSelect,
+}: Pick<DetailsContext, 'onSelect'> & { readonly name: string; readonly text: string }): ReactNode {
+  const [, traceId, span = ''] = /^([\da-f]{32})-([\da-f]{16})$/.exec(text) ?? []
+  if (traceId === undefined || !name.startsWith('link.')) return <LongText text={text} />
+  return (
+    <a
+      className="long-text"
+      href={linkTo('/traces/:traceId', { traceId, span })}
+      onClick={() => onSelect(span)}
+    >
+      {text}
+    </a>
   )
 }
 

@@ -53,3 +53,10 @@ function isAbove(node: SpanNode, parent: SpanNode): boolean {
   }
   return false
 }
+
+/** These and all that are below them. */
+export function withDescendants(nodes: readonly SpanNode[]): readonly SpanNode[] {
+  const all = [...nodes]
+  for (const { children } of all) for (const child of children) all.push(child)
+  return all
+}

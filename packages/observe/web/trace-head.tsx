@@ -48,6 +48,9 @@ export function TraceHead(props: {
           <code className="breakable">{traceId}</code>
           <CopyButton what={t('trace.id')} text={traceId} />
         </span>
+        <button type="button" className="text-button" onClick={() => download(trace)}>
+          {t('trace.download')}
+        </button>
       </div>
       <Causes causes={causes} onSelect={onSelect} />
       <TimeShares shares={props.shares} onSelect={onSelect} />
@@ -56,6 +59,7 @@ export function TraceHead(props: {
           [t('trace.began'), format.instant(startedAt, now)],
           [t('trace.duration'), formatElapsed(durationMs, t)],
           [t('trace.spans'), format.count(spanCount)],
+          [t('trace.services'), shortText(trace.services.join(', '), 80)],
           [
             t('trace.transaction'),
             xids.length === 0 ? null : (
@@ -81,6 +85,13 @@ export function TraceHead(props: {
       )}
     </div>
   )
+}
+
+/** For a ticket: the store forgets after some days. */
+function download(trace: Trace): void {
+  const href = URL.createObjectURL(new Blob([JSON.stringify(trace)], { type: 'application/json' }))
+  Object.assign(document.createElement('a'), { href, download: `${trace.traceId}.json` }).click()
+  URL.revokeObjectURL(href)
 }
 
 /** What fails on the way and is tried again, as a COMMIT that meets a lock, fails no request. */
@@ -123,10 +134,11 @@ function Causes(props: {
           <li key={id}>
             <button type="button" className="text-button" onClick={() => props.onSelect(id)}>
               {shortText(name)} <span className="quiet">{shortText(service)}</span>
-            </button>{' '}
+            </button>
+            {': '}
             {shortText(error, 300)}
             {spans.length === 1 ? null : (
-              <span className="quiet"> {t('details.times', { count: spans.length })}</span>
+              <span className="quiet"> ({t('details.times', { count: spans.length })})</span>
             )}
           </li>
         )

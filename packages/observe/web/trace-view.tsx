@@ -1,6 +1,6 @@
 /** The waterfall of a trace with its tools and the details of what is selected. */
 import { follow, linkTo, useWords } from '@settee/console/web'
-import { Button } from 'antd'
+import { Button, Input } from 'antd'
 import { useCallback, useEffect, useMemo, useState, type ReactNode } from 'react'
 import type { Trace } from '../src/api.ts'
 import { findCriticalPath, shareTime } from './critical-path.ts'
@@ -9,7 +9,7 @@ import { buildSpanTree, endOf } from './span-tree.ts'
 import type { TimeWindow } from './time-scale.ts'
 import { TraceHead } from './trace-head.tsx'
 import { Waterfall } from './waterfall-view.tsx'
-import { findCauses, listRows, revealSpan } from './waterfall.ts'
+import { findCauses, findSpans, listRows, revealSpan } from './waterfall.ts'
 import { observeWords } from './words.ts'
 
 /** Pause in moving about after which the address follows, in ms. */
@@ -50,7 +50,7 @@ export function TraceView(props: { readonly trace: Trace; readonly spanId: strin
       <div className="trace-columns" data-selected={row !== undefined || undefined}>
         <section className="panel trace-panel">
           <Tools
-            logCount={trace.logs.length}
+            trace={trace}
             withLogs={withLogs}
             onLogs={setWithLogs}
             failures={causes.map(({ id }) => id)}
@@ -107,7 +107,7 @@ function readTrace(trace: Trace) {
 }
 
 function Tools(props: {
-  readonly logCount: number
+  readonly trace: Trace
   readonly withLogs: boolean
   readonly onLogs: (withLogs: boolean) => void
   readonly failures: readonly string[]
@@ -116,7 +116,8 @@ function Tools(props: {
   readonly onWhole: (() => void) | undefined
 }): ReactNode {
   const { t } = useWords(observeWords)
-  const { failures, selected, logCount } = props
+  const { failures, selected, trace } = props
+  const logCount = trace.logs.length
   const next = failures[(failures.indexOf(selected) + 1) % failures.length]
   return (
     <div className="trace-tools">
@@ -134,6 +135,7 @@ function Tools(props: {
           {t('trace.logs', { count: logCount })}
         </label>
       )}
+      <Finder spans={trace.spans} selected={selected} onSelect={props.onSelect} />
       {next === undefined ? null : (
         <Button size="small" onClick={() => props.onSelect(next)}>
           {t('trace.nextFailure')}
@@ -145,6 +147,35 @@ function Tools(props: {
         </Button>
       )}
     </div>
+  )
+}
+
+/** The browser's own search sees only the rows that are drawn. Enter goes to the next that is found. */
+function Finder(props: {
+  readonly spans: Trace['spans']
+  readonly selected: string
+  readonly onSelect: (spanId: string) => void
+}): ReactNode {
+  const { t } = useWords(observeWords)
+  const [text, setText] = useState('')
+  const found = useMemo(() => findSpans(props.spans, text), [props.spans, text])
+  const place = found.indexOf(props.selected) + 1
+  const next = found[place % found.length]
+  return (
+    <Input
+      className="trace-finder"
+      size="small"
+      aria-label={t('trace.find')}
+      placeholder={t('trace.find')}
+      value={text}
+      suffix={
+        <span className="quiet digits" aria-live="polite">
+          {text === '' ? '' : `${place}/${found.length}`}
+        </span>
+      }
+      onChange={({ target }) => setText(target.value)}
+      onPressEnter={() => (next === undefined ? undefined : props.onSelect(next))}
+    />
   )
 }
 

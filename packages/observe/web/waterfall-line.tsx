@@ -6,7 +6,7 @@ import type { TraceSpan } from '../src/api.ts'
 import type { Stretch } from './critical-path.ts'
 import { formatElapsed } from './elapsed.ts'
 import { shortText, showText } from './plain-text.ts'
-import { endOf, type SpanNode } from './span-tree.ts'
+import { endOf, withDescendants, type SpanNode } from './span-tree.ts'
 import { joinExtents, placeStretch, placeTime, type TimeWindow } from './time-scale.ts'
 import type { LogRow, RunRow, SpanRow, WaterfallRow } from './waterfall.ts'
 import { observeWords } from './words.ts'
@@ -76,24 +76,21 @@ function SpanLine(props: LineProps<SpanRow | RunRow>): ReactNode {
       <span className="span-name" title={`${title} · ${span.service}`}>
         <Twist isOpen={row.isOpen} onToggle={() => props.onToggle(row.key)} />
         <span className="span-title">
+          {failedCount > 0 ? <CloseCircleFilled className="span-failed" /> : null}
           <span translate="no">{title}</span>
           {row.type === 'run' || row.mark === '' ? null : (
             <span className="span-mark">{shortText(row.mark)}</span>
           )}
           {isLost ? <span className="span-lost">{t('trace.lostCaller')}</span> : null}
           {isElsewhere ? <span className="span-service">{showText(span.service)}</span> : null}
-          {failedCount > 0 ? (
-            <span className="span-error">
-              <CloseCircleFilled /> {failed}
-            </span>
-          ) : null}
+          {failedCount > 0 ? <span className="span-error">{failed}</span> : null}
         </span>
       </span>
       <span className="span-time digits">
         {row.type === 'run' ? t('trace.upTo', { duration }) : duration}
       </span>
       <span className="span-track">
-        <Bars spans={nodes.map((node) => node.span)} context={context} />
+        <Bars nodes={nodes} isClosed={row.isOpen === false} context={context} />
       </span>
     </Line>
   )
@@ -170,16 +167,19 @@ function Twist(props: {
 }
 
 function Bars(props: {
-  readonly spans: readonly TraceSpan[]
+  readonly nodes: readonly SpanNode[]
+  readonly isClosed: boolean
   readonly context: LineContext
 }): ReactNode {
-  const { spans, context } = props
+  const { nodes, context } = props
+  const spans = nodes.map(({ span }) => span)
   const { window: shown, criticalPath } = context
   const place = (from: number, to: number) => placeStretch(shown, from, to) ?? []
   const extentsOf = (some: readonly TraceSpan[]) =>
     some.flatMap((span) => place(span.startedAt, endOf(span)))
-  const onPath = spans
-    .flatMap(({ id }) => criticalPath.get(id) ?? [])
+  // A closed row stands for all below it, or the path would have a gap where the time went.
+  const onPath = (props.isClosed ? withDescendants(nodes) : nodes)
+    .flatMap(({ span }) => criticalPath.get(span.id) ?? [])
     .flatMap(([from, to]) => place(from, to))
   const failed = spans.length === 1 ? [] : spans.filter(({ error }) => error !== '')
   const layers = [

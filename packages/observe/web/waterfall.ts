@@ -177,3 +177,18 @@ function wasOvercome({ parent }: SpanNode): boolean {
   for (let at = parent; at !== undefined; at = at.parent) if (at.span.error === '') return true
   return false
 }
+
+/** Ids of the spans that have `text` in a name, their id, their error or an attribute as `name=value`. */
+export function findSpans(spans: readonly TraceSpan[], text: string): readonly string[] {
+  const wanted = text.trim().toLowerCase()
+  if (wanted === '') return []
+  const has = (one: string): boolean => one.toLowerCase().includes(wanted)
+  return spans
+    .filter(
+      ({ id, service, name, error, attributes }) =>
+        id === wanted ||
+        [service, name, error].some(has) ||
+        Object.entries(attributes).some((entry) => has(entry.join('='))),
+    )
+    .map(({ id }) => id)
+}

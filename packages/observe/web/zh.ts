@@ -51,6 +51,9 @@ export const zh: Readonly<Record<keyof typeof en, string>> = {
   'trace.waterfall': '按时间排列',
   'trace.path': '关键路径：整体所等待的部分',
   'trace.logs': '{count} 行日志',
+  'trace.services': '服务',
+  'trace.download': '下载 JSON',
+  'trace.find': '在此链路中查找',
   'trace.nextFailure': '下一处失败',
   'trace.whole': '整条链路',
   'trace.lostCaller': '缺少其调用方',
@@ -59,6 +62,7 @@ export const zh: Readonly<Record<keyof typeof en, string>> = {
 
   'details.title': '所选行的详情',
   'details.close': '关闭详情',
+  'details.id': 'Span ID',
   'details.kind': '类型',
   'details.start': '开始',
   'details.onPath': '关键路径上',

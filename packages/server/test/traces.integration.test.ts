@@ -142,6 +142,22 @@ describe('the pages of traces in Chromium', () => {
     await keepScreenshot(page, 'trace-hostile')
   })
 
+  test('what a closed row hides is on its critical path, is found, and is downloaded', async () => {
+    await open(`/traces/${bigId}`)
+    await page
+      .getByRole('treeitem', { name: /^399 ×/ })
+      .locator('.span-path')
+      .first()
+      .waitFor()
+    await page.getByLabel('Find in this trace').fill('=Order-333')
+    await page.keyboard.press('Enter')
+    await page.getByRole('complementary').getByText('order-333').waitFor()
+    await page.waitForFunction(() => location.hash.includes('span='))
+    const downloaded = page.waitForEvent('download')
+    await page.getByRole('button', { name: 'Download JSON' }).click()
+    assert.equal((await downloaded).suggestedFilename(), `${bigId}.json`)
+  })
+
   test('the map leads to a service, and from there to an example', async () => {
     await open('/map')
     await keepScreenshot(page, 'map')
