@@ -17,7 +17,7 @@ import {
 } from '../core/readings.ts'
 import { listOf, objectOf, readAttributes, textOf, type Json } from './otlp-json.ts'
 import { readAttribute } from './otlp-protobuf.ts'
-import { createAttributes, cutText, isId, maxNameLength } from './otlp-span.ts'
+import { createAttributes, cutName, isId } from './otlp-span.ts'
 import { ProtobufReader } from './protobuf-reader.ts'
 
 /** Returns whether it has taken the series. */
@@ -86,12 +86,12 @@ function familyOf(metric: Json, type: MetricType): Omit<Reading, 'points'> {
     name,
     type,
     unit,
-    summary: plainOf(cutText(textOf(metric['description']), maxNameLength)),
+    summary: plainOf(cutName(textOf(metric['description']))),
   }
 }
 
 function nameOf(text: string): string {
-  const name = text.slice(0, maxNameLength).replaceAll(/\W+/g, '_')
+  const name = cutName(text).replaceAll(/\W+/g, '_')
   return /^[a-z]/i.test(name) && name !== 'le' ? name : `key_${name}`
 }
 

@@ -13,7 +13,7 @@ export type Attributes = Record<string, AttributeValue>
 /** Further attributes of a span are left out. */
 export const maxAttributes = 128
 /** Longest name of a service, a span or an attribute, in characters. */
-export const maxNameLength = 256
+const maxNameLength = 256
 /** Longest text of an attribute or a message, in characters; the rest is cut off. */
 const maxTextLength = 4096
 
