@@ -1,5 +1,6 @@
 /** The thread of store-thread.ts: the store, and the port that it is filled by. */
 import { readlinkSync } from 'node:fs'
+import { flushCompileCache } from 'node:module'
 import { setPriority } from 'node:os'
 import { parentPort, workerData } from 'node:worker_threads'
 import { messageOf, Secret, systemClock } from '@settee/kit'
@@ -34,6 +35,8 @@ const server = new OtlpServer(
   store,
 )
 await server.start()
+// Each thread keeps its own compiled code, and only when it ends; without it a start takes 30 MB more.
+flushCompileCache()
 const ticking = setInterval(tick, tickMs)
 port.on('message', (question: Question) => void answer(question))
 port.postMessage({ address: server.address } satisfies Told)
