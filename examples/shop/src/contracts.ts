@@ -31,6 +31,7 @@ export const orderContract = defineContract('shop.OrderService', {
 })
 
 export const stockContract = defineContract('shop.StockService', {
+  quote: method<{ productId: string }, { price: number }>({ timeoutMs: 30_000 }),
   deduct: method<Deduction, { price: number }>({ timeoutMs: 10_000 }),
 })
 

@@ -1,5 +1,5 @@
 /** How a purchase can fail for a reason of the shop itself. The codes travel with the calls. */
-import { defineErrors, type ErrorFactory } from '@settee/kit'
+import { defineErrors, isSetteeError, type ErrorFactory } from '@settee/kit'
 
 export const shopErrors = {
   SHOP_OUT_OF_STOCK: { retryable: false, summary: 'Fewer pieces are left than were ordered.' },
@@ -8,3 +8,8 @@ export const shopErrors = {
 } as const
 
 export const shopError: ErrorFactory<keyof typeof shopErrors> = defineErrors(shopErrors)
+
+/** What a caller was told. */
+export function codeOf(error: unknown): string {
+  return isSetteeError(error) ? error.code : 'unknown error'
+}

@@ -2,10 +2,13 @@
  * `npm start -- --once`: a bounded number of purchases while processes are killed, then the audit.
  * Its last line is one JSON object for machines; it succeeds only if every invariant holds.
  */
-import { isSetteeError, runWithContext, traceWork } from '@settee/kit'
+import { runWithContext, traceWork } from '@settee/kit'
 import { formatTable } from 'settee/table'
 import { auditWhenQuiet, type Audit } from './audit.ts'
-import { makePurchase } from './purchases.ts'
+import { serviceNames } from './databases.ts'
+import { codeOf } from './errors.ts'
+import { makePurchase, salePriceOf } from './purchases.ts'
+import { refused, Sale, type Check } from './sale.ts'
 import { waitUntilSettled, type Doubt } from './settle.ts'
 import type { Shop, Victim } from './shop.ts'
 import { bar, type ProgressLine } from './terminal.ts'
@@ -25,6 +28,10 @@ const kills: readonly { readonly victim: Victim; readonly share: number }[] = [
   { victim: 'server', share: 0.6 },
 ]
 
+/** The sale begins when this share of the purchases has begun: before anybody is killed. */
+const saleShare = 0.2
+const wrongPrice = 'a wrong price'
+
 const settleLimitMs = 120_000
 
 /** @returns whether everything held. */
@@ -34,7 +41,11 @@ export async function runOnce(
   progress: ProgressLine,
 ): Promise<boolean> {
   const startedMs = performance.now()
-  const { outcomes, killed, bought } = await buy(shop, options, progress)
+  const sale = new Sale(shop, options.signal)
+  const { outcomes, killed, bought, ...changed } = await buy(shop, sale, options, progress)
+  progress.update('rolling out a wrong rule')
+  const rollout = await sale.rollOutHarm()
+  const settings = { ...changed, rollout, appliedCount: await sale.countApplied() }
   const tell = (what: string): void => {
     options.signal.throwIfAborted()
     progress.update(`settling: ${what}`)
@@ -49,7 +60,7 @@ export async function runOnce(
     tell(`${count} traces are on their way`),
   )
   progress.end()
-  return report({ options, outcomes, killed, doubt, audit, traces, startedMs })
+  return report({ options, outcomes, killed, doubt, audit, traces, settings, startedMs })
 }
 
 /** Number of purchases by what their caller was told: `ok` or an error code. */
@@ -57,9 +68,16 @@ type Outcomes = Map<string, number>
 
 async function buy(
   shop: Shop,
+  sale: Sale,
   options: OnceOptions,
   progress: ProgressLine,
-): Promise<{ outcomes: Outcomes; killed: readonly Victim[]; bought: readonly Bought[] }> {
+): Promise<{
+  outcomes: Outcomes
+  killed: readonly Victim[]
+  bought: readonly Bought[]
+  price: Check
+  burst: Check
+}> {
   const { purchases, concurrency, seed, signal } = options
   const outcomes: Outcomes = new Map()
   const killed: Victim[] = []
@@ -67,6 +85,8 @@ async function buy(
   const bought: Bought[] = []
   let nextNumber = 0
   let doneCount = 0
+  let price: Promise<Check> | undefined
+  let burst: Promise<Check> | undefined
 
   async function kill(victim: Victim): Promise<void> {
     progress.log(`  ✗ SIGKILL to ${victim} after ${doneCount} purchases`)
@@ -79,12 +99,19 @@ async function buy(
   async function lane(): Promise<void> {
     while (nextNumber < purchases) {
       const purchase = makePurchase(nextNumber++, seed)
+      // Those under way may pay either price; who begins after the acknowledgement pays the new one.
+      const isOnSale = nextNumber > saleShare * purchases
+      if (isOnSale) {
+        await (price ??= sale.begin())
+        burst ??= sale.burst()
+      }
+      const saleAmount = salePriceOf(purchase.productId) * purchase.quantity
       const span = shop.tracer.open('internal', 'buy', undefined)!
       bought.push({ orderId: purchase.orderId, traceId: span.traceId, killed: [] })
       const answer = runWithContext({ span }, () => shop.orders.purchase(purchase, { signal }))
       const outcome = await traceWork(span, answer).then(
-        () => 'ok',
-        (error: unknown) => (isSetteeError(error) ? error.code : 'unknown error'),
+        ({ amount }) => (isOnSale && amount !== saleAmount ? wrongPrice : 'ok'),
+        codeOf,
       )
       signal.throwIfAborted()
       outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1)
@@ -101,7 +128,7 @@ async function buy(
 
   await Promise.all(Array.from({ length: concurrency }, lane))
   await Promise.all(killing)
-  return { outcomes, killed, bought }
+  return { outcomes, killed, bought, price: await price!, burst: await burst! }
 }
 
 interface Findings {
@@ -111,15 +138,18 @@ interface Findings {
   readonly doubt: Doubt
   readonly audit: Audit
   readonly traces: TraceAudit
+  readonly settings: { price: Check; burst: Check; rollout: Check; appliedCount: number }
   readonly startedMs: number
 }
 
 function report(findings: Findings): boolean {
   const { options, outcomes, killed, doubt, audit, traces, startedMs } = findings
+  const { price, burst, rollout, appliedCount } = findings.settings
+  const harmedCount = (outcomes.get(refused) ?? 0) + (outcomes.get(wrongPrice) ?? 0)
   const { purchases } = options
   const committed = audit.xidOfOrder.size
   const told = outcomes.get('ok') ?? 0
-  const checks: readonly (readonly [name: string, value: string, holds: boolean])[] = [
+  const checks: readonly Check[] = [
     ['purchases', String(purchases), true],
     ['committed', String(committed), committed > 0],
     ['rolled back', String(purchases - committed), true],
@@ -133,6 +163,11 @@ function report(findings: Findings): boolean {
     ['global locks left', String(doubt.lockCount), doubt.lockCount === 0],
     ['complete traces', describeTraces(traces), traces.completeCount === purchases],
     ['killed and restarted', killed.join(', '), killed.length === kills.length],
+    price,
+    ['instances that acknowledged', String(appliedCount), appliedCount === serviceNames.length],
+    burst,
+    ['buyers limited or overcharged', String(harmedCount), harmedCount === 0],
+    rollout,
   ]
   const rows = checks.map(([name, value, holds]) => [holds ? '✓' : '✗', name, value])
   print(`\n${formatTable(['', 'check', 'value'], rows)}\n`)
@@ -156,6 +191,9 @@ function report(findings: Findings): boolean {
       undoRows: audit.undoRowCount,
       locks: doubt.lockCount,
       traces: traces.completeCount,
+      settingsApplied: appliedCount,
+      rolloutTakenBack: rollout[2],
+      burstContained: burst[2] && !outcomes.has(refused),
       killed,
       seconds: Number(((performance.now() - startedMs) / 1000).toFixed(1)),
     }),

@@ -41,7 +41,8 @@ export function makePurchase(number: number, seed: number): Purchase {
 export const seedSql: Readonly<Record<ServiceName, string>> = {
   order: '',
   stock: insertAll('stock', [
-    ...rowsOf('product', productCount, (i) => `${100 + i * 10}, ${startQuantity}`),
+    ...rowsOf('product', productCount, (i) => `${listPriceOf(i)}, ${startQuantity}`),
+    ...rowsOf('hot', 1, () => `100, ${startQuantity}`),
     ...rowsOf('slow', productCount, () => `100, ${startQuantity}`),
   ]),
   account: insertAll('accounts', [
@@ -52,8 +53,18 @@ export const seedSql: Readonly<Record<ServiceName, string>> = {
 }
 
 export const startTotals: { readonly quantity: number; readonly balance: number } = {
-  quantity: 2 * productCount * startQuantity,
+  quantity: (2 * productCount + 1) * startQuantity,
   balance: (userCount + productCount) * startBalance,
+}
+
+function listPriceOf(index: number): number {
+  return 100 + index * 10
+}
+
+/** What a piece must cost during the sale. */
+export function salePriceOf(productId: string): number {
+  const [name, index] = productId.split('-')
+  return (listPriceOf(name === 'product' ? Number(index) : 0) * 9) / 10
 }
 
 function rowsOf(name: string, count: number, values: (i: number) => string): string[] {

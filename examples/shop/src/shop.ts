@@ -10,7 +10,9 @@ import { createApp, type RunningApp } from '@settee/boot'
 import type { Tracer } from '@settee/kit'
 import { observe } from '@settee/observe/module'
 import { client, type ClientOf } from '@settee/rpc'
-import { orderContract, type ServiceName } from './contracts.ts'
+import released from '../deploy/settings/stock.json' with { type: 'json' }
+import { changeSettings } from './call-config.ts'
+import { orderContract, stockContract, type ServiceName } from './contracts.ts'
 import { createDatabases, serviceNames, type Databases, type ServerName } from './databases.ts'
 import { startProcess, type RunningProcess } from './processes.ts'
 import { seedSql } from './purchases.ts'
@@ -38,6 +40,7 @@ export type Victim = 'server' | Instance | ServerName
 export interface Shop {
   readonly databases: Databases
   readonly orders: ClientOf<(typeof orderContract)['methods']>
+  readonly stock: ClientOf<(typeof stockContract)['methods']>
   /** That of the buyer. */
   readonly tracer: Tracer
   /** Base address of the control plane's HTTP API. */
@@ -72,6 +75,7 @@ class RunningShop implements Shop {
   #databases: Databases | undefined
   #buyer: RunningApp | undefined
   #orders: Shop['orders'] | undefined
+  #stock: Shop['stock'] | undefined
 
   constructor(options: ShopOptions, folder: string) {
     this.#options = options
@@ -84,6 +88,9 @@ class RunningShop implements Shop {
   }
   get orders(): Shop['orders'] {
     return this.#orders!
+  }
+  get stock(): Shop['stock'] {
+    return (this.#stock ??= client(this.#buyer!.house, stockContract))
   }
   get tracer(): Tracer {
     return this.#buyer!.house.tracer
@@ -99,6 +106,9 @@ class RunningShop implements Shop {
     signal?.throwIfAborted()
     onProgress('Starting the control plane')
     await this.#startServer()
+    // As `settee apply deploy --undeclared`: the limit is there before the service that it protects.
+    const opening = { values: released, undeclared: true, why: 'the shop opens' }
+    await changeSettings(this.httpUrl, 'stock/replace', opening)
     signal?.throwIfAborted()
     onProgress('Starting the services order, stock and account')
     await Promise.all(this.#instances.map((instance) => this.#startService(instance)))

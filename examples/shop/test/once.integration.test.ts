@@ -34,6 +34,9 @@ describe('a bounded run', () => {
         undoRows: 0,
         locks: 0,
         traces: 60,
+        settingsApplied: 3,
+        rolloutTakenBack: true,
+        burstContained: true,
       })
     })
   }

@@ -1,7 +1,7 @@
 /** Keeps the stock. Joins the global transaction of its caller without a word about it. */
-import { createApp, serve } from 'settee'
-import { stockContract } from '../contracts.ts'
-import { openDatabase } from '../database.ts'
+import { createApp, defineSettings, serve } from 'settee'
+import { stockContract, type Deduction } from '../contracts.ts'
+import { openDatabase, type Queries } from '../database.ts'
 import { shopError } from '../errors.ts'
 
 export const stockSchema = `
@@ -16,11 +16,27 @@ export const stockSchema = `
     quantity INTEGER NOT NULL
   )`
 
-export const stock = createApp({ name: 'stock' }).use(
-  serve(stockContract, (house) => {
-    const database = openDatabase(house)
-    return {
-      deduct: ({ orderId, productId, quantity }) =>
+const shop = defineSettings('shop', {
+  sale: { type: 'boolean', default: false, summary: 'Takes a tenth off all prices.' },
+})
+
+export const stock = createApp({ name: 'stock' })
+  .use(shop)
+  .use(
+    serve(stockContract, (house) => {
+      const database = openDatabase(house)
+      const settings = shop.of(house)
+
+      async function quote(from: Queries, productId: string) {
+        const { rows } = await from.query('SELECT price FROM stock WHERE product_id = $1', [
+          productId,
+        ])
+        if (rows[0] === undefined) throw shopError('SHOP_OUT_OF_STOCK', `there is no ${productId}`)
+        const price = Number(rows[0]['price'])
+        return { price: settings.sale ? Math.round(price * 0.9) : price }
+      }
+
+      const deduct = ({ orderId, productId, quantity }: Deduction) =>
         database.transaction(async (local) => {
           const { rowCount } = await local.query(
             'UPDATE stock SET quantity = quantity - $1 WHERE product_id = $2 AND quantity >= $1',
@@ -34,13 +50,16 @@ export const stock = createApp({ name: 'stock' }).use(
             productId,
             quantity,
           ])
-          const { rows } = await local.query('SELECT price FROM stock WHERE product_id = $1', [
-            productId,
-          ])
-          return { price: Number(rows[0]!['price']) }
-        }),
-    }
-  }),
-)
+          return quote(local, productId)
+        })
+
+      // Asking and buying share the limit of a product; the rule is in deploy/settings/stock.json.
+      return {
+        quote: (request) =>
+          house.guard('product', () => quote(database, request.productId), { request }),
+        deduct: (request) => house.guard('product', () => deduct(request), { request }),
+      }
+    }),
+  )
 
 if (import.meta.main) await stock.run()
