@@ -199,6 +199,7 @@ export const configApi = defineContract('settee.Config', {
   replace: method({
     http: 'POST /applications/:application/replace',
     summary: 'Releases these values and unsets all others but secrets.',
+    applies: 'settings',
     request: v.object(withValues),
     response: Release,
   }),

@@ -49,6 +49,12 @@ export interface MethodOptions<Request, Response> {
   readonly http?: HttpRoute
   /** One sentence for references and `--help`. */
   readonly summary?: string
+  /**
+   * A kind of files, such as `settings`: `settee apply DIR` calls it for each `DIR/KIND/NAME.json`. It
+   * takes the name in its path, the content as `values`, `dryRun` and `ifVersion`, and answers the
+   * `version` that holds and the `changes`, each with `key`, `before` and `after`.
+   */
+  readonly applies?: string
 }
 
 /** A method of a {@link Contract}. */
@@ -60,6 +66,7 @@ export interface Method<Request, Response> {
   readonly responseSchema: StandardSchema<unknown> | undefined
   readonly http: HttpRoute | undefined
   readonly summary: string
+  readonly applies?: string | undefined
   /** Carries the types; never set. */
   readonly types?: (request: Request) => Response
 }
@@ -112,6 +119,7 @@ const methodNames: OptionNames<MethodOptions<unknown, unknown>> = {
   timeoutMs: true,
   response: true,
   http: true,
+  applies: true,
 }
 
 /**
@@ -145,6 +153,7 @@ export function method<Request, Response>(
     responseSchema: response,
     http,
     summary,
+    applies: options.applies,
   }
 }
 

@@ -5,6 +5,7 @@
 import { exitCodeOf } from '@settee/boot'
 import { configJsonSchema, isSetteeError, nearestOf } from '@settee/kit'
 import { createControlPlane, version } from '@settee/server'
+import { applyFolder } from './commands/apply.ts'
 import { callApi, listCalls } from './commands/call-api.ts'
 import { runControlPlane } from './commands/control-plane.ts'
 import { initProject } from './commands/init.ts'
@@ -18,6 +19,7 @@ const commands: Readonly<Record<string, Command>> = {
   dev: (argv) => runControlPlane('dev', argv),
   server: (argv) => runControlPlane('server', argv),
   init: initProject,
+  apply: applyFolder,
   schema: async () =>
     print(JSON.stringify(configJsonSchema(createControlPlane().settings), undefined, 2)),
   help: async (argv) => print(helpText(argv)),

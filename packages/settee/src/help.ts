@@ -1,10 +1,12 @@
 /** What `settee help` prints, made from the parts of the control plane. */
 import { describeConfig, describeWords, helpWidth, wrapText } from '@settee/kit'
 import { createControlPlane, version } from '@settee/server'
+import { applyOptions, listKinds } from './commands/apply.ts'
 import { findCall, isChange, listCalls, optionsOf, type Call } from './commands/call-api.ts'
 
 /** @param argv the command or noun that help is wanted for; all when it is none of the API. */
 export function helpText(argv: readonly string[] = []): string {
+  if (argv[0] === 'apply') return describeApply()
   const calls = listCalls()
   const call = findCall(calls, argv)
   if (call !== undefined) return describeCommand(call)
@@ -19,6 +21,7 @@ Run:
                state is kept in .settee
   server       run the control plane for keeps; needs --data DIR
   init FOLDER  write a working project with two services into a new folder
+  apply DIR    show how files differ from what runs, and bring them into force
   schema       print the JSON schema of a file for --config, for your editor
 
 Look and change:
@@ -42,6 +45,19 @@ function describeNoun(noun: string, calls: readonly Call[]): string {
 ${describeCalls(calls)}
 
 --help behind a command lists its options.`
+}
+
+function describeApply(): string {
+  return `Checks all files, shows how they differ from what runs, asks, and applies them.
+What has no file stays as it is.
+
+Usage: settee apply DIR [OPTIONS]
+
+Files in DIR:
+${describeWords(listKinds().map(({ method, summary }) => [`${method.applies}/NAME.json`, summary]))}
+
+Options:
+${describeConfig(applyOptions())}`
 }
 
 const several = `

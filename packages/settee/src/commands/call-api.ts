@@ -74,7 +74,7 @@ function describeCall(module: Module, name: string, method: AnyMethod): Call {
 }
 
 /** `repairBranch` to `repair-branch`. */
-function toWords(name: string): string {
+export function toWords(name: string): string {
   return name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
 }
 
@@ -132,17 +132,11 @@ export async function callApi(argv: readonly string[]): Promise<boolean> {
     refuseUnknownVerb(calls, wordsOf(argv))
     return false
   }
-  const otherKeys = Object.keys(createControlPlane().settings)
-  const parsed = parseConfig(optionsOf(call), { argv, env: process.env, otherKeys })
-  const config: Readonly<Record<string, unknown>> = parsed.config
-  const { by, why, url, token, timeout, json } = config
-  if (isChange(call) && by === '') {
-    throw cliError('SETTEE_CLI_USAGE', 'say who asks, with --by NAME')
-  }
-  const given = parsed.positional.slice(call.words.split(' ').length)
+  const { config, positional, target } = readOptions(optionsOf(call), argv)
+  const { by, why, url, json } = config
+  const given = positional.slice(call.words.split(' ').length)
   const requests = readRequests(call, config, given)
   for (const fields of requests) await refuseMisfits(call, fields)
-  const target = { urls: String(url), token: token as Secret, timeoutMs: Number(timeout) }
   const reason = isChange(call) && { by, why }
   const answer = await sendAll(target, call, requests, reason)
   print(
@@ -151,6 +145,18 @@ export async function callApi(argv: readonly string[]): Promise<boolean> {
       : render(call, requests[0]!, String(url), answer),
   )
   return true
+}
+
+/** @param options with those of {@link optionsOf} that say who asks, and where. */
+export function readOptions(options: ConfigSchema, argv: readonly string[]) {
+  const otherKeys = Object.keys(createControlPlane().settings)
+  const parsed = parseConfig(options, { argv, env: process.env, otherKeys })
+  const config: Readonly<Record<string, unknown>> = parsed.config
+  const { by, url, token, timeout } = config
+  if ('why' in options && by === '')
+    throw cliError('SETTEE_CLI_USAGE', 'say who asks, with --by NAME')
+  const target = { urls: String(url), token: token as Secret, timeoutMs: Number(timeout) }
+  return { config, positional: parsed.positional, target }
 }
 
 /** Each is tried, also when another is refused. Gives the last answer. */
@@ -222,7 +228,7 @@ async function refuseMisfits(
  * The fields of each request: flags, and what must be there by position. The positions of a change
  * may repeat: then it is made several times, with one reason.
  */
-function readRequests(
+export function readRequests(
   call: Call,
   flags: Readonly<Record<string, unknown>>,
   given: readonly string[],
@@ -231,7 +237,7 @@ function readRequests(
   const texts: Record<string, string> = {}
   for (const field of Object.keys(schema.properties ?? {})) {
     const text = String(flags[toWords(field)])
-    if (text !== '' && field !== rest) texts[field] = text
+    if (text !== '' && field !== rest && toWords(field) in flags) texts[field] = text
   }
   const waiting = positions.filter((field) => texts[field] === undefined)
   const size = waiting.length
@@ -276,7 +282,7 @@ interface Target {
 }
 
 /** Asks the first control plane that can be reached. */
-async function send(
+export async function send(
   { urls, token, timeoutMs }: Target,
   { module, method }: Call,
   fields: Record<string, unknown>,

@@ -1,0 +1,57 @@
+import assert from 'node:assert/strict'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { createControlPlane } from '@settee/server'
+import { createApp, defineSettings } from '../src/index.ts'
+import { anyPorts, startSettee } from './process.ts'
+
+const shop = defineSettings('shop', { limit: { type: 'integer', default: 5, summary: '' } })
+
+test('files are applied only when all fit, somebody agrees, and what was shown still holds', async (t) => {
+  const dir = mkdtempSync(join(tmpdir(), 'settee-apply-'))
+  const plane = await createControlPlane().start({ argv: [...anyPorts, '--log.level=off'] })
+  const url = plane.doors.find(({ name }) => name === 'http')!.address
+  const argv = ['--url', url, '--config.wait=1m', '--log.level=off', '--observe.traces=false']
+  const apps = await Promise.all(
+    ['order', 'stock'].map((name) => createApp({ name }).use(shop).start({ argv })),
+  )
+  t.after(async () => {
+    for (const one of [...apps, plane]) await one.stop()
+    rmSync(dir, { recursive: true })
+  })
+  const limits = () => apps.map(({ house }) => shop.of(house).limit)
+  const write = (name: string, values: object) =>
+    writeFileSync(join(dir, 'settings', name), JSON.stringify(values))
+  const start = (...flags: string[]) =>
+    startSettee(['apply', dir, '--url', url, '--by=ada', ...flags], { stdio: 'pipe' })
+  async function expect(running: ReturnType<typeof start>, code: number, said: RegExp, input = '') {
+    running.child.stdin!.end(input)
+    const ended = await running.ended
+    assert.match(ended.stdout + ended.stderr, said)
+    assert.equal(ended.code, code)
+  }
+
+  mkdirSync(join(dir, 'settings'))
+  write('order.json', { 'shop.limit': 1 })
+  write('stock.json', { 'guard.flow': [{ resource: 'pack', cuont: 1 }] })
+  await expect(start('--yes'), 1, /nothing was changed:\n.*stock\.json: .*cuont/)
+  write('stock.json', { 'shop.limit': 2 })
+  await expect(start('--yes', '--dry-run'), 0, /\+ shop\.limit = 2\nNothing was changed/)
+  await expect(start(), 1, /not confirmed/)
+  assert.deepEqual(limits(), [5, 5])
+
+  const slow = start()
+  await slow.waitFor(/Apply this/)
+  write('order.json', {})
+  write('stock.json', { 'shop.limit': 3 })
+  await expect(start(), 0, /stock\.json is now version 1/, 'y\n').finally(() =>
+    expect(slow, 1, /stock\.json: somebody has made version 1/, 'y\n'),
+  )
+  assert.deepEqual(limits(), [5, 3])
+  assert.equal(plane.house.changes.list(10).length, 1)
+
+  write('account.yaml', {})
+  await expect(start('--yes'), 2, /account\.yaml cannot be applied/)
+})
