@@ -81,14 +81,17 @@ export class Sale {
 
   /** A rule that is well-formed and refuses everybody: only the health gate can find that out. */
   async rollOutHarm(): Promise<Check> {
+    const askMany = () => Promise.all(Array.from({ length: 10 }, () => this.#quote(otherProduct)))
     await this.#until('stock', isAcknowledged)
+    // The gate compares with the time before, in which every call may have met a kill.
+    await askMany()
     await changeSettings(this.#shop.httpUrl, 'stock/rollout', {
       values: { 'guard.flow': [{ resource: 'product', count: 0 }] },
       why: 'a slip of the pen',
       holdMs: waitLimitMs,
     })
     const { rollout } = await this.#until('stock', async (view) => {
-      await Promise.all(Array.from({ length: 5 }, () => this.#quote(otherProduct)))
+      await askMany()
       return !view.isRollingOut && isAcknowledged(view)
     })
     const { state, reason } = rollout!
