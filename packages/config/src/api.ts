@@ -171,6 +171,14 @@ const plan = {
   maxLatencyRise: v.optional(whole('Percent by which the mean latency may rise.'), 100),
 }
 
+/** How a rollout goes unless somebody says otherwise. */
+export const planDefaults = v.getDefaults(v.object(plan))
+
+const ofRollout = {
+  ...ofApplication,
+  ofVersion: v.optional(whole('Only if it is the rollout of this version.')),
+}
+
 export const configApi = defineContract('settee.Config', {
   applications: method({
     http: 'GET /applications',
@@ -212,13 +220,13 @@ export const configApi = defineContract('settee.Config', {
   advance: method({
     http: 'POST /applications/:application/advance',
     summary: 'Lets a rollout take its next step now, without proof of health.',
-    request: v.object({ ...ofApplication, all: flag('Releases it to all instances.') }),
+    request: v.object({ ...ofRollout, all: flag('Releases it to all instances.') }),
     response: RolloutView,
   }),
   abort: method({
     http: 'POST /applications/:application/abort',
     summary: 'Takes a rollout back, or takes note of one that has taken itself back.',
-    request: v.object(ofApplication),
+    request: v.object(ofRollout),
     response: RolloutView,
   }),
   adopt: method({

@@ -3,7 +3,7 @@ import { bootError, type ApiHandlers } from '@settee/boot'
 import { nearestOf } from '@settee/kit'
 import type { configApi } from '../api.ts'
 import { idOf, versionOf, type Document, type DocumentKey } from '../core/store.ts'
-import { refused } from '../errors.ts'
+import { configError, refused } from '../errors.ts'
 import { keyOf } from './fleet.ts'
 import { describeApplication, describeDocument, describeRollout } from './read-model.ts'
 import { listVersions, summarize } from './read-model.ts'
@@ -62,7 +62,7 @@ function serveRollouts(shell: Shell) {
     },
     async advance(request, { describe }) {
       const document = find(shell, keyOf(request))
-      const rollout = rolloutOf(document)
+      const rollout = rolloutOf(document, request.ofVersion)
       const view = describeRollout(shell, await rollouts.advance(document, rollout, request.all))
       describe({
         sentence: `advanced version ${view.version} of ${request.application}`,
@@ -73,7 +73,7 @@ function serveRollouts(shell: Shell) {
     },
     async abort(request, { by, describe }) {
       const document = find(shell, keyOf(request))
-      const { version, reason } = rolloutOf(document)
+      const { version, reason } = rolloutOf(document, request.ofVersion)
       const after = await rollouts.end(document, 'aborted', reason || `aborted by ${by}`)
       describe({ sentence: `aborted version ${version} of ${request.application}` })
       return describeRollout(shell, after)
@@ -136,9 +136,11 @@ function contentAt(document: Document, version: number): string | null {
   throw notFound(`the history of ${document.key.dataId} has no version ${version}`)
 }
 
-function rolloutOf({ key, rollout }: Document) {
+function rolloutOf({ key, rollout }: Document, version = rollout?.version) {
   if (rollout === undefined) throw notFound(`${key.dataId} has no rollout`)
-  return rollout
+  if (rollout.version === version) return rollout
+  const what = `the rollout of version ${version} of ${key.dataId} has ended`
+  throw configError('SETTEE_CONFIG_CONFLICT', `${what}; the last is that of ${rollout.version}`)
 }
 
 function notFound(message: string): Error {

@@ -113,7 +113,10 @@ export async function release(
   shell.metrics.releases.add()
   await fleet.settle(key, acknowledgeLimitMs)
   if (rollout === undefined) await takeBackIfRefused(shell, document, answer(version))
-  const abort = { method: 'abort', request: { application: key.dataId, namespace: key.namespace } }
+  const abort = {
+    method: 'abort',
+    request: { application: key.dataId, namespace: key.namespace, ofVersion: version },
+  }
   call.describe({
     sentence: `${rollout ? 'began to roll out' : 'released'} version ${version} of ${key.dataId}`,
     ...describeChanges(changes),
