@@ -12,7 +12,8 @@ export function useSections(): readonly Section[] {
 
 /**
  * A sentence that a module says in English, in the language of the reader if it has words for it. So
- * are its values: `{ choice: 'undo' }` is said by `choice.undo`. Reasons and errors have no key.
+ * are its values: `{ choice: 'undo' }` is said by `choice.undo`. Reasons and errors have no key, and
+ * the value `reason` is one of them.
  */
 export type Tell = (
   told: { readonly module: string; readonly sentence: string },
@@ -32,7 +33,9 @@ export function useTell(): Tell {
     const inEnglish = capitalize(sentence)
     const said = Object.entries(values).map(([name, value]) => [
       name,
-      typeof value === 'string' ? t.orElse(value, `${name}.${value}`) : value,
+      typeof value === 'string'
+        ? t.orElse(name === 'reason' ? t.said(value) : value, `${name}.${value}`)
+        : value,
     ])
     return t.orElse(inEnglish, key, Object.fromEntries(said) as MessageValues)
   }

@@ -1,6 +1,7 @@
 /** The traces: the newest live, found by who took part, what was done, what it belongs to, how slow. */
 import { LeftOutlined, RightOutlined } from '@ant-design/icons'
 import {
+  Choice,
   EmptyState,
   FilterLinks,
   follow,
@@ -18,7 +19,6 @@ import { Button } from 'antd'
 import type { ReactNode } from 'react'
 import type { TraceSummary } from '../src/api.ts'
 import { observe } from './api.ts'
-import { Choice } from './choice.tsx'
 import { NoTraces } from './no-traces.tsx'
 import { ObserveTabs } from './observe-tabs.tsx'
 import { useTraceColumns } from './trace-columns.tsx'

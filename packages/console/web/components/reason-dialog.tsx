@@ -28,6 +28,10 @@ export interface ReasonDialogProps {
   readonly isDisabled?: boolean
   /** What will happen. */
   readonly children: ReactNode
+  /** False while it cannot be sent, as before a check has answered. Default true. */
+  readonly isReady?: boolean
+  /** Called when the change has been made. */
+  readonly onDone?: () => void
 }
 
 export function ReasonDialog(props: ReasonDialogProps): ReactNode {
@@ -75,7 +79,11 @@ function ReasonForm(props: ReasonDialogProps & { readonly onClose: () => void })
   function send(event: React.FormEvent): void {
     event.preventDefault()
     writeSetting('name', by.trim())
-    mutate({ by: by.trim(), why: why.trim() }, { onSuccess: onClose })
+    const onSuccess = (): void => {
+      onClose()
+      props.onDone?.()
+    }
+    mutate({ by: by.trim(), why: why.trim() }, { onSuccess })
   }
 
   return (
@@ -114,7 +122,7 @@ function ReasonForm(props: ReasonDialogProps & { readonly onClose: () => void })
           type="primary"
           htmlType="submit"
           loading={isPending}
-          disabled={by.trim() === '' || why.trim() === ''}
+          disabled={props.isReady === false || by.trim() === '' || why.trim() === ''}
         >
           {action}
         </Button>

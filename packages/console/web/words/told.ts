@@ -6,7 +6,6 @@ export const told = {
   /** What is none of our sentences stays as it is, and is seen to be quoted. */
   'foreign.text': '“{sentence}”',
   'foreign.report': '{by} 报告：“{sentence}”',
-  'change.level': '将日志级别设为 {levels}',
 
   'said.{name} is starting': '{name} 正在启动',
   'said.{name} is stopping': '{name} 正在停止',

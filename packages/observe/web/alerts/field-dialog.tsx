@@ -1,12 +1,10 @@
 /** A change with fields to fill in. The control plane checks them, and the dialog shows what it says. */
-import { ReasonDialog, useWords } from '@settee/console/web'
+import { Choice, ReasonDialog, useWords } from '@settee/console/web'
 import { Input } from 'antd'
 import { useEffect, useState, type ReactNode } from 'react'
 import type { QuietTime, Rule } from '../../src/alerts/api.ts'
-import { Choice } from '../choice.tsx'
 import { alerts } from './api.ts'
 import { alertWords } from './words.ts'
-import '../section.css'
 
 type Field = keyof Rule | keyof QuietTime | 'until'
 type Fields = Readonly<Partial<Record<Field, string>>>

@@ -1,0 +1,16 @@
+/** Config's API as the pages ask it, and their addresses. */
+import { linkTo } from '@settee/console/web'
+import { configApi } from '../src/api.ts'
+
+export const config = { module: 'config', contract: configApi } as const
+
+export const applicationPage = '/config/:application'
+export const documentPage = '/config/:group/:dataId'
+
+export function linkToApplication(row: { application: string; namespace: string }): string {
+  const { application, namespace } = row
+  return linkTo(applicationPage, {
+    application,
+    namespace: namespace === 'default' ? '' : namespace,
+  })
+}

@@ -1,0 +1,123 @@
+/** One application: its rollout, its settings, what each instance has acknowledged, its history. */
+import { BackLink, Facts, Label, linkTo, Loaded, PageHead, Panel } from '@settee/console/web'
+import { RecordTable, useAnswer, useServerNow, useWords } from '@settee/console/web'
+import type { Column, PageProps } from '@settee/console/web'
+import type { ReactNode } from 'react'
+import { settingsGroup, type ApplicationView, type InstanceRow } from '../src/api.ts'
+import { config, linkToApplication } from './api.ts'
+import { History } from './history.tsx'
+import { pageWords } from './page-words.ts'
+import { ReleaseDialog } from './release-dialog.tsx'
+import { RolloutPanel } from './rollout-panel.tsx'
+import { Standing } from './settings-card.tsx'
+import { SettingsPanel } from './settings-panel.tsx'
+
+export function ApplicationPage({ fields }: PageProps): ReactNode {
+  const { t } = useWords(pageWords)
+  const { application = '', namespace = 'default' } = fields
+  const of = { application, namespace }
+  return (
+    <>
+      <BackLink to={linkTo('/config')}>{t('settings')}</BackLink>
+      <PageHead title={application} />
+      {/* The key keeps what was typed for one application from going to the next. */}
+      <Loaded key={linkToApplication(of)} query={useAnswer(config, 'show', of)}>
+        {(view) => (
+          <>
+            <Facts
+              facts={[
+                [t('namespace'), namespace],
+                [t('version'), view.version || t('unreleased')],
+                [t('instances'), <Standing key="standing" row={view} />],
+              ]}
+            />
+            {view.instances.some(({ state }) => state === 'ahead') ? (
+              <div className="panel pager config">
+                <p className="error-text">{t('lost')}</p>
+                <ReleaseDialog
+                  isPrimary
+                  method="adopt"
+                  request={of}
+                  action={t('adopt')}
+                  title={t('adopt')}
+                />
+              </div>
+            ) : null}
+            {view.rollout === null ? null : (
+              <RolloutPanel key={view.rollout.version} of={of} rollout={view.rollout} />
+            )}
+            <SettingsPanel view={view} />
+            <Instances view={view} />
+            <History of={{ dataId: application, group: settingsGroup, namespace }} />
+          </>
+        )}
+      </Loaded>
+    </>
+  )
+}
+
+const tones = { applied: 'good', pending: 'waiting', refused: 'bad', ahead: 'bad' } as const
+
+function Instances({ view }: { readonly view: ApplicationView }): ReactNode {
+  const { t, format } = useWords(pageWords)
+  const now = useServerNow()
+  const { instances, instanceCount: count } = view
+  const columns: readonly Column<InstanceRow>[] = [
+    {
+      key: 'id',
+      title: t('instance'),
+      place: 'lead',
+      render: ({ id, labels, refusal, isInRollout }) => (
+        <span className="stacked">
+          <span className="chips">
+            {id}
+            {Object.entries(labels).map(([name, value]) => (
+              <code key={name}>{`${name}=${value}`}</code>
+            ))}
+            {isInRollout ? <Label tone="active">{t('inRollout')}</Label> : null}
+          </span>
+          {refusal === '' ? null : <span className="error-text">{t.said(refusal)}</span>}
+        </span>
+      ),
+    },
+    {
+      key: 'state',
+      title: t('acknowledgement'),
+      isObvious: true,
+      render: ({ state }) => <Label tone={tones[state]}>{t(`state.${state}`)}</Label>,
+    },
+    { key: 'version', title: t('version'), render: ({ version }) => version || null },
+    {
+      key: 'ip',
+      title: t('common.address'),
+      isObvious: true,
+      render: ({ ip }) => <code>{ip}</code>,
+    },
+    { key: 'zone', title: t('zone'), render: ({ zone }) => zone || null },
+    {
+      key: 'since',
+      title: t('since'),
+      align: 'end',
+      render: ({ since }) => format.time(since, now),
+    },
+  ]
+  const shown = instances.length
+  return (
+    <Panel
+      title={t('instances')}
+      aside={shown < count ? t('someOf', { shown, count }) : count}
+      className="config"
+    >
+      {count === 0 ? (
+        <p className="quiet">{t('noInstances')}</p>
+      ) : (
+        <RecordTable
+          label={t('instances')}
+          columns={columns}
+          rows={instances}
+          rowKey={({ id }) => id}
+        />
+      )}
+    </Panel>
+  )
+}

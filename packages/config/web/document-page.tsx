@@ -1,0 +1,56 @@
+/** A document that is no settings: its text and its history. */
+import { BackLink, linkTo, Loaded, PageHead, Panel } from '@settee/console/web'
+import { useAnswer, useWords, type PageProps } from '@settee/console/web'
+import { Input } from 'antd'
+import type { ReactNode } from 'react'
+import { config } from './api.ts'
+import { DraftBar, useDraft } from './draft.tsx'
+import { History, type Key } from './history.tsx'
+import { pageWords } from './page-words.ts'
+import { ReleaseDialog } from './release-dialog.tsx'
+
+export function DocumentPage({ fields }: PageProps): ReactNode {
+  const { t } = useWords(pageWords)
+  const { dataId = '', group = '', namespace = 'default' } = fields
+  const of = { dataId, group, namespace }
+  return (
+    <>
+      <BackLink to={linkTo('/config')}>{t('settings')}</BackLink>
+      <PageHead title={dataId} hint={`${group} · ${namespace}`} />
+      <Loaded key={JSON.stringify(of)} query={useAnswer(config, 'document', of)}>
+        {(document) => <Content {...document} of={of} />}
+      </Loaded>
+      <History of={of} />
+    </>
+  )
+}
+
+function Content(
+  props: Readonly<{ of: Key; version: number; type: string; content: string }>,
+): ReactNode {
+  const { t } = useWords(pageWords)
+  const draft = useDraft(props.version)
+  const content = draft.values['content'] ?? props.content
+  return (
+    <Panel title={t('content')} aside={props.type} className="config">
+      <Input.TextArea
+        className="config-value"
+        aria-label={t('content')}
+        spellCheck={false}
+        rows={16}
+        value={content}
+        onChange={({ target }) => draft.set('content', target.value)}
+      />
+      <DraftBar draft={draft}>
+        <ReleaseDialog
+          isPrimary
+          method="publish"
+          request={{ ...props.of, content, ifVersion: draft.ifVersion }}
+          action={t('release')}
+          title={props.of.dataId}
+          onDone={draft.discard}
+        />
+      </DraftBar>
+    </Panel>
+  )
+}

@@ -1,0 +1,50 @@
+/** What somebody has typed and not released. It belongs to the version at which the typing began. */
+import { useWords } from '@settee/console/web'
+import { Button } from 'antd'
+import { useState, type ReactNode } from 'react'
+import { pageWords } from './page-words.ts'
+
+type Values = Readonly<Record<string, string | null>>
+
+export function useDraft(version: number) {
+  const [draft, setDraft] = useState<{ readonly values: Values; readonly ifVersion: number }>()
+  const { values, ifVersion } = draft ?? { values: {} as Values, ifVersion: version }
+  return {
+    values,
+    ifVersion,
+    version,
+    set: (key: string, value: string | null) =>
+      setDraft({ ifVersion, values: { ...values, [key]: value } }),
+    rebase: () => setDraft({ values, ifVersion: version }),
+    discard: () => setDraft(undefined),
+  }
+}
+
+export type Draft = ReturnType<typeof useDraft>
+
+/** @param props.children the ways to release it. */
+export function DraftBar(props: {
+  readonly draft: Draft
+  readonly children: ReactNode
+}): ReactNode {
+  const { t } = useWords(pageWords)
+  const { values, version, ifVersion, rebase, discard } = props.draft
+  const count = Object.keys(values).length
+  if (count === 0) return null
+  return (
+    <div className="pager config-draft">
+      {version === ifVersion ? (
+        <span className="quiet">{t('edited', { count })}</span>
+      ) : (
+        <>
+          <span className="error-text" role="status">
+            {t('overtaken', { version })}
+          </span>
+          <Button onClick={rebase}>{t('rebase', { version })}</Button>
+        </>
+      )}
+      <Button onClick={discard}>{t('discard')}</Button>
+      {props.children}
+    </div>
+  )
+}

@@ -1,0 +1,93 @@
+/** The versions of an application or document, what each has changed, and the way back to it. */
+import { Label, Loaded, Panel, RecordTable, useAnswer } from '@settee/console/web'
+import { useServerNow, useWords, type Column } from '@settee/console/web'
+import { useState, type ReactNode } from 'react'
+import type { DocumentRow, VersionRow } from '../src/api.ts'
+import { config } from './api.ts'
+import { pageWords } from './page-words.ts'
+import { Difference, ReleaseDialog } from './release-dialog.tsx'
+
+export type Key = Pick<DocumentRow, 'dataId' | 'group' | 'namespace'>
+
+const tones = {
+  current: 'good',
+  former: 'calm',
+  rollingOut: 'active',
+  takenBack: 'bad',
+  removed: 'calm',
+} as const
+
+export function History({ of }: { readonly of: Key }): ReactNode {
+  const { t, format } = useWords(pageWords)
+  const now = useServerNow()
+  // One at a time: each is a topic of the event stream.
+  const [opened, open] = useState<number>()
+  const columns: readonly Column<VersionRow>[] = [
+    { key: 'version', title: t('version'), render: ({ version }) => <strong>{version}</strong> },
+    {
+      key: 'state',
+      title: t('state'),
+      isObvious: true,
+      render: ({ state }) => <Label tone={tones[state]}>{t(`state.${state}`)}</Label>,
+    },
+    {
+      key: 'at',
+      title: t('changes.when'),
+      isObvious: true,
+      render: ({ at }) => format.time(at, now),
+    },
+    { key: 'by', title: t('changes.who'), isObvious: true, render: ({ by }) => by },
+    {
+      key: 'why',
+      title: t('changes.what'),
+      place: 'wide',
+      render: ({ version, why }) => (
+        <details
+          name="version"
+          onToggle={({ currentTarget }) => currentTarget.open && open(version)}
+        >
+          <summary>{why || t('changes.noReason')}</summary>
+          {opened === version ? <Made of={of} to={version} /> : null}
+        </details>
+      ),
+    },
+    {
+      key: 'back',
+      title: t('back'),
+      isObvious: true,
+      align: 'end',
+      render: ({ version, state }) =>
+        state === 'former' ? (
+          <ReleaseDialog
+            method="revert"
+            request={{ ...of, to: version }}
+            action={t('backTo', { version })}
+            title={t('backTitle', { version, name: of.dataId })}
+          />
+        ) : null,
+    },
+  ]
+  return (
+    <Panel title={t('history')} className="config config-history">
+      <Loaded query={useAnswer(config, 'history', of)}>
+        {(rows) =>
+          rows.length === 0 ? (
+            <p className="quiet">{t('noHistory')}</p>
+          ) : (
+            <RecordTable
+              label={t('history')}
+              columns={columns}
+              rows={rows}
+              rowKey={({ version }) => String(version)}
+            />
+          )
+        }
+      </Loaded>
+    </Panel>
+  )
+}
+
+function Made({ of, to }: { readonly of: Key; readonly to: number }): ReactNode {
+  const query = useAnswer(config, 'difference', { ...of, to })
+  return <Loaded query={query}>{(changes) => <Difference changes={changes} />}</Loaded>
+}

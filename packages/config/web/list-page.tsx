@@ -1,0 +1,102 @@
+/** The applications that have settings, and the documents of other groups. */
+import { follow, linkTo, Loaded, PageHead, Panel, RecordTable } from '@settee/console/web'
+import { SearchField, useAnswer, useServerNow, useWords } from '@settee/console/web'
+import type { Column, PageProps } from '@settee/console/web'
+import type { ReactNode } from 'react'
+import { settingsGroup, type ApplicationRow, type DocumentRow } from '../src/api.ts'
+import { config, documentPage, linkToApplication } from './api.ts'
+import { pageWords } from './page-words.ts'
+import { Standing } from './settings-card.tsx'
+
+/** All that the store can have, and the rows that a list shows of them. */
+const maxDocuments = 10_000
+const maxRows = 200
+
+export function ListPage({ fields: { text = '' } }: PageProps): ReactNode {
+  const { t, format } = useWords(pageWords)
+  const now = useServerNow()
+  const fits = (...names: string[]) => names.join(' ').toLowerCase().includes(text.toLowerCase())
+  return (
+    <>
+      <PageHead title={t('settings')} hint={t('hint')} />
+      <div className="toolbar">
+        <SearchField
+          label={t('search')}
+          value={text}
+          onChange={(next) => follow(linkTo('/config', { text: next }), { replace: true })}
+        />
+      </div>
+      <Loaded query={useAnswer(config, 'applications')}>
+        {(rows) => (
+          <List
+            title={t('applications')}
+            rows={rows.filter((row) => fits(row.application, row.namespace))}
+            nameOf={(row) => row.application}
+            linkOf={linkToApplication}
+            last={{
+              title: t('instances'),
+              isObvious: true,
+              render: (row) => <Standing row={row} />,
+            }}
+          />
+        )}
+      </Loaded>
+      <Loaded query={useAnswer(config, 'documents', { limit: maxDocuments })}>
+        {(rows) => (
+          <List
+            title={t('documents')}
+            rows={rows.filter(
+              (row) => row.group !== settingsGroup && fits(row.dataId, row.group, row.namespace),
+            )}
+            nameOf={(row) => `${row.group} / ${row.dataId}`}
+            linkOf={({ group, dataId, namespace }) =>
+              linkTo(documentPage, { group, dataId, namespace })
+            }
+            last={{ title: t('changed'), render: (row) => format.time(row.at, now) }}
+          />
+        )}
+      </Loaded>
+    </>
+  )
+}
+
+function List<Row extends ApplicationRow | DocumentRow>(props: {
+  readonly title: string
+  readonly rows: readonly Row[]
+  readonly nameOf: (row: Row) => string
+  readonly linkOf: (row: Row) => string
+  readonly last: Omit<Column<Row>, 'key'>
+}): ReactNode {
+  const { t } = useWords(pageWords)
+  const { title, rows, nameOf, linkOf } = props
+  const count = rows.length
+  const columns: readonly Column<Row>[] = [
+    {
+      key: 'name',
+      title: t('name'),
+      place: 'lead',
+      render: (row) => (
+        <a className="row-link breakable" href={linkOf(row)}>
+          {nameOf(row)}
+        </a>
+      ),
+    },
+    { key: 'namespace', title: t('namespace'), render: (row) => row.namespace },
+    { key: 'version', title: t('version'), render: (row) => row.version || null },
+    { key: 'last', align: 'end', ...props.last },
+  ]
+  return (
+    <Panel title={title} aside={count > maxRows ? t('someOf', { shown: maxRows, count }) : count}>
+      {count === 0 ? (
+        <p className="quiet">{t('none')}</p>
+      ) : (
+        <RecordTable
+          label={title}
+          columns={columns}
+          rows={rows.slice(0, maxRows)}
+          rowKey={linkOf}
+        />
+      )}
+    </Panel>
+  )
+}

@@ -1,0 +1,111 @@
+/** A rollout: how far it is, what the health gate sees, and what a person can do about it. */
+import { Facts, Label, Panel, ReasonDialog, RecordTable } from '@settee/console/web'
+import { useServerNow, useTell, useWords, type Column } from '@settee/console/web'
+import { capitalize } from '@settee/console/words'
+import type { ReactNode } from 'react'
+import type { RolloutView } from '../src/api.ts'
+import { config } from './api.ts'
+import { pageWords } from './page-words.ts'
+import { Difference } from './release-dialog.tsx'
+
+const tones = { running: 'active', released: 'good', takenBack: 'bad', aborted: 'calm' } as const
+const deeds = {
+  running: ['abort', 'advance', 'finish'],
+  takenBack: ['note'],
+  released: [],
+  aborted: [],
+} as const
+
+export function RolloutPanel(props: {
+  readonly of: object
+  readonly rollout: RolloutView
+}): ReactNode {
+  const { t, format } = useWords(pageWords)
+  const tell = useTell()
+  const now = useServerNow()
+  const { rollout } = props
+  const { version, state, steps, reason } = rollout
+  const step = state === 'released' ? steps.length : rollout.step
+  return (
+    <Panel
+      title={t('rollout', { version })}
+      aside={<Label tone={tones[state]}>{t(`state.${state}`)}</Label>}
+      className="config"
+    >
+      <div className="stack">
+        <ol className="config-steps">
+          {[...steps.map((percent) => `${percent} %`), t('all')].map((name, index) => (
+            <li
+              key={name}
+              aria-current={index === step && 'step'}
+              data-tone={index <= step ? tones[state] : undefined}
+            >
+              {name}
+            </li>
+          ))}
+        </ol>
+        {reason === '' ? null : (
+          <strong>{capitalize(tell({ ...config, sentence: reason }))}</strong>
+        )}
+        <Facts
+          facts={[
+            [t('since'), format.time(rollout.since, now)],
+            [t('hold'), format.duration(rollout.holdMs)],
+            [t('plan.shareOf'), t(`plan.${rollout.shareOf}`)],
+            [t('plan.manual'), t(`plan.${rollout.manual}`)],
+            [t('plan.atAddresses'), rollout.atAddresses || null],
+            [t('plan.withLabels'), rollout.withLabels || null],
+            [t('plan.inZone'), rollout.inZone || null],
+          ]}
+        />
+        <div className="config-pair">
+          <div>
+            <Difference changes={rollout.changes} />
+          </div>
+          <Gate rollout={rollout} />
+        </div>
+        <div className="pager">
+          {deeds[state].map((deed) => (
+            <ReasonDialog
+              // Who has decided for one step must not take the one after it.
+              key={deed === 'advance' ? step : deed}
+              api={config}
+              method={deed === 'abort' || deed === 'note' ? 'abort' : 'advance'}
+              request={{ ...props.of, ofVersion: version, ...(deed === 'finish' && { all: true }) }}
+              action={t(deed)}
+              title={t('rollout', { version })}
+            >
+              <p>{t(`${deed}Hint`)}</p>
+            </ReasonDialog>
+          ))}
+        </div>
+      </div>
+    </Panel>
+  )
+}
+
+function Gate({ rollout }: { readonly rollout: RolloutView }): ReactNode {
+  const { t, format } = useWords(pageWords)
+  const rows = (['tried', 'control'] as const).map((side) => ({ side, ...rollout[side] }))
+  const columns: readonly Column<(typeof rows)[number]>[] = [
+    { key: 'side', title: t('gate'), place: 'lead', render: ({ side }) => t(side) },
+    { key: 'calls', title: t('calls'), align: 'end', render: (row) => format.count(row.callCount) },
+    {
+      key: 'errors',
+      title: t('errors'),
+      align: 'end',
+      render: (row) => mean(row.errorCount * 100, row.callCount, '%'),
+    },
+    {
+      key: 'latency',
+      title: t('latency'),
+      align: 'end',
+      render: (row) => mean(row.sumMs, row.callCount, 'ms'),
+    },
+  ]
+  return <RecordTable label={t('gate')} columns={columns} rows={rows} rowKey={({ side }) => side} />
+}
+
+function mean(sum: number, count: number, unit: string): string {
+  return count === 0 ? '–' : `${(sum / count).toFixed(1)} ${unit}`
+}

@@ -1,0 +1,21 @@
+/** Settings in the console: what holds, who has applied it, and how it is changed. */
+import { ControlOutlined } from '@ant-design/icons'
+import { latePage, type Section } from '@settee/console/web'
+import { applicationPage, config, documentPage } from './api.ts'
+import { SettingsCard } from './settings-card.tsx'
+import { configWords } from './words.ts'
+
+export const section: Section = {
+  api: config,
+  words: configWords,
+  icon: <ControlOutlined />,
+  order: 25,
+  pages: {
+    '/config': latePage(async () => (await import('./list-page.tsx')).ListPage),
+    [applicationPage]: latePage(
+      async () => (await import('./application-page.tsx')).ApplicationPage,
+    ),
+    [documentPage]: latePage(async () => (await import('./document-page.tsx')).DocumentPage),
+  },
+  Card: SettingsCard,
+}

@@ -1,0 +1,45 @@
+/** Settings on the overview: first the applications where something is going on. */
+import { Card, Label, linkTo, Loaded, useAnswer, useWords } from '@settee/console/web'
+import type { ReactNode } from 'react'
+import type { ApplicationRow } from '../src/api.ts'
+import { config, linkToApplication } from './api.ts'
+import { configWords } from './words.ts'
+
+const shownApplications = 5
+
+export function SettingsCard(): ReactNode {
+  const { t } = useWords(configWords)
+  return (
+    <Card title={t('nav')} to={linkTo('/config')}>
+      <Loaded query={useAnswer(config, 'applications')}>
+        {(rows) => (
+          <ul className="lines">
+            {rows
+              .toSorted((one, other) => unrestOf(other) - unrestOf(one))
+              .slice(0, shownApplications)
+              .map((row) => (
+                <li key={linkToApplication(row)}>
+                  <a href={linkToApplication(row)}>{row.application}</a>
+                  <Standing row={row} />
+                </li>
+              ))}
+          </ul>
+        )}
+      </Loaded>
+    </Card>
+  )
+}
+
+function unrestOf({ instanceCount, appliedCount, isRollingOut }: ApplicationRow): number {
+  return instanceCount - appliedCount + Number(isRollingOut)
+}
+
+export function Standing({ row }: { readonly row: ApplicationRow }): ReactNode {
+  const { t } = useWords(configWords)
+  const { instanceCount, appliedCount, refusedCount } = row
+  if (refusedCount > 0) return <Label tone="bad">{t('refusedBy', { refusedCount })}</Label>
+  if (row.isRollingOut) return <Label tone="active">{t('rollingOut')}</Label>
+  if (instanceCount === 0) return <Label tone="calm">{t('notRunning')}</Label>
+  const tone = appliedCount === instanceCount ? 'good' : 'waiting'
+  return <Label tone={tone}>{t('appliedBy', { appliedCount, instanceCount })}</Label>
+}

@@ -1,0 +1,119 @@
+/** The settings of an application. Several are edited in place, and released or rolled out as one. */
+import { Choice, Panel, RecordTable, useWords, type Column } from '@settee/console/web'
+import { Button, Input } from 'antd'
+import type { ReactNode } from 'react'
+import type { ApplicationView, SettingRow } from '../src/api.ts'
+import { DraftBar, useDraft, type Draft } from './draft.tsx'
+import { spread } from './excerpt.ts'
+import { pageWords } from './page-words.ts'
+import { ReleaseDialog } from './release-dialog.tsx'
+import { RolloutDialog } from './rollout-dialog.tsx'
+
+/** Lines of a field, beyond which it scrolls. */
+const maxLines = 12
+
+export function SettingsPanel({ view }: { readonly view: ApplicationView }): ReactNode {
+  const { t } = useWords(pageWords)
+  const { application, namespace, isRollingOut } = view
+  const draft = useDraft(view.version)
+  const request = { application, namespace, values: draft.values, ifVersion: draft.ifVersion }
+  const both = { request, isDisabled: isRollingOut, onDone: draft.discard }
+  const columns: readonly Column<SettingRow>[] = [
+    {
+      key: 'key',
+      title: t('name'),
+      place: 'lead',
+      render: ({ key, summary }) => (
+        <span className="stacked">
+          <code>{key}</code>
+          <span className="quiet">{summary}</span>
+        </span>
+      ),
+    },
+    { key: 'type', title: t('type'), render: ({ type }) => type || t('undeclared') },
+    {
+      key: 'default',
+      title: t('default'),
+      render: (row) =>
+        row.default === '' ? null : <code className="config-default">{row.default}</code>,
+    },
+    {
+      key: 'value',
+      title: t('value'),
+      place: 'wide',
+      render: (row) => <Value row={row} draft={draft} />,
+    },
+  ]
+  return (
+    <Panel
+      title={t('settings')}
+      aside={t(isRollingOut ? 'locked' : 'unreleasedHint')}
+      className="config config-settings"
+    >
+      <RecordTable
+        label={t('settings')}
+        columns={columns}
+        rows={view.settings}
+        rowKey={({ key }) => key}
+      />
+      <DraftBar draft={draft}>
+        <ReleaseDialog
+          {...both}
+          method="set"
+          action={t('release')}
+          title={t('releaseTitle', { application })}
+        />
+        <RolloutDialog {...both} title={t('rollOutTitle', { application })} />
+      </DraftBar>
+    </Panel>
+  )
+}
+
+function Value({ row, draft }: { readonly row: SettingRow; readonly draft: Draft }): ReactNode {
+  const { t } = useWords(pageWords)
+  const { key, type } = row
+  const typed = draft.values[key]
+  const released = type === 'json' && row.value !== null ? spread(row.value) : row.value
+  const value = typed === undefined ? released : typed
+  const text = value ?? ''
+  const field = {
+    className: 'config-value',
+    'aria-label': key,
+    spellCheck: false,
+    placeholder: value === null ? t('unreleased') : '',
+    onChange: ({ target }: { target: { value: string } }) => draft.set(key, target.value),
+  }
+  return (
+    <div className="config-field" data-edited={typed === undefined ? undefined : true}>
+      {type === 'boolean' ? (
+        <Choice
+          label={key}
+          value={text}
+          options={[...new Set(['', 'true', 'false', text])].map((one) => [
+            one,
+            one || t('unreleased'),
+          ])}
+          onChange={(next) => draft.set(key, next || null)}
+        />
+      ) : type === 'secret' ? (
+        <Input
+          {...field}
+          type="password"
+          autoComplete="new-password"
+          value={typed ?? ''}
+          placeholder={typed === undefined && value !== null ? t('secret') : field.placeholder}
+        />
+      ) : (
+        <Input.TextArea {...field} value={text} autoSize={{ maxRows: maxLines }} />
+      )}
+      <Button
+        type="text"
+        disabled={value === null}
+        aria-label={`${t('unset')} ${key}`}
+        onClick={() => draft.set(key, null)}
+      >
+        {t('unset')}
+      </Button>
+    </div>
+  )
+}
