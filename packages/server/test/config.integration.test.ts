@@ -28,7 +28,9 @@ async function start(t: TestContext) {
     .use(dynamicSettings)
     .use(shop)
     .use(defineModule({ name: 'busy', summary: '', create: () => ({ traffic: () => traffic }) }))
-    .start({ argv: ['--url', home, '--config.wait=1m', '--labels=canary=yes'] })
+    .start({
+      argv: ['--url', home, '--config.required', '--config.wait=1m', '--labels=canary=yes'],
+    })
   t.after(() => stock.stop().finally(() => plane.stop()))
   async function post(path: string, request: object): Promise<void> {
     const body = JSON.stringify({ by: 'bob', ...request })

@@ -13,7 +13,14 @@ test('files are applied only when all fit, somebody agrees, and what was shown s
   const dir = mkdtempSync(join(tmpdir(), 'settee-apply-'))
   const plane = await createControlPlane().start({ argv: [...anyPorts, '--log.level=off'] })
   const url = plane.doors.find(({ name }) => name === 'http')!.address
-  const argv = ['--url', url, '--config.wait=1m', '--log.level=off', '--observe.traces=false']
+  const argv = [
+    '--url',
+    url,
+    '--config.required',
+    '--config.wait=1m',
+    '--log.level=off',
+    '--observe.traces=false',
+  ]
   const apps = await Promise.all(
     ['order', 'stock'].map((name) => createApp({ name }).use(shop).start({ argv })),
   )
