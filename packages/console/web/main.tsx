@@ -8,6 +8,7 @@ import './styles/base.css'
 import './styles/shell.css'
 import './styles/pieces.css'
 import './styles/records.css'
+import './styles/series.css'
 import './styles/pages.css'
 
 document.documentElement.classList.add(themeClass)

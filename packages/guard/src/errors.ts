@@ -8,6 +8,10 @@ export const guardErrors = {
     retryable: false,
     summary: 'A rule has refused a call of the resource that is named; that call has not begun.',
   },
+  SETTEE_GUARD_BAD_COMMAND: {
+    retryable: false,
+    summary: "What Sentinel's dashboard asks is not done.",
+  },
   SETTEE_GUARD_BAD_OPTION: { retryable: false, summary: 'A value that an option cannot take.' },
 } as const
 

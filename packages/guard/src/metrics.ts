@@ -1,6 +1,6 @@
 /** What `guard` measures of each resource. It is read when somebody looks, and costs a call nothing. */
 import type { Meter } from '@settee/kit'
-import { Breaker } from './core/breaker.ts'
+import { openBreakersOf } from './core/breaker.ts'
 import type { Resource } from './core/resource.ts'
 
 export function measureResource(meter: Meter, resource: Resource): void {
@@ -14,11 +14,4 @@ export function measureResource(meter: Meter, resource: Resource): void {
   meter.gauge('settee_guard_running', of('Calls that run or wait.'), () => resource.runningCount)
   const open = of('Circuit breakers that are open or half open.')
   meter.gauge('settee_guard_open_breakers', open, () => openBreakersOf(resource).length)
-}
-
-/** Without those in monitor mode. */
-export function openBreakersOf({ rules }: Resource): readonly Breaker[] {
-  return rules.flatMap(({ limit, rule }) =>
-    limit instanceof Breaker && limit.state !== 'closed' && !rule.monitor ? [limit] : [],
-  )
 }

@@ -1,6 +1,8 @@
 /** Limits and circuit breakers as a part of an application. */
 import { defineModule, type Module, type Traffic } from '@settee/boot'
+import { Reporter } from './core/reporter.ts'
 import type { Resources } from './core/resources.ts'
+import type { Answer } from './server/report.ts'
 import { ruleSettings } from './settings.ts'
 import { GuardShell } from './shell.ts'
 
@@ -12,11 +14,19 @@ export const guard: Module = defineModule({
   name: 'guard',
   summary: 'Limits and circuit breakers.',
   settings: ruleSettings,
-  create(house, rules) {
+  create(house, settings) {
     const shell = new GuardShell(house)
-    shell.resources.load(rules)
-    rules.onChange(() => shell.resources.load(rules))
-    return { guard: shell.guard, traffic: () => trafficOf(shell.resources) }
+    const { resources } = shell
+    const reporter = new Reporter(resources)
+    let rules = { ...settings }
+    resources.load(rules)
+    settings.onChange(() => resources.load((rules = { ...settings })))
+    return {
+      guard: shell.guard,
+      traffic: () => trafficOf(resources),
+      report: () => reporter.report(shell.now(), rules),
+      onAnswer: (answer) => reporter.onAnswer(answer as Answer),
+    }
   },
 })
 

@@ -5,6 +5,7 @@
 import * as v from 'valibot'
 
 const maxRulesOfKind = 1000
+export const defaultProbeTimeoutMs = 60_000
 
 const amount = v.pipe(v.number(), v.minValue(0), v.maxValue(1e12))
 const whole = v.pipe(amount, v.integer())
@@ -76,7 +77,7 @@ const DegradeRule = v.pipe(
     /** Probes that must succeed, and the most that are under way. The name is sentinel-golang's. */
     probeNum: v.nullish(positive, 1),
     /** After this a probe that has not ended is taken for failed. */
-    probeTimeoutMs: v.nullish(positive, 60_000),
+    probeTimeoutMs: v.nullish(positive, defaultProbeTimeoutMs),
     ...anyRule,
   }),
   v.check((rule) => rule.grade !== 1 || rule.count <= 1, 'with grade 1, count is from 0 to 1'),
@@ -136,7 +137,8 @@ export const ruleSchemas = {
   degrade: listOf(DegradeRule),
 }
 
-export type RuleKind = keyof typeof ruleSchemas
+export const ruleKinds = ['flow', 'degrade', 'param-flow', 'adaptive', 'system'] as const
+export type RuleKind = (typeof ruleKinds)[number]
 /** A rule that was checked, with its defaults. */
 export type Rule<Kind extends RuleKind = RuleKind> = v.InferOutput<
   (typeof ruleSchemas)[Kind]

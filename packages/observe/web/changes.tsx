@@ -1,7 +1,14 @@
 /** What people have changed by hand, beside what was observed at that time. */
-import { linkTo, system, useAnswer, useServerNow, useTell, useWords } from '@settee/console/web'
+import {
+  linkTo,
+  system,
+  useAnswer,
+  useServerNow,
+  useTell,
+  useWords,
+  type ChartMark,
+} from '@settee/console/web'
 import type { ReactNode } from 'react'
-import type { ChartMark } from './series-chart.tsx'
 import { observeWords } from './words.ts'
 
 /** Changes that are listed. */

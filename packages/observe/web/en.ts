@@ -115,7 +115,6 @@ export const en = {
 
   'chart.calls': 'Calls',
   'chart.all': 'All',
-  'chart.peak': 'at most {value}',
   'chart.moreChanges': 'and {count} more change | and {count} more changes',
 
   'service.traces': 'Its traces',

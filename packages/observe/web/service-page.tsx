@@ -7,6 +7,7 @@ import {
   EmptyState,
   linkTo,
   Loaded,
+  SeriesChart,
   useAnswer,
   useServerNow,
   useTitle,
@@ -20,8 +21,7 @@ import { Marks, useChangeMarks } from './changes.tsx'
 import { useFlowTeller } from './flow.tsx'
 import { Operations } from './operations.tsx'
 import { shortText } from './plain-text.ts'
-import { SeriesChart } from './series-chart.tsx'
-import { fillIntervals } from './series-shape.ts'
+import { fillIntervals } from './fill-intervals.ts'
 import { minutesOf, TimeRange } from './time-range.tsx'
 import { observeWords } from './words.ts'
 import './section.css'
@@ -88,6 +88,10 @@ function Charts(props: {
     marks,
     pointed,
     onPoint: setPointed,
+    // The last interval has only begun.
+    latest: points.findLast(({ callCount }) => callCount > 0),
+    linkOf: ({ exampleTraceId: traceId }: SeriesPoint) =>
+      traceId && linkTo('/traces/:traceId', { traceId }),
   }
   return (
     <div className="panel">

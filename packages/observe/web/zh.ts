@@ -113,7 +113,6 @@ export const zh: Readonly<Record<keyof typeof en, string>> = {
 
   'chart.calls': '调用',
   'chart.all': '全部',
-  'chart.peak': '最高 {value}',
   'chart.moreChanges': '另有 {count} 项变更',
 
   'service.traces': '查看链路',

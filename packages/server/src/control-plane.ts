@@ -7,10 +7,11 @@ import { log } from '@settee/observe/log'
 import { observeAll } from '@settee/observe/store'
 import { registry } from '@settee/registry/module'
 import { tx } from '@settee/tx/module'
+import { guard } from './guard-rules.ts'
 import { version } from './version.ts'
 
 /** In the order in which they start; they stop in reverse. A new service is a line here. */
-export const services: readonly Module[] = [log, observeAll, config, registry, tx, alerts]
+export const services: readonly Module[] = [log, observeAll, config, guard, registry, tx, alerts]
 
 /** What {@link createControlPlane} takes. */
 export interface ControlPlaneOptions {

@@ -10,6 +10,7 @@ import { defineContract, defineErrors, defineModule, http, method } from './inde
 const stockError = defineErrors({ SOLD_OUT: { retryable: false, summary: 'None is left.' } })
 const contract = defineContract('Stock', {
   look: method<{ sku: string }, string>({ isIdempotent: true, http: 'GET /:sku' }),
+  take: method<{ sku: string }, string>(),
 })
 const resource = 'Stock:1.0.look'
 const refused = { code: 'SETTEE_GUARD_REFUSED' }
@@ -24,19 +25,19 @@ async function start(t: TestContext, kind: string, rule: object) {
   const clock = createManualClock()
   const said: unknown[] = []
   const log: Logger = { ...processLogger, warn: (line) => said.push(line), component: () => log }
-  const create = () => ({ log, handlers: { look } })
+  const create = () => ({ log, handlers: { look, take: look } })
   const app = await createApp({ name: 'stock' })
     .use(defineModule({ name: 'stock', summary: '', api: contract, create }))
     .use(guard)
     .use(http({ port: 0 }))
     .start({ argv: [], env: {}, clock })
   const { house } = app
-  const options = { application: 'stock', guard: house.guard }
+  const options = { application: 'stock', guard: house.guard, clock }
   const server = createRpcServer({ ...options, onWarning() {} })
   const caller = createRpcClient(options)
   t.after(() => caller.close())
   t.after(() => Promise.all([server.stop(), app.stop()]))
-  server.serve(contract, { look })
+  server.serve(contract, { look, take: look })
   await server.start()
   house.settings.apply({ [`guard.${kind}`]: JSON.stringify([rule]) })
   const traffic = () => house.parts.find(({ part }) => part.guard)!.part.traffic!()
@@ -83,6 +84,15 @@ test('HTTP answers 429, but still tells operators; a wrong rule changes nothing'
   const url = app.doors[0]!.address
   assert.equal((await ask(url, '/api/v1/stock/tea')).status, 429)
   assert.equal((await ask(url, '/api/v1/system/needs')).status, 200)
+})
+
+test('a call whose time has run out in a queue is not sent', async (t) => {
+  const rule = { resource: 'call:Stock:1.0.take', count: 2, controlBehavior: 2 }
+  const { stock, clock } = await start(t, 'flow', rule)
+  await stock.take({ sku: 'tea' })
+  const late = stock.take({ sku: 'tea' }, { timeoutMs: 100 })
+  clock.advance(500)
+  await assert.rejects(late, /nothing was sent/)
 })
 
 test('a piece of code waits for its turn', async (t) => {

@@ -26,6 +26,7 @@ export interface ReasonDialogProps {
   readonly title: string
   readonly isPrimary?: boolean
   readonly isDisabled?: boolean
+  readonly onOpen?: () => void
   /** What will happen. */
   readonly children: ReactNode
   /** False while it cannot be sent, as before a check has answered. Default true. */
@@ -42,7 +43,10 @@ export function ReasonDialog(props: ReasonDialogProps): ReactNode {
         type={props.isPrimary === true ? 'primary' : 'default'}
         disabled={props.isDisabled === true}
         aria-haspopup="dialog"
-        onClick={() => setOpen(true)}
+        onClick={() => {
+          props.onOpen?.()
+          setOpen(true)
+        }}
       >
         {props.action}
       </Button>

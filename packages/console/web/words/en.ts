@@ -94,6 +94,7 @@ export const en = {
   'changes.undoTitle': 'Take this change back?',
   'changes.final': 'Cannot be taken back',
 
+  'chart.peak': 'at most {value}',
   'reason.by': 'Your name',
   'reason.why': 'Why',
   'reason.unanswered':

@@ -93,6 +93,7 @@ export const zh: Readonly<Record<keyof typeof en, string>> = {
   'changes.undoTitle': '撤回这次变更？',
   'changes.final': '无法撤回',
 
+  'chart.peak': '最高 {value}',
   'reason.by': '您的姓名',
   'reason.why': '原因',
   'reason.unanswered': '控制面没有应答。恢复后，请在变更列表中查看是否已生效。',

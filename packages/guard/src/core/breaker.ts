@@ -9,6 +9,7 @@
  */
 import type { Rule } from '../rules.ts'
 import { never, type Entry, type Limit, type Outcome } from './limit.ts'
+import type { Resource } from './resource.ts'
 
 export type BreakerState = 'closed' | 'open' | 'halfOpen'
 
@@ -82,4 +83,11 @@ export class Breaker implements Limit {
     this.#count = this.#badCount = 0
     this.#onChange(state)
   }
+}
+
+/** Without those in monitor mode. */
+export function openBreakersOf({ rules }: Resource): readonly Breaker[] {
+  return rules.flatMap(({ limit, rule }) =>
+    limit instanceof Breaker && limit.state !== 'closed' && !rule.monitor ? [limit] : [],
+  )
 }

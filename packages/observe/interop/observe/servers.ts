@@ -1,15 +1,10 @@
 /** The original servers of Zipkin and Jaeger as child processes, with their traces in memory. */
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
-import { createServer, type AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { buildJava } from '@settee/interop/java'
-import { eventually } from '@settee/interop/report'
+import { freePort, startServer } from '@settee/interop/server'
 
 export const zipkinVersion = '3.6.1'
 
-/** Its first start on a busy machine takes most of a minute. */
-const startTimeoutMs = 120_000
 const project = join(import.meta.dirname, '../java/zipkin-server')
 
 /** Fetches it when that is needed, starts it on a free port, and returns its address. */
@@ -55,44 +50,4 @@ export async function startJaeger(
     `--config=yaml:${JSON.stringify(config)}`,
   ])
   return { url, otlpUrl: `http://${otlp!.endpoint}` }
-}
-
-async function startServer(
-  stack: AsyncDisposableStack,
-  healthUrl: string,
-  program: string,
-  argv: readonly string[],
-): Promise<void> {
-  const child = spawn(program, argv, { stdio: 'ignore' })
-  await once(child, 'spawn')
-  const exited = once(child, 'exit')
-  const kill = (): void => void child.kill('SIGKILL')
-  process.once('exit', kill)
-  stack.defer(async () => {
-    process.off('exit', kill)
-    kill()
-    await exited
-  })
-  const isReady = (): Promise<boolean> => {
-    if (child.exitCode !== null) throw new Error(`it has ended: ${program} ${argv.join(' ')}`)
-    return isUp(healthUrl)
-  }
-  await eventually(`${healthUrl} answers`, isReady, startTimeoutMs)
-}
-
-async function isUp(url: string): Promise<boolean> {
-  try {
-    return (await fetch(url)).ok
-  } catch {
-    return false
-  }
-}
-
-async function freePort(): Promise<number> {
-  const probe = createServer().listen(0, '127.0.0.1')
-  await once(probe, 'listening')
-  const { port } = probe.address() as AddressInfo
-  probe.close()
-  await once(probe, 'close')
-  return port
 }

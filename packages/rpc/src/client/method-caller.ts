@@ -81,7 +81,9 @@ export interface MethodCallerOptions {
 interface Start {
   readonly options: CallOptions | undefined
   readonly context: RequestContext
-  readonly nowMs: number
+  readonly madeMs: number
+  /** Whether it begins later than it was made, out of the queue of a guard. */
+  isQueued: boolean
 }
 
 /** What the application asked for, however many times it is sent. */
@@ -130,7 +132,9 @@ export class MethodCaller implements CalledMethod {
     const traced = span === undefined ? context : { ...context, span }
     if (span !== undefined) describeCall(span, context)
     const nowMs = clock.monotonic()
-    let answer = this.#guarded(request, { options, context: traced, nowMs })
+    const start = { options, context: traced, madeMs: nowMs, isQueued: false }
+    let answer = this.#guarded(request, start)
+    start.isQueued = true
     if (span !== undefined || this.metrics.isOn) answer = this.#measure(answer, span, nowMs)
     // Nobody awaits a message.
     return method.isOneway ? answer : trackWork(where, answer, context)
@@ -149,7 +153,7 @@ export class MethodCaller implements CalledMethod {
     )
   }
 
-  #start(request: unknown, { options, context, nowMs }: Start): Promise<unknown> {
+  #start(request: unknown, { options, context, madeMs, isQueued }: Start): Promise<unknown> {
     if (options !== undefined) {
       try {
         checkOptionNames('a call', options, callOptionNames, badOption)
@@ -157,14 +161,15 @@ export class MethodCaller implements CalledMethod {
         return Promise.reject(error)
       }
     }
-    const { method, providers } = this.#options
+    const { method, providers, clock } = this.#options
+    const nowMs = isQueued ? clock.monotonic() : madeMs
     const timeoutMs = options?.timeoutMs ?? method.timeoutMs
     const signal = options?.signal ?? undefined
     // What is below the range is a deadline that has passed, and is said to be one.
     if (typeof timeoutMs !== 'number' || !(timeoutMs <= longestTimerMs)) {
       return refuseTimeout(timeoutMs)
     }
-    const deadlineMs = Math.min(nowMs + timeoutMs, context.deadlineMs ?? Infinity)
+    const deadlineMs = Math.min(madeMs + timeoutMs, context.deadlineMs ?? Infinity)
     if (!this.#mustFollow && signal === undefined) {
       const endpoint = providers.pick()
       if (endpoint !== undefined) {

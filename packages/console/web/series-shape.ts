@@ -1,5 +1,4 @@
 /** The geometry of a chart over time: numbers to SVG paths. Pure. */
-import type { SeriesPoint } from '../src/api.ts'
 
 export interface ChartPoint {
   readonly at: number
@@ -49,22 +48,5 @@ export function roundCeiling(value: number): number {
   const power = 10 ** Math.floor(Math.log10(value))
   return power * ([1, 2, 5].find((factor) => factor * power >= value) ?? 10)
 }
-
-/** All intervals between two times: those that the series leaves out had no calls. */
-export function fillIntervals(
-  points: readonly SeriesPoint[],
-  { from, to }: { readonly from: number; readonly to: number },
-  stepMs: number,
-): readonly SeriesPoint[] {
-  const known = new Map(points.map((point) => [Math.floor(point.at / stepMs), point]))
-  const first = Math.ceil(from / stepMs)
-  const last = Math.floor(to / stepMs)
-  return Array.from({ length: Math.max(last - first + 1, 0) }, (_none, i) => {
-    const at = (first + i) * stepMs
-    return known.get(first + i) ?? { at, ...noCalls }
-  })
-}
-
-const noCalls = { callCount: 0, errorCount: 0, p50Ms: 0, p99Ms: 0, exampleTraceId: '' }
 
 const round = (value: number): number => Math.round(value * 10) / 10

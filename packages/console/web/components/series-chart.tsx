@@ -1,21 +1,24 @@
 /**
- * Numbers of a service over time. Whoever points at a moment reads its values; a click leads to an
+ * Numbers over time. Whoever points at a moment reads its values; a click leads to an
  * example from then. What people have changed stands as a mark at its time.
  */
-import { linkTo, useServerNow, useWords } from '@settee/console/web'
 import type { ReactNode } from 'react'
-import type { SeriesPoint } from '../src/api.ts'
-import { drawCurve, roundCeiling, type ChartBox } from './series-shape.ts'
-import { observeWords } from './words.ts'
+import { useServerNow } from '../live/answers.ts'
+import { drawCurve, roundCeiling, type ChartBox } from '../series-shape.ts'
+import { useWords } from '../words/language.tsx'
+
+interface Timed {
+  readonly at: number
+}
 
 const size = { width: 600, height: 110 }
 
-export interface ChartCurve {
+interface ChartCurve<Point> {
   /** Its colour, such as `errors`. */
   readonly series: string
   readonly name: string
   /** Undefined where there is none: what was not called was not fast either. */
-  readonly valueOf: (point: SeriesPoint) => number | undefined
+  readonly valueOf: (point: Point) => number | undefined
 }
 
 export interface ChartMark {
@@ -23,23 +26,27 @@ export interface ChartMark {
   readonly text: string
 }
 
-interface SeriesChartProps {
+interface SeriesChartProps<Point> {
   readonly title: string
   /** The highest first, so that the others are not hidden. */
-  readonly curves: readonly ChartCurve[]
-  readonly points: readonly SeriesPoint[]
+  readonly curves: readonly ChartCurve<Point>[]
+  readonly points: readonly Point[]
   readonly stepMs: number
   readonly from: number
   readonly to: number
   readonly marks: readonly ChartMark[]
   readonly tell: (value: number) => string
+  /** Its values are shown while nobody points. */
+  readonly latest: Point | undefined
+  /** Where a click on a point leads; empty when nowhere. */
+  readonly linkOf?: (point: Point) => string
   /** The point that somebody points at, on any chart of the page. */
-  readonly pointed: SeriesPoint | undefined
-  readonly onPoint: (point: SeriesPoint | undefined) => void
+  readonly pointed: Point | undefined
+  readonly onPoint: (point: Point | undefined) => void
 }
 
-export function SeriesChart(props: SeriesChartProps): ReactNode {
-  const { t, format } = useWords(observeWords)
+export function SeriesChart<Point extends Timed>(props: SeriesChartProps<Point>): ReactNode {
+  const { t, format } = useWords()
   const now = useServerNow()
   const { title, curves, points, pointed, tell, from, to } = props
   const highest = Math.max(
@@ -47,8 +54,7 @@ export function SeriesChart(props: SeriesChartProps): ReactNode {
     ...points.flatMap((point) => curves.map((one) => one.valueOf(point) ?? 0)),
   )
   const ceiling = roundCeiling(highest)
-  // The last interval has only begun.
-  const shown = pointed ?? points.findLast(({ callCount }) => callCount > 0)
+  const shown = pointed ?? props.latest
   const valuesAt = curves.map(
     ({ name, valueOf }) => `${name} ${tell((shown && valueOf(shown)) ?? 0)}`,
   )
@@ -91,6 +97,7 @@ export function SeriesChart(props: SeriesChartProps): ReactNode {
           <Moment
             key={point.at}
             point={point}
+            href={props.linkOf?.(point) ?? ''}
             left={left(point.at - props.stepMs / 2)}
             width={`${(100 * props.stepMs) / (to - from)}%`}
             onPoint={props.onPoint}
@@ -105,9 +112,9 @@ export function SeriesChart(props: SeriesChartProps): ReactNode {
   )
 }
 
-function Curves(props: {
-  readonly curves: readonly ChartCurve[]
-  readonly points: readonly SeriesPoint[]
+function Curves<Point extends Timed>(props: {
+  readonly curves: readonly ChartCurve<Point>[]
+  readonly points: readonly Point[]
   readonly box: ChartBox
   /** All of it in words. */
   readonly label: string
@@ -138,21 +145,19 @@ function Curves(props: {
 }
 
 /** For the mouse and for fingers; the keyboard finds the same examples in the table. */
-function Moment(props: {
-  readonly point: SeriesPoint
+function Moment<Point>(props: {
+  readonly point: Point
+  readonly href: string
   readonly left: string
   readonly width: string
-  readonly onPoint: (point: SeriesPoint) => void
+  readonly onPoint: (point: Point) => void
 }): ReactNode {
-  const { point, left, width } = props
-  const { exampleTraceId: traceId } = point
+  const { point, href, left, width } = props
   const looks = {
     className: 'series-moment',
     style: { left, width },
     onPointerEnter: () => props.onPoint(point),
   }
-  if (traceId === '') return <span {...looks} />
-  return (
-    <a {...looks} href={linkTo('/traces/:traceId', { traceId })} tabIndex={-1} aria-hidden="true" />
-  )
+  if (href === '') return <span {...looks} />
+  return <a {...looks} href={href} tabIndex={-1} aria-hidden="true" />
 }

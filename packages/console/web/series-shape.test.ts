@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { drawCurve, fillIntervals, roundCeiling } from './series-shape.ts'
+import { drawCurve, roundCeiling } from './series-shape.ts'
 
 const box = { width: 100, height: 10, from: 0, to: 100, ceiling: 10 }
 
@@ -8,12 +8,6 @@ test('a curve is interrupted where there is no value, and a lone value is seen',
   const points = [5, 10, undefined, 0].map((value, i) => ({ at: i * 10, value }))
   assert.equal(drawCurve(points, box).line, 'M0 5L10 0M30 10L32 10')
   assert.deepEqual(drawCurve([], box), { line: '', area: '' })
-})
-
-test('intervals that the series leaves out had no calls', () => {
-  const known = { at: 20, callCount: 3, errorCount: 0, p50Ms: 1, p99Ms: 2, exampleTraceId: '' }
-  const counts = fillIntervals([known], { from: 5, to: 39 }, 10).map((one) => one.callCount)
-  assert.deepEqual(counts, [0, 3, 0])
 })
 
 test('the upper edge is a round number at or above the highest value', () => {

@@ -1,0 +1,112 @@
+/** The dashboard is asked what its own pages ask. */
+import assert from 'node:assert/strict'
+import { mkdtempDisposable } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { buildJava } from '@settee/interop/java'
+import { eventually, type Report } from '@settee/interop/report'
+import { freePort, startServer } from '@settee/interop/server'
+import { createControlPlane } from '@settee/server'
+import { createApp } from 'settee'
+
+/** The only one in Maven Central. */
+const version = '0.1.1'
+const resource = 'sale 50%+tax'
+const patienceMs = 60_000
+
+type Rows = readonly Readonly<Record<string, unknown>>[]
+
+export async function runPart(report: Report): Promise<void> {
+  await using stack = new AsyncDisposableStack()
+  const url = await startDashboard(stack)
+  report.peer('sentinel-dashboard', version)
+  const { guard, settings } = await startStock(stack, url)
+  const call = () => guard(resource, () => {})
+  await Promise.all([call(), call(), call()])
+  const machine = { app: 'stock', ip: '127.0.0.1', port: '' }
+  const ask = async (path: string, fields: object = {}): Promise<Rows> => {
+    const answer = await fetch(
+      `${url}/${path}.json?${new URLSearchParams({ ...machine, ...fields })}`,
+    )
+    const { code, msg, data } = (await answer.json()) as { code: number; msg: string; data?: Rows }
+    assert.equal(code, 0, msg)
+    return data ?? []
+  }
+  const group = report.group(`sentinel-dashboard ${version}`)
+  await group.check('lists the application and its resource', async () => {
+    await eventually(
+      'it is listed',
+      async () => (await ask('app/stock/machines')).length > 0,
+      patienceMs,
+    )
+    machine.port = String((await ask('app/stock/machines'))[0]!['port'])
+    for (const type of ['root', 'cluster']) {
+      const nodes = await ask('resource/machineResource', { type })
+      assert.equal(nodes.find((node) => node['resource'] === resource)?.['oneMinuteTotal'], 3)
+    }
+  })
+  const named = { resource, limitApp: 'default', grade: 1 }
+  for (const [kind, rule] of Object.entries({
+    flow: { ...named, count: 0, strategy: 0, controlBehavior: 0 },
+    degrade: { ...named, count: 0.5, timeWindow: 7 },
+    system: { qps: 500 },
+  })) {
+    await group.check(`sets a ${kind} rule and reads it back`, async () => {
+      await ask(`${kind}/new`, rule)
+      await eventually('it holds', () => (settings.values[`guard.${kind}`] as Rows).length > 0)
+      assert.partialDeepStrictEqual(settings.values[`guard.${kind}`], [rule])
+      assert.partialDeepStrictEqual(await ask(`${kind}/rules`), [rule])
+    })
+  }
+  await group.check('shows the refusals by second', async () => {
+    const isShown = async (): Promise<boolean> => {
+      await assert.rejects(call(), { code: 'SETTEE_GUARD_REFUSED' })
+      const seconds = await ask('metric/queryByAppAndResource', { identity: resource })
+      return seconds.some((second) => Number(second['blockedQps']) > 0)
+    }
+    await eventually('they are shown', isShown, patienceMs)
+  })
+  await group.check('removes a rule', async () => {
+    await ask('flow/delete', { id: (await ask('flow/rules'))[0]!['id'] })
+    await eventually('it is gone', () => (settings.values['guard.flow'] as Rows).length === 0)
+    await call()
+  })
+}
+
+async function startStock(stack: AsyncDisposableStack, url: string) {
+  const ports = ['http.', 'tx.', 'registry.', 'observe.', 'config.'].map((one) => `--${one}port=0`)
+  const argv = [
+    ...ports,
+    '--log.level=warn',
+    '--guard.sentinel-url',
+    url,
+    '--guard.sentinel-writes',
+  ]
+  const plane = await createControlPlane().start({ argv })
+  stack.defer(() => plane.stop())
+  const { address } = plane.doors.find(({ name }) => name === 'http')!
+  const stock = await createApp({ name: 'stock' }).start({
+    argv: ['--url', address, '--log.level=error'],
+  })
+  stack.defer(() => stock.stop())
+  return stock.house
+}
+
+async function startDashboard(stack: AsyncDisposableStack): Promise<string> {
+  const { target } = buildJava(join(import.meta.dirname, '../java/sentinel-dashboard'), version)
+  const home = stack.use(await mkdtempDisposable(join(tmpdir(), 'settee-sentinel-')))
+  const port = await freePort()
+  const url = `http://127.0.0.1:${port}`
+  await startServer(stack, `${url}/app/names.json`, 'java', [
+    '-Xmx256m',
+    '-XX:TieredStopAtLevel=1',
+    '--add-opens=java.base/java.lang=ALL-UNNAMED',
+    `-Duser.home=${home.path}`,
+    `-Djava.io.tmpdir=${home.path}`,
+    '-Dserver.address=127.0.0.1',
+    `-Dserver.port=${port}`,
+    '-jar',
+    join(target, 'lib/sentinel-dashboard.jar'),
+  ])
+  return url
+}

@@ -1,0 +1,73 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { createManualClock, processLogger, silentMeter } from '@settee/kit'
+import { checkRules } from '../create-guard.ts'
+import { GuardShell } from '../shell.ts'
+import { Board, summarize } from './board.ts'
+import { Reporter } from './reporter.ts'
+
+const name = { application: 'stock', namespace: 'default' }
+const rules = checkRules({
+  flow: [{ resource: 'pay', count: 90, clusterMode: true, clusterConfig: { thresholdType: 1 } }],
+})
+
+/** Three instances whose clocks are hours apart. */
+function createCluster() {
+  const clock = createManualClock()
+  const instances = [0, 1, 2].map((id) => {
+    const { resources } = new GuardShell({
+      clock,
+      meter: silentMeter,
+      log: { ...processLogger, warn() {} },
+    })
+    resources.load(rules)
+    return { id, pay: resources.use('pay', 'inbound'), reporter: new Reporter(resources) }
+  })
+  const world = { board: new Board() as Board | undefined, deafId: -1 }
+  const second = (calls: readonly number[]): number[] => {
+    clock.advance(1000)
+    return instances.slice(0, calls.length).map(({ id, pay, reporter }) => {
+      const nowMs = clock.now() + id * 3_600_000
+      const answer = world.board?.take(
+        name,
+        String(id),
+        reporter.report(nowMs, rules)!,
+        clock.now(),
+      )
+      if (answer !== undefined && id !== world.deafId) reporter.onAnswer(answer)
+      return Array.from({ length: calls[id]! }, () => pay.enter(nowMs)).filter(
+        (one) => 'waitMs' in one,
+      ).length
+    })
+  }
+  /** What has passed in the last of so many seconds, in none of which it was too much. */
+  const run = (count: number, calls: readonly number[]) => {
+    const all = Array.from({ length: count }, () => second(calls))
+    for (const passed of all) assert.ok(passed.reduce((a, b) => a + b) <= 90, passed.join())
+    return all.at(-1)
+  }
+  run(3, [0, 0, 0])
+  return { clock, world, run }
+}
+
+test('the rate goes where the calls are, also when answers are lost or an instance is', () => {
+  const { world, run, clock } = createCluster()
+  assert.deepEqual(run(6, [200, 10, 0]), [78, 10, 0])
+  const shown = world.board!.find(name, clock.now())!.resources.get('pay')!
+  assert.equal(summarize(shown, 1, clock.now()).passedCount, 88)
+  world.deafId = 0
+  run(3, [200, 200, 200])
+  world.deafId = -1
+  assert.deepEqual(run(3, [200, 200, 200]), [30, 30, 30])
+  assert.deepEqual(run(7, [200, 200]), [45, 45])
+  assert.deepEqual(world.board!.applications(clock.now() + 200_000), [])
+})
+
+test('the limit holds through a restart of the control plane, and evenly without one', () => {
+  const { world, run } = createCluster()
+  run(5, [0, 0, 200])
+  world.board = new Board()
+  run(5, [200, 0, 200])
+  world.board = undefined
+  assert.deepEqual(run(10, [200, 200, 200]), [30, 30, 30])
+})

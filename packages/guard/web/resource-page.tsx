@@ -1,0 +1,100 @@
+/** One resource second by second, and below that its rules. */
+import {
+  BackLink,
+  Label,
+  linkTo,
+  Loaded,
+  PageHead,
+  SeriesChart,
+  system,
+  useAnswer,
+  useWords,
+  type PageProps,
+} from '@settee/console/web'
+import { useState, type ReactNode } from 'react'
+import type { Figures, ResourceRow } from '../src/api.ts'
+import { guard } from './api.ts'
+import { Acting, meanMsOf, ownerOf } from './resources-page.tsx'
+import { RulePanel } from './rule-panel.tsx'
+import { guardWords } from './words.ts'
+import './section.css'
+
+export function ResourcePage({ fields }: PageProps): ReactNode {
+  const { t } = useWords(guardWords)
+  const { application, resource = '', namespace } = fields
+  const query = useAnswer(guard, 'seconds', { application, resource, namespace })
+  const hint = query.data && { hint: t(query.data.direction, { application: ownerOf(query.data) }) }
+  return (
+    <>
+      <BackLink to={linkTo('/guard')}>{t('nav')}</BackLink>
+      <PageHead title={resource} {...hint} />
+      <Loaded query={query}>
+        {(row) => (
+          <>
+            <Charts row={row} seconds={row.seconds} />
+            <RulePanel row={row} last={row.seconds.at(-1)!} />
+          </>
+        )}
+      </Loaded>
+    </>
+  )
+}
+
+const curves = [
+  ['calls', 'passedCount'],
+  ['refused', 'refusedCount'],
+  ['monitored', 'monitoredCount'],
+  ['errors', 'errorCount'],
+] as const
+
+function Charts(props: {
+  readonly row: ResourceRow
+  readonly seconds: readonly Figures[]
+}): ReactNode {
+  const { t, format } = useWords(guardWords)
+  const { row, seconds: points } = props
+  const [pointed, onPoint] = useState<Figures>()
+  const { data: changes = [] } = useAnswer(system, 'changes')
+  const [from, latest] = [points[0]!.at, points.at(-1)!]
+  const marks = changes
+    .filter(
+      ({ at, outcome, request }) =>
+        at >= from &&
+        outcome === 'done' &&
+        (request['application'] ?? request['dataId']) === row.application,
+    )
+    .map(({ at, by, why }) => ({ at, text: `${by}: ${why}` }))
+  const shown = { points, from, to: latest.at, stepMs: 1000, marks, latest, pointed, onPoint }
+  const moment = pointed ?? latest
+  return (
+    <div className="panel guard-charts">
+      <SeriesChart
+        {...shown}
+        title={t('calls')}
+        tell={format.count}
+        curves={curves.map(([series, key]) => ({
+          series,
+          name: t(key),
+          valueOf: (one: Figures) => one[key],
+        }))}
+      />
+      <p className="guard-acting">
+        {moment.rule === null ? (
+          <Label tone="good">{t('allPass')}</Label>
+        ) : (
+          <Acting figures={moment} />
+        )}
+        {moment.rule && (
+          <code className="quiet">{`guard.${moment.rule.kind}[${moment.rule.index}]`}</code>
+        )}
+        {row.openCount === 0 ? null : <span>{t('openOn', { count: row.openCount })}</span>}
+      </p>
+      <SeriesChart
+        {...shown}
+        title={t('latency')}
+        tell={(ms) => t('unit.ms', { n: format.rate(ms) })}
+        curves={[{ series: 'calls', name: t('mean'), valueOf: meanMsOf }]}
+      />
+    </div>
+  )
+}

@@ -1,0 +1,112 @@
+/** Which fields of a rule matter, given its others: for the form and for the list alike. Pure. */
+import type { RuleKind } from '../src/rules.ts'
+import type { GuardWord } from './words.ts'
+
+/** A rule while it is written. Fields that no form has stay as they are. */
+export type Draft = Readonly<Record<string, unknown>>
+
+export interface Field {
+  readonly name: string
+  readonly label: GuardWord
+  /** By their values. */
+  readonly choices?: readonly GuardWord[]
+  readonly isText?: true
+}
+
+/** New rules begin in monitor mode. */
+export function newRule(kind: RuleKind, resource: string): Draft {
+  const own = {
+    flow: {
+      resource,
+      grade: 1,
+      count: 100,
+      controlBehavior: 0,
+      warmUpPeriodSec: 10,
+      maxQueueingTimeMs: 500,
+    },
+    degrade: {
+      resource,
+      grade: 1,
+      count: 0.5,
+      slowRatioThreshold: 0.5,
+      minRequestAmount: 5,
+      statIntervalMs: 10_000,
+      timeWindow: 10,
+      probeNum: 1,
+    },
+    'param-flow': { resource, grade: 1, count: 10, durationInSec: 1, burstCount: 0 },
+    system: { highestCpuUsage: 0.9 },
+    adaptive: { resource },
+  }
+  return { ...own[kind], monitor: true }
+}
+
+export function fieldsOf(kind: RuleKind, rule: Draft): readonly Field[] {
+  const grade = Number(rule['grade'])
+  const behavior = grade === 1 ? Number(rule['controlBehavior']) : 0
+  const fields: Record<RuleKind, readonly (Field | GuardWord | false)[]> = {
+    flow: [
+      { name: 'grade', label: 'grade', choices: ['atOnce', 'calls'] },
+      'count',
+      rule['strategy'] === 1 && { name: 'refResource', label: 'refResource', isText: true },
+      grade === 1 && { name: 'scope', label: 'scope', choices: ['each', 'together', 'pooled'] },
+      grade === 1 && {
+        name: 'controlBehavior',
+        label: 'beyond',
+        choices: ['refuse', 'warmUp', 'queue', 'warmUpQueue'],
+      },
+      behavior % 2 === 1 && 'warmUpPeriodSec',
+      behavior >= 2 && 'maxQueueingTimeMs',
+    ],
+    degrade: [
+      { name: 'grade', label: 'opensOn', choices: ['slowCalls', 'errorShare', 'errorNumber'] },
+      { name: 'count', label: grade === 0 ? 'slowMs' : grade === 1 ? 'share' : 'count' },
+      grade === 0 && { name: 'slowRatioThreshold', label: 'share' },
+      'minRequestAmount',
+      'statIntervalMs',
+      'timeWindow',
+      'probeNum',
+    ],
+    'param-flow': [
+      { name: 'paramKey', label: 'paramKey', isText: true },
+      { name: 'grade', label: 'grade', choices: ['atOnce', 'inPeriod'] },
+      'count',
+      grade === 1 && 'durationInSec',
+      grade === 1 && 'burstCount',
+    ],
+    system: [
+      { name: 'qps', label: 'calls' },
+      { name: 'maxThread', label: 'atOnce' },
+      'avgRt',
+      'highestCpuUsage',
+      'highestSystemLoad',
+    ],
+    adaptive: [],
+  }
+  const own = fields[kind]
+    .filter((one) => one !== false)
+    .map((one) => (typeof one === 'string' ? { name: one, label: one } : one))
+  return [...own, { name: 'monitor', label: 'mode', choices: ['enforce', 'monitor'] }]
+}
+
+/** Empty when it is not set, or off. */
+export function readField(rule: Draft, { name, choices }: Field): string {
+  if (name === 'scope') {
+    if (rule['clusterMode'] !== true) return '0'
+    return (rule['clusterConfig'] as Draft | undefined)?.['thresholdType'] === 1 ? '1' : '2'
+  }
+  const value = (rule[name] ?? -1) as string | number
+  return value === -1 ? '' : String(choices === undefined ? value : +value)
+}
+
+export function writeField(rule: Draft, { name, isText }: Field, text: string): Draft {
+  if (name === 'monitor') return { ...rule, monitor: text === '1' }
+  if (name === 'scope') {
+    const clusterConfig = {
+      ...(rule['clusterConfig'] as Draft),
+      thresholdType: Number(text === '1'),
+    }
+    return { ...rule, clusterMode: text !== '0', clusterConfig }
+  }
+  return { ...rule, [name]: text === '' ? undefined : isText ? text : Number(text) }
+}

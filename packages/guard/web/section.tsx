@@ -1,0 +1,20 @@
+/** Limits in the console: what passes and what is refused, and the rules beside their effect. */
+import { SafetyOutlined } from '@ant-design/icons'
+import { latePage, type Section } from '@settee/console/web'
+import { guard } from './api.ts'
+import { GuardCard, ResourcesPage } from './resources-page.tsx'
+import { guardWords } from './words.ts'
+
+export const section: Section = {
+  api: guard,
+  words: guardWords,
+  icon: <SafetyOutlined />,
+  order: 50,
+  pages: {
+    '/guard': ResourcesPage,
+    '/guard/:application/:resource': latePage(
+      async () => (await import('./resource-page.tsx')).ResourcePage,
+    ),
+  },
+  Card: GuardCard,
+}

@@ -1,0 +1,19 @@
+/** A series without gaps. Pure. */
+import type { SeriesPoint } from '../src/api.ts'
+
+/** All intervals between two times: those that the series leaves out had no calls. */
+export function fillIntervals(
+  points: readonly SeriesPoint[],
+  { from, to }: { readonly from: number; readonly to: number },
+  stepMs: number,
+): readonly SeriesPoint[] {
+  const known = new Map(points.map((point) => [Math.floor(point.at / stepMs), point]))
+  const first = Math.ceil(from / stepMs)
+  const last = Math.floor(to / stepMs)
+  return Array.from({ length: Math.max(last - first + 1, 0) }, (_none, i) => {
+    const at = (first + i) * stepMs
+    return known.get(first + i) ?? { at, ...noCalls }
+  })
+}
+
+const noCalls = { callCount: 0, errorCount: 0, p50Ms: 0, p99Ms: 0, exampleTraceId: '' }

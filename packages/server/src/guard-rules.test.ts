@@ -1,0 +1,106 @@
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test, type TestContext } from 'node:test'
+import { createApp, defineModule, http, type Need, type RunningApp } from '@settee/boot'
+import { ask } from '@settee/boot/testing'
+import { dynamicSettings } from '@settee/config'
+import { config } from '@settee/config/module'
+import type { ResourceRow } from '@settee/guard/api'
+import { guard as guarded } from '@settee/guard/module'
+import { createManualClock, processLogger, type Logger } from '@settee/kit'
+import { guard } from './guard-rules.ts'
+
+const resource = '100% a+b/扣减'
+const log: Logger = { ...processLogger, warn() {}, component: () => log }
+const quiet = defineModule({ name: 'log', summary: '', create: () => ({ log }) })
+const doorOf = (app: RunningApp, name: string) =>
+  app.doors.find((one) => one.name === name)?.address
+
+async function start(t: TestContext, planeArgv: readonly string[], stockArgv: readonly string[]) {
+  const clock = createManualClock(1_000_000)
+  const dashboard = createServer((_request, response) => response.end()).listen(0, '127.0.0.1')
+  await once(dashboard, 'listening')
+  const sentinel = `--guard.sentinel-url=http://127.0.0.1:${(dashboard.address() as AddressInfo).port}`
+  const plane = await createApp({ name: 'settee' })
+    .use(quiet)
+    .use(config)
+    .use(guard)
+    .use(http({ port: 0 }))
+    .start({ argv: [sentinel, '--guard.sentinel-port=0', ...planeArgv], clock })
+  const url = doorOf(plane, 'http')!
+  const stock = await createApp({ name: 'stock' })
+    .use(quiet)
+    .use(guarded)
+    .use(dynamicSettings)
+    .start({ argv: ['--url', url, ...stockArgv], clock })
+  const stop = async () => {
+    await stock.stop()
+    await plane.stop()
+    dashboard.close().closeAllConnections()
+  }
+  t.after(stop)
+  const get = async <Body>(path: string) => (await ask(url, `/api/v1${path}`)).json<Body>()
+  const until = async (holds: () => unknown) => {
+    for (let step = 0; !(await holds()); step++) {
+      assert.ok(step < 2000, `it never held: ${String(holds)}`)
+      clock.advance(250)
+      await ask(url, '/health')
+    }
+  }
+  const command = async (name: string, fields = {}, headers = {}) => {
+    await until(() => doorOf(plane, 'guard'))
+    const body = String(new URLSearchParams(fields))
+    return (
+      await ask(`http://${doorOf(plane, 'guard')}`, `/${name}`, { method: 'POST', body, headers })
+    ).text
+  }
+  const call = (work: () => unknown = () => {}) => stock.house.guard(resource, work)
+  return { plane, stock, stop, get, until, command, call }
+}
+
+test("a dashboard's rule with % and + holds, spares what it cannot know, and survives restarts", async (t) => {
+  const dir = mkdtempSync(join(tmpdir(), 'settee-guard-'))
+  const monitored = `--guard.flow=${JSON.stringify([{ resource, count: 9, monitor: true }])}`
+  const { call, command, plane, stop } = await start(
+    t,
+    ['--data', dir, '--guard.sentinel-writes'],
+    [monitored],
+  )
+  await call()
+  assert.equal(await command('getRules?type=flow'), '[]')
+  assert.equal(await command('metric?startTime=0'), `1000000|${resource}|1|0|1|0|0|0|0|0\n`)
+  const data = JSON.stringify([{ resource, count: 0, limitApp: 'default' }])
+  for (const one of [data, encodeURIComponent(data)]) {
+    assert.equal(await command('setRules', { type: 'flow', data: one }), 'success')
+    await assert.rejects(call(), /guard\.flow\[1\]/)
+  }
+  assert.match(plane.house.changes.list(1)[0]!.by, /^Sentinel dashboard/)
+  assert.match(await command('setRules', { type: 'flow', data: '[{"count":1}]' }), /resource/)
+  assert.match(await command('version', {}, { 'user-agent': 'Mozilla/5.0' }), /not for browsers/)
+  assert.match(await command('getClusterMode'), /^Unknown command/)
+  await stop()
+  const again = await start(t, ['--data', dir], [])
+  t.after(() => rmSync(dir, { recursive: true }))
+  await assert.rejects(again.call(), /guard\.flow\[1\]/)
+  assert.match(await again.command('setRules', { type: 'flow', data: '[]' }), /read-only/)
+})
+
+test('a breaker that stays open is shown with its rule, and needs a person until it closes', async (t) => {
+  const rule = { resource, grade: 2, count: 0, minRequestAmount: 1, timeWindow: 5 }
+  const { call, get, until } = await start(t, [], [`--guard.degrade=${JSON.stringify([rule])}`])
+  const hasNeed = async (work?: () => unknown) => {
+    await call(work).catch(() => {})
+    return (await get<Need[]>('/system/needs')).some(({ kind }) => kind === 'openBreaker')
+  }
+  await until(() => hasNeed(() => assert.fail('down')))
+  const row = await get<ResourceRow>(
+    `/guard/applications/stock/resources/${encodeURIComponent(resource)}`,
+  )
+  assert.deepEqual([row.openCount, row.rule], [1, { kind: 'degrade', index: 0 }])
+  await until(async () => !(await hasNeed()))
+})
