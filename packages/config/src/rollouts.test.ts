@@ -62,7 +62,7 @@ test('a refusal takes a rollout back', async (t) => {
 
 test('an instance that vanishes takes it back, and no other is tried in its place', async (t) => {
   const { estate, stocks, rollout } = await startFleet(t, 2)
-  await estate.call('rollout', { ...sale, minCalls: 0 })
+  await estate.call('rollout', { ...sale, minCalls: 0, steps: '50,100' })
   const [spared, tried] = stocks.toSorted((a, b) => +a.settings.sale - +b.settings.sale)
   // It keeps its connection, but no answer of it arrives any more.
   tried!.serve(Number.NaN)
