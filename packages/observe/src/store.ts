@@ -1,4 +1,5 @@
 /** `observe` of the control plane: as everywhere, and it keeps the traces of all processes. */
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { bootError, defineModule, type House, type Module, type Part } from '@settee/boot'
 import { assertMayServe } from '@settee/boot/access'
@@ -57,24 +58,32 @@ export const observeAll: Module = defineModule({
       hasCollector ? settings : ({ ...settings, 'metrics-every': 0 } as typeof settings),
     )
     const { warn } = house.log
-    const thread = new StoreThread(optionsOf(house, settings), house.clock, warn)
+    const options = optionsOf(house, settings)
+    const thread = new StoreThread(options, house.clock, warn)
     const meter = observed.meter as Metrics
     measureStore(meter, thread)
     const ask: StoreThread['ask'] = (...question) => thread.ask(...question)
     return {
       ...observed,
-      readOthers: (names: readonly string[]) => ask('metrics', names),
+      readOthers: async (names: readonly string[]) =>
+        thread.isStandingBy ? [] : ask('metrics', names),
       texts: {
         // Without the thread, which is a warning and an alert, the coordinator is still seen.
         '/metrics': (accept) =>
-          ask('formatMetrics', meter.read(), accept).catch(() =>
-            formatMetrics(meter.read(), accept),
-          ),
+          thread.isStandingBy
+            ? formatMetrics(meter.read(), accept)
+            : ask('formatMetrics', meter.read(), accept).catch(() =>
+                formatMetrics(meter.read(), accept),
+              ),
       },
       async start() {
         assertMayServe({ ...house, host: settings.host })
-        await thread.start()
+        await thread.standBy()
         await observed.start?.()
+      },
+      async open() {
+        // Traces of earlier runs grow old, whether or not new ones come.
+        if (options.dir !== undefined && existsSync(options.dir)) thread.wake()
       },
       async stop() {
         await observed.stop?.()

@@ -1,7 +1,8 @@
 /**
  * The start of the control plane from sources: from spawning the process until it says that it is
  * ready, one after the other. On an idle machine `settee dev` takes less than a second, and with ten
- * more services the control plane takes less than 400 ms of CPU time and 100 MB. There is no peer.
+ * more services the control plane takes less than 400 ms of CPU time and 100 MB. The thread of the
+ * traces comes on top when the first one is sent or asked for. There is no peer.
  */
 import { execFileSync, fork } from 'node:child_process'
 import { once } from 'node:events'
@@ -21,7 +22,14 @@ import type { Usage } from './dev/large-process.ts'
 
 const settee = fileURLToPath(import.meta.resolve('settee/bin'))
 const large = fileURLToPath(new URL('dev/large-process.ts', import.meta.url))
-const flags = ['--http.port=0', '--tx.port=0', '--registry.port=0', '--observe.port=0', '--data=']
+const flags = [
+  '--http.port=0',
+  '--tx.port=0',
+  '--registry.port=0',
+  '--observe.port=0',
+  '--data=',
+  '--log.level=warn',
+]
 
 /** Where the command keeps compiled code. */
 const env = { ...process.env, NODE_COMPILE_CACHE: join(tmpdir(), 'node-compile-cache') }
@@ -34,11 +42,12 @@ export async function run(options: BenchOptions): Promise<Row[]> {
   const usages: Usage[] = []
   const cases = {
     'settee dev': () => start(settee, 'dev'),
-    'ten more services': async () => void usages.push(await start<Usage>(large)),
+    'ten more services': async () => void usages.push(await start<Usage>(large, 'ready')),
+    'and the first trace': async () => void usages.push(await start<Usage>(large, 'traces')),
   }
   for (const [name, call] of Object.entries(cases)) {
     const { p50Ms, p99Ms } = await measure({ inFlight: 1, start: fromAsync(call) }, options)
-    const figures = { p50Ms: p50Ms!, p99Ms: p99Ms!, ...medianOf(usages) }
+    const figures = { p50Ms: p50Ms!, p99Ms: p99Ms!, ...medianOf(usages.splice(0)) }
     report.add({ case: name, system: 'settee', version, ours: true, figures })
   }
   return report.rows()

@@ -47,6 +47,8 @@ const maxWaitingBytes = 64 * 2 ** 20
 /** So many of the last bodies are known when they come again. */
 const maxKnownBodies = 10_000
 const maxConnections = 1000
+/** So that one which the main thread has put through (port-keeper.ts) does not stay its work. */
+const maxRequestsPerConnection = 100
 /** Time in which a request must have arrived, in ms. */
 const requestTimeoutMs = 10_000
 
@@ -102,6 +104,7 @@ export class OtlpServer {
       this.#answer(request, response).catch((error: unknown) => refuse(request, response, error))
     })
     this.#server.maxConnections = maxConnections
+    this.#server.maxRequestsPerSocket = maxRequestsPerConnection
     this.#server.on('connection', (socket) => {
       this.#connectionCount++
       socket.on('close', () => this.#connectionCount--)

@@ -6,9 +6,11 @@
 import { extname } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import type { Clock, Timer } from '@settee/kit'
+import { formatAddress } from '@settee/wire'
 import type { Reading } from '../core/readings.ts'
 import { observeError } from '../errors.ts'
 import type { formatMetrics } from '../metrics/prometheus-text.ts'
+import { keepPort, type PortKeeper } from './port-keeper.ts'
 import type { TraceStore, TraceStoreOptions } from './trace-store.ts'
 
 export interface StoreThreadOptions extends Omit<
@@ -21,6 +23,8 @@ export interface StoreThreadOptions extends Omit<
   readonly token: string
   /** What is measured, in the order of {@link StoreFigures}; the thread writes it. */
   readonly shared: Float64Array<SharedArrayBuffer>
+  /** Becomes 1 when the thread may listen. */
+  readonly isPortFree: Int32Array<SharedArrayBuffer>
 }
 
 /** What can be asked at once, without the thread. */
@@ -58,7 +62,11 @@ export interface Answer {
 }
 
 /** All that the thread says. */
-export type Told = Answer | { readonly address: string } | { readonly warning: string }
+export type Told =
+  | Answer
+  | 'wantsPort'
+  | { readonly address: string }
+  | { readonly warning: string }
 
 interface Asker {
   readonly resolve: (result: never) => void
@@ -80,7 +88,7 @@ const maxHeapMib = 1024
 const worker = new URL(`./store-worker${extname(import.meta.url)}`, import.meta.url)
 
 export class StoreThread {
-  readonly #options: Omit<StoreThreadOptions, 'shared'>
+  readonly #options: Omit<StoreThreadOptions, 'shared' | 'isPortFree'>
   readonly #clock: Clock
   readonly #onWarning: (error: Error) => void
   readonly #shared = new Float64Array(new SharedArrayBuffer(6 * 8))
@@ -88,13 +96,15 @@ export class StoreThread {
   /** When each warning came last. */
   readonly #warnedMs = new Map<string, number>()
   #thread: Worker | undefined
+  #keeper: PortKeeper | undefined
+  #isStandingBy = false
   #restart: Timer | undefined
   #isStopping = false
   #lastId = 0
   #address = ''
 
   constructor(
-    options: Omit<StoreThreadOptions, 'shared'>,
+    options: Omit<StoreThreadOptions, 'shared' | 'isPortFree'>,
     clock: Clock,
     onWarning: (error: Error) => void,
   ) {
@@ -128,12 +138,43 @@ export class StoreThread {
     }
   }
 
-  /** Resolves when SDKs can send. */
+  /** Whether nothing was sent or asked yet, so that there is no thread. */
+  get isStandingBy(): boolean {
+    return this.#isStandingBy
+  }
+
+  /**
+   * Resolves when SDKs can send, and starts the thread at the first connection or question. It takes
+   * a third of the start of a control plane, for which no transaction should wait after a crash.
+   */
+  async standBy(): Promise<void> {
+    const { host, port } = this.#options
+    this.#keeper = await keepPort(host, port, this.wake).catch(() => undefined)
+    // The thread finds another port, or says why there is none.
+    if (this.#keeper === undefined) return this.start()
+    this.#address = `http://${formatAddress(host, this.#keeper.port)}`
+    this.#isStandingBy = true
+  }
+
+  readonly wake = (): void => {
+    if (!this.#isStandingBy) return
+    this.#isStandingBy = false
+    // Its end is told by the event.
+    this.start().catch(() => {})
+  }
+
+  /** Resolves when the thread listens. */
   start(): Promise<void> {
+    const isPortFree = new Int32Array(new SharedArrayBuffer(4))
     const port = Number(URL.parse(this.#address)?.port ?? this.#options.port)
     const thread = new Worker(worker, {
       name: 'settee-traces',
-      workerData: { ...this.#options, port, shared: this.#shared } satisfies StoreThreadOptions,
+      workerData: {
+        ...this.#options,
+        port,
+        isPortFree,
+        shared: this.#shared,
+      } satisfies StoreThreadOptions,
       resourceLimits: { maxOldGenerationSizeMb: maxHeapMib },
     })
     this.#thread = thread
@@ -145,9 +186,15 @@ export class StoreThread {
       })
       thread.once('exit', () => this.#onExit(reason))
       thread.on('message', (told: Told) => {
+        if (told === 'wantsPort') {
+          this.#keeper?.release()
+          Atomics.store(isPortFree, 0, 1)
+          return void Atomics.notify(isPortFree, 0)
+        }
         if ('id' in told) return this.#settle(told)
         if ('warning' in told) return this.#warn(told.warning)
         this.#address = told.address
+        this.#keeper?.putThrough()
         resolve()
       })
     })
@@ -158,6 +205,7 @@ export class StoreThread {
     name: Name,
     ...parameters: Parameters<Questions[Name]>
   ): Promise<ReturnType<Questions[Name]>> {
+    this.wake()
     return new Promise((resolve, reject) => {
       const fail = (reason: string): void => reject(observeError('SETTEE_OBSERVE_BUSY', reason))
       if (this.#thread === undefined) return fail('the store of traces does not run; try again')
@@ -175,7 +223,9 @@ export class StoreThread {
   /** Resolves when everything is written. */
   async stop(): Promise<void> {
     this.#isStopping = true
+    this.#isStandingBy = false
     this.#restart?.cancel()
+    this.#keeper?.release()
     const thread = this.#thread
     if (thread === undefined) return
     const ended = new Promise((resolve) => thread.once('exit', resolve))
@@ -185,6 +235,8 @@ export class StoreThread {
 
   #onExit(reason: string): void {
     this.#thread = undefined
+    this.#keeper?.release()
+    this.#keeper?.putThrough()
     for (const { reject, limit } of this.#asked.values()) {
       limit.cancel()
       reject(observeError('SETTEE_OBSERVE_BUSY', 'the store of traces has stopped'))

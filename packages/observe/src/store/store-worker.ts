@@ -17,7 +17,7 @@ const tickMs = 500
 /** As `nice -n 5`: where processors are short, transactions get three times as much. */
 const priority = 5
 
-const { token, shared, ...options } = workerData as StoreThreadOptions
+const { token, shared, isPortFree, ...options } = workerData as StoreThreadOptions
 const port = parentPort!
 const warn = ({ message }: Error): void => port.postMessage({ warning: message } satisfies Told)
 yieldToOthers()
@@ -34,6 +34,8 @@ const server = new OtlpServer(
   { ...options, token: secret, recent, metrics, onWarning: warn },
   store,
 )
+port.postMessage('wantsPort' satisfies Told)
+Atomics.wait(isPortFree, 0, 0)
 await server.start()
 // Each thread keeps its own compiled code, and only when it ends; without it a start takes 30 MB more.
 flushCompileCache()

@@ -22,7 +22,11 @@ for (let i = 1; i <= 10; i++) {
   const { greeter } = (await import(`${pathToFileURL(template).href}?${i}`)) as { greeter: Module }
   app.use({ ...greeter, name: `greeter${i}` })
 }
-await app.start({ argv: process.argv.slice(2) })
+const [mode, ...argv] = process.argv.slice(2)
+const { house } = await app.start({ argv })
+// A question starts the thread of the traces, as the first span does.
+if (mode === 'traces')
+  await Promise.all(house.parts.map(async ({ part }) => part.story?.('order-42')))
 const { user, system } = process.cpuUsage()
 const usage: Usage = { cpuUs: user + system, residentBytes: process.memoryUsage.rss() }
 // Whoever kills this process wants the next one to find its compiled code.
