@@ -89,9 +89,11 @@ test('SIGTERM stops a child although the channel to its parent stays open', asyn
 test('it keeps nothing in its data directory but the journal and the traces once it has stopped', async (t) => {
   const data = await mkdtemp(join(tmpdir(), 'settee-dev-'))
   t.after(() => rm(data, { recursive: true }))
-  const dev = startDev(t, [`--data=${data}`])
-  await dev.waitFor(/Ctrl-C/)
-  dev.child.kill('SIGINT')
+  const dev = startDev(t, [`--data=${data}`], true)
+  const { doors } = await new Promise<Ready>((resolve) => dev.child.once('message', resolve))
+  // The store makes its files at the first question.
+  await (await fetch(`${doors.at(-1)!.address}/api/v1/observe/store`)).text()
+  dev.child.kill('SIGTERM')
   await dev.ended
   assert.deepEqual((await readdir(data)).toSorted(), ['journal', 'traces'])
   const left = (await readdir(join(data, 'journal'))).filter((name) => /lock|tmp/.test(name))

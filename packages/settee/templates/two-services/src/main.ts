@@ -24,6 +24,8 @@ const fillable: readonly string[] = ['order-1', 'order-2', 'order-4']
 const pauseMs = 3000
 
 const isOnce = process.argv.includes('--once')
+// A check says its result, and what goes wrong.
+if (isOnce) process.env['SETTEE_LOG_LEVEL'] ??= 'warn'
 const stopping = new AbortController()
 process.on('SIGINT', requestStop)
 process.on('SIGTERM', requestStop)
