@@ -72,7 +72,10 @@ async function buildSite({ build }: Pick<typeof Vite, 'build'>): Promise<void> {
 /** What changes only with its version stays cached when our own code changes. */
 const chunkGroups = [
   { name: 'react', test: /node_modules[\\/](react|react-dom|scheduler|@tanstack)[\\/]/ },
-  { name: 'antd', test: /node_modules[\\/]/ },
+  { name: 'antd', test: /node_modules[\\/]/, tags: ['$initial' as const] },
+  // With all that they import: the first page needs them all, and one file compresses better.
+  { name: 'app', test: /console[\\/]web[\\/]app\.tsx$/ },
+  { name: 'sections', test: /[\\/]section\.tsx$/ },
 ]
 
 /** Lays a `.br` beside each text file, for servers that send what is there. */

@@ -1,7 +1,7 @@
 /**
  * The sections of the console: each service brings its own as `packages/NAME/web/section.tsx`, which
- * exports it as `section` and is found by its path; a second one has a folder below `web`. Each is a
- * file of its own, and so may be its pages, see `late-page.ts`.
+ * exports it as `section` and is found by its path; a second one has a folder below `web`. All come
+ * with the first page, but their pages may be files of their own, see `late-page.ts`.
  */
 import type { ComponentType, ReactNode } from 'react'
 import type { Api } from './live/api.ts'
