@@ -78,6 +78,9 @@ const DegradeRule = v.pipe(
     probeNum: v.nullish(positive, 1),
     /** After this a probe that has not ended is taken for failed. */
     probeTimeoutMs: v.nullish(positive, defaultProbeTimeoutMs),
+    // State that the first dashboards send with the rule.
+    cut: unread,
+    passCount: unread,
     ...anyRule,
   }),
   v.check((rule) => rule.grade !== 1 || rule.count <= 1, 'with grade 1, count is from 0 to 1'),

@@ -79,6 +79,7 @@ function Charts(props: {
         }))}
       />
       <p className="guard-acting">
+        {pointed && <span className="digits">{format.time(pointed.at, latest.at)}</span>}
         {moment.rule === null ? (
           <Label tone="good">{t('allPass')}</Label>
         ) : (

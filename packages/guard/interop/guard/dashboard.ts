@@ -42,7 +42,7 @@ export async function runPart(report: Report): Promise<void> {
     machine.port = String((await ask('app/stock/machines'))[0]!['port'])
     for (const type of ['root', 'cluster']) {
       const nodes = await ask('resource/machineResource', { type })
-      assert.equal(nodes.find((node) => node['resource'] === resource)?.['oneMinuteTotal'], 3)
+      assert.partialDeepStrictEqual(nodes, [{ resource, oneMinuteTotal: 3 }])
     }
   })
   const named = { resource, limitApp: 'default', grade: 1 }

@@ -26,8 +26,8 @@ export async function answerCommand(plane: Plane, command: Command): Promise<str
     case 'metric':
       return resources.flatMap(([name, one]) => metricLines(name, one, command.fields)).join('')
     case 'clusterNode':
-      return JSON.stringify(resources.map(([name, one]) => nodeOf(name, one, plane.now())))
     case 'jsonTree':
+      // The first dashboards drop the first node of the flat list too.
       return JSON.stringify([
         root,
         ...resources.map(([name, one]) => nodeOf(name, one, plane.now())),
@@ -67,6 +67,7 @@ function kindOf({ name, fields }: Command): RuleKind {
 function isBeyondSentinel(rule: Rule): boolean {
   if ('probeNum' in rule && (rule.probeNum > 1 || rule.probeTimeoutMs !== defaultProbeTimeoutMs))
     return true
+  if ('clusterMode' in rule && rule.clusterMode === true) return true
   return rule.monitor || ('paramKey' in rule && Boolean(rule.paramKey))
 }
 
@@ -121,7 +122,6 @@ function nodeOf(resource: string, one: BoardResource, nowMs: number): object {
     oneMinuteException: minute.errorCount,
     oneMinuteTotal: minute.passedCount + minute.refusedCount,
     // Their names in the first dashboards.
-    passedQps: second.passedCount,
     blockedQps: second.refusedCount,
     oneMinutePassed: minute.passedCount,
     oneMinuteBlocked: minute.refusedCount,

@@ -1,0 +1,53 @@
+/** A rule is made, sharpened and removed in a real Chromium, before an application that is called. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { createApp } from '@settee/boot'
+import { dynamicSettings } from '@settee/config'
+import { guard } from '@settee/guard/module'
+import type { Page } from 'playwright-core'
+import { createControlPlane } from '../src/index.ts'
+import { assertNoHorizontalScrolling, narrow, openTestBrowser } from './test-browser.ts'
+
+async function open(page: Page, name: string) {
+  await page.getByRole('button', { name, exact: true }).click()
+  await page.locator('dialog [autocomplete=name]').fill('Ada')
+  await page.locator('dialog textarea').fill('a sale')
+  return () => page.locator('dialog [type=submit]').click()
+}
+
+test('a rule is changed where its effect is seen, and overwrites no other change', async () => {
+  await using stack = new AsyncDisposableStack()
+  const ports = ['http', 'tx', 'registry', 'observe', 'config'].map((one) => `--${one}.port=0`)
+  const plane = await createControlPlane().start({ argv: [...ports, '--log.level=error'] })
+  stack.defer(() => plane.stop())
+  const url = plane.doors.find(({ name }) => name === 'http')!.address
+  const argv = ['--url', url, '--guard.flow=[{"resource":"other","count":7}]']
+  const stock = await createApp({ name: 'stock' }).use(guard).use(dynamicSettings).start({ argv })
+  stack.defer(() => stock.stop())
+  stack.use(setInterval(() => void stock.house.guard('GET:/a/:b', () => {}).catch(() => {}), 100))
+  const browser = await openTestBrowser()
+  stack.defer(() => browser.close())
+  const page = await browser.openPage({ viewport: narrow, locale: 'en-US' })
+  await page.goto(`${url}/#/guard`)
+  await page.getByRole('link', { name: /GET/ }).click()
+  const add = await open(page, 'Add limit')
+  await page.locator('dialog').getByLabel('At most').fill('0')
+  await add()
+  await page.getByText('Limit would refuse').waitFor()
+  await assertNoHorizontalScrolling(page, 'a resource')
+
+  const other = await browser.openPage({ locale: 'en-US' })
+  await other.goto(page.url())
+  const removeTooLate = await open(other, 'Remove')
+  const change = await open(page, 'Change')
+  await page.locator('dialog').getByLabel('Mode').selectOption('Enforce')
+  await change()
+  await other.getByText('Limit refuses').waitFor()
+  await removeTooLate()
+  await other.locator('dialog [role=alert]').waitFor()
+
+  const remove = await open(page, 'Remove')
+  await remove()
+  await page.getByText('No rule refuses').waitFor()
+  assert.partialDeepStrictEqual(stock.house.settings.values['guard.flow'], [{ resource: 'other' }])
+})
