@@ -21,4 +21,6 @@ export { FrameSplitter, type FrameLength, type FrameSink } from './frame-splitte
 export { watchIdle, type IdleOptions, type IdleWatchOptions } from './idle-watch.ts'
 export { assertMayBind, isLoopback, listen, Listener, type ListenerOptions } from './listener.ts'
 export { PendingCalls } from './pending-calls.ts'
+export { ProtobufReader } from './protobuf-reader.ts'
+export { encodeMessage, ProtobufWriter } from './protobuf-writer.ts'
 export { TimerWheel, WheelEntry, type TimerWheelOptions } from './timer-wheel.ts'

@@ -18,10 +18,10 @@ import {
   type Random,
   type Timer,
 } from '@settee/kit'
+import { ProtobufWriter } from '@settee/wire'
 import { observeError } from '../errors.ts'
 import { headersOf, post, requestTimeoutMs, type Collector } from './collectors.ts'
 import { sendAtExit, type LastRequest } from './last-requests.ts'
-import { ProtobufWriter } from './protobuf-writer.ts'
 
 /** A kind of items, in the form in which a collector takes them. */
 export interface Signal<Item> {

@@ -5,9 +5,9 @@
  *     point of a number      2 start  3 time  4 value  7 attributes
  *     point of a histogram   2 start  3 time  4 count  5 sum  6 counts  7 bounds  8 exemplars  9 attributes
  */
+import type { ProtobufWriter } from '@settee/wire'
 import type { Point, Reading } from '../core/readings.ts'
 import { writeAttribute, writeTime } from './otlp.ts'
-import type { ProtobufWriter } from './protobuf-writer.ts'
 
 /** Times are in ms since the Unix epoch. */
 export interface TimedReading extends Reading {

@@ -11,10 +11,10 @@ import {
   type AttributeValue,
   type SpanKind,
 } from '@settee/kit'
+import type { ProtobufWriter } from '@settee/wire'
 import type { RecordedSpan } from '../trace/recorder.ts'
 import { eachAttribute, nameOfError, nameOfSpan } from './attributes.ts'
 import { writeAttribute, writeTime } from './otlp.ts'
-import type { ProtobufWriter } from './protobuf-writer.ts'
 
 const kinds: readonly SpanKind[] = ['internal', 'server', 'client', 'producer', 'consumer']
 const errorStatus = 2

@@ -7,8 +7,8 @@
  */
 import { hostname } from 'node:os'
 import type { AttributeValue, Identity } from '@settee/kit'
+import { encodeMessage, type ProtobufWriter } from '@settee/wire'
 import type { Signal } from './exporter.ts'
-import { encodeMessage, type ProtobufWriter } from './protobuf-writer.ts'
 
 /** @param writeRecord writes the fields of one record. */
 export function otlpSignal<Item>(

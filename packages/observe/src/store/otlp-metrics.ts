@@ -7,6 +7,7 @@
  *
  * They come a few times a minute, so protobuf is simply brought into the form of JSON first.
  */
+import { ProtobufReader } from '@settee/wire'
 import {
   bucketOf,
   type Buckets,
@@ -16,9 +17,8 @@ import {
   type Reading,
 } from '../core/readings.ts'
 import { listOf, objectOf, readAttributes, textOf, type Json } from './otlp-json.ts'
-import { readAttribute } from './otlp-protobuf.ts'
+import { malformed, readAttribute } from './otlp-protobuf.ts'
 import { createAttributes, cutName, isId } from './otlp-span.ts'
-import { ProtobufReader } from './protobuf-reader.ts'
 
 /** Returns whether it has taken the series. */
 export type TakePoint = (family: Omit<Reading, 'points'>, point: Point) => boolean
@@ -195,7 +195,7 @@ const request: Fields = {
 
 /** What {@link decodeMetrics} takes. Throws SETTEE_OBSERVE_BAD_OTLP when the bytes are no protobuf. */
 export function parseProtobufMetrics(body: Buffer): Json {
-  return readFields(new ProtobufReader(body), body.length, request)
+  return readFields(new ProtobufReader(body, malformed), body.length, request)
 }
 
 function readFields(reader: ProtobufReader, end: number, fields: Fields): Json {

@@ -6,7 +6,8 @@
  *                              └► 2 scope_spans ─► 1 scope
  *                                               └► 2 spans or log_records
  */
-import { ProtobufReader } from './protobuf-reader.ts'
+import { ProtobufReader } from '@settee/wire'
+import { observeError } from '../errors.ts'
 import {
   addOtlpSpan,
   createAttributes,
@@ -40,7 +41,7 @@ export function decodeProtobufLogs(body: Buffer, sink: Sink): number {
 type ReadRecord = (reader: ProtobufReader, end: number, service: string, scope: string) => boolean
 
 function decodeRecords(body: Buffer, read: ReadRecord): number {
-  const reader = new ProtobufReader(body)
+  const reader = new ProtobufReader(body, malformed)
   let rejectedCount = 0
   while (reader.next(body.length)) {
     if (reader.field === 1) rejectedCount += readResource(reader, reader.message(), read)
@@ -266,4 +267,8 @@ function readObject(reader: ProtobufReader, end: number, depth: number): object 
     object[name] = value
   }
   return object
+}
+
+export function malformed(what: string): Error {
+  return observeError('SETTEE_OBSERVE_BAD_OTLP', `the body is no protobuf of OTLP: ${what}`)
 }

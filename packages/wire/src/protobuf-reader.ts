@@ -6,10 +6,10 @@
  * A field of another type than the one that is read for it is an error, as is a length beyond the
  * message that it is in.
  */
-import { observeError } from '../errors.ts'
 
 export class ProtobufReader {
   readonly #bytes: Buffer
+  readonly #malformed: (what: string) => Error
   #position = 0
   /** End of the innermost message that was entered; checked by each read. */
   #end = 0
@@ -17,7 +17,9 @@ export class ProtobufReader {
   /** Number of the field whose value comes next. */
   field = 0
 
-  constructor(bytes: Buffer) {
+  /** @param malformed makes the error of the protocol that the bytes belong to. */
+  constructor(bytes: Buffer, malformed: (what: string) => Error) {
+    this.#malformed = malformed
     this.#bytes = bytes
   }
 
@@ -112,7 +114,7 @@ export class ProtobufReader {
   #take(type: number, length: number): number {
     this.#expect(type)
     const start = this.#position
-    if (start + length > this.#end) throw malformed('it ends within a number')
+    if (start + length > this.#end) throw this.#malformed('it ends within a number')
     this.#position += length
     return start
   }
@@ -120,7 +122,7 @@ export class ProtobufReader {
   #length(): number {
     this.#expect(2)
     const length = this.#varint()
-    if (length > this.#end - this.#position) throw malformed('a length is beyond its message')
+    if (length > this.#end - this.#position) throw this.#malformed('a length is beyond its message')
     return length
   }
 
@@ -128,21 +130,17 @@ export class ProtobufReader {
     let value = 0
     let factor = 1
     for (let count = 0; count < 10; count++) {
-      if (this.#position >= this.#end) throw malformed('it ends within a number')
+      if (this.#position >= this.#end) throw this.#malformed('it ends within a number')
       const byte = this.#bytes[this.#position++]!
       value += (byte & 0x7f) * factor
       if (byte < 0x80) return value
       factor *= 128
     }
-    throw malformed('a number is too long')
+    throw this.#malformed('a number is too long')
   }
 
   #expect(type: number): void {
     if (this.#type === type) return
-    throw malformed(`field ${this.field} has type ${this.#type} instead of ${type}`)
+    throw this.#malformed(`field ${this.field} has type ${this.#type} instead of ${type}`)
   }
-}
-
-function malformed(what: string): Error {
-  return observeError('SETTEE_OBSERVE_BAD_OTLP', `the body is no protobuf of OTLP: ${what}`)
 }
