@@ -12,6 +12,7 @@ const debianPackages: Readonly<Record<string, string>> = {
   'fonts-noto-cjk': 'shows the console in Chinese',
   'mariadb-client-core': 'makes the files of a new MariaDB',
   'mariadb-server-core': 'is the database of the MySQL tests',
+  openssl: 'makes the certificates of the TLS tests',
 }
 
 const installCommand = `apt-get update && apt-get install -y --no-install-recommends`
@@ -20,6 +21,7 @@ const installCommand = `apt-get update && apt-get install -y --no-install-recomm
 const programs: Readonly<Record<string, readonly [debianPackage: string, purpose: string]>> = {
   java: ['openjdk-17-jdk-headless', 'runs the Seata clients and servers of the interop runs'],
   mvn: ['maven', 'builds the Java side of the interop runs'],
+  pip3: ['python3-pip', 'installs the Python client of Nacos for the interop runs'],
 }
 
 process.exitCode = installDebianPackages() || installOrms()

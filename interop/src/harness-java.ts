@@ -140,10 +140,8 @@ const jvmArguments = [
 
 /** Starts a JVM and waits until its program says that it is ready. */
 export async function startJava(options: JavaProgramOptions): Promise<JavaProgram> {
-  await mkdir(join(options.logFile, '..'), { recursive: true })
-  const log = openSync(options.logFile, 'w')
   const properties = { 'user.timezone': 'UTC', ...options.properties }
-  const child = spawn(
+  return startProgram(
     'java',
     [
       ...(options.jvmArguments === undefined ? jvmArguments : [...options.jvmArguments, opened]),
@@ -153,15 +151,26 @@ export async function startJava(options: JavaProgramOptions): Promise<JavaProgra
       options.mainClass,
       ...(options.arguments ?? []),
     ],
-    { stdio: ['pipe', 'pipe', log] },
-  ) as ControlledChild
-  const program = new ControlledJava(child, options.logFile)
+    options.logFile,
+  )
+}
+
+/** The same for a program in any language that speaks these lines. */
+export async function startProgram(
+  command: string,
+  words: readonly string[],
+  logFile: string,
+): Promise<JavaProgram> {
+  await mkdir(join(logFile, '..'), { recursive: true })
+  const log = openSync(logFile, 'w')
+  const child = spawn(command, words, { stdio: ['pipe', 'pipe', log] }) as ControlledChild
+  const program = new ControlledJava(child, logFile)
   try {
     await program.whenReady()
   } catch (error) {
     await program.stop()
-    const text = readIfThere(options.logFile)?.slice(-4000)
-    throw new Error(`${options.mainClass} did not start:\n${text}`, { cause: error })
+    const text = readIfThere(logFile)?.slice(-4000)
+    throw new Error(`${command} did not start:\n${text}`, { cause: error })
   }
   return program
 }

@@ -11,6 +11,7 @@ import * as v from 'valibot'
 import { configApi } from './api.ts'
 import { dynamicSettings } from './index.ts'
 import { config } from './module.ts'
+import { nacos } from './nacos/module.ts'
 
 export const shop = defineSettings('shop', {
   hotLimit: {
@@ -73,7 +74,7 @@ export class Estate {
   async startPlane(argv: readonly string[] = [], part: Part = {}): Promise<this> {
     await this.plane?.stop()
     const port = Number(new URL(this.url).port)
-    const app = this.#app('settee').use(config).use(shop).use(moduleOf('probe', part))
+    const app = this.#app('settee').use(config).use(nacos).use(shop).use(moduleOf('probe', part))
     this.plane = await this.#start(app.use(http({ port })), argv)
     this.url = this.plane.doors.find(({ name }) => name === 'http')!.address
     return this

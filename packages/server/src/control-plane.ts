@@ -1,6 +1,7 @@
 /** The control plane: an application like any other, and the list of its parts. */
 import { createApp, http, type App, type Module } from '@settee/boot'
 import { config } from '@settee/config/module'
+import { nacos } from '@settee/config/nacos'
 import { consoleDir } from '@settee/console'
 import { alerts } from '@settee/observe/alerts'
 import { log } from '@settee/observe/log'
@@ -11,7 +12,16 @@ import { guard } from './guard-rules.ts'
 import { version } from './version.ts'
 
 /** In the order in which they start; they stop in reverse. A new service is a line here. */
-export const services: readonly Module[] = [log, observeAll, config, guard, registry, tx, alerts]
+export const services: readonly Module[] = [
+  log,
+  observeAll,
+  config,
+  nacos,
+  guard,
+  registry,
+  tx,
+  alerts,
+]
 
 /** What {@link createControlPlane} takes. */
 export interface ControlPlaneOptions {

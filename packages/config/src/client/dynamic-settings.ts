@@ -27,6 +27,11 @@ const settings = {
     default: false,
     summary: 'Refuses to start with neither released settings nor a copy of them.',
   },
+  nacos: {
+    type: 'secret',
+    default: '',
+    summary: 'Takes settings from this Nacos instead: http://name:password@host:8848.',
+  },
 } as const
 
 /**
@@ -52,7 +57,7 @@ class Client implements Part<{}> {
   readonly #options: Config<typeof settings>
   readonly #follower: Follower
   readonly #copy: Copy | undefined
-  readonly #dialer: Dialer
+  #dialer: Pick<Dialer, 'start' | 'close'>
   /** Resolves when the start need not wait any more. */
   readonly #settled = Promise.withResolvers<void>()
   /** Why the released settings are not here; empty when they are. */
@@ -85,15 +90,17 @@ class Client implements Part<{}> {
       backoff: { minMs: 250, maxMs: 2000 },
       frameLength,
       open: (connection) => this.#open(connection, wheel),
-      onFailure: (error, count) => {
-        this.#problem = messageOf(error.cause)
-        if (this.#obstacle === '') this.#settled.resolve()
-        if (count === failuresOfOutage) this.#warn()
-      },
+      onFailure: (error, count) => this.#onFailure(error.cause, count),
     })
   }
 
   async start(): Promise<void> {
+    if (!this.#options.nacos.isEmpty) {
+      const { dialNacos } = await import('../nacos/source.ts')
+      const outcomes = { onAnswer: this.#onAnswer, onFailure: this.#onFailure }
+      this.#dialer = dialNacos(this.#options.nacos, this.#house, this.#follower, outcomes)
+      this.#problem = 'Nacos has not answered in time'
+    }
     await this.#readCopy()
     const timer = this.#house.clock.after(this.#options.wait, this.#settled.resolve)
     runWithContext({}, () => {
@@ -164,11 +171,23 @@ class Client implements Part<{}> {
   }
 
   async #greet(link: Link): Promise<void> {
-    this.#problem = (await link.ask('hello', this.#follower.introduce(this.#saved?.state))).refusal
+    const { refusal } = await link.ask('hello', this.#follower.introduce(this.#saved?.state))
     this.#link = link
+    this.#onAnswer(refusal)
+  }
+
+  readonly #onFailure = (cause: unknown, count: number): void => {
+    this.#problem = messageOf(cause)
+    if (this.#obstacle === '') this.#settled.resolve()
+    if (count === failuresOfOutage) this.#warn()
+  }
+
+  readonly #onAnswer = (problem: string): void => {
+    this.#problem = problem
     this.#settled.resolve()
     if (this.#problem !== '') return this.#warn()
-    if (this.#hasWarned) this.#house.log.info('settings come from the control plane again')
+    const source = this.#options.nacos.isEmpty ? 'the control plane' : 'Nacos'
+    if (this.#hasWarned) this.#house.log.info(`settings come from ${source} again`)
     this.#hasWarned = false
   }
 

@@ -140,7 +140,7 @@ function isSealed(value: unknown): value is { readonly $secret: string } {
   return typeof value === 'object' && value !== null && '$secret' in value
 }
 
-function textOf(value: unknown): string {
+export function textOf(value: unknown): string {
   return typeof value === 'string' ? value : JSON.stringify(value)
 }
 

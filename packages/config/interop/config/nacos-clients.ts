@@ -1,0 +1,100 @@
+/** One story for every client of Nacos, each with a server of its own, on a journal on disk. */
+import assert from 'node:assert/strict'
+import { mkdtempDisposable } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { createApp } from '@settee/boot'
+import type { JavaProgram, JsonObject } from '@settee/interop/java'
+import { eventually, type CheckGroup, type Report } from '@settee/interop/report'
+import { messageOf } from '@settee/kit'
+import { config, documentsOf } from '../../src/module.ts'
+import { nacos } from '../../src/nacos/module.ts'
+import { peers } from './peers.ts'
+
+const password = 'night-shift'
+const key = { namespace: 'default', group: 'DEFAULT_GROUP', dataId: 'pay.properties' }
+const text = 'limit=5\nmotto=余额 + 100% & more'
+
+export async function runPart(report: Report): Promise<void> {
+  const stories = peers.map(async (peer) => {
+    const name = `${peer.name} ${peer.version}`
+    // The checks build on each other, so `--only` chooses among peers.
+    if (!report.isWanted(name)) return
+    const dir = await mkdtempDisposable(join(tmpdir(), 'settee-nacos-'))
+    try {
+      const program = await (await peer.prepare())(dir.path)
+      report.peer(peer.name, peer.version)
+      await checkClient(report.group(name), program, dir.path).finally(() => program.stop())
+    } catch (error) {
+      report.fail(name, error)
+    }
+    await dir.remove()
+  })
+  await Promise.all(stories)
+}
+
+async function checkClient(group: CheckGroup, program: JavaProgram, dir: string): Promise<void> {
+  const start = (port: string) =>
+    createApp({ name: 'settee', dataDir: join(dir, 'data') })
+      .use(config)
+      .use(nacos)
+      .start({ argv: ['--nacos.enabled', '--nacos.port', port, '--nacos.password', password] })
+  let plane = await start('0')
+  const { address } = plane.doors.find(({ name }) => name === 'nacos')!
+  const ask = async (op: string, more: JsonObject = {}) =>
+    (await program.request(op, { dataId: key.dataId, address, dir, ...more }))['value']
+  const stored = () => documentsOf(plane.house).read(key)?.content
+  const write = (content: string) => documentsOf(plane.house).write(key, content, { by: 'ada' })
+  const hears = (content: string) =>
+    eventually(`it hears "${content}"`, async () => (await ask('heard')) === content, 50_000)
+  const change = (content: string) => write(content).then(() => hears(content))
+
+  await group.check(
+    'logs in, and finds nothing',
+    async () => {
+      await ask('connect', { password })
+      assert.equal(await ask('read'), '')
+    },
+    120_000,
+  )
+  await group.check('publishes, which is recorded', async () => {
+    assert.equal(await ask('publish', { content: text }), true)
+    assert.equal(stored(), text)
+    assert.equal(plane.house.changes.list(1)[0]?.by, 'nacos@127.0.0.1')
+  })
+  await group.check('reads', async () => assert.equal(await ask('read'), text))
+  await group.check('listens', async () => {
+    await ask('listen')
+    await change('limit=6')
+    await change('限额=7')
+  })
+  await group.check('survives a restart', async () => {
+    await plane.stop()
+    plane = await start(address.split(':')[1]!)
+    assert.equal(stored(), '限额=7')
+    await change('limit=8')
+    await change('limit=9')
+  })
+  await group.check('removes, and hears of it', async () => {
+    assert.equal(await ask('remove'), true)
+    assert.equal(stored(), undefined)
+    await hears('')
+  })
+  await group.check('neither reads nor publishes with a wrong password', async () => {
+    // Another document, of which the client has no copy.
+    const dataId = 'closed.properties'
+    const documents = documentsOf(plane.house)
+    await documents.write({ ...key, dataId }, text, { by: 'ada' })
+    const refusal = await ask('connect', { password: 'wrong' }).then(() => '', messageOf)
+    if (refusal !== '') {
+      assert.match(refusal, /token|403/i)
+      return refusal
+    }
+    assert.notEqual(await ask('publish', { dataId, content: 'mine' }).catch(() => false), true)
+    assert.equal(documents.read({ ...key, dataId })?.content, text)
+    const read = await ask('read', { dataId }).catch(messageOf)
+    assert.notEqual(read, text)
+    return JSON.stringify(read).slice(0, 80)
+  })
+  await plane.stop()
+}

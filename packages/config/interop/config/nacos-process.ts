@@ -1,0 +1,51 @@
+/** Does what lines of JSON ask of the npm package `nacos`, which is in the folder of the argument. */
+import { createRequire } from 'node:module'
+import { createInterface } from 'node:readline'
+
+type Client = Record<
+  'on' | 'publishSingle' | 'getConfig' | 'remove' | 'subscribe',
+  (...all: unknown[]) => unknown
+>
+const load = createRequire(`${process.argv[2]}/`)
+const { NacosConfigClient } = load('nacos') as {
+  NacosConfigClient: new (options: object) => Client
+}
+/** By default all clients of a machine talk through the first, with its address and password. */
+class OwnClient extends NacosConfigClient {
+  get clusterOptions(): object {
+    return { name: crypto.randomUUID(), singleMode: true }
+  }
+}
+const group = 'DEFAULT_GROUP'
+let client: Client
+let heard: unknown
+
+const operations: Record<string, (request: Record<string, string>) => unknown> = {
+  connect({ address, password, dir }) {
+    client = new OwnClient({
+      serverAddr: address,
+      username: 'nacos',
+      password,
+      cacheDir: dir,
+      requestTimeout: password === 'wrong' ? 1000 : 20_000,
+    })
+    client.on('error', console.error)
+  },
+  publish: ({ dataId, content }) => client.publishSingle(dataId, group, content),
+  read: ({ dataId }) => client.getConfig(dataId, group),
+  remove: ({ dataId }) => client.remove(dataId, group),
+  listen: ({ dataId }) =>
+    void client.subscribe({ dataId, group }, (content: unknown) => (heard = content)),
+  heard: () => heard,
+}
+
+console.log('{"ready":true}')
+for await (const line of createInterface({ input: process.stdin })) {
+  const { id, op, ...request } = JSON.parse(line) as Record<string, string>
+  try {
+    console.log(JSON.stringify({ id, ok: { value: (await operations[op!]!(request)) ?? '' } }))
+  } catch (error) {
+    console.log(JSON.stringify({ id, error: { type: 'Error', message: String(error) } }))
+  }
+}
+process.exit()

@@ -1,0 +1,62 @@
+package settee.interop;
+
+import com.alibaba.nacos.api.NacosFactory;
+import com.alibaba.nacos.api.config.ConfigService;
+import com.alibaba.nacos.api.config.listener.AbstractListener;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Properties;
+import java.util.Scanner;
+
+/** Does what lines of JSON ask of the client. No content is an empty text. */
+public class NacosPeer {
+  private static final String GROUP = "DEFAULT_GROUP";
+  private static ConfigService client;
+  private static volatile String heard = "";
+
+  public static void main(String[] arguments) throws Exception {
+    var json = new ObjectMapper();
+    System.out.println("{\"ready\":true}");
+    for (var lines = new Scanner(System.in); lines.hasNextLine(); ) {
+      var request = json.readTree(lines.nextLine());
+      var answer = json.createObjectNode().putPOJO("id", request.get("id"));
+      try {
+        answer.putPOJO("ok", Map.of("value", Objects.requireNonNullElse(run(request), "")));
+      } catch (Exception error) {
+        answer.putPOJO("error", Map.of("type", error.getClass().getSimpleName(), "message", error.toString()));
+      }
+      System.out.println(json.writeValueAsString(answer));
+    }
+    System.exit(0);
+  }
+
+  private static Object run(JsonNode request) throws Exception {
+    var dataId = request.path("dataId").asText();
+    switch (request.get("op").asText()) {
+      case "connect":
+        var properties = new Properties();
+        properties.put("serverAddr", request.get("address").asText());
+        properties.put("username", "nacos");
+        properties.put("password", request.get("password").asText());
+        client = NacosFactory.createConfigService(properties);
+        return true;
+      case "publish":
+        return client.publishConfig(dataId, GROUP, request.get("content").asText());
+      case "read":
+        return client.getConfig(dataId, GROUP, 20_000);
+      case "remove":
+        return client.removeConfig(dataId, GROUP);
+      case "listen":
+        client.addListener(dataId, GROUP, new AbstractListener() {
+          public void receiveConfigInfo(String content) {
+            heard = content;
+          }
+        });
+        return true;
+      default:
+        return heard;
+    }
+  }
+}

@@ -1,0 +1,64 @@
+/** The documents for clients of Nacos. Nothing of its protocol is loaded while it is off. */
+import { defineModule, type Module } from '@settee/boot'
+import type { ConfigKey } from '@settee/nacos'
+import type { ConfigStore, NacosServer } from '@settee/nacos/server'
+import { formatAddress } from '@settee/wire'
+import { idOf } from '../core/store.ts'
+import { documentsOf, type DocumentKey, type Documents } from '../module.ts'
+
+/** Stands behind `config`, whose checks, record and hiding of secrets hold here too. */
+export const nacos: Module = defineModule({
+  name: 'nacos',
+  summary: 'Serves documents and settings to clients of Nacos.',
+  settings: {
+    enabled: { type: 'boolean', default: false, summary: 'Serves configuration as Nacos does.' },
+    host: { type: 'string', default: '127.0.0.1', summary: 'Address for clients of Nacos.' },
+    port: { type: 'port', default: 8848, summary: 'Its port of HTTP; gRPC is 1000 above.' },
+    username: { type: 'string', default: 'nacos', summary: 'Name that they log in with.' },
+    password: { type: 'secret', default: '', summary: 'Their password; without it, --token.' },
+  },
+  create(house, { enabled, host, port, username, password: own }) {
+    if (!enabled) return {}
+    const { clock, log, allowRemote, token } = house
+    const password = own.isEmpty ? token : own
+    let server: NacosServer | undefined
+    const doorOf = (protocol: string, one: NacosServer['http']) => ({
+      address: formatAddress(host, one.port),
+      protocol,
+      connectionCount: one.connectionCount,
+    })
+    return {
+      async start() {
+        const { serveConfigs, startNacosServer } = await import('@settee/nacos/server')
+        const services = [serveConfigs(storeOf(documentsOf(house)), clock)]
+        server = await startNacosServer({
+          services,
+          host,
+          port,
+          allowRemote,
+          username,
+          password,
+          log,
+          clock,
+        })
+      },
+      stop: async () => server?.stop(),
+      get doors() {
+        return server ? [doorOf('Nacos HTTP', server.http), doorOf('Nacos gRPC', server.grpc)] : []
+      },
+    }
+  },
+})
+
+function storeOf(documents: Documents): ConfigStore {
+  return {
+    idOf: (key) => idOf(keyOf(key)),
+    read: (key) => documents.read(keyOf(key)),
+    write: (key, content, options) => documents.write(keyOf(key), content, options),
+    onChange: (listener) => documents.onChange((key) => listener(idOf(key))),
+  }
+}
+
+function keyOf({ tenant, group, dataId }: ConfigKey): DocumentKey {
+  return { namespace: tenant === '' || tenant === 'public' ? 'default' : tenant, group, dataId }
+}

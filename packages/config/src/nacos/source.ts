@@ -1,0 +1,63 @@
+/**
+ * Settings from a document in a Nacos, in the place of the control plane. A document that is missing
+ * or cannot be used is a problem, never "no settings": that is `{}`.
+ *
+ *     http://name:password@host:8848?tenant=ID&group=SETTEE&dataId=stock
+ */
+import type { House, SettingTexts } from '@settee/boot'
+import { checkOptionNames, messageOf, type Secret } from '@settee/kit'
+import { NacosConfigClient } from '@settee/nacos'
+import { hidden, settingsGroup } from '../api.ts'
+import type { Follower } from '../client/follower.ts'
+import { refused } from '../errors.ts'
+import { parseValues, textOf } from '../server/values.ts'
+
+interface Outcomes {
+  /** @param problem why what Nacos has is not in force; empty when it is. */
+  readonly onAnswer: (problem: string) => void
+  readonly onFailure: (cause: unknown, count: number) => void
+}
+
+export function dialNacos(url: Secret, house: House, follower: Follower, outcomes: Outcomes) {
+  const client = new NacosConfigClient(url.reveal(), house.clock)
+  const { name, namespace } = house.identity
+  const given = Object.fromEntries(new URL(url.reveal()).searchParams)
+  checkOptionNames('--config.nacos', given, { tenant: true, group: true, dataId: true }, refused)
+  const key = {
+    tenant: namespace === 'default' ? '' : namespace,
+    group: settingsGroup,
+    dataId: name,
+    ...given,
+  }
+  let applied: string | undefined
+
+  function apply(content: string | undefined): string {
+    if (content === undefined)
+      return `Nacos has no document ${key.dataId} of the group ${key.group}`
+    if (content === applied) return ''
+    try {
+      // Nacos has no versions, so they are counted here. Without a time, a control plane that is
+      // used later does not take the copy for state that it has lost.
+      const version = (follower.state?.version ?? 0) + 1
+      const { refusal } = follower.apply({ version, at: 0, texts: readTexts(content) })
+      if (refusal === '') applied = content
+      return refusal
+    } catch (error) {
+      return messageOf(error)
+    }
+  }
+
+  const onContent = (content: string | undefined): void => outcomes.onAnswer(apply(content))
+  return {
+    start: () => client.listen(key, { onContent, onFailure: outcomes.onFailure }),
+    close: () => client.close(),
+  }
+}
+
+/** The word that Settee shows in the place of a secret must never become its value. */
+function readTexts(content: string): SettingTexts {
+  const set = Object.entries(parseValues(content)).filter(
+    ([, value]) => value !== null && value !== hidden,
+  )
+  return Object.fromEntries(set.map(([key, value]) => [key, textOf(value)]))
+}

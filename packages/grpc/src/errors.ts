@@ -1,0 +1,51 @@
+/** The closed error table of `grpc`, and the status codes of the protocol. */
+import { defineErrors, isSetteeError, type SetteeError } from '@settee/kit'
+
+export const grpcErrors = {
+  SETTEE_GRPC_UNAVAILABLE: {
+    retryable: true,
+    summary: 'The peer cannot be reached, or has gone; a call that was under way may have run.',
+  },
+  SETTEE_GRPC_FAILED: {
+    retryable: false,
+    summary: 'A call has ended with another status than OK; `details.status` names it.',
+  },
+} as const
+
+const createError = defineErrors(grpcErrors)
+
+/** Each at the index that is its number. */
+export const statuses = [
+  'OK',
+  'CANCELLED',
+  'UNKNOWN',
+  'INVALID_ARGUMENT',
+  'DEADLINE_EXCEEDED',
+  'NOT_FOUND',
+  'ALREADY_EXISTS',
+  'PERMISSION_DENIED',
+  'RESOURCE_EXHAUSTED',
+  'FAILED_PRECONDITION',
+  'ABORTED',
+  'OUT_OF_RANGE',
+  'UNIMPLEMENTED',
+  'INTERNAL',
+  'UNAVAILABLE',
+  'DATA_LOSS',
+  'UNAUTHENTICATED',
+] as const
+
+/** Why a call has failed. */
+export type Status = Exclude<(typeof statuses)[number], 'OK'>
+
+/** What a handler throws to end its call with `status`, and what the caller then gets. */
+export function grpcError(status: Status, message: string): SetteeError {
+  const code = status === 'UNAVAILABLE' ? 'SETTEE_GRPC_UNAVAILABLE' : 'SETTEE_GRPC_FAILED'
+  return createError(code, message, { details: { status } })
+}
+
+/** undefined for what is no {@link grpcError}. */
+export function statusOf(error: unknown): Status | undefined {
+  if (!isSetteeError(error) || !(error.code in grpcErrors)) return undefined
+  return error.details['status'] as Status
+}

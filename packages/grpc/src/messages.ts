@@ -1,0 +1,135 @@
+/**
+ * Messages on a stream of HTTP/2, https://github.com/grpc/grpc/blob/master/doc/PROTOCOL-HTTP2.md.
+ *
+ *     compressed (1 byte)   length (4 bytes)   bytes
+ */
+import { constants, type Http2Session, type Http2Stream } from 'node:http2'
+import { durationRange, numberOptions, sizeRange, type Clock } from '@settee/kit'
+import { badOption, FrameSplitter, type FrameLength } from '@settee/wire'
+import { grpcError } from './errors.ts'
+
+/** Of servers and clients alike. */
+export interface GrpcLimits {
+  /** A larger message that comes ends its call with RESOURCE_EXHAUSTED. Default 4 MiB. */
+  readonly maxMessageBytes?: number
+  /** A stream on which more waits for its peer is reset at the next message. Default 8 MiB. */
+  readonly maxQueuedBytes?: number
+  /**
+   * Time between pings; a connection without an answer by the next is closed. Default 30,000 for a
+   * server, and 300,000 for a client, because other servers dismiss who asks more often.
+   */
+  readonly keepaliveMs?: number
+}
+
+/** One side of a two-way stream. Iterate it once; the peer is held back while nobody reads. */
+export interface GrpcStream extends AsyncIterable<Buffer> {
+  /** Wait for it to keep the pace of the peer. False when the stream has ended; never rejects. */
+  send(message: Uint8Array): Promise<boolean>
+}
+
+/** In MB; while a connection holds more, new streams are refused. */
+export const maxSessionMemory = 64
+const prefixBytes = 5
+export const contentType = 'application/grpc'
+
+export function readLimits(limits: GrpcLimits, keepaliveMs: number): Required<GrpcLimits> {
+  const table = {
+    maxMessageBytes: [4 * 2 ** 20, sizeRange],
+    maxQueuedBytes: [8 * 2 ** 20, sizeRange],
+    keepaliveMs: [keepaliveMs, durationRange],
+  } as const
+  return numberOptions('', limits, table, badOption)
+}
+
+export function encodeFrame(message: Uint8Array): Buffer {
+  const frame = Buffer.allocUnsafe(prefixBytes + message.length)
+  frame[0] = 0
+  frame.writeUInt32BE(message.length, 1)
+  frame.set(message, prefixBytes)
+  return frame
+}
+
+const frameLength: FrameLength = (bytes, offset, available, maxFrameBytes) => {
+  if (available < prefixBytes) return 0
+  if (bytes[offset] !== 0) throw grpcError('UNIMPLEMENTED', 'messages must not be compressed')
+  const [size, limit] = [bytes.readUInt32BE(offset + 1), maxFrameBytes - prefixBytes]
+  if (size <= limit) return prefixBytes + size
+  throw grpcError('RESOURCE_EXHAUSTED', `a message has ${size} bytes; ${limit} is the limit`)
+}
+
+function splitInto(messages: Buffer[], maxBytes: number): FrameSplitter {
+  return new FrameSplitter(frameLength, prefixBytes + maxBytes, (reader) => {
+    messages.push(Buffer.from(reader.raw(reader.remaining).subarray(prefixBytes)))
+  })
+}
+
+/** The one message of a unary call; undefined when the stream ends without a whole one. */
+export function readOne(stream: Http2Stream, maxBytes: number): Promise<Buffer | undefined> {
+  return new Promise((resolve, reject) => {
+    const messages: Buffer[] = []
+    const splitter = splitInto(messages, maxBytes)
+    const onData = (chunk: Buffer): void => {
+      try {
+        splitter.push(chunk)
+        if (messages.length > 1) throw grpcError('INTERNAL', 'a unary call has one message')
+      } catch (error) {
+        stream.off('data', onData)
+        reject(error as Error)
+      }
+    }
+    stream.on('data', onData)
+    stream.on('end', () => resolve(splitter.carriedBytes === 0 ? messages[0] : undefined))
+    stream.on('close', () => resolve(undefined))
+  })
+}
+
+export async function* readEach(stream: Http2Stream, maxBytes: number): AsyncGenerator<Buffer> {
+  const messages: Buffer[] = []
+  const splitter = splitInto(messages, maxBytes)
+  try {
+    // The status is still to be sent when the reading ends.
+    for await (const chunk of stream.iterator({ destroyOnReturn: false })) {
+      splitter.push(chunk as Buffer)
+      yield* messages.splice(0)
+    }
+  } catch (error) {
+    if (!stream.destroyed) throw error
+    throw grpcError('UNAVAILABLE', 'the stream was broken off')
+  }
+  if (splitter.carriedBytes > 0) throw grpcError('INTERNAL', 'the stream ends within a message')
+}
+
+export function send(
+  stream: Http2Stream,
+  message: Uint8Array,
+  maxQueuedBytes: number,
+): Promise<boolean> {
+  if (stream.writableLength > maxQueuedBytes) cancel(stream)
+  if (!stream.writable) return Promise.resolve(false)
+  return new Promise((resolve) => stream.write(encodeFrame(message), (error) => resolve(!error)))
+}
+
+export function cancel(stream: Http2Stream): void {
+  stream.close(constants.NGHTTP2_CANCEL)
+  stream.destroy()
+}
+
+export function keepAlive(
+  session: Http2Session,
+  clock: Clock,
+  periodMs: number,
+  close: () => void,
+): void {
+  let isAnswered = true
+  const ping = (): void => {
+    if (!isAnswered || session.destroyed) return close()
+    isAnswered = false
+    session.ping((error) => (isAnswered = !error))
+    timer = clock.after(periodMs, ping)
+  }
+  let timer = clock.after(periodMs, ping)
+  session.once('close', () => timer.cancel())
+}
+
+/** For error events, of which the end of the stream or connection tells again. */
+export function ignore(): void {}

@@ -1,0 +1,165 @@
+/** A client of Nacos from 2.0 on. It connects and logs in when it is asked, and again after a failure. */
+import { unescape } from 'node:querystring'
+import { GrpcClient, grpcError, type GrpcStream } from '@settee/grpc'
+import { messageOf, sleep, systemClock, type Clock } from '@settee/kit'
+import { badOption, errorCodeOf, errorCodes, refusal } from './errors.ts'
+import { decodePayload, encodePayload, fieldsOf, grpcPortOffset } from './payload.ts'
+import { streamPath, textOf, unaryPath, type Fields, type Payload } from './payload.ts'
+
+const loginPaths = ['/nacos/v1/auth/users/login', '/nacos/v3/auth/user/login']
+/** By which a server says that it has no such path. */
+const goneStatuses = new Set([404, 410, 501])
+const loginTimeoutMs = 10_000
+/** Nacos registers a connection a moment after its setup, and only newer ones say when. */
+const setup = { maxAttempts: 30, pauseMs: 100 }
+
+interface Channel {
+  readonly grpc: GrpcClient
+  readonly ending: AbortController
+  readonly headers: Record<string, string>
+  ready?: Promise<void>
+}
+
+/** Requests and pushes, whatever they are about. */
+export class NacosClient {
+  /** Are told of each push, and with undefined that the connection is lost. */
+  readonly listeners = new Set<(push: Payload | undefined) => void>()
+  readonly clock: Clock
+  readonly #url: URL
+  #channel: Channel | undefined
+  protected isClosed = false
+
+  /**
+   * @param url `http://name:password@host:8848`; `https:` is TLS on both ports.
+   * @throws SETTEE_NACOS_BAD_OPTION.
+   */
+  constructor(url: string, clock: Clock = systemClock) {
+    const parsed = URL.parse(url)
+    if (parsed === null || !/^https?:$/.test(parsed.protocol) || parsed.port === '') {
+      throw badOption('the address of Nacos must have the form http://name:password@host:8848')
+    }
+    this.#url = parsed
+    this.clock = clock
+  }
+
+  /** Rejects with SETTEE_NACOS_REFUSED or an error of gRPC. What may have run is not sent again. */
+  async request(type: string, body: Fields): Promise<Fields> {
+    const wasConnected = this.#channel !== undefined
+    try {
+      return await this.#attempt(type, body)
+    } catch (error) {
+      const mayHaveExpired = wasConnected && errorCodeOf(error) === errorCodes.forbidden
+      if (mayHaveExpired) return this.#attempt(type, body)
+      throw error
+    }
+  }
+
+  /** Requests under way reject. */
+  close(): void {
+    this.isClosed = true
+    if (this.#channel !== undefined) this.#drop(this.#channel)
+  }
+
+  async #attempt(type: string, body: Fields): Promise<Fields> {
+    if (this.isClosed) throw grpcError('CANCELLED', 'the client of Nacos is closed')
+    const { protocol, hostname, port } = this.#url
+    const channel = (this.#channel ??= {
+      grpc: new GrpcClient(`${protocol}//${hostname}:${Number(port) + grpcPortOffset}`, {
+        clock: this.clock,
+      }),
+      ending: new AbortController(),
+      headers: {},
+    } as Channel)
+    let isReady = false
+    try {
+      await (channel.ready ??= this.#shakeHands(channel))
+      isReady = true
+      return await ask(channel, type, body)
+    } catch (error) {
+      const ofRequestAlone: number[] = [
+        errorCodes.noConfig,
+        errorCodes.invalid,
+        errorCodes.conflict,
+      ]
+      if (!isReady || !ofRequestAlone.includes(errorCodeOf(error))) this.#drop(channel)
+      throw error
+    }
+  }
+
+  async #shakeHands(channel: Channel): Promise<void> {
+    await ask(channel, 'ServerCheckRequest', {})
+    if (this.#url.username !== '')
+      channel.headers['accessToken'] = await logIn(this.#url, channel.ending.signal)
+    const stream = channel.grpc.stream(streamPath)
+    const drop = (): void => this.#drop(channel)
+    void this.#takePushes(stream).then(drop, drop)
+    const body = { clientVersion: 'Settee', labels: { source: 'sdk', module: 'config' } }
+    void stream.send(encodePayload({ type: 'ConnectionSetupRequest', body }))
+    for (let attempt = 1; ; attempt++) {
+      try {
+        await ask(channel, 'HealthCheckRequest', {})
+        return
+      } catch (error) {
+        if (errorCodeOf(error) !== errorCodes.unregistered || attempt === setup.maxAttempts)
+          throw error
+        await sleep(setup.pauseMs, this.clock)
+      }
+    }
+  }
+
+  async #takePushes(stream: GrpcStream): Promise<void> {
+    for await (const bytes of stream) {
+      const push = decodePayload(bytes)
+      const body = { resultCode: 200, requestId: push.body['requestId'] }
+      await stream.send(encodePayload({ type: push.type.replace(/Request$/, 'Response'), body }))
+      if (push.type === 'ConnectResetRequest') return
+      for (const tell of this.listeners) tell(push)
+    }
+  }
+
+  #drop(channel: Channel): void {
+    if (this.#channel !== channel) return
+    this.#channel = undefined
+    channel.ending.abort()
+    channel.grpc.close()
+    for (const tell of this.listeners) tell(undefined)
+  }
+}
+
+async function ask({ grpc, headers }: Channel, type: string, fields: Fields): Promise<Fields> {
+  const { body } = decodePayload(
+    await grpc.unary(unaryPath, encodePayload({ type, body: fields, headers })),
+  )
+  if (body['resultCode'] === 200) return body
+  throw refusal(Number(body['errorCode']), `Nacos has refused: ${textOf(body['message'])}`)
+}
+
+async function logIn(url: URL, ending: AbortSignal): Promise<string> {
+  const body = new URLSearchParams({
+    username: unescape(url.username),
+    password: unescape(url.password),
+  })
+  const signal = AbortSignal.any([ending, AbortSignal.timeout(loginTimeoutMs)])
+  let status = 0
+  try {
+    for (const path of loginPaths) {
+      const response = await fetch(url.origin + path, {
+        method: 'POST',
+        body,
+        signal,
+        redirect: 'manual',
+        headers: { connection: 'close' },
+      })
+      if (response.ok) return textOf(fieldsOf(await response.json())['accessToken'])
+      await response.body?.cancel()
+      status = response.status
+      if (!goneStatuses.has(status)) break
+    }
+  } catch (error) {
+    throw grpcError(
+      'UNAVAILABLE',
+      `the login at ${url.origin} has failed: ${messageOf((error as Error).cause ?? error)}`,
+    )
+  }
+  throw refusal(status, `${url.origin} answers the login with ${status}; check name and password`)
+}

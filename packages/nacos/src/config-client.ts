@@ -1,0 +1,90 @@
+/** The documents of a Nacos. */
+import { hash } from 'node:crypto'
+import { backoffMs, systemRandom, type Timer } from '@settee/kit'
+import { NacosClient } from './client.ts'
+import { errorCodeOf, errorCodes } from './errors.ts'
+import { fieldsOf, textOf, type ConfigKey, type Payload } from './payload.ts'
+
+/** Who follows a document. */
+export interface ConfigListener {
+  /** At first, after each change, and after failures; undefined when there is no such document. */
+  onContent(content: string | undefined): void
+  /** Must not throw. It is tried again with backoff. @param count failures in a row. */
+  onFailure(error: unknown, count: number): void
+}
+
+/** So often the MD5 is compared, which finds a lost push and a silent server. */
+const comparePeriodMs = 10_000
+const backoff = { minMs: 250, maxMs: 5000 }
+
+/** All methods reject as {@link NacosClient.request} does. */
+export class NacosConfigClient extends NacosClient {
+  readonly #ends = new Set<() => void>()
+
+  /** undefined when there is none. */
+  async read(key: ConfigKey): Promise<string | undefined> {
+    try {
+      return textOf((await this.request('ConfigQueryRequest', { ...key }))['content'])
+    } catch (error) {
+      if (errorCodeOf(error) === errorCodes.noConfig) return undefined
+      throw error
+    }
+  }
+
+  /** @param ifContent refuses it when the document has another content. */
+  async publish(key: ConfigKey, content: string, ifContent?: string): Promise<void> {
+    const casMd5 = ifContent === undefined ? undefined : hash('md5', ifContent)
+    await this.request('ConfigPublishRequest', { ...key, content, casMd5 })
+  }
+
+  async remove(key: ConfigKey): Promise<void> {
+    await this.request('ConfigRemoveRequest', { ...key })
+  }
+
+  /** Follows a document until the client is closed. */
+  listen(key: ConfigKey, listener: ConfigListener): void {
+    let md5: string | undefined
+    let timer: Timer | undefined
+    let [failureCount, isBusy, isWoken] = [0, false, false]
+    const compare = async (): Promise<void> => {
+      timer?.cancel()
+      isBusy = true
+      isWoken = false
+      try {
+        if ((await this.#hasChanged(key, md5 ?? '')) || md5 === undefined) {
+          const content = await this.read(key)
+          md5 = content === undefined ? '' : hash('md5', content)
+          listener.onContent(content)
+        }
+        failureCount = 0
+      } catch (error) {
+        md5 = undefined
+        if (!this.isClosed) listener.onFailure(error, ++failureCount)
+      }
+      isBusy = false
+      if (this.isClosed) return
+      if (isWoken && failureCount === 0) return void compare()
+      const pauseMs =
+        failureCount === 0 ? comparePeriodMs : backoffMs(failureCount, backoff, systemRandom)
+      timer = this.clock.after(pauseMs, () => void compare())
+    }
+    this.listeners.add((push?: Payload) => {
+      if (push !== undefined && push.body['dataId'] !== key.dataId) return
+      isWoken = true
+      if (!isBusy && failureCount === 0) void compare()
+    })
+    this.#ends.add(() => timer?.cancel())
+    void compare()
+  }
+
+  override close(): void {
+    for (const end of this.#ends) end()
+    super.close()
+  }
+
+  async #hasChanged(key: ConfigKey, md5: string): Promise<boolean> {
+    const request = { listen: true, configListenContexts: [{ ...key, md5 }] }
+    const { changedConfigs } = await this.request('ConfigBatchListenRequest', request)
+    return Object.keys(fieldsOf(changedConfigs)).length > 0
+  }
+}

@@ -1,0 +1,42 @@
+/** The closed error table of `nacos`. */
+import { defineErrors, isSetteeError, type SetteeError } from '@settee/kit'
+
+export const nacosErrors = {
+  SETTEE_NACOS_REFUSED: {
+    retryable: false,
+    summary: 'A request was refused; `details.errorCode` has the number that Nacos gives it.',
+  },
+  SETTEE_NACOS_BAD_OPTION: {
+    retryable: false,
+    summary: 'An option of a server or a client of Nacos has a value that it cannot have.',
+  },
+} as const
+
+const nacosError = defineErrors(nacosErrors)
+
+/** From 400 on they are statuses of HTTP as well. */
+export const errorCodes = {
+  noConfig: 300,
+  unregistered: 301,
+  noHandler: 302,
+  invalid: 400,
+  forbidden: 403,
+  conflict: 409,
+  tooLarge: 413,
+  failed: 500,
+  unsupported: 501,
+} as const
+
+export function refusal(errorCode: number, message: string): SetteeError {
+  return nacosError('SETTEE_NACOS_REFUSED', message, { details: { errorCode } })
+}
+
+export function badOption(message: string): SetteeError {
+  return nacosError('SETTEE_NACOS_BAD_OPTION', message)
+}
+
+export function errorCodeOf(error: unknown): number {
+  return isSetteeError(error, 'SETTEE_NACOS_REFUSED')
+    ? Number(error.details['errorCode'])
+    : errorCodes.failed
+}

@@ -1,0 +1,87 @@
+/**
+ * The conversation of clients from 2.0 on.
+ *
+ *     ServerCheckRequest ─► stream: ConnectionSetupRequest, SetupAckRequest ─► requests, pushes
+ */
+import { randomUUID } from 'node:crypto'
+import { grpcError, type GrpcStream } from '@settee/grpc'
+import type { GrpcConnection, GrpcMethod } from '@settee/grpc/server'
+import { errorCodes, refusal } from './errors.ts'
+import { decodePayload, encodePayload, streamPath, unaryPath, type Fields } from './payload.ts'
+import type { Desk, Session } from './service.ts'
+
+/** Begins with the check, not with the stream: old clients do not wait for that to be set up. */
+class GrpcSession implements Session {
+  readonly ending = Promise.withResolvers<void>()
+  readonly closed = this.ending.promise
+  stream: GrpcStream | undefined
+  #pushCount = 0
+
+  push(type: string, fields: Fields): void {
+    const body = { ...fields, requestId: String(++this.#pushCount) }
+    void this.stream?.send(encodePayload({ type, body }))
+  }
+}
+
+export function createMethods(desk: Desk): Record<string, GrpcMethod> {
+  const sessions = new WeakMap<GrpcConnection, GrpcSession>()
+
+  function begin(connection: GrpcConnection): Fields {
+    if (!sessions.has(connection)) {
+      const session = new GrpcSession()
+      sessions.set(connection, session)
+      void connection.closed.then(session.ending.resolve)
+    }
+    return { connectionId: randomUUID(), supportAbilityNegotiation: true }
+  }
+
+  async function answer(bytes: Buffer, connection: GrpcConnection): Promise<Buffer> {
+    const { type: asked, body, headers } = decodePayload(bytes)
+    const reply = (type: string, fields: Fields, success = true): Buffer => {
+      const result = { resultCode: success ? 200 : 500, errorCode: 0, success }
+      return encodePayload({
+        type,
+        body: { ...result, requestId: body['requestId'] ?? undefined, ...fields },
+      })
+    }
+    if (asked === 'ServerCheckRequest') return reply('ServerCheckResponse', begin(connection))
+    const session = sessions.get(connection)
+    const handler =
+      session && Object.hasOwn(desk.requests, asked) ? desk.requests[asked] : undefined
+    try {
+      // By this a client whose channel has silently dialled again knows that it must listen anew.
+      if (session === undefined)
+        throw refusal(errorCodes.unregistered, 'the connection is unregistered')
+      if (asked === 'HealthCheckRequest') return reply('HealthCheckResponse', {})
+      if (handler === undefined)
+        throw refusal(errorCodes.noHandler, `${asked.slice(0, 100)} is not served`)
+      const by = desk.login.identify(headers, connection.ip)
+      return reply(handler.response, await handler.handle(body, { by, session }))
+    } catch (error) {
+      return reply(handler?.response ?? 'ErrorResponse', desk.explain(error, connection.ip), false)
+    }
+  }
+
+  async function converse(stream: GrpcStream, connection: GrpcConnection): Promise<void> {
+    const session = sessions.get(connection)
+    if (session === undefined || session.stream !== undefined) {
+      throw grpcError('FAILED_PRECONDITION', 'a connection has one stream, after its check')
+    }
+    session.stream = stream
+    try {
+      for await (const bytes of stream) {
+        const { type, body } = decodePayload(bytes)
+        const waitsForAck = type === 'ConnectionSetupRequest' && Boolean(body['abilityTable'])
+        if (waitsForAck) session.push('SetupAckRequest', { abilityTable: { fuzzyWatch: false } })
+      }
+    } finally {
+      sessions.delete(connection)
+      session.ending.resolve()
+    }
+  }
+
+  return {
+    [unaryPath]: { unary: (bytes, { connection }) => answer(bytes, connection) },
+    [streamPath]: { stream: (stream, { connection }) => converse(stream, connection) },
+  }
+}

@@ -1,0 +1,63 @@
+/**
+ * One account. A token is its expiry, signed with the password: it must outlive the process,
+ * because clients keep theirs for hours, and it ends with the password.
+ */
+import { createHmac, scryptSync, timingSafeEqual } from 'node:crypto'
+import type { Clock, Secret } from '@settee/kit'
+import { errorCodes, refusal } from './errors.ts'
+import { textOf, type Fields } from './payload.ts'
+
+/** In seconds, as in Nacos. */
+const tokenTtl = 18_000
+
+export class Login {
+  /** Whether everybody is let in. */
+  readonly isOpen: boolean
+  readonly #username: string
+  readonly #account: string
+  readonly #key: Buffer
+  readonly #clock: Clock
+
+  constructor(username: string, password: Secret | undefined, clock: Clock) {
+    this.isOpen = password?.isEmpty ?? true
+    this.#username = username
+    this.#account = JSON.stringify([username, password?.reveal()])
+    // Java clients write tokens into their logs, so guessing the password from one must be slow.
+    this.#key = scryptSync(this.#account, 'settee nacos token', 32)
+    this.#clock = clock
+  }
+
+  logIn({ username, password }: Fields): Fields {
+    this.identify({ username, password }, '')
+    const accessToken = this.#tokenUntil(this.#clock.now() + tokenTtl * 1000)
+    return { accessToken, tokenTtl, globalAdmin: false, username: this.#username }
+  }
+
+  /** Who asks, for records. Throws unless the token is good, or name and password are. */
+  identify({ accessToken, username, password }: Fields, ip: string): string {
+    const token = textOf(accessToken)
+    const expiry = Number.parseInt(token)
+    const isKnown =
+      this.isOpen ||
+      (expiry > this.#clock.now() && this.#isSame(token, this.#tokenUntil(expiry))) ||
+      this.#isSame(JSON.stringify([username, password]), this.#account)
+    if (isKnown) return `${this.#username}@${ip}`
+    throw refusal(
+      errorCodes.forbidden,
+      'the name or the password is wrong, or the token has expired',
+    )
+  }
+
+  #tokenUntil(expiry: number): string {
+    const text = expiry.toFixed(0)
+    return `${text}.${this.#sign(text).toString('base64url')}`
+  }
+
+  #isSame(given: string, expected: string): boolean {
+    return timingSafeEqual(this.#sign(given), this.#sign(expected))
+  }
+
+  #sign(text: string): Buffer {
+    return createHmac('sha256', this.#key).update(text).digest()
+  }
+}

@@ -1,0 +1,81 @@
+/**
+ * The one message of Nacos over gRPC: JSON, and the name of its Java class.
+ *
+ *     Payload { 2: Metadata { 3: type, 7: headers { 1: name, 2: value } }, 3: Any { 2: JSON } }
+ */
+import { grpcError } from '@settee/grpc'
+import { encodeMessage, ProtobufReader } from '@settee/wire'
+
+export const unaryPath = '/Request/request'
+export const streamPath = '/BiRequestStream/requestBiStream'
+/** Clients are told the port of HTTP, and add this for gRPC. */
+export const grpcPortOffset = 1000
+
+/** Of a JSON object or a form, unchecked. */
+export type Fields = Readonly<Record<string, unknown>>
+
+export interface Payload {
+  readonly type: string
+  readonly body: Fields
+  readonly headers?: Readonly<Record<string, string>>
+}
+
+/** The name of a document. */
+export interface ConfigKey {
+  /** The id of its namespace; empty is `public`. */
+  readonly tenant: string
+  readonly group: string
+  readonly dataId: string
+}
+
+export function encodePayload({ type, body, headers = {} }: Payload): Buffer {
+  return encodeMessage((writer) => {
+    const metadata = writer.open(2)
+    writer.text(3, type)
+    for (const [name, value] of Object.entries(headers)) {
+      const entry = writer.open(7)
+      writer.text(1, name)
+      writer.text(2, value)
+      writer.close(entry)
+    }
+    writer.close(metadata)
+    const any = writer.open(3)
+    writer.text(2, JSON.stringify(body))
+    writer.close(any)
+  })
+}
+
+export function decodePayload(bytes: Buffer): Required<Payload> {
+  const reader = new ProtobufReader(bytes, malformed)
+  const read = (fields: Readonly<Record<number, () => unknown>>, end = reader.message()): void => {
+    while (reader.next(end)) (fields[reader.field] ?? (() => reader.skip()))()
+  }
+  const headers = new Map<string, string>()
+  const readHeader = (): void => {
+    let [name, value] = ['', '']
+    read({ 1: () => (name = reader.text()), 2: () => (value = reader.text()) })
+    headers.set(name, value)
+  }
+  let [type, json] = ['', '{}']
+  const metadata = { 3: () => (type = reader.text()), 7: readHeader }
+  const any = { 2: () => (json = reader.text()) }
+  read({ 2: () => read(metadata), 3: () => read(any) }, bytes.length)
+  try {
+    return { type, body: fieldsOf(JSON.parse(json)), headers: Object.fromEntries(headers) }
+  } catch {
+    throw malformed('its body is no JSON')
+  }
+}
+
+/** Clients say "none" by null, by an empty value, or not at all. */
+export function textOf(value: unknown): string {
+  return typeof value === 'string' ? value : ''
+}
+
+export function fieldsOf(value: unknown): Fields {
+  return typeof value === 'object' && value !== null ? (value as Fields) : {}
+}
+
+function malformed(what: string): Error {
+  return grpcError('INVALID_ARGUMENT', `the message is no payload of Nacos: ${what}`)
+}

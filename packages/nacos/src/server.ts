@@ -1,0 +1,138 @@
+/** The two ports of Nacos: HTTP, and gRPC 1000 above it. */
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { GrpcServer } from '@settee/grpc/server'
+import { isSetteeError, messageOf, numberOption, portRange, systemClock } from '@settee/kit'
+import type { Clock, Logger, Secret } from '@settee/kit'
+import { assertMayBind, isLoopback, listen } from '@settee/wire'
+import { badOption, errorCodeOf, errorCodes } from './errors.ts'
+import { createMethods } from './grpc-port.ts'
+import { serveHttp } from './http-port.ts'
+import { Login } from './login.ts'
+import { grpcPortOffset } from './payload.ts'
+import type { Desk, NacosService } from './service.ts'
+
+export { serveConfigs } from './config-service.ts'
+export type { ConfigStore } from './configs.ts'
+
+/** What {@link startNacosServer} takes. */
+export interface NacosServerOptions {
+  readonly services: readonly NacosService[]
+  /** Default 127.0.0.1. One that other machines reach needs `allowRemote` and a password. */
+  readonly host?: string
+  /** Of HTTP; 0 takes any free pair. Default 8848. */
+  readonly port?: number
+  readonly allowRemote?: boolean
+  /** Default `nacos`. */
+  readonly username?: string
+  /** Without it everybody is let in. */
+  readonly password?: Secret
+  readonly log: Pick<Logger, 'warn'>
+  readonly clock?: Clock
+}
+
+/** One that listens. */
+export interface NacosServer {
+  readonly http: { readonly port: number; readonly connectionCount: number }
+  readonly grpc: NacosServer['http']
+  stop(): Promise<void>
+}
+
+const name = 'nacos'
+/** Of each port. */
+const maxConnections = 10_000
+const maxBindAttempts = 20
+/** Clients repeat what is refused without a pause; of each kind, one is logged in this time. */
+const warnPeriodMs = 10_000
+/** Longer than clients keep an idle connection, so that none is closed under a request. */
+const keepAliveTimeout = 65_000
+
+/** Rejects with SETTEE_WIRE_LISTEN_FAILED or SETTEE_NACOS_BAD_OPTION, and leaves nothing open. */
+export async function startNacosServer(options: NacosServerOptions): Promise<NacosServer> {
+  const { host = '127.0.0.1', allowRemote = false, clock = systemClock, log } = options
+  const wanted = numberOption(
+    'port',
+    options.port,
+    8848,
+    { ...portRange, max: 65_535 - grpcPortOffset },
+    badOption,
+  )
+  const desk = createDesk(options, clock)
+  assertMayBind(name, host, allowRemote)
+  if (desk.login.isOpen && !isLoopback(host)) {
+    throw badOption(`on ${host} other machines could change every document; give nacos a password`)
+  }
+  const grpc = new GrpcServer({
+    name,
+    methods: createMethods(desk),
+    onError: log.warn,
+    allowRemote,
+    maxConnections,
+    clock,
+  })
+  const http = createServer(
+    { keepAliveTimeout },
+    (request, response) => void serveHttp(desk, request, response),
+  )
+  const door = { port: 0, connectionCount: 0 }
+  http.maxConnections = maxConnections
+  // `listen` tells of its own failure; that of one connection concerns nobody else.
+  http
+    .on('error', () => {})
+    .on('connection', (socket) => {
+      door.connectionCount++
+      socket.once('close', () => door.connectionCount--)
+    })
+  const stop = async (): Promise<void> => {
+    await Promise.all([
+      new Promise((resolve) => http.close(resolve).closeAllConnections()),
+      grpc.stop(),
+    ])
+  }
+  for (let attempt = 1; ; attempt++) {
+    try {
+      await listen(http, name, host, wanted)
+      door.port = (http.address() as AddressInfo).port
+      const port = await grpc.start(door.port + grpcPortOffset, host)
+      return {
+        http: door,
+        grpc: {
+          port,
+          get connectionCount() {
+            return grpc.connectionCount
+          },
+        },
+        stop,
+      }
+    } catch (error) {
+      await stop()
+      if (wanted !== 0 || attempt === maxBindAttempts) throw error
+    }
+  }
+}
+
+function createDesk(
+  { services, username = 'nacos', password, log }: NacosServerOptions,
+  clock: Clock,
+): Desk {
+  const quietUntil = new Map<number, number>([
+    [errorCodes.noConfig, Infinity],
+    [errorCodes.unregistered, Infinity],
+  ])
+  return {
+    routes: Object.fromEntries(services.flatMap(({ routes }) => Object.entries(routes))),
+    requests: Object.fromEntries(services.flatMap(({ requests }) => Object.entries(requests))),
+    login: new Login(username, password, clock),
+    explain(error, ip) {
+      const errorCode = errorCodeOf(error)
+      if (clock.monotonic() >= (quietUntil.get(errorCode) ?? 0)) {
+        quietUntil.set(errorCode, clock.monotonic() + warnPeriodMs)
+        log.warn(`a client of Nacos at ${ip} is refused: ${messageOf(error)}`)
+      }
+      return {
+        errorCode,
+        message: isSetteeError(error) ? error.message : 'the server has failed; see its log',
+      }
+    },
+  }
+}
