@@ -26,6 +26,7 @@ test('rules survive the restart of both sides; who has the same is not told, who
   const [copied, bare] = [await estate.startStock(withCopy), await estate.startStock()]
   assert.deepEqual([copied.settings.rules, bare.settings.rules], [[{ count: 2 }], []])
   assert.match(estate.lines.join('\n'), /settings stay at version 1: the control plane does not/)
+  assert.match(estate.lines.join('\n'), /at the start: .* no released value or limit holds here/)
   copied.settings.onChange(() => assert.fail('nothing has changed'))
   await estate.startPlane(durable)
   await estate.until(async () => (await estate.call('show')).appliedCount === 2)

@@ -239,9 +239,15 @@ export function readVerdict<Value>(
   if (result.issues === undefined) return { value: result.value }
   const problems = result.issues.slice(0, maxProblems).map(({ path, message }) => {
     const keys = Array.isArray(path) ? path.map(pathKey) : []
-    return `${pathText(name, keys)}: ${message}`
+    return `${pathText(name, keys)}: ${inPlainWords(message)}`
   })
   return { problem: problems.join('; ') }
+}
+
+/** Valibot speaks of keys in terms of types, as `Expected never`; the path has named the key. */
+function inPlainWords(message: string): string {
+  if (message.startsWith('Invalid key: Expected never ')) return 'there is no such field'
+  return /^Invalid key: .* received undefined$/.test(message) ? 'is missing' : message
 }
 
 /** A path segment is a key or an object with one. */

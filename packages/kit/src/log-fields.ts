@@ -59,7 +59,10 @@ export function describeEntry(
 ): LogEntry {
   const reader = new FieldReader()
   const message = reader.text(messageOf(said))
-  const values = tryToRead(() => reader.entries(Object.entries(fields ?? {}), 1))
+  // As in `.catch((error) => log.error('failed', error))`: an error has no entries of its own.
+  const values = tryToRead(() =>
+    reader.entries(isError(fields) ? [['error', fields]] : Object.entries(fields ?? {}), 1),
+  )
   const { message: _told, ...error } = tryToRead(() => (isError(said) ? reader.error(said, 1) : {}))
   return Object.keys(error).length === 0
     ? { message, fields: values }

@@ -107,3 +107,10 @@ test('a piece of code waits for its turn', async (t) => {
   clock.advance(500)
   assert.deepEqual(await Promise.all(turns), [0, 500])
 })
+
+test('a rule with a wrong field is refused in plain words', async (t) => {
+  await assert.rejects(
+    start(t, 'flow', { resource, qps: 1 }),
+    /count: is missing; guard\.flow\[0\]\.qps: there is no such field/,
+  )
+})

@@ -158,7 +158,11 @@ class Client implements Part<{}> {
     this.#hasWarned = true
     const version = (this.#follower.state ?? this.#saved?.state)?.version ?? 0
     const held = version === 0 ? 'as at the start' : `at version ${version}`
-    const message = `settings stay ${held}: ${this.#problem}`
+    const loss =
+      this.#follower.state === undefined && this.#copy === undefined
+        ? '. Until then no released value or limit holds here; --config.copy-dir keeps them for a start'
+        : ''
+    const message = `settings stay ${held}: ${this.#problem}${loss}`
     this.#house.log.warn(configError('SETTEE_CONFIG_UNREACHABLE', message))
   }
 

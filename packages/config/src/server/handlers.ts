@@ -133,7 +133,9 @@ function find({ store }: Shell, key: DocumentKey): Document {
 
 function contentAt(document: Document, version: number): string | null {
   if (version === 0 || versionOf(document, version)) return contentOf(document, version)
-  throw notFound(`the history of ${document.key.dataId} has no version ${version}`)
+  throw notFound(
+    `the history of ${document.key.dataId} has no version ${version}; settee config history lists them`,
+  )
 }
 
 function rolloutOf({ key, rollout }: Document, version = rollout?.version) {

@@ -106,7 +106,7 @@ const refusals: readonly (readonly [WebhookState['name'], problem: RegExp, Recei
       /200.*sign not match/,
       (to) => to.end('{"errcode":310000,"errmsg":"sign not match"}'),
     ],
-    ['wecom', /200 <html>/, (to) => to.end('<html>')],
+    ['wecom', /not the answer of wecom .* 200 <html>/, (to) => to.end('<html>')],
     ['slack', /200 no \*\*\* for \*\*\*$/, (to) => to.end('no s3cret-a for s3cret-b')],
     ['webhook', /302/, (to) => to.writeHead(302, { location: '/login' }).end()],
     ['webhook', /^HTTP 500 x{191}$/, (to) => to.writeHead(500).write('x'.repeat(10_000))],

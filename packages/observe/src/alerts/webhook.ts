@@ -109,7 +109,10 @@ export class Webhook {
       const answer = await readBeginning(response)
       if (response.ok && isTaken(answer)) return { problem: '' }
       const retryAfterMs = Number(response.headers.get('retry-after')) * 1000 || 0
-      return { problem: this.#hide(`HTTP ${response.status} ${answer}`, url), retryAfterMs }
+      const doubt = response.ok
+        ? `not the answer of ${this.#state.name} to a message that it takes: `
+        : ''
+      return { problem: this.#hide(`${doubt}HTTP ${response.status} ${answer}`, url), retryAfterMs }
     } catch (error) {
       if (late.signal.aborted) return { problem: `no answer within ${timeoutMs} ms` }
       const { code, message: reason } = causesOf(error).at(-1) as NodeJS.ErrnoException

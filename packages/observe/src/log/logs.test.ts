@@ -40,6 +40,12 @@ test('each line has trace, transaction and business key by itself', () => {
   })
 })
 
+test('an error in the place of the values is not lost', () => {
+  const { logs, lines } = openLogs()
+  logs.error('not paid', new Error('no money') as never)
+  assert.partialDeepStrictEqual(lines, [{ message: 'not paid', error: { message: 'no money' } }])
+})
+
 test('each component has its level, which changes while it runs', () => {
   const { logs, lines } = openLogs('warn,tx=debug')
   const tx = logs.component('tx')
