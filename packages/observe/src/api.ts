@@ -133,9 +133,18 @@ export const observeApi = defineContract('settee.Observe', {
       service: text('A service that took part.'),
       name: text('The name of a span, such as account.debit.'),
       key: text('An xid, a business key, or an attribute as name=value.'),
-      minDurationMs: v.optional(v.pipe(v.number(), v.minValue(0)), 0),
-      onlyFailed: v.optional(v.boolean(), false),
-      before: v.optional(v.pipe(v.number(), v.description('Older than this, in ms.')), 0),
+      minDurationMs: v.optional(
+        v.pipe(v.number(), v.minValue(0), v.description('At least so slow.')),
+        0,
+      ),
+      onlyFailed: v.optional(
+        v.pipe(v.boolean(), v.description('Only those with an error.')),
+        false,
+      ),
+      before: v.optional(
+        v.pipe(v.number(), v.description('Begun before this, in ms since 1970.')),
+        0,
+      ),
       limit: countUpTo(200, 50),
     }),
     response: v.array(TraceSummary),

@@ -6,7 +6,7 @@
  *     debit       ▐██████████████▌
  *     audit        ▐█████▌                  beside the path: nobody waited for it
  */
-import { endOf, type SpanNode } from './span-tree.ts'
+import { endOf, type SpanNode } from '../src/span-tree.ts'
 
 /** From and to, in ms since the Unix epoch. */
 export type Stretch = readonly [from: number, to: number]

@@ -5,7 +5,7 @@ import { useCallback, useEffect, useMemo, useState, type ReactNode } from 'react
 import type { Trace } from '../src/api.ts'
 import { findCriticalPath, shareTime } from './critical-path.ts'
 import { RowDetails } from './row-details.tsx'
-import { buildSpanTree, endOf } from './span-tree.ts'
+import { buildSpanTree, endOf } from '../src/span-tree.ts'
 import type { TimeWindow } from './time-scale.ts'
 import { TraceHead } from './trace-head.tsx'
 import { Waterfall } from './waterfall-view.tsx'

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { makeBigTrace, makeHostileTrace, spanAt, traceOf } from '../src/testing.ts'
 import { findCriticalPath, shareTime } from './critical-path.ts'
-import { buildSpanTree } from './span-tree.ts'
+import { buildSpanTree } from '../src/span-tree.ts'
 import { findCauses, listRows, revealSpan, type WaterfallRow } from './waterfall.ts'
 
 const closed: ReadonlySet<string> = new Set()

@@ -3,7 +3,7 @@
  * run, until somebody opens it. Logs stand where they were written, in the order of time. Pure.
  */
 import type { TraceLog, TraceSpan } from '../src/api.ts'
-import { endOf, type SpanNode, type SpanTree } from './span-tree.ts'
+import { endOf, type SpanNode, type SpanTree } from '../src/span-tree.ts'
 
 /** Siblings with the same service and name that are a run. */
 const minRun = 4

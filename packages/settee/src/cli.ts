@@ -54,7 +54,8 @@ export async function runCli(argv: readonly string[]): Promise<void> {
 
 function unknownCommand(given: string): Error {
   const known = [...Object.keys(commands), ...listCalls().map(({ words }) => words)]
-  const nearest = nearestOf(given.slice(0, longestEchoChars), known)
+  const withNoun = known.filter((words) => words.endsWith(` ${given}`)).join(' or settee ')
+  const nearest = withNoun || nearestOf(given.slice(0, longestEchoChars), known)
   const advice =
     nearest === undefined ? 'settee help lists the commands' : `did you mean settee ${nearest}?`
   return cliError(

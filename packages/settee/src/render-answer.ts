@@ -43,6 +43,8 @@ function renderList(rows: readonly unknown[]): string {
   const columns = [...new Set(rows.flatMap((row) => Object.keys(row)))]
     // What is the same nothing in every row tells nothing.
     .filter((name) => rows.some((row) => !isEmpty(row[name])))
+    // Nor does the beginning of a JSON Schema.
+    .filter((name) => name !== 'schema' || !rows.some((row) => isFields(row[name])))
   const cells = rows.map((row) => columns.map((name) => renderCell(name, row[name])))
   const table = fitTable(columns, cells)
   const [header, rule, ...tops] = table.lines
@@ -87,13 +89,19 @@ function renderCell(name: string, value: unknown): string {
 function renderValue(name: string, value: unknown): string {
   if (value === null || value === undefined) return '-'
   if (typeof value === 'number') return renderNumber(name, value)
-  if (Array.isArray(value)) return String(value.length)
+  if (Array.isArray(value)) return renderItems(value)
   return typeof value === 'string' ? value : JSON.stringify(value)
+}
+
+/** A few names are told; anything else is counted. */
+function renderItems(items: readonly unknown[]): string {
+  const names = items.every((item) => typeof item === 'string') ? items.join(', ') : ''
+  return names !== '' && names.length <= maxObjectLength ? names : String(items.length)
 }
 
 function renderNumber(name: string, value: number): string {
   if (/(^at|At|^since|Since|^now)$/.test(name)) return formatInstant(value)
-  if (name.endsWith('Ms')) return `${value} ms`
+  if (name.endsWith('Ms')) return `${Number(value.toFixed(value < 1 ? 3 : 1))} ms`
   if (name.endsWith('Bytes')) return `${(value / 2 ** 20).toFixed(1)} MiB`
   return String(value)
 }

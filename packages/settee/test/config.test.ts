@@ -47,7 +47,7 @@ test('a rollout from the command line goes on where it was when the control plan
     const following = await follow(url, topic)
     await following.until(topic, holds).finally(() => following.close())
   }
-  const command = 'config rollout stock shop.sale=true shop.motto=a=b --steps 10 --hold-ms 0'
+  const command = 'config rollout stock shop.sale=true shop.motto=a=b --steps 10 --hold-ms 0s'
   const { stdout, stderr } = await runSettee([...command.split(' '), '--by=ada', '--url', url])
   assert.match(stdout, /shop\.motto +a=b/, stderr)
   await until(({ appliedCount }) => appliedCount === 3)

@@ -81,6 +81,8 @@ describe('wrong usage is one sentence with the fix, and exit code 2', () => {
     [['dev', 'now'], /"now" is no option; options begin with --/],
     [['tx'], /settee tx needs one of: overview, transactions, .*, settle-orphan$/m],
     [['tx', 'transactoins'], /does not know "transactoins"; did you mean settee tx transactions\?/],
+    [['config', 'rollback'], /does not know "rollback"; there are: .* revert, /],
+    [['traces'], /did you mean settee observe traces\?/],
     [['dve'], /did you mean settee dev\?/],
     [
       ['tx', 'transactions', '--state', 'rolledback'],
@@ -182,7 +184,16 @@ test('answers fit into 100 columns, and what a person copies stays whole', async
     ],
     '/api/v1/system/changes?limit=100': [
       { ...told, by: 'ada', why: 'asked by phone', before: 'items id=9', after: 'items id=8' },
-      { ...told, by: 'bob', why: '', before: '', after: '', outcome: 'refused', refusal: 'no' },
+      {
+        ...told,
+        sentence: 'Removes a rule.',
+        by: 'bob',
+        why: '',
+        before: '',
+        after: '',
+        outcome: 'refused',
+        refusal: 'no',
+      },
     ].map((change) => ({ outcome: 'done', request: { xid }, ...change })),
     '/api/v1/tx/transactions?limit=50': {
       next: null,
@@ -213,7 +224,7 @@ test('answers fit into 100 columns, and what a person copies stays whole', async
     ],
     [
       ['changes'],
-      / ada: the [^]*\(asked by phone\)\n +before: items id=9\n[^]* bob: [^]* refused: no\n$/,
+      / ada: the [^]*\(asked by phone\)\n +before: items id=9\n[^]* bob: tried alerts remove\n +refused: no\n$/,
     ],
     [
       ['tx', 'transactions'],

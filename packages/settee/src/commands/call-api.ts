@@ -28,10 +28,12 @@ import {
   type Secret,
   type Setting,
 } from '@settee/kit'
+import { observeApi, type Trace } from '@settee/observe/api'
 import { createControlPlane } from '@settee/server'
 import { cliError } from '../errors.ts'
 import { renderAnswer } from '../render-answer.ts'
 import { renderChanges, renderNeeds, renderStory } from '../render-story.ts'
+import { renderTrace } from '../render-trace.ts'
 import { print } from '../terminal.ts'
 
 export interface Call {
@@ -107,16 +109,19 @@ export function optionsOf(call: Call): ConfigSchema {
   }
   const fields = Object.entries(call.schema.properties ?? {})
     .filter(([field]) => field !== call.rest)
-    .map(([field, schema]) => [toWords(field), describeField(schema)] as const)
+    .map(([field, schema]) => [toWords(field), describeField(field, schema)] as const)
   return { ...Object.fromEntries(fields), ...(isChange(call) && accountable), ...connection }
 }
 
-function describeField({ description = '', enum: choices, default: preset }: JsonSchema): Setting {
+function describeField(
+  field: string,
+  { description = '', enum: choices, default: preset }: JsonSchema,
+): Setting {
   const choice = choices === undefined ? '' : `One of ${choices.join(', ')}.`
   const summary = `${description} ${choice}`.trim()
   if (preset === false) return { type: 'boolean', default: false, summary }
   return typeof preset === 'number'
-    ? { type: 'integer', default: preset, summary }
+    ? { type: field.endsWith('Ms') ? 'durationMs' : 'integer', default: preset, summary }
     : { type: 'string', default: typeof preset === 'string' ? preset : '', summary }
 }
 
@@ -195,10 +200,22 @@ function render(
     case needs:
       return renderNeeds(urls.split(',', 1)[0]!, answer as readonly Need[])
     case changes:
-      return renderChanges(answer as readonly Change[])
+      return renderChanges(nameAttempts(answer as readonly Change[]))
+    case observeApi.methods.trace:
+      return renderTrace(answer as Trace)
     default:
       return renderAnswer(answer)
   }
+}
+
+/** What was refused has only the summary of its method, which reads as if it had happened. */
+function nameAttempts(changes: readonly Change[]): readonly Change[] {
+  const calls = listCalls()
+  return changes.map((change) => {
+    const call = calls.find(({ summary }) => summary === change.sentence)
+    if (call === undefined || change.outcome !== 'refused') return change
+    return { ...change, sentence: `tried ${call.words}` }
+  })
 }
 
 /** Says before anything is sent which value does not fit, by the name that it has here. */
@@ -260,15 +277,16 @@ function readRest({ schema, rest, usage }: Call, given: readonly string[]): unkn
 }
 
 function refuseUnknownVerb(calls: readonly Call[], [noun, verb = '']: readonly string[]): void {
-  const verbs = calls.filter(({ module }) => module.name === noun).map(({ words }) => words)
+  const verbs = calls
+    .filter(({ words }) => words.startsWith(`${noun} `))
+    .map(({ words }) => words.slice(noun!.length + 1))
   if (verbs.length === 0) return
-  if (verb === '') {
-    const known = verbs.map((words) => words.slice(noun!.length + 1)).join(', ')
-    throw cliError('SETTEE_CLI_USAGE', `settee ${noun} needs one of: ${known}`)
-  }
-  const nearest = nearestOf(`${noun} ${verb}`, verbs)
+  const known = verbs.join(', ')
+  if (verb === '') throw cliError('SETTEE_CLI_USAGE', `settee ${noun} needs one of: ${known}`)
+  // Without the noun, which makes all look alike: who asks for rollback must not be sent to replace.
+  const nearest = nearestOf(verb, verbs)
   const advice =
-    nearest === undefined ? `there are: ${verbs.join(', ')}` : `did you mean settee ${nearest}?`
+    nearest === undefined ? `there are: ${known}` : `did you mean settee ${noun} ${nearest}?`
   throw cliError(
     'SETTEE_CLI_USAGE',
     `settee ${noun} does not know ${JSON.stringify(verb)}; ${advice}`,

@@ -2,8 +2,9 @@
  * The spans of a trace as a tree, whatever came of it: spans whose parent is missing stand at the top,
  * and so does one of each circle. Pure, and without recursion: a trace may be one long chain.
  */
-import type { TraceSpan } from '../src/api.ts'
+import type { TraceSpan } from './api.ts'
 
+/** A span at its place. */
 export interface SpanNode {
   readonly span: TraceSpan
   /** Undefined at the top. */
@@ -12,6 +13,7 @@ export interface SpanNode {
   readonly children: readonly SpanNode[]
 }
 
+/** Made by {@link buildSpanTree}. */
 export interface SpanTree {
   readonly roots: readonly SpanNode[]
   readonly byId: ReadonlyMap<string, SpanNode>
@@ -22,10 +24,12 @@ interface OpenNode extends SpanNode {
   readonly children: SpanNode[]
 }
 
+/** In ms since the Unix epoch. */
 export function endOf({ startedAt, durationMs }: TraceSpan): number {
   return startedAt + durationMs
 }
 
+/** Takes spans in any order; each is in the tree once. */
 export function buildSpanTree(spans: readonly TraceSpan[]): SpanTree {
   const byId = new Map<string, OpenNode>()
   for (const span of spans.toSorted((one, other) => one.startedAt - other.startedAt)) {

@@ -1,0 +1,48 @@
+/**
+ * A trace for a terminal: each span below the one that caused it, with its lines of the log.
+ *
+ *     start ms    took ms
+ *          0.0      160.9  orders: shop.Orders:1.0.place
+ *          4.2       28.8    account: shop.Account:1.0.debit, failed: SHOP_NO_MONEY
+ *         30.1                 warn: refused
+ */
+import { wrapText } from '@settee/kit'
+import type { Trace, TraceLog } from '@settee/observe/api'
+import { buildSpanTree } from '@settee/observe/span-tree'
+import { formatInstant } from './render-answer.ts'
+import { lineWidth } from './terminal.ts'
+
+/** What is deeper is indented no further, so that there is room for its name. */
+const maxDepth = 12
+
+export function renderTrace({ traceId, startedAt, spans, logs, omittedCount }: Trace): string {
+  const { roots, byId } = buildSpanTree(spans)
+  const logsOf = Map.groupBy(logs, ({ spanId }) => byId.get(spanId))
+  const since = (at: number): string => (at - startedAt).toFixed(1)
+  const lines = [`  ${traceId}  ${formatInstant(startedAt)}\n`, row('start ms', 'took ms', 0, '')]
+  const addLogs = (said: readonly TraceLog[] | undefined, depth: number): void => {
+    for (const { at, level, message } of said ?? []) {
+      lines.push(row(since(at), '', depth, `${level}: ${message}`))
+    }
+  }
+  const waiting = roots.map((node) => ({ node, depth: 0 })).toReversed()
+  while (waiting.length > 0) {
+    const { node, depth } = waiting.pop()!
+    const { service, name, error, durationMs, startedAt: at } = node.span
+    const text = `${service}: ${name}${error === '' ? '' : `, failed: ${error}`}`
+    lines.push(row(since(at), durationMs.toFixed(1), depth, text))
+    addLogs(logsOf.get(node), depth + 1)
+    for (const child of node.children.toReversed()) waiting.push({ node: child, depth: depth + 1 })
+  }
+  // The span of a process that died never came; its last words did.
+  addLogs(logsOf.get(undefined), 0)
+  const omitted = omittedCount === 0 ? '' : `${omittedCount} more spans were not kept. `
+  return `${lines.join('\n')}\n\n  ${omitted}--json has the attributes.`
+}
+
+function row(start: string, took: string, depth: number, text: string): string {
+  const head = `${start.padStart(10)} ${took.padStart(10)}  ${'  '.repeat(Math.min(depth, maxDepth))}`
+  // Others have written it: it must not steer the terminal.
+  const lines = wrapText(text.replaceAll(/\p{Cc}+/gu, ' '), lineWidth - head.length)
+  return (head + lines.join(`\n${' '.repeat(head.length)}`)).trimEnd()
+}
