@@ -29,6 +29,7 @@ function subscribe(registry: Registry, fields: Readonly<Record<string, unknown>>
 function deliver(subscription: Subscription, list: ReceivedList): boolean {
   const push = pushFor(subscription, false)
   const isComplete = list.take(push)
+  assert.ok(isComplete || push.version !== subscription.pushedVersion, 'the parts have no end')
   subscription.pushedVersion = push.version
   subscription.withdrawnVersion = subscription.datum.version
   return isComplete
@@ -153,6 +154,36 @@ describe('what a subscriber is pushed', () => {
         assert.deepEqual(list.urls.toSorted(), expected(subscription))
       }),
       { seed: 7, numRuns: 2000 },
+    )
+  })
+
+  test('withdraws only what it has been told of, and that once', () => {
+    const registry = new Registry()
+    const provider = registry.stepConnect('provider')
+    const subscription = subscribe(registry, { takesChanges: true })
+    publish(registry, provider, { registId: 'a', data: 'a' })
+    publish(registry, provider, { registId: 'a' })
+    deliver(subscription, new ReceivedList())
+    publish(registry, provider, { registId: 'b', data: 'b' })
+    publish(registry, provider, { registId: 'b' })
+    assert.deepEqual(pushFor(subscription, false).withdrawn, [])
+  })
+
+  test('is a difference exactly as long as no withdrawal that it lacks is forgotten', () => {
+    const registry = new Registry()
+    const provider = registry.stepConnect('provider')
+    for (const registId of ['a', 'b', 'c']) publish(registry, provider, { registId, data: 'first' })
+    // With two others that stay, the 105th withdrawal has the first 52 forgotten.
+    const subscriptions = Array.from({ length: 105 }, (_, i) => {
+      const subscription = subscribe(registry, { registId: `s${i}`, takesChanges: true })
+      deliver(subscription, new ReceivedList())
+      assert.equal(subscription.datum.withdrawals.length, i)
+      publish(registry, provider, { registId: 'a', data: `${i}` })
+      return subscription
+    })
+    assert.equal(
+      subscriptions.findIndex((one) => pushFor(one, false).since > 0),
+      52,
     )
   })
 })
