@@ -77,6 +77,11 @@ async function runInside(run: () => Promise<void>): Promise<void> {
 /** What was refused since the test began; watch-refusals-process.ts fills it. */
 const { refusalsOfTest: refusals } = globalThis as unknown as { refusalsOfTest: string[] }
 
+/** Whether something was refused since the last test began. */
+export function hasRefused(): boolean {
+  return refusals.length > 0
+}
+
 /**
  * Some wait for ever for the answer to what was refused, which would hide the tests behind them and
  * the refusal.

@@ -3,9 +3,11 @@
  * each test of the suite's own small runner into a transaction. A file that does not use the runner
  * is one test, which ends with its process.
  */
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { createRequire } from 'node:module'
 import { relative, resolve } from 'node:path'
-import { record, runTest, sendSchemaChangesOutside, tx, type Sender } from './in-test.ts'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { hasRefused, record, runTest, sendSchemaChangesOutside, tx, type Sender } from './in-test.ts'
 import { nestedName } from './test-settings.ts'
 
 interface SuiteTest {
@@ -32,28 +34,31 @@ if (tx !== undefined) {
 
 sendSchemaChangesOutside((driver as { Client: Sender }).Client)
 
+/** Wait for what a test has left under way; some add further tests when a connection is open. */
+const lateMs = 1000
 const unfinished = new Set<SuiteObject>()
 let usesRunner = false
-/** The name of the test that a suite runs. */
-const running = new WeakMap<SuiteObject, string>()
+/** The name of the test from which a call comes; that which runs meanwhile is a matter of luck. */
+const running = new AsyncLocalStorage<string>()
 const Suite = require(resolve('test/suite.js')) as { prototype: SuiteObject }
 const { test: addTest } = Suite.prototype
 Suite.prototype.test = function (name, action) {
-  const outer = running.get(this)
+  const outer = running.getStore()
   addTest.call(this, outer === undefined ? name : nestedName(outer, name), action)
 }
 Suite.prototype.run = function (test, next) {
   usesRunner = true
   unfinished.add(this)
-  running.set(this, test.name)
-  void runTest(nestedName(file, test.name), () => runAction(test)).then(() => {
-    running.delete(this)
+  const run = (): unknown => running.run(test.name, runAction, test)
+  void runTest(nestedName(file, test.name), run).then(async () => {
+    // What it has sent behind the refusal fails in its callbacks, which is not the next one's fault.
+    if (hasRefused()) await sleep(lateMs)
     next()
-    setImmediate(() => {
+    setTimeout(() => {
       if (this._queue.idle()) unfinished.delete(this)
       // Tests leave pools behind, which would keep the process alive for another ten seconds.
       if (unfinished.size === 0) process.exit(0)
-    })
+    }, lateMs).unref()
   })
 }
 
