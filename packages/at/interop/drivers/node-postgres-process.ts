@@ -7,7 +7,14 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import { createRequire } from 'node:module'
 import { relative, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { hasRefused, record, runTest, sendSchemaChangesOutside, tx, type Sender } from './in-test.ts'
+import {
+  hasRefused,
+  record,
+  runTest,
+  sendSchemaChangesOutside,
+  tx,
+  type Sender,
+} from './in-test.ts'
 import { nestedName } from './test-settings.ts'
 
 interface SuiteTest {

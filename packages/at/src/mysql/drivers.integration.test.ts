@@ -252,6 +252,13 @@ test('what was done to a session outside of global transactions counts inside', 
     await coordinator.run(() => one.query('SET autocommit = 0').then(remove))
     await one.reset()
     await undone(remove)
+    await one.query('USE mysql')
+    await assert.rejects(
+      coordinator.run(() => one.query("INSERT INTO db (Host) VALUES ('x')")),
+      isRefused(/of mysql\.db /),
+    )
+    await one.query('USE shop')
+    await undone(remove)
     await one.changeUser({ ...shop.options, database: 'mysql' })
     await assert.rejects(coordinator.run(remove), { code: 'ER_NO_SUCH_TABLE' })
   }

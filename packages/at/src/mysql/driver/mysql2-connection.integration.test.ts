@@ -128,6 +128,15 @@ describe('mysql2: connections', () => {
     assert.deepEqual(await inside(() => ask(target)), await ask(mysql.createConnection(login)))
   })
 
+  test('a connection that finds no server says so, and not that one has closed it', async () => {
+    const { target } = shop.intercept(mysql.createConnection({ ...shop.options, port: 1 }))
+    recorder.before = (_, session) => session.state()
+    await assert.rejects(
+      inside(() => target.promise().query('SELECT 1')),
+      { code: 'ECONNREFUSED' },
+    )
+  })
+
   test('a reset of the session ends the local transaction', async () => {
     const { target: connection } = shop.intercept(await shop.mysqlConnection())
     await inside(() => told((done) => connection.query('BEGIN', done)))

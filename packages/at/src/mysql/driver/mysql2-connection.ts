@@ -99,8 +99,9 @@ export class Mysql2Interception {
         this.#lose(closedError())
       },
       _notifyError: (error) => {
-        notifyError.call(connection, error)
+        // First, for the driver closes the connection, and that is not the reason.
         this.#lose(error)
+        notifyError.call(connection, error)
       },
     })
   }
