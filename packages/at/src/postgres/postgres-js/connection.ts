@@ -94,6 +94,8 @@ export class JsConnection {
       query.reject = (error) => {
         // Its caller hears of it only when the transaction has noted it.
         query.reject = reject
+        // Behind a row that could not be parsed, the package still resolves the query.
+        query.resolve = () => {}
         if (error instanceof this.#root.PostgresError) this.#at.fail(error)
         fail(error as Error)
       }

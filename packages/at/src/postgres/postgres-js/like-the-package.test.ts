@@ -58,6 +58,11 @@ type Use = [name: string, use: (sql: postgres.Sql) => Promise<unknown>, postgres
 const uses: readonly Use[] = [
   ['no transform', changeAndRead],
   [
+    'a value that cannot be parsed in begin',
+    (sql) => sql.begin((scope) => scope`SELECT 'a'`).catch(String),
+    { types: { text: { from: [25], to: 25, parse: JSON.parse, serialize: String } } },
+  ],
+  [
     'a socket of its own',
     changeAndRead,
     { port: 1, socket: () => connect(server.port, '127.0.0.1') } as {},
