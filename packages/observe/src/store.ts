@@ -69,7 +69,7 @@ export const observeAll: Module = defineModule({
         thread.isStandingBy ? [] : ask('metrics', names),
       texts: {
         // Without the thread, which is a warning and an alert, the coordinator is still seen.
-        '/metrics': (accept) =>
+        '/metrics': async (accept) =>
           thread.isStandingBy
             ? formatMetrics(meter.read(), accept)
             : ask('formatMetrics', meter.read(), accept).catch(() =>
