@@ -14,5 +14,9 @@ export function useTemporaryFolder(): void {
   const databases = join(folder, 'databases')
   mkdirSync(databases)
   writeFileSync(join(databases, 'password'), randomBytes(18).toString('hex'), { mode: 0o600 })
-  Object.assign(process.env, { TMPDIR: folder, DATABASE_TEMPLATES: databases })
+  Object.assign(process.env, {
+    TMPDIR: folder,
+    XDG_STATE_HOME: folder,
+    DATABASE_TEMPLATES: databases,
+  })
 }

@@ -190,6 +190,7 @@ class RunningShop implements Shop {
       script: fileURLToPath(new URL(`services/${name}.ts`, import.meta.url)),
       env: {
         SETTEE_URL: this.httpUrl,
+        SETTEE_CONFIG_COPY_DIR: join(this.#folder, 'copies', instance),
         DATABASE_URL: this.#databases!.urlOf(name),
         PURCHASE_TIMEOUT_MS: String(this.#options.purchaseTimeoutMs ?? 4000),
       },

@@ -57,6 +57,8 @@ export interface StartOptions {
    * it: a script gives `process.env`. {@link App.run} takes that of the process.
    */
   readonly env?: Readonly<Record<string, string | undefined>>
+  /** See {@link House.userDir}. Default none. */
+  readonly userDir?: string | null
   readonly clock?: Clock
   readonly random?: Random
   /** Told of a failure after which only a restart helps. Default: the process ends. */
@@ -66,6 +68,7 @@ export interface StartOptions {
 const startOptionNames: OptionNames<StartOptions> = {
   argv: true,
   env: true,
+  userDir: true,
   clock: true,
   random: true,
   onFailed: true,
@@ -193,7 +196,7 @@ async function start(
   startOptions: StartOptions,
 ): Promise<RunningApp> {
   checkOptionNames('start()', startOptions, startOptionNames, badOption)
-  const { argv = [], env = {}, onFailed = endProcess } = startOptions
+  const { argv = [], env = {}, userDir = null, onFailed = endProcess } = startOptions
   const { clock = systemClock, random = systemRandom } = startOptions
   const config = readConfig(settingsOf(options, modules), argv, env)
   const journals = openJournals(config['data'], clock, random)
@@ -202,6 +205,7 @@ async function start(
     modules,
     config,
     journals,
+    userDir,
     clock,
     random,
     onFailed,

@@ -10,6 +10,8 @@ import { bootError } from './errors.ts'
 
 /** Where the parts of the control plane listen. */
 export interface ControlPlaneAddresses {
+  /** Its HTTP addresses, as `--url` has them. */
+  readonly urls: readonly string[]
   /**
    * The address of a part, such as `tx`, for the option `address` of a client: it is asked for at
    * each attempt to connect.
@@ -24,6 +26,7 @@ const askTimeoutMs = 1000
 export function createControlPlaneAddresses(url: string, token: Secret): ControlPlaneAddresses {
   const urls = url.split(',').map((one) => one.trim().replace(/\/+$/, ''))
   return {
+    urls,
     addressOf: (part) => async () => {
       const failures: string[] = []
       for (const one of urls) {

@@ -226,6 +226,11 @@ export interface House {
   readonly token: Secret
   /** Folder for what is too large for the journal; null when nothing outlives the process. */
   readonly dataDir: string | null
+  /**
+   * Folder that the processes of this user share, for copies that help a restart; it may be missing
+   * or read-only. With `run()` it is `settee` in XDG_STATE_HOME or ~/.local/state; else null.
+   */
+  readonly userDir: string | null
   /** The stream of this module in the one journal of the process. */
   readonly journal: Journal
   /**

@@ -11,3 +11,15 @@ test('an application lists its options with --help, as its errors promise', asyn
   const { stdout } = await promisify(execFile)(process.execPath, args)
   assert.match(stdout, /^Options of a:\n {2}--url URLS [^]*--stop-limit /)
 })
+
+test('run() has a folder of the user, and start() has none', async () => {
+  const script = `
+    const { createApp, defineModule } = await import(${JSON.stringify(import.meta.resolve('./index.ts'))})
+    const create = ({ userDir }) => (console.log(String(userDir)), process.emit('SIGTERM'), {})
+    const app = createApp({ name: 'a' }).use(defineModule({ name: 'b', summary: '', create }))
+    await app.start({ env: process.env })
+    await app.run()`
+  const args = ['--conditions=@settee/source', '--input-type=module', '--eval', script]
+  const { stdout } = await promisify(execFile)(process.execPath, args, { env: { HOME: '/ada' } })
+  assert.deepEqual(stdout.split('\n', 2), ['null', '/ada/.local/state/settee'])
+})

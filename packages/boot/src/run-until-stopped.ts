@@ -5,6 +5,8 @@
  * open; it stops on SIGTERM or when that channel closes. Ctrl-C reaches parent and children alike,
  * and is then for the parent to handle: it may have others to stop before.
  */
+import { homedir } from 'node:os'
+import { isAbsolute, join } from 'node:path'
 import { describeConfig, isSetteeError, type SetteeError } from '@settee/kit'
 import type { App, RunningApp } from './app.ts'
 
@@ -23,7 +25,7 @@ export async function runUntilStopped(
   }
   const stopRequest = listenForStop()
   try {
-    const running = await app.start({ argv, env: process.env })
+    const running = await app.start({ argv, env: process.env, userDir: findUserDir() })
     onReady(running)
     tellReady(running)
     process.send?.({ kind: 'ready', doors: running.doors })
@@ -37,6 +39,16 @@ export async function runUntilStopped(
     process.stderr.write(`${app.name}: ${error.message}\n`, () => process.exit(exitCodeOf(error)))
   } finally {
     stopRequest.close()
+  }
+}
+
+function findUserDir(): string | null {
+  try {
+    const base = process.env['XDG_STATE_HOME'] || join(homedir(), '.local', 'state')
+    return isAbsolute(base) ? join(base, 'settee') : null
+  } catch {
+    // A container may run as a user who has no home.
+    return null
   }
 }
 

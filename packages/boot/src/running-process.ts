@@ -31,6 +31,7 @@ export interface ProcessOptions {
   readonly modules: readonly Module[]
   readonly config: ProcessConfig
   readonly journals: JournalGroup
+  readonly userDir: string | null
   readonly clock: Clock
   readonly random: Random
   readonly onFailed: (error: Error) => void
@@ -194,6 +195,7 @@ export class RunningProcess implements RunningApp {
       allowRemote: config['allow-remote'],
       token: config['token'],
       dataDir: this.dataDir,
+      userDir: this.#options.userDir,
       get meter() {
         return parts.find(({ part }) => part.meter)?.part.meter ?? silentMeter
       },

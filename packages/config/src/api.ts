@@ -215,7 +215,7 @@ export const configApi = defineContract('settee.Config', {
     http: 'POST /applications/:application/rollout',
     summary: 'Releases values in steps, and takes them back when errors or latency rise.',
     request: v.object({ ...withValues, ...plan }),
-    response: Release,
+    response: v.object({ outcome: v.string(), ...Release.entries }),
   }),
   advance: method({
     http: 'POST /applications/:application/advance',

@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict'
-import { readdirSync, writeFileSync } from 'node:fs'
+import { once } from 'node:events'
+import { readdirSync, statSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { createApp, defineModule } from '@settee/boot'
@@ -84,4 +87,55 @@ test('a control plane that has lost its state takes nothing away, and gets it ba
     assert.deepEqual([settings.rules, settings.sale], [[{ count: 2 }], true])
   }
   assert.deepEqual(await estate.needs(), [])
+})
+
+test('the folder of the user has a private copy for each namespace and control plane', async (t) => {
+  const { estate } = await startWithRelease(t)
+  estate.userDir = join(estate.dir, 'state', 'settee')
+  await (await estate.startStock()).running.stop()
+  await estate.plane.stop()
+  assert.equal(statSync(estate.userDir).mode & 0o077, 0)
+  assert.deepEqual((await estate.startStock()).settings.rules, [{ count: 2 }])
+  assert.deepEqual((await estate.startStock(['--namespace', 'other'])).settings.rules, [])
+  estate.url = 'http://127.0.0.1:2'
+  assert.deepEqual((await estate.startStock()).settings.rules, [])
+})
+
+test('a home that cannot be used costs one warning, and no start', async (t) => {
+  const { estate } = await startWithRelease(t)
+  estate.userDir = '/dev/null/settee'
+  await (await estate.startStock()).running.stop()
+  assert.equal(estate.lines.filter((line) => line.includes('cannot be written')).length, 1)
+  await estate.plane.stop()
+  await estate.startStock()
+  assert.match(estate.lines.at(-1)!, /there is no copy/)
+})
+
+test('an attempt that fails late does not end the wait', async (t) => {
+  const { estate } = await startWithRelease(t)
+  const { url } = estate
+  let askedCount = 0
+  const slow = createServer((request, response) => {
+    if (++askedCount > 1) return void response.writeHead(307, { location: url + request.url }).end()
+    estate.clock.advance(1000)
+    response.destroy()
+  }).listen(0, '127.0.0.1')
+  t.after(() => slow.close())
+  await once(slow, 'listening')
+  estate.url = `http://127.0.0.1:${(slow.address() as AddressInfo).port}`
+  let rules: unknown
+  void estate.startStock(['--config.wait', '600s']).then(({ settings }) => (rules = settings.rules))
+  await estate.until(() => rules)
+  assert.deepEqual(rules, [{ count: 2 }])
+})
+
+test('secrets are adopted though the first instance has started from its copy', async (t) => {
+  const { estate, stock, withCopy } = await startWithRelease(t)
+  await estate.call('set', { values: { 'shop.payKey': 'hunter2' } })
+  await (await estate.startStock(withCopy)).running.stop()
+  await estate.startPlane()
+  const copied = await estate.startStock(withCopy)
+  await estate.until(async () => (await estate.call('show')).instanceCount === 2)
+  await estate.call('adopt')
+  for (const { settings } of [stock, copied]) assert.equal(settings.payKey.reveal(), 'hunter2')
 })

@@ -32,7 +32,7 @@ const wrongValues = [
   [{ 'shop.rules': [{ count: 'x' }] }, /shop.rules.*count.*number/],
   [{ 'shop.rules': '[{' }, /must be JSON/],
   [{ 'shop.hotLimt': 1 }, /did you mean shop.hotLimit/],
-  [{ toString: 1 }, /declares no dynamic setting toString/],
+  [{ toString: 1 }, /declares no dynamic setting toString.*isDynamic/],
 ] as const
 
 test('a wrong value is refused with all beside it, whether an instance runs or none', async (t) => {

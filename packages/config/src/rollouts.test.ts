@@ -14,7 +14,8 @@ async function startFleet(t: TestContext, count: number) {
 
 test('a healthy rollout goes step by step to all, and nothing comes in between', async (t) => {
   const { estate, stocks, onSale, rollout } = await startFleet(t, 4)
-  await estate.call('rollout', sale)
+  assert.match((await estate.call('rollout', { ...sale, dryRun: true })).outcome, /^no rollout/)
+  assert.match((await estate.call('rollout', sale)).outcome, /has begun with 10 % of the instances/)
   await assert.rejects(estate.call('set', { values: { 'shop.hotLimit': 1 } }), /being rolled out/)
   const counts = new Set<number>()
   await estate.until(() => {

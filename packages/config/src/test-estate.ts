@@ -61,6 +61,7 @@ export class Estate {
   readonly lines: string[] = []
   readonly #running: RunningApp[] = []
   plane!: RunningApp
+  userDir: string | null = null
   url = 'http://127.0.0.1:0'
 
   constructor(context: TestContext) {
@@ -130,7 +131,7 @@ export class Estate {
   }
 
   async #start(app: App, argv: readonly string[]): Promise<RunningApp> {
-    const running = await app.start({ argv, clock: this.clock })
+    const running = await app.start({ argv, clock: this.clock, userDir: this.userDir })
     this.#running.push(running)
     return running
   }

@@ -5,6 +5,8 @@ import { errorCodes, refusal } from './errors.ts'
 import type { Desk, HttpAnswer } from './service.ts'
 
 const maxBodyBytes = 4 * 2 ** 20
+/** A form is read before the login, and millions of fields would hold up the whole process. */
+const maxFields = 100
 const loginRoute = /^POST \/nacos\/(v1\/auth(\/users)?|v3\/auth\/user)\/login$/
 
 /** Never rejects. */
@@ -60,6 +62,13 @@ async function readForm(request: IncomingMessage): Promise<URLSearchParams> {
     size += chunk.length
     if (size <= maxBodyBytes) chunks.push(chunk)
   }
-  if (size <= maxBodyBytes) return new URLSearchParams(Buffer.concat(chunks).toString())
-  throw refusal(errorCodes.tooLarge, `the request has ${size} bytes; ${maxBodyBytes} is the limit`)
+  if (size > maxBodyBytes) {
+    throw refusal(
+      errorCodes.tooLarge,
+      `the request has ${size} bytes; ${maxBodyBytes} is the limit`,
+    )
+  }
+  const form = Buffer.concat(chunks).toString()
+  if (form.split('&', maxFields + 1).length <= maxFields) return new URLSearchParams(form)
+  throw refusal(errorCodes.tooLarge, `the request has more than ${maxFields} fields`)
 }

@@ -160,3 +160,9 @@ test('a listener hears of an outage, and goes on after it', async (t) => {
   for (const content of ['x', 'y'])
     await Promise.all([once(events, content), post('configs', { content })])
 })
+
+test('a form of very many fields is refused unread', async (t) => {
+  const { post } = await start(t)
+  const fields = Object.fromEntries(Array.from({ length: 100 }, (_, index) => [index, '']))
+  assert.match(await post('configs', fields), /more than 100 fields/)
+})

@@ -12,14 +12,14 @@ import {
 import { configError, refused } from '../errors.ts'
 import { BoltLink } from '../protocol/link.ts'
 import type { Link } from '../protocol/messages.ts'
-import { Copy, type Saved } from './copy.ts'
+import { findCopy, type Copy, type Saved } from './copy.ts'
 import { Follower } from './follower.ts'
 
 const settings = {
   'copy-dir': {
     type: 'string',
     default: '',
-    summary: 'Folder for a copy of the released settings; without it, that of --data.',
+    summary: 'Folder for a copy of the released settings; else --data, or ~/.local/state/settee.',
   },
   wait: { type: 'durationMs', default: 3000, summary: 'Longest wait for settings at the start.' },
   required: {
@@ -51,6 +51,8 @@ export const dynamicSettings: Module = defineModule({
 const reportPeriodMs = 1000
 /** A restart of the control plane is no news; so many failures in a row are. */
 const failuresOfOutage = 5
+/** A failure so soon is a clear no. A later one may be a timeout, of which the shortest is 1 s. */
+const promptFailureMs = 900
 
 class Client implements Part<{}> {
   readonly #house: House
@@ -71,14 +73,14 @@ class Client implements Part<{}> {
   #isReporting = false
   #reportedCallCount = 0
   #hasWarned = false
+  #dialedAtMs = 0
 
   constructor(house: House, options: Config<typeof settings>) {
     const { clock, random, controlPlane } = house
-    const dir = options['copy-dir'] || house.dataDir
     const wheel = new TimerWheel({ clock })
     this.#house = house
     this.#options = options
-    this.#copy = dir === null ? undefined : new Copy(house, dir)
+    this.#copy = findCopy(house, options['copy-dir'], options.nacos)
     this.#follower = new Follower(house, (state) => {
       this.#missingSecrets = []
       void this.#copy?.save(state)
@@ -102,6 +104,7 @@ class Client implements Part<{}> {
       this.#problem = 'Nacos has not answered in time'
     }
     await this.#readCopy()
+    this.#dialedAtMs = this.#house.clock.monotonic()
     const timer = this.#house.clock.after(this.#options.wait, this.#settled.resolve)
     runWithContext({}, () => {
       this.#dialer.start()
@@ -159,10 +162,11 @@ class Client implements Part<{}> {
     const version = (this.#follower.state ?? this.#saved?.state)?.version ?? 0
     const held = version === 0 ? 'as at the start' : `at version ${version}`
     const loss =
-      this.#follower.state === undefined && this.#copy === undefined
-        ? '. Until then no released value or limit holds here; --config.copy-dir keeps them for a start'
+      this.#follower.state === undefined && this.#saved === undefined
+        ? '. Until then no released value or limit holds here, for there is no copy (--config.copy-dir)'
         : ''
-    const message = `settings stay ${held}: ${this.#problem}${loss}`
+    const copy = version > 0 && this.#saved ? `. Their copy is ${this.#copy!.path}` : ''
+    const message = `settings stay ${held}: ${this.#problem}${loss}${copy}`
     this.#house.log.warn(configError('SETTEE_CONFIG_UNREACHABLE', message))
   }
 
@@ -182,7 +186,8 @@ class Client implements Part<{}> {
 
   readonly #onFailure = (cause: unknown, count: number): void => {
     this.#problem = messageOf(cause)
-    if (this.#obstacle === '') this.#settled.resolve()
+    const isPrompt = this.#house.clock.monotonic() - this.#dialedAtMs < promptFailureMs
+    if (isPrompt && this.#obstacle === '') this.#settled.resolve()
     if (count === failuresOfOutage) this.#warn()
   }
 

@@ -40,9 +40,13 @@ function serveSettings(shell: Shell) {
     async adopt(request, call) {
       // What most of them have, not the newest: that may be a rollout that nobody has proven.
       const alike = Map.groupBy(findAhead(shell, find(shell, keyOf(request))), ({ has }) => has.at)
-      const typical = [...alike.values()].toSorted((a, b) => a.length - b.length).at(-1)?.[0]
+      const typical = [...alike.values()].toSorted((a, b) => a.length - b.length).at(-1)
       if (typical === undefined) throw refused(`no instance of ${request.application} is ahead`)
-      const texts = Object.entries(await typical.link.ask('read', null))
+      // All are asked: one that has started from its copy has the version without its secrets.
+      const answers = await Promise.all(typical.map(({ link }) => link.ask('read', null)))
+      const texts = answers
+        .map((one) => Object.entries(one))
+        .reduce((a, b) => (b.length > a.length ? b : a))
       const document = find(shell, keyOf(request))
       // What nobody declares may be a secret, and nobody misses it.
       const known = texts.filter(([key]) => declaredOf(document, key) !== undefined)
@@ -55,10 +59,17 @@ function serveSettings(shell: Shell) {
 function serveRollouts(shell: Shell) {
   const { rollouts } = shell
   return {
-    rollout({ application, namespace, values, ifVersion, dryRun, undeclared, ...how }, call) {
+    async rollout({ application, namespace, values, ifVersion, dryRun, undeclared, ...how }, call) {
       const plan = { ...how, steps: how.steps.split(',').map(Number) }
       const document = find(shell, keyOf({ application, namespace }))
-      return setValues(shell, document, { values, ifVersion, dryRun, undeclared, plan }, call)
+      const request = { values, ifVersion, dryRun, undeclared, plan }
+      const made = await setValues(shell, document, request, call)
+      const where = namespace === 'default' ? '' : ` --namespace ${namespace}`
+      const outcome =
+        made.version === document.version
+          ? `no rollout: ${dryRun ? 'this is a dry run' : 'nothing differs'}`
+          : `the rollout has begun with ${plan.steps[0]} % of the ${plan.shareOf}; follow it with: settee config show ${application}${where}`
+      return { outcome, ...made }
     },
     async advance(request, { describe }) {
       const document = find(shell, keyOf(request))

@@ -114,10 +114,11 @@ export async function storeValue(
 export function refuseUndeclared(document: Document, key: string): never {
   const known = Object.keys(document.declared)
   const nearest = nearestOf(key, known)
+  // Instances tell of their dynamic settings alone, so the key may well be one of their flags.
   const advice =
     nearest === undefined
-      ? 'start an instance that does, or say --undeclared'
-      : `did you mean ${nearest}?`
+      ? 'start an instance that declares it with isDynamic: true, or say --undeclared'
+      : `did you mean ${nearest}? If not, declare it with isDynamic: true`
   throw refused(
     `${document.key.dataId} declares no dynamic setting ${key.slice(0, 256)}; ${advice}`,
   )

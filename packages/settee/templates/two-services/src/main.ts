@@ -55,7 +55,7 @@ async function main(): Promise<number> {
     const controlPlane = await startChild(import.meta.resolve('settee/bin'), args)
     children.unshift(controlPlane)
     const url = controlPlane.ready.doors.find(({ name }) => name === 'http')!.address
-    const env = { SETTEE_URL: url, DATA_DIR: dataDir }
+    const env = { SETTEE_URL: url, SETTEE_CONFIG_COPY_DIR: dataDir, DATA_DIR: dataDir }
     for (const service of ['./inventory.ts', './orders.ts']) {
       children.unshift(await startChild(import.meta.resolve(service), [], env))
     }
