@@ -49,7 +49,7 @@ function doorsOf({ parts }: House): readonly Door[] {
 }
 
 /** What waits for a person in all parts of a process, the longest wait first. */
-export function needsOf({ parts }: House): readonly Need[] {
+export function needsOf({ parts }: Pick<House, 'parts'>): readonly Need[] {
   return parts
     .flatMap(({ module, part }) =>
       (part.needs?.() ?? []).map((need) => ({ module: module.name, ...need })),

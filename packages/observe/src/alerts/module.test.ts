@@ -176,3 +176,23 @@ test('a snapshot has all rows, also that a default was removed', () => {
   other.restore(one.snapshot())
   assert.deepEqual(other.tables, one.tables)
 })
+
+test('an end is told although the alert came and went again during a silence', async (t) => {
+  const { call, rounds, oven } = await start(t)
+  await call('set', hot)
+  await rounds(1)
+  await call('silence', { match: '*', until: '1h' })
+  for (const heat of [1, 9, 1]) {
+    oven.heat = () => heat
+    await rounds(8)
+  }
+  await call('unquiet', { name: '*' })
+  assert.deepEqual(await rounds(2), ['[RESOLVED] hot: heat &gt; 5 (was 9)'])
+})
+
+test('a part whose needs throw is an alert, and silences no other', async (t) => {
+  const { call, store } = await start(t)
+  Object.assign(store, { needs: () => assert.fail('a defect') })
+  await call('set', hot)
+  assert.match(JSON.stringify(await call('list')), /heat > 5.*needs of observe cannot be read/)
+})

@@ -1,5 +1,5 @@
 /** Alerts as a part of the control plane. */
-import { bootError, defineModule, needsOf, type House, type Module } from '@settee/boot'
+import { bootError, defineModule, needsOf, type House, type Module, type Need } from '@settee/boot'
 import { messageOf } from '@settee/kit'
 import { listMetrics, type Entry, type Sight } from '../core/alerts.ts'
 import type { Reading } from '../core/readings.ts'
@@ -54,28 +54,48 @@ export const alerts: Module = defineModule({
             name === 'dingtalk' ? settings['dingtalk-secret'] : undefined,
           ),
       )
+    const needs = new Map<string, readonly Need[]>()
     const alerter = new Alerter(house, {
-      look: (names) => look(house, store, names),
+      look: (names) => look(house, store, names, needs),
       webhooks,
       repeatMs: settings.repeat || Infinity,
       consoleUrl: settings['console-url'].replace(/\/*(,.*)?$/, ''),
     })
     return {
       handlers: createHandlers(alerter, house.clock),
-      needs: () => webhooks.flatMap(({ needs }) => needs),
+      needs: () => webhooks.flatMap((webhook) => webhook.needs),
       start: async () => alerter.start(),
       stop: () => alerter.stop(),
     }
   },
 })
 
-/** What cannot be read is a trouble, and keeps nobody from hearing of the rest. */
-async function look(house: House, store: StorePart, names: readonly string[]): Promise<Sight> {
+/**
+ * What cannot be read is a trouble, and keeps nobody from hearing of the rest.
+ * @param needs by module, as they were last read.
+ */
+async function look(
+  house: House,
+  store: StorePart,
+  names: readonly string[],
+  needs: Map<string, readonly Need[]>,
+): Promise<Sight> {
   // That the process starts or stops is no news.
   const troubles = house.troubles().filter(({ module }) => module !== 'system')
   const others = await store.readOthers(names).catch((error: unknown) => {
     troubles.push({ module: 'alerts', sentence: `rules cannot be checked: ${messageOf(error)}` })
   })
+  for (const running of house.parts) {
+    const module = running.module.name
+    try {
+      needs.set(module, needsOf({ parts: [running] }))
+    } catch (error) {
+      troubles.push({
+        module,
+        sentence: `the needs of ${module} cannot be read: ${messageOf(error)}`,
+      })
+    }
+  }
   const readings = [
     ...store.meter.read(),
     ...(others ?? []),
@@ -90,7 +110,7 @@ async function look(house: House, store: StorePart, names: readonly string[]): P
     ),
     listOf(
       listMetrics.needs,
-      needsOf(house).map(({ module, kind, id, sentence, page }) => ({
+      [...needs.values()].flat().map(({ module, kind, id, sentence, page }) => ({
         labels: { module, kind, id },
         value: 1,
         sentence,

@@ -82,17 +82,23 @@ export function stepAlerts(
   const orphans = state.alerts
     .filter((alert) => isFiring(alert) && !rules.some(({ name }) => name === alert.rule))
     .map((alert) => resolve(alert, 'ruleRemoved', now))
-  const firing = new Set(stepped.filter(isFiring).map(seriesOf))
+  const firing = new Map(stepped.filter(isFiring).map((alert) => [seriesOf(alert), alert]))
   const resolved = [...stepped, ...orphans, ...state.alerts]
     .filter(isResolved)
-    // An end that was not told in time would be a lie now.
-    .map((alert) => (firing.has(seriesOf(alert)) ? { ...alert, toldAt: {} } : alert))
+    .map((alert) => handOver(alert, firing.get(seriesOf(alert))))
     .toSorted(byUrgency)
     .filter(({ toldAt }, index) => index < maxResolved || Object.keys(toldAt).length > 0)
   return {
     measures,
     alerts: [...stepped.filter((alert) => !isResolved(alert)).toSorted(byUrgency), ...resolved],
   }
+}
+
+/** A webhook is owed an end until it has heard that the series fires again; then that one owes it. */
+function handOver(ended: KeptAlert, again: KeptAlert | undefined): KeptAlert {
+  if (again === undefined) return ended
+  const owed = Object.entries(ended.toldAt).filter(([webhook]) => !(webhook in again.toldAt))
+  return { ...ended, toldAt: Object.fromEntries(owed) }
 }
 
 function stepRule(
