@@ -3,6 +3,7 @@
  * refused, as is a name that nobody has: a rule that is passed over may be one that protects.
  */
 import * as v from 'valibot'
+import { maxNameLength } from './core/limit.ts'
 
 const maxRulesOfKind = 1000
 export const defaultProbeTimeoutMs = 60_000
@@ -10,7 +11,7 @@ export const defaultProbeTimeoutMs = 60_000
 const amount = v.pipe(v.number(), v.minValue(0), v.maxValue(1e12))
 const whole = v.pipe(amount, v.integer())
 const positive = v.pipe(whole, v.minValue(1))
-const name = v.pipe(v.string(), v.nonEmpty(), v.maxLength(512))
+const name = v.pipe(v.string(), v.nonEmpty(), v.maxLength(maxNameLength))
 const queueingMs = v.pipe(whole, v.maxValue(60_000))
 /** Below 0 is off. */
 const threshold = v.nullish(v.number(), -1)

@@ -3,6 +3,7 @@ import { loadavg } from 'node:os'
 import {
   currentContext,
   sleep,
+  trackWork,
   type Clock,
   type Guard,
   type GuardOptions,
@@ -24,6 +25,13 @@ export interface ShellOptions {
 
 type Handle = (request: unknown, call: unknown) => unknown
 type IsFailure = GuardOptions['isFailure']
+
+interface Guarded {
+  readonly resource: Resource
+  readonly handle: Handle
+  readonly isFailure?: IsFailure
+  readonly queueing?: Parameters<Guard['around']>[3]
+}
 
 /** Least time between two lines of the log about one rule. */
 const tellEveryMs = 60_000
@@ -53,16 +61,16 @@ export class GuardShell {
           throw guardError('SETTEE_GUARD_BAD_OPTION', 'guard() takes a name and a function')
         }
         const resource = this.resources.use(name, 'local')
-        return Promise.resolve(
-          this.#run(resource, callWork, given?.request, work, given?.isFailure),
-        )
+        const guarded = { resource, handle: callWork, isFailure: given?.isFailure }
+        return Promise.resolve(this.#run(guarded, given?.request, work))
       } catch (error) {
         return Promise.reject(error)
       }
     }
-    const around: Guard['around'] = (name, direction, handle) => {
+    const around: Guard['around'] = (name, direction, handle, queueing) => {
       const resource = this.resources.use(name, direction)
-      return (request, call) => this.#run(resource, handle as Handle, request, call) as never
+      const guarded = { resource, handle, queueing } as Guarded
+      return (request, call) => this.#run(guarded, request, call) as never
     }
     this.guard = Object.assign(guard, { around }) as Guard
   }
@@ -72,35 +80,59 @@ export class GuardShell {
     return this.#originMs + this.#clock.monotonic()
   }
 
-  #run(resource: Resource, handle: Handle, request: unknown, call: unknown, isFailure?: IsFailure) {
+  #run(guarded: Guarded, request: unknown, call: unknown) {
+    const { resource, handle } = guarded
     const entry = resource.enter(this.now(), request)
     if ('rule' in entry) return Promise.reject(refusalOf(resource.name, entry))
+    if (entry.waitMs === 0) return this.#begin(guarded, entry, request, call)
+    const turn = this.#queue(guarded, entry, request, call)
+    // A transaction must know of work that has not begun; clients see to that themselves.
+    return handle === callWork ? trackWork(resource.name, turn) : turn
+  }
+
+  async #queue(guarded: Guarded, entry: Entry, request: unknown, call: unknown) {
+    const { resource, queueing } = guarded
+    let held: unknown
+    try {
+      held = queueing?.hold?.(request) ?? request
+      await sleep(entry.waitMs, this.#clock)
+      const reason = queueing?.findReason?.(call)
+      if (reason !== undefined) throw reason
+    } catch (error) {
+      resource.end(this.now(), entry, 'void')
+      throw error
+    }
+    return this.#begin(guarded, entry, held, call)
+  }
+
+  #begin({ resource, handle, isFailure }: Guarded, entry: Entry, request: unknown, call: unknown) {
     let result: unknown
     try {
-      result =
-        entry.waitMs === 0 ? handle(request, call) : this.#queue(entry, handle, request, call)
+      result = handle(request, call)
+      // Even the question may throw, as with a strict proxy.
+      if (typeof (result as Partial<PromiseLike<unknown>> | undefined)?.then === 'function') {
+        const promise = Promise.resolve(result)
+        return promise.then(
+          (value) => {
+            resource.end(this.now(), entry, 'done')
+            return value
+          },
+          (error: unknown) => {
+            this.#fail(resource, entry, error, isFailure)
+            // The same rejection: to throw it again would cost more than all rules together.
+            return promise
+          },
+        )
+      }
     } catch (error) {
       this.#fail(resource, entry, error, isFailure)
+      throw error
     }
-    if (typeof (result as Partial<PromiseLike<unknown>> | undefined)?.then !== 'function') {
-      resource.end(this.now(), entry, 'done')
-      return result
-    }
-    return Promise.resolve(result).then(
-      (value) => {
-        resource.end(this.now(), entry, 'done')
-        return value
-      },
-      (error: unknown) => this.#fail(resource, entry, error, isFailure),
-    )
+    resource.end(this.now(), entry, 'done')
+    return result
   }
 
-  async #queue({ waitMs }: Entry, handle: Handle, request: unknown, call: unknown) {
-    await sleep(waitMs, this.#clock)
-    return handle(request, call)
-  }
-
-  #fail(resource: Resource, entry: Entry, error: unknown, isFailure: IsFailure): never {
+  #fail(resource: Resource, entry: Entry, error: unknown, isFailure: IsFailure): void {
     let outcome: Outcome = 'failed'
     try {
       if (isFailure === undefined) outcome = outcomeOf(error)
@@ -108,7 +140,6 @@ export class GuardShell {
     } finally {
       resource.end(this.now(), entry, outcome)
     }
-    throw error
   }
 }
 
@@ -148,7 +179,9 @@ function createPorts({ clock, meter, log }: ShellOptions): Ports {
     onFirstUse(resource) {
       measureResource(meter, resource)
       if (resource.name !== overflowName) return
-      log.warn(`more than ${maxResources} resources; put ids into \`request\`, not into names`)
+      log.warn(
+        `more than ${maxResources} resources, or too long a name; put ids into \`request\`, not into names`,
+      )
     },
     onAct(resource, active, nowMs) {
       if (nowMs - (toldMs.get(active.limit) ?? -Infinity) < tellEveryMs) return

@@ -17,6 +17,14 @@ export interface GuardOptions {
   readonly isFailure?: (error: unknown) => boolean
 }
 
+/** What is asked only about a call that waits in the queue of a rule. */
+interface Queueing<Request, Call> {
+  /** Before the wait: what stands for the request, which its owner may change meanwhile. */
+  readonly hold?: (request: Request) => Request
+  /** After it: why nobody wants the call any more. It rejects with that, and no breaker counts it. */
+  readonly findReason?: (call: Call) => Error | undefined
+}
+
 export interface Guard {
   /**
    * Runs `work` if the rules of `resource` let it, perhaps after a wait in their queue.
@@ -33,6 +41,7 @@ export interface Guard {
     resource: string,
     direction: Direction,
     handle: (request: Request, call: Call) => Result,
+    queueing?: Queueing<Request, Call>,
   ) => (request: Request, call: Call) => Result | Promise<Awaited<Result>>
 }
 

@@ -104,3 +104,12 @@ test('a breaker that stays open is shown with its rule, and needs a person until
   assert.deepEqual([row.openCount, row.rule], [1, { kind: 'degrade', index: 0 }])
   await until(async () => !(await hasNeed()))
 })
+
+test('half a character in the name of a resource does not break the list of needs', async (t) => {
+  const rule = { resource: '\ud83d', grade: 2, count: 0, minRequestAmount: 1, timeWindow: 5 }
+  const { stock, get, until } = await start(t, [], [`--guard.degrade=${JSON.stringify([rule])}`])
+  await until(async () => {
+    await stock.house.guard(rule.resource, () => assert.fail('down')).catch(() => {})
+    return (await get<Need[]>('/system/needs')).some(({ kind }) => kind === 'openBreaker')
+  })
+})

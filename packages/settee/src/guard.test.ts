@@ -3,7 +3,13 @@ import { test, type TestContext } from 'node:test'
 import { createApp } from '@settee/boot'
 import { ask } from '@settee/boot/testing'
 import { guard } from '@settee/guard/module'
-import { createManualClock, processLogger, type Logger } from '@settee/kit'
+import {
+  createManualClock,
+  PendingWork,
+  processLogger,
+  runWithContext,
+  type Logger,
+} from '@settee/kit'
 import { createRpcClient, createRpcServer } from '@settee/rpc'
 import { defineContract, defineErrors, defineModule, http, method } from './index.ts'
 
@@ -37,12 +43,13 @@ async function start(t: TestContext, kind: string, rule: object) {
   const caller = createRpcClient(options)
   t.after(() => caller.close())
   t.after(() => Promise.all([server.stop(), app.stop()]))
-  server.serve(contract, { look, take: look })
+  const take = t.mock.fn(look)
+  server.serve(contract, { look, take })
   await server.start()
   house.settings.apply({ [`guard.${kind}`]: JSON.stringify([rule]) })
   const traffic = () => house.parts.find(({ part }) => part.guard)!.part.traffic!()
   const stock = caller.client(contract, { addresses: [server.address] })
-  return { app, house, clock, said, stock, traffic }
+  return { app, house, clock, said, stock, take, traffic }
 }
 
 test('a refusal names its rule, is not sent again, harms no other value, and is logged once', async (t) => {
@@ -86,13 +93,72 @@ test('HTTP answers 429, but still tells operators; a wrong rule changes nothing'
   assert.equal((await ask(url, '/api/v1/system/needs')).status, 200)
 })
 
-test('a call whose time has run out in a queue is not sent', async (t) => {
+test('a call whose time has run out in a queue is not sent, and opens no breaker', async (t) => {
   const rule = { resource: 'call:Stock:1.0.take', count: 2, controlBehavior: 2 }
-  const { stock, clock } = await start(t, 'flow', rule)
+  const { stock, clock, house } = await start(t, 'flow', rule)
+  const breaker = {
+    resource: rule.resource,
+    grade: 2,
+    count: 0,
+    minRequestAmount: 1,
+    timeWindow: 9,
+  }
+  house.settings.apply({
+    'guard.flow': JSON.stringify([rule]),
+    'guard.degrade': JSON.stringify([breaker]),
+  })
   await stock.take({ sku: 'tea' })
   const late = stock.take({ sku: 'tea' }, { timeoutMs: 100 })
   clock.advance(500)
   await assert.rejects(late, /nothing was sent/)
+  clock.advance(500)
+  await stock.take({ sku: 'tea' })
+})
+
+test('a call that waits in a queue is sent as it was made', async (t) => {
+  const rule = { resource: 'call:Stock:1.0.take', count: 2, controlBehavior: 2 }
+  const { stock, clock } = await start(t, 'flow', rule)
+  const request = { sku: 'tea' }
+  await stock.take(request)
+  const queued = stock.take(request)
+  request.sku = 'rice'
+  clock.advance(500)
+  assert.equal(await queued, 'tea')
+})
+
+test('a call that is cancelled in the queue of its provider is not carried out', async (t) => {
+  const rule = { resource: 'Stock:1.0.take', count: 2, controlBehavior: 2 }
+  const { stock, clock, take, traffic } = await start(t, 'flow', rule)
+  const roundTrip = () => stock.look({ sku: 'tea' })
+  await stock.take({ sku: 'tea' })
+  const caller = new AbortController()
+  const queued = stock.take({ sku: 'tea' }, { signal: caller.signal })
+  await roundTrip()
+  caller.abort()
+  await assert.rejects(queued, { code: 'SETTEE_RPC_CANCELLED' })
+  await roundTrip()
+  clock.advance(500)
+  await roundTrip()
+  assert.deepEqual([take.mock.callCount(), traffic().callCount, traffic().errorCount], [1, 5, 0])
+})
+
+test('a transaction does not end well while its work waits in a queue', async (t) => {
+  const { house } = await start(t, 'flow', { resource: 'pack', count: 2, controlBehavior: 2 })
+  await house.guard('pack', () => {})
+  const context = { xid: '127.0.0.1:8091:1' }
+  const pending = new PendingWork(context)
+  runWithContext(context, () => void house.guard('pack', () => {}))
+  await assert.rejects(pending.finish(null, Error), /pack had not ended/)
+})
+
+test('a result that cannot be asked for `then` gives its place back', async (t) => {
+  const { house } = await start(t, 'flow', { resource: 'pack', grade: 0, count: 1 })
+  const strict = new Proxy({}, { get: () => assert.fail('no such field') })
+  await assert.rejects(
+    house.guard('pack', () => strict),
+    /no such field/,
+  )
+  await house.guard('pack', () => {})
 })
 
 test('a piece of code waits for its turn', async (t) => {

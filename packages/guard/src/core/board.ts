@@ -2,11 +2,14 @@
 import type { Direction } from '@settee/kit'
 import type { Answer, Report } from '../server/report.ts'
 import { addSecond, emptySecond, type Second } from './figures.ts'
+import { maxNameLength } from './limit.ts'
 import { QuotaPool } from './quotas.ts'
 import { wholeEveryMs } from './reporter.ts'
 
 export const keptSeconds = 120
 export const maxBoardResources = 5000
+/** Further places, so that a limit of the cluster holds however many other resources there are. */
+const clusterReserve = 5000
 /** A second is shown when all instances can have told it. */
 const settleMs = 2000
 /** What an instance has said of its state holds so long. */
@@ -68,7 +71,8 @@ export class Board {
     const quotas = report.resources.flatMap((told) => {
       const resource = this.#resourceOf(application, told)
       if (resource === undefined) return []
-      const openSinceMs = told.openSinceMs === undefined ? undefined : told.openSinceMs + skewMs
+      const openSinceMs =
+        told.openSinceMs === undefined ? undefined : Math.max(0, told.openSinceMs + skewMs)
       resource.heardMs = nowMs
       resource.states.set(instance, {
         heardMs: nowMs,
@@ -89,8 +93,8 @@ export class Board {
     { resources }: Application,
     { name, direction, demand }: Report['resources'][number],
   ) {
-    // A limit of the cluster holds however many other resources there are.
-    if (!resources.has(name) && (!this.isFull || demand !== undefined)) {
+    const most = maxBoardResources + (demand === undefined ? 0 : clusterReserve)
+    if (!resources.has(name) && this.#resourceCount < most && name.length <= maxNameLength) {
       this.#resourceCount++
       const pool = new QuotaPool()
       resources.set(name, { direction, seconds: new Map(), states: new Map(), pool, heardMs: 0 })

@@ -25,6 +25,9 @@ export interface Limit {
   end?(nowMs: number, entry: Entry, outcome: Outcome): void
 }
 
+/** Of a resource, in characters: it is in each report and each metric. */
+export const maxNameLength = 512
+
 /** The wait of a call that is refused. */
 export const never = Infinity
 

@@ -71,3 +71,12 @@ test('the limit holds through a restart of the control plane, and evenly without
   world.board = undefined
   assert.deepEqual(run(10, [200, 200, 200]), [30, 30, 30])
 })
+
+test('a report cannot fill the board without end by asking for quotas', () => {
+  const board = new Board()
+  const demand = { count: 1, isTotal: true, wanted: 1, held: 0 }
+  const told = { direction: 'local', runningCount: 0, seconds: [], demand } as const
+  const resources = Array.from({ length: 10_001 }, (_, id) => ({ ...told, name: String(id) }))
+  board.take(name, 'one', { nowMs: 0, resources }, 0)
+  assert.equal(board.find(name, 0)!.resources.size, 10_000)
+})

@@ -216,6 +216,7 @@ test('the adaptive limit keeps a pool busy and its queue short, also when it bec
 
 test('names without end fill no memory, and a rule holds all the same', () => {
   const { all } = rig({})
+  assert.equal(all.use('x'.repeat(513), 'local').name, overflowName)
   for (let id = 0; id < 2 * maxResources; id++) all.use(`order ${id}`, 'local')
   assert.equal(all.use('late', 'local').name, overflowName)
   all.load(checkRules({ flow: [{ resource: 'late', count: 0 }] }))

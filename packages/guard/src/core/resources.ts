@@ -5,7 +5,7 @@ import { AdaptiveLimit } from './adaptive.ts'
 import { Breaker, type BreakerState } from './breaker.ts'
 import { createFlowLimit } from './flow.ts'
 import { HotParameter } from './hot-parameter.ts'
-import type { Limit } from './limit.ts'
+import { maxNameLength, type Limit } from './limit.ts'
 import { Resource, type ActiveRule, type ResourcePorts } from './resource.ts'
 import { SystemLimit, type Load } from './system.ts'
 
@@ -30,7 +30,8 @@ export class Resources {
   }
 
   use(name: string, direction: Direction): Resource {
-    const isFull = direction === 'local' && this.byName.size >= maxResources
+    const isFull =
+      direction === 'local' && (this.byName.size >= maxResources || name.length > maxNameLength)
     const resource = this.byName.get(name) ?? this.#named(isFull ? overflowName : name)
     if (resource.direction === undefined) {
       resource.direction = direction

@@ -132,6 +132,11 @@ function listResources(plane: Plane): readonly ResourceRow[] {
     )
 }
 
+/** Half a character would throw, and take the needs of all parts with it. */
+function encodeName(name: string): string {
+  return encodeURIComponent(name.toWellFormed())
+}
+
 function findOpenBreakers(plane: Plane): readonly Omit<Need, 'module'>[] {
   return allResources(plane).flatMap(({ application, namespace, resource, one }) => {
     const since = Math.min(
@@ -141,8 +146,8 @@ function findOpenBreakers(plane: Plane): readonly Omit<Need, 'module'>[] {
     // Without calls there is no probe, and no harm.
     const { refusedCount, errorCount } = summarize(one, keptSeconds, plane.now())
     if (refusedCount + errorCount === 0) return []
-    const path = [application, resource].map(encodeURIComponent).join('/')
-    const page = `/guard/${path}?namespace=${encodeURIComponent(namespace)}`
+    const path = [application, resource].map(encodeName).join('/')
+    const page = `/guard/${path}?namespace=${encodeName(namespace)}`
     const sentence = `The circuit breaker of ${resource} in ${application} stays open; mend what fails behind it, or change its rule`
     return [
       {

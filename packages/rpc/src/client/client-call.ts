@@ -22,7 +22,7 @@ import {
 import { formatSpan, isSetteeError, messageOf, SetteeError, type RequestContext } from '@settee/kit'
 import { describeUnsendable, markFailureOfCall, messageRange, rpcError } from '../errors.ts'
 import type { MethodMetrics } from '../metrics.ts'
-import { cancelTemplate, errorHeader, xidHeader } from '../protocol.ts'
+import { cancelTemplate, errorHeader, xidHeader, type MethodTemplates } from '../protocol.ts'
 
 export interface CalledMethod {
   /** Service and method, for messages. */
@@ -125,6 +125,26 @@ export class ClientCall extends BoltCall {
 export class CancelCall extends ClientCall {
   constructor(requestId: number, timeoutMs: number) {
     super(cancelTemplate, requestId, timeoutMs, {}, { where: 'the cancellation' })
+  }
+}
+
+/** A request as it was when the call was made, for whichever kind of provider will get it. */
+export class HeldRequest {
+  readonly #contents = new Map<RequestTemplate, unknown>()
+
+  constructor(request: unknown, { settee, sofa }: MethodTemplates) {
+    for (const template of [settee, sofa]) {
+      try {
+        this.#contents.set(template, holdContent(template.codec, request, messageRange.max))
+      } catch {
+        // It fails again when it is sent, if it is this codec that is needed.
+        this.#contents.set(template, request)
+      }
+    }
+  }
+
+  contentFor(template: RequestTemplate): unknown {
+    return this.#contents.get(template)
   }
 }
 

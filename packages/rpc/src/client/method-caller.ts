@@ -43,7 +43,7 @@ import {
 } from '../errors.ts'
 import { countRetries, describeCall, MethodMetrics } from '../metrics.ts'
 import type { MethodTemplates } from '../protocol.ts'
-import { CancelCall, ClientCall, type CalledMethod } from './client-call.ts'
+import { CancelCall, ClientCall, type CalledMethod, HeldRequest } from './client-call.ts'
 import type { Endpoint } from './endpoint.ts'
 import type { Providers } from './providers.ts'
 import type { RetryBudget } from './retry-budget.ts'
@@ -118,7 +118,10 @@ export class MethodCaller implements CalledMethod {
     const { meter, clock, where } = options
     this.#options = options
     this.where = where
-    this.#guarded = options.guard.around(`call:${where}`, 'outbound', this.#start.bind(this))
+    this.#guarded = options.guard.around(`call:${where}`, 'outbound', this.#start.bind(this), {
+      hold: (request) => new HeldRequest(request, options.templates),
+      findReason: this.#findLateness.bind(this),
+    })
     this.metrics = new MethodMetrics(meter, clock, 'client', where)
     this.#retries = countRetries(meter, where)
     const { isIdempotent, responseSchema } = options.method
@@ -151,6 +154,16 @@ export class MethodCaller implements CalledMethod {
         throw error
       },
     )
+  }
+
+  /** Time that has run out in the queue of a guard says nothing of the provider. */
+  #findLateness({ options, context, madeMs }: Start): SetteeError | undefined {
+    const { method, clock, where } = this.#options
+    const nowMs = clock.monotonic()
+    const isLate =
+      nowMs - madeMs >= (options?.timeoutMs ?? method.timeoutMs) ||
+      nowMs >= (context.deadlineMs ?? Infinity)
+    return isLate ? markFailureOfCall(noTimeLeft(where)) : undefined
   }
 
   #start(request: unknown, { options, context, madeMs, isQueued }: Start): Promise<unknown> {
@@ -297,7 +310,8 @@ export class MethodCaller implements CalledMethod {
     const template = endpoint.isSettee ? settee : sofa
     context.span?.set('server.address', endpoint.host)
     context.span?.set('server.port', endpoint.port)
-    return new ClientCall(template, request, Math.ceil(leftMs), context, this)
+    const content = request instanceof HeldRequest ? request.contentFor(template) : request
+    return new ClientCall(template, content, Math.ceil(leftMs), context, this)
   }
 
   #send(call: ClientCall, endpoint: Endpoint, nowMs: number): Promise<unknown> {

@@ -226,7 +226,10 @@ class BoltRpcServer implements RpcServer {
       if (typeof handler !== 'function') {
         throw rpcError('SETTEE_RPC_BAD_CONTRACT', `there is no handler for ${where}`)
       }
-      const handle = guard.around(where, 'inbound', this.#withValidation(handler, method, where))
+      const checked = this.#withValidation(handler, method, where)
+      const handle = guard.around(where, 'inbound', checked, {
+        findReason: (call) => call.findReason(),
+      })
       const metrics = new MethodMetrics(
         this.#options.meter ?? silentMeter,
         this.#clock,
