@@ -213,6 +213,30 @@ describe('schemas', () => {
   })
 })
 
+test('a request is sent as it was at its call, also after a wait and a second time', async (t) => {
+  const bank = defineContract('test.Bank', {
+    pay: method<{ amount: number }, number>(),
+    quote: method<{ amount: number }, number>({ isIdempotent: true }),
+  })
+  let attempts = 0
+  const server = createServer(t)
+  server.serve(bank, {
+    pay: ({ amount }) => amount,
+    quote({ amount }) {
+      if (++attempts === 1) throw new SetteeError('BUSY', true, 'try again')
+      return amount
+    },
+  })
+  await server.start()
+  const { pay, quote } = createClient(t).client(bank, { addresses: [server.address] })
+  for (const call of [pay, quote]) {
+    const request = { amount: 5 }
+    const answer = call(request)
+    request.amount = 500
+    assert.equal(await answer, 5)
+  }
+})
+
 describe('context', () => {
   test('a call in a global transaction that nobody awaits is noticed where it began', async (t) => {
     const gate = createSignal<void>()

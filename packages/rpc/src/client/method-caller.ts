@@ -88,7 +88,7 @@ interface Start {
 
 /** What the application asked for, however many times it is sent. */
 interface Wish {
-  readonly request: unknown
+  request: unknown
   readonly context: RequestContext
   readonly deadlineMs: number
   readonly signal: AbortSignal | undefined
@@ -240,13 +240,16 @@ export class MethodCaller implements CalledMethod {
     context: RequestContext,
     avoid: Endpoint | undefined,
   ): Promise<unknown> {
-    const { providers, connectWaitMs, clock, where } = this.#options
+    const { providers, connectWaitMs, clock, where, method, templates } = this.#options
     const leftMs = wish.deadlineMs - clock.monotonic()
     if (!(leftMs > 0)) throw noTimeLeft(where)
-    // Without a pause where none is needed: what the caller does to its request next comes later.
+    const ready = providers.pick(avoid)
+    // What the caller does to its request next must not change one that is sent later, or again.
+    if ((ready === undefined || method.isIdempotent) && !(wish.request instanceof HeldRequest)) {
+      wish.request = new HeldRequest(wish.request, templates)
+    }
     const endpoint =
-      providers.pick(avoid) ??
-      (await providers.pickWhenReady(Math.min(connectWaitMs, leftMs), avoid))
+      ready ?? (await providers.pickWhenReady(Math.min(connectWaitMs, leftMs), avoid))
     if (wish.signal?.aborted === true) throw this.#cancelled(wish)
     const nowMs = clock.monotonic()
     const call = this.#createCall(wish.request, context, wish.deadlineMs - nowMs, endpoint)
