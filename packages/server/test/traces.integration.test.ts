@@ -169,11 +169,12 @@ describe('the pages of traces in Chromium', () => {
   })
 
   test('statements of all services lead to an example, with what was changed just before', async () => {
-    await fetch(`${addressOf('http')}/api/v1/log/levels`, {
-      method: 'POST',
-      headers: { 'content-type': 'application/json' },
-      body: JSON.stringify({ levels: 'warn', by: 'Ada', why: 'too loud' }),
-    })
+    const change = { by: 'Ada', why: 'too loud', module: 'config', method: 'set', request: {} }
+    const end = { sentence: 'set log.level', before: 'info', after: 'warn', undo: null }
+    await controlPlane.house.changes.record({ ...change, sentence: end.sentence }, async () => ({
+      result: null,
+      end,
+    }))
     const attributes = { 'tx.lock': 'stock:7', 'tx.lock.holder': 'x:1:2' }
     const wait = { id: 'w', parentId: '', service: 'stock', name: 'lock wait stock', attributes }
     const time = { startedAt: Date.now(), durationMs: 1000 }

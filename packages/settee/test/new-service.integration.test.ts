@@ -19,7 +19,6 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test, type TestContext } from 'node:test'
 import { ask, follow } from '@settee/boot/testing'
-import { services } from '@settee/server'
 import { anyPorts, start, type Ended, type Running } from './process.ts'
 
 const origin = join(import.meta.dirname, '..', '..', '..')
@@ -86,7 +85,7 @@ test('npm run new makes one folder, and elsewhere adds it to the list and its ma
     'packages/server/package.json': ['    "@settee/mailer": "0.1.0",'],
     'packages/server/src/control-plane.ts': [
       "import { mailer } from '@settee/mailer/module'",
-      `export const services: readonly Module[] = [${services.map(({ name }) => name).join(', ')}, mailer]`,
+      '  mailer,',
     ],
   })
   assert.ok(locked.length > 0 && locked.every((line) => line.includes('mailer')), locked.join('\n'))
