@@ -61,10 +61,15 @@ async function measureIntake(report: Report, options: BenchOptions, dir: string)
   })
 }
 
-async function post(address: string, body: Buffer<ArrayBuffer>): Promise<void> {
+/** What a busy store refuses is sent again, as SDKs do; the rate then shows what it has taken. */
+async function post(address: string, body: Buffer<ArrayBuffer>, attempts = 100): Promise<void> {
   const headers = { 'content-type': 'application/x-protobuf' }
   const answer = await fetch(`${address}/v1/traces`, { method: 'POST', headers, body })
   await answer.arrayBuffer()
+  if (answer.status === 503 && attempts > 1) {
+    await new Promise((resolve) => setTimeout(resolve, 100))
+    return post(address, body, attempts - 1)
+  }
   if (!answer.ok) throw new Error(`the store answers ${answer.status} at 20,000 spans a second`)
 }
 
