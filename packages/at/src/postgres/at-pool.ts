@@ -22,6 +22,7 @@ import {
   type EnvironmentOf,
 } from './pg-connection.ts'
 import {
+  ignoreError,
   withConnection,
   withOwn,
   type PgClient,
@@ -164,7 +165,10 @@ function tellAcquirer(pool: DriverPool): void {
     if (!contexts.has(pending)) contexts.set(pending, currentContext())
     newClient.call(pool, pending)
   })
-  override(pool, '_acquireClient', (client: object, pending: object, ...rest: unknown[]) => {
+  override(pool, '_acquireClient', (client: PgClient, pending: object, ...rest: unknown[]) => {
+    // The end of a dying server may be in the same read, before whoever awaits this can listen.
+    client.on('error', ignoreError)
+    queueMicrotask(() => client.removeListener('error', ignoreError))
     acquirer = contexts.get(pending) ?? {}
     runOutside(() => acquire.call(pool, client, pending, ...rest))
   })

@@ -3,7 +3,7 @@
  * while there is none. All of them can be waiting for a transaction that phase two has to end; and
  * what phase two opens while the database is silent must not take the application's places.
  */
-import { ignoreError, type PgPool } from './pg-driver.ts'
+import { ignoreError, type PgClient, type PgPool } from './pg-driver.ts'
 
 /** The members of `pg-pool` 3 that are needed for it. */
 interface DriverPool extends PgPool {
@@ -45,7 +45,10 @@ function openLike(pool: DriverPool, connectionTimeoutMillis: number): DriverPool
   const options = { ...pool.options, password, ...own }
   const opened = new (classOf(pool))(options, pool.Client)
   opened.on('error', ignoreError)
-  opened.on('connect', (client) => pool.emit('connect', client))
+  opened.on('connect', (client: PgClient) => {
+    client.on('error', ignoreError)
+    pool.emit('connect', client)
+  })
   return opened
 }
 

@@ -55,3 +55,22 @@ test('errors of a connection are handled while its branch is registered', async 
   await own.end()
   assert.deepEqual(listening, [true, true, true, true])
 })
+
+test('a connection whose end comes in one read with its greeting fails its transaction alone', async () => {
+  const { pool } = await createFixture(server, '')
+  const fatal = Object.assign(new Error('unexpected postmaster exit'), { code: '57P01' })
+  const heard: boolean[] = []
+  pool.on('error', () => {})
+  pool.once('connect', (client) => {
+    const { connection } = client as unknown as pg.Client
+    // As the next message of the same read does, it comes before any `await` goes on.
+    process.nextTick(() => {
+      heard.push(client.listenerCount('error') > 0)
+      connection.emit('errorMessage', fatal)
+    })
+  })
+  const ask = () => pool.transaction((client) => client.query('SELECT 1'))
+  await assert.rejects(ask())
+  await ask()
+  assert.deepEqual(heard, [true])
+})
