@@ -45,6 +45,9 @@ export async function startProcess(options: ProcessOptions): Promise<RunningProc
   })
   const doors = await whenReady(child, name, () => lastWords)
   const exited = once(child, 'exit')
+  child.once('close', (code, signal) => {
+    if (!child.killed) onTrouble(`${name} has ended by itself (${code ?? signal}): ${lastWords}`)
+  })
   return {
     name,
     pid: child.pid!,

@@ -33,7 +33,8 @@ test('nothing is half done on PostgreSQL and MariaDB together, whoever is killed
     hasSecondStock: true,
     // Whoever waits for a dead process waits this long: short, so that there are many rounds.
     purchaseTimeoutMs: 1500,
-    onProgress: () => {},
+    // The runner shows it when the test fails.
+    onProgress: (sentence) => console.log(sentence),
   })
   t.after(() => shop.stop())
   const reports = await runRounds({
@@ -43,7 +44,7 @@ test('nothing is half done on PostgreSQL and MariaDB together, whoever is killed
     maxRounds,
     maxMs: maxSeconds * 1000,
     onRound: ({ round, killed, askedCount, boughtCount, seconds, violations }) =>
-      t.diagnostic(
+      console.log(
         `round ${round} of seed ${seed}: killed ${killed.join(', ')}; ${boughtCount} of ` +
           `${askedCount} bought in ${seconds.toFixed(1)} s; ` +
           (violations.join('; ') || 'all holds'),

@@ -85,7 +85,14 @@ test('settings are released beside a rival, reverted, and rolled out, in the con
   await page.getByText('Go on from version 1').click()
   await decide(page, 'Release')
   assert.deepEqual([settings.limit, settings.payKey.reveal()], [3, 'hush'])
+  // What is typed belongs to the version that the page shows then.
+  const shows = (limit: number) =>
+    field('shop.limit')
+      .filter({ hasText: `${limit}` })
+      .waitFor()
+  await shows(3)
   await decide(page, 'Back to 1')
+  await shows(4)
   assert.equal(settings.limit, 4)
 
   await field('shop.sale').selectOption('true')
