@@ -8,10 +8,8 @@ import { PageSkeleton } from './components/load-state.tsx'
 import { PageGuard } from './components/page-guard.tsx'
 import { Shell } from './components/shell.tsx'
 import { createQueryClient } from './live/answers.ts'
-import { loadLatePages } from './late-page.ts'
+import { latePage, loadLatePages } from './late-page.ts'
 import { LiveProvider, useLive } from './live/live.tsx'
-import { ChangesPage } from './pages/changes.tsx'
-import { FindPage } from './pages/find.tsx'
 import { NeedsPage } from './pages/needs.tsx'
 import { NotFoundPage } from './pages/not-found.tsx'
 import { OverviewPage } from './pages/overview.tsx'
@@ -24,8 +22,8 @@ import { LanguageProvider } from './words/language.tsx'
 const ownPages: Readonly<Record<string, ComponentType<PageProps>>> = {
   '/': OverviewPage,
   '/needs': NeedsPage,
-  '/changes': ChangesPage,
-  '/find': FindPage,
+  '/changes': latePage(async () => (await import('./pages/changes.tsx')).ChangesPage),
+  '/find': latePage(async () => (await import('./pages/find.tsx')).FindPage),
 }
 
 export function App({ sections }: { readonly sections: readonly Section[] }): ReactNode {

@@ -14,13 +14,14 @@ import {
 import { useState, type ReactNode } from 'react'
 import type { Figures, ResourceRow } from '../src/api.ts'
 import { guard } from './api.ts'
-import { Acting, meanMsOf, ownerOf } from './resources-page.tsx'
+import { Acting } from './guard-card.tsx'
+import { meanMsOf, ownerOf } from './resources-page.tsx'
 import { RulePanel } from './rule-panel.tsx'
-import { guardWords } from './words.ts'
+import { pageWords } from './page-words.ts'
 import './section.css'
 
 export function ResourcePage({ fields }: PageProps): ReactNode {
-  const { t } = useWords(guardWords)
+  const { t } = useWords(pageWords)
   const { application, resource = '', namespace } = fields
   const query = useAnswer(guard, 'seconds', { application, resource, namespace })
   const hint = query.data && { hint: t(query.data.direction, { application: ownerOf(query.data) }) }
@@ -51,7 +52,7 @@ function Charts(props: {
   readonly row: ResourceRow
   readonly seconds: readonly Figures[]
 }): ReactNode {
-  const { t, format } = useWords(guardWords)
+  const { t, format } = useWords(pageWords)
   const { row, seconds: points } = props
   const [pointed, onPoint] = useState<Figures>()
   const { data: changes = [] } = useAnswer(system, 'changes')

@@ -1,12 +1,9 @@
-/** All resources, as a page and as a card of the overview. */
+/** All resources. */
 import {
   Breakable,
-  Card,
   CodeSnippet,
-  Counts,
   EmptyState,
   follow,
-  Label,
   linkTo,
   Loaded,
   PageHead,
@@ -20,13 +17,13 @@ import {
 import type { ReactNode } from 'react'
 import { recentSeconds, type Figures, type ResourceRow } from '../src/api.ts'
 import { guard } from './api.ts'
-import { guardWords } from './words.ts'
+import { Acting, linkOf } from './guard-card.tsx'
+import { pageWords } from './page-words.ts'
 
 const maxRows = 200
-const maxRowsOnCard = 5
 
 export function ResourcesPage({ fields: { text = '' } }: PageProps): ReactNode {
-  const { t } = useWords(guardWords)
+  const { t } = useWords(pageWords)
   const columns = useColumns()
   const query = useAnswer(guard, 'resources')
   const wanted = text.trim().toLowerCase()
@@ -71,54 +68,6 @@ export function ResourcesPage({ fields: { text = '' } }: PageProps): ReactNode {
   )
 }
 
-export function GuardCard(): ReactNode {
-  const { t } = useWords(guardWords)
-  return (
-    <Card title={t('nav')} to={linkTo('/guard')}>
-      <Loaded query={useAnswer(guard, 'resources')}>
-        {(rows) => (
-          <>
-            <Counts
-              counts={[
-                { name: t('resources'), value: rows.length },
-                { name: t('refusing'), value: rows.filter((row) => row.refusedCount > 0).length },
-                { name: t('open'), value: rows.filter((row) => row.openCount > 0).length },
-              ]}
-            />
-            <ul className="lines">
-              {rows
-                .filter((row) => row.rule !== null)
-                .slice(0, maxRowsOnCard)
-                .map((row) => (
-                  <li key={linkOf(row)}>
-                    <a href={linkOf(row)}>{row.resource}</a>
-                    <Acting figures={row} />
-                  </li>
-                ))}
-            </ul>
-          </>
-        )}
-      </Loaded>
-    </Card>
-  )
-}
-
-/** The rule that acts. */
-export function Acting({
-  figures: { rule, refusedCount },
-}: {
-  readonly figures: Figures
-}): ReactNode {
-  const { t } = useWords(guardWords)
-  if (rule === null) return null
-  const tone = refusedCount === 0 ? 'active' : rule.kind === 'degrade' ? 'bad' : 'waiting'
-  return (
-    <Label tone={tone} title={`guard.${rule.kind}[${rule.index}]`}>
-      {t(refusedCount === 0 ? 'wouldAct' : 'acts', { kind: t(`kind.${rule.kind}`) })}
-    </Label>
-  )
-}
-
 export function ownerOf({ application, namespace }: ResourceRow): string {
   return namespace === 'default' ? application : `${application} (${namespace})`
 }
@@ -127,12 +76,8 @@ export function meanMsOf({ sumMs, endedCount }: Figures): number | undefined {
   return endedCount === 0 ? undefined : sumMs / endedCount
 }
 
-function linkOf({ application, resource, namespace }: ResourceRow): string {
-  return linkTo('/guard/:application/:resource', { application, resource, namespace })
-}
-
 function useColumns(): readonly Column<ResourceRow>[] {
-  const { t, format } = useWords(guardWords)
+  const { t, format } = useWords(pageWords)
   const rates = (['passedCount', 'refusedCount', 'errorCount'] as const).map(
     (key): Column<ResourceRow> => ({
       key,

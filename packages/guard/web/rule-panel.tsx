@@ -7,7 +7,7 @@ import { ruleKinds, type RuleKind } from '../src/rules.ts'
 import { config, guard } from './api.ts'
 import { ownerOf } from './resources-page.tsx'
 import { fieldsOf, newRule, readField, writeField, type Draft } from './rule-fields.ts'
-import { guardWords } from './words.ts'
+import { pageWords } from './page-words.ts'
 
 /** A place in the rules of one kind; behind the last for a new one. */
 interface Place {
@@ -25,7 +25,7 @@ export function RulePanel({
   readonly row: ResourceRow
   readonly last: Figures
 }): ReactNode {
-  const { t } = useWords(guardWords)
+  const { t } = useWords(pageWords)
   const { application, namespace, resource, direction } = row
   const kinds = ruleKinds.filter((kind) => kind !== 'system' || direction === 'inbound')
   return (
@@ -64,7 +64,7 @@ export function RulePanel({
 }
 
 function RuleLine({ place, last }: { readonly place: Place; readonly last: Figures }): ReactNode {
-  const { t } = useWords(guardWords)
+  const { t } = useWords(pageWords)
   const { kind, index, rules } = place
   const isActing = last.rule?.kind === kind && last.rule.index === index
   const isRefusing = last.refusedCount > 0
@@ -89,7 +89,7 @@ function RuleLine({ place, last }: { readonly place: Place; readonly last: Figur
 }
 
 function RuleFacts({ kind, rule }: { readonly kind: RuleKind; readonly rule: Draft }): ReactNode {
-  const { t } = useWords(guardWords)
+  const { t } = useWords(pageWords)
   const facts = fieldsOf(kind, rule).map((field) => {
     const text = readField(rule, field)
     return [t(field.label), field.choices ? t(field.choices[Number(text)]!) : text || null] as const
@@ -104,7 +104,7 @@ function RuleDialog({
   readonly place: Place
   readonly verb: 'add' | 'change' | 'remove'
 }): ReactNode {
-  const { t } = useWords(guardWords)
+  const { t } = useWords(pageWords)
   // As it was when the dialog opened: what somebody else releases meanwhile is not overwritten.
   const begin = () => ({
     ...place,

@@ -2,7 +2,7 @@
 import { SafetyOutlined } from '@ant-design/icons'
 import { latePage, type Section } from '@settee/console/web'
 import { guard } from './api.ts'
-import { GuardCard, ResourcesPage } from './resources-page.tsx'
+import { GuardCard } from './guard-card.tsx'
 import { guardWords } from './words.ts'
 
 export const section: Section = {
@@ -11,7 +11,7 @@ export const section: Section = {
   icon: <SafetyOutlined />,
   order: 50,
   pages: {
-    '/guard': ResourcesPage,
+    '/guard': latePage(async () => (await import('./resources-page.tsx')).ResourcesPage),
     '/guard/:application/:resource': latePage(
       async () => (await import('./resource-page.tsx')).ResourcePage,
     ),

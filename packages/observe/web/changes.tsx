@@ -9,7 +9,7 @@ import {
   type ChartMark,
 } from '@settee/console/web'
 import type { ReactNode } from 'react'
-import { observeWords } from './words.ts'
+import { pageWords } from './page-words.ts'
 
 /** Changes that are listed. */
 const maxMarks = 5
@@ -27,7 +27,7 @@ export function useChangeMarks(since: number, until = Infinity): readonly ChartM
 }
 
 export function Marks({ marks }: { readonly marks: readonly ChartMark[] }): ReactNode {
-  const { t, format } = useWords(observeWords)
+  const { t, format } = useWords(pageWords)
   const now = useServerNow()
   if (marks.length === 0) return null
   return (

@@ -1,6 +1,5 @@
 /** The sentences of the pages of traces, in English; `zh.ts` must have the same keys. */
 export const en = {
-  nav: 'Traces',
   'tab.traces': 'One by one',
   'tab.map': 'Map of services',
   'tab.statements': 'Statements',
@@ -15,7 +14,6 @@ export const en = {
   'list.name': 'Name, such as account.debit',
   'list.key': 'xid, key or name=value',
   'list.trace': 'Trace',
-  'list.errors': 'Errors',
   'list.duration': 'Duration',
   'list.services': 'Also took part',
   'list.andMore': '{names} and {count} more',
@@ -104,13 +102,6 @@ export const en = {
   'map.quiet': 'Nobody has called in this time',
   'map.quietHint': 'Choose a longer time, or look again when there are calls.',
 
-  'flow.perSecond': '{rate}/s',
-  'flow.perMinute': '{rate}/min',
-  'flow.failed': '{percent} % failed',
-  'flow.rate': 'Calls',
-  'flow.p50': 'p50',
-  'flow.p99': 'p99',
-
   'range.label': 'How far back',
 
   'chart.calls': 'Calls',
@@ -129,7 +120,4 @@ export const en = {
   'statements.title': 'Slow statements and lock waits',
   'statements.none': 'No statement in this time',
   'statements.noneHint': 'Those inside of global transactions show here by themselves.',
-
-  'card.title': 'Calls',
-  'card.none': 'No service has been called in the last minutes.',
 } as const

@@ -8,13 +8,13 @@ import type { ServiceMap } from '../src/api.ts'
 import { useFlowTeller, type FlowTeller } from './flow.tsx'
 import { layOutMap, type MapArrow, type MapNode, type NodeBox } from './map-layout.ts'
 import { shortText } from './plain-text.ts'
-import { observeWords } from './words.ts'
+import { pageWords } from './page-words.ts'
 
 /** Arrows that have their numbers all at once. */
 const maxLabels = 14
 
 export function MapPicture({ map }: { readonly map: ServiceMap }): ReactNode {
-  const { t } = useWords(observeWords)
+  const { t } = useWords(pageWords)
   const layout = useMemo(() => layOutMap(map), [map])
   const [focus, setFocus] = useState<string>()
   const tell = useFlowTeller(map.windowMs)
@@ -107,7 +107,7 @@ function Service(props: {
   readonly tell: FlowTeller
   readonly onFocus: (name: string | undefined) => void
 }): ReactNode {
-  const { t } = useWords(observeWords)
+  const { t } = useWords(pageWords)
   const { node, box, flow, tell, onFocus } = props
   const { name, x, y } = node
   const looks = {

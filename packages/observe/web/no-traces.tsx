@@ -2,7 +2,7 @@
 import { CodeSnippet, EmptyState, useAnswer, useWords } from '@settee/console/web'
 import type { ReactNode } from 'react'
 import { observe } from './api.ts'
-import { observeWords } from './words.ts'
+import { pageWords } from './page-words.ts'
 
 const ownSnippet = `import { createApp } from '@settee/boot'
 import { observe } from '@settee/observe/module'
@@ -13,7 +13,7 @@ await createApp({ name: 'greeter' })
   .run()`
 
 export function NoTraces(): ReactNode {
-  const { t } = useWords(observeWords)
+  const { t } = useWords(pageWords)
   const { data } = useAnswer(observe, 'store')
   return (
     <EmptyState title={t('list.emptyTitle')} hint={t('list.emptyHint')}>

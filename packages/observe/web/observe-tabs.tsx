@@ -1,12 +1,12 @@
 /** The ways into what was observed: one by one, or all together. */
 import { FilterLinks, linkTo, useWords } from '@settee/console/web'
 import type { ReactNode } from 'react'
-import { observeWords } from './words.ts'
+import { pageWords } from './page-words.ts'
 
 export function ObserveTabs(props: {
   readonly current: '/traces' | '/map' | '/statements'
 }): ReactNode {
-  const { t } = useWords(observeWords)
+  const { t } = useWords(pageWords)
   const tabs = [
     ['/traces', t('tab.traces')],
     ['/map', t('tab.map')],

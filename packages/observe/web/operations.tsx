@@ -4,7 +4,7 @@ import type { ReactNode } from 'react'
 import type { Operation } from '../src/api.ts'
 import { useFlowColumns, useFlowTeller } from './flow.tsx'
 import { shortText } from './plain-text.ts'
-import { observeWords } from './words.ts'
+import { pageWords } from './page-words.ts'
 
 const kinds = ['call', 'lockWait', 'statement'] as const
 
@@ -13,7 +13,7 @@ export function Operations(props: {
   readonly minutes: number
   readonly namesServices?: boolean
 }): ReactNode {
-  const { t } = useWords(observeWords)
+  const { t } = useWords(pageWords)
   const columns = useOperationColumns(props.minutes, props.namesServices)
   return kinds.map((kind) => {
     const rows = props.operations.filter((one) => one.kind === kind)
@@ -32,7 +32,7 @@ export function Operations(props: {
 }
 
 function useOperationColumns(minutes: number, namesServices = false): readonly Column<Operation>[] {
-  const { t } = useWords(observeWords)
+  const { t } = useWords(pageWords)
   const tell = useFlowTeller(minutes * 60_000)
   const owner: Column<Operation> = {
     key: 'service',

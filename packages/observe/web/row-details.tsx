@@ -10,7 +10,7 @@ import { cutText, shortText, showText } from './plain-text.ts'
 import { endOf } from '../src/span-tree.ts'
 import type { TimeWindow } from './time-scale.ts'
 import type { RunRow, WaterfallRow } from './waterfall.ts'
-import { observeWords } from './words.ts'
+import { pageWords } from './page-words.ts'
 
 /** What is shown of a long text before somebody asks for all of it, in characters. */
 const shownLength = 600
@@ -25,7 +25,7 @@ interface DetailsContext {
 export function RowDetails(
   props: DetailsContext & { readonly row: WaterfallRow; readonly onClose: () => void },
 ): ReactNode {
-  const { t } = useWords(observeWords)
+  const { t } = useWords(pageWords)
   const { row } = props
   return (
     <aside className="panel span-details" aria-label={t('details.title')}>
@@ -45,7 +45,7 @@ export function RowDetails(
 }
 
 function SpanDetails(props: DetailsContext & { readonly span: TraceSpan }): ReactNode {
-  const { t } = useWords(observeWords)
+  const { t } = useWords(pageWords)
   const { span, criticalPath, startedAt } = props
   const own = criticalPath.get(span.id)
   const ownMs = own?.reduce((sum, [from, to]) => sum + to - from, 0)
@@ -94,7 +94,7 @@ function SpanDetails(props: DetailsContext & { readonly span: TraceSpan }): Reac
 }
 
 function RunDetails(props: DetailsContext & { readonly run: RunRow }): ReactNode {
-  const { t, format } = useWords(observeWords)
+  const { t, format } = useWords(pageWords)
   const spans = props.run.nodes.map(({ span }) => span)
   const byDuration = spans.toSorted((one, other) => other.durationMs - one.durationMs)
   const slowest = byDuration[0]!
@@ -140,7 +140,7 @@ function RunDetails(props: DetailsContext & { readonly run: RunRow }): ReactNode
 }
 
 function LogDetails(props: DetailsContext & { readonly log: TraceLog }): ReactNode {
-  const { t } = useWords(observeWords)
+  const { t } = useWords(pageWords)
   const { log, startedAt } = props
   return (
     <>
@@ -169,7 +169,7 @@ function Title(props: { readonly name: string; readonly service: string }): Reac
 function Attributes(
   props: Pick<DetailsContext, 'onSelect'> & { readonly attributes: TraceSpan['attributes'] },
 ): ReactNode {
-  const { t } = useWords(observeWords)
+  const { t } = useWords(pageWords)
   const entries = Object.entries(props.attributes)
   if (entries.length === 0) return <p className="quiet">{t('details.noAttributes')}</p>
   return (
@@ -208,7 +208,7 @@ function AttributeText({
 
 /** The beginning of a text that may be endless, and all of it on demand. */
 function LongText(props: { readonly text: string; readonly className?: string }): ReactNode {
-  const { t, format } = useWords(observeWords)
+  const { t, format } = useWords(pageWords)
   const [isWhole, setWhole] = useState(false)
   const { text, cut } = cutText(props.text, isWhole ? Infinity : shownLength)
   return (

@@ -23,13 +23,13 @@ import { Operations } from './operations.tsx'
 import { shortText } from './plain-text.ts'
 import { fillIntervals } from './fill-intervals.ts'
 import { minutesOf, TimeRange } from './time-range.tsx'
-import { observeWords } from './words.ts'
+import { pageWords } from './page-words.ts'
 import './section.css'
 
 const page = '/map/:service'
 
 export function ServicePage({ fields }: PageProps): ReactNode {
-  const { t } = useWords(observeWords)
+  const { t } = useWords(pageWords)
   const { service = '', name = '' } = fields
   const minutes = minutesOf(fields)
   const series = useAnswer(observe, 'series', { service, name, minutes }, true)
@@ -71,7 +71,7 @@ function Charts(props: {
   readonly points: readonly SeriesPoint[]
   readonly minutes: number
 }): ReactNode {
-  const { t } = useWords(observeWords)
+  const { t } = useWords(pageWords)
   const { points, minutes } = props
   const [pointed, setPointed] = useState<SeriesPoint>()
   const windowMs = minutes * 60_000

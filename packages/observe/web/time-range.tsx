@@ -1,7 +1,7 @@
 /** How far back numbers go, as part of the address. */
 import { FilterLinks, linkTo, useWords, type PageProps } from '@settee/console/web'
 import type { ReactNode } from 'react'
-import { observeWords } from './words.ts'
+import { pageWords } from './page-words.ts'
 
 const ranges = [15, 60, 360, 1440]
 
@@ -15,7 +15,7 @@ export function TimeRange(props: {
   readonly fields: PageProps['fields']
   readonly minutes: number
 }): ReactNode {
-  const { t, format } = useWords(observeWords)
+  const { t, format } = useWords(pageWords)
   return (
     <FilterLinks
       label={t('range.label')}

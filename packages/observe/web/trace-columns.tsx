@@ -4,13 +4,13 @@ import type { ReactNode } from 'react'
 import type { TraceSummary } from '../src/api.ts'
 import { formatElapsed } from './elapsed.ts'
 import { shortText } from './plain-text.ts'
-import { observeWords } from './words.ts'
+import { pageWords } from './page-words.ts'
 
 /** Services that a row names. */
 const shownServices = 4
 
 export function useTraceColumns(slowestMs: number): readonly Column<TraceSummary>[] {
-  const { t, format } = useWords(observeWords)
+  const { t, format } = useWords(pageWords)
   const now = useServerNow()
   return [
     {
@@ -86,7 +86,7 @@ function DurationBar(props: {
 
 /** Who took part besides the one that began. */
 function Others({ trace }: { readonly trace: TraceSummary }): ReactNode {
-  const { t } = useWords(observeWords)
+  const { t } = useWords(pageWords)
   const names = trace.services.filter((one) => one !== trace.service).map((one) => shortText(one))
   const shown = names.slice(0, shownServices).join(', ')
   const count = names.length - shownServices

@@ -16,11 +16,11 @@ import {
 import type { ReactNode } from 'react'
 import { observe } from './api.ts'
 import { TraceView } from './trace-view.tsx'
-import { observeWords } from './words.ts'
+import { pageWords } from './page-words.ts'
 import './section.css'
 
 export function TracePage({ fields }: PageProps): ReactNode {
-  const { t } = useWords(observeWords)
+  const { t } = useWords(pageWords)
   const { traceId = '', span = '' } = fields
   const query = useAnswer(observe, 'trace', { traceId })
   useTitle(query.data?.name ?? traceId)

@@ -9,7 +9,7 @@ import { shortText, showText } from './plain-text.ts'
 import { endOf, withDescendants, type SpanNode } from '../src/span-tree.ts'
 import { joinExtents, placeStretch, placeTime, type TimeWindow } from './time-scale.ts'
 import type { LogRow, RunRow, SpanRow, WaterfallRow } from './waterfall.ts'
-import { observeWords } from './words.ts'
+import { pageWords } from './page-words.ts'
 
 /** What all rows have in common. */
 export interface LineContext {
@@ -49,7 +49,7 @@ export const WaterfallLine: (props: LineProps<WaterfallRow>) => ReactNode = memo
 )
 
 function SpanLine(props: LineProps<SpanRow | RunRow>): ReactNode {
-  const { t } = useWords(observeWords)
+  const { t } = useWords(pageWords)
   const { row, context } = props
   const nodes = row.type === 'run' ? row.nodes : [row.node]
   const { span, parent } = nodes[0]!
@@ -97,7 +97,7 @@ function SpanLine(props: LineProps<SpanRow | RunRow>): ReactNode {
 }
 
 function LogLine(props: LineProps<LogRow>): ReactNode {
-  const { t } = useWords(observeWords)
+  const { t } = useWords(pageWords)
   const { row, context } = props
   const { level, message, at } = row.log
   const text = shortText(message, 300)

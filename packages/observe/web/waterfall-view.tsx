@@ -8,7 +8,7 @@ import { formatElapsed } from './elapsed.ts'
 import { listTicks, placeTime } from './time-scale.ts'
 import { WaterfallLine, type LineContext } from './waterfall-line.tsx'
 import type { WaterfallRow } from './waterfall.ts'
-import { observeWords } from './words.ts'
+import { pageWords } from './page-words.ts'
 
 /** Rows that are kept above and below what is in sight. */
 const spareRows = 30
@@ -27,7 +27,7 @@ export interface WaterfallProps extends LineContext {
 }
 
 export function Waterfall(props: WaterfallProps): ReactNode {
-  const { t } = useWords(observeWords)
+  const { t } = useWords(pageWords)
   const { rows, selected, onSelect, onToggle, window: shown, startedAt } = props
   const list = useRef<HTMLDivElement>(null)
   const [first, last] = useRowsInSight(list, rows.length)

@@ -2,7 +2,6 @@
 import type { en } from './en.ts'
 
 export const zh: Readonly<Record<keyof typeof en, string>> = {
-  nav: '链路',
   'tab.traces': '逐条查看',
   'tab.map': '服务拓扑',
   'tab.statements': 'SQL 语句',
@@ -17,7 +16,6 @@ export const zh: Readonly<Record<keyof typeof en, string>> = {
   'list.name': '名称，如 account.debit',
   'list.key': 'xid、业务键或 name=value',
   'list.trace': '链路',
-  'list.errors': '错误',
   'list.duration': '耗时',
   'list.services': '其他参与者',
   'list.andMore': '{names} 等，另有 {count} 个',
@@ -102,13 +100,6 @@ export const zh: Readonly<Record<keyof typeof en, string>> = {
   'map.quiet': '这段时间内没有调用',
   'map.quietHint': '请选择更长的时间，或在有调用时再看。',
 
-  'flow.perSecond': '{rate}/秒',
-  'flow.perMinute': '{rate}/分',
-  'flow.failed': '{percent}% 失败',
-  'flow.rate': '调用',
-  'flow.p50': 'p50',
-  'flow.p99': 'p99',
-
   'range.label': '时间范围',
 
   'chart.calls': '调用',
@@ -127,7 +118,4 @@ export const zh: Readonly<Record<keyof typeof en, string>> = {
   'statements.title': '慢语句与锁等待',
   'statements.none': '这段时间内没有 SQL 语句',
   'statements.noneHint': '全局事务中的语句会自动显示在这里。',
-
-  'card.title': '调用',
-  'card.none': '最近几分钟没有服务被调用。',
 }

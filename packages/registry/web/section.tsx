@@ -1,10 +1,8 @@
 /** Services in the console: who offers what, and who uses it. */
 import { ApartmentOutlined } from '@ant-design/icons'
-import type { Section } from '@settee/console/web'
+import { latePage, type Section } from '@settee/console/web'
 import { registry } from './api.ts'
 import { ServiceCard } from './service-card.tsx'
-import { ServicePage } from './service-page.tsx'
-import { ServicesPage } from './services-page.tsx'
 import { registryWords } from './words.ts'
 
 export const section: Section = {
@@ -12,6 +10,9 @@ export const section: Section = {
   words: registryWords,
   icon: <ApartmentOutlined />,
   order: 20,
-  pages: { '/services': ServicesPage, '/services/:dataId': ServicePage },
+  pages: {
+    '/services': latePage(async () => (await import('./services-page.tsx')).ServicesPage),
+    '/services/:dataId': latePage(async () => (await import('./service-page.tsx')).ServicePage),
+  },
   Card: ServiceCard,
 }

@@ -122,6 +122,15 @@ describe('the console in Chromium', () => {
     })
     const size = loaded.reduce((sum, one) => sum + one, 0)
     assert.ok(size > 100_000 && size < maxFirstLoad, `the first page costs ${size} bytes`)
+    const first = await page.evaluate(async () => {
+      const files = performance.getEntriesByType('resource')
+      return (await fetch(files.find(({ name }) => /\/sections-.*\.js$/.test(name))!.name)).text()
+    })
+    assert.ok(first.includes('Locked rows'))
+    assert.equal(
+      /No transaction yet|No trace yet|Nothing is guarded yet/.exec(first)?.[0],
+      undefined,
+    )
     for (const [address, sentence] of [
       ['/services', 'No service has registered yet'],
       ['/transactions', 'No transaction yet'],

@@ -11,10 +11,10 @@ import type { ReactNode } from 'react'
 import type { Branch, TransactionDetail } from '../src/api.ts'
 import { nameActor, tellReason } from './explain.ts'
 import { BranchStatusLabel } from './status.tsx'
-import { txWords } from './words.ts'
+import { pageWords } from './page-words.ts'
 
 export function Branches({ transaction }: { readonly transaction: TransactionDetail }): ReactNode {
-  const { t } = useWords(txWords)
+  const { t } = useWords(pageWords)
   const { branches, status } = transaction
   // Most branches need no second attempt.
   const columns = useBranchColumns().filter(({ render }) =>
@@ -39,7 +39,7 @@ export function Branches({ transaction }: { readonly transaction: TransactionDet
 }
 
 function useBranchColumns(): readonly Column<Branch>[] {
-  const { t, format } = useWords(txWords)
+  const { t, format } = useWords(pageWords)
   const now = useServerNow()
   return [
     {
@@ -75,7 +75,7 @@ function useBranchColumns(): readonly Column<Branch>[] {
 }
 
 function Resource({ branch }: { readonly branch: Branch }): ReactNode {
-  const { t } = useWords(txWords)
+  const { t } = useWords(pageWords)
   const { order, type, resourceId, clientId, status, lastError, statement } = branch
   const isSettled = /^PhaseTwo_(Committed|Rollbacked)$/.test(status)
   return (

@@ -1,24 +1,5 @@
 /** The sentences of the pages of transactions in English; `zh.ts` must have the same keys. */
 export const en = {
-  nav: 'Transactions',
-
-  'delay.waits': ('{count} transaction waits for {target} since {time} | ' +
-    '{count} transactions wait for {target} since {time}') as string,
-  'delay.hint': 'It goes on by itself as soon as the answer comes.',
-
-  'card.active': 'Running',
-  'card.retrying': 'Waiting',
-  'card.failed': 'Need a person',
-  'card.committed': 'Committed',
-  'card.rolledBack': 'Rolled back',
-  'card.locks': 'Locked rows',
-  'card.lockWaiters': '{count} waits | {count} wait',
-  'card.throughput':
-    'Now {committed} committed and {rolledBack} rolled back per second; two-minute peak {peak}.',
-  'card.perSecond': '{rate}/s',
-  'card.lastMinutes': '2 min ago',
-  'card.now': 'now',
-
   'list.search': 'Filter by xid, key, name or application',
   'list.state': 'State',
   'list.all': 'All',
@@ -140,9 +121,6 @@ export const en = {
   'lock.resource': 'Resource',
   'lock.branch': 'Branch',
 
-  'actor.coordinator': 'the coordinator',
-  'actor.unknown': 'an unknown client',
-
   'kind.begun': 'Begun',
   'kind.branchRegistered': 'Branch registered',
   'kind.branchRefused': 'Branch refused',
@@ -157,42 +135,4 @@ export const en = {
   'kind.branchFailed': 'Branch failed for good',
   'kind.resumed': 'Taken up again',
   'kind.ended': 'Ended',
-
-  'status.UnKnown': 'Unknown',
-  'status.Begin': 'Running',
-  'status.Committing': 'Committing',
-  'status.CommitRetrying': 'Commit is retried',
-  'status.Rollbacking': 'Rolling back',
-  'status.RollbackRetrying': 'Rollback is retried',
-  'status.TimeoutRollbacking': 'Timed out, rolling back',
-  'status.TimeoutRollbackRetrying': 'Timed out, rollback is retried',
-  'status.AsyncCommitting': 'Committed, cleaning up',
-  'status.Committed': 'Committed',
-  'status.CommitFailed': 'Commit failed',
-  'status.Rollbacked': 'Rolled back',
-  'status.RollbackFailed': 'Rollback failed',
-  'status.TimeoutRollbacked': 'Timed out, rolled back',
-  'status.TimeoutRollbackFailed': 'Timed out, rollback failed',
-  'status.Finished': 'Finished',
-  'status.CommitRetryTimeout': 'Commit retries gave up',
-  'status.RollbackRetryTimeout': 'Rollback retries gave up',
-  'status.Deleting': 'Being deleted',
-  'status.StopCommitOrCommitRetry': 'Commit stopped by a person',
-  'status.StopRollbackOrRollbackRetry': 'Rollback stopped by a person',
-
-  'branchStatus.Unknown': 'Unknown',
-  'branchStatus.Registered': 'Registered',
-  'branchStatus.PhaseOne_Done': 'Done locally',
-  'branchStatus.PhaseOne_Failed': 'Failed locally',
-  'branchStatus.PhaseOne_Timeout': 'Timed out locally',
-  'branchStatus.PhaseTwo_Committed': 'Committed',
-  'branchStatus.PhaseTwo_CommitFailed_Retryable': 'Commit is retried',
-  'branchStatus.PhaseTwo_CommitFailed_Unretryable': 'Commit failed',
-  'branchStatus.PhaseTwo_Rollbacked': 'Rolled back',
-  'branchStatus.PhaseTwo_RollbackFailed_Retryable': 'Rollback is retried',
-  'branchStatus.PhaseTwo_RollbackFailed_Unretryable': 'Rollback failed',
-  'branchStatus.PhaseTwo_CommitFailed_XAER_NOTA_Retryable': 'Commit is retried, XA id unknown',
-  'branchStatus.PhaseTwo_RollbackFailed_XAER_NOTA_Retryable': 'Rollback is retried, XA id unknown',
-  'branchStatus.PhaseOne_RDONLY': 'Read only',
-  'branchStatus.STOP_RETRY': 'Retries stopped by a person',
 } as const

@@ -5,7 +5,7 @@
 import type { Speaker } from '@settee/console/web'
 import type { Format } from '@settee/console/words'
 import type { TimelineEntry, TransactionDetail, TransactionOverview } from '../src/api.ts'
-import type { TxKey, TxTranslate } from './words.ts'
+import type { TxTranslate } from './page-words.ts'
 
 /** From this on, the end of phase two is told apart from the decision. */
 const slowPhaseTwoMs = 1_000
@@ -13,7 +13,7 @@ const slowPhaseTwoMs = 1_000
 /** Who is waited for and since when, then what to expect. */
 export function explainDelays(
   { waits }: TransactionOverview,
-  { t, format, now }: Speaker<TxKey>,
+  { t, format, now }: Speaker<'delay.waits' | 'delay.hint'>,
 ): readonly string[] {
   if (waits.length === 0) return []
   const sentences = waits.map(({ transactionCount, target, since }) =>

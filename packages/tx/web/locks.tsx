@@ -2,10 +2,10 @@
 import { Breakable, Panel, RecordTable, useWords, type Column } from '@settee/console/web'
 import type { ReactNode } from 'react'
 import type { Lock, TransactionDetail } from '../src/api.ts'
-import { txWords } from './words.ts'
+import { pageWords } from './page-words.ts'
 
 export function Locks({ transaction }: { readonly transaction: TransactionDetail }): ReactNode {
-  const { t, format } = useWords(txWords)
+  const { t, format } = useWords(pageWords)
   const { branches, locks, state } = transaction
   const columns: readonly Column<Lock>[] = [
     {

@@ -11,7 +11,7 @@ import { tx } from './api.ts'
 import { images } from './dirty-cells.ts'
 import { tellReason } from './explain.ts'
 import { RowImages } from './row-images.tsx'
-import { txWords } from './words.ts'
+import { pageWords } from './page-words.ts'
 
 export function RepairNotice(props: { readonly transaction: TransactionDetail }): ReactNode {
   const { transaction } = props
@@ -21,7 +21,7 @@ export function RepairNotice(props: { readonly transaction: TransactionDetail })
 }
 
 function Repair({ xid, branch }: { readonly xid: string; readonly branch: Branch }): ReactNode {
-  const { t } = useWords(txWords)
+  const { t } = useWords(pageWords)
   const id = useId()
   const { dirty, order, clientId, lastError, statement } = branch
   const rows = dirty?.rows ?? []
@@ -60,7 +60,7 @@ function RepairForm(props: {
   readonly branch: Branch
   readonly rows: readonly DirtyRow[]
 }): ReactNode {
-  const { t } = useWords(txWords)
+  const { t } = useWords(pageWords)
   const { xid, branch, rows } = props
   const [choice, setChoice] = useState<RepairChoice>()
   return (

@@ -3,14 +3,14 @@ import { useWords } from '@settee/console/web'
 import type { ReactNode } from 'react'
 import type { ChangedRow, DirtyRow, RepairChoice } from '../src/api.ts'
 import { compareColumns } from './dirty-cells.ts'
-import { txWords } from './words.ts'
+import { pageWords } from './page-words.ts'
 
 export function RowImages(props: {
   readonly row: Partial<DirtyRow> & ChangedRow
   /** Which of them are known. */
   readonly images: readonly RepairChoice[]
 }): ReactNode {
-  const { t } = useWords(txWords)
+  const { t } = useWords(pageWords)
   const { row, images } = props
   const columns = compareColumns(row)
   return (

@@ -1,11 +1,10 @@
 /** Transactions in the console: the list, one in full with its repair, and their card. */
 import { SwapOutlined } from '@ant-design/icons'
-import { addressOf, latePage, type Section, type Speaker } from '@settee/console/web'
-import type { TransactionOverview } from '../src/api.ts'
+import { addressOf, latePage, type Section } from '@settee/console/web'
 import { tx } from './api.ts'
 import { explainDelays } from './explain.ts'
 import { TransactionCard } from './transaction-card.tsx'
-import { txWords, type TxKey } from './words.ts'
+import { txWords } from './words.ts'
 import './section.css'
 
 export const section: Section = {
@@ -25,7 +24,6 @@ export const section: Section = {
   Card: TransactionCard,
   delays: {
     address: addressOf(tx, 'overview'),
-    tell: (overview: TransactionOverview, speaker: Speaker<TxKey>) =>
-      explainDelays(overview, speaker),
+    tell: explainDelays,
   },
 }

@@ -2,7 +2,7 @@
 import { Label, useWords, type Tone } from '@settee/console/web'
 import type { ReactNode } from 'react'
 import type { TransactionState } from '../src/api.ts'
-import { txWords } from './words.ts'
+import { pageWords } from './page-words.ts'
 
 export const toneOfState: Readonly<Record<TransactionState, Tone>> = {
   active: 'active',
@@ -18,7 +18,7 @@ export function StatusLabel(props: {
   readonly state: TransactionState
   readonly status: string
 }): ReactNode {
-  const { t } = useWords(txWords)
+  const { t } = useWords(pageWords)
   const { state, status } = props
   return (
     <Label tone={toneOfState[state]} title={status}>
@@ -28,7 +28,7 @@ export function StatusLabel(props: {
 }
 
 export function BranchStatusLabel({ status }: { readonly status: string }): ReactNode {
-  const { t } = useWords(txWords)
+  const { t } = useWords(pageWords)
   return (
     <Label tone={toneOfBranch(status)} title={status}>
       {t.orElse(status, `branchStatus.${status}`)}

@@ -26,10 +26,10 @@ import { RepairNotice } from './repair.tsx'
 import { StatusLabel } from './status.tsx'
 import { TimelinePanel } from './timeline-panel.tsx'
 import { WaitingNotice } from './waiting-notice.tsx'
-import { txWords } from './words.ts'
+import { pageWords } from './page-words.ts'
 
 export function TransactionPage({ fields }: PageProps): ReactNode {
-  const { t } = useWords(txWords)
+  const { t } = useWords(pageWords)
   const { xid = '' } = fields
   const query = useAnswer(tx, 'transaction', { xid })
   useTitle(query.data?.name ?? xid)
@@ -64,7 +64,7 @@ function Details({ transaction }: { readonly transaction: TransactionDetail }): 
 }
 
 function Head({ transaction }: { readonly transaction: TransactionDetail }): ReactNode {
-  const { t, format } = useWords(txWords)
+  const { t, format } = useWords(pageWords)
   const now = useServerNow()
   const { xid, name, key, application, state, status, beganAt, endedAt, timeoutMs } = transaction
   const settling = explainSettling(transaction, t, format)

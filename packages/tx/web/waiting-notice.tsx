@@ -4,10 +4,10 @@ import { useServerNow, useWords } from '@settee/console/web'
 import type { ReactNode } from 'react'
 import type { Branch, TransactionDetail } from '../src/api.ts'
 import { tellReason } from './explain.ts'
-import { txWords } from './words.ts'
+import { pageWords } from './page-words.ts'
 
 export function WaitingNotice(props: { readonly transaction: TransactionDetail }): ReactNode {
-  const { t, format } = useWords(txWords)
+  const { t, format } = useWords(pageWords)
   const now = useServerNow()
   const { waitingTarget, waitingSince, waitingFor, branches } = props.transaction
   if (waitingTarget === null || waitingSince === null) return null

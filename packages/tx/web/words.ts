@@ -1,8 +1,119 @@
-/** The sentences of the pages of transactions. */
-import { defineWords, type Translate } from '@settee/console/words'
-import { en } from './en.ts'
+/** The sentences of transactions that the first page needs; the others are in `page-words.ts`. */
+import { defineWords } from '@settee/console/words'
 import { told } from './told.ts'
-import { zh } from './zh.ts'
+
+const en = {
+  nav: 'Transactions',
+  'delay.waits': ('{count} transaction waits for {target} since {time} | ' +
+    '{count} transactions wait for {target} since {time}') as string,
+  'delay.hint': 'It goes on by itself as soon as the answer comes.',
+  'card.active': 'Running',
+  'card.retrying': 'Waiting',
+  'card.failed': 'Need a person',
+  'card.committed': 'Committed',
+  'card.rolledBack': 'Rolled back',
+  'card.locks': 'Locked rows',
+  'card.lockWaiters': '{count} waits | {count} wait',
+  'card.throughput':
+    'Now {committed} committed and {rolledBack} rolled back per second; two-minute peak {peak}.',
+  'card.perSecond': '{rate}/s',
+  'card.lastMinutes': '2 min ago',
+  'card.now': 'now',
+  'actor.coordinator': 'the coordinator',
+  'actor.unknown': 'an unknown client',
+  'status.UnKnown': 'Unknown',
+  'status.Begin': 'Running',
+  'status.Committing': 'Committing',
+  'status.CommitRetrying': 'Commit is retried',
+  'status.Rollbacking': 'Rolling back',
+  'status.RollbackRetrying': 'Rollback is retried',
+  'status.TimeoutRollbacking': 'Timed out, rolling back',
+  'status.TimeoutRollbackRetrying': 'Timed out, rollback is retried',
+  'status.AsyncCommitting': 'Committed, cleaning up',
+  'status.Committed': 'Committed',
+  'status.CommitFailed': 'Commit failed',
+  'status.Rollbacked': 'Rolled back',
+  'status.RollbackFailed': 'Rollback failed',
+  'status.TimeoutRollbacked': 'Timed out, rolled back',
+  'status.TimeoutRollbackFailed': 'Timed out, rollback failed',
+  'status.Finished': 'Finished',
+  'status.CommitRetryTimeout': 'Commit retries gave up',
+  'status.RollbackRetryTimeout': 'Rollback retries gave up',
+  'status.Deleting': 'Being deleted',
+  'status.StopCommitOrCommitRetry': 'Commit stopped by a person',
+  'status.StopRollbackOrRollbackRetry': 'Rollback stopped by a person',
+  'branchStatus.Unknown': 'Unknown',
+  'branchStatus.Registered': 'Registered',
+  'branchStatus.PhaseOne_Done': 'Done locally',
+  'branchStatus.PhaseOne_Failed': 'Failed locally',
+  'branchStatus.PhaseOne_Timeout': 'Timed out locally',
+  'branchStatus.PhaseTwo_Committed': 'Committed',
+  'branchStatus.PhaseTwo_CommitFailed_Retryable': 'Commit is retried',
+  'branchStatus.PhaseTwo_CommitFailed_Unretryable': 'Commit failed',
+  'branchStatus.PhaseTwo_Rollbacked': 'Rolled back',
+  'branchStatus.PhaseTwo_RollbackFailed_Retryable': 'Rollback is retried',
+  'branchStatus.PhaseTwo_RollbackFailed_Unretryable': 'Rollback failed',
+  'branchStatus.PhaseTwo_CommitFailed_XAER_NOTA_Retryable': 'Commit is retried, XA id unknown',
+  'branchStatus.PhaseTwo_RollbackFailed_XAER_NOTA_Retryable': 'Rollback is retried, XA id unknown',
+  'branchStatus.PhaseOne_RDONLY': 'Read only',
+  'branchStatus.STOP_RETRY': 'Retries stopped by a person',
+} as const
+
+const zh = {
+  nav: '事务',
+  'delay.waits': '{count} 个事务自 {time} 起等待 {target}',
+  'delay.hint': '对方恢复应答后会自动完成。',
+  'card.active': '进行中',
+  'card.retrying': '等待中',
+  'card.failed': '需人工处理',
+  'card.committed': '已提交',
+  'card.rolledBack': '已回滚',
+  'card.locks': '锁定的行',
+  'card.lockWaiters': '{count} 个等待者',
+  'card.throughput':
+    '当前每秒提交 {committed} 个、回滚 {rolledBack} 个；最近两分钟峰值 {peak} 个。',
+  'card.perSecond': '{rate}/秒',
+  'card.lastMinutes': '2 分钟前',
+  'card.now': '现在',
+  'actor.coordinator': '协调器',
+  'actor.unknown': '未知客户端',
+  'status.UnKnown': '未知',
+  'status.Begin': '进行中',
+  'status.Committing': '提交中',
+  'status.CommitRetrying': '提交重试中',
+  'status.Rollbacking': '回滚中',
+  'status.RollbackRetrying': '回滚重试中',
+  'status.TimeoutRollbacking': '超时回滚中',
+  'status.TimeoutRollbackRetrying': '超时回滚重试中',
+  'status.AsyncCommitting': '已提交，清理中',
+  'status.Committed': '已提交',
+  'status.CommitFailed': '提交失败',
+  'status.Rollbacked': '已回滚',
+  'status.RollbackFailed': '回滚失败',
+  'status.TimeoutRollbacked': '超时已回滚',
+  'status.TimeoutRollbackFailed': '超时回滚失败',
+  'status.Finished': '已结束',
+  'status.CommitRetryTimeout': '提交重试已放弃',
+  'status.RollbackRetryTimeout': '回滚重试已放弃',
+  'status.Deleting': '删除中',
+  'status.StopCommitOrCommitRetry': '提交被人工停止',
+  'status.StopRollbackOrRollbackRetry': '回滚被人工停止',
+  'branchStatus.Unknown': '未知',
+  'branchStatus.Registered': '已注册',
+  'branchStatus.PhaseOne_Done': '本地已完成',
+  'branchStatus.PhaseOne_Failed': '本地失败',
+  'branchStatus.PhaseOne_Timeout': '本地超时',
+  'branchStatus.PhaseTwo_Committed': '已提交',
+  'branchStatus.PhaseTwo_CommitFailed_Retryable': '提交重试中',
+  'branchStatus.PhaseTwo_CommitFailed_Unretryable': '提交失败',
+  'branchStatus.PhaseTwo_Rollbacked': '已回滚',
+  'branchStatus.PhaseTwo_RollbackFailed_Retryable': '回滚重试中',
+  'branchStatus.PhaseTwo_RollbackFailed_Unretryable': '回滚失败',
+  'branchStatus.PhaseTwo_CommitFailed_XAER_NOTA_Retryable': '提交重试中，XA 标识未知',
+  'branchStatus.PhaseTwo_RollbackFailed_XAER_NOTA_Retryable': '回滚重试中，XA 标识未知',
+  'branchStatus.PhaseOne_RDONLY': '只读',
+  'branchStatus.STOP_RETRY': '重试被人工停止',
+}
 
 /** A resource manager that gives no reason is known by the status that it reports. */
 const statuses = Object.fromEntries(
@@ -12,5 +123,3 @@ const statuses = Object.fromEntries(
 )
 
 export const txWords = defineWords(en, zh, { ...statuses, ...told })
-export type TxKey = keyof (typeof txWords)['en']
-export type TxTranslate = Translate<TxKey>

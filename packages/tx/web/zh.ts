@@ -2,24 +2,6 @@
 import type { en } from './en.ts'
 
 export const zh: Readonly<Record<keyof typeof en, string>> = {
-  nav: '事务',
-
-  'delay.waits': '{count} 个事务自 {time} 起等待 {target}',
-  'delay.hint': '对方恢复应答后会自动完成。',
-
-  'card.active': '进行中',
-  'card.retrying': '等待中',
-  'card.failed': '需人工处理',
-  'card.committed': '已提交',
-  'card.rolledBack': '已回滚',
-  'card.locks': '锁定的行',
-  'card.lockWaiters': '{count} 个等待者',
-  'card.throughput':
-    '当前每秒提交 {committed} 个、回滚 {rolledBack} 个；最近两分钟峰值 {peak} 个。',
-  'card.perSecond': '{rate}/秒',
-  'card.lastMinutes': '2 分钟前',
-  'card.now': '现在',
-
   'list.search': '按 xid、业务键、名称或应用筛选',
   'list.state': '状态',
   'list.all': '全部',
@@ -128,9 +110,6 @@ export const zh: Readonly<Record<keyof typeof en, string>> = {
   'lock.resource': '资源',
   'lock.branch': '分支',
 
-  'actor.coordinator': '协调器',
-  'actor.unknown': '未知客户端',
-
   'kind.begun': '开始',
   'kind.branchRegistered': '分支注册',
   'kind.branchRefused': '分支被拒绝',
@@ -145,42 +124,4 @@ export const zh: Readonly<Record<keyof typeof en, string>> = {
   'kind.branchFailed': '分支失败，不再重试',
   'kind.resumed': '重启后继续',
   'kind.ended': '结束',
-
-  'status.UnKnown': '未知',
-  'status.Begin': '进行中',
-  'status.Committing': '提交中',
-  'status.CommitRetrying': '提交重试中',
-  'status.Rollbacking': '回滚中',
-  'status.RollbackRetrying': '回滚重试中',
-  'status.TimeoutRollbacking': '超时回滚中',
-  'status.TimeoutRollbackRetrying': '超时回滚重试中',
-  'status.AsyncCommitting': '已提交，清理中',
-  'status.Committed': '已提交',
-  'status.CommitFailed': '提交失败',
-  'status.Rollbacked': '已回滚',
-  'status.RollbackFailed': '回滚失败',
-  'status.TimeoutRollbacked': '超时已回滚',
-  'status.TimeoutRollbackFailed': '超时回滚失败',
-  'status.Finished': '已结束',
-  'status.CommitRetryTimeout': '提交重试已放弃',
-  'status.RollbackRetryTimeout': '回滚重试已放弃',
-  'status.Deleting': '删除中',
-  'status.StopCommitOrCommitRetry': '提交被人工停止',
-  'status.StopRollbackOrRollbackRetry': '回滚被人工停止',
-
-  'branchStatus.Unknown': '未知',
-  'branchStatus.Registered': '已注册',
-  'branchStatus.PhaseOne_Done': '本地已完成',
-  'branchStatus.PhaseOne_Failed': '本地失败',
-  'branchStatus.PhaseOne_Timeout': '本地超时',
-  'branchStatus.PhaseTwo_Committed': '已提交',
-  'branchStatus.PhaseTwo_CommitFailed_Retryable': '提交重试中',
-  'branchStatus.PhaseTwo_CommitFailed_Unretryable': '提交失败',
-  'branchStatus.PhaseTwo_Rollbacked': '已回滚',
-  'branchStatus.PhaseTwo_RollbackFailed_Retryable': '回滚重试中',
-  'branchStatus.PhaseTwo_RollbackFailed_Unretryable': '回滚失败',
-  'branchStatus.PhaseTwo_CommitFailed_XAER_NOTA_Retryable': '提交重试中，XA 标识未知',
-  'branchStatus.PhaseTwo_RollbackFailed_XAER_NOTA_Retryable': '回滚重试中，XA 标识未知',
-  'branchStatus.PhaseOne_RDONLY': '只读',
-  'branchStatus.STOP_RETRY': '重试被人工停止',
 }

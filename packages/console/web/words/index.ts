@@ -4,6 +4,7 @@ export {
   capitalize,
   createTranslate,
   defineWords,
+  extendWords,
   type Language,
   type Translate,
   type Words,

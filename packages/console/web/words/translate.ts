@@ -45,7 +45,19 @@ export function defineWords<const Own extends Readonly<Record<string, string>>>(
     Record<`${'need' | 'story' | 'change' | 'choice' | 'said'}.${string}`, string>
   > = {},
 ): Words<SharedKey | (keyof Own & string)> {
-  return { en: { ...en, ...own }, zh: { ...sharedWords.zh, ...ownInChinese, ...toldInChinese } }
+  return extendWords(sharedWords, own, { ...ownInChinese, ...toldInChinese })
+}
+
+/**
+ * Adds to the words of a section those that only its pages say. In a file that only late pages import,
+ * they cost the first page nothing.
+ */
+export function extendWords<Key extends string, const Own extends Readonly<Record<string, string>>>(
+  words: Words<Key>,
+  own: Own,
+  ownInChinese: Readonly<Record<keyof Own, string>>,
+): Words<Key | (keyof Own & string)> {
+  return { en: { ...words.en, ...own }, zh: { ...words.zh, ...ownInChinese } }
 }
 
 export function createTranslate<Key extends string>(

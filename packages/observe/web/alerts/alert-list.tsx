@@ -15,12 +15,12 @@ import { formatLabels } from '../../src/core/readings.ts'
 import { showText } from '../plain-text.ts'
 import { StateLabel } from './alert-card.tsx'
 import { FieldDialog } from './field-dialog.tsx'
-import { alertWords, tellSentence } from './words.ts'
+import { pageWords, tellSentence } from './page-words.ts'
 
 const matchOf = ({ rule, labels }: Alert): string => formatLabels({ ...labels, alertname: rule })
 
 export function AlertList({ rows }: { readonly rows: readonly Alert[] }): ReactNode {
-  const { t, format } = useWords(alertWords)
+  const { t, format } = useWords(pageWords)
   const now = useServerNow()
   if (rows.length === 0) return <p className="quiet">{t('list.none')}</p>
   const columns: readonly Column<Alert>[] = [
@@ -79,7 +79,7 @@ export function AlertList({ rows }: { readonly rows: readonly Alert[] }): ReactN
 }
 
 function What({ alert }: { readonly alert: Alert }): ReactNode {
-  const { t } = useWords(alertWords)
+  const { t } = useWords(pageWords)
   const tell = useTell()
   const { rule, labels, page, value } = alert
   const { service } = labels

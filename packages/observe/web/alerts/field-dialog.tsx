@@ -4,7 +4,7 @@ import { Input } from 'antd'
 import { useEffect, useState, type ReactNode } from 'react'
 import type { QuietTime, Rule } from '../../src/alerts/api.ts'
 import { alerts } from './api.ts'
-import { alertWords } from './words.ts'
+import { pageWords } from './page-words.ts'
 
 type Field = keyof Rule | keyof QuietTime | 'until'
 type Fields = Readonly<Partial<Record<Field, string>>>
@@ -44,7 +44,7 @@ function Inputs({
   readonly fields: Fields
   readonly onChange: (fields: Fields) => void
 }): ReactNode {
-  const { t } = useWords(alertWords)
+  const { t } = useWords(pageWords)
   // What was typed ends with the dialog.
   useEffect(() => () => onChange({}), [onChange])
   return (

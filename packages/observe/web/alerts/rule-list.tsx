@@ -4,7 +4,7 @@ import type { ReactNode } from 'react'
 import type { CheckedRule, Rule } from '../../src/alerts/api.ts'
 import { alerts } from './api.ts'
 import { FieldDialog } from './field-dialog.tsx'
-import { alertWords, tellSentence } from './words.ts'
+import { pageWords, tellSentence } from './page-words.ts'
 
 const newRule: Rule = {
   name: '',
@@ -16,7 +16,7 @@ const newRule: Rule = {
 }
 
 export function RuleList({ rows }: { readonly rows: readonly CheckedRule[] }): ReactNode {
-  const { t } = useWords(alertWords)
+  const { t } = useWords(pageWords)
   const columns: readonly Column<CheckedRule>[] = [
     {
       key: 'rule',
