@@ -329,3 +329,38 @@ test('mariadb imports a file with callbacks, outside of global transactions only
   }
   assert.equal(await shop.count(), 1)
 })
+
+test('GeoJSON of mariadb is the same geometry inside a global transaction as outside', async () => {
+  const { host, port, user, password } = shop.server
+  const db = await opened(
+    wrap(mariadb).createConnection({ host, port, user, password, database: 'shop' }),
+  )
+  const ring = [0, 1.5, -2, 0].map((x) => [x, x * x])
+  const geometries = Object.entries({
+    Point: ring[1],
+    LineString: ring,
+    Polygon: [ring],
+    MultiPoint: ring,
+    MultiLineString: [ring, ring],
+    MultiPolygon: [[ring]],
+  }).map(([type, coordinates]) => ({ type, coordinates }))
+  const read = async () => [...(await db.query('SELECT HEX(a) a, HEX(b) b FROM places'))]
+  const sql = 'UPDATE places SET b = ? WHERE a = ?'
+  await db.query('CREATE OR REPLACE TABLE places (id INT PRIMARY KEY, a GEOMETRY, b GEOMETRY)')
+  for (const shape of [...geometries, { type: 'GeometryCollection', geometries }]) {
+    await db.execute('REPLACE places VALUES (1, ?, NULL)', [shape])
+    const [{ a }] = await read()
+    for (const way of ['query', 'execute', 'batch'] as const) {
+      const { xid } = await coordinator.run(() => db[way](sql, [shape, shape]))
+      assert.deepEqual(await read(), [{ a, b: a }], `${way} of ${shape.type}`)
+      await coordinator.rollback(xid)
+      assert.deepEqual(await read(), [{ a, b: null }])
+    }
+  }
+  const broken = { type: 'Point', coordinates: [1] }
+  await assert.rejects(
+    coordinator.run(() => db.execute(sql, [broken, broken])),
+    /GeoJSON/,
+  )
+  await db.query('DROP TABLE places')
+})

@@ -1,4 +1,5 @@
 /** One statement of the application on `mariadb`, held before the driver's method is called. */
+import { encodeGeometry, isGeoJson } from './geometry.ts'
 import type { MariadbConnection, MariadbParameters, MariadbPrepared } from './mariadb-driver.ts'
 import { isOk, type MariadbSession } from './mariadb-session.ts'
 import { restoreText } from './restore-text.ts'
@@ -187,11 +188,12 @@ function writeAll({ sql, values }: StatementText, connection: MariadbConnection)
   return text + sql.slice(at)
 }
 
-/** A value in the form in which the server gets it: dates and objects as their text. */
+/** A value in the form in which the server gets it: geometries as bytes, other objects as text. */
 function asSent(value: unknown, connection: MariadbConnection): unknown {
   if (value === undefined) return null
   if (value instanceof Date) return connection.escape(value).slice(1, -1)
   if (isScalar(value)) return value
+  if (isGeoJson(value)) return encodeGeometry(value)
   const own = value as { toSqlString?: () => unknown }
   return typeof own.toSqlString === 'function' ? String(own.toSqlString()) : JSON.stringify(value)
 }
