@@ -63,38 +63,55 @@ function splitInto(messages: Buffer[], maxBytes: number): FrameSplitter {
   })
 }
 
+/** Told how much of an unfinished message a stream holds now. A throw ends the reading. */
+type OnUnfinished = (sizeBytes: number) => void
+
 /** The one message of a unary call; undefined when the stream ends without a whole one. */
-export function readOne(stream: Http2Stream, maxBytes: number): Promise<Buffer | undefined> {
+export function readOne(
+  stream: Http2Stream,
+  maxBytes: number,
+  onUnfinished?: OnUnfinished,
+): Promise<Buffer | undefined> {
   return new Promise((resolve, reject) => {
     const messages: Buffer[] = []
     const splitter = splitInto(messages, maxBytes)
+    const onEnd = (): void => resolve(splitter.carriedBytes === 0 ? messages[0] : undefined)
+    const onClose = (): void => resolve(undefined)
     const onData = (chunk: Buffer): void => {
       try {
         splitter.push(chunk)
+        // A whole one is held too, until its stream ends.
+        onUnfinished?.(splitter.carriedBytes + (messages[0]?.length ?? 0))
         if (messages.length > 1) throw grpcError('INTERNAL', 'a unary call has one message')
       } catch (error) {
-        stream.off('data', onData)
+        // The peer may keep the stream open, and each listener would keep the bytes.
+        stream.off('data', onData).off('end', onEnd).off('close', onClose)
         reject(error as Error)
       }
     }
-    stream.on('data', onData)
-    stream.on('end', () => resolve(splitter.carriedBytes === 0 ? messages[0] : undefined))
-    stream.on('close', () => resolve(undefined))
+    stream.on('data', onData).on('end', onEnd).on('close', onClose)
   })
 }
 
-export async function* readEach(stream: Http2Stream, maxBytes: number): AsyncGenerator<Buffer> {
+export async function* readEach(
+  stream: Http2Stream,
+  maxBytes: number,
+  onUnfinished?: OnUnfinished,
+): AsyncGenerator<Buffer> {
   const messages: Buffer[] = []
   const splitter = splitInto(messages, maxBytes)
   try {
     // The status is still to be sent when the reading ends.
     for await (const chunk of stream.iterator({ destroyOnReturn: false })) {
       splitter.push(chunk as Buffer)
+      onUnfinished?.(splitter.carriedBytes)
       yield* messages.splice(0)
     }
   } catch (error) {
     if (!stream.destroyed) throw error
     throw grpcError('UNAVAILABLE', 'the stream was broken off')
+  } finally {
+    onUnfinished?.(0)
   }
   if (splitter.carriedBytes > 0) throw grpcError('INTERNAL', 'the stream ends within a message')
 }

@@ -11,7 +11,14 @@ import {
   type Server as TlsServer,
   type TlsOptions,
 } from 'node:tls'
-import { countRange, messageOf, numberOptions, systemClock, type Clock } from '@settee/kit'
+import {
+  countRange,
+  messageOf,
+  numberOptions,
+  sizeRange,
+  systemClock,
+  type Clock,
+} from '@settee/kit'
 import { assertMayBind, badOption, listen } from '@settee/wire'
 import { grpcError, statuses, statusOf } from './errors.ts'
 import { contentType, encodeFrame, ignore, keepAlive, readEach, readLimits } from './messages.ts'
@@ -52,13 +59,20 @@ export interface GrpcServerOptions extends GrpcLimits {
   readonly maxConnections?: number
   /** Calls at once on one connection; further ones get RESOURCE_EXHAUSTED. Default 1,000. */
   readonly maxConcurrentCalls?: number
+  /**
+   * Bytes of all connections' requests that have begun to arrive and not ended; beyond it, those of
+   * more than 4 KiB get RESOURCE_EXHAUSTED. Default 256 MiB.
+   */
+  readonly maxUnfinishedBytes?: number
   readonly clock?: Clock
 }
 
 const counts = {
   maxConnections: [10_000, countRange],
   maxConcurrentCalls: [1000, countRange],
+  maxUnfinishedBytes: [256 * 2 ** 20, sizeRange],
 } as const
+const shortMessageBytes = 4096
 const tlsHandshake = 0x16
 const maxStatusLength = 500
 const head = { ':status': 200, 'content-type': contentType }
@@ -70,6 +84,7 @@ export class GrpcServer {
   readonly #server = createServer({ noDelay: true }, (socket) => this.#onSocket(socket))
   readonly #tls: TlsServer | undefined
   readonly #sockets = new Set<Socket>()
+  #unfinishedBytes = 0
 
   /** @throws SETTEE_WIRE_BAD_OPTION. */
   constructor(options: GrpcServerOptions) {
@@ -161,18 +176,33 @@ export class GrpcServer {
     if (!Object.hasOwn(methods, path))
       throw grpcError('UNIMPLEMENTED', `there is no method ${path}`)
     const method = methods[path]!
+    const hold = this.#openAccount()
     if ('unary' in method) {
-      const request = await readOne(stream, maxMessageBytes)
+      const request = await readOne(stream, maxMessageBytes, hold).finally(() => hold(0))
       if (request === undefined) throw grpcError('INTERNAL', 'the request has no whole message')
       return finish(stream, ok, encodeFrame(await method.unary(request, call)))
     }
     stream.respond(head, { waitForTrailers: true })
     const messages: GrpcStream = {
       send: (message) => send(stream, message, maxQueuedBytes),
-      [Symbol.asyncIterator]: () => readEach(stream, maxMessageBytes),
+      [Symbol.asyncIterator]: () => readEach(stream, maxMessageBytes, hold),
     }
     await method.stream(messages, call)
     finish(stream, ok)
+  }
+
+  /** Keeps the share of one call in `maxUnfinishedBytes`. */
+  #openAccount(): (sizeBytes: number) => void {
+    let heldBytes = 0
+    return (sizeBytes) => {
+      const othersBytes = this.#unfinishedBytes - heldBytes
+      const fits =
+        sizeBytes <= Math.max(shortMessageBytes, this.#options.maxUnfinishedBytes - othersBytes)
+      heldBytes = fits ? sizeBytes : 0
+      this.#unfinishedBytes = othersBytes + heldBytes
+      if (!fits)
+        throw grpcError('RESOURCE_EXHAUSTED', 'too many requests are unfinished; try again')
+    }
   }
 
   #fail(stream: ServerHttp2Stream, error: unknown): void {

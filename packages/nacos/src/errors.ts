@@ -23,8 +23,10 @@ export const errorCodes = {
   forbidden: 403,
   conflict: 409,
   tooLarge: 413,
+  tooMany: 429,
   failed: 500,
   unsupported: 501,
+  busy: 503,
 } as const
 
 export function refusal(errorCode: number, message: string): SetteeError {

@@ -7,6 +7,8 @@ import type { Desk, HttpAnswer } from './service.ts'
 const maxBodyBytes = 4 * 2 ** 20
 /** A form is read before the login, and millions of fields would hold up the whole process. */
 const maxFields = 100
+/** A form up to this size needs no room in the budget: strangers cannot keep logins out. */
+const shortFormBytes = 4096
 const loginRoute = /^POST \/nacos\/(v1\/auth(\/users)?|v3\/auth\/user)\/login$/
 
 /** Never rejects. */
@@ -25,9 +27,12 @@ export async function serveHttp(
     refusePages(request, desk.login.isOpen)
     const url = URL.parse(request.url ?? '', 'http://localhost')
     const route = `${request.method} ${url?.pathname}`
-    const fields = Object.fromEntries([...(url?.searchParams ?? []), ...(await readForm(request))])
+    const fields = Object.fromEntries([
+      ...(url?.searchParams ?? []),
+      ...(await readForm(desk, request)),
+    ])
     if (loginRoute.test(route)) {
-      const text = JSON.stringify(desk.login.logIn(fields))
+      const text = JSON.stringify(desk.login.logIn(fields, ip))
       return send({ text, headers: { 'Content-Type': 'application/json' } })
     }
     const { headers } = request
@@ -54,13 +59,22 @@ function refusePages({ headers }: IncomingMessage, isOpen: boolean): void {
   )
 }
 
-async function readForm(request: IncomingMessage): Promise<URLSearchParams> {
+async function readForm(desk: Desk, request: IncomingMessage): Promise<URLSearchParams> {
   const chunks: Buffer[] = []
-  let size = 0
-  // To its end, so that the client gets to read the refusal.
-  for await (const chunk of request as AsyncIterable<Buffer>) {
-    size += chunk.length
-    if (size <= maxBodyBytes) chunks.push(chunk)
+  let [size, keptBytes, isWhole] = [0, 0, true]
+  try {
+    // To its end, so that the client gets to read the refusal.
+    for await (const chunk of request as AsyncIterable<Buffer>) {
+      size += chunk.length
+      isWhole &&=
+        size <= shortFormBytes || (size <= maxBodyBytes && chunk.length <= desk.freeFormBytes)
+      if (!isWhole) continue
+      chunks.push(chunk)
+      keptBytes += chunk.length
+      desk.freeFormBytes -= chunk.length
+    }
+  } finally {
+    desk.freeFormBytes += keptBytes
   }
   if (size > maxBodyBytes) {
     throw refusal(
@@ -68,6 +82,7 @@ async function readForm(request: IncomingMessage): Promise<URLSearchParams> {
       `the request has ${size} bytes; ${maxBodyBytes} is the limit`,
     )
   }
+  if (!isWhole) throw refusal(errorCodes.busy, 'too many large requests are being read; try again')
   const form = Buffer.concat(chunks).toString()
   if (form.split('&', maxFields + 1).length <= maxFields) return new URLSearchParams(form)
   throw refusal(errorCodes.tooLarge, `the request has more than ${maxFields} fields`)

@@ -9,6 +9,14 @@ import { textOf, type Fields } from './payload.ts'
 
 /** In seconds, as in Nacos. */
 const tokenTtl = 18_000
+/**
+ * Different wrong passwords of one address in a period. A client that repeats an old one is not
+ * guessing, and must not lock its neighbours out.
+ */
+const maxGuesses = 10
+const guessPeriodMs = 60_000
+/** Further addresses count as one. */
+const maxGuessers = 1000
 
 export class Login {
   /** Whether everybody is let in. */
@@ -17,6 +25,8 @@ export class Login {
   readonly #account: string
   readonly #key: Buffer
   readonly #clock: Clock
+  readonly #guesses = new Map<string, Set<string>>()
+  #periodEndMs = 0
 
   constructor(username: string, password: Secret | undefined, clock: Clock) {
     this.isOpen = password?.isEmpty ?? true
@@ -27,8 +37,8 @@ export class Login {
     this.#clock = clock
   }
 
-  logIn({ username, password }: Fields): Fields {
-    this.identify({ username, password }, '')
+  logIn({ username, password }: Fields, ip: string): Fields {
+    this.identify({ username, password }, ip)
     const accessToken = this.#tokenUntil(this.#clock.now() + tokenTtl * 1000)
     return { accessToken, tokenTtl, globalAdmin: false, username: this.#username }
   }
@@ -40,12 +50,28 @@ export class Login {
     const isKnown =
       this.isOpen ||
       (expiry > this.#clock.now() && this.#isSame(token, this.#tokenUntil(expiry))) ||
-      this.#isSame(JSON.stringify([username, password]), this.#account)
+      (password !== undefined && this.#isAccount(JSON.stringify([username, password]), ip))
     if (isKnown) return `${this.#username}@${ip}`
     throw refusal(
       errorCodes.forbidden,
       'the name or the password is wrong, or the token has expired',
     )
+  }
+
+  /** Throws for who has guessed too often, also when it is right: the answer would tell. */
+  #isAccount(given: string, ip: string): boolean {
+    if (this.#clock.monotonic() >= this.#periodEndMs) {
+      this.#periodEndMs = this.#clock.monotonic() + guessPeriodMs
+      this.#guesses.clear()
+    }
+    const who = this.#guesses.has(ip) || this.#guesses.size < maxGuessers ? ip : 'others'
+    const guesses = this.#guesses.get(who) ?? new Set()
+    if (guesses.size >= maxGuesses) {
+      throw refusal(errorCodes.tooMany, 'too many wrong passwords; try again in a minute')
+    }
+    if (this.#isSame(given, this.#account)) return true
+    this.#guesses.set(who, guesses.add(this.#sign(given).toString('base64')))
+    return false
   }
 
   #tokenUntil(expiry: number): string {

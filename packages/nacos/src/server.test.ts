@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { EventEmitter, once } from 'node:events'
+import { request } from 'node:http'
 import { test, type TestContext } from 'node:test'
 import { GrpcClient } from '@settee/grpc'
 import { createManualClock, messageOf, Secret } from '@settee/kit'
@@ -66,7 +67,7 @@ test('a payload is read as it was written', () => {
 test('a token outlives its server, but neither its time nor the password', () => {
   const clock = createManualClock()
   const login = (password: string) => new Login('ada', new Secret(password), clock)
-  const { accessToken } = login('a').logIn({ username: 'ada', password: 'a' })
+  const { accessToken } = login('a').logIn({ username: 'ada', password: 'a' }, '')
   assert.equal(login('a').identify({ accessToken }, 'ip'), 'ada@ip')
   assert.throws(() => login('b').identify({ accessToken }, ''), /wrong/)
   assert.throws(() => login('a').identify({ accessToken: `9${String(accessToken)}` }, ''), /wrong/)
@@ -165,4 +166,40 @@ test('a form of very many fields is refused unread', async (t) => {
   const { post } = await start(t)
   const fields = Object.fromEntries(Array.from({ length: 100 }, (_, index) => [index, '']))
   assert.match(await post('configs', fields), /more than 100 fields/)
+})
+
+test('who guesses is not heard for a minute; who repeats one mistake locks nobody out', () => {
+  const clock = createManualClock()
+  const login = new Login('ada', new Secret('right'), clock)
+  const logIn = (password: string, ip = 'here') => login.logIn({ username: 'ada', password }, ip)
+  for (let i = 0; i < 20; i++) assert.throws(() => logIn('old'), /is wrong/)
+  const { accessToken } = logIn('right')
+  for (let i = 0; i < 9; i++) assert.throws(() => logIn(`${i}`), /is wrong/)
+  assert.throws(() => logIn('right'), /too many/)
+  login.identify({ accessToken }, 'here')
+  logIn('right', 'there')
+  for (let i = 0; i < 1010; i++) assert.throws(() => logIn(`${i}`, `${i}`))
+  assert.throws(() => logIn('right', 'yonder'), /too many/)
+  clock.advance(60_000)
+  logIn('right')
+})
+
+test('unfinished forms share a budget, beside which short ones pass', async (t) => {
+  const { server, post } = await start(t)
+  const half = Buffer.alloc(3 * 2 ** 20)
+  const strangers = Array.from({ length: 21 }, () =>
+    request(`http://127.0.0.1:${server.http.port}`, { method: 'POST' }).on('error', () => {}),
+  )
+  const untilLargeIs = async (status: string) => {
+    const content = 'x'.repeat(2 ** 21)
+    for (let i = 0; !(await post('history', { content })).startsWith(status); i++)
+      assert.ok(i < 100)
+  }
+  for (const one of strangers) await new Promise((resolve) => one.write(half, resolve))
+  // Each gives the server a turn to read what waits.
+  for (let i = 0; i < 50; i++) await post('history', {})
+  await untilLargeIs('503')
+  assert.equal(await post('configs', { content: 'x' }), '200 true')
+  for (const one of strangers) one.destroy()
+  await untilLargeIs('501')
 })

@@ -41,6 +41,8 @@ export interface NacosServer {
 const name = 'nacos'
 /** Of each port. */
 const maxConnections = 10_000
+/** Of all requests that are being read on a port, which is before their login is known. */
+const maxUnfinishedBytes = 64 * 2 ** 20
 const maxBindAttempts = 20
 /** Clients repeat what is refused without a pause; of each kind, one is logged in this time. */
 const warnPeriodMs = 10_000
@@ -68,6 +70,7 @@ export async function startNacosServer(options: NacosServerOptions): Promise<Nac
     onError: log.warn,
     allowRemote,
     maxConnections,
+    maxUnfinishedBytes,
     clock,
   })
   const http = createServer(
@@ -123,6 +126,7 @@ function createDesk(
     routes: Object.fromEntries(services.flatMap(({ routes }) => Object.entries(routes))),
     requests: Object.fromEntries(services.flatMap(({ requests }) => Object.entries(requests))),
     login: new Login(username, password, clock),
+    freeFormBytes: maxUnfinishedBytes,
     explain(error, ip) {
       const errorCode = errorCodeOf(error)
       if (clock.monotonic() >= (quietUntil.get(errorCode) ?? 0)) {

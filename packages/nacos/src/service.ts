@@ -44,6 +44,8 @@ export interface NacosService {
 /** What both ports have. */
 export interface Desk extends NacosService {
   readonly login: Login
+  /** What is left for the forms that are being read; who sends one is known only at its end. */
+  freeFormBytes: number
   /** Reports a failure, and gives what the client may know of it. */
   explain(error: unknown, ip: string): { readonly errorCode: number; readonly message: string }
 }

@@ -1,0 +1,21 @@
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { connect as connectHttp2 } from 'node:http2'
+import { test } from 'node:test'
+import { contentType, encodeFrame } from './messages.ts'
+import { startServer } from './test-server.ts'
+
+test('unfinished messages of all connections share a budget, and give it back', async (t) => {
+  const { port, connect, events } = await startServer(t, { maxUnfinishedBytes: 100_000 })
+  const [client, large] = [connect(), Buffer.alloc(100_000 - 5)]
+  const stranger = connectHttp2(`http://127.0.0.1:${port}`).on('error', () => {})
+  const headers = { ':method': 'POST', ':path': '/T/each', 'content-type': contentType }
+  const stream = stranger.request(headers).on('error', () => {})
+  stream.write(encodeFrame(large).subarray(0, -1))
+  await once(stream, 'response')
+  while (stream.writableLength > 0) await client.unary('/T/echo', Buffer.from('short'))
+  await assert.rejects(client.unary('/T/echo', large), /unfinished/)
+  stranger.destroy()
+  await once(events, 'ended')
+  for (let i = 0; i < 3; i++) await client.unary('/T/echo', large)
+})
