@@ -113,3 +113,12 @@ test('half a character in the name of a resource does not break the list of need
     return (await get<Need[]>('/system/needs')).some(({ kind }) => kind === 'openBreaker')
   })
 })
+
+test("Sentinel's ports answer only those who are named", async (t) => {
+  const { call, command } = await start(t, ['--guard.sentinel-peers=10.0.0.0/8, 127.0.0.2'], [])
+  await call()
+  assert.equal(await command('getRules?type=flow'), '127.0.0.1 is not in --guard.sentinel-peers')
+  const argv = ['--guard.sentinel-url=http://127.0.0.1:2', '--guard.sentinel-peers=10.0.0.0/']
+  const plane = createApp({ name: 'settee' }).use(config).use(guard)
+  await assert.rejects(plane.start({ argv }), { code: 'SETTEE_GUARD_BAD_OPTION' })
+})

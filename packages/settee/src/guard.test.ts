@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { get } from 'node:http'
 import { test, type TestContext } from 'node:test'
 import { createApp } from '@settee/boot'
 import { ask } from '@settee/boot/testing'
@@ -31,7 +32,8 @@ async function start(t: TestContext, kind: string, rule: object) {
   const clock = createManualClock()
   const said: unknown[] = []
   const log: Logger = { ...processLogger, warn: (line) => said.push(line), component: () => log }
-  const create = () => ({ log, handlers: { look, take: look } })
+  const lookByHttp = t.mock.fn(look)
+  const create = () => ({ log, handlers: { look: lookByHttp, take: look } })
   const app = await createApp({ name: 'stock' })
     .use(defineModule({ name: 'stock', summary: '', api: contract, create }))
     .use(guard)
@@ -49,7 +51,7 @@ async function start(t: TestContext, kind: string, rule: object) {
   house.settings.apply({ [`guard.${kind}`]: JSON.stringify([rule]) })
   const traffic = () => house.parts.find(({ part }) => part.guard)!.part.traffic!()
   const stock = caller.client(contract, { addresses: [server.address] })
-  return { app, house, clock, said, stock, take, traffic }
+  return { app, house, clock, said, stock, take, traffic, lookByHttp }
 }
 
 test('a refusal names its rule, is not sent again, harms no other value, and is logged once', async (t) => {
@@ -140,6 +142,21 @@ test('a call that is cancelled in the queue of its provider is not carried out',
   clock.advance(500)
   await roundTrip()
   assert.deepEqual([take.mock.callCount(), traffic().callCount, traffic().errorCount], [1, 5, 0])
+})
+
+test('a request of HTTP whose client has left the queue is not carried out', async (t) => {
+  const rule = { resource: 'GET:/api/v1/stock/:sku', count: 2, controlBehavior: 2 }
+  const { app, clock, lookByHttp } = await start(t, 'flow', rule)
+  const url = app.doors[0]!.address
+  await ask(url, '/api/v1/stock/tea')
+  const timerCount = clock.pendingCount
+  const queued = get(`${url}/api/v1/stock/rice`).on('error', () => {})
+  while (clock.pendingCount === timerCount) await ask(url, '/health')
+  queued.destroy()
+  while (app.doors[0]!.connectionCount > 0) await new Promise(setImmediate)
+  clock.advance(500)
+  await ask(url, '/health')
+  assert.equal(lookByHttp.mock.callCount(), 1)
 })
 
 test('a transaction does not end well while its work waits in a queue', async (t) => {

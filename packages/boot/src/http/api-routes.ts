@@ -23,11 +23,23 @@ import { describeApi } from '../open-api.ts'
 import { measureRoute } from '../metrics.ts'
 
 type Handler = (request: unknown, call: ApiCall) => unknown
-/** What only reads leaves no record. */
-type Serve = (
-  request: unknown,
-  record: Pick<ChangeStart, 'by' | 'why' | 'request'> | undefined,
-) => unknown
+type Serve = (request: unknown, call: Call) => unknown
+
+/** Who has asked on a connection. What event streams ask again and again has none. */
+interface Client {
+  hasLeft(): boolean
+}
+
+interface Call {
+  readonly client: Client | undefined
+  /** What only reads leaves no record. */
+  readonly record?: Pick<ChangeStart, 'by' | 'why' | 'request'>
+}
+
+const queueing = {
+  findReason: ({ client }: Call) =>
+    client?.hasLeft() ? badRequest('the client has left while its request waited') : undefined,
+}
 
 const maxBodyBytes = 64 * 1024
 const maxNameLength = 128
@@ -98,7 +110,8 @@ export function createApiRoutes(house: House, version: string): Hono {
       const secondsOf = measureRoute(house, verb, route)
       // An operator must be able to ask a process that is overloaded.
       const { around } = module.name === 'system' ? openGuard : house.guard
-      const serve = around(`${verb}:${route}`, 'inbound', createServe(house, running, name, method))
+      const unguarded = createServe(house, running, name, method)
+      const serve = around(`${verb}:${route}`, 'inbound', unguarded, queueing)
       routes.on(verb, route, (context) =>
         trace(context, house, route, () =>
           time(house, secondsOf, () => answer(context, running, method, serve)),
@@ -109,6 +122,10 @@ export function createApiRoutes(house: House, version: string): Hono {
   return routes
 }
 
+function clientOf(env: unknown): Client | undefined {
+  return (env as { readonly client?: Client } | undefined)?.client
+}
+
 /** Runs `work` in a span of its own, when the request comes from outside. */
 async function trace(
   { env, req }: Context,
@@ -116,7 +133,7 @@ async function trace(
   route: string,
   work: () => Promise<Response>,
 ): Promise<Response> {
-  const { isTraced = false } = (env ?? {}) as { readonly isTraced?: boolean }
+  const isTraced = clientOf(env) !== undefined
   const context = currentContext()
   // A look begins no trace: the console would fill its list of traces with itself.
   const isLook = req.method === 'GET' && context.span === undefined
@@ -162,24 +179,25 @@ async function answer(
   method: AnyMethod,
   serve: Serve,
 ): Promise<Response> {
+  const client = clientOf(context.env)
   const schema = jsonSchemaOf(method.requestSchema)
   const inPath = readTexts(schema, context.req.param())
   if (method.http!.startsWith('GET ')) {
     const fields = { ...readTexts(schema, context.req.query()), ...inPath }
     const request = await check(method, fields)
-    return context.json((await serve(request, undefined)) as object)
+    return context.json((await serve(request, { client })) as object)
   }
   const { by, why, ...fields } = await readBody(context)
   const request = (await check(method, { ...fields, ...inPath })) as Record<string, unknown>
   const recorded = part.recordOf === undefined ? request : part.recordOf(request)
-  if (recorded === null) return context.json((await serve(request, undefined)) as object)
+  if (recorded === null) return context.json((await serve(request, { client })) as object)
   const record = {
     by: readLine('by', by, maxNameLength),
     why: readLine('why', why ?? '', maxReasonLength),
     request: recorded,
   }
   if (record.by === '') throw badRequest('by must say who asks')
-  return context.json(((await serve(request, record)) ?? null) as object)
+  return context.json(((await serve(request, { client, record })) ?? null) as object)
 }
 
 /** The handler with its record of the change: what a guard refuses costs the journal nothing. */
@@ -190,7 +208,7 @@ function createServe(
   method: AnyMethod,
 ): Serve {
   const handler = part.handlers?.[name] as Handler
-  return (request, record) => {
+  return (request, { record }) => {
     if (record === undefined) return handler(request, reading)
     const change = {
       ...record,

@@ -192,7 +192,7 @@ class NodeHttpServer implements HttpServer {
 
   /** The name of the host has been checked, and is of no interest to the routes. */
   async #answerApi(request: IncomingMessage, response: ServerResponse, url: URL): Promise<void> {
-    const { method = 'GET' } = request
+    const { method = 'GET', socket } = request
     const hasBody = method !== 'GET' && method !== 'HEAD'
     const routes = await this.#api
     const init = {
@@ -201,7 +201,7 @@ class NodeHttpServer implements HttpServer {
     }
     // Only who asks here is traced: what streams ask again and again is no request.
     const answer = await runWithContext(readTrace(request.headers), () =>
-      routes.request(url.href, init, { isTraced: true }),
+      routes.request(url.href, init, { client: { hasLeft: () => socket.destroyed } }),
     )
     const body = Buffer.from(await answer.arrayBuffer())
     response.statusCode = answer.status

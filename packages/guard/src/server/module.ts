@@ -35,10 +35,15 @@ const settings = {
     default: 18_000,
     summary: 'First of 1,000 ports, of which each application has one; 0 takes any.',
   },
+  'sentinel-peers': {
+    type: 'string',
+    default: '127.0.0.0/8',
+    summary: 'Who may ask at these ports, without a token: as 10.0.0.7,10.1.0.0/16.',
+  },
   'sentinel-writes': {
     type: 'boolean',
     default: false,
-    summary: 'Lets whoever reaches these ports change rules: the protocol has no login.',
+    summary: 'Lets these peers change rules: the protocol has no login.',
   },
 } as const satisfies ConfigSchema
 
@@ -61,8 +66,8 @@ export function guardServer(storeOf: (house: House) => RuleStore): Module {
           const { 'sentinel-url': urls, 'sentinel-host': host, 'sentinel-port': port } = config
           if (urls === '') return
           const { SentinelBridge } = await import('./sentinel-bridge.ts')
-          const mayWrite = config['sentinel-writes']
-          bridge = new SentinelBridge(house, plane, { urls, host, port, mayWrite })
+          const { 'sentinel-peers': peers, 'sentinel-writes': mayWrite } = config
+          bridge = new SentinelBridge(house, plane, { urls, host, port, peers, mayWrite })
         },
         stop: async () => bridge?.stop(),
         get doors() {
@@ -132,7 +137,7 @@ function listResources(plane: Plane): readonly ResourceRow[] {
     )
 }
 
-/** Half a character would throw, and take the needs of all parts with it. */
+/** Half a character would throw, and take the other needs with it. */
 function encodeName(name: string): string {
   return encodeURIComponent(name.toWellFormed())
 }

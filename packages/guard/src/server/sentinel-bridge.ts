@@ -5,7 +5,7 @@
  *     here ── POST /registry/machine, every 10 s ──► dashboard ── /metric, /getRules, /setRules ──► here
  */
 import { createServer, type IncomingMessage, type Server } from 'node:http'
-import { isIPv4, type AddressInfo } from 'node:net'
+import { BlockList, isIPv4, type AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { crc32 } from 'node:zlib'
 import type { Door, House } from '@settee/boot'
@@ -21,6 +21,8 @@ interface BridgeOptions {
   readonly urls: string
   readonly host: string
   readonly port: number
+  /** Addresses and subnets that are answered, comma-separated. */
+  readonly peers: string
   readonly mayWrite: boolean
 }
 
@@ -35,6 +37,7 @@ export class SentinelBridge {
   readonly #house: House
   readonly #plane: Plane
   readonly #options: BridgeOptions
+  readonly #peers: BlockList
   /** One stays when its application has gone: a dashboard must not find another there. */
   readonly #servers = new Map<string, Server>()
   readonly #stopping = new AbortController()
@@ -50,6 +53,7 @@ export class SentinelBridge {
       )
     }
     assertMayBind('guard', options.host, house.allowRemote)
+    this.#peers = parsePeers(options.peers)
     this.#house = house
     this.#plane = plane
     this.#options = options
@@ -140,6 +144,11 @@ export class SentinelBridge {
 
   async #answer(request: IncomingMessage, of: ApplicationName): Promise<string> {
     const { headers, socket } = request
+    if (!this.#peers.check(socket.remoteAddress ?? '')) {
+      const refusal = badCommand(`${socket.remoteAddress} is not in --guard.sentinel-peers`)
+      this.#house.log.warn(refusal)
+      throw refusal
+    }
     // A GET changes rules here, so no page may make a browser ask.
     if (
       headers['user-agent']?.startsWith('Mozilla') ||
@@ -160,4 +169,17 @@ export class SentinelBridge {
 
 function portOf(server: Server): number {
   return (server.address() as AddressInfo).port
+}
+
+function parsePeers(list: string): BlockList {
+  const peers = new BlockList()
+  for (const one of list.split(',')) {
+    const [, ip = '', bits = '32'] = /^([\d.]+)(?:\/(\d+))?$/.exec(one.trim()) ?? []
+    if (!isIPv4(ip) || Number(bits) > 32) {
+      const message = `guard.sentinel-peers has "${one}"; write 10.0.0.7 or 10.1.0.0/16`
+      throw guardError('SETTEE_GUARD_BAD_OPTION', message)
+    }
+    peers.addSubnet(ip, Number(bits))
+  }
+  return peers
 }
