@@ -12,6 +12,8 @@ import { bootError } from './errors.ts'
 export interface ControlPlaneAddresses {
   /** Its HTTP addresses, as `--url` has them. */
   readonly urls: readonly string[]
+  /** Whether none has told its ports when they were last asked; false before that. */
+  readonly isAway: boolean
   /**
    * The address of a part, such as `tx`, for the option `address` of a client: it is asked for at
    * each attempt to connect.
@@ -25,19 +27,28 @@ const askTimeoutMs = 1000
 /** @param url HTTP addresses, comma-separated; the first that answers is taken. */
 export function createControlPlaneAddresses(url: string, token: Secret): ControlPlaneAddresses {
   const urls = url.split(',').map((one) => one.trim().replace(/\/+$/, ''))
+  let isAway = false
   return {
     urls,
+    get isAway() {
+      return isAway
+    },
     addressOf: (part) => async () => {
       const failures: string[] = []
+      let hasAnswered = false
       for (const one of urls) {
         try {
-          return await ask(one, token, part)
+          const doors = await askForDoors(one, token)
+          hasAnswered = true
+          isAway = false
+          return findAddress(doors, one, part)
         } catch (error) {
           failures.push(
             `${one}: ${messageOf(error instanceof Error ? (error.cause ?? error) : error)}`,
           )
         }
       }
+      isAway = !hasAnswered
       throw bootError(
         'SETTEE_BOOT_CONTROL_PLANE_UNREACHABLE',
         `the control plane does not answer (${failures.join('; ')}); start it, or correct SETTEE_URL`,
@@ -46,14 +57,18 @@ export function createControlPlaneAddresses(url: string, token: Secret): Control
   }
 }
 
-async function ask(url: string, token: Secret, part: string): Promise<string> {
+async function askForDoors(url: string, token: Secret): Promise<Overview['doors']> {
   const response = await fetch(`${url}/api/v1/system/overview`, {
     headers: token.isEmpty ? {} : { authorization: `Bearer ${token.reveal()}` },
     signal: AbortSignal.timeout(askTimeoutMs),
   })
   const body = (await response.json()) as Overview & { error?: { message: string } }
   if (body.error !== undefined) throw new Error(body.error.message)
-  const address = body.doors.find(({ name }) => name === part)?.address ?? ''
+  return body.doors
+}
+
+function findAddress(doors: Overview['doors'], url: string, part: string): string {
+  const address = doors.find(({ name }) => name === part)?.address ?? ''
   // What speaks HTTP is announced for browsers.
   const parsed = parseAddress(address.replace(/^http:\/\//, ''))
   if (parsed === undefined) throw new Error(`it runs no part "${part}"`)

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
 import { Validator } from '@seriousme/openapi-schema-validator'
-import { defineContract, method, type ConfigSchema } from '@settee/kit'
+import { createManualClock, defineContract, method, type ConfigSchema } from '@settee/kit'
 import * as v from 'valibot'
 import type { Change, Need, Overview, StoryEntry } from './api.ts'
 import { createApp, type App, type RunningApp } from './app.ts'
@@ -360,4 +360,24 @@ test('a part that cannot tell its story says so, and the others are heard', asyn
       ['what traces knows is missing here', 'too busy'],
     ],
   )
+})
+
+test('a part that cannot tell its needs is one, from its first failure until it can', async (t) => {
+  const need = { id: 'a', kind: 'a', sentence: 'pay', values: {}, since: 1, page: '/' }
+  const clock = createManualClock(1000)
+  const broken = { needs: (): (typeof need)[] => assert.fail('a defect') }
+  const app = await createApp({ name: 'shop' })
+    .use(defineModule({ name: 'stock', summary: '', create: () => broken }))
+    .use(defineModule({ name: 'sales', summary: '', create: () => ({ needs: () => [need] }) }))
+    .use(http({ port: 0 }))
+    .start({ clock })
+  t.after(() => app.stop())
+  const read = async () => (await ask(urlOf(app), '/api/v1/system/needs')).json<object[]>()
+  // Applications find the ports of the control plane here.
+  assert.equal((await ask(urlOf(app), '/api/v1/system/overview')).status, 200)
+  clock.advance(500)
+  const unreadable = { module: 'stock', since: 1000, values: { problem: 'a defect' } }
+  assert.partialDeepStrictEqual(await read(), [need, unreadable])
+  broken.needs = () => []
+  assert.equal((await read()).length, 1)
 })

@@ -13,6 +13,7 @@ import type {
   Guard,
   Identity,
   Logger,
+  LogWriter,
   Method,
   Meter,
   Methods,
@@ -141,7 +142,7 @@ export interface Part<Offered extends Methods = Methods> {
   /** Has the limits and circuit breakers of all modules that come after this one. */
   readonly guard?: Guard
   /** Writes down what all modules that come after this one say. */
-  readonly log?: Logger
+  readonly log?: LogWriter
   /** Texts for programs at the root of the HTTP port, by path, as `/metrics`; each is given `Accept`. */
   readonly texts?: Readonly<Record<string, (accept: string) => Promise<PlainText>>>
   /** Resolves when it can work. Rejects with a typed error and leaves nothing open. */

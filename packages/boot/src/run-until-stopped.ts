@@ -59,11 +59,13 @@ function tellReady({ house, identity, doors }: RunningApp): void {
   house.log.component('system').info(`${identity.name} has started`, { doors: addresses })
 }
 
-function sayReady({ identity, doors }: RunningApp): void {
+function sayReady({ house, identity, doors }: RunningApp): void {
   // A parent hears it by message, and has its own words for people.
   if (process.send !== undefined) return
   const open = doors.map(({ name, address }) => `, ${name} at ${address}`).join('')
-  process.stdout.write(`${identity.name} is ready${open}; Ctrl-C stops it\n`)
+  const { isAway, urls } = house.controlPlane
+  const alone = isAway ? `, but no control plane answers at ${urls.join(' or ')} yet` : ''
+  process.stdout.write(`${identity.name} is ready${open}${alone}; Ctrl-C stops it\n`)
 }
 
 /** 2 when the process was called in a wrong way, else 1. */

@@ -3,7 +3,7 @@ import { messageOf } from '@settee/kit'
 import { systemApi, type Door, type Need, type StoryEntry, type StoryLine } from './api.ts'
 import type { AppOptions } from './app.ts'
 import { measureHouse } from './metrics.ts'
-import { defineModule, type House, type Module } from './module.ts'
+import { defineModule, type House, type Module, type RunningPart } from './module.ts'
 
 /** Most entries of a story. */
 const maxStoryLength = 500
@@ -15,10 +15,11 @@ export function systemModule({ version = '' }: AppOptions): Module {
     api: systemApi,
     create(house) {
       let startedAt = house.clock.now()
+      const needs = createNeedReader(house)
       return {
         async start() {
           startedAt = house.clock.now()
-          measureHouse(house, () => needsOf(house).length)
+          measureHouse(house, () => needs().length)
         },
         handlers: {
           overview: () => ({
@@ -31,10 +32,10 @@ export function systemModule({ version = '' }: AppOptions): Module {
             dataDir: house.dataDir,
             doors: doorsOf(house),
             troubles: house.troubles(),
-            needCount: needsOf(house).length,
+            needCount: needs().length,
           }),
-          needs: () => needsOf(house),
-          find: ({ key }) => storyOf(house, key),
+          needs,
+          find: ({ key }) => storyOf(house, key, needs),
           changes: ({ limit }) => house.changes.list(limit),
         },
       }
@@ -48,16 +49,36 @@ function doorsOf({ parts }: House): readonly Door[] {
   )
 }
 
-/** What waits for a person in all parts of a process, the longest wait first. */
-export function needsOf({ parts }: Pick<House, 'parts'>): readonly Need[] {
-  return parts
-    .flatMap(({ module, part }) =>
-      (part.needs?.() ?? []).map((need) => ({ module: module.name, ...need })),
-    )
-    .toSorted((one, other) => one.since - other.since)
+/** What waits for a person in one part. Throws what that throws. */
+export function needsOf({ module, part }: RunningPart): readonly Need[] {
+  return (part.needs?.() ?? []).map((need) => ({ module: module.name, ...need }))
 }
 
-async function storyOf(house: House, key: string): Promise<readonly StoryEntry[]> {
+/** Reads those of all parts, the longest wait first. A part that cannot tell needs a person itself. */
+function createNeedReader({ parts, clock }: House): () => readonly Need[] {
+  const failsSince = new Map<RunningPart, number>()
+  function read(running: RunningPart): readonly Need[] {
+    try {
+      const needs = needsOf(running)
+      failsSince.delete(running)
+      return needs
+    } catch (error) {
+      const [module, problem] = [running.module.name, messageOf(error)]
+      const since = failsSince.get(running) ?? clock.now()
+      failsSince.set(running, since)
+      const sentence = `what waits in ${module} cannot be read: ${problem}; look at its pages, and report this defect`
+      const [id, values] = [`unreadable/${module}`, { module, problem }]
+      return [{ id, module, kind: 'unreadable', sentence, values, since, page: '/' }]
+    }
+  }
+  return () => parts.flatMap(read).toSorted((one, other) => one.since - other.since)
+}
+
+async function storyOf(
+  house: House,
+  key: string,
+  needs: () => readonly Need[],
+): Promise<readonly StoryEntry[]> {
   const { parts, changes } = house
   const told = await Promise.all(
     parts.map(async ({ module, part }) =>
@@ -86,7 +107,7 @@ async function storyOf(house: House, key: string): Promise<readonly StoryEntry[]
   const entries = foldRepeats(all)
   // What waits is told last on the page where it is settled.
   const waiting = new Set(
-    needsOf(house).map(({ page }) => entries.findLast((entry) => entry.page === page)),
+    needs().map(({ page }) => entries.findLast((entry) => entry.page === page)),
   )
   return entries
     .slice(-maxStoryLength)

@@ -69,7 +69,14 @@ export { openGuard, type Direction, type Guard, type GuardOptions } from './guar
 export { MinHeap } from './heap.ts'
 export { startAll, stopAll, type Service } from './lifecycle.ts'
 export { describeEntry, hideSecretsOf, type LogEntry } from './log-fields.ts'
-export { processLogger, type LogFields, type Logger, type Say } from './logger.ts'
+export {
+  processLogger,
+  type LogFields,
+  type Logger,
+  type LogLine,
+  type LogWriter,
+  type Say,
+} from './logger.ts'
 export { nearestOf } from './nearest.ts'
 export {
   countOrZeroRange,

@@ -3,6 +3,7 @@
  * adds the trace, the transaction and the business key of the request to each line by itself.
  */
 import { createProcessWarning } from './process-warning.ts'
+import type { Span } from './tracer.ts'
 
 /** Values behind a sentence. Secrets among them are not shown. */
 export type LogFields = Readonly<Record<string, unknown>>
@@ -26,6 +27,21 @@ export interface Logger {
   readonly error: Say
   /** The logger of another part of the process, whose level is set by this name: `tx`. */
   component(name: string): Logger
+}
+
+/** What was said, without secrets. */
+export interface LogLine {
+  readonly level: 'debug' | 'info' | 'warn' | 'error'
+  readonly component: string
+  readonly message: string
+  readonly values: Readonly<Record<string, unknown>>
+  readonly span: Span | undefined
+}
+
+/** The logger of a whole process. */
+export interface LogWriter extends Logger {
+  /** Tells `listener`, which must not throw, each line of all components. Without it none is exported. */
+  onLine?(listener: (line: LogLine) => void): void
 }
 
 /**

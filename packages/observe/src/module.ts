@@ -8,7 +8,6 @@ import { writeOtlpMetric } from './export/otlp-metrics.ts'
 import { writeOtlpSpan } from './export/otlp-spans.ts'
 import { otlpSignal } from './export/otlp.ts'
 import { zipkinSignal } from './export/zipkin-spans.ts'
-import type { Logs } from './log/logs.ts'
 import { createMetrics, type Metrics } from './metrics/metrics.ts'
 import { measureNode } from './metrics/node-metrics.ts'
 import { formatMetrics } from './metrics/prometheus-text.ts'
@@ -94,12 +93,12 @@ function exportAll(house: House, meter: Meter, { otlp, zipkin, authorization }: 
   const form = zipkin ? zipkinSignal(identity) : otlpSignal('traces', identity, writeOtlpSpan)
   const spans = new Exporter(form, options)
   const lines = new Exporter(otlpSignal('logs', identity, writeOtlpLog), options)
-  const logs = parts.find(({ part }) => part.log)?.part.log as Partial<Logs> | undefined
-  if (zipkin === '' && logs !== undefined && 'onLine' in logs) {
-    logs.onLine = (line) => {
+  const logs = parts.find(({ part }) => part.log)?.part.log
+  if (zipkin === '') {
+    logs?.onLine?.((line) => {
       // The control plane keeps lines with their trace alone.
       if (otlp !== '' || line.span?.isSampled) lines.add({ ...line, atMs: clock.monotonic() })
-    }
+    })
   }
   return { tracer: new SpanRecorder(clock, spans.add), exporters: [spans, lines] }
 }

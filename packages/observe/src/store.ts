@@ -13,7 +13,7 @@ import { StoreThread } from './store/store-thread.ts'
 import { tellTraces } from './store/story.ts'
 
 /** What {@link observeAll} makes, as alerts use it. */
-export interface StorePart extends Part {
+export interface StorePart extends Part<(typeof observeApi)['methods']> {
   readonly meter: Metrics
   /** Metrics of other processes and of their calls, by name. Rejects with SETTEE_OBSERVE_BUSY. */
   readonly readOthers: (names: readonly string[]) => Promise<readonly Reading[]>
@@ -50,7 +50,7 @@ export const observeAll: Module = defineModule({
     'max-days': { type: 'integer', default: 7, summary: 'Age at which traces are deleted.' },
   },
   api: observeApi,
-  create(house, settings) {
+  create(house, settings): StorePart {
     // It has its own metrics at hand, and would see them twice.
     const hasCollector = 'otlp' in settings && settings.otlp !== ''
     const observed = observe.create(
@@ -65,6 +65,7 @@ export const observeAll: Module = defineModule({
     const ask: StoreThread['ask'] = (...question) => thread.ask(...question)
     return {
       ...observed,
+      meter,
       readOthers: async (names: readonly string[]) =>
         thread.isStandingBy ? [] : ask('metrics', names),
       texts: {
@@ -112,6 +113,13 @@ export const observeAll: Module = defineModule({
     }
   },
 })
+
+/** @throws SETTEE_BOOT_BAD_MODULE unless {@link observeAll} comes before who asks. */
+export function storeOf({ parts }: House): StorePart {
+  const found = parts.find(({ module }) => module === observeAll)
+  if (found === undefined) throw bootError('SETTEE_BOOT_BAD_MODULE', 'use observeAll before alerts')
+  return found.part as StorePart
+}
 
 interface StoreSettings {
   readonly host: string

@@ -118,11 +118,16 @@ test('npx settee dev serves the console there', async () => {
   await assert.rejects(fetch(`${url}/health`))
 })
 
-test('a service started by hand says where it is', async () => {
-  const service = start('node', ['src/inventory.ts', '--rpc.port=0'], { cwd: project })
+test('a service started by hand says where it is, and that it is alone', async () => {
+  const service = start('node', ['src/inventory.ts', '--rpc.port=0', '--url=http://127.0.0.1:2'], {
+    cwd: project,
+  })
   const said = await service.waitFor(/\n/)
   service.child.kill('SIGTERM')
-  assert.match(said, /^inventory is ready, rpc at 127\.0\.0\.1:\d+; Ctrl-C stops it\n$/)
+  assert.match(
+    said,
+    /^inventory is ready, rpc at 127\.0\.0\.1:\d+, but no control plane answers at \S+:2 yet; Ctrl-C stops it\n$/,
+  )
   assert.equal((await service.ended).code, 0)
 })
 

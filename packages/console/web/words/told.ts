@@ -7,6 +7,8 @@ export const told = {
   'foreign.text': '“{sentence}”',
   'foreign.report': '{by} 报告：“{sentence}”',
 
+  'need.unreadable': '无法读取 {module} 的待处理事项：“{problem}”。请查看它的页面，并报告此缺陷',
+
   'said.{name} is starting': '{name} 正在启动',
   'said.{name} is stopping': '{name} 正在停止',
   'said.the control plane answered {status}': '控制面应答 {status}',

@@ -1,9 +1,9 @@
 /** Alerts as a part of the control plane. */
-import { bootError, defineModule, needsOf, type House, type Module, type Need } from '@settee/boot'
+import { defineModule, needsOf, type House, type Module, type Need } from '@settee/boot'
 import { messageOf } from '@settee/kit'
 import { listMetrics, type Entry, type Sight } from '../core/alerts.ts'
 import type { Reading } from '../core/readings.ts'
-import type { StorePart } from '../store.ts'
+import { storeOf, type StorePart } from '../store.ts'
 import { Alerter } from './alerter.ts'
 import { alertsApi, WebhookState } from './api.ts'
 import { createHandlers } from './handlers.ts'
@@ -38,11 +38,7 @@ export const alerts: Module = defineModule({
   },
   api: alertsApi,
   create(house, settings) {
-    const store = house.parts
-      .map(({ part }) => part)
-      .find((part): part is StorePart => 'readOthers' in part)
-    if (store === undefined)
-      throw bootError('SETTEE_BOOT_BAD_MODULE', 'use observeAll before alerts')
+    const store = storeOf(house)
     const webhooks = WebhookState.entries.name.options
       .filter((name) => !settings[name].isEmpty)
       .map(
@@ -88,7 +84,7 @@ async function look(
   for (const running of house.parts) {
     const module = running.module.name
     try {
-      needs.set(module, needsOf({ parts: [running] }))
+      needs.set(module, needsOf(running))
     } catch (error) {
       troubles.push({
         module,

@@ -3,9 +3,8 @@
  *
  *     1 time  2 severity  3 its name  5 body  6 attributes  9 trace id  10 span id
  */
-import { spanIdOf, wideTraceId, type AttributeValue } from '@settee/kit'
+import { spanIdOf, wideTraceId, type AttributeValue, type LogLine } from '@settee/kit'
 import type { ProtobufWriter } from '@settee/wire'
-import type { LogLine } from '../log/logs.ts'
 import { writeAttribute, writeTime, writeValue } from './otlp.ts'
 
 const severities = { debug: 5, info: 9, warn: 13, error: 17 } as const

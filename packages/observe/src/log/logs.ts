@@ -12,8 +12,9 @@ import {
   spanIdOf,
   wideTraceId,
   type Logger,
+  type LogLine,
+  type LogWriter,
   type Say,
-  type Span,
 } from '@settee/kit'
 import { pino } from 'pino'
 import { parseLevels, type Levels, type LogLevel } from './levels.ts'
@@ -30,15 +31,6 @@ export interface LogsOptions {
   readonly write?: (line: string) => void
 }
 
-/** What was said, without secrets. */
-export interface LogLine {
-  readonly level: Exclude<LogLevel, 'off'>
-  readonly component: string
-  readonly message: string
-  readonly values: Readonly<Record<string, unknown>>
-  readonly span: Span | undefined
-}
-
 /** What is always there; a value of this name would hide it. */
 const ownNames = new Set(['time', 'level', 'service', 'component', 'message'])
 
@@ -47,13 +39,12 @@ export function createLogs(options: LogsOptions): Logs {
   return new Logs(options)
 }
 
-export class Logs implements Logger {
+export class Logs implements LogWriter {
   readonly debug: Say
   readonly info: Say
   readonly warn: Say
   readonly error: Say
-  /** Gets each line that is written as well; must not throw. */
-  onLine: ((line: LogLine) => void) | undefined
+  readonly #listeners: ((line: LogLine) => void)[] = []
   readonly #root: pino.Logger
   readonly #output: LogOutput | undefined
   /** Apart, so that a storm of warnings leaves room for the error in which it ends. */
@@ -103,6 +94,10 @@ export class Logs implements Logger {
     for (const [name, { lines }] of this.#components) lines.level = pinoLevel(this.levelOf(name))
   }
 
+  onLine(listener: (line: LogLine) => void): void {
+    this.#listeners.push(listener)
+  }
+
   levelOf(component: string): LogLevel {
     return this.#levels.byComponent.get(component) ?? this.#levels.others
   }
@@ -128,7 +123,8 @@ export class Logs implements Logger {
           values[isTaken ? `${key}_` : key] = fields[key]
         }
         if (!isRepeated) lines[level](values, message)
-        this.onLine?.({ level, component: name, message, values, span })
+        for (const listener of this.#listeners)
+          listener({ level, component: name, message, values, span })
       }
     const logger: Logger = {
       debug: sayAt('debug'),
