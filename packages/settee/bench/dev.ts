@@ -2,7 +2,8 @@
  * The start of the control plane from sources: from spawning the process until it says that it is
  * ready, one after the other. On an idle machine `settee dev` takes less than a second, and with ten
  * more services the control plane takes less than 400 ms of CPU time and 100 MB. The thread of the
- * traces comes on top when the first one is sent or asked for. There is no peer.
+ * traces comes on top when the first one is sent or asked for, the router and Node's `Request` at the
+ * first request. There is no peer.
  */
 import { execFileSync, fork } from 'node:child_process'
 import { once } from 'node:events'
@@ -43,7 +44,8 @@ export async function run(options: BenchOptions): Promise<Row[]> {
   const cases = {
     'settee dev': () => start(settee, 'dev'),
     'ten more services': async () => void usages.push(await start<Usage>(large, 'ready')),
-    'and the first trace': async () => void usages.push(await start<Usage>(large, 'traces')),
+    'and the first request': async () => void usages.push(await start<Usage>(large, 'asked')),
+    'or the first trace': async () => void usages.push(await start<Usage>(large, 'traces')),
   }
   for (const [name, call] of Object.entries(cases)) {
     const { p50Ms, p99Ms } = await measure({ inFlight: 1, start: fromAsync(call) }, options)

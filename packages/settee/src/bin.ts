@@ -1,4 +1,5 @@
 /** The `settee` command, started by bin/settee.js. */
-import { runCli } from './cli.ts'
+import { importQuickly } from '@settee/kit/import-quickly'
 
+const { runCli } = await importQuickly(import.meta.url, () => import('./cli.ts'))
 await runCli(process.argv.slice(2))

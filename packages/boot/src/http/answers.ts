@@ -1,7 +1,7 @@
 /** How the HTTP server answers: headers, JSON, errors, and a page while there is no console. */
 import type { ServerResponse } from 'node:http'
+import { isSetteeError, messageOf } from '@settee/kit'
 import type { PlainText } from '../module.ts'
-import { explainError } from './api-routes.ts'
 
 /** Nothing from elsewhere is loaded, and nobody frames the console. */
 export function setSecurityHeaders(response: ServerResponse): void {
@@ -52,4 +52,28 @@ export function sendNotice(response: ServerResponse, sentence: string): void {
       '<title>Settee</title><body style="font-family:system-ui;padding:3rem">' +
       `<h1>Settee is running</h1><p>${sentence}</p>`,
   )
+}
+
+const statusOf: Readonly<Record<string, 400 | 401 | 403 | 404 | 405 | 429 | 500 | 503>> = {
+  SETTEE_HTTP_BAD_REQUEST: 400,
+  SETTEE_HTTP_UNAUTHORIZED: 401,
+  SETTEE_HTTP_FORBIDDEN: 403,
+  SETTEE_HTTP_NOT_FOUND: 404,
+  SETTEE_HTTP_METHOD_NOT_ALLOWED: 405,
+  SETTEE_HTTP_INTERNAL: 500,
+  SETTEE_GUARD_REFUSED: 429,
+}
+
+/** Status and body for anything that was thrown. */
+export function explainError(error: unknown): {
+  readonly status: 400 | 401 | 403 | 404 | 405 | 409 | 429 | 500 | 503
+  readonly body: { readonly error: { readonly code: string; readonly message: string } }
+} {
+  if (!isSetteeError(error)) {
+    const message = messageOf(error)
+    return { status: 500, body: { error: { code: 'SETTEE_HTTP_INTERNAL', message } } }
+  }
+  const { code, message, retryable } = error
+  // A module refuses with its own codes: what was asked does not fit the state of things.
+  return { status: statusOf[code] ?? (retryable ? 503 : 409), body: { error: { code, message } } }
 }

@@ -7,8 +7,6 @@
 import {
   checkValue,
   currentContext,
-  isSetteeError,
-  messageOf,
   openGuard,
   runWithContext,
   type AnyMethod,
@@ -21,6 +19,7 @@ import { jsonSchemaOf, readTexts } from '../json-schema.ts'
 import type { ApiCall, Difference, House, RunningPart } from '../module.ts'
 import { describeApi } from '../open-api.ts'
 import { measureRoute } from '../metrics.ts'
+import { explainError } from './answers.ts'
 
 type Handler = (request: unknown, call: ApiCall) => unknown
 type Serve = (request: unknown, call: Call) => unknown
@@ -44,30 +43,6 @@ const queueing = {
 const maxBodyBytes = 64 * 1024
 const maxNameLength = 128
 const maxReasonLength = 1000
-
-const statusOf: Readonly<Record<string, 400 | 401 | 403 | 404 | 405 | 429 | 500 | 503>> = {
-  SETTEE_HTTP_BAD_REQUEST: 400,
-  SETTEE_HTTP_UNAUTHORIZED: 401,
-  SETTEE_HTTP_FORBIDDEN: 403,
-  SETTEE_HTTP_NOT_FOUND: 404,
-  SETTEE_HTTP_METHOD_NOT_ALLOWED: 405,
-  SETTEE_HTTP_INTERNAL: 500,
-  SETTEE_GUARD_REFUSED: 429,
-}
-
-/** Status and body for anything that was thrown. */
-export function explainError(error: unknown): {
-  readonly status: 400 | 401 | 403 | 404 | 405 | 409 | 429 | 500 | 503
-  readonly body: { readonly error: { readonly code: string; readonly message: string } }
-} {
-  if (!isSetteeError(error)) {
-    const message = messageOf(error)
-    return { status: 500, body: { error: { code: 'SETTEE_HTTP_INTERNAL', message } } }
-  }
-  const { code, message, retryable } = error
-  // A module refuses with its own codes: what was asked does not fit the state of things.
-  return { status: statusOf[code] ?? (retryable ? 503 : 409), body: { error: { code, message } } }
-}
 
 const verbs = ['GET', 'POST', 'PUT', 'DELETE'] as const
 

@@ -6,7 +6,7 @@ import { flushCompileCache } from 'node:module'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { Module } from '@settee/boot'
-import { createControlPlane } from '@settee/server'
+import { importQuickly } from '@settee/kit/import-quickly'
 
 export interface Usage {
   readonly cpuUs: number
@@ -16,6 +16,8 @@ export interface Usage {
 /** What `npm run new` begins with. */
 const template = join(import.meta.dirname, '../../../../scripts/new-package/greeter/src/module.ts')
 
+// As the command loads it.
+const { createControlPlane } = await importQuickly(import.meta.url, () => import('@settee/server'))
 const app = createControlPlane()
 for (let i = 1; i <= 10; i++) {
   // To Node another address is another module, with code of its own.
@@ -23,10 +25,15 @@ for (let i = 1; i <= 10; i++) {
   app.use({ ...greeter, name: `greeter${i}` })
 }
 const [mode, ...argv] = process.argv.slice(2)
-const { house } = await app.start({ argv })
+const { house, doors } = await app.start({ argv })
 // A question starts the thread of the traces, as the first span does.
 if (mode === 'traces')
   await Promise.all(house.parts.map(async ({ part }) => part.story?.('order-42')))
+if (mode === 'asked') {
+  const { address } = doors.find(({ name }) => name === 'http')!
+  const { get } = process.getBuiltinModule('node:http')
+  await new Promise((resolve) => get(`${address}/api/v1/system/overview`, resolve))
+}
 const { user, system } = process.cpuUsage()
 const usage: Usage = { cpuUs: user + system, residentBytes: process.memoryUsage.rss() }
 // Whoever kills this process wants the next one to find its compiled code.
