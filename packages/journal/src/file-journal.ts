@@ -22,7 +22,7 @@ import { isNoDescriptor, isNoSpace, writeFully } from './files.ts'
 import type { AppendOptions, Journal, JournalOwner, JournalState, JournalStats } from './journal.ts'
 import { soleLeader } from './journal-group.ts'
 import { describeOpenError } from './open-error.ts'
-import { recoverLog, type RecoveredLog } from './recovery.ts'
+import { recoverLog, type RecoveredLog, type SegmentKeeper } from './recovery.ts'
 import { segmentHeaderBytes } from './segment-header.ts'
 import { writeLeave, writeProof } from './segment.ts'
 import { SegmentSupply, tailOf, type LogTail, type SegmentSupplyOptions } from './segment-supply.ts'
@@ -51,6 +51,8 @@ export function createFileJournal(options: FileJournalOptions): Journal {
 export class FileJournal implements Journal {
   /** Set by whoever measures. */
   onFlush: OnFlush | undefined
+  /** Set before it is opened. */
+  protected keeper: SegmentKeeper | undefined
   readonly #options: Required<FileJournalOptions>
   #state: JournalState = 'closed'
   /** Why it is full. */
@@ -94,7 +96,7 @@ export class FileJournal implements Journal {
     try {
       await files.makeDir(dir)
       this.#unlock = await files.lockDir(dir)
-      this.#start(await recoverLog(this.#options, owner))
+      this.#start(await recoverLog({ ...this.#options, keeper: this.keeper }, owner))
     } catch (error) {
       await this.#release()
       throw describeOpenError(dir, segmentBytes, error)
@@ -114,6 +116,7 @@ export class FileJournal implements Journal {
     const batch = this.#growing ?? this.#startBatch()
     const lengthBefore = batch.length
     batch.add(record)
+    this.keeper?.onPlace(batch.tail.sequence, batch.at + lengthBefore)
     this.#lastIndex = batch.lastIndex
     this.#tailAt = batch.at + batch.length
     this.#queuedBytes += batch.length - lengthBefore
@@ -157,6 +160,11 @@ export class FileJournal implements Journal {
     const next = this.#batches.peek()
     const isNextOfAll = next !== undefined && next.firstIndex === this.#durableIndex + 1
     return this.#state === 'full' && isNextOfAll && next.tail.segment === undefined
+  }
+
+  /** The oldest segment that a restart reads. */
+  get firstReplayedSegment(): number {
+    return this.#tails[0]?.sequence ?? 0
   }
 
   /** Where reading has to begin for the record at `index`, which is durable. */
@@ -369,7 +377,7 @@ export class FileJournal implements Journal {
       // All its records are durable, so no flush uses the file any more.
       const { segment } = this.#tails.shift()!
       await segment!.file.close()
-      await files.remove(segment!.path)
+      if (this.keeper === undefined) await files.remove(segment!.path)
     }
   }
 

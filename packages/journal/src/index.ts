@@ -28,3 +28,9 @@ export {
   type ReplicaStats,
   type StateMachine,
 } from './replica.ts'
+export {
+  createRetainingJournal,
+  createRetainingMemoryJournal,
+  type RecordPlace,
+  type RetainingJournal,
+} from './retaining-journal.ts'

@@ -47,7 +47,7 @@ export function createMemoryJournal(options: MemoryJournalOptions = {}): MemoryJ
   return new InMemoryJournal(options)
 }
 
-class InMemoryJournal implements MemoryJournal {
+export class InMemoryJournal implements MemoryJournal {
   readonly #isManual: boolean
   readonly #maxRecordBytes: number
   #state: JournalState = 'closed'

@@ -38,7 +38,13 @@ import {
 export type RecoveryOptions = Pick<
   Required<FileJournalOptions>,
   'dir' | 'files' | 'segmentBytes' | 'random' | 'onWarning'
->
+> & { readonly keeper?: SegmentKeeper | undefined }
+
+/** Who reads records again, and therefore removes by itself the segments before the snapshot. */
+export interface SegmentKeeper {
+  /** Where the record stands that is handed over next, or was appended just now. */
+  onPlace(sequence: number, at: number): void
+}
 
 export interface RecoveredLog {
   readonly snapshotIndex: number
@@ -201,9 +207,10 @@ class Recovery {
       const segment = await openSegment(files, dir, sequence)
       this.#opened.add(segment)
       checkOrigin(segment, snapshot, segments.at(-1)?.segment)
-      const scan = await scanSegment(segment, firstIndex, (index, payload) => {
+      const scan = await scanSegment(segment, firstIndex, (index, payload, at) => {
         if (index <= snapshot.index) return
         recordBytes += recordHeaderBytes + payload.length
+        this.#options.keeper?.onPlace(segment.sequence, at)
         this.#owner.onRecord(index, payload)
       })
       segments.push({ segment, firstIndex })
@@ -259,10 +266,11 @@ class Recovery {
       await writeAgain(log.lastBatch.segment, log.lastBatch.start, log.lastBatch.end)
     }
     const needed = new Set([...log.segments.map(({ segment }) => segment.path), spare?.path])
+    const firstOwn = this.#options.keeper === undefined ? 0 : snapshot.logStart.segment
     for (const name of this.#names) {
       const file = path.join(dir, name)
       const isOldSnapshot = (parseSnapshotName(name) ?? Infinity) < snapshot.index
-      const isOldSegment = parseSegmentName(name) !== undefined && !needed.has(file)
+      const isOldSegment = (parseSegmentName(name) ?? -1) >= firstOwn && !needed.has(file)
       const isHalfMade = /^(segment|snapshot)-.*\.tmp$/.test(name)
       if (isOldSnapshot || isOldSegment || isHalfMade) await files.remove(file)
     }

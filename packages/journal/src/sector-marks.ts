@@ -23,6 +23,13 @@ export function markedSize(size: number): number {
   return size + Math.ceil(size / dataBytes) + 1
 }
 
+/** Where `size` bytes of data end that start at `start`. */
+export function markedEnd(start: number, size: number): number {
+  const end = start + size
+  const first = Math.ceil(start / sectorBytes) * sectorBytes
+  return end <= first ? end : end + Math.ceil((end - first) / dataBytes)
+}
+
 /** Opens `bytes` in [start, end) at the starts of sectors for their marks; gives the new end. */
 export function insertMarks(bytes: Uint8Array, start: number, end: number): number {
   const first = Math.ceil(start / sectorBytes) * sectorBytes

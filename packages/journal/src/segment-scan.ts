@@ -15,15 +15,22 @@ import {
 } from './batch-format.ts'
 import { corrupt } from './file-format.ts'
 import { readFully, type JournalFile, type JournalFiles } from './files.ts'
-import { isUnwritten, missesSector, nextSector, removeMarks, sectorBytes } from './sector-marks.ts'
+import {
+  isUnwritten,
+  markedEnd,
+  missesSector,
+  nextSector,
+  removeMarks,
+  sectorBytes,
+} from './sector-marks.ts'
 import { segmentHeaderBytes } from './segment-header.ts'
 import { zeros, type Segment } from './segment.ts'
 
 /** Bytes that a scan holds at a time; a larger batch makes it hold that. */
 const windowBytes = 2 ** 20
 
-/** Gets every record, in order; `payload` is valid in the call only. */
-export type RecordVisitor = (index: number, payload: Uint8Array) => void
+/** Gets every record, in order, with its offset in the file; `payload` is valid in the call only. */
+export type RecordVisitor = (index: number, payload: Uint8Array, at: number) => void
 
 export interface SegmentScan {
   /** Offset of the last batch; undefined when there is none. */
@@ -99,10 +106,12 @@ function visitRecords(
   const start = at - window.start
   const end = removeMarks(bytes, start, start + header.length)
   let index = header.firstIndex
+  let recordAt = at + batchHeaderBytes
   for (let record = start + batchHeaderBytes; record < end; index++) {
     const recordEnd = findRecordEnd(window, record, end, segment.salt)
     if (recordEnd === undefined) throw corrupt(segment.path, at, `record ${index} is not valid`)
-    visit(index, bytes.subarray(record + recordHeaderBytes, recordEnd))
+    visit(index, bytes.subarray(record + recordHeaderBytes, recordEnd), recordAt)
+    recordAt = markedEnd(recordAt, recordEnd - record)
     record = recordEnd
   }
   return index

@@ -10,6 +10,7 @@ import { createSegment, type Segment } from './segment.ts'
 
 /** A segment that is filled now or next; it may still be in the making. */
 export interface LogTail {
+  readonly sequence: number
   readonly salt: number
   readonly sizeBytes: number
   /** Index of its first record; 0 until its turn comes. */
@@ -86,7 +87,7 @@ export class SegmentSupply {
     const header = { sequence: sequence + 1, follows, salt, sizeBytes }
     this.#last = header
     const made = this.#createUntilDone(header)
-    const tail: LogTail = { salt, sizeBytes, firstIndex: 0, segment: undefined, made }
+    const tail: LogTail = { ...header, firstIndex: 0, segment: undefined, made }
     made.then(
       (segment) => (tail.segment = segment),
       // Whoever needs the segment awaits `made` itself and sees the error there.
@@ -134,6 +135,6 @@ function stoppedError(): Error {
 }
 
 export function tailOf(segment: Segment, firstIndex = 0): LogTail {
-  const { salt, sizeBytes } = segment
-  return { salt, sizeBytes, firstIndex, segment, made: Promise.resolve(segment) }
+  const { sequence, salt, sizeBytes } = segment
+  return { sequence, salt, sizeBytes, firstIndex, segment, made: Promise.resolve(segment) }
 }

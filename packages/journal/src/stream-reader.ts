@@ -46,7 +46,7 @@ export async function readStreamRecords(
   files: JournalFiles,
   dir: string,
   { stream, afterIndex, place }: StreamRecords,
-  visit: RecordVisitor,
+  visit: (index: number, payload: Uint8Array) => void,
 ): Promise<void> {
   if (place === undefined) return
   const reader = new ByteReader()

@@ -1,0 +1,225 @@
+/**
+ * A journal whose records can be read again by their place, also those before its snapshot: for
+ * what is too large for memory, as the bodies of messages.
+ *
+ *     segment 3    segment 4    segment 5  │ snapshot │  segment 6    segment 7
+ *     kept until the owner removes them                  read at a restart
+ */
+import path from 'node:path'
+import { assert } from '@settee/kit'
+import { findRecordEnd, recordHeaderBytes } from './batch-format.ts'
+import { corrupt } from './file-format.ts'
+import { resolveOptions, type FileJournalOptions } from './file-journal-options.ts'
+import { FileJournal } from './file-journal.ts'
+import { readFully } from './files.ts'
+import type { AppendOptions, Journal } from './journal.ts'
+import { InMemoryJournal } from './memory-journal.ts'
+import { markedEnd, removeMarks, sectorBytes } from './sector-marks.ts'
+import { openSegment, parseSegmentName, type Segment } from './segment.ts'
+
+/** Where a record stands. */
+export interface RecordPlace {
+  /** Sequence number of its segment, from 1. */
+  readonly segment: number
+  readonly position: number
+  /** Of the record as it was appended. */
+  readonly sizeBytes: number
+}
+
+/** See {@link createRetainingJournal}. */
+export interface RetainingJournal extends Journal {
+  /** Place of the record that was appended last, or that `onRecord` is being given. */
+  readonly last: Omit<RecordPlace, 'sizeBytes'>
+  /** The oldest segment that a restart reads; a snapshot moves it on. */
+  readonly firstReplayedSegment: number
+  /**
+   * Reads durable records, neighbours in one go. Never rejects: in the place of one that cannot be
+   * read stands SETTEE_JOURNAL_CORRUPT, or the error of the file system.
+   */
+  read(places: readonly RecordPlace[]): Promise<(Uint8Array | Error)[]>
+  /** Removes the segments before `segment`, at most `firstReplayedSegment`; reads under way end first. */
+  removeBefore(segment: number): Promise<void>
+}
+
+/**
+ * As `createFileJournal`, but segments stay until they are removed, and records can be read again.
+ * @throws SETTEE_JOURNAL_BAD_OPTION, naming the option and its value.
+ */
+export function createRetainingJournal(options: FileJournalOptions): RetainingJournal {
+  return new RetainingFileJournal(resolveOptions(options))
+}
+
+/** {@link createRetainingJournal} in memory, to be opened once. */
+export function createRetainingMemoryJournal(segmentBytes: number): RetainingJournal {
+  return new RetainingMemoryJournal(segmentBytes)
+}
+
+/** Files that stay open while nobody reads them. */
+const maxIdleFiles = 32
+/** To read over so many bytes is cheaper than another trip to the thread pool. */
+const maxGapBytes = 16 * 1024
+
+interface OpenFile {
+  readonly segment: Promise<Segment>
+  readerCount: number
+}
+
+class RetainingFileJournal extends FileJournal implements RetainingJournal {
+  readonly last = { segment: 0, position: 0 }
+  readonly #options: Required<FileJournalOptions>
+  /** The one that was used longest ago first. */
+  readonly #files = new Map<number, OpenFile>()
+  readonly #reads = new Set<Promise<unknown>>()
+
+  constructor(options: Required<FileJournalOptions>) {
+    super(options)
+    this.#options = options
+    this.keeper = {
+      onPlace: (sequence, at) => {
+        this.last.segment = sequence
+        this.last.position = at
+      },
+    }
+  }
+
+  async read(places: readonly RecordPlace[]): Promise<(Uint8Array | Error)[]> {
+    const read = this.#readRuns(runsOf(places))
+    this.#reads.add(read)
+    const records = await read
+    this.#reads.delete(read)
+    return records
+  }
+
+  async removeBefore(segment: number): Promise<void> {
+    assert(segment <= this.firstReplayedSegment, 'what a restart needs is not removed')
+    const { files, dir } = this.#options
+    await Promise.all(this.#reads)
+    await this.#closeFiles((sequence) => sequence < segment)
+    for (const name of await files.list(dir)) {
+      if ((parseSegmentName(name) ?? Infinity) < segment) await files.remove(path.join(dir, name))
+    }
+  }
+
+  override async close(): Promise<void> {
+    await super.close()
+    await Promise.all(this.#reads)
+    await this.#closeFiles(() => true)
+  }
+
+  /** One after the other: flushes need the threads of the pool too. */
+  async #readRuns(runs: readonly RecordPlace[][]): Promise<(Uint8Array | Error)[]> {
+    const records: (Uint8Array | Error)[] = []
+    for (const run of runs) {
+      const file = this.#open(run[0]!.segment)
+      file.readerCount++
+      try {
+        records.push(...(await readRun(await file.segment, run)))
+      } catch (error) {
+        records.push(...run.map(() => error as Error))
+      }
+      file.readerCount--
+      const hasTooMany = (): boolean => this.#files.size > maxIdleFiles
+      if (hasTooMany()) await this.#closeFiles(hasTooMany)
+    }
+    return records
+  }
+
+  #open(sequence: number): OpenFile {
+    let file = this.#files.get(sequence)
+    if (file === undefined) {
+      const { files, dir } = this.#options
+      file = { segment: openSegment(files, dir, sequence), readerCount: 0 }
+      file.segment.catch(() => this.#files.delete(sequence))
+    }
+    this.#files.delete(sequence)
+    this.#files.set(sequence, file)
+    return file
+  }
+
+  async #closeFiles(isMeant: (sequence: number) => boolean): Promise<void> {
+    for (const [sequence, { segment, readerCount }] of this.#files) {
+      if (readerCount > 0 || !isMeant(sequence)) continue
+      this.#files.delete(sequence)
+      await segment.then(({ file }) => file.close()).catch(() => undefined)
+    }
+  }
+}
+
+function endOf({ position, sizeBytes }: RecordPlace): number {
+  return markedEnd(position, recordHeaderBytes + sizeBytes)
+}
+
+/** Cuts wherever the next does not follow closely in the same file. */
+function runsOf(places: readonly RecordPlace[]): RecordPlace[][] {
+  const runs: RecordPlace[][] = []
+  let last: RecordPlace | undefined
+  for (const place of places) {
+    const gapBytes = last?.segment === place.segment ? place.position - endOf(last) : -1
+    if (gapBytes < 0 || gapBytes > maxGapBytes) runs.push([place])
+    else runs.at(-1)!.push(place)
+    last = place
+  }
+  return runs
+}
+
+async function readRun(
+  segment: Segment,
+  run: readonly RecordPlace[],
+): Promise<(Uint8Array | Error)[]> {
+  const base = run[0]!.position - (run[0]!.position % sectorBytes)
+  const bytes = Buffer.allocUnsafe(endOf(run.at(-1)!) - base)
+  bytes.fill(0, await readFully(segment.file, bytes, base))
+  const viewed = { bytes, view: new DataView(bytes.buffer, bytes.byteOffset, bytes.length) }
+  return run.map((place) => {
+    const isOnMark = place.position % sectorBytes === 0
+    const start = place.position - base + (isOnMark ? 1 : 0)
+    const end = removeMarks(bytes, start, endOf(place) - base)
+    return findRecordEnd(viewed, start, end, segment.salt) === end
+      ? bytes.subarray(start + recordHeaderBytes, end)
+      : corrupt(segment.path, place.position, 'the record is not valid')
+  })
+}
+
+class RetainingMemoryJournal extends InMemoryJournal implements RetainingJournal {
+  readonly last = { segment: 0, position: 0 }
+  readonly #segmentBytes: number
+  readonly #segments = new Map<number, Buffer>()
+  #end = Infinity
+
+  constructor(segmentBytes: number) {
+    super({})
+    this.#segmentBytes = segmentBytes
+  }
+
+  get firstReplayedSegment(): number {
+    return this.last.segment
+  }
+
+  override append(record: Uint8Array, options?: AppendOptions): number {
+    // Nothing is replayed, so the journal beneath only counts.
+    const index = super.append(record.subarray(0, 0), options)
+    const { last } = this
+    if (this.#end + record.length > this.#segmentBytes) {
+      const sizeBytes = Math.max(this.#segmentBytes, record.length)
+      this.#segments.set(++last.segment, Buffer.allocUnsafeSlow(sizeBytes))
+      this.#end = 0
+    }
+    this.#segments.get(last.segment)!.set(record, this.#end)
+    last.position = this.#end
+    this.#end += record.length
+    return index
+  }
+
+  async read(places: readonly RecordPlace[]): Promise<(Uint8Array | Error)[]> {
+    return places.map(({ segment, position, sizeBytes }) => {
+      const bytes = this.#segments.get(segment)?.subarray(position, position + sizeBytes)
+      return bytes === undefined ? new Error(`segment ${segment} was removed`) : Buffer.from(bytes)
+    })
+  }
+
+  async removeBefore(segment: number): Promise<void> {
+    for (const sequence of this.#segments.keys()) {
+      if (sequence < segment) this.#segments.delete(sequence)
+    }
+  }
+}
