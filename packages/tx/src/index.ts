@@ -1,3 +1,4 @@
+export { defineBranch, type BranchDefinition, type BranchKey } from './client/function-branch.ts'
 export { runWithXid } from './client/propagation-context.ts'
 export type { Propagation } from './client/propagation.ts'
 export { transactions } from './client/transactions.ts'

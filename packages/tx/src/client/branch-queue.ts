@@ -120,13 +120,13 @@ async function endBranch(
   request: BranchEndRequest,
   span: Span | undefined,
 ): Promise<BranchEndResponse> {
-  const { xid, branchId } = request
+  const { xid, branchId, applicationData } = request
   try {
     // A connection may have been opened inside of a transaction and would hand its context on.
     const work = runWithContext(span === undefined ? {} : { span }, () =>
       request.type === MessageType.BranchCommit
-        ? resource.commitBranch(xid, branchId)
-        : resource.rollbackBranch(xid, branchId, decodeRepair(request.applicationData)),
+        ? resource.commitBranch(xid, branchId, applicationData)
+        : resource.rollbackBranch(xid, branchId, decodeRepair(applicationData), applicationData),
     )
     const status = await work
     if (span !== undefined) endSpan(span, status)

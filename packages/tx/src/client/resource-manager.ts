@@ -257,6 +257,7 @@ export class ResourceManager implements BranchPort {
       skipCheckLock: false,
       lockWaitMs,
       statement,
+      actionContext: registration.actionContext,
       trace: placeOfPhaseTwo(),
     })
     const request: BranchRegisterRequest = {

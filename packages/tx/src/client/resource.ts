@@ -25,6 +25,8 @@ export interface BranchRegistration {
   readonly holdsRowLocks: boolean
   /** What it changes, without values, for whoever waits for its rows. Default not told. */
   readonly statement?: string
+  /** Fit for JSON; the coordinator keeps it for phase two. Default none. */
+  readonly actionContext?: unknown
 }
 
 export interface BranchPort {
@@ -67,12 +69,17 @@ export interface Resource {
    */
   readonly maxBatchedCommits?: number
   /** Phase two, commit. Idempotent. Resolves with the status to report; rejects to be retried. */
-  commitBranch(xid: string, branchId: Long): Promise<BranchStatus>
+  commitBranch(xid: string, branchId: Long, applicationData?: string): Promise<BranchStatus>
   /**
    * Phase two, rollback. Idempotent. Resolves with the status to report; rejects to be retried.
    * @param choice what a person decided after the branch was found dirty.
    */
-  rollbackBranch(xid: string, branchId: Long, choice?: RepairChoice): Promise<BranchStatus>
+  rollbackBranch(
+    xid: string,
+    branchId: Long,
+    choice?: RepairChoice,
+    applicationData?: string,
+  ): Promise<BranchStatus>
   /** Deletes defence rows older than `saveDays` days; what could still undo something stays. */
   deleteUndoLogs(saveDays: number): Promise<void>
   /**

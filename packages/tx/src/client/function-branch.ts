@@ -1,0 +1,78 @@
+/**
+ * Branches whose phase two is a function of the application. On the wire they are Seata's TCC
+ * branches, and their context is its `actionContext`. Original: TCCResourceManager.
+ */
+import { checkOptionNames, currentContext, trackWork } from '@settee/kit'
+import type { Long } from '@settee/wire'
+import { badOption, txError } from '../errors.ts'
+import { BranchStatus, BranchType } from '../protocol/status.ts'
+import type { TransactionHost } from './resource.ts'
+
+/** Which branch is ended; the same in each repetition. */
+export interface BranchKey {
+  readonly xid: string
+  readonly branchId: Long
+}
+
+/** What {@link defineBranch} takes. Both functions are repeated until they have not thrown. */
+export interface BranchDefinition<Context> {
+  /** Its resource id: once in an application, without commas. */
+  readonly name: string
+  /** After the commit, at least once, in the order in which the branches have joined. */
+  readonly confirm: (context: Context, branch: BranchKey) => unknown
+  /** After the rollback, at least once, against that order. Default: nothing to do. */
+  readonly cancel?: (context: Context, branch: BranchKey) => unknown
+}
+
+const definitionNames = { name: true, confirm: true, cancel: true }
+
+/**
+ * Work that follows the outcome of global transactions, whichever process dies: the coordinator keeps
+ * the context, and calls any process of the same application. So define it when the process starts.
+ *
+ * ```ts
+ * const evict = defineBranch<{ sku: string }>(tx, { name: 'evict', confirm: ({ sku }) => cache.del(sku) })
+ * await tx.run({ name: 'reprice' }, async () => { await reprice(sku); await evict({ sku }) })
+ * ```
+ *
+ * @returns what joins the running transaction with a context, which travels as JSON of at most about
+ *   60,000 characters, and with a summary for people. It rejects with SETTEE_TX_PROPAGATION outside
+ *   of one, SETTEE_TX_BRANCH_REFUSED, and SETTEE_TX_BRANCH_UNCONFIRMED: then the branch may exist,
+ *   so let the transaction roll back.
+ * @throws SETTEE_TX_BAD_OPTION when the name is in use.
+ */
+export function defineBranch<Context extends object>(
+  { resources }: TransactionHost,
+  definition: BranchDefinition<Context>,
+): (context: Context, summary?: string) => Promise<BranchKey> {
+  checkOptionNames('defineBranch()', definition, definitionNames, badOption)
+  const { name: resourceId, confirm, cancel } = definition
+  const branchType = BranchType.TCC
+  const contextOf = (applicationData = ''): Context =>
+    (JSON.parse(applicationData) as { actionContext: Context }).actionContext
+  resources.add({
+    resourceId,
+    branchType,
+    async commitBranch(xid, branchId, applicationData) {
+      await confirm(contextOf(applicationData), { xid, branchId })
+      return BranchStatus.PhaseTwo_Committed
+    },
+    async rollbackBranch(xid, branchId, _choice, applicationData) {
+      await cancel?.(contextOf(applicationData), { xid, branchId })
+      return BranchStatus.PhaseTwo_Rollbacked
+    },
+    async deleteUndoLogs() {},
+    async close() {},
+  })
+  const join = async (actionContext: Context, statement: string): Promise<BranchKey> => {
+    const { xid } = currentContext()
+    if (xid === undefined) {
+      throw txError('SETTEE_TX_PROPAGATION', `${resourceId} is a branch; call it inside of tx.run`)
+    }
+    const branch = { xid, branchType, resourceId, actionContext, statement }
+    return { xid, branchId: await resources.port.registerBranch({ ...branch, ...noLocks }) }
+  }
+  return (context, summary = '') => trackWork(`the branch ${resourceId}`, join(context, summary))
+}
+
+const noLocks = { lockKeys: '', lockWaitMs: 0, holdsRowLocks: false }
