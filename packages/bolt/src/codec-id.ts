@@ -14,4 +14,6 @@ export const codecId = {
   fory: 23,
   /** Not of SOFARPC: JSON with tags, see `valueCodec`. */
   settee: 83,
+  /** Not of SOFARPC: the fields of `@settee/mq`. */
+  setteeQueue: 81,
 } as const

@@ -24,6 +24,7 @@ export { http, type HttpModuleOptions } from './http-module.ts'
 export { JsonCommands } from './json-commands.ts'
 export { jsonSchemaOf, readTexts, type JsonSchema } from './json-schema.ts'
 export {
+  applicationHouse,
   defineModule,
   defineSettings,
   type ApiCall,

@@ -261,6 +261,12 @@ export interface House {
   readonly fail: (error: Error) => void
 }
 
+/** The house for handlers: what they say is said by the application, and not by what calls them. */
+export function applicationHouse(house: House): House {
+  const log = { get: () => house.log.component('application') }
+  return Object.create(house, { log }) as House
+}
+
 /** A value together with its life. */
 export interface Shared<Value> {
   readonly value: Value

@@ -1,4 +1,5 @@
 /** Text that must not be seen: tokens, passwords. */
+import { hash, timingSafeEqual } from 'node:crypto'
 import { inspect } from 'node:util'
 
 const shown = '(secret)'
@@ -22,6 +23,10 @@ export class Secret {
   /** The text itself, for the one place that needs it. */
   reveal(): string {
     return this.#text
+  }
+  /** Whether `given` is the text, in a time that tells nothing of it. */
+  matches(given: string): boolean {
+    return timingSafeEqual(hash('sha256', given, 'buffer'), hash('sha256', this.#text, 'buffer'))
   }
   /** Whether there is none. */
   get isEmpty(): boolean {

@@ -50,10 +50,13 @@ export function readTrace(headers: TraceHeaders): TraceContext {
   }
 }
 
+/** A message is stored, so it takes along only W3C's headers and the one of SOFATracer. */
+type Carrier = 'http' | 'grpc' | 'message'
+
 /** What to send with one request, for all who may read it. */
 export function writeTrace(
   { span, baggage = {} }: TraceContext,
-  carrier: 'http' | 'grpc' = 'http',
+  carrier: Carrier = 'http',
 ): Record<string, string> {
   const entries = Object.entries(baggage)
   // It goes first where room is short, and with the span too: SOFATracer hands on nothing else.
@@ -69,16 +72,19 @@ function isBusinessKey([name]: Entry): boolean {
   return name === businessKeyName
 }
 
-function writeSpan(span: Span, key: readonly Entry[], carrier: 'http' | 'grpc'): Entry[] {
+function writeSpan(span: Span, key: readonly Entry[], carrier: Carrier): Entry[] {
   const { traceId, isSampled, kind = 'client' } = span
   // A server takes the path that it is sent, and only a client has that to spare.
   const id = kind === 'client' ? span.id : pathBelow(spanIdOf(span))
   const entries = merge(key, parseSpanBaggage(span.baggage))
   const known = new Map(entries)
   const ids = `${wideTraceId(traceId)}-${spanIdOf(span)}`
-  const everywhere: Entry[] = [
+  const w3c: Entry[] = [
     ['traceparent', `00-${ids}-0${Number(isSampled) + (known.has(randomName) ? 2 : 0)}`],
     ['tracestate', validState(known.get(stateName) ?? '')],
+  ]
+  const everywhere: Entry[] = [
+    ...w3c,
     ['b3', `${ids}-${Number(isSampled)}`],
     ['sofa-traceid', traceId],
     ['sofa-rpcid', id],
@@ -93,9 +99,14 @@ function writeSpan(span: Span, key: readonly Entry[], carrier: 'http' | 'grpc'):
     ]
   }
   const baggage = formatSpanBaggage(plainEntries(entries))
+  const sofa: Entry = [
+    'new_rpc_trace_context',
+    formatSpan(new Span(traceId, id, { isSampled, baggage })),
+  ]
+  if (carrier === 'message') return [...w3c, sofa]
   return [
     ...everywhere,
-    ['new_rpc_trace_context', formatSpan(new Span(traceId, id, { isSampled, baggage }))],
+    sofa,
     ['x-b3-traceid', traceId],
     ['x-b3-spanid', id],
     ['x-b3-sampled', String(isSampled)],

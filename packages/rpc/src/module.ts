@@ -1,5 +1,5 @@
 /** How services are served and called in an application: the words for `createApp`. */
-import { defineModule, type House, type Module, type Shared } from '@settee/boot'
+import { applicationHouse, defineModule, type House, type Module, type Shared } from '@settee/boot'
 import { createRegistryClient, type RegistryClient } from '@settee/registry'
 import type { Config, ConfigSchema, Contract, Methods } from '@settee/kit'
 import {
@@ -54,7 +54,10 @@ export function serve<Offered extends Methods>(
     settings,
     create(house, config) {
       const server = house.share(serverKey, () => createSharedServer(house, config))
-      server.serve(contract, typeof handlers === 'function' ? handlers(ownHouse(house)) : handlers)
+      server.serve(
+        contract,
+        typeof handlers === 'function' ? handlers(applicationHouse(house)) : handlers,
+      )
       return {}
     },
   })
@@ -75,12 +78,6 @@ export function client<Offered extends Methods>(
   options?: ClientOptions,
 ): ClientOf<Offered> {
   return house.share(clientKey, () => createSharedClient(house)).client(contract, options)
-}
-
-/** What handlers say is said by the application, and not by what serves them. */
-function ownHouse(house: House): House {
-  const log = { get: () => house.log.component('application') }
-  return Object.create(house, { log }) as House
 }
 
 const serverKey = Symbol('rpc server')

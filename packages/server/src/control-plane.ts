@@ -3,6 +3,7 @@ import { createApp, http, type App, type Module } from '@settee/boot'
 import { config } from '@settee/config/module'
 import { nacos } from '@settee/config/nacos'
 import { consoleDir } from '@settee/console'
+import { mq } from '@settee/mq/module'
 import { alerts } from '@settee/observe/alerts'
 import { log } from '@settee/observe/log'
 import { observeAll } from '@settee/observe/store'
@@ -20,6 +21,7 @@ export const services: readonly Module[] = [
   guard,
   registry,
   tx,
+  mq,
   alerts,
 ]
 

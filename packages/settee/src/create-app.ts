@@ -2,6 +2,7 @@
 import { createApp as createBareApp, type App, type AppOptions } from '@settee/boot'
 import { dynamicSettings } from '@settee/config'
 import { guard } from '@settee/guard/module'
+import { queueSettings } from '@settee/mq'
 import { log } from '@settee/observe/log'
 import { observe } from '@settee/observe/module'
 
@@ -18,5 +19,10 @@ import { observe } from '@settee/observe/module'
  * stderr, as `--log.level` says. It keeps state only with `--data DIR`, and stops within 25,000 ms.
  */
 export function createApp(options: AppOptions): App {
-  return createBareApp(options).use(log).use(observe).use(guard).use(dynamicSettings)
+  return createBareApp(options)
+    .use(log)
+    .use(observe)
+    .use(guard)
+    .use(queueSettings)
+    .use(dynamicSettings)
 }

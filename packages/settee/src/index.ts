@@ -15,5 +15,6 @@ export {
 } from '@settee/boot'
 export { createApp } from './create-app.ts'
 export { defineErrors, isSetteeError, withBusinessKey } from '@settee/kit'
+export { consume, producer, topic } from '@settee/mq'
 export { client, defineContract, method, oneway, serve } from '@settee/rpc'
 export { transactions } from '@settee/tx'

@@ -1,5 +1,4 @@
 /** The port of applications. Nothing is told or taken before a hello with the token. */
-import { hash, timingSafeEqual } from 'node:crypto'
 import { frameLength } from '@settee/bolt'
 import type { Timer } from '@settee/kit'
 import { isLoopback, Listener, TimerWheel, type Connection } from '@settee/wire'
@@ -43,11 +42,7 @@ class Visitor implements Answerer {
 
   async hello(hello: Request<'hello'>): Promise<Response<'hello'>> {
     const { house, fleet } = this.#shell
-    const digest = (text: string) => hash('sha256', text, 'buffer')
-    if (
-      !house.token.isEmpty &&
-      !timingSafeEqual(digest(hello.token), digest(house.token.reveal()))
-    ) {
+    if (!house.token.isEmpty && !house.token.matches(hello.token)) {
       throw refused('the token is wrong; set SETTEE_TOKEN to that of the control plane')
     }
     if (this.#session !== undefined) throw refused('hello is said once')

@@ -1,0 +1,52 @@
+/** Which queue an application uses, and its one connection there. */
+import { randomBytes } from 'node:crypto'
+import { hostname } from 'node:os'
+import { defineModule, type House, type Module } from '@settee/boot'
+import type { Config, ConfigSchema } from '@settee/kit'
+import type { Engine } from '../protocol/engine.ts'
+import { FrameEngine } from './frame-engine.ts'
+
+export const settings = {
+  timeout: {
+    type: 'durationMs',
+    default: 10_000,
+    summary: 'Longest time of a send or an acknowledgement, with all its attempts.',
+  },
+  'drain-limit': {
+    type: 'durationMs',
+    default: 10_000,
+    summary: 'Longest wait for running handlers when stopping.',
+  },
+} as const satisfies ConfigSchema
+
+/** The settings `--mq.…` of an application. `createApp` of the package `settee` uses them by itself. */
+export const queueSettings: Module = defineModule({
+  name: 'mq',
+  summary: 'Sends and consumes messages.',
+  settings,
+  create: () => ({}),
+})
+
+export interface Link {
+  readonly engine: Engine
+  /** `NAME@HOST/RANDOM`: who sends and consumes, for the queue and for people. */
+  readonly client: string
+  /** `messaging.system` of OpenTelemetry. */
+  readonly system: string
+}
+
+const linkKey = Symbol('queue')
+
+export function linkOf(house: House): Link {
+  return house.share(linkKey, () => {
+    const { identity, clock, random, token, controlPlane } = house
+    const { timeout: timeoutMs } = house.settings.of(queueSettings) as unknown as Config<
+      typeof settings
+    >
+    // Not of the house's randomness: two processes with one seed are still two.
+    const client = `${identity.name.slice(0, 64)}@${hostname().slice(0, 64)}/${randomBytes(4).toString('hex')}`
+    const shared = { client, timeoutMs, clock, random, log: house.log.component('mq') }
+    const engine = new FrameEngine({ ...shared, token, address: controlPlane.addressOf('mq') })
+    return { value: { engine, client, system: 'settee' }, part: { stop: () => engine.close() } }
+  })
+}

@@ -1,0 +1,39 @@
+/** Messages in traces, under the names of OpenTelemetry's conventions for messaging. */
+import {
+  currentBusinessKey,
+  readTrace,
+  type RequestContext,
+  type Span,
+  type Tracer,
+} from '@settee/kit'
+import type { Delivery } from '../protocol/engine.ts'
+
+export function describeMessage(
+  span: Span | undefined,
+  system: string,
+  topic: string,
+  id: string,
+): void {
+  span?.set('messaging.system', system)
+  span?.set('messaging.destination.name', topic)
+  span?.set('messaging.message.id', id)
+}
+
+/** Goes on with trace and baggage of the producer. Its transaction is over, and stays behind. */
+export function contextOf(
+  tracer: Tracer,
+  system: string,
+  group: string,
+  { message, attempt }: Delivery,
+): RequestContext {
+  const headers = message.trace.map(({ name, value }) => [name, value] as const)
+  const carried = headers.length === 0 ? {} : readTrace(Object.fromEntries(headers))
+  const span = tracer.open('consumer', `process ${message.topic}`, carried.span)
+  if (span === undefined) return carried
+  describeMessage(span, system, message.topic, message.id)
+  span.set('messaging.consumer.group.name', group)
+  span.set('messaging.delivery.attempt', attempt)
+  const businessKey = currentBusinessKey(carried)
+  if (businessKey !== undefined) span.set('business.key', businessKey)
+  return { ...carried, span }
+}

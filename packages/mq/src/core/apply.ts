@@ -1,0 +1,219 @@
+/**
+ * What each record does to the state, when it is appended and again after a restart. Nothing is
+ * decided or refused here, and no page is read: a record carries all that its effect needs.
+ */
+import type { RecordPlace } from '@settee/journal'
+import { copyToView, entryBytes, entryOf, readSegment, weightOf, type Entry } from './entry.ts'
+import type { Step } from './history.ts'
+import type { Task } from './leases.ts'
+import type { Content, LogRecord, RecordKind } from './records.ts'
+import { endOf, nameOf, type QueueState } from './state.ts'
+import { Subscription } from './subscription.ts'
+import { Topic } from './topic.ts'
+
+type Effect<Kind extends RecordKind> = (
+  state: QueueState,
+  content: Content<Kind>,
+  at: number,
+  place: RecordPlace,
+) => void
+
+export function applyRecord(state: QueueState, record: LogRecord, place: RecordPlace): void {
+  state.steadyMs = record.steadyMs
+  state.segmentTimes[place.segment - state.firstSegment] = record.at
+  const effect = effects[record.kind] as Effect<RecordKind>
+  effect(state, record.content, record.at, place)
+}
+
+const effects: { readonly [Kind in RecordKind]: Effect<Kind> } = {
+  tick() {},
+  topicAdded(state, { name }) {
+    state.addTopic(new Topic(++state.lastId, name, state.pageLength))
+  },
+  topicRemoved(state, { topicId }) {
+    const topic = state.topicsById.get(topicId)!
+    for (const page of topic.pages.values()) state.unwritten.delete(page)
+    state.topics.delete(topic.name)
+    state.topicsById.delete(topicId)
+  },
+
+  // ---- messages come ---------------------------------------------------------------------------
+
+  message(state, { message, checkAfterMs }, at, place) {
+    const { id, deliverAt } = message
+    const topic = state.topics.get(message.topic)!
+    const name = nameOf(topic, id, message.originTopic)
+    const entry = entryOf(message, place, Math.max(at, deliverAt))
+    if (checkAfterMs > 0) {
+      state.halves.set(name, { topic, id, entry, checkAtMs: state.steadyMs + checkAfterMs })
+      state.recent.set(name, 0)
+      topic.heldBytes += weightOf(entry)
+    } else if (deliverAt > at) {
+      state.recent.set(name, -1 - state.delayed.add(topic.id, id, entry))
+      topic.heldBytes += weightOf(entry)
+      topic.delayedCount++
+    } else {
+      state.recent.set(name, topic.end)
+      publish(state, topic, entry)
+    }
+  },
+  due(state, { rows }, at) {
+    for (const row of rows) {
+      const { topic, entry } = takeDelayed(state, row)
+      publish(state, topic, { ...entry, at })
+    }
+  },
+  recalled(state, { row, id }) {
+    state.recent.set(endOf(nameOf(takeDelayed(state, row).topic, id)), 0)
+  },
+  halfEnded(state, { name, isCommit }, at) {
+    const { topic, entry } = state.halves.get(name)!
+    state.halves.delete(name)
+    state.recent.set(endOf(name), Number(isCommit))
+    topic.heldBytes -= weightOf(entry)
+    if (isCommit) publish(state, topic, { ...entry, at })
+  },
+
+  // ---- groups take them ------------------------------------------------------------------------
+
+  subscribed(state, { topicId, group, policy, startsAtEnd }) {
+    const topic = state.topicsById.get(topicId)!
+    if (!topic.subscriptions.has(group)) {
+      const subscription = new Subscription(++state.lastId, topic, group)
+      subscription.cursor = startsAtEnd ? topic.end : (topic.pageFrom(0)?.offset ?? topic.end)
+      state.addSubscription(subscription)
+      state.revivalCount++
+    }
+    topic.subscriptions.get(group)!.policy = policy
+    topic.version++
+  },
+  unsubscribed(state, { id }) {
+    const { topic, group } = state.subscriptions.get(id)!
+    state.subscriptions.delete(id)
+    topic.subscriptions.delete(group)
+    topic.version++
+  },
+  admitted(state, { id, cursor, work }) {
+    const subscription = state.subscriptions.get(id)!
+    subscription.cursor = cursor
+    for (const one of work) subscription.leases.add(one)
+  },
+  leased(state, terms, at) {
+    const { id, leases, totals } = state.subscriptions.get(terms.id)!
+    const step: Step = { kind: 'delivered', at, note: terms.consumer }
+    for (const offset of terms.offsets) {
+      const task = leases.open.get(offset)!
+      leases.lease(task, terms)
+      totals.delivered++
+      totals.deliveredBytes += task.sizeBytes
+      state.history.add(id, offset, step)
+    }
+  },
+  settled(state, outcome, at) {
+    const { id, offset, kind, reason } = outcome
+    const subscription = state.subscriptions.get(id)!
+    const task = subscription.taskAt(offset)!
+    subscription.leases.settle(task, outcome, state.steadyMs, subscription.policy.maxAttempts)
+    if (kind === 'ack') {
+      subscription.totals.acknowledged++
+      state.history.add(id, offset, { kind: 'acknowledged', at, note: task.consumer })
+    } else if (kind === 'release') {
+      state.history.add(id, offset, { kind: 'released', at, note: task.consumer })
+    } else if (kind !== 'renew') {
+      noteFailure(state, subscription, task, { kind: 'failed', at, note: reason })
+    }
+  },
+  expired(state, { id, offset }, at) {
+    const subscription = state.subscriptions.get(id)!
+    const task = subscription.taskAt(offset)!
+    subscription.leases.expire(task, state.steadyMs, subscription.policy.maxAttempts)
+    noteFailure(state, subscription, task, { kind: 'expired', at, note: task.consumer })
+  },
+  deadEnded(state, { id, offsets, how }, at) {
+    const { leases } = state.subscriptions.get(id)!
+    for (const offset of offsets) {
+      const task = leases.dead.get(offset)!
+      leases.remove(task)
+      if (how === 'revived') leases.add(task)
+      state.history.add(id, offset, { kind: how, at, note: '' })
+    }
+  },
+  replayed(state, { id, offset }) {
+    const subscription = state.subscriptions.get(id)!
+    subscription.cursor = Math.min(subscription.cursor, offset)
+    subscription.leases.keep((task) => task.offset < offset)
+    state.revivalCount++
+  },
+  skipped(state, { id, offset }) {
+    const subscription = state.subscriptions.get(id)!
+    subscription.cursor = Math.max(subscription.cursor, offset)
+    subscription.leases.keep((task) => task.offset >= offset || task.phase === 'dead')
+  },
+
+  // ---- where they lie --------------------------------------------------------------------------
+
+  page(state, { topicId, offset, entries }, _at, place) {
+    const topic = state.topicsById.get(topicId)!
+    const page = topic.pages.get(offset)!
+    const view = copyToView(entries, topic.pageLength * entryBytes)
+    const segments = Array.from({ length: entries.length / entryBytes }, (_, i) =>
+      readSegment(view, i * entryBytes),
+    )
+    page.entries = view
+    page.oldestSegment = Math.min(...segments)
+    page.newestSegment = Math.max(...segments)
+    if (topic.isFull(page)) page.place = place
+    state.unwritten.delete(page)
+  },
+  copy() {},
+  delayedMoved(state, { row, place }) {
+    state.delayed.move(row, place)
+  },
+  halfMoved(state, { name, place }) {
+    const half = state.halves.get(name)!
+    half.entry = { ...half.entry, ...place }
+  },
+  segmentDropped(state) {
+    state.firstSegment++
+    state.segmentTimes.shift()
+    for (const topic of state.topics.values()) {
+      for (const page of topic.pages.values()) {
+        // A page is written after its messages, so its own segment goes no earlier than theirs.
+        if (page.newestSegment >= state.firstSegment || !topic.isFull(page)) continue
+        topic.pages.delete(page.offset)
+        state.unwritten.delete(page)
+      }
+    }
+  },
+}
+
+function publish(state: QueueState, topic: Topic, entry: Entry): void {
+  const page = topic.append(entry)
+  if (topic.isFull(page)) state.unwritten.set(page, topic)
+  if (entry.segment === state.firstSegment) state.revivalCount++
+}
+
+function takeDelayed(
+  { delayed, topicsById }: QueueState,
+  row: number,
+): { topic: Topic; entry: Entry } {
+  const topic = topicsById.get(delayed.topicIdAt(row))!
+  const entry = delayed.entryAt(row)!
+  delayed.remove(row)
+  topic.heldBytes -= weightOf(entry)
+  topic.delayedCount--
+  return { topic, entry }
+}
+
+function noteFailure(
+  { history }: QueueState,
+  { id, totals }: Subscription,
+  task: Task,
+  step: Step,
+): void {
+  totals.failed++
+  history.add(id, task.offset, step)
+  if (task.phase !== 'dead') return
+  totals.dead++
+  history.add(id, task.offset, { kind: 'dead', at: step.at, note: task.reason })
+}

@@ -1,0 +1,123 @@
+/**
+ * Messages that wait for their time: rows of one buffer, so that a million are 56 MB which the
+ * garbage collector never walks, and their snapshot is a copy.
+ *
+ *     0               44      48          56
+ *     | entry         | topic | hash of id |       a free row has segment 0, and in the place of
+ *                                                  the topic the next free row
+ */
+import type { RecordPlace } from '@settee/journal'
+import { MinHeap } from '@settee/kit'
+import { bytesOf, copyToView, entryBytes, mayHave, readEntry, readSegment } from './entry.ts'
+import { readTime, writeEntry, writePlace, type Entry, type Terms } from './entry.ts'
+import { hash53 } from './hash.ts'
+
+const rowBytes = entryBytes + 12
+const nowhere: RecordPlace = { segment: 0, position: 0, sizeBytes: 0 }
+const maxStaleCount = 1024
+
+export class DelayTable {
+  size = 0
+  #rows: DataView = new DataView(new ArrayBuffer(0))
+  /** Rows that were ever used; the list of the free ones ends with this number. */
+  #rowCount = 0
+  #firstFree = 0
+  #due = new MinHeap<number>()
+
+  /** In ms since the Unix epoch; Infinity when none waits. */
+  get nextDueAt(): number {
+    return this.#due.minKey
+  }
+
+  /** Gives its row. */
+  add(topicId: number, messageId: string, entry: Entry): number {
+    const row = this.#firstFree
+    const at = row * rowBytes
+    this.#firstFree = row === this.#rowCount ? ++this.#rowCount : this.topicIdAt(row)
+    if (at === this.#rows.byteLength)
+      this.#rows = copyToView(bytesOf(this.#rows), 2 * at + rowBytes)
+    writeEntry(this.#rows, at, entry)
+    this.#rows.setUint32(at + entryBytes, topicId)
+    this.#rows.setFloat64(at + entryBytes + 4, hash53(messageId))
+    this.#due.push(entry.at, row)
+    this.size++
+    return row
+  }
+
+  remove(row: number): void {
+    this.move(row, nowhere)
+    this.#rows.setUint32(row * rowBytes + entryBytes, this.#firstFree)
+    this.#firstFree = row
+    if (--this.size === 0) this.restore({ rows: new Uint8Array(0), firstFree: 0 })
+    else if (this.#due.length > 2 * this.size + maxStaleCount) this.reindex()
+  }
+
+  move(row: number, place: RecordPlace): void {
+    writePlace(this.#rows, row * rowBytes, place)
+  }
+
+  /** Undefined for a free row, and for any number that is none. */
+  entryAt(row: number): Entry | undefined {
+    return this.#isUsed(row) ? readEntry(this.#rows, row * rowBytes) : undefined
+  }
+
+  topicIdAt(row: number): number {
+    return this.#rows.getUint32(row * rowBytes + entryBytes)
+  }
+
+  /** Rows are used again, so a recall names its message too. */
+  holds(row: number, topicId: number, messageId: string): boolean {
+    if (!this.#isUsed(row) || this.topicIdAt(row) !== topicId) return false
+    return this.#rows.getFloat64(row * rowBytes + entryBytes + 4) === hash53(messageId)
+  }
+
+  /** The rows that are due. Remove them, or they are forgotten until {@link reindex}. */
+  takeDue(now: number, maxCount: number): number[] {
+    const rows = new Set<number>()
+    while (this.#due.minKey <= now && rows.size < maxCount) {
+      const row = this.#due.pop()!
+      if (this.#isUsed(row) && readTime(this.#rows, row * rowBytes) <= now) rows.add(row)
+    }
+    return [...rows]
+  }
+
+  rowsIn(segment: number): number[] {
+    return this.#rowsWhere((at) => readSegment(this.#rows, at) === segment)
+  }
+
+  rowsWith(terms: Terms): number[] {
+    return this.#rowsWhere((at) => mayHave(this.#rows, at, terms))
+  }
+
+  reindex(): void {
+    this.#due = new MinHeap()
+    for (const row of this.#rowsWhere(() => true)) {
+      this.#due.push(readTime(this.#rows, row * rowBytes), row)
+    }
+    this.size = this.#due.length
+  }
+
+  save(): { readonly rows: Uint8Array; readonly firstFree: number } {
+    return { rows: bytesOf(this.#rows, this.#rowCount * rowBytes), firstFree: this.#firstFree }
+  }
+
+  restore({ rows, firstFree }: ReturnType<DelayTable['save']>): void {
+    this.#rows = copyToView(rows)
+    this.#rowCount = rows.length / rowBytes
+    this.#firstFree = firstFree
+    this.reindex()
+  }
+
+  #rowsWhere(isMeant: (at: number) => boolean): number[] {
+    const rows: number[] = []
+    for (let row = 0; row < this.#rowCount; row++) {
+      if (isMeant(row * rowBytes) && this.#isUsed(row)) rows.push(row)
+    }
+    return rows
+  }
+
+  #isUsed(row: number): boolean {
+    const isRow = Number.isInteger(row) && row >= 0 && row < this.#rowCount
+    return isRow && readSegment(this.#rows, row * rowBytes) !== 0
+  }
+}

@@ -1,0 +1,111 @@
+/**
+ * What is known of a message without reading it: enough to find, filter and order it.
+ *
+ *     0         4          8      12      16     24    32             44
+ *     | segment | position | size | order | time | tag | terms (3 × 4) |
+ */
+import type { RecordPlace } from '@settee/journal'
+import type { Envelope } from '../protocol/message.ts'
+import { hash32, hash53 } from './hash.ts'
+
+export interface Entry extends RecordPlace {
+  /** Hash of its order key, 0 for none. Two keys with one hash wait for each other, no more. */
+  readonly order: number
+  /** When it came into its topic, or is due there, in ms since the Unix epoch. */
+  readonly at: number
+  /** Hash of its tag. */
+  readonly tag: number
+  readonly terms: Terms
+}
+
+/** A Bloom filter of 96 bits over what people search for: id, keys and xid. */
+export type Terms = readonly [number, number, number]
+
+export const entryBytes = 44
+const termsAt = 32
+
+export function entryOf(message: Envelope, place: RecordPlace, at: number): Entry {
+  const { segment, position, sizeBytes } = place
+  const order = message.orderKey === '' ? 0 : (hash32(message.orderKey, 3) >>> 3) + 1
+  const terms = termsOf(wordsOf(message))
+  return { segment, position, sizeBytes, order, at, tag: hash53(message.tag), terms }
+}
+
+/** What finds a message. */
+export function wordsOf({ id, keys, xid }: Envelope): readonly string[] {
+  return xid === '' ? [id, ...keys] : [id, xid, ...keys]
+}
+
+export function termsOf(words: readonly string[]): Terms {
+  const terms: [number, number, number] = [0, 0, 0]
+  for (const word of words) {
+    const hash = hash32(word, 4)
+    terms[0] |= threeBitsOf(hash)
+    terms[1] |= threeBitsOf(hash >>> 15)
+    terms[2] |= threeBitsOf(Math.imul(hash, 0x9e3779b1) >>> 17)
+  }
+  return terms
+}
+
+function threeBitsOf(hash: number): number {
+  return (1 << hash) | (1 << (hash >>> 5)) | (1 << (hash >>> 10))
+}
+
+/** False when the entry at `at` surely lacks one of the words that `terms` were made of. */
+export function mayHave(view: DataView, at: number, terms: Terms): boolean {
+  for (let i = 0; i < terms.length; i++) {
+    if ((view.getInt32(at + termsAt + 4 * i) & terms[i]!) !== terms[i]) return false
+  }
+  return true
+}
+
+export function writePlace(view: DataView, at: number, place: RecordPlace): void {
+  view.setUint32(at, place.segment)
+  view.setUint32(at + 4, place.position)
+  view.setUint32(at + 8, place.sizeBytes)
+}
+
+export function writeEntry(view: DataView, at: number, entry: Entry): void {
+  writePlace(view, at, entry)
+  view.setUint32(at + 12, entry.order)
+  view.setFloat64(at + 16, entry.at)
+  view.setFloat64(at + 24, entry.tag)
+  for (let i = 0; i < entry.terms.length; i++) view.setInt32(at + termsAt + 4 * i, entry.terms[i]!)
+}
+
+export function readSegment(view: DataView, at: number): number {
+  return view.getUint32(at)
+}
+
+export function readTime(view: DataView, at: number): number {
+  return view.getFloat64(at + 16)
+}
+
+export function readEntry(view: DataView, at: number): Entry {
+  const terms = at + termsAt
+  return {
+    segment: readSegment(view, at),
+    position: view.getUint32(at + 4),
+    sizeBytes: view.getUint32(at + 8),
+    order: view.getUint32(at + 12),
+    at: readTime(view, at),
+    tag: view.getFloat64(at + 24),
+    terms: [view.getInt32(terms), view.getInt32(terms + 4), view.getInt32(terms + 8)],
+  }
+}
+
+/** What a message takes on the disk, with its entry. */
+export function weightOf({ sizeBytes }: Pick<Entry, 'sizeBytes'>): number {
+  return sizeBytes + entryBytes
+}
+
+/** A copy of `bytes`, with zeros behind it up to `sizeBytes`. */
+export function copyToView(bytes: Uint8Array, sizeBytes = bytes.length): DataView {
+  const copy = new Uint8Array(sizeBytes)
+  copy.set(bytes)
+  return new DataView(copy.buffer)
+}
+
+export function bytesOf(view: DataView, sizeBytes = view.byteLength): Uint8Array {
+  return new Uint8Array(view.buffer, view.byteOffset, sizeBytes)
+}

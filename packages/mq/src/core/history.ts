@@ -1,0 +1,78 @@
+/**
+ * The last steps that messages have taken with their groups, for people. A ring of rows; where a
+ * message stands now is known without it.
+ *
+ *     | offset (8 bytes) | time (8) | subscription (4) | kind (1) | note (4, in snapshots) |
+ */
+import { bytesOf } from './entry.ts'
+
+export const stepKinds = [
+  'delivered',
+  'acknowledged',
+  'failed',
+  'expired',
+  'released',
+  'dead',
+  'revived',
+  'discarded',
+  'forwarded',
+] as const
+
+export interface Step {
+  readonly kind: (typeof stepKinds)[number]
+  readonly at: number
+  /** To or by which consumer; of `failed` and `dead`, why. */
+  readonly note: string
+}
+
+const rowBytes = 25
+export const historyLength = 100_000
+
+export class History {
+  readonly #rows = new DataView(new ArrayBuffer(historyLength * rowBytes))
+  #notes: string[] = []
+  #count = 0
+
+  add(subscriptionId: number, offset: number, step: Step): void {
+    const row = this.#count++ % historyLength
+    const at = row * rowBytes
+    this.#rows.setFloat64(at, offset)
+    this.#rows.setFloat64(at + 8, step.at)
+    this.#rows.setUint32(at + 16, subscriptionId)
+    this.#rows.setUint8(at + 20, stepKinds.indexOf(step.kind))
+    this.#notes[row] = step.note
+  }
+
+  /** The oldest first. */
+  stepsOf(subscriptionId: number, offset: number): Step[] {
+    const rows = this.#rows
+    const steps: Step[] = []
+    for (let i = this.#count - this.#notes.length; i < this.#count; i++) {
+      const row = i % historyLength
+      const at = row * rowBytes
+      if (rows.getFloat64(at) !== offset || rows.getUint32(at + 16) !== subscriptionId) continue
+      const kind = stepKinds[rows.getUint8(at + 20)]!
+      steps.push({ kind, at: rows.getFloat64(at + 8), note: this.#notes[row]! })
+    }
+    return steps
+  }
+
+  save(): { readonly count: number; readonly rows: Uint8Array; readonly notes: readonly string[] } {
+    const numbers = new Map<string, number>()
+    for (const [row, note] of this.#notes.entries()) {
+      if (!numbers.has(note)) numbers.set(note, numbers.size)
+      this.#rows.setUint32(row * rowBytes + 21, numbers.get(note)!)
+    }
+    const rows = bytesOf(this.#rows, this.#notes.length * rowBytes)
+    return { count: this.#count, rows, notes: [...numbers.keys()] }
+  }
+
+  restore({ count, rows, notes }: ReturnType<History['save']>): void {
+    bytesOf(this.#rows).set(rows)
+    this.#count = count
+    this.#notes = Array.from(
+      { length: rows.length / rowBytes },
+      (_, row) => notes[this.#rows.getUint32(row * rowBytes + 21)]!,
+    )
+  }
+}

@@ -1,0 +1,199 @@
+/**
+ * Work that is handed out until somebody has done it: leases, pauses, order and dead letters.
+ *
+ *     add ─► blocked ─► ready ─ lease ─► leased ─ ack ─► done
+ *            (behind      ▲                │ retry, or its time is over
+ *            its order)   └─── waiting ◄───┤
+ *                                          └─► dead, after the last attempt ─ revive ─► add
+ *
+ * Times are steady ms, which no setting of a clock moves. The two heaps only say what is next: they
+ * may hold what is stale, and can be made again from the tasks.
+ */
+import { MinHeap } from '@settee/kit'
+import type { Outcome } from '../protocol/engine.ts'
+
+export const phases = ['blocked', 'ready', 'leased', 'waiting', 'dead', 'done'] as const
+
+/** What a task is about. */
+export interface Work {
+  /** Names it; of those that are ready the lowest goes first. */
+  readonly offset: number
+  /** Tasks with the same one go one at a time, as they were added; 0 has no order. */
+  readonly order: number
+  readonly sizeBytes: number
+  /** Since when it is there, in ms since the Unix epoch. */
+  readonly at: number
+}
+
+export interface Task extends Work {
+  phase: (typeof phases)[number]
+  /** Leases so far. */
+  attempt: number
+  /** Fencing token of its last lease, which holds until the next; 0 once its holder has answered. */
+  token: number
+  /** End of its lease or pause; of a dead one, when it died. */
+  dueMs: number
+  consumer: string
+  /** What is left of its lease when the connection of its consumer is lost; 0 leaves all. */
+  graceMs: number
+  /** Why its last attempt has failed. */
+  reason: string
+  /** What it blocks. */
+  next: Task | undefined
+}
+
+/** Who gets tasks, and until when. */
+export type Terms = Pick<Task, 'consumer' | 'dueMs' | 'graceMs'>
+
+/** Stale entries that the heaps may have beyond one for each task. */
+const maxStaleCount = 1024
+
+export class Leases {
+  /** All but the dead, in the order in which they were added. */
+  readonly open = new Map<number, Task>()
+  /** In the order in which they died. */
+  readonly dead = new Map<number, Task>()
+  /** Of the open and the dead. */
+  sizeBytes = 0
+  lastToken = 0
+  readonly #lastOfOrder = new Map<number, Task>()
+  #ready = new MinHeap<Task>()
+  #deadlines = new MinHeap<Task>()
+
+  get size(): number {
+    return this.open.size + this.dead.size
+  }
+
+  /** When {@link takeExpired} may have something to do. */
+  get nextDueMs(): number {
+    return this.#deadlines.minKey
+  }
+
+  add({ offset, order, sizeBytes, at }: Work): void {
+    // prettier-ignore
+    this.restore({
+      offset, order, sizeBytes, at, phase: 'ready', attempt: 0, token: 0, dueMs: 0, consumer: '',
+      graceMs: 0, reason: '', next: undefined,
+    })
+  }
+
+  /** Adds a task as it was. */
+  restore(task: Task): void {
+    this.sizeBytes += task.sizeBytes
+    if (task.phase === 'dead') return void this.dead.set(task.offset, task)
+    this.open.set(task.offset, task)
+    const before = this.#lastOfOrder.get(task.order)
+    if (task.order !== 0) this.#lastOfOrder.set(task.order, task)
+    if (before === undefined)
+      return this.#enter(task, task.phase === 'blocked' ? 'ready' : task.phase)
+    before.next = task
+    task.phase = 'blocked'
+  }
+
+  /** The next that is ready. Lease it or {@link putBack}, or it is forgotten until {@link reindex}. */
+  takeReady(): Task | undefined {
+    for (let task = this.#ready.pop(); task !== undefined; task = this.#ready.pop()) {
+      if (task.phase === 'ready') return task
+    }
+    return undefined
+  }
+
+  putBack(task: Task): void {
+    this.#ready.push(task.offset, task)
+  }
+
+  /** Ends the pauses that are over, and gives the next task whose lease is. */
+  takeExpired(nowMs: number): Task | undefined {
+    while (this.#deadlines.minKey <= nowMs) {
+      const task = this.#deadlines.pop()!
+      if (task.dueMs > nowMs) continue
+      if (task.phase === 'leased') return task
+      if (task.phase === 'waiting') this.#enter(task, 'ready')
+    }
+    return undefined
+  }
+
+  lease(task: Task, { consumer, dueMs, graceMs }: Terms): void {
+    task.attempt++
+    task.token = ++this.lastToken
+    task.consumer = consumer
+    task.dueMs = dueMs
+    task.graceMs = graceMs
+    this.#enter(task, 'leased')
+  }
+
+  /** Takes the answer of the holder. */
+  settle(task: Task, { kind, afterMs, reason }: Outcome, nowMs: number, maxAttempts: number): void {
+    if (kind === 'ack') return this.remove(task)
+    task.dueMs = nowMs + afterMs
+    if (kind === 'renew') return this.#enter(task, 'leased')
+    task.token = 0
+    if (kind === 'release') task.attempt--
+    else task.reason = reason
+    if (kind === 'dead' || (kind === 'retry' && task.attempt >= maxAttempts))
+      this.#bury(task, nowMs)
+    else this.#enter(task, 'waiting')
+  }
+
+  /** Its holder has not answered in time, and still may until somebody else has it. */
+  expire(task: Task, nowMs: number, maxAttempts: number): void {
+    task.reason = 'its consumer has not acknowledged it in time'
+    if (task.attempt >= maxAttempts) this.#bury(task, nowMs)
+    else this.#enter(task, 'ready')
+  }
+
+  /** The connection of `consumer` is lost; without one, all are. */
+  shorten(nowMs: number, consumer?: string): void {
+    for (const task of this.open.values()) {
+      if (task.phase !== 'leased' || task.graceMs === 0) continue
+      if (consumer !== undefined && task.consumer !== consumer) continue
+      task.dueMs = Math.min(task.dueMs, nowMs + task.graceMs)
+      this.#enter(task, 'leased')
+    }
+  }
+
+  /** Of a task that is not blocked. */
+  remove(task: Task): void {
+    if (!this.dead.delete(task.offset)) this.#close(task)
+    task.phase = 'done'
+    this.sizeBytes -= task.sizeBytes
+  }
+
+  /** Forgets all other tasks, open or dead. */
+  keep(isKept: (task: Task) => boolean): void {
+    const tasks = [...this.open.values(), ...this.dead.values()].filter(isKept)
+    for (const map of [this.open, this.dead, this.#lastOfOrder]) map.clear()
+    this.sizeBytes = 0
+    this.reindex()
+    for (const task of tasks) this.restore({ ...task, next: undefined })
+  }
+
+  reindex(): void {
+    this.#ready = new MinHeap()
+    this.#deadlines = new MinHeap()
+    for (const task of this.open.values())
+      if (task.phase !== 'blocked') this.#enter(task, task.phase)
+  }
+
+  #enter(task: Task, phase: Task['phase']): void {
+    task.phase = phase
+    if (phase === 'ready') this.#ready.push(task.offset, task)
+    else this.#deadlines.push(task.dueMs, task)
+    const heapLength = this.#ready.length + this.#deadlines.length
+    if (heapLength > 2 * this.open.size + maxStaleCount) this.reindex()
+  }
+
+  #bury(task: Task, nowMs: number): void {
+    this.#close(task)
+    task.phase = 'dead'
+    task.dueMs = nowMs
+    this.dead.set(task.offset, task)
+  }
+
+  #close(task: Task): void {
+    this.open.delete(task.offset)
+    if (task.next === undefined) this.#lastOfOrder.delete(task.order)
+    else this.#enter(task.next, 'ready')
+    task.next = undefined
+  }
+}

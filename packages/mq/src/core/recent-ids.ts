@@ -1,0 +1,86 @@
+/**
+ * The last so many names with a number each: by them a repeated request gets the answer of the
+ * first. A ring of rows, in which those of one bucket are chained from the newest to the oldest; a
+ * chain ends where the ring has come round, so nothing is ever deleted.
+ *
+ *     | hash (3 × 4 bytes) | value (8) |
+ *
+ * With 96 bits, one in 10^23 new names is taken for one of half a million others.
+ */
+import { bytesOf } from './entry.ts'
+import { hash32 } from './hash.ts'
+
+const rowBytes = 20
+
+export class RecentIds {
+  readonly #capacity: number
+  readonly #rows: DataView
+  /** Sequence numbers, from 1: the newest of each bucket, and the one before each row. */
+  readonly #newest: Float64Array
+  readonly #older: Float64Array
+  #count = 0
+  /** A name is looked up and then set: it is hashed once. */
+  #name: string | undefined
+  readonly #hash = new Int32Array(3)
+
+  constructor(capacity: number) {
+    this.#capacity = capacity
+    this.#rows = new DataView(new ArrayBuffer(capacity * rowBytes))
+    this.#newest = new Float64Array(capacity)
+    this.#older = new Float64Array(capacity)
+  }
+
+  get(name: string): number | undefined {
+    const hash = this.#hashOf(name)
+    const forgotten = Math.max(this.#count - this.#capacity, 0)
+    for (let sequence = this.#newest[this.#bucketOf(hash[0]!)]!; sequence > forgotten;) {
+      const row = (sequence - 1) % this.#capacity
+      const at = row * rowBytes
+      if (hash.every((word, i) => this.#rows.getInt32(at + 4 * i) === word)) {
+        return this.#rows.getFloat64(at + 12)
+      }
+      sequence = this.#older[row]!
+    }
+    return undefined
+  }
+
+  set(name: string, value: number): void {
+    const hash = this.#hashOf(name)
+    const at = (this.#count % this.#capacity) * rowBytes
+    for (let i = 0; i < hash.length; i++) this.#rows.setInt32(at + 4 * i, hash[i]!)
+    this.#rows.setFloat64(at + 12, value)
+    this.#chainNext()
+  }
+
+  /** Its rows, the oldest first, in two pieces. */
+  save(): readonly Uint8Array[] {
+    const all = bytesOf(this.#rows, Math.min(this.#count, this.#capacity) * rowBytes)
+    const cut = (this.#count % this.#capacity) * rowBytes
+    return [all.subarray(cut), all.subarray(0, cut)]
+  }
+
+  /** Into an empty one, whose capacity may be another. */
+  restore(pieces: readonly Uint8Array[]): void {
+    const rows = Buffer.concat(pieces).subarray(-this.#rows.byteLength)
+    bytesOf(this.#rows).set(rows)
+    while (this.#count * rowBytes < rows.length) this.#chainNext()
+  }
+
+  #chainNext(): void {
+    const row = this.#count % this.#capacity
+    const bucket = this.#bucketOf(this.#rows.getInt32(row * rowBytes))
+    this.#older[row] = this.#newest[bucket]!
+    this.#newest[bucket] = ++this.#count
+  }
+
+  #bucketOf(word: number): number {
+    return (word >>> 1) % this.#capacity
+  }
+
+  #hashOf(name: string): Int32Array {
+    if (name === this.#name) return this.#hash
+    this.#name = name
+    for (let i = 0; i < this.#hash.length; i++) this.#hash[i] = hash32(name, 5 + i)
+    return this.#hash
+  }
+}

@@ -1,0 +1,151 @@
+/** The state as bytes. Messages and full pages are not in it: they stay where they are in the log. */
+import type { ByteReader, ByteWriter } from '@settee/wire'
+import { bytes, list, oneOf, struct, text, uint, type ValueOf } from '../protocol/fields.ts'
+import { bytesOf, copyToView, entryBytes, readEntry, writeEntry } from './entry.ts'
+import { phases } from './leases.ts'
+import { place, policy, workFields } from './records.ts'
+import type { QueueState } from './state.ts'
+import { Subscription } from './subscription.ts'
+import { Topic } from './topic.ts'
+
+const task = struct({
+  ...workFields,
+  phase: oneOf(phases),
+  attempt: uint,
+  token: uint,
+  dueMs: uint,
+  consumer: text,
+  graceMs: uint,
+  reason: text,
+})
+
+const subscription = struct({
+  id: uint,
+  topicId: uint,
+  group: text,
+  policy,
+  cursor: uint,
+  totals: struct({
+    delivered: uint,
+    deliveredBytes: uint,
+    acknowledged: uint,
+    failed: uint,
+    dead: uint,
+  }),
+  lastToken: uint,
+  tasks: list(task),
+})
+
+/** It has entries or a place. */
+const page = struct({
+  offset: uint,
+  entries: bytes,
+  place,
+  oldestSegment: uint,
+  newestSegment: uint,
+  newestAt: uint,
+  weightBytes: uint,
+})
+
+const topic = struct({
+  id: uint,
+  name: text,
+  pageLength: uint,
+  counts: struct({
+    end: uint,
+    totalBytes: uint,
+    delayedCount: uint,
+    heldBytes: uint,
+    version: uint,
+  }),
+  pages: list(page),
+})
+
+const snapshot = struct({
+  format: oneOf(['first']),
+  counts: struct({ lastId: uint, steadyMs: uint, firstSegment: uint, segmentTimes: list(uint) }),
+  topics: list(topic),
+  subscriptions: list(subscription),
+  halves: list(struct({ name: text, topicId: uint, id: text, entry: bytes, checkAtMs: uint })),
+  history: struct({ count: uint, rows: bytes, notes: list(text) }),
+  recent: list(bytes),
+  delayed: struct({ firstFree: uint, rows: bytes }),
+})
+
+const noEntries = new Uint8Array(0)
+const nowhere = { segment: 0, position: 0, sizeBytes: 0 }
+
+export function encodeSnapshot(writer: ByteWriter, state: QueueState): void {
+  snapshot.write(writer, {
+    format: 'first',
+    counts: state,
+    topics: Array.from(state.topics.values(), saveTopic),
+    subscriptions: Array.from(state.subscriptions.values(), saveSubscription),
+    halves: Array.from(state.halves, ([name, half]) => {
+      const view = copyToView(noEntries, entryBytes)
+      writeEntry(view, 0, half.entry)
+      return { ...half, name, topicId: half.topic.id, entry: bytesOf(view) }
+    }),
+    history: state.history.save(),
+    recent: state.recent.save(),
+    delayed: state.delayed.save(),
+  })
+}
+
+/** Into an empty state. Throws SETTEE_MQ_FORMAT. */
+export function restoreSnapshot(reader: ByteReader, state: QueueState): void {
+  const saved = snapshot.read(reader)
+  Object.assign(state, saved.counts)
+  for (const one of saved.topics) restoreTopic(state, one)
+  for (const one of saved.subscriptions) restoreSubscription(state, one)
+  for (const { name, topicId, id, entry, checkAtMs } of saved.halves) {
+    const half = { id, checkAtMs, entry: readEntry(copyToView(entry), 0) }
+    state.halves.set(name, { ...half, topic: state.topicsById.get(topicId)! })
+  }
+  state.history.restore(saved.history)
+  state.recent.restore(saved.recent)
+  state.delayed.restore(saved.delayed)
+}
+
+function saveTopic(one: Topic): ValueOf<typeof topic> {
+  const pages = Array.from(one.pages.values(), (each) => {
+    if (each.place !== undefined) return { ...each, place: each.place, entries: noEntries }
+    const entries = bytesOf(each.entries!, (one.endOf(each) - each.offset) * entryBytes)
+    return { ...each, place: nowhere, entries }
+  })
+  return { id: one.id, name: one.name, pageLength: one.pageLength, counts: one, pages }
+}
+
+function restoreTopic(state: QueueState, saved: ValueOf<typeof topic>): void {
+  const one: Topic = Object.assign(new Topic(saved.id, saved.name, saved.pageLength), saved.counts)
+  state.addTopic(one)
+  for (const each of saved.pages) {
+    const isWritten = each.entries.length === 0
+    const restored = isWritten
+      ? { ...each, entries: undefined }
+      : {
+          ...each,
+          entries: copyToView(each.entries, one.pageLength * entryBytes),
+          place: undefined,
+        }
+    one.pages.set(each.offset, restored)
+    if (!isWritten && one.isFull(restored)) state.unwritten.set(restored, one)
+  }
+}
+
+function saveSubscription(one: Subscription): ValueOf<typeof subscription> {
+  const { id, group, cursor, totals } = one
+  const { open, dead, lastToken } = one.leases
+  const tasks = [...open.values(), ...dead.values()]
+  return { id, topicId: one.topic.id, group, policy: one.policy, cursor, totals, lastToken, tasks }
+}
+
+function restoreSubscription(state: QueueState, saved: ValueOf<typeof subscription>): void {
+  const one = new Subscription(saved.id, state.topicsById.get(saved.topicId)!, saved.group)
+  one.policy = saved.policy
+  one.cursor = saved.cursor
+  one.leases.lastToken = saved.lastToken
+  Object.assign(one.totals, saved.totals)
+  for (const each of saved.tasks) one.leases.restore({ ...each, next: undefined })
+  state.addSubscription(one)
+}

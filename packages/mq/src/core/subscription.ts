@@ -1,0 +1,148 @@
+/**
+ * What one group has done with one topic. The set of what it has acknowledged is exact: all before
+ * the cursor that is no task.
+ *
+ *     offset   0 1 2 3 4 5 6 7 8 9 …
+ *              ✓ ✓ t ✓ ✓ t t │ not looked at       t: a task, open or dead
+ *                            cursor
+ */
+import { badOption, mqError } from '../errors.ts'
+import { defaultBackoff, defaultMaxAttempts, longestWaitMs } from '../protocol/engine.ts'
+import { checkText, maxPropertyBytes } from '../protocol/message.ts'
+import { hash53 } from './hash.ts'
+import { Leases, type Task, type Work } from './leases.ts'
+import { entryAt, type Page, type Topic } from './topic.ts'
+
+export interface Policy {
+  /** None takes all. */
+  readonly tags: readonly string[]
+  readonly maxAttempts: number
+  /** Pauses between attempts, doubling, for who has none of its own: targets, RocketMQ's clients. */
+  readonly minBackoffMs: number
+  readonly maxBackoffMs: number
+  /** What the queue itself calls with each message; empty when consumers fetch them. */
+  readonly target: string
+}
+
+export const defaultPolicy: Policy = {
+  tags: [],
+  maxAttempts: defaultMaxAttempts,
+  minBackoffMs: defaultBackoff.minMs,
+  maxBackoffMs: defaultBackoff.maxMs,
+  target: '',
+}
+
+/** `rpc:shop.MailService/send`, with `:VERSION` before the slash unless that is 1.0. */
+export const rpcTarget = /^rpc:(?<name>[\w.$]+)(?::(?<version>[\w.-]+))?\/(?<method>[\w$]+)$/
+const httpTarget = /^https?:\/\/[^\s/?#@]+(?:[/?]\S*)?$/
+const maxTargetLength = 2000
+
+/** @throws SETTEE_MQ_BAD_OPTION. */
+export function checkPolicy({
+  tags,
+  maxAttempts,
+  minBackoffMs,
+  maxBackoffMs,
+  target,
+}: Policy): void {
+  for (const tag of tags) checkText('tag', tag)
+  if (tags.join('').length > maxPropertyBytes) throw badOption('there are too many tags', 'tag')
+  checkRange('maxAttempts', maxAttempts, 1, 1_000_000)
+  checkRange('minBackoffMs', minBackoffMs, 1, longestWaitMs)
+  checkRange('maxBackoffMs', maxBackoffMs, minBackoffMs, longestWaitMs)
+  const isAddress = httpTarget.test(target) && URL.canParse(target)
+  if (target.length <= maxTargetLength && (target === '' || isAddress || rpcTarget.test(target)))
+    return
+  throw badOption(
+    'target must be like rpc:shop.MailService/send, or an HTTP address without a password',
+    'target',
+  )
+}
+
+/** @throws SETTEE_MQ_BAD_OPTION. */
+export function checkRange(name: string, value: number, min: number, max: number): void {
+  if (Number.isInteger(value) && value >= min && value <= max) return
+  throw badOption(`${name} must be a whole number from ${min} to ${max}, not ${value}`, name)
+}
+
+export class Subscription {
+  readonly id: number
+  readonly topic: Topic
+  readonly group: string
+  readonly leases = new Leases()
+  cursor = 0
+  /** Since it was made. */
+  readonly totals = { delivered: 0, deliveredBytes: 0, acknowledged: 0, failed: 0, dead: 0 }
+  #policy = defaultPolicy
+  #tags = new Set<number>()
+
+  constructor(id: number, topic: Topic, group: string) {
+    this.id = id
+    this.topic = topic
+    this.group = group
+  }
+
+  get policy(): Policy {
+    return this.#policy
+  }
+
+  set policy(policy: Policy) {
+    this.#policy = policy
+    this.#tags = new Set(policy.tags.map(hash53))
+  }
+
+  /** Messages that it has not finished, without the dead; those of other tags count until passed. */
+  get lag(): number {
+    return this.topic.end - this.cursor + this.leases.open.size
+  }
+
+  taskAt(offset: number): Task | undefined {
+    return this.leases.open.get(offset) ?? this.leases.dead.get(offset)
+  }
+
+  /** Whether it is interested in the tag of an entry. */
+  takes(tag: number): boolean {
+    return this.#tags.size === 0 || this.#tags.has(tag)
+  }
+
+  /** What follows the cursor on `page` and is for this group, and where the cursor stands then. */
+  lookAhead(page: Page, firstSegment: number, maxCount: number): { cursor: number; work: Work[] } {
+    const work: Work[] = []
+    const end = this.topic.endOf(page)
+    let offset = Math.max(this.cursor, page.offset)
+    for (; offset < end && work.length < maxCount; offset++) {
+      const { segment, tag, order, sizeBytes, at } = entryAt(page, offset)
+      if (segment >= firstSegment && this.takes(tag)) work.push({ offset, order, sizeBytes, at })
+    }
+    return { cursor: offset, work }
+  }
+
+  /** Stays the same for as long as the lease, also over renewals and restarts. */
+  receiptOf({ offset, token }: Task): string {
+    return `${this.id}.${offset}.${token}`
+  }
+
+  /**
+   * The task that a receipt gives the right to settle; undefined for an acknowledgement of what is
+   * finished, which may be a repeated one.
+   * @throws SETTEE_MQ_LEASE_LOST.
+   */
+  holderOf(receipt: string, isAck: boolean): Task | undefined {
+    const [id, offset = -1, token = 0] = receipt.split('.', 3).map(Number)
+    if (id === this.id && token > 0 && token <= this.leases.lastToken) {
+      const task = this.taskAt(offset)
+      // Work that was done after all needs no person.
+      if (task?.token === token && (isAck || task.phase !== 'dead')) return task
+      if (task === undefined && isAck && offset < this.cursor) return undefined
+    }
+    throw leaseLost(this.topic.name, this.group)
+  }
+}
+
+export function leaseLost(topic: string, group: string): Error {
+  return mqError(
+    'SETTEE_MQ_LEASE_LOST',
+    `a message of ${topic} is no longer with this consumer of ${group}: its lease was not renewed ` +
+      'in time, or the group was moved; another attempt may be running',
+  )
+}

@@ -1,0 +1,104 @@
+/**
+ * A topic: its messages by offset, as pages of entries. A full page is a record of the log like the
+ * messages themselves, so that memory holds a few numbers for each 256 messages.
+ *
+ *     page 7 ─► in the log     page 8 ─► in the log, and cached     page 9: being filled
+ */
+import type { RecordPlace } from '@settee/journal'
+import { entryBytes, readEntry, weightOf, writeEntry, type Entry } from './entry.ts'
+import type { Subscription } from './subscription.ts'
+
+export interface Page {
+  /** Of its first entry. */
+  readonly offset: number
+  /** Undefined while they are in the log alone. */
+  entries: DataView | undefined
+  /** Undefined until it is full and written. */
+  place: RecordPlace | undefined
+  /** Between these lie its messages. */
+  oldestSegment: number
+  newestSegment: number
+  newestAt: number
+  weightBytes: number
+}
+
+export class Topic {
+  readonly id: number
+  readonly name: string
+  readonly pageLength: number
+  /** By their offsets, rising; those are missing of which no message is kept. */
+  readonly pages = new Map<number, Page>()
+  /** By group. */
+  readonly subscriptions = new Map<string, Subscription>()
+  /** Offset of the next message. */
+  end = 0
+  /** Of all that ever came into it. */
+  totalBytes = 0
+  delayedCount = 0
+  /** Of its delayed and half messages. */
+  heldBytes = 0
+  /** Grows when a subscription is made, changed or removed. */
+  version = 0
+
+  constructor(id: number, name: string, pageLength: number) {
+    this.id = id
+    this.name = name
+    this.pageLength = pageLength
+  }
+
+  /** Gives the page that has got it. */
+  append(entry: Entry): Page {
+    const offset = this.end++
+    const page = this.pageOf(offset) ?? this.#openPage(offset)
+    writeEntry(page.entries!, (offset - page.offset) * entryBytes, entry)
+    page.oldestSegment = Math.min(page.oldestSegment, entry.segment)
+    page.newestSegment = Math.max(page.newestSegment, entry.segment)
+    page.newestAt = Math.max(page.newestAt, entry.at)
+    page.weightBytes += weightOf(entry)
+    this.totalBytes += entry.sizeBytes
+    return page
+  }
+
+  pageOf(offset: number): Page | undefined {
+    return this.pages.get(offset - (offset % this.pageLength))
+  }
+
+  /** The page of `offset`, or else the next that is kept. */
+  pageFrom(offset: number): Page | undefined {
+    if (offset >= this.end) return undefined
+    return this.pageOf(offset) ?? this.pages.values().find((page) => page.offset > offset)
+  }
+
+  /** Offset behind the last entry of `page`. */
+  endOf(page: Page): number {
+    return Math.min(page.offset + this.pageLength, this.end)
+  }
+
+  isFull(page: Page): boolean {
+    return page.offset + this.pageLength <= this.end
+  }
+
+  /** From here on a group has still to look at all; the end when there is no group. */
+  get slowestCursor(): number {
+    return this.subscriptions.values().reduce((min, { cursor }) => Math.min(min, cursor), this.end)
+  }
+
+  #openPage(offset: number): Page {
+    const page: Page = {
+      offset,
+      entries: new DataView(new ArrayBuffer(this.pageLength * entryBytes)),
+      place: undefined,
+      oldestSegment: Infinity,
+      newestSegment: 0,
+      newestAt: 0,
+      weightBytes: 0,
+    }
+    this.pages.set(offset, page)
+    return page
+  }
+}
+
+/** Of a page whose entries are in memory. */
+export function entryAt(page: Page, offset: number): Entry {
+  return readEntry(page.entries!, (offset - page.offset) * entryBytes)
+}

@@ -1,0 +1,6 @@
+export { consume, type ConsumeOptions } from './client/consume.ts'
+export type { Handler, Message } from './client/consumer.ts'
+export { queueSettings } from './client/link.ts'
+export { producer, type Producer, type SendOptions, type Sent } from './client/producer.ts'
+export { topic, type Topic, type TopicOptions } from './client/topic.ts'
+export { mqErrors, type MqErrorCode } from './errors.ts'

@@ -1,0 +1,159 @@
+/** The embedded queue as a part of the control plane. */
+import { statfs } from 'node:fs/promises'
+import path from 'node:path'
+import { defineModule, type House, type Module } from '@settee/boot'
+import { createRetainingJournal, createRetainingMemoryJournal } from '@settee/journal'
+import { assert, type Config, type ConfigSchema, type Timer } from '@settee/kit'
+import * as v from 'valibot'
+import { mqApi } from './api.ts'
+import { Broker, tickMs } from './server/broker.ts'
+import { createDoor } from './server/door.ts'
+import { defaultLimits, type QueueLimits } from './server/limits.ts'
+import type { Targets } from './server/targets.ts'
+
+/** The least that has room for retention to work in, and all that a queue in memory gets. */
+const smallestBytes = 8 * defaultLimits.segmentBytes
+
+const settings = {
+  host: { type: 'string', default: '127.0.0.1', summary: 'Address of the queue.' },
+  port: { type: 'port', default: 0, summary: 'Its port (Bolt); applications find any.' },
+  retention: {
+    type: 'durationMs',
+    default: defaultLimits.retentionMs,
+    isDynamic: true,
+    summary: 'Age from which messages are removed that no group waits for.',
+  },
+  'retention-size': {
+    type: 'sizeBytes',
+    default: defaultLimits.retentionBytes,
+    isDynamic: true,
+    schema: v.pipe(v.number(), v.minValue(smallestBytes, 'must be at least 256MiB')),
+    summary: 'Space of the queue; half of it may be unfinished, a quarter in one topic.',
+  },
+  'min-free': {
+    type: 'sizeBytes',
+    default: defaultLimits.minFreeBytes,
+    isDynamic: true,
+    summary: 'Space on the disk that messages leave to all else.',
+  },
+  'max-topics': {
+    type: 'integer',
+    default: defaultLimits.maxTopics,
+    isDynamic: true,
+    summary: 'Topics that may exist, with twice as many subscriptions.',
+  },
+  'max-delayed': {
+    type: 'integer',
+    default: defaultLimits.maxDelayed,
+    isDynamic: true,
+    schema: v.pipe(v.number(), v.maxValue(10_000_000)),
+    summary: 'Messages that may wait for their time, about 100 bytes of memory each.',
+  },
+} as const satisfies ConfigSchema
+
+/** The message queue. */
+export const mq: Module = defineModule({
+  name: 'mq',
+  summary: 'Keeps messages until their consumers have acknowledged them.',
+  settings,
+  api: mqApi,
+  create(house, config) {
+    const limits = limitsOf(house, config)
+    config.onChange(() => Object.assign(limits, limitsOf(house, config)))
+    const broker = createBroker(house, limits)
+    const door = createDoor(broker, house, config.host, config.port)
+    return {
+      broker,
+      async start() {
+        await broker.start()
+        await door.start().catch(async (error: unknown) => {
+          await broker.stop()
+          throw error
+        })
+      },
+      ...watchTargets(broker, house),
+      async stop() {
+        // What is being flushed is still answered.
+        await broker.store.durable().catch(() => {})
+        await door.stop()
+        await broker.stop()
+      },
+      get doors() {
+        const { address, connectionCount } = door
+        return [{ address, protocol: 'Bolt v1', connectionCount }]
+      },
+      handlers: {
+        lag: () =>
+          Array.from(broker.state.subscriptions.values(), ({ topic, group, lag, leases }) => ({
+            topic: topic.name,
+            group,
+            lag,
+            deadCount: leases.dead.size,
+          })),
+      },
+    }
+  },
+})
+
+/** The queue of a process, for a module that stands behind {@link mq} in its list. */
+export function brokerOf({ parts }: Pick<House, 'parts'>): Broker {
+  const part = parts.find(({ module }) => module === mq)?.part
+  assert(part !== undefined && 'broker' in part, 'mq is used before who needs its broker')
+  return part.broker as Broker
+}
+
+function limitsOf({ dataDir }: House, config: Config<typeof settings>): QueueLimits {
+  return {
+    ...defaultLimits,
+    retentionMs: config.retention,
+    retentionBytes: dataDir === null ? smallestBytes : config['retention-size'],
+    minFreeBytes: config['min-free'],
+    maxTopics: config['max-topics'],
+    maxSubscriptions: 2 * config['max-topics'],
+    maxDelayed: config['max-delayed'],
+  }
+}
+
+function createBroker({ dataDir, clock, random, log, fail }: House, limits: QueueLimits): Broker {
+  const { segmentBytes } = limits
+  const shared = { limits, clock, log, onFailed: fail }
+  if (dataDir === null) {
+    return new Broker({ ...shared, journal: createRetainingMemoryJournal(segmentBytes) })
+  }
+  const dir = path.join(dataDir, 'mq')
+  // The broker holds producers back long before, so that acknowledgements always get through.
+  const sizes = { segmentBytes, maxQueuedBytes: 2 ** 30 }
+  return new Broker({
+    ...shared,
+    journal: createRetainingJournal({ dir, ...sizes, clock, random, onWarning: log.warn }),
+    async readFreeBytes() {
+      const { blocks, bavail, bsize } = await statfs(dir)
+      // Some file systems tell no size.
+      return blocks === 0 ? Infinity : bavail * bsize
+    },
+  })
+}
+
+/** Compares each second which subscriptions have a target with those that are served. */
+function watchTargets(broker: Broker, house: House): Record<'open' | 'close', () => Promise<void>> {
+  let targets: Targets | undefined
+  let timer: Timer | undefined
+  const serve = async (): Promise<void> => {
+    const wanted = () => [...broker.state.subscriptions.values()].filter((one) => one.policy.target)
+    if (wanted().length > 0)
+      targets ??= new (await import('./server/targets.ts')).Targets(broker, house)
+    if (timer !== undefined) targets?.serve(wanted())
+  }
+  const tick = (): void => {
+    timer = house.clock.after(tickMs, tick)
+    broker.upkeep.run('targets are not served', serve)
+  }
+  return {
+    open: async () => tick(),
+    async close() {
+      timer?.cancel()
+      timer = undefined
+      await targets?.stop()
+    },
+  }
+}

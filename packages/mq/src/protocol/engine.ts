@@ -1,0 +1,89 @@
+/**
+ * What producers and consumers need of a queue. The embedded one is behind it in its own process
+ * and over our frames; RocketMQ is behind it over gRPC.
+ */
+import type { Envelope } from './message.ts'
+
+export interface Engine {
+  /** How often the lease of a message is renewed while its handler runs, in ms. */
+  readonly renewEveryMs: number
+  /**
+   * Refuses what `send` would refuse for good. Asked before a message joins a transaction, for
+   * after the commit it is too late.
+   */
+  check?(message: Envelope): void | Promise<void>
+  /** Resolves when it is on disk. Tries again within its time, with the same id. */
+  send(message: Envelope): Promise<Stored>
+  /** False when it is too late. */
+  recall(topic: string, recallHandle: string): Promise<boolean>
+  /** Waits for the first message, `waitMs` or `signal`; the last two give none, and no error. */
+  receive(request: ReceiveRequest, signal: AbortSignal): Promise<readonly Delivery[]>
+  /**
+   * Resolves with the receipt that holds from now on. Tries again within its time.
+   * @throws SETTEE_MQ_LEASE_LOST.
+   */
+  settle(group: string, delivery: Delivery, outcome: Outcome): Promise<string>
+  close(): Promise<void>
+}
+
+export interface Stored {
+  /** In its topic; 0 for one that is not there yet, because it is delayed or half. */
+  readonly offset: number
+  /** Empty unless it is delayed. */
+  readonly recallHandle: string
+}
+
+export interface ReceiveRequest {
+  readonly topic: string
+  readonly group: string
+  /** None takes all. */
+  readonly tags: readonly string[]
+  /** 0 leaves it as the group has it. */
+  readonly maxAttempts: number
+  /** For a group that is new to the topic: whether it leaves out what is there already. */
+  readonly startsAtEnd: boolean
+  readonly maxCount: number
+  /** How long the messages are the consumer's own. */
+  readonly leaseMs: number
+  readonly waitMs: number
+}
+
+export interface Delivery {
+  readonly message: Envelope
+  readonly offset: number
+  /** When it came into its topic, in ms since the Unix epoch. */
+  readonly storedAt: number
+  /** From 1. */
+  readonly attempt: number
+  readonly receipt: string
+}
+
+/**
+ * - `ack`: done, for good.
+ * - `renew`: the lease ends `afterMs` from now.
+ * - `retry`: failed; again after `afterMs`, or dead if that was its last attempt.
+ * - `dead`: failed, and no further attempt can help.
+ * - `release`: not tried; again after `afterMs`, and the attempt does not count.
+ */
+export const outcomeKinds = ['ack', 'renew', 'retry', 'dead', 'release'] as const
+
+export interface Outcome {
+  readonly kind: (typeof outcomeKinds)[number]
+  /** Whole ms. */
+  readonly afterMs: number
+  /** For people; cut at {@link maxReasonLength}. */
+  readonly reason: string
+}
+
+export const maxReasonLength = 300
+/** Of a lease and of a pause: RocketMQ's. */
+export const longestWaitMs = 12 * 3_600_000
+/** Of one receive. */
+export const maxReceiveCount = 1024
+export const ack: Outcome = { kind: 'ack', afterMs: 0, reason: '' }
+export const release: Outcome = { kind: 'release', afterMs: 0, reason: '' }
+
+/** RocketMQ's: the first attempt and 16 more. */
+export const defaultMaxAttempts = 17
+/** With 17 attempts about four hours in all. */
+export const defaultBackoff = { minMs: 1000, maxMs: 3_600_000, jitter: 0.2 } as const

@@ -1,0 +1,251 @@
+/**
+ * Brings messages and waiting receives together.
+ *
+ *     topic ─ admit ─► tasks of the group ─ lease ─► flush ─► read the bodies ─► answer
+ *
+ * A consumer gets a message only when its lease is on the disk, so that attempts are counted rightly
+ * over crashes, and a receipt outlives a restart.
+ */
+import { isSetteeError, messageOf, type Timer } from '@settee/kit'
+import type { Task } from '../core/leases.ts'
+import { leaseLost, type Subscription } from '../core/subscription.ts'
+import { mqError } from '../errors.ts'
+import { maxReasonLength, release } from '../protocol/engine.ts'
+import type { Delivery, Outcome, ReceiveRequest } from '../protocol/engine.ts'
+import type { Store } from './store.ts'
+import type { Upkeep } from './upkeep.ts'
+
+/** Who receives. */
+export interface Receiver {
+  /** For people, and for `leave`: no two running consumers have the same. */
+  readonly consumer: string
+  /** What is left of its leases after `leave` or a restart of the queue, in ms; 0 leaves all. */
+  readonly graceMs: number
+}
+
+interface Receive extends PromiseWithResolvers<readonly Delivery[]> {
+  readonly request: ReceiveRequest
+  readonly receiver: Receiver
+  readonly signal: AbortSignal
+  readonly giveUp: () => void
+  timer: Timer | undefined
+}
+
+/** Looks at pages for one receive before others have their turn: a filter may pass over millions. */
+const maxLooksPerTurn = 32
+/** Until a message is tried again that the disk would not give, in ms. */
+const unreadablePauseMs = 10_000
+
+export class Dispatcher {
+  readonly #store: Store
+  readonly #upkeep: Upkeep
+  /** Asks for {@link dispatch} soon. */
+  readonly #wake: (subscription: Subscription) => void
+  readonly #receives = new Map<Subscription, Set<Receive>>()
+  /** Subscriptions that wait until fewer bodies are being read. */
+  readonly #heldBack = new Set<Subscription>()
+  #receiveCount = 0
+  #readingBytes = 0
+
+  constructor(store: Store, upkeep: Upkeep, wake: (subscription: Subscription) => void) {
+    this.#store = store
+    this.#upkeep = upkeep
+    this.#wake = wake
+  }
+
+  /** Who waits for messages of `subscription`, or has some. */
+  consumersOf(subscription: Subscription): Set<string> {
+    const waiting = this.#receives.get(subscription) ?? []
+    const consumers = new Set(Array.from(waiting, ({ receiver }) => receiver.consumer))
+    for (const { phase, consumer } of subscription.leases.open.values()) {
+      if (phase === 'leased') consumers.add(consumer)
+    }
+    return consumers
+  }
+
+  receive(
+    subscription: Subscription,
+    request: ReceiveRequest,
+    receiver: Receiver,
+    signal: AbortSignal,
+  ): Promise<readonly Delivery[]> {
+    if (this.#receiveCount >= this.#store.limits.maxReceives) {
+      throw mqError('SETTEE_MQ_BUSY', `${this.#receiveCount} consumers wait already`)
+    }
+    if (signal.aborted) return Promise.resolve([])
+    const { promise, resolve, reject } = Promise.withResolvers<readonly Delivery[]>()
+    const giveUp = (): void => {
+      this.#remove(subscription, receive)
+      resolve([])
+    }
+    const receive = {
+      promise,
+      resolve,
+      reject,
+      request,
+      receiver,
+      signal,
+      giveUp,
+      timer: undefined,
+    }
+    this.#receives.set(subscription, (this.#receives.get(subscription) ?? new Set()).add(receive))
+    this.#receiveCount++
+    this.#wake(subscription)
+    return promise
+  }
+
+  /** Ends waiting receives without messages. */
+  dismiss(isMeant: (subscription: Subscription, consumer: string) => boolean): void {
+    for (const [subscription, receives] of this.#receives) {
+      for (const { receiver, giveUp } of receives) {
+        if (isMeant(subscription, receiver.consumer)) giveUp()
+      }
+    }
+  }
+
+  /** Ends the leases that are over, and serves who waits. Throws when the log takes no records. */
+  dispatch(subscription: Subscription): void {
+    const store = this.#store
+    const { id, leases } = subscription
+    for (let task; (task = leases.takeExpired(store.steadyMs));) {
+      store.append('expired', { id, offset: task.offset })
+    }
+    for (const receive of this.#receives.get(subscription) ?? []) {
+      if (receive.signal.aborted) continue
+      if (this.#readingBytes >= store.limits.maxReadingBytes) {
+        return void this.#heldBack.add(subscription)
+      }
+      const tasks = this.#gather(subscription, receive.request.maxCount)
+      if (tasks.length === 0) return
+      const { consumer, graceMs } = receive.receiver
+      const offsets = tasks.map(({ offset }) => offset)
+      const dueMs = store.steadyMs + receive.request.leaseMs
+      store.append('leased', { id, offsets, consumer, dueMs, graceMs })
+      this.#remove(subscription, receive)
+      this.#deliver(subscription, tasks, receive.signal).then(receive.resolve, receive.reject)
+    }
+  }
+
+  /** Only a receive that is not served at once costs a timer and a listener. */
+  watchUnserved(subscription: Subscription): void {
+    for (const receive of this.#receives.get(subscription) ?? []) {
+      if (receive.timer !== undefined) continue
+      receive.timer = this.#store.clock.after(receive.request.waitMs, receive.giveUp)
+      receive.signal.addEventListener('abort', receive.giveUp)
+      if (receive.signal.aborted) receive.giveUp()
+    }
+  }
+
+  /** @throws SETTEE_MQ_LEASE_LOST. */
+  settle(subscription: Subscription, receipt: string, { kind, afterMs, reason }: Outcome): void {
+    const { id, topic, group } = subscription
+    if (!this.#store.state.subscriptions.has(id)) throw leaseLost(topic.name, group)
+    const offset = subscription.holderOf(receipt, kind === 'ack')?.offset
+    if (offset === undefined) return
+    // Through bytes, for a slice would keep all of a long text in memory.
+    const cut = reason && Buffer.from(reason.slice(0, maxReasonLength)).toString()
+    this.#store.append('settled', { id, offset, kind, afterMs, reason: cut })
+    this.#wake(subscription)
+  }
+
+  #remove(subscription: Subscription, receive: Receive): void {
+    const receives = this.#receives.get(subscription)!
+    receives.delete(receive)
+    if (receives.size === 0) this.#receives.delete(subscription)
+    this.#receiveCount--
+    if (receive.timer === undefined) return
+    receive.timer.cancel()
+    receive.signal.removeEventListener('abort', receive.giveUp)
+  }
+
+  #gather(subscription: Subscription, maxCount: number): Task[] {
+    const { leases } = subscription
+    const tasks = new Set<Task>()
+    let leftBytes = this.#store.limits.maxReceiveBytes
+    for (let looks = 0; tasks.size < maxCount;) {
+      const task = leases.takeReady()
+      if (task === undefined) {
+        if (looks === maxLooksPerTurn) setImmediate(this.#wake, subscription)
+        // What the last look has found was blocked by its order, so the next takes more.
+        else if (this.#admit(subscription, (maxCount - tasks.size) * 2 ** looks++)) continue
+        break
+      }
+      leftBytes -= task.sizeBytes
+      if (leftBytes < 0 && tasks.size > 0) {
+        leases.putBack(task)
+        break
+      }
+      tasks.add(task)
+    }
+    return [...tasks]
+  }
+
+  /** Moves the cursor on; false when that is not possible now. */
+  #admit(subscription: Subscription, maxCount: number): boolean {
+    const store = this.#store
+    const { id, topic, cursor, leases } = subscription
+    const count = Math.min(maxCount, store.limits.maxTasks - leases.size)
+    if (count <= 0 || cursor === topic.end) return false
+    const page = topic.pageFrom(cursor)
+    if (page === undefined) {
+      store.append('admitted', { id, cursor: topic.end, work: [] })
+    } else if (page.entries !== undefined) {
+      const found = subscription.lookAhead(page, store.state.firstSegment, count)
+      store.append('admitted', { id, ...found })
+      return true
+    } else {
+      this.#upkeep.run(cannotGoOn(subscription), async () => {
+        // At once, for others who read may push the page out of memory again.
+        await store.withPage(page, () => {
+          if (store.state.subscriptions.has(id)) this.#admit(subscription, topic.pageLength)
+        })
+        setImmediate(this.#wake, subscription)
+      })
+    }
+    return false
+  }
+
+  async #deliver(
+    subscription: Subscription,
+    tasks: readonly Task[],
+    signal: AbortSignal,
+  ): Promise<Delivery[]> {
+    const leased = tasks.map((task) => ({ ...task, receipt: subscription.receiptOf(task) }))
+    const messages = await this.#read(subscription, tasks)
+    const deliveries: Delivery[] = []
+    for (const [i, { offset, at, attempt, token, receipt }] of leased.entries()) {
+      const message = messages[i]!
+      // The disk was slower than the lease is long.
+      if (subscription.leases.open.get(offset)?.token !== token) continue
+      if (signal.aborted) this.settle(subscription, receipt, release)
+      else if (message instanceof Error) this.settle(subscription, receipt, unreadable(message))
+      else deliveries.push({ message, offset, storedAt: at, attempt, receipt })
+    }
+    return deliveries
+  }
+
+  async #read({ topic }: Subscription, tasks: readonly Task[]): ReturnType<Store['messagesAt']> {
+    const sizeBytes = tasks.reduce((sum, task) => sum + task.sizeBytes, 0)
+    const offsets = tasks.map(({ offset }) => offset)
+    this.#readingBytes += sizeBytes
+    try {
+      await this.#store.durable()
+      return await this.#store.messagesAt(topic, offsets)
+    } finally {
+      this.#readingBytes -= sizeBytes
+      for (const subscription of this.#heldBack) this.#wake(subscription)
+      this.#heldBack.clear()
+    }
+  }
+}
+
+/** The problem of a group whose next page cannot be read. */
+export function cannotGoOn({ topic, group }: Subscription): string {
+  return `${group} cannot go on in ${topic.name}`
+}
+
+/** A damaged message is a dead letter, which a person sees; it is never passed over. */
+function unreadable(error: Error): Outcome {
+  const kind = isSetteeError(error, 'SETTEE_JOURNAL_CORRUPT') ? 'dead' : 'retry'
+  return { kind, afterMs: unreadablePauseMs, reason: `it cannot be read: ${messageOf(error)}` }
+}

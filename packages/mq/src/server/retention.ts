@@ -1,0 +1,106 @@
+/**
+ * Gives space back, the oldest segment first. What somebody still waits for is copied to the end of
+ * the log before: so a message that is delayed for a year, or a group that stands still, holds its
+ * own bytes and not those of all others.
+ *
+ *     copy what is needed ─► record the drop ─► flush ─► snapshot, if a restart would read it ─► remove
+ */
+import type { RecordPlace } from '@settee/journal'
+import { neededOffsets } from '../core/backlog.ts'
+import { bytesOf, copyToView, entryBytes, writePlace } from '../core/entry.ts'
+import { entryAt, type Page, type Topic } from '../core/topic.ts'
+import type { Store } from './store.ts'
+
+/** What is copied between two flushes; one message always is. */
+const maxCopyBytes = 2 * 2 ** 20
+const maxCopyCount = 1024
+
+/** Drops the first segment, which must not be the last. Rejects when something cannot be copied. */
+export async function dropFirstSegment(store: Store): Promise<void> {
+  const { state } = store
+  const segment = state.firstSegment
+  await store.durable()
+  for (let revivalCount = -1; revivalCount !== state.revivalCount;) {
+    await copyHeld(store, segment)
+    revivalCount = state.revivalCount
+    for (const topic of state.topics.values()) {
+      for (const page of topic.pages.values()) {
+        if (page.oldestSegment <= segment) await copyPage(store, topic, page)
+      }
+    }
+  }
+  store.append('segmentDropped', {})
+}
+
+/** Removes the files of dropped segments; also those that a crash has left. */
+export async function removeDropped(store: Store): Promise<void> {
+  const { firstSegment } = store.state
+  await store.durable()
+  // Twice, for the first may be one that was under way already.
+  for (let i = 0; i < 2 && store.journal.firstReplayedSegment < firstSegment; i++) {
+    await store.saveSnapshot()
+  }
+  await store.journal.removeBefore(firstSegment)
+}
+
+async function copyHeld(store: Store, segment: number): Promise<void> {
+  const { delayed, halves } = store.state
+  await copyEach(store, delayed.rowsIn(segment), {
+    placeOf: (row) => delayed.entryAt(row),
+    onCopy: (row, place) => store.append('delayedMoved', { row, place }),
+  })
+  await copyEach(store, [...halves.keys()], {
+    placeOf: (name) => halves.get(name)?.entry,
+    onCopy: (name, place) => store.append('halfMoved', { name, place }),
+  })
+}
+
+async function copyPage(store: Store, topic: Topic, page: Page): Promise<void> {
+  const offsets = neededOffsets(topic, page)
+  if (offsets.length === 0) return
+  const places = await store.withPage(page, () => offsets.map((offset) => entryAt(page, offset)))
+  const copies = new Map<number, RecordPlace>()
+  await copyEach(store, [...offsets.keys()], {
+    placeOf: (i) => places[i],
+    onCopy: (i, place) => copies.set(offsets[i]!, place),
+  })
+  if (copies.size === 0) return
+  await store.withPage(page, () => {
+    if (!store.state.topicsById.has(topic.id)) return
+    const view = copyToView(bytesOf(page.entries!, (topic.endOf(page) - page.offset) * entryBytes))
+    for (const [offset, place] of copies)
+      writePlace(view, (offset - page.offset) * entryBytes, place)
+    store.append('page', { topicId: topic.id, offset: page.offset, entries: bytesOf(view) })
+  })
+}
+
+interface Copying<Key> {
+  /** Asked again after the reading, for the queue goes on meanwhile. */
+  readonly placeOf: (key: Key) => RecordPlace | undefined
+  readonly onCopy: (key: Key, place: RecordPlace) => void
+}
+
+/** Copies those of the messages that are in the first segment. */
+async function copyEach<Key>(
+  store: Store,
+  keys: readonly Key[],
+  { placeOf, onCopy }: Copying<Key>,
+): Promise<void> {
+  const isMeant = (key: Key): boolean => placeOf(key)?.segment === store.state.firstSegment
+  for (let next = 0; next < keys.length;) {
+    const some: Key[] = []
+    for (let sum = 0; next < keys.length && sum < maxCopyBytes && some.length < maxCopyCount;) {
+      const key = keys[next++]!
+      if (!isMeant(key)) continue
+      some.push(key)
+      sum += placeOf(key)!.sizeBytes
+    }
+    if (some.length === 0) return
+    const contents = await store.read(some.map((key) => placeOf(key)!))
+    for (const [i, content] of contents.entries()) {
+      if (!isMeant(some[i]!)) continue
+      if (content instanceof Error) throw content
+      onCopy(some[i]!, store.append('copy', content))
+    }
+  }
+}

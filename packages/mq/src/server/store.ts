@@ -1,0 +1,274 @@
+/**
+ * The state and its log. A record changes the state when it is appended, and nobody is told before
+ * it is durable. So a message and its first lease share one flush, and whatever a crash takes back,
+ * nobody has seen.
+ */
+import type { RecordPlace, RetainingJournal } from '@settee/journal'
+import { isSetteeError, Queue, sizeRange, type Clock } from '@settee/kit'
+import { ByteReader, ByteWriter } from '@settee/wire'
+import { applyRecord } from '../core/apply.ts'
+import { bytesOf, copyToView, type Entry } from '../core/entry.ts'
+import { decodeRecord, encodeRecord } from '../core/records.ts'
+import type { Content, LogRecord, RecordKind } from '../core/records.ts'
+import { encodeSnapshot, restoreSnapshot } from '../core/snapshot.ts'
+import { QueueState } from '../core/state.ts'
+import { entryAt, type Page, type Topic } from '../core/topic.ts'
+import { mqError } from '../errors.ts'
+import type { Envelope } from '../protocol/message.ts'
+import type { QueueLimits } from './limits.ts'
+
+export interface StoreOptions {
+  readonly journal: RetainingJournal
+  readonly limits: QueueLimits
+  readonly clock: Clock
+  /** Only a restart helps. */
+  readonly onFailed: (error: Error) => void
+}
+
+interface Waiter extends PromiseWithResolvers<void> {
+  readonly index: number
+  readonly appendedBytes: number
+}
+
+/** On a full disk, what is left of the segment goes to all but new messages. */
+const mayUseReserve = { reserve: true }
+
+export class Store {
+  readonly state: QueueState
+  readonly journal: RetainingJournal
+  readonly limits: QueueLimits
+  readonly clock: Clock
+  readonly #onFailed: StoreOptions['onFailed']
+  readonly #writer = new ByteWriter()
+  readonly #waiters = new Queue<Waiter>()
+  /** Written pages whose entries are in memory, the one that was used longest ago first. */
+  readonly #cached = new Set<Page>()
+  #failure: Error | undefined
+  #steadyBaseMs = 0
+  #lastIndex = 0
+  #durableIndex = 0
+  /** Of the last record that was written to be read in the place of an older one. */
+  #lastCopyIndex = 0
+  #appendedBytes = 0
+  #durableBytes = 0
+  #snapshot = { index: 0, appendedBytes: 0, sizeBytes: 0 }
+  #saving: Promise<void> | undefined
+
+  constructor({ journal, limits, clock, onFailed }: StoreOptions) {
+    this.state = new QueueState(limits.recentIdCount, limits.pageLength)
+    this.journal = journal
+    this.limits = limits
+    this.clock = clock
+    this.#onFailed = onFailed
+  }
+
+  /** The time of leases and pauses. It stands still while the queue is down. */
+  get steadyMs(): number {
+    return Math.floor(this.#steadyBaseMs + this.clock.monotonic())
+  }
+
+  get unflushedBytes(): number {
+    return this.#appendedBytes - this.#durableBytes
+  }
+
+  /** Of the segments that are kept. */
+  get sizeBytes(): number {
+    return this.state.segmentTimes.length * this.limits.segmentBytes
+  }
+
+  get isSnapshotDue(): boolean {
+    const { index, appendedBytes } = this.#snapshot
+    return (
+      this.#lastIndex - index >= this.limits.snapshotEveryRecords ||
+      this.#appendedBytes - appendedBytes >= this.limits.snapshotEveryBytes
+    )
+  }
+
+  async open(): Promise<void> {
+    await this.journal.open({
+      onSnapshot: (index, bytes) => {
+        restoreSnapshot(new ByteReader(bytes), this.state)
+        this.#snapshot = { index, appendedBytes: 0, sizeBytes: bytes.length }
+      },
+      onRecord: (_index, bytes) => this.#apply(decodeRecord(new ByteReader(bytes)), bytes.length),
+      onDurable: (index) => this.#onDurable(index),
+      onFailed: (error) => this.#fail(error),
+    })
+    this.#lastIndex = this.journal.stats().lastIndex
+    this.#onDurable(this.#lastIndex)
+    this.#steadyBaseMs = this.state.steadyMs - Math.floor(this.clock.monotonic())
+    this.state.reindex()
+  }
+
+  async close(): Promise<void> {
+    await this.journal.close()
+    this.#refuse(mqError('SETTEE_MQ_CLOSED', 'the queue is stopping'))
+  }
+
+  /** @throws SETTEE_MQ_FULL, or why the journal takes nothing; then nothing has changed. */
+  append<Kind extends RecordKind>(kind: Kind, content: Content<Kind>): RecordPlace {
+    if (this.#failure !== undefined) throw this.#failure
+    const record = { kind, at: Math.floor(this.clock.now()), steadyMs: this.steadyMs, content }
+    const writer = this.#writer
+    writer.reset()
+    encodeRecord(writer, record)
+    try {
+      const options = kind === 'message' ? undefined : mayUseReserve
+      this.#lastIndex = this.journal.append(writer.bytes(), options)
+    } catch (cause) {
+      if (!isSetteeError(cause, 'SETTEE_JOURNAL_FULL')) throw cause
+      throw mqError('SETTEE_MQ_FULL', cause.message, { cause })
+    }
+    if (kind === 'copy') this.#lastCopyIndex = this.#lastIndex
+    try {
+      return this.#apply(record, writer.length)
+    } catch (error) {
+      this.#fail(error as Error)
+      throw error
+    }
+  }
+
+  /** Resolves when all that the state has now is on the disk. */
+  durable(): Promise<void> {
+    if (this.#failure !== undefined) return Promise.reject(this.#failure)
+    if (this.#durableIndex === this.#lastIndex) return Promise.resolve()
+    const { promise, resolve, reject } = Promise.withResolvers<void>()
+    const appendedBytes = this.#appendedBytes
+    this.#waiters.push({ promise, resolve, reject, index: this.#lastIndex, appendedBytes })
+    return promise
+  }
+
+  writeFullPages(): void {
+    for (const [{ offset, entries }, { id }] of this.state.unwritten) {
+      this.append('page', { topicId: id, offset, entries: bytesOf(entries!) })
+    }
+  }
+
+  /** Calls `use` at a moment when the entries of `page` are in memory. */
+  async withPage<Result>(page: Page, use: () => Result): Promise<Result> {
+    while (page.entries === undefined) {
+      const place = page.place!
+      await this.durable()
+      const [content] = await this.#read<'page'>([place])
+      // It was written anew meanwhile.
+      if (page.place !== place) continue
+      if (content instanceof Error) throw content
+      page.entries ??= copyToView(content!.entries)
+    }
+    this.#cache(page)
+    return use()
+  }
+
+  /** Undefined for those that are not kept. Rejects when a page cannot be read. */
+  async entriesAt(topic: Topic, offsets: readonly number[]): Promise<(Entry | undefined)[]> {
+    const entries: (Entry | undefined)[] = []
+    for (const offset of offsets) {
+      const page = offset < topic.end ? topic.pageOf(offset) : undefined
+      const entry =
+        page &&
+        (page.entries
+          ? entryAt(page, offset)
+          : await this.withPage(page, () => entryAt(page, offset)))
+      entries.push(
+        entry !== undefined && entry.segment >= this.state.firstSegment ? entry : undefined,
+      )
+    }
+    return entries
+  }
+
+  /** Of durable messages. In the place of one that cannot be read stands why. */
+  async messagesAt(topic: Topic, offsets: readonly number[]): Promise<(Envelope | Error)[]> {
+    for (;;) {
+      const { firstSegment } = this.state
+      const entries = await this.entriesAt(topic, offsets)
+      const read = (await this.read(entries.filter((entry) => entry !== undefined))).values()
+      const messages = entries.map((entry, i) => {
+        const content = entry === undefined ? notKept(topic, offsets[i]!) : read.next().value!
+        return content instanceof Error ? content : content.message
+      })
+      // Else they may have been moved between the look at their page and the reading.
+      if (firstSegment === this.state.firstSegment) return messages
+      if (!messages.some((one) => one instanceof Error)) return messages
+    }
+  }
+
+  /** As {@link messagesAt}, by their places. */
+  async read(places: readonly RecordPlace[]): Promise<(Content<'message'> | Error)[]> {
+    if (this.#durableIndex < this.#lastCopyIndex) await this.durable()
+    return this.#read<'message'>(places)
+  }
+
+  /** Joins the one that is under way. Rejects with SETTEE_JOURNAL_SNAPSHOT_FAILED. */
+  saveSnapshot(): Promise<void> {
+    this.#saving ??= this.#saveSnapshot().finally(() => (this.#saving = undefined))
+    return this.#saving
+  }
+
+  async #saveSnapshot(): Promise<void> {
+    const writer = new ByteWriter(Math.ceil(this.#snapshot.sizeBytes * 1.25), sizeRange.max)
+    encodeSnapshot(writer, this.state)
+    const taken = { index: this.#lastIndex, appendedBytes: this.#appendedBytes }
+    await this.durable()
+    await this.journal.saveSnapshot(taken.index, writer.bytes())
+    this.#snapshot = { ...taken, sizeBytes: writer.length }
+  }
+
+  async #read<Kind extends RecordKind>(
+    places: readonly RecordPlace[],
+  ): Promise<(Content<Kind> | Error)[]> {
+    if (this.#failure !== undefined) throw this.#failure
+    return (await this.journal.read(places)).map((bytes) =>
+      bytes instanceof Uint8Array
+        ? (decodeRecord(new ByteReader(bytes)).content as Content<Kind>)
+        : bytes,
+    )
+  }
+
+  #apply(record: LogRecord, sizeBytes: number): RecordPlace {
+    const { segment, position } = this.journal.last
+    const place = { segment, position, sizeBytes }
+    this.#appendedBytes += sizeBytes
+    applyRecord(this.state, record, place)
+    if (record.kind === 'page') {
+      const { topicId, offset } = record.content as Content<'page'>
+      this.#cache(this.state.topicsById.get(topicId)!.pages.get(offset)!)
+    }
+    return place
+  }
+
+  #cache(page: Page): void {
+    if (page.place === undefined) return
+    this.#cached.delete(page)
+    this.#cached.add(page)
+    if (this.#cached.size <= this.limits.maxCachedPages) return
+    const [oldest] = this.#cached
+    this.#cached.delete(oldest!)
+    oldest!.entries = undefined
+  }
+
+  #onDurable(index: number): void {
+    this.#durableIndex = index
+    while ((this.#waiters.peek()?.index ?? Infinity) <= index) {
+      const waiter = this.#waiters.shift()!
+      this.#durableBytes = waiter.appendedBytes
+      waiter.resolve()
+    }
+    if (index === this.#lastIndex) this.#durableBytes = this.#appendedBytes
+  }
+
+  #fail(error: Error): void {
+    this.#refuse(error)
+    this.#onFailed(error)
+  }
+
+  /** What waited may be on the disk or not. */
+  #refuse(cause: Error): void {
+    this.#failure ??= mqError('SETTEE_MQ_UNCONFIRMED', cause.message, { cause })
+    for (const waiter of this.#waiters) waiter.reject(this.#failure)
+    this.#waiters.clear()
+  }
+}
+
+function notKept({ name }: Topic, offset: number): Error {
+  return mqError('SETTEE_MQ_NOT_FOUND', `${name} has no message at ${offset}, or not any more`)
+}

@@ -1,0 +1,154 @@
+/**
+ * Delivery to services that are no consumers: for each subscription with a target the queue runs a
+ * consumer itself, whose handler makes the call. Loaded with the first target.
+ *
+ *     http://…        POST of the body; 2xx acknowledges; `Idempotency-Key` names the message
+ *     rpc:NAME/METHOD the body is the request; the baggage `idempotency-key` names the message
+ */
+import { once } from 'node:events'
+import { createFetch, type House } from '@settee/boot'
+import { currentContext, defineContract, messageOf, method, runWithContext } from '@settee/kit'
+import { createRegistryClient, type RegistryClient } from '@settee/registry'
+import { createRpcClient, type RpcClient } from '@settee/rpc'
+import { Consumer, type Handler, type Source } from '../client/consumer.ts'
+import { rpcTarget, type Policy, type Subscription } from '../core/subscription.ts'
+import { mqError } from '../errors.ts'
+import { defaultBackoff } from '../protocol/engine.ts'
+import type { Broker } from './broker.ts'
+
+const timeoutMs = 30_000
+const concurrency = 16
+const drainLimitMs = 5000
+/** After a restart nobody has its messages any more. */
+const receiver = { consumer: 'the queue, for its target', graceMs: 1 }
+
+export class Targets {
+  readonly #broker: Broker
+  readonly #house: House
+  /** A policy that is changed is another object. */
+  readonly #consumers = new Map<Policy, Consumer<unknown>>()
+  readonly #stopping = new Set<Promise<void>>()
+  #registry: RegistryClient | undefined
+  #rpc: RpcClient | undefined
+
+  constructor(broker: Broker, house: House) {
+    this.#broker = broker
+    this.#house = house
+  }
+
+  /** From now on exactly these are served. */
+  serve(subscriptions: readonly Subscription[]): void {
+    const wanted = new Set(subscriptions.map(({ policy }) => policy))
+    for (const [policy, consumer] of this.#consumers) {
+      if (wanted.has(policy)) continue
+      this.#consumers.delete(policy)
+      const stopped = consumer.stop(drainLimitMs).finally(() => this.#stopping.delete(stopped))
+      this.#stopping.add(stopped)
+    }
+    for (const one of subscriptions) if (!this.#consumers.has(one.policy)) this.#start(one)
+  }
+
+  async stop(): Promise<void> {
+    this.serve([])
+    await Promise.all(this.#stopping)
+    this.#rpc?.close()
+    this.#registry?.close()
+  }
+
+  #start(subscription: Subscription): void {
+    const { topic, group, policy } = subscription
+    const { tags, target, minBackoffMs: minMs, maxBackoffMs: maxMs } = policy
+    const backoff = { ...defaultBackoff, minMs, maxMs }
+    const isRpc = rpcTarget.test(target)
+    const consumer = new Consumer(
+      this.#house,
+      this.#sourceOf(subscription),
+      { name: topic.name, format: isRpc ? 'json' : 'bytes' },
+      { group, tags, maxAttempts: 0, startsAtEnd: false, concurrency, timeoutMs, backoff },
+      isRpc ? this.#call(target) : this.#post(target),
+    )
+    this.#consumers.set(policy, consumer)
+    consumer.start()
+  }
+
+  #sourceOf({ id, policy }: Subscription): Source {
+    const broker = this.#broker
+    const engine: Source['engine'] = {
+      renewEveryMs: 10_000,
+      async receive(request, signal) {
+        // A receive would bring back what a person has just changed or removed.
+        const isCurrent = broker.state.subscriptions.get(id)?.policy === policy
+        if (isCurrent) return broker.receive(request, receiver, signal)
+        await once(signal, 'abort')
+        return []
+      },
+      async settle(group, { message, receipt }, outcome) {
+        await broker.settle(message.topic, group, receipt, outcome)
+        return receipt
+      },
+    }
+    return { engine, system: 'settee' }
+  }
+
+  #post(url: string): Handler<unknown> {
+    const fetch = createFetch(this.#house)
+    // Without path and query, where secrets are.
+    const { origin } = new URL(url)
+    return async (content, { idempotencyKey, id, topic, tag, attempt, signal }) => {
+      const body = content as Uint8Array<ArrayBuffer>
+      const headers = {
+        'content-type': isJson(body) ? 'application/json' : 'application/octet-stream',
+        'idempotency-key': idempotencyKey,
+        'settee-message-id': id,
+        'settee-topic': topic,
+        'settee-tag': encodeURIComponent(tag),
+        'settee-attempt': String(attempt),
+      }
+      // A redirect would be followed by a GET, whose success says nothing.
+      const request = { method: 'POST', headers, body, signal, redirect: 'manual' } as const
+      const response = await fetch(url, request).catch((error: unknown) => {
+        throw mqError(
+          'SETTEE_MQ_REFUSED',
+          `${origin}: ${messageOf((error as Error).cause ?? error)}`,
+        )
+      })
+      await response.body?.cancel()
+      if (!response.ok)
+        throw mqError('SETTEE_MQ_REFUSED', `${origin} has answered ${response.status}`)
+    }
+  }
+
+  #call(target: string): Handler<unknown> {
+    const { name = '', version = '1.0', method: verb = '' } = rpcTarget.exec(target)!.groups!
+    let call: ((request: unknown, options: { signal: AbortSignal }) => Promise<unknown>) | undefined
+    return (body, { idempotencyKey, signal }) => {
+      // Here, so that a name which rpc refuses is the reason of its messages.
+      call ??= this.#openRpc().client(
+        defineContract(name, { [verb]: method<unknown, unknown>({ timeoutMs }) }, { version }),
+      )[verb]!
+      const context = currentContext()
+      const baggage = { ...context.baggage, 'idempotency-key': idempotencyKey }
+      return runWithContext({ ...context, baggage }, () => call!(body, { signal }))
+    }
+  }
+
+  #openRpc(): RpcClient {
+    const { identity, clock, random, tracer, meter, log, parts, controlPlane } = this.#house
+    const own = parts.find(({ module }) => module.name === 'registry')?.part.doors?.[0]?.address
+    const shared = { application: identity.name, clock, random, log }
+    this.#registry ??= createRegistryClient({
+      ...shared,
+      address: own ?? controlPlane.addressOf('registry'),
+    })
+    return (this.#rpc ??= createRpcClient({ ...shared, registry: this.#registry, tracer, meter }))
+  }
+}
+
+function isJson(body: Uint8Array): boolean {
+  try {
+    JSON.parse(new TextDecoder().decode(body))
+    return true
+  } catch {
+    return false
+  }
+}
