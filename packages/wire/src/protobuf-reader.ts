@@ -46,6 +46,14 @@ export class ProtobufReader {
     return text
   }
 
+  /** A view into the bytes at hand. */
+  raw(): Buffer {
+    const end = this.message()
+    const bytes = this.#bytes.subarray(this.#position, end)
+    this.#position = end
+    return bytes
+  }
+
   hex(): string {
     const end = this.message()
     const text = this.#bytes.toString('hex', this.#position, end)
@@ -90,15 +98,19 @@ export class ProtobufReader {
     return this.#bytes.readDoubleLE(this.#take(1, 8))
   }
 
+  float(): number {
+    return this.#bytes.readFloatLE(this.#take(5, 4))
+  }
+
   sfixed64(): number {
     return Number(this.#bytes.readBigInt64LE(this.#take(1, 8)))
   }
 
   /** Of a repeated field: all of its numbers where they are packed, else one. */
-  packed(type: 'fixed64' | 'double'): readonly number[] {
-    if (this.#type === 1) return [this[type]()]
+  packed(type: 'fixed64' | 'double' | 'varint'): readonly number[] {
+    if (this.#type !== 2) return [this[type]()]
     this.#end = this.message()
-    this.#type = 1
+    this.#type = type === 'varint' ? 0 : 1
     const numbers: number[] = []
     while (this.#position < this.#end) numbers.push(this[type]())
     return numbers

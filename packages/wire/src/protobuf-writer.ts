@@ -5,7 +5,7 @@
  *
  *     field = tag (number * 8 + type)  value      type 0 varint, 1 eight bytes, 2 length and bytes
  *
- * Numbers of fields are 1 to 15, which take one byte.
+ * Numbers of fields are 1 to 15, which take one byte; for 16 to 31 see `widenTag`.
  */
 
 const two32 = 2 ** 32
@@ -88,6 +88,25 @@ export class ProtobufWriter {
     const at = this.#claim(9)
     this.#bytes[at] = field * 8 + 1
     this.#view.setFloat64(at + 1, value, true)
+  }
+
+  float(field: number, value: number): void {
+    const at = this.#claim(5)
+    this.#bytes[at] = field * 8 + 5
+    this.#view.setFloat32(at + 1, value, true)
+  }
+
+  raw(field: number, bytes: Uint8Array): void {
+    this.head(field, bytes.length)
+    const at = this.#claim(bytes.length)
+    this.#bytes.set(bytes, at)
+  }
+
+  /** Gives the last field, one of 16 to 31 that begins at `start`, the second byte of its tag. */
+  widenTag(start: number): void {
+    const end = this.#claim(1)
+    this.#bytes.copyWithin(start + 2, start + 1, end)
+    this.#bytes[start + 1] = 1
   }
 
   /** `value * factor`, exact also where no number holds it, as the ns since 1970. */

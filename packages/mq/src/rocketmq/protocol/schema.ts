@@ -1,0 +1,182 @@
+/**
+ * Messages of Protocol Buffers, each declared once for both directions:
+ *
+ *     const address = message({ host: [1, text], port: [2, int] })
+ *
+ * All that is given is written, also a 0, and `undefined` is left out. What has not come is read as
+ * empty, 0 or a blank message, unless it is `optional`. Fields that are not declared are passed over.
+ */
+import { ProtobufReader, ProtobufWriter } from '@settee/wire'
+import { mqError } from '../../errors.ts'
+
+export interface Type<Value, Input = Value> {
+  readonly blank: Value
+  write(writer: ProtobufWriter, field: number, value: Input): void
+  read(reader: ProtobufReader, before: Value): Value
+}
+
+export interface MessageType<Value, Input> extends Type<Value, Input> {
+  encode(value: Input): Buffer
+  /** Bodies are views into `bytes`. Throws SETTEE_MQ_FORMAT. */
+  decode(bytes: Buffer): Value
+}
+
+/** What is read: every field is there. */
+export type Decoded<One extends Type<unknown, never>> = One['blank']
+/** What is written: every field may be missing. */
+export type Draft<One extends Type<unknown, never>> = Parameters<One['write']>[2]
+
+/** An item of two bytes becomes an object. */
+const maxItemCount = 16_384
+/** An arena that has grown beyond it is not kept. */
+const maxArenaBytes = 2 ** 20
+let arena = new ProtobufWriter()
+
+export const text: Type<string> = {
+  blank: '',
+  write: (writer, field, value) => writer.text(field, value),
+  read: (reader) => reader.text(),
+}
+
+export const bytes: Type<Uint8Array> = {
+  blank: new Uint8Array(0),
+  write: (writer, field, value) => writer.raw(field, value),
+  read: (reader) => reader.raw(),
+}
+
+/** int32 and int64. */
+export const int: Type<number> = {
+  blank: 0,
+  write: (writer, field, value) => writer.varint(field, value),
+  read: (reader) => Number(reader.int64()),
+}
+
+export const float: Type<number> = {
+  blank: 0,
+  write: (writer, field, value) => writer.float(field, value),
+  read: (reader) => reader.float(),
+}
+
+export const flag: Type<boolean> = {
+  blank: false,
+  write: (writer, field, value) => writer.varint(field, Number(value)),
+  read: (reader) => reader.varint() !== 0,
+}
+
+const clockTime = message({ seconds: [1, int], nanos: [2, int] })
+
+/** Google's Timestamp and Duration as whole ms; rounded up, so that nothing is early. */
+export const ms: Type<number> = {
+  blank: 0,
+  write(writer, field, value) {
+    const seconds = Math.trunc(value / 1000)
+    clockTime.write(writer, field, { seconds, nanos: Math.trunc((value % 1000) * 1e6) })
+  },
+  read(reader) {
+    const { seconds, nanos } = clockTime.read(reader, clockTime.blank)
+    return seconds * 1000 + Math.ceil(nanos / 1e6)
+  },
+}
+
+/** `names` have the numbers from 1 on; 0 and those of newer peers are UNSPECIFIED. */
+export function enumeration<const Name>(names: readonly Name[]): Type<Name | 'UNSPECIFIED'> {
+  return {
+    blank: 'UNSPECIFIED',
+    write: (writer, field, name) => writer.varint(field, names.indexOf(name as Name) + 1),
+    read: (reader) => names[reader.varint() - 1] ?? 'UNSPECIFIED',
+  }
+}
+
+/** A repeated {@link enumeration}, which is packed; it is read as a set of the known names. */
+export function enumerations<const Name>(names: readonly Name[]): Type<readonly Name[]> {
+  return {
+    blank: [],
+    write(writer, field, some) {
+      writer.raw(
+        field,
+        Uint8Array.from(some, (name) => names.indexOf(name) + 1),
+      )
+    },
+    read(reader, before) {
+      const numbers = reader.packed('varint')
+      return names.filter((name, i) => numbers.includes(i + 1) || before.includes(name))
+    },
+  }
+}
+
+export function optional<Value, Input>(type: Type<Value, Input>): Type<Value | undefined, Input> {
+  return { ...type, blank: undefined }
+}
+
+/** Of texts or messages, in a field up to 15. */
+export function repeated<Value, Input>(
+  item: Type<Value, Input>,
+): Type<readonly Value[], readonly Input[]> {
+  return {
+    blank: [],
+    write(writer, field, items) {
+      for (const one of items) item.write(writer, field, one)
+    },
+    read(reader, before) {
+      const one = item.read(reader, item.blank)
+      if (before.length === 0) return [one]
+      if ((before as Value[]).push(one) <= maxItemCount) return before
+      throw malformed(`a list has more than ${maxItemCount} items`)
+    },
+  }
+}
+
+type Fields = Readonly<Record<string, readonly [number: number, type: Type<unknown, never>]>>
+
+/** @param fields with numbers up to 31. */
+export function message<const All extends Fields>(
+  fields: All,
+): MessageType<
+  { readonly [Name in keyof All]: Decoded<All[Name][1]> },
+  { readonly [Name in keyof All]?: Draft<All[Name][1]> | undefined }
+>
+export function message(fields: Fields): MessageType<object, Record<string, unknown>> {
+  const all = Object.entries(fields).map(([name, [number, type]]) => ({ name, number, type }))
+  const byNumber = Array.from({ length: 32 }, (_, i) => all.find(({ number }) => number === i))
+  const blank = Object.fromEntries(all.map(({ name, type }) => [name, type.blank]))
+  const writeFields = (writer: ProtobufWriter, value: Record<string, unknown>): void => {
+    for (const { name, number, type } of all) {
+      const one = value[name]
+      if (one === undefined) continue
+      const start = writer.length
+      type.write(writer, number, one as never)
+      if (number > 15) writer.widenTag(start)
+    }
+  }
+  const readFields = (reader: ProtobufReader, end: number): object => {
+    const value = { ...blank }
+    while (reader.next(end)) {
+      const field = byNumber[reader.field]
+      if (field === undefined) reader.skip()
+      else value[field.name] = field.type.read(reader, value[field.name])
+    }
+    return value
+  }
+  return {
+    blank,
+    write(writer, field, value) {
+      const start = writer.open(field)
+      writeFields(writer, value)
+      writer.close(start)
+    },
+    read: (reader) => readFields(reader, reader.message()),
+    encode(value) {
+      const writer = arena
+      writer.length = 0
+      writeFields(writer, value)
+      if (writer.length <= maxArenaBytes) return Buffer.from(writer.bytes())
+      arena = new ProtobufWriter()
+      return writer.bytes()
+    },
+    decode: (whole) => readFields(new ProtobufReader(whole, malformed), whole.length),
+  }
+}
+
+function malformed(what: string): Error {
+  return mqError('SETTEE_MQ_FORMAT', `that is no message of RocketMQ's protocol: ${what}`)
+}

@@ -1,0 +1,46 @@
+/**
+ * How a client shows that it knows the secret:
+ *
+ *     x-mq-date-time   20260101T120000Z
+ *     authorization    MQv2-HMAC-SHA1 Credential=KEY, SignedHeaders=x-mq-date-time, Signature=HEX
+ *
+ * Only the time is signed, and Java writes its local one, so its age says nothing: whoever has read
+ * these headers can use them again. Only TLS prevents that.
+ */
+import { createHmac } from 'node:crypto'
+import { Secret } from '@settee/kit'
+
+export interface Credentials {
+  readonly accessKey: string
+  readonly secret: Secret
+}
+
+/** Behind the key C++ and Go name a region and a service. */
+const form =
+  /^MQv2-HMAC-SHA1 Credential=([^/,]*)(?:\/[^,]*)?, ?SignedHeaders=[^,]*, ?Signature=(\w+)$/
+
+/** For `x-mq-date-time`, of ms since the Unix epoch. */
+export function formatDateTime(now: number): string {
+  return new Date(now).toISOString().replaceAll(/[-:]|\.\d+/g, '')
+}
+
+/** For `authorization`. */
+export function sign({ accessKey, secret }: Credentials, dateTime: string): string {
+  const signature = signatureOf(secret, dateTime)
+  return `MQv2-HMAC-SHA1 Credential=${accessKey}, SignedHeaders=x-mq-date-time, Signature=${signature}`
+}
+
+export function isSigned(
+  { accessKey, secret }: Credentials,
+  dateTime: string,
+  authorization: string,
+): boolean {
+  const [, key, signature = ''] = form.exec(authorization) ?? []
+  return (
+    new Secret(signatureOf(secret, dateTime)).matches(signature.toUpperCase()) && key === accessKey
+  )
+}
+
+function signatureOf(secret: Secret, dateTime: string): string {
+  return createHmac('sha1', secret.reveal()).update(dateTime).digest('hex').toUpperCase()
+}
