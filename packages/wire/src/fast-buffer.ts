@@ -5,4 +5,5 @@
 export type FastBuffer = Buffer & {
   utf8Write(text: string, offset: number): number
   utf8Slice(start: number, end: number): string
+  hexSlice(start: number, end: number): string
 }

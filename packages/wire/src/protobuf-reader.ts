@@ -6,9 +6,10 @@
  * A field of another type than the one that is read for it is an error, as is a length beyond the
  * message that it is in.
  */
+import type { FastBuffer } from './fast-buffer.ts'
 
 export class ProtobufReader {
-  readonly #bytes: Buffer
+  readonly #bytes: FastBuffer
   readonly #malformed: (what: string) => Error
   #position = 0
   /** End of the innermost message that was entered; checked by each read. */
@@ -20,7 +21,7 @@ export class ProtobufReader {
   /** @param malformed makes the error of the protocol that the bytes belong to. */
   constructor(bytes: Buffer, malformed: (what: string) => Error) {
     this.#malformed = malformed
-    this.#bytes = bytes
+    this.#bytes = bytes as FastBuffer
   }
 
   /** Goes to the next field of the message that ends at `end`; false when there is none. */
@@ -41,7 +42,7 @@ export class ProtobufReader {
 
   text(): string {
     const end = this.message()
-    const text = this.#bytes.toString('utf8', this.#position, end)
+    const text = this.#bytes.utf8Slice(this.#position, end)
     this.#position = end
     return text
   }
@@ -56,7 +57,7 @@ export class ProtobufReader {
 
   hex(): string {
     const end = this.message()
-    const text = this.#bytes.toString('hex', this.#position, end)
+    const text = this.#bytes.hexSlice(this.#position, end)
     this.#position = end
     return text
   }

@@ -3,7 +3,9 @@
  * trace among five million spans; against the same spans in node:sqlite with a row for each, an index
  * of trace ids, and attributes as JSON.
  */
+import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
+import { Agent, request as httpRequest, type IncomingMessage } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { DatabaseSync, type StatementSync } from 'node:sqlite'
@@ -42,16 +44,21 @@ async function measureIntake(report: Report, options: BenchOptions, dir: string)
   const thread = new StoreThread({ ...storeOptions, ...local, dir }, systemClock, () => {})
   await thread.start()
   const requests = createRequests()
+  const agent = new Agent({ keepAlive: true })
   const send = async (): Promise<void> => {
     // 20,000 spans a second.
     const next = new Promise((resolve) => setTimeout(resolve, spansPerRound / 20))
-    await Promise.all(requests.next().map((body) => post(thread.address, body)))
+    await Promise.all(requests.next().map((body) => post(agent, thread.address, body)))
     await next
   }
+  // Until traces are written as fast as they come; before that they only wait for further spans.
+  const steadyAtMs = performance.now() + (options.quick ? 0 : 10_000)
+  while (performance.now() < steadyAtMs) await send()
   const figures = await measure(
     { inFlight: 1, opsPerStart: spansPerRound, start: fromAsync(send) },
     options,
   )
+  agent.destroy()
   await thread.stop()
   const { opsPerSecond, opsPerCpuSecond, cpuUsPerOp } = figures as Required<Figures>
   report.add({
@@ -62,15 +69,23 @@ async function measureIntake(report: Report, options: BenchOptions, dir: string)
 }
 
 /** What a busy store refuses is sent again, as SDKs do; the rate then shows what it has taken. */
-async function post(address: string, body: Buffer<ArrayBuffer>, attempts = 100): Promise<void> {
+async function post(
+  agent: Agent,
+  address: string,
+  body: Buffer<ArrayBuffer>,
+  attempts = 100,
+): Promise<void> {
   const headers = { 'content-type': 'application/x-protobuf' }
-  const answer = await fetch(`${address}/v1/traces`, { method: 'POST', headers, body })
-  await answer.arrayBuffer()
-  if (answer.status === 503 && attempts > 1) {
+  // As the SDK of OpenTelemetry does; `fetch` would add half of what the store costs.
+  const sent = httpRequest(`${address}/v1/traces`, { method: 'POST', headers, agent }).end(body)
+  const [answer] = (await once(sent, 'response')) as [IncomingMessage]
+  await once(answer.resume(), 'end')
+  if (answer.statusCode === 503 && attempts > 1) {
     await new Promise((resolve) => setTimeout(resolve, 100))
-    return post(address, body, attempts - 1)
+    return post(agent, address, body, attempts - 1)
   }
-  if (!answer.ok) throw new Error(`the store answers ${answer.status} at 20,000 spans a second`)
+  if (answer.statusCode !== 200)
+    throw new Error(`the store answers ${answer.statusCode} at 20,000 spans a second`)
 }
 
 const ours = { system: 'settee', version: manifest.version, ours: true }

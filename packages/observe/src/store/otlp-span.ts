@@ -66,7 +66,8 @@ export function createOtlpSpan(): OtlpSpan {
 
 /** A name is data, also when it is `__proto__`. */
 export function createAttributes(): Attributes {
-  return Object.create(null) as Attributes
+  // `Object.create(null)` makes a hash table: several times the memory, and slow to write as JSON.
+  return Object.setPrototypeOf({}, null) as Attributes
 }
 
 /** Its events become lines of the log, and its links attributes. False when it cannot be read. */
