@@ -107,6 +107,9 @@ export function frameLength(
   )
 }
 
+/** Of a frame that holds on to no chunk. */
+export const noBytes: Buffer = Buffer.alloc(0)
+
 /**
  * The header of one frame, decoded in place. One object serves a whole connection: {@link load}
  * points it at the next frame, and nothing is allocated. The sections are ranges of {@link bytes}:
@@ -115,7 +118,7 @@ export function frameLength(
  */
 export class BoltFrame {
   /** The chunk in which the frame lies. */
-  bytes: Buffer = Buffer.alloc(0)
+  bytes: Buffer = noBytes
   /** 1 or 2: the `proto` byte. */
   version = 0
   /** The `ver1` byte of v2, 1 or 2; 0 in v1. */

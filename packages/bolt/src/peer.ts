@@ -26,7 +26,7 @@ import {
   type TimerWheel,
 } from '@settee/wire'
 import { boltV1, type BoltDialect } from './dialect.ts'
-import { BoltFrame, frameType, messageTooLarge } from './frame.ts'
+import { BoltFrame, frameType, messageTooLarge, noBytes } from './frame.ts'
 import { FrameEncoder } from './frame-encoder.ts'
 import { encodeHeartbeat, encodeHeartbeatAck } from './heartbeat.ts'
 import type { RequestTemplate, ResponseTemplate } from './template.ts'
@@ -161,6 +161,7 @@ export class BoltPeer implements ConnectionHandler {
     else if (frame.type === frameType.response) this.#onResponse(frame)
     else if (frame.isHeartbeat) this.#answerHeartbeat(frame)
     else this.#options.onRequest?.(frame, this)
+    frame.bytes = noBytes
   }
 
   onWritable(): void {

@@ -3,7 +3,7 @@
  * traffic once it has grown to its working size.
  */
 export class Queue<Item> {
-  #slots: (Item | undefined)[] = new Array<Item | undefined>(16)
+  #slots: (Item | undefined)[] = []
   #head = 0
   #length = 0
 
@@ -33,7 +33,7 @@ export class Queue<Item> {
   }
 
   clear(): void {
-    this.#slots = new Array<Item | undefined>(16)
+    this.#slots = []
     this.#head = 0
     this.#length = 0
   }
@@ -45,7 +45,7 @@ export class Queue<Item> {
   }
 
   #grow(): void {
-    const grown = new Array<Item | undefined>(this.#slots.length * 2)
+    const grown = new Array<Item | undefined>(Math.max(16, this.#slots.length * 2))
     for (let i = 0; i < this.#length; i++) {
       grown[i] = this.#slots[(this.#head + i) & (this.#slots.length - 1)]
     }

@@ -10,17 +10,17 @@ import { wireError } from './errors.ts'
 import type { FastBuffer } from './fast-buffer.ts'
 
 const two32 = 2 ** 32
+const noBytes = Buffer.alloc(0) as FastBuffer
+const noView = viewOf(noBytes)
 
 export class ByteReader {
-  #bytes: FastBuffer
-  #view: DataView
+  #bytes = noBytes
+  #view = noView
   #offset = 0
   #end = 0
 
-  constructor(bytes: Uint8Array = Buffer.alloc(0)) {
-    this.#bytes = asBuffer(bytes)
-    this.#view = viewOf(this.#bytes)
-    this.#end = bytes.length
+  constructor(bytes?: Uint8Array) {
+    if (bytes !== undefined) this.load(bytes)
   }
 
   /** The chunk that holds the frame; offsets of {@link enter} and {@link offset} count in it. */
@@ -44,6 +44,13 @@ export class ByteReader {
     this.#view = viewOf(this.#bytes)
     this.#offset = 0
     this.#end = bytes.length
+  }
+
+  /** Lets go of the chunk. */
+  unload(): void {
+    this.#bytes = noBytes
+    this.#view = noView
+    this.#offset = this.#end = 0
   }
 
   /** Restricts reading to the bytes `[start, end)` of the chunk. */

@@ -100,3 +100,15 @@ test('text fits when its bytes do, whatever its worst case would be', () => {
   assert.throws(() => writer.utf8('漢語漢'), isOverloaded)
   assert.equal(writer.length, 0)
 })
+
+test('a released arena goes to the next writer, and to no second one', () => {
+  const [one, other] = [new ByteWriter(0), new ByteWriter(0)]
+  one.u8(1)
+  const { buffer } = one.bytes()
+  one.release()
+  one.release()
+  other.u8(2)
+  one.u8(3)
+  assert.equal(other.bytes().buffer, buffer)
+  assert.deepEqual([...other.bytes(), ...one.bytes()], [2, 3])
+})

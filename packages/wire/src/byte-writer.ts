@@ -20,9 +20,17 @@ const firstRange: NumberRange = { ...sizeRange, min: 0 }
 /** An arena has room for the largest backlog and what is behind it. */
 const arenaRange: NumberRange = { ...sizeRange, max: 2 * sizeRange.max }
 
+/** Small arenas go from writer to writer; one that has grown beyond this is of a busy one, and stays. */
+const spareBytes = 1024
+const maxSpares = 1024
+const spares: FastBuffer[] = []
+const spareViews: DataView[] = []
+const noBytes = allocate(0)
+const noView = viewOf(noBytes)
+
 export class ByteWriter {
-  #bytes: FastBuffer
-  #view: DataView
+  #bytes = noBytes
+  #view = noView
   #length = 0
   readonly #maxBytes: number
 
@@ -35,6 +43,7 @@ export class ByteWriter {
   constructor(initialBytes?: number, maxBytes?: number) {
     const firstBytes = numberOption('initialBytes', initialBytes, 4096, firstRange, badOption)
     this.#maxBytes = numberOption('maxBytes', maxBytes, defaultMaxBytes, arenaRange, badOption)
+    if (firstBytes === 0) return
     this.#bytes = allocate(Math.min(firstBytes, this.#maxBytes))
     this.#view = viewOf(this.#bytes)
   }
@@ -66,6 +75,16 @@ export class ByteWriter {
 
   reset(): void {
     this.#length = 0
+  }
+
+  /** As {@link reset}, for who may be silent for long: other writers may write into a small arena now. */
+  release(): void {
+    this.#length = 0
+    if (this.#bytes.length !== spareBytes || spares.length === maxSpares) return
+    spares.push(this.#bytes)
+    spareViews.push(this.#view)
+    this.#bytes = noBytes
+    this.#view = noView
   }
 
   u8(value: number): void {
@@ -131,13 +150,21 @@ export class ByteWriter {
 
   #reserve(size: number): void {
     const needed = this.#length + size
-    if (needed <= this.#bytes.length) return
+    if (needed > this.#bytes.length) this.#grow(needed)
+  }
+
+  #grow(needed: number): void {
     if (needed > this.#maxBytes) {
       throw wireError(
         'SETTEE_WIRE_OVERLOADED',
         `${needed} bytes do not fit into the write arena of ${this.#maxBytes} bytes; ` +
           'send less at a time or raise the limit',
       )
+    }
+    if (this.#bytes === noBytes && needed <= spareBytes && spareBytes <= this.#maxBytes) {
+      this.#bytes = spares.pop() ?? allocate(spareBytes)
+      this.#view = spareViews.pop() ?? viewOf(this.#bytes)
+      return
     }
     const grown = allocate(Math.min(this.#maxBytes, Math.max(needed, this.#bytes.length * 2)))
     grown.set(this.#bytes.subarray(0, this.#length))

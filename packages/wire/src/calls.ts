@@ -52,6 +52,8 @@ export interface CallsOptions<One extends Call> {
 
 /** Request id of a call that has no answer. */
 const oneway = -1
+/** Stays empty; on most connections no call ever waits. */
+const noneWaiting = new Set<Call>()
 
 export class Calls<One extends Call> {
   readonly #connection: Connection
@@ -59,7 +61,7 @@ export class Calls<One extends Call> {
   readonly #encode: Encoder<One>
   readonly #limit: number
   readonly #sent: PendingCalls<One>
-  readonly #waiting = new Set<One>()
+  #waiting = noneWaiting as Set<One>
 
   constructor(options: CallsOptions<One>) {
     const { connection, wheel, encode, maxPendingCalls } = options
@@ -155,6 +157,7 @@ export class Calls<One extends Call> {
       call.onFailure(typed(error))
       return
     }
+    if (this.#waiting === noneWaiting) this.#waiting = new Set()
     this.#waiting.add(call)
     this.#wheel.arm(call, call.timeoutMs, nowMs)
   }

@@ -35,6 +35,8 @@ export interface ConnectionLimits {
 export interface ConnectionOptions extends ConnectionLimits {
   /** Whether the peer has opened the connection. Default false. */
   readonly isAccepted?: boolean
+  /** Has the connection until that is closed. */
+  readonly all?: Set<Connection>
 }
 
 /** What a protocol does with a connection. */
@@ -59,8 +61,6 @@ export type Encoder<Message> = (writer: ByteWriter, message: Message) => void
 
 const defaultMaxFrameBytes = 8 * 2 ** 20
 const defaultMaxBacklogBytes = 64 * 2 ** 20
-/** Most connections of a server are idle; the arena of one that is not doubles as it needs. */
-const firstArenaBytes = 256
 const arenaBytes = 16 * 1024
 /**
  * What is handed to the operating system at once, in bytes. Parts show that a slow peer goes on
@@ -76,8 +76,27 @@ const maxBurst = 1024
 /** Longest wait for the peer to end its side, in ms. */
 const closeTimeoutMs = 5000
 const nothing = Buffer.alloc(0)
+const owners = new WeakMap<Socket, Connection>()
 
 export class Connection {
+  /** The same for all sockets: closures are a sixth of what an idle connection costs. */
+  static readonly #listeners = Object.entries({
+    data(this: Socket, chunk: Buffer) {
+      owners.get(this)!.#onData(chunk)
+    },
+    end(this: Socket) {
+      const owner = owners.get(this)!
+      owner.close(wireClosed(`${owner.remoteAddress} closed the connection`))
+    },
+    error(this: Socket, error: Error) {
+      const owner = owners.get(this)!
+      owner.destroy(wireClosed(`the connection to ${owner.remoteAddress} broke`, error))
+    },
+    close(this: Socket) {
+      owners.get(this)!.#onSocketClosed()
+    },
+  })
+
   /** `ip:port` of the peer. */
   readonly remoteAddress: string
   /** `ip:port` of this side. */
@@ -88,12 +107,13 @@ export class Connection {
   readonly #writer: ByteWriter
   readonly #splitter: FrameSplitter
   readonly #isAccepted: boolean
+  readonly #all: Set<Connection> | undefined
   readonly #maxBacklogBytes: number
   readonly #handler: ConnectionHandler
   /** Full arenas that wait behind what the operating system is taking, in parts. */
   readonly #parts = new Queue<Buffer>()
   #partsBytes = 0
-  readonly #late = new Set<LateAnswer>()
+  #late: Set<LateAnswer> | undefined
   #lateBytes = 0
   /** Whether the peer has taken nothing between the last two looks of the idle watch. */
   #isStalled = false
@@ -119,19 +139,16 @@ export class Connection {
     this.#socket = socket
     this.#isAccepted = options.isAccepted ?? false
     this.#maxBacklogBytes = maxBacklogBytes
-    this.#writer = new ByteWriter(firstArenaBytes, partBytes + maxBacklogBytes)
+    this.#writer = new ByteWriter(0, partBytes + maxBacklogBytes)
     this.remoteAddress = formatAddress(socket.remoteAddress, socket.remotePort)
     this.localAddress = formatAddress(socket.localAddress, socket.localPort)
     this.maxFrameBytes = maxFrameBytes
     this.#splitter = new FrameSplitter(frameLength, maxFrameBytes, this.#onFrame)
     socket.setNoDelay(true)
-    socket.on('data', (chunk: Buffer) => this.#onData(chunk))
-    socket.on('end', () => this.close(wireClosed(`${this.remoteAddress} closed the connection`)))
-    socket.on('error', (error) =>
-      this.destroy(wireClosed(`the connection to ${this.remoteAddress} broke`, error)),
-    )
-    socket.on('close', () => this.#onSocketClosed())
+    owners.set(socket, this)
+    for (const [event, listener] of Connection.#listeners) socket.on(event, listener)
     this.#handler = handler(this)
+    this.#all = options.all?.add(this)
   }
 
   get isOpen(): boolean {
@@ -195,13 +212,14 @@ export class Connection {
   sendLate(answer: LateAnswer): void {
     if (this.#state !== 'open') throw this.closeReason
     if (this.#isStalled) this.#checkRoom(answer.bytes.length, this.backlogBytes)
+    this.#late ??= new Set()
     this.#late.add(answer)
     this.#lateBytes += answer.bytes.length
   }
 
   /** Forgets answers that nobody wants any more. */
   dropLate(nowMs: number): void {
-    for (const answer of this.#late) if (answer.deadlineMs <= nowMs) this.#takeLate(answer)
+    for (const answer of this.#late ?? []) if (answer.deadlineMs <= nowMs) this.#takeLate(answer)
   }
 
   /** Whether the peer has sent or taken something since the last call: it lives. */
@@ -230,7 +248,7 @@ export class Connection {
       socket.write(part)
     }
     this.#partsBytes = 0
-    for (const { bytes } of this.#late) socket.write(bytes)
+    for (const { bytes } of this.#late ?? []) socket.write(bytes)
     this.#forgetLate()
     const giveUp = (): void => void socket.destroy()
     // Only what the peer takes gives it more time, not what it sends.
@@ -325,7 +343,7 @@ export class Connection {
     this.#socket.write(this.#writer.bytes())
     if (this.#socket.writableLength === 0) {
       // It took everything at once: the arena is free again.
-      this.#writer.reset()
+      this.#writer.release()
       this.#hasAnswers = false
     } else {
       this.#writer.take(arenaBytes)
@@ -357,10 +375,10 @@ export class Connection {
     this.#burst = 1
     if (this.#hasAnswers) this.#stopReading()
     // Nothing is written, but it is told when all before it was taken.
-    this.#socket.write(nothing, this.#onTaken)
+    this.#socket.write(nothing, (error) => this.#onTaken(error))
   }
 
-  readonly #onTaken = (error?: Error | null): void => {
+  #onTaken(error?: Error | null): void {
     if (this.#state !== 'open' || (error ?? undefined) !== undefined) return
     this.#hasTaken = true
     this.#isCongested = false
@@ -378,7 +396,7 @@ export class Connection {
   }
 
   #writeLate(): void {
-    for (const answer of this.#late) {
+    for (const answer of this.#late ?? []) {
       if (this.#isCongested) return
       this.#takeLate(answer)
       this.#hasAnswers = true
@@ -389,12 +407,12 @@ export class Connection {
   }
 
   #takeLate(answer: LateAnswer): void {
-    this.#late.delete(answer)
+    this.#late?.delete(answer)
     this.#lateBytes -= answer.bytes.length
   }
 
   #forgetLate(): void {
-    this.#late.clear()
+    this.#late?.clear()
     this.#lateBytes = 0
   }
 
@@ -429,6 +447,7 @@ export class Connection {
     this.#state = 'closed'
     this.#parts.clear()
     this.#forgetLate()
+    this.#all?.delete(this)
     this.#handler.onClose(this.closeReason)
   }
 }

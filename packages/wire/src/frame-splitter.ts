@@ -110,6 +110,8 @@ export class FrameSplitter {
       offset += size
       if (length < 0) this.#skipBytes = -length - size
     }
+    // An idle connection would hold its last chunk.
+    this.#reader.unload()
     if (offset < chunk.length) this.#keep(chunk, offset, chunk.length - offset)
   }
 
@@ -140,6 +142,7 @@ export class FrameSplitter {
     this.#reader.load(whole)
     this.#reader.enter(0, length)
     this.#sink(this.#reader)
+    this.#reader.unload()
   }
 
   #keep(chunk: Buffer, offset: number, size: number): void {

@@ -109,3 +109,19 @@ test('what cannot be a time is refused by its name, and so is a limit below the 
     assert.throws(() => watch(clock, options), { code: 'SETTEE_WIRE_BAD_OPTION', message })
   }
 })
+
+test('many connections share few timers, which end with the last and begin anew', () => {
+  const clock = createManualClock()
+  for (let round = 0; round < 2; round++) {
+    const all = Array.from({ length: 300 }, () =>
+      watch(clock, { heartbeatIdleMs: 0, readIdleMs: 5000 }),
+    )
+    all[0]!.peer = false
+    assert.equal(clock.pendingCount, 2)
+    clock.advance(5000)
+    assert.equal(all.filter(({ told }) => told.length === 1).length, 299)
+    all[0]!.peer = true
+    clock.advance(5000)
+    assert.deepEqual([all[0]!.told.length, clock.pendingCount], [1, 0])
+  }
+})

@@ -9,7 +9,13 @@
  *
  * A peer that stands still costs memory, too: one for which much waits is given up earlier.
  */
-import { durationOrZeroRange, numberOption, type Clock, type Timer } from '@settee/kit'
+import {
+  durationOrZeroRange,
+  numberOption,
+  runWithContext,
+  type Clock,
+  type Timer,
+} from '@settee/kit'
 import type { Connection } from './connection.ts'
 import { badOption, wireError } from './errors.ts'
 
@@ -30,6 +36,8 @@ export interface IdleWatchOptions extends Required<IdleOptions> {
 
 /** Polls per idle period; silence is noticed at most one poll late. */
 const pollsPerPeriod = 5
+/** So many heartbeats may leave in one turn. */
+const maxWatchesPerRound = 256
 /**
  * Bytes that may wait for a peer that takes nothing for longer than `stallMs`. Forty such peers
  * hold 40 MiB. What hundreds of slow handlers answer them meanwhile is not kept for minutes. On
@@ -52,36 +60,89 @@ export function watchIdle(connection: Connection, options: IdleWatchOptions): Ti
         'peer that has nothing to say would be given up before it is asked',
     )
   }
-  const stalledReadIdleMs = readIdleMs === Infinity ? Infinity : Math.min(readIdleMs, stallMs)
   const shortestMs = Math.min(heartbeatIdleMs, readIdleMs)
-  const pollMs = Math.min(shortestMs, stallMs) / pollsPerPeriod
-  let timer: Timer | undefined
-  let peerSilenceMs = 0
-  let ownSilenceMs = 0
-  let sinceHeartbeatMs = 0
+  if (shortestMs === Infinity) return { cancel() {} }
+  const round = findRound(clock, Math.min(shortestMs, stallMs) / pollsPerPeriod)
+  return new IdleWatch(connection, round, { heartbeatIdleMs, readIdleMs, sendHeartbeat })
+}
 
-  const poll = (): void => {
-    timer = clock.after(pollMs, poll)
+/** By the time between polls, the round that new watches join. */
+const newestRounds = new WeakMap<Clock, Map<number, Round>>()
+
+function findRound(clock: Clock, pollMs: number): Round {
+  const rounds = newestRounds.get(clock) ?? new Map<number, Round>()
+  const size = rounds.get(pollMs)?.watches.size ?? 0
+  // An empty one has ended.
+  if (size === 0 || size >= maxWatchesPerRound)
+    newestRounds.set(clock, rounds.set(pollMs, new Round(clock, pollMs)))
+  return rounds.get(pollMs)!
+}
+
+/**
+ * Watches that share a timer: one for each poll of each connection lives long enough to be garbage of
+ * the old generation. The first poll may so come early, but a new connection counts as alive there.
+ */
+class Round {
+  readonly watches = new Set<IdleWatch>()
+  #timer: Timer
+
+  constructor(clock: Clock, pollMs: number) {
+    const poll = (): void => {
+      this.#timer = clock.after(pollMs, poll)
+      const nowMs = clock.monotonic()
+      for (const watch of this.watches) watch.poll(pollMs, nowMs)
+    }
+    // It outlives the request that has opened its first connection.
+    this.#timer = runWithContext({}, () => clock.after(pollMs, poll))
+  }
+
+  remove(watch: IdleWatch): void {
+    this.watches.delete(watch)
+    if (this.watches.size === 0) this.#timer.cancel()
+  }
+}
+
+class IdleWatch implements Timer {
+  readonly #connection: Connection
+  readonly #round: Round
+  readonly #options: Omit<IdleWatchOptions, 'clock'>
+  #peerSilenceMs = 0
+  #ownSilenceMs = 0
+  #sinceHeartbeatMs = 0
+
+  constructor(connection: Connection, round: Round, options: Omit<IdleWatchOptions, 'clock'>) {
+    this.#connection = connection
+    this.#round = round
+    this.#options = options
+    round.watches.add(this)
+  }
+
+  cancel(): void {
+    this.#round.remove(this)
+  }
+
+  poll(pollMs: number, nowMs: number): void {
+    const connection = this.#connection
+    const { heartbeatIdleMs, readIdleMs, sendHeartbeat } = this.#options
     if (!connection.isOpen) return
-    connection.dropLate(clock.monotonic())
-    peerSilenceMs = connection.takeSignOfLife() ? 0 : peerSilenceMs + pollMs
-    ownSilenceMs = connection.takeHasWritten() ? 0 : ownSilenceMs + pollMs
-    sinceHeartbeatMs += pollMs
-    const limitMs = connection.backlogBytes > stalledBacklogBytes ? stalledReadIdleMs : readIdleMs
-    if (peerSilenceMs >= limitMs) {
+    connection.dropLate(nowMs)
+    this.#peerSilenceMs = connection.takeSignOfLife() ? 0 : this.#peerSilenceMs + pollMs
+    this.#ownSilenceMs = connection.takeHasWritten() ? 0 : this.#ownSilenceMs + pollMs
+    this.#sinceHeartbeatMs += pollMs
+    const isStalled = connection.backlogBytes > stalledBacklogBytes && readIdleMs !== Infinity
+    const limitMs = isStalled ? Math.min(readIdleMs, stallMs) : readIdleMs
+    if (this.#peerSilenceMs >= limitMs) {
       giveUp(connection, limitMs)
     } else if (
-      Math.max(peerSilenceMs, ownSilenceMs) >= heartbeatIdleMs &&
-      sinceHeartbeatMs >= heartbeatIdleMs &&
+      Math.max(this.#peerSilenceMs, this.#ownSilenceMs) >= heartbeatIdleMs &&
+      this.#sinceHeartbeatMs >= heartbeatIdleMs &&
       // A peer that is behind has enough to read already.
       !connection.isCongested
     ) {
-      sinceHeartbeatMs = 0
+      this.#sinceHeartbeatMs = 0
       sendHeartbeat()
     }
   }
-  if (shortestMs !== Infinity) timer = clock.after(pollMs, poll)
-  return { cancel: () => timer?.cancel() }
 }
 
 /** 0 is never, which is a silence that does not end. */

@@ -45,7 +45,7 @@ export class Listener {
   /** @throws SETTEE_WIRE_BAD_OPTION for a number that its option cannot have. */
   constructor(options: ListenerOptions) {
     this.#options = options
-    this.#connectionOptions = { ...checkLimits(options), isAccepted: true }
+    this.#connectionOptions = { ...checkLimits(options), isAccepted: true, all: this.#connections }
     this.#host = options.host ?? '127.0.0.1'
     this.#port = numberOption('port', options.port, 0, portRange, badOption)
     this.#address = formatAddress(this.#host, this.#port)
@@ -106,23 +106,7 @@ export class Listener {
 
   #onSocket(socket: Socket): void {
     const { accept, frameLength } = this.#options
-    const connection: Connection = new Connection(
-      socket,
-      frameLength,
-      (opened) => {
-        const handler = accept(opened)
-        return {
-          onFrame: (reader) => handler.onFrame(reader),
-          onWritable: () => handler.onWritable?.(),
-          onClose: (reason) => {
-            this.#connections.delete(connection)
-            handler.onClose(reason)
-          },
-        }
-      },
-      this.#connectionOptions,
-    )
-    this.#connections.add(connection)
+    void new Connection(socket, frameLength, accept, this.#connectionOptions)
   }
 }
 

@@ -18,7 +18,8 @@ export function callLimit(value: number | undefined): number {
 
 export class PendingCalls<Call extends object> {
   #slots: (Call | undefined)[]
-  #ids: Uint32Array
+  /** A typed array costs 200 bytes more, which only a ring that grows is worth. */
+  #ids: Uint32Array | number[]
   #mask: number
   #size = 0
   #nextId: number
@@ -33,7 +34,7 @@ export class PendingCalls<Call extends object> {
     this.#limit = callLimit(limit)
     this.#nextId = firstId >>> 0
     this.#slots = new Array<Call | undefined>(4)
-    this.#ids = new Uint32Array(4)
+    this.#ids = [0, 0, 0, 0]
     this.#mask = 3
   }
 
