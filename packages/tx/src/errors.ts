@@ -88,6 +88,16 @@ export const txErrors = {
     summary: 'A branch could not end, because its database did not answer; it is tried again.',
   },
 
+  // The barrier.
+  SETTEE_TX_BARRIER_MISSING: {
+    retryable: false,
+    summary: 'The database has no table settee_barrier; the message has its DDL.',
+  },
+  SETTEE_TX_BARRIER_ROLLED_BACK: {
+    retryable: true,
+    summary: 'Work behind a barrier has caught an error that ended its local transaction.',
+  },
+
   // The pool of a SQLite database.
   SETTEE_TX_SQLITE_UNUSABLE: {
     retryable: false,

@@ -37,8 +37,8 @@ const definitionNames = { name: true, confirm: true, cancel: true }
  *
  * @returns what joins the running transaction with a context, which travels as JSON of at most about
  *   60,000 characters, and with a summary for people. It rejects with SETTEE_TX_PROPAGATION outside
- *   of one, SETTEE_TX_BRANCH_REFUSED, and SETTEE_TX_BRANCH_UNCONFIRMED: then the branch may exist,
- *   so let the transaction roll back.
+ *   of one, SETTEE_TX_BRANCH_REFUSED, SETTEE_TX_STORE_FAILED (also for too large a context), and
+ *   SETTEE_TX_BRANCH_UNCONFIRMED: then the branch may exist, so let the transaction roll back.
  * @throws SETTEE_TX_BAD_OPTION when the name is in use.
  */
 export function defineBranch<Context extends object>(
@@ -47,6 +47,10 @@ export function defineBranch<Context extends object>(
 ): (context: Context, summary?: string) => Promise<BranchKey> {
   checkOptionNames('defineBranch()', definition, definitionNames, badOption)
   const { name: resourceId, confirm, cancel } = definition
+  // Found out in phase two, it would be repeated for ever.
+  if (typeof confirm !== 'function' || typeof (cancel ?? confirm) !== 'function') {
+    throw badOption(`confirm and cancel of the branch ${resourceId} must be functions`)
+  }
   const branchType = BranchType.TCC
   const contextOf = (applicationData = ''): Context =>
     (JSON.parse(applicationData) as { actionContext: Context }).actionContext

@@ -3,6 +3,7 @@ import type { TestDatabases } from '@settee/interop/databases'
 import { startDatabases } from '@settee/interop/databases'
 import type { Report } from '@settee/interop/report'
 import { checkAtClient, checkWrongOrder } from './at-checks.ts'
+import { checkFunctionBranches } from './branch-checks.ts'
 import { checkHeartbeats, checkKills } from './connection-checks.ts'
 import { openServerScene } from './scene.ts'
 import { seataServerVersion } from './seata-server.ts'
@@ -23,6 +24,7 @@ export async function runPart(report: Report): Promise<void> {
       }
       await checkHeartbeats(report.group(name), scene, scene.databases[0]!.at)
       await checkWire(report.group(name), scene)
+      await checkFunctionBranches(report.group(name), scene.tx)
     } finally {
       await scene.stop()
     }

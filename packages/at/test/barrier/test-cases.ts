@@ -1,0 +1,137 @@
+/** What holds for the barrier of `tx` on every driver. It is here, where drivers and `at` are. */
+import assert from 'node:assert/strict'
+import { after, test } from 'node:test'
+import { createMemoryJournal } from '@settee/journal'
+import { createTx, defineBranch, type Barrier, type Tx } from '@settee/tx'
+import { createTxServer } from '@settee/tx/server'
+
+export const schema =
+  'CREATE TABLE counter (id INT PRIMARY KEY, n INT); INSERT INTO counter VALUES (1, 0), (2, 0)'
+export const addOne = 'UPDATE counter SET n = n + 1 WHERE id = 1'
+
+export interface Scene<Connection> {
+  readonly once: Barrier<Connection>
+  readonly run: (connection: Connection, sql: string) => unknown
+  /** Outside of the barrier; gives rows. */
+  readonly query: (sql: string) => Promise<unknown>
+  /** A statement that fails, and takes its transaction with it. */
+  readonly fatal?: string
+}
+
+export async function startTx(): Promise<Tx> {
+  const journal = createMemoryJournal()
+  const server = createTxServer({ port: 0, journal, onFailed: assert.ifError })
+  await server.start()
+  const tx = createTx({ applicationId: 'shipping', address: server.address })
+  after(() => tx.close().then(() => server.stop()))
+  return tx
+}
+
+/** Registers a test after which the work has been committed `count` times. */
+export function counting({ query }: Pick<Scene<unknown>, 'query'>) {
+  return (name: string, count: number, body: () => Promise<unknown>): void => {
+    test(name, async () => {
+      await query('UPDATE counter SET n = 0')
+      await body()
+      const [row] = (await query('SELECT n FROM counter WHERE id = 1')) as { n: number }[]
+      await query('DELETE FROM settee_barrier')
+      assert.equal(row!.n, count)
+    })
+  }
+}
+
+export function testBarrier<Connection>(tx: Tx, scene: Scene<Connection>): void {
+  testKeys(scene)
+  testBranches(tx, scene)
+}
+
+function testKeys<Connection>(scene: Scene<Connection>): void {
+  const { once, run, query, fatal } = scene
+  const counts = counting(scene)
+  const add = (db: Connection) => run(db, addOne)
+
+  counts('who waits behind an attempt that fails does the work', 1, async () => {
+    let second: Promise<boolean> | undefined
+    const first = once('k', async (db) => {
+      second = once('k', add)
+      await add(db)
+      throw new Error('wanted')
+    })
+    await assert.rejects(first, /wanted/)
+    assert.equal(await second, true)
+  })
+
+  counts('of attempts at once and later, one does the work', 1, async () => {
+    const slowly = (db: Connection) => new Promise(setImmediate).then(() => add(db))
+    const done = await Promise.all(Array.from({ length: 6 }, () => once('k', slowly)))
+    assert.equal(done.filter(Boolean).length, 1)
+    assert.equal(await once({ idempotencyKey: 'k' }, add), false)
+  })
+
+  const long = 'x'.repeat(4000)
+  const keys = ['a', 'A', 'a ', 'ä', '😀', '😁', '\ud800', '\ud801', "\\'?$1\0", long, `${long}y`]
+  counts('keys differ by case, space, accent and their far end', keys.length, async () => {
+    for (const key of [...keys, ...keys]) await once(key, add)
+  })
+
+  if (fatal !== undefined) {
+    counts('work that swallows a fatal error has failed', 1, async () => {
+      const swallowing = once('k', async (db) => {
+        await add(db)
+        await assert.rejects(async () => run(db, fatal))
+      })
+      await assert.rejects(swallowing, /given its transaction up|roll the transaction back/)
+      await once('k', add)
+    })
+  }
+
+  counts('old rows are forgotten, and no others', 3, async () => {
+    await once('old', add)
+    await query("UPDATE settee_barrier SET created_at = '2001-01-01'")
+    const more = Array.from(
+      { length: 1000 },
+      (_, i) => `('${`${i}`.padStart(64, '0')}', '', '', '2001-01-01')`,
+    )
+    await query(`INSERT INTO settee_barrier VALUES ${more.join()}`)
+    await once('new', add)
+    assert.equal(await once.forget({ olderThanDays: 36_500 }), 0)
+    assert.equal(await once.forget({ olderThanDays: 0.1 }), 1001)
+    assert.deepEqual([await once('old', add), await once('new', add)], [true, false])
+  })
+}
+
+function testBranches<Connection>(tx: Tx, scene: Scene<Connection>): void {
+  const { once, run } = scene
+  const counts = counting(scene)
+  const add = (db: Connection) => run(db, addOne)
+  const take = (db: Connection) => run(db, addOne.replace('+', '-'))
+
+  counts('a cancel undoes its try once, or keeps it out, in every order', 0, async () => {
+    for (const order of ['ttcc', 'tctc', 'tcct', 'cttc', 'ctct', 'cctt']) {
+      const step = (letter: string, branchId: number) =>
+        letter === 't'
+          ? once.try({ xid: order, branchId }, add)
+          : once.cancel({ xid: order, branchId }, take)
+      let done = ''
+      for (const letter of order) if (await step(letter, 1)) done += letter
+      assert.equal(done, order.startsWith('t') ? 'tc' : '')
+      await Promise.all(Array.from(order, (letter) => step(letter, 2)))
+    }
+  })
+
+  counts('in tx.run only a try is allowed, and its branch ends it', 2, async () => {
+    const join = defineBranch(tx, {
+      name: crypto.randomUUID(),
+      confirm: (_, branch) => Promise.all([once(branch, add), once(branch, add)]),
+      cancel: (_, branch) => once.cancel(branch, take),
+    })
+    const reserve = async () => once.try(await join({}), add)
+    await tx.run({ name: 'commits' }, reserve)
+    const refused = tx.run({ name: 'fails' }, () => reserve().then(() => once('k', add)))
+    await assert.rejects(refused, { code: 'SETTEE_TX_PROPAGATION' })
+  })
+
+  counts('it works under tx.globalLock', 1, () =>
+    tx.globalLock(() => once('k', add).then(() => once('k', add))),
+  )
+}

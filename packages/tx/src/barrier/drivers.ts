@@ -1,0 +1,198 @@
+/** A local transaction on each driver. Drivers are known by their shape; none is imported. */
+import { systemClock, type SetteeError } from '@settee/kit'
+import { badOption, txError } from '../errors.ts'
+import { dialects, type Dialect } from './table.ts'
+
+/**
+ * What a barrier needs of a database. Write it yourself to work in the transactions of an ORM:
+ *
+ * ```ts
+ * const once = barrier<Transaction<Schema>>({
+ *   dialect: 'postgres',
+ *   transaction: (run) => kysely.transaction().execute(run),
+ *   rowsOf: async (trx, text) => (await sql.raw(text).execute(trx)).rows,
+ * })
+ * ```
+ */
+export interface BarrierDatabase<Connection> {
+  readonly dialect: Dialect
+  /** Commits when `run` resolves; else rolls back and rejects. */
+  transaction(run: (connection: Connection) => Promise<void>): PromiseLike<unknown>
+  /** Runs a statement without parameters on `connection`; for a SELECT it gives the array of rows. */
+  rowsOf(connection: Connection, sql: string): unknown
+}
+
+/** In this order: `pg`; `mysql2/promise` and `mariadb`; `postgres`; `node:sqlite`, plain and of `at`. */
+export type Driver =
+  | { readonly totalCount: number; connect(): Promise<unknown> }
+  | { getConnection(): Promise<unknown> }
+  | { readonly begin: unknown; readonly unsafe: unknown }
+  | SqliteDatabase
+  | { readonly query: unknown; transaction(run: never): Promise<unknown> }
+
+/** What the work gets of a driver. */
+export type ConnectionOf<Database> = Database extends {
+  readonly totalCount: number
+  connect: { (): Promise<infer Client>; (...args: never[]): unknown }
+}
+  ? Client
+  : Database extends { getConnection(): Promise<infer Connection> }
+    ? Connection
+    : Database extends { transaction(run: (client: infer Client) => never): unknown }
+      ? Client
+      : Database
+
+interface PgClient {
+  query(sql: string): Promise<{ readonly rows: unknown; readonly command: string }>
+  on(event: 'error', listener: () => void): unknown
+  off(event: 'error', listener: () => void): unknown
+  release(isBroken: boolean): void
+}
+
+interface MysqlConnection {
+  query(sql: string): Promise<readonly unknown[]>
+  release(): unknown
+  destroy(): void
+}
+
+interface SqliteDatabase {
+  readonly isTransaction: boolean
+  exec(sql: string): void
+  prepare(sql: string): { all(): unknown }
+}
+
+/** @throws SETTEE_TX_BAD_OPTION for what is none of them. */
+export function databaseOf(given: object): BarrierDatabase<unknown> {
+  const has = (...names: string[]): boolean => names.every((name) => name in Object(given))
+  const own = given as BarrierDatabase<unknown>
+  if (has('transaction', 'rowsOf') && Object.hasOwn(dialects, own.dialect)) return own
+  if (has('connect', 'totalCount')) return onPg(given as never)
+  if (has('getConnection', 'pool')) return onMysql(given as never, ([rows]) => rows)
+  if (has('getConnection', 'activeConnections')) return onMysql(given as never, (rows) => rows)
+  if (has('begin', 'unsafe')) return onPostgresJs(given as never)
+  if (has('prepare', 'isTransaction')) return onSqlite(given as never)
+  if (has('transaction', 'connect', 'query', 'end')) {
+    return { dialect: 'sqlite', transaction: (run) => own.transaction(run), rowsOf: pgRowsOf }
+  }
+  throw badOption(
+    'barrier() takes a pool of pg, postgres, mysql2/promise or mariadb, a database of node:sqlite, ' +
+      'or { dialect, transaction, rowsOf } with the dialect postgres, mysql or sqlite',
+  )
+}
+
+export function rolledBack(cause?: unknown): SetteeError {
+  return txError(
+    'SETTEE_TX_BARRIER_ROLLED_BACK',
+    'the work behind a barrier has returned, but the database had given its transaction up; ' +
+      'do not catch the errors of statements there, or roll back to a savepoint',
+    { cause },
+  )
+}
+
+async function pgRowsOf(client: PgClient, sql: string): Promise<unknown> {
+  return (await client.query(sql)).rows
+}
+
+function onPg(pool: { connect(): Promise<PgClient> }): BarrierDatabase<PgClient> {
+  return {
+    dialect: 'postgres',
+    rowsOf: pgRowsOf,
+    async transaction(run) {
+      const client = await pool.connect()
+      let isBroken = false
+      const onError = (): void => void (isBroken = true)
+      // Without a listener the end of the connection would be the end of the process.
+      client.on('error', onError)
+      try {
+        await client.query('BEGIN')
+        await run(client)
+        if ((await client.query('COMMIT')).command !== 'COMMIT') throw rolledBack()
+      } catch (error) {
+        await client.query('ROLLBACK').catch(onError)
+        throw error
+      } finally {
+        client.release(isBroken)
+        client.off('error', onError)
+      }
+    },
+  }
+}
+
+function onPostgresJs(sql: {
+  begin(run: unknown): Promise<unknown>
+}): BarrierDatabase<{ unsafe(text: string): unknown }> {
+  return {
+    dialect: 'postgres',
+    rowsOf: (local, text) => local.unsafe(text),
+    transaction: (run) => sql.begin(run),
+  }
+}
+
+function onMysql(
+  pool: { getConnection(): Promise<MysqlConnection> },
+  rowsIn: (answer: readonly unknown[]) => unknown,
+): BarrierDatabase<MysqlConnection> {
+  return {
+    dialect: 'mysql',
+    rowsOf: async (connection, sql) => rowsIn(await connection.query(sql)),
+    async transaction(run) {
+      const connection = await pool.getConnection()
+      let isCommitted = false
+      let hadAutocommit = false
+      try {
+        const answer = await connection.query('SELECT 1 FROM DUAL WHERE @@autocommit = 1')
+        hadAutocommit = (rowsIn(answer) as unknown[]).length > 0
+        // A deadlock ends what BEGIN has begun: work that catches it would commit all that follows.
+        await connection.query('SET autocommit = 0')
+        await run(connection)
+        await connection.query('COMMIT')
+        isCommitted = true
+      } finally {
+        try {
+          if (!isCommitted) await connection.query('ROLLBACK')
+          if (hadAutocommit) await connection.query('SET autocommit = 1')
+          await connection.release()
+        } catch {
+          connection.destroy()
+        }
+      }
+    },
+  }
+}
+
+/** When the last transaction that was asked of a connection will have ended, by whichever barrier. */
+const lastTurns = new WeakMap<SqliteDatabase, Promise<unknown>>()
+const turnLimitMs = 30_000
+
+function onSqlite(database: SqliteDatabase): BarrierDatabase<SqliteDatabase> {
+  return {
+    dialect: 'sqlite',
+    rowsOf: (_, sql) => database.prepare(sql).all(),
+    transaction: (run) =>
+      inTurn(database, async () => {
+        database.exec('BEGIN IMMEDIATE')
+        try {
+          await run(database)
+          database.exec('COMMIT')
+        } finally {
+          if (database.isTransaction) database.exec('ROLLBACK')
+        }
+      }),
+  }
+}
+
+function inTurn(database: SqliteDatabase, run: () => Promise<void>): Promise<void> {
+  return new Promise((resolve, reject) => {
+    let isLate = false
+    const limit = systemClock.after(turnLimitMs, () => {
+      isLate = true
+      const sentence = `other work behind a barrier has held SQLite for ${turnLimitMs} ms`
+      reject(txError('SETTEE_TX_POOL_TIMEOUT', `${sentence}; it hangs, or waits for this one`))
+    })
+    const turn = async (): Promise<void> => {
+      limit.cancel()
+      if (!isLate) await run().then(resolve, reject)
+    }
+    lastTurns.set(database, (lastTurns.get(database) ?? Promise.resolve()).then(turn))
+  })
+}

@@ -1,0 +1,105 @@
+/** `defineBranch` against a real coordinator on a real disk. */
+import assert from 'node:assert/strict'
+import { fork } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { after, test, type TestContext } from 'node:test'
+import { createTx, defineBranch, type BranchKey } from '../src/index.ts'
+
+const start = (script: string, ...args: string[]) =>
+  fork(new URL(script, import.meta.url), args, { execArgv: ['--conditions=@settee/source'] })
+
+const folder = await mkdtemp(`${tmpdir()}/settee-branch-`)
+let coordinator = start('./coordinator-process.ts', folder, '0')
+const [address] = (await once(coordinator, 'message')) as [string]
+after(() => killCoordinator().then(() => rm(folder, { recursive: true })))
+
+async function killCoordinator(): Promise<void> {
+  coordinator.kill('SIGKILL')
+  await once(coordinator, 'exit')
+}
+
+/** An application that notes each call of phase two; `react` may throw. */
+function open(
+  t: TestContext,
+  name: string,
+  react = (_count: number): unknown => undefined,
+  applicationId = 'order',
+) {
+  const tx = createTx({ applicationId, address, onWarning: () => {} })
+  t.after(() => tx.close())
+  const calls: string[] = []
+  const keys: BranchKey[] = []
+  let onCall = (): void => {}
+  const note =
+    (step: string) =>
+    async ({ text }: { text: string }, key: BranchKey) => {
+      calls.push(`${step} ${text}${tx.currentXid() ?? ''}`)
+      keys.push(key)
+      onCall()
+      await react(calls.length)
+    }
+  const join = defineBranch(tx, { name, confirm: note('confirm'), cancel: note('cancel') })
+  async function heard(...wanted: string[]): Promise<void> {
+    while (calls.length < wanted.length) await new Promise<void>((resolve) => (onCall = resolve))
+    assert.deepEqual(calls, wanted)
+  }
+  return { tx, join, keys, heard }
+}
+
+for (const [step, order] of [
+  ['confirm', 'abbc'],
+  ['cancel', 'cbba'],
+] as const) {
+  test(`a ${step} that throws is repeated with its key, and is not overtaken`, async (t) => {
+    const { tx, join, keys, heard } = open(t, step, (count) => assert.notEqual(count, 2))
+    const joined = new Map<string, BranchKey>()
+    const running = tx.run({ name: step }, async () => {
+      for (const text of 'abc') joined.set(text, await join({ text }))
+      await heard()
+      if (step === 'cancel') throw new Error('wanted')
+    })
+    await (step === 'cancel' ? assert.rejects(running, /wanted/) : running)
+    await heard(...Array.from(order, (text) => `${step} ${text}`))
+    assert.deepEqual(
+      keys,
+      Array.from(order, (text) => joined.get(text)),
+    )
+  })
+}
+
+test('after a kill another process of the application confirms, and no stranger', async (t) => {
+  const stranger = open(t, 'note', undefined, 'stock')
+  assert.deepEqual(await once(start('./branch-process.ts', address), 'exit'), [null, 'SIGKILL'])
+  await open(t, 'note').heard('confirm 遗言 "}')
+  await stranger.heard()
+})
+
+test('a join that nobody awaits fails the transaction', async (t) => {
+  const { tx, join } = open(t, 'hasty')
+  const running = tx.run({ name: 'hasty' }, () => void join({ text: 'a' }))
+  await assert.rejects(running, { code: 'SETTEE_TX_NOT_AWAITED', message: /the branch hasty/ })
+})
+
+test('no transaction, too large a context and a bad definition are refused', async (t) => {
+  const { tx, join, heard } = open(t, 'refused')
+  await assert.rejects(join({ text: 'a' }), { code: 'SETTEE_TX_PROPAGATION' })
+  const large = tx.run({ name: 'large' }, () => join({ text: 'x'.repeat(70_000) }))
+  await assert.rejects(large, { code: 'SETTEE_TX_STORE_FAILED' })
+  for (const bad of [{ name: 'refused' }, { name: 'a,b' }, { confirm: undefined }, { cancel: 1 }]) {
+    const definition = { name: 'good', confirm() {}, ...(bad as object) }
+    assert.throws(() => defineBranch(tx, definition), { code: 'SETTEE_TX_BAD_OPTION' })
+  }
+  await heard()
+})
+
+test('a coordinator that is killed during a confirm asks again', async (t) => {
+  const { tx, join, heard } = open(t, 'restart', async (count) => {
+    if (count > 1) return
+    await killCoordinator()
+    coordinator = start('./coordinator-process.ts', folder, address.split(':')[1]!)
+  })
+  await tx.run({ name: 'restart' }, () => join({ text: 'a' }).then(() => join({ text: 'b' })))
+  await heard('confirm a', 'confirm a', 'confirm b')
+})
