@@ -1,6 +1,7 @@
 /**
- * The audit: reads the three databases with plain SQL and compares. An order, its movement of stock
- * and its account entry must be all there or all absent, and nothing may be lost in sum.
+ * The audit: reads the four databases with plain SQL and compares. An order, its movement of stock
+ * and its account entry must be all there or all absent, and nothing may be lost in sum. Each
+ * order has one shipment, and nothing else has any.
  */
 import { sleep } from '@settee/kit'
 import type { Databases } from './databases.ts'
@@ -13,6 +14,9 @@ export interface Audit {
   /** Orders that are in some databases and not in others, at most ten. */
   readonly halfDone: readonly string[]
   readonly isConserved: boolean
+  readonly shippedCount: number
+  /** Shipped twice, never, or without an order; at most ten. */
+  readonly wronglyShipped: readonly string[]
   /** Rows that could still undo something. */
   readonly undoRowCount: number
   /** Rows that only keep a late phase one out; they hold no data. */
@@ -27,6 +31,11 @@ export async function auditShop(databases: Databases): Promise<Audit> {
   )
   const movements = await read(databases, 'stock', 'SELECT order_id, quantity FROM stock_movements')
   const entries = await read(databases, 'account', 'SELECT order_id, amount FROM account_entries')
+  const shipments = await read(
+    databases,
+    'shipping',
+    'SELECT order_id, COUNT(*) AS times FROM shipments GROUP BY order_id',
+  )
   const left = await sumOf(databases, 'stock', 'SELECT SUM(quantity) AS total FROM stock')
   const money = await sumOf(databases, 'account', 'SELECT SUM(balance) AS total FROM accounts')
   const [undoRowCount, defenceRowCount] = await countUndoRows(databases)
@@ -40,6 +49,8 @@ export async function auditShop(databases: Databases): Promise<Audit> {
       money + paid === startTotals.balance &&
       sum(orders, 'amount') === paid &&
       sum(orders, 'quantity') === moved,
+    shippedCount: sum(shipments, 'times'),
+    wronglyShipped: [...wronglyShipped(orders, shipments)].slice(0, 10),
     undoRowCount,
     defenceRowCount,
   }
@@ -99,6 +110,12 @@ async function countUndoRows(databases: Databases): Promise<[undo: number, defen
 function* halfDone(...tables: readonly Rows[]): Generator<string> {
   const all = new Set(tables.flatMap((table) => [...table.keys()]))
   for (const orderId of all) if (!tables.every((table) => table.has(orderId))) yield orderId
+}
+
+function* wronglyShipped(orders: Rows, shipments: Rows): Generator<string> {
+  for (const id of halfDone(orders, shipments)) yield `${id} ${orders.has(id) ? 'never' : 'unpaid'}`
+  for (const [id, { times }] of shipments)
+    if (Number(times) > 1) yield `${id} ${Number(times)} times`
 }
 
 function sum(rows: Rows, column: string): number {

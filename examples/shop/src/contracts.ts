@@ -1,7 +1,13 @@
-/** What the three services of the shop offer each other. Amounts of money are in cents. */
-import { defineContract, method } from '@settee/rpc'
+/** What the services of the shop offer each other. Amounts of money are in cents. */
+import { defineContract, method, topic } from 'settee'
 
+/** Who takes part in the transaction of a purchase. */
 export type ServiceName = 'order' | 'stock' | 'account'
+export type DatabaseName = ServiceName | 'shipping'
+
+/** What was bought, and who hears of it. */
+export const orders = topic<{ orderId: string; userId: string }>('orders')
+export const consumerNames = ['shipping', 'mail'] as const
 
 export interface Purchase {
   /** Chosen by the buyer, so that asking twice buys once. */

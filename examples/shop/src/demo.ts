@@ -13,7 +13,7 @@ const pauseMs = 400
 const buyerCount = 4
 /** Time between two kills, in ms. */
 const killPeriodMs = 20_000
-const victims: readonly Victim[] = ['account', 'server', 'stock', 'order']
+const victims: readonly Victim[] = ['account', 'server', 'stock', 'order', 'shipping']
 
 /** Runs until `signal` aborts. */
 export async function runDemo(

@@ -1,6 +1,6 @@
 /**
  * The main job: a shop of three services, each with its own database, that buys things under one
- * global transaction while processes are killed.
+ * global transaction, and of two that ship and mail through the queue, while processes are killed.
  *
  *     npm start                              purchases until Ctrl-C, and a console to watch
  *     npm start -- --once                    a bounded run, an audit, a JSON line
@@ -60,6 +60,7 @@ async function main(argv: readonly string[]): Promise<number> {
           registry: config['registry.port'],
           observe: config['observe.port'],
         },
+    unansweredCarrierCalls: isOnce ? 4 : 0,
     onProgress: (sentence) => progress.log(`  ${sentence}`),
   }
   const signal = whenStopRequested(() => progress.log('  Stopping everything'))

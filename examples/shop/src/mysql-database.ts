@@ -3,6 +3,7 @@
  * transaction runs again when a row of it belongs to another global transaction.
  */
 import { backoffMs, currentContext, isSetteeError, sleep, systemRandom } from '@settee/kit'
+import type { BarrierDatabase } from '@settee/tx'
 import type { Pool, PoolConnection } from 'mysql2/promise'
 import type { Database, Queries, QueryResult } from './database.ts'
 
@@ -10,10 +11,13 @@ import type { Database, Queries, QueryResult } from './database.ts'
 const conflictLimitMs = 10_000
 const conflictBackoff = { minMs: 5, maxMs: 200 } as const
 
-export function createMysqlDatabase(pool: Pool): Database {
+export function createMysqlDatabase(pool: Pool): Database & BarrierDatabase<Queries> {
   return {
+    // As of an ORM, a barrier has to be told how to use it.
+    dialect: 'mysql',
+    rowsOf: async (local, sql) => (await local.query(sql)).rows,
     query: (text, values) => query(pool, text, values),
-    async transaction(run) {
+    async transaction<Result>(run: (local: Queries) => Promise<Result>) {
       const limitMs = performance.now() + conflictLimitMs
       const endMs = Math.min(currentContext().deadlineMs ?? Infinity, limitMs)
       for (let attempts = 1; ; attempts++) {

@@ -2,14 +2,14 @@
  * `npm start -- --once`: a bounded number of purchases while processes are killed, then the audit.
  * Its last line is one JSON object for machines; it succeeds only if every invariant holds.
  */
-import { runWithContext, traceWork } from '@settee/kit'
+import { runWithContext, sleep, traceWork } from '@settee/kit'
 import { formatTable } from 'settee/table'
 import { auditWhenQuiet, type Audit } from './audit.ts'
 import { serviceNames } from './databases.ts'
 import { codeOf } from './errors.ts'
 import { makePurchase, salePriceOf } from './purchases.ts'
 import { refused, Sale, type Check } from './sale.ts'
-import { waitUntilSettled, type Doubt } from './settle.ts'
+import { readDoubt, waitUntilSettled, type Doubt } from './settle.ts'
 import type { Shop, Victim } from './shop.ts'
 import { bar, type ProgressLine } from './terminal.ts'
 import { auditTraces, type Bought, type TraceAudit } from './trace-audit.ts'
@@ -25,6 +25,7 @@ export interface OnceOptions {
 /** Who is killed when which share of the purchases is through. */
 const kills: readonly { readonly victim: Victim; readonly share: number }[] = [
   { victim: 'account', share: 0.3 },
+  { victim: 'shipping', share: 0.6 },
   { victim: 'server', share: 0.6 },
 ]
 
@@ -42,7 +43,12 @@ export async function runOnce(
 ): Promise<boolean> {
   const startedMs = performance.now()
   const sale = new Sale(shop, options.signal)
-  const { outcomes, killed, bought, ...changed } = await buy(shop, sale, options, progress)
+  const { outcomes, killed, bought, inFlight, ...changed } = await buy(
+    shop,
+    sale,
+    options,
+    progress,
+  )
   progress.update('rolling out a wrong rule')
   const rollout = await sale.rollOutHarm()
   const settings = { ...changed, rollout, appliedCount: await sale.countApplied() }
@@ -50,8 +56,11 @@ export async function runOnce(
     options.signal.throwIfAborted()
     progress.update(`settling: ${what}`)
   }
-  const doubt = await waitUntilSettled(shop.httpUrl, settleLimitMs, ({ openCount, lockCount }) =>
-    tell(`${openCount} transactions open, ${lockCount} rows locked`),
+  const doubt = await waitUntilSettled(
+    shop.httpUrl,
+    settleLimitMs,
+    ({ openCount, lockCount, lag }) =>
+      tell(`${openCount} transactions open, ${lockCount} rows locked, ${lag} messages wait`),
   )
   const audit = await auditWhenQuiet(shop.databases, ({ undoRowCount }) =>
     tell(`${undoRowCount} undo rows are being deleted`),
@@ -60,7 +69,7 @@ export async function runOnce(
     tell(`${count} traces are on their way`),
   )
   progress.end()
-  return report({ options, outcomes, killed, doubt, audit, traces, settings, startedMs })
+  return report({ options, outcomes, killed, inFlight, doubt, audit, traces, settings, startedMs })
 }
 
 /** Number of purchases by what their caller was told: `ok` or an error code. */
@@ -75,6 +84,7 @@ async function buy(
   outcomes: Outcomes
   killed: readonly Victim[]
   bought: readonly Bought[]
+  inFlight: Check
   price: Check
   burst: Check
 }> {
@@ -85,10 +95,12 @@ async function buy(
   const bought: Bought[] = []
   let nextNumber = 0
   let doneCount = 0
+  let inFlight: Promise<Check> | undefined
   let price: Promise<Check> | undefined
   let burst: Promise<Check> | undefined
 
   async function kill(victim: Victim): Promise<void> {
+    if (victim !== 'account') await (inFlight ??= whenInFlight(shop, signal))
     progress.log(`  ✗ SIGKILL to ${victim} after ${doneCount} purchases`)
     await shop.killAndRestart(victim)
     killed.push(victim)
@@ -117,8 +129,8 @@ async function buy(
       outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1)
       doneCount++
       progress.update(`buying   ${bar(doneCount, purchases)}`)
-      const due = kills[killing.length]
-      if (due !== undefined && doneCount >= due.share * purchases) {
+      for (const due of kills.slice(killing.length)) {
+        if (doneCount < due.share * purchases) break
         killing.push(kill(due.victim))
         // Awaited below, unless something else fails before.
         killing.at(-1)!.catch(() => {})
@@ -128,13 +140,34 @@ async function buy(
 
   await Promise.all(Array.from({ length: concurrency }, lane))
   await Promise.all(killing)
-  return { outcomes, killed, bought, price: await price!, burst: await burst! }
+  return {
+    outcomes,
+    killed,
+    bought,
+    inFlight: await inFlight!,
+    price: await price!,
+    burst: await burst!,
+  }
+}
+
+/** The carrier leaves the first shipments unanswered: once there is one, its message must come again. */
+async function whenInFlight(shop: Shop, signal: AbortSignal): Promise<Check> {
+  const name = 'messages in flight at the kill'
+  const endMs = performance.now() + settleLimitMs
+  while ((await shop.databases.query('shipping', 'SELECT 1 FROM shipments LIMIT 1')).length === 0) {
+    signal.throwIfAborted()
+    if (performance.now() > endMs) return [name, 'nothing was shipped', false]
+    await sleep(50)
+  }
+  const { lag } = await readDoubt(shop.httpUrl)
+  return [name, String(lag), lag > 0]
 }
 
 interface Findings {
   readonly options: OnceOptions
   readonly outcomes: Outcomes
   readonly killed: readonly Victim[]
+  readonly inFlight: Check
   readonly doubt: Doubt
   readonly audit: Audit
   readonly traces: TraceAudit
@@ -161,6 +194,7 @@ function report(findings: Findings): boolean {
     ['stock and money conserved', audit.isConserved ? 'yes' : 'NO', audit.isConserved],
     ['undo rows left', String(audit.undoRowCount), audit.undoRowCount === 0],
     ['global locks left', String(doubt.lockCount), doubt.lockCount === 0],
+    ...checkMessages(findings),
     ['complete traces', describeTraces(traces), traces.completeCount === purchases],
     ['killed and restarted', killed.join(', '), killed.length === kills.length],
     price,
@@ -190,6 +224,7 @@ function report(findings: Findings): boolean {
       conserved: audit.isConserved && audit.halfDone.length === 0,
       undoRows: audit.undoRowCount,
       locks: doubt.lockCount,
+      shipped: audit.shippedCount,
       traces: traces.completeCount,
       settingsApplied: appliedCount,
       rolloutTakenBack: rollout[2],
@@ -199,6 +234,16 @@ function report(findings: Findings): boolean {
     }),
   )
   return checks.every(([, , holds]) => holds)
+}
+
+function checkMessages({ audit, doubt, inFlight }: Findings): readonly Check[] {
+  const { shippedCount, wronglyShipped: wrong } = audit
+  const leftCount = doubt.lag + doubt.deadCount
+  return [
+    ['shipped, once for each order', [shippedCount, ...wrong].join(', '), wrong.length === 0],
+    inFlight,
+    ['messages left or dead', String(leftCount), leftCount === 0],
+  ]
 }
 
 function describeTraces({ completeCount, cutCount, firstGap }: TraceAudit): string {

@@ -4,7 +4,7 @@
  */
 import { createSeededRandom } from '@settee/kit'
 import type { Purchase } from './contracts.ts'
-import type { ServiceName } from './contracts.ts'
+import type { DatabaseName } from './contracts.ts'
 
 const productCount = 40
 const userCount = 60
@@ -38,8 +38,9 @@ export function makePurchase(number: number, seed: number): Purchase {
 }
 
 /** SQL that fills the shop. */
-export const seedSql: Readonly<Record<ServiceName, string>> = {
+export const seedSql: Readonly<Record<DatabaseName, string>> = {
   order: '',
+  shipping: '',
   stock: insertAll('stock', [
     ...rowsOf('product', productCount, (i) => `${listPriceOf(i)}, ${startQuantity}`),
     ...rowsOf('hot', 1, () => `100, ${startQuantity}`),

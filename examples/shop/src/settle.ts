@@ -1,6 +1,7 @@
-/** Waits until nothing is in doubt: every transaction has ended and no row is locked. */
+/** Waits until nothing is in doubt: no transaction is open, no row locked, no message unhandled. */
 import { sleep } from '@settee/kit'
 import type { TransactionOverview } from '@settee/tx/api'
+import { consumerNames } from './contracts.ts'
 
 export interface Doubt {
   /** Transactions that have not ended. */
@@ -8,6 +9,9 @@ export interface Doubt {
   readonly lockCount: number
   /** Transactions that ended in a way that a person must look at. */
   readonly failedCount: number
+  /** Messages that shipping or mail have not acknowledged, and those that they have given up. */
+  readonly lag: number
+  readonly deadCount: number
 }
 
 const pollMs = 200
@@ -22,15 +26,34 @@ export async function waitUntilSettled(
   for (;;) {
     const doubt = await readDoubt(httpUrl)
     onLook(doubt)
-    const isSettled = doubt.openCount === 0 && doubt.lockCount === 0
+    const isSettled = doubt.openCount === 0 && doubt.lockCount === 0 && doubt.lag === 0
     if (isSettled || performance.now() > endMs) return doubt
     await sleep(pollMs)
   }
 }
 
-async function readDoubt(httpUrl: string): Promise<Doubt> {
+export async function readDoubt(httpUrl: string): Promise<Doubt> {
   const response = await fetch(`${httpUrl}/api/v1/tx/overview`)
   const { counts } = (await response.json()) as TransactionOverview
   const { activeCount, retryingCount, failedCount, lockCount } = counts
-  return { openCount: activeCount + retryingCount, failedCount, lockCount }
+  // Asked second: a transaction that has ended has sent its message.
+  return {
+    openCount: activeCount + retryingCount,
+    failedCount,
+    lockCount,
+    ...(await readLag(httpUrl)),
+  }
+}
+
+async function readLag(httpUrl: string): Promise<Pick<Doubt, 'lag' | 'deadCount'>> {
+  const response = await fetch(`${httpUrl}/api/v1/mq/lag`)
+  const groups = (await response.json()) as { group: string; lag: number; deadCount: number }[]
+  const total = { lag: 0, deadCount: 0 }
+  for (const name of consumerNames) {
+    // A group that has never asked is behind as well.
+    const { lag = 1, deadCount = 0 } = groups.find(({ group }) => group === name) ?? {}
+    total.lag += lag
+    total.deadCount += deadCount
+  }
+  return total
 }

@@ -1,5 +1,5 @@
 /**
- * The whole shop as one thing to start, hurt and stop: databases, control plane, three services,
+ * The whole shop as one thing to start, hurt and stop: databases, control plane, five services,
  * and a buyer that calls the order service.
  */
 import { mkdtemp, rm } from 'node:fs/promises'
@@ -12,7 +12,7 @@ import { observe } from '@settee/observe/module'
 import { client, type ClientOf } from '@settee/rpc'
 import released from '../deploy/settings/stock.json' with { type: 'json' }
 import { changeSettings } from './call-config.ts'
-import { orderContract, stockContract, type ServiceName } from './contracts.ts'
+import { consumerNames, orderContract, stockContract, type ServiceName } from './contracts.ts'
 import { createDatabases, serviceNames, type Databases, type ServerName } from './databases.ts'
 import { startProcess, type RunningProcess } from './processes.ts'
 import { seedSql } from './purchases.ts'
@@ -26,6 +26,8 @@ export interface ShopOptions {
   readonly hasSecondStock?: boolean
   /** A purchase that is not through by then is rolled back, in ms. Default 4000. */
   readonly purchaseTimeoutMs?: number
+  /** So many messages stay shipped and unacknowledged until shipping is killed. Default 0. */
+  readonly unansweredCarrierCalls?: number
   /** Told what is being done. */
   readonly onProgress: (sentence: string) => void
   /** Gives up the start when it aborts; later {@link Shop.stop} is for that. */
@@ -33,7 +35,7 @@ export interface ShopOptions {
 }
 
 /** A process of a service. */
-export type Instance = ServiceName | 'stock-2'
+export type Instance = ServiceName | 'stock-2' | (typeof consumerNames)[number]
 
 export type Victim = 'server' | Instance | ServerName
 
@@ -80,7 +82,8 @@ class RunningShop implements Shop {
   constructor(options: ShopOptions, folder: string) {
     this.#options = options
     this.#folder = folder
-    this.#instances = options.hasSecondStock === true ? [...serviceNames, 'stock-2'] : serviceNames
+    const names = [...serviceNames, ...consumerNames]
+    this.#instances = options.hasSecondStock === true ? [...names, 'stock-2'] : names
   }
 
   get databases(): Databases {
@@ -101,7 +104,7 @@ class RunningShop implements Shop {
 
   async start(): Promise<void> {
     const { db, onProgress, signal } = this.#options
-    onProgress('Preparing three databases')
+    onProgress('Preparing four databases')
     this.#databases = await createDatabases(db, this.#folder, seedSql)
     signal?.throwIfAborted()
     onProgress('Starting the control plane')
@@ -110,7 +113,7 @@ class RunningShop implements Shop {
     const opening = { values: released, undeclared: true, why: 'the shop opens' }
     await changeSettings(this.httpUrl, 'stock/replace', opening)
     signal?.throwIfAborted()
-    onProgress('Starting the services order, stock and account')
+    onProgress('Starting the services order, stock, account, shipping and mail')
     await Promise.all(this.#instances.map((instance) => this.#startService(instance)))
     this.#buyer = await createApp({ name: 'buyer' })
       .use(observe)
@@ -121,6 +124,7 @@ class RunningShop implements Shop {
   components(): readonly (readonly string[])[] {
     return ['server' as const, ...this.#instances].flatMap((instance) => {
       const { doors, pid } = this.#processes.get(instance)!
+      if (doors.length === 0) return [[`${instance} service`, '', 'consumer', `process ${pid}`]]
       return doors.map(({ name, address, protocol }) => [
         instance === 'server' ? name : `${instance} service`,
         address,
@@ -184,6 +188,7 @@ class RunningShop implements Shop {
 
   async #startService(instance: Instance): Promise<void> {
     const name = instance === 'stock-2' ? 'stock' : instance
+    const { unansweredCarrierCalls = 0 } = this.#options
     const service = await startProcess({
       name: `${instance} service`,
       onTrouble: this.#options.onProgress,
@@ -191,8 +196,13 @@ class RunningShop implements Shop {
       env: {
         SETTEE_URL: this.httpUrl,
         SETTEE_CONFIG_COPY_DIR: join(this.#folder, 'copies', instance),
-        DATABASE_URL: this.#databases!.urlOf(name),
+        DATABASE_URL: name === 'mail' ? '' : this.#databases!.urlOf(name),
         PURCHASE_TIMEOUT_MS: String(this.#options.purchaseTimeoutMs ?? 4000),
+        UNANSWERED_CARRIER_CALLS: String(
+          this.#processes.has(instance) ? 0 : unansweredCarrierCalls,
+        ),
+        // Nobody waits for a carrier when the shop closes.
+        SETTEE_MQ_DRAIN_LIMIT: '500ms',
       },
     })
     this.#processes.set(instance, service)

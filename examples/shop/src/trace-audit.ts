@@ -1,10 +1,11 @@
 /**
  * The audit of traces: all that was done for a purchase is in the one trace that its buyer began, from
- * the first call to the last undo log. Only a process that was killed may have taken spans with it.
+ * the first call to the mail. Only a process that was killed may have taken spans with it.
  */
 import { sleep } from '@settee/kit'
 import type { Trace, TraceSpan } from '@settee/observe/api'
 import type { Audit } from './audit.ts'
+import { consumerNames } from './contracts.ts'
 import { serviceNames } from './databases.ts'
 
 /** A purchase, whatever has come of it. */
@@ -28,6 +29,7 @@ type Gap = readonly [service: string, what: string]
 /** Longest wait while no trace becomes complete, in ms; senders pause up to 30 s after an outage. */
 const quietLimitMs = 90_000
 const pollMs = 250
+const handling = 'process orders'
 
 /** Waits for spans that are on their way. @param onLook told how many traces lack some. */
 export async function auditTraces(
@@ -95,6 +97,10 @@ export function* findGaps(
     const wanted = isCommitted ? ['INSERT INTO', 'undo log write', 'undo log delete'] : undone
     for (const start of wanted) if (!has(start)) yield [service, `"${start}"`]
   }
+  for (const service of isCommitted ? consumerNames : []) {
+    const hasHeard = spans.some((one) => one.service === service && one.name === handling)
+    if (!hasHeard) yield [service, `"${handling}"`]
+  }
 }
 
 /** Each span hangs on another, and a call that was answered has the span of who answered. */
@@ -102,7 +108,7 @@ function* findLooseEnds(spans: readonly TraceSpan[], span: TraceSpan): Generator
   const { id, parentId, service, name, kind, error } = span
   if (parentId !== '' && !spans.some((one) => one.id === parentId)) {
     const caller = service === 'order' ? 'buyer' : 'order'
-    yield [kind === 'server' ? caller : service, `the span above "${name}"`]
+    yield [kind === 'server' || name === handling ? caller : service, `the span above "${name}"`]
   }
   const called = /^shop\.(\w+)Service\b/.exec(name)?.[1]?.toLowerCase()
   const wasAnswered = kind === 'client' && (error === '' || error.includes('SHOP_'))

@@ -10,7 +10,7 @@ import { makePurchase } from '../src/purchases.ts'
 import { waitUntilSettled } from '../src/settle.ts'
 import { startShop, type Shop, type Victim } from '../src/shop.ts'
 
-const victims: readonly Victim[] = ['server', 'order', 'stock', 'account']
+const victims: readonly Victim[] = ['server', 'order', 'stock', 'account', 'shipping']
 const buyerCount = 12
 const settleLimitMs = 60_000
 
@@ -46,9 +46,10 @@ describe('nothing is half done after', () => {
       await buying
 
       const doubt = await waitUntilSettled(shop.httpUrl, settleLimitMs, () => {})
-      assert.deepEqual(doubt, { openCount: 0, lockCount: 0, failedCount: 0 })
+      assert.deepEqual(doubt, { openCount: 0, lockCount: 0, failedCount: 0, lag: 0, deadCount: 0 })
       const audit = await auditShop(shop.databases)
       assert.deepEqual(audit.halfDone, [])
+      assert.deepEqual(audit.wronglyShipped, [])
       assert.equal(audit.isConserved, true)
       assert.equal(audit.undoRowCount, 0)
       assert.ok(audit.xidOfOrder.size >= toldBought.length)

@@ -17,6 +17,7 @@ const victims: readonly Victim[] = [
   'stock',
   'stock-2',
   'account',
+  'shipping',
   'server',
   'postgres',
   'mariadb',

@@ -23,8 +23,8 @@ describe('a bounded run', () => {
       assert.match(output, description)
       const last = JSON.parse(output.trim().split('\n').at(-1)!) as Record<string, unknown>
       const { committed, rolledBack, killed, seconds: _seconds, ...others } = last
-      // Who of the two comes first is a matter of milliseconds.
-      assert.deepEqual((killed as string[]).toSorted(), ['account', 'server'])
+      // Who comes first is a matter of milliseconds.
+      assert.deepEqual((killed as string[]).toSorted(), ['account', 'server', 'shipping'])
       assert.equal(Number(committed) + Number(rolledBack), 60)
       assert.ok(Number(committed) > 0)
       assert.deepEqual(others, {
@@ -33,6 +33,7 @@ describe('a bounded run', () => {
         conserved: true,
         undoRows: 0,
         locks: 0,
+        shipped: committed,
         traces: 60,
         settingsApplied: 3,
         rolloutTakenBack: true,

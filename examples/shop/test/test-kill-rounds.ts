@@ -199,6 +199,7 @@ async function findDoubt(shop: Shop): Promise<readonly string[]> {
 function findHalfDone(audit: Audit, bought: readonly string[]): readonly string[] {
   const violations: string[] = []
   if (audit.halfDone.length > 0) violations.push(`half done: ${audit.halfDone.join(', ')}`)
+  violations.push(...audit.wronglyShipped.map((how) => `shipped: ${how}`))
   if (!audit.isConserved) violations.push('stock or money is not conserved')
   if (audit.undoRowCount > 0) violations.push(`${audit.undoRowCount} undo rows are left`)
   const lost = bought.filter((orderId) => !audit.xidOfOrder.has(orderId))

@@ -35,6 +35,8 @@ function traceOf(end: string): readonly TraceSpan[] {
   }
   const order = call(add('', 'buyer', 'buy'), 'buyer', 'order', 'shop.OrderService.purchase')
   call(order, 'order', 'stock', 'shop.StockService.deduct')
+  const sent = add(order, 'order', 'send orders', 'producer')
+  for (const service of ['shipping', 'mail']) add(sent, service, 'process orders', 'consumer')
   call(order, 'order', 'account', 'shop.AccountService.debit')
   return spans
 }

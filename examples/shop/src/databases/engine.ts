@@ -1,5 +1,5 @@
 /** What the shop asks of a kind of database, whichever it is. */
-import type { ServiceName } from '../contracts.ts'
+import type { DatabaseName } from '../contracts.ts'
 
 export type Row = Readonly<Record<string, unknown>>
 
@@ -7,11 +7,11 @@ export type Row = Readonly<Record<string, unknown>>
 export interface DatabaseEngine {
   /** For the start table. */
   readonly description: string
-  /** Creates the table that AT mode needs; undefined when AT mode does it itself. */
-  readonly undoLogDdl: string | undefined
-  urlOf(name: ServiceName): string
+  /** Creates the tables of AT mode and the barrier; empty where they do it themselves. */
+  readonly ddl: readonly string[]
+  urlOf(name: DatabaseName): string
   /** Runs SQL beside the services, for filling and checking. */
-  query(name: ServiceName, sql: string): Promise<readonly Row[]>
+  query(name: DatabaseName, sql: string): Promise<readonly Row[]>
   close(): Promise<void>
 }
 

@@ -3,24 +3,25 @@ import { randomBytes } from 'node:crypto'
 import { messageOf } from '@settee/kit'
 import { mysqlUndoLogDdl } from '@settee/at/mysql'
 import { createConnection, type Connection } from 'mysql2/promise'
+import { mysqlBarrierDdl } from 'settee'
 import { shopError } from '../errors.ts'
-import type { ServiceName } from '../contracts.ts'
+import type { DatabaseName } from '../contracts.ts'
 import { withDatabase, type DatabaseEngine, type Row } from './engine.ts'
 
 export async function openMariadb(
   serverUrl: string,
-  names: readonly ServiceName[],
+  names: readonly DatabaseName[],
 ): Promise<DatabaseEngine> {
   const suffix = randomBytes(4).toString('hex')
-  const databaseOf = (name: ServiceName): string => `settee_shop_${name}_${suffix}`
-  const urlOf = (name: ServiceName): string => withDatabase(serverUrl, databaseOf(name))
+  const databaseOf = (name: DatabaseName): string => `settee_shop_${name}_${suffix}`
+  const urlOf = (name: DatabaseName): string => withDatabase(serverUrl, databaseOf(name))
   for (const name of names) await run(serverUrl, `CREATE DATABASE ${databaseOf(name)}`)
   const [row] = await run(serverUrl, 'SELECT VERSION() AS version')
   const version = String(row!['version'])
   const [number] = version.split('-')
   return {
     description: version.includes('MariaDB') ? `MariaDB ${number}` : `MySQL ${number}`,
-    undoLogDdl: mysqlUndoLogDdl(),
+    ddl: [mysqlUndoLogDdl(), mysqlBarrierDdl()],
     urlOf,
     query: (name, sql) => run(urlOf(name), sql),
     async close() {

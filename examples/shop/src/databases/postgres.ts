@@ -3,22 +3,23 @@ import { randomBytes } from 'node:crypto'
 import { messageOf } from '@settee/kit'
 import { postgresUndoLogDdl } from '@settee/at/postgres'
 import { Client } from 'pg'
+import { postgresBarrierDdl } from 'settee'
 import { shopError } from '../errors.ts'
-import type { ServiceName } from '../contracts.ts'
+import type { DatabaseName } from '../contracts.ts'
 import { withDatabase, type DatabaseEngine, type Row } from './engine.ts'
 
 export async function openPostgres(
   serverUrl: string,
-  names: readonly ServiceName[],
+  names: readonly DatabaseName[],
 ): Promise<DatabaseEngine> {
   const suffix = randomBytes(4).toString('hex')
-  const databaseOf = (name: ServiceName): string => `settee_shop_${name}_${suffix}`
-  const urlOf = (name: ServiceName): string => withDatabase(serverUrl, databaseOf(name))
+  const databaseOf = (name: DatabaseName): string => `settee_shop_${name}_${suffix}`
+  const urlOf = (name: DatabaseName): string => withDatabase(serverUrl, databaseOf(name))
   for (const name of names) await run(serverUrl, `CREATE DATABASE ${databaseOf(name)}`)
   const [version] = await run(serverUrl, 'SHOW server_version')
   return {
     description: `PostgreSQL ${String(version!['server_version'])}`,
-    undoLogDdl: postgresUndoLogDdl(),
+    ddl: [postgresUndoLogDdl(), postgresBarrierDdl()],
     urlOf,
     query: (name, sql) => run(urlOf(name), sql),
     async close() {

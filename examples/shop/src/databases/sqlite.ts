@@ -1,14 +1,14 @@
 /** SQLite: one file a service in the run's folder. */
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
-import type { ServiceName } from '../contracts.ts'
+import type { DatabaseName } from '../contracts.ts'
 import type { DatabaseEngine } from './engine.ts'
 
 export function openSqlite(folder: string): DatabaseEngine {
-  const fileOf = (name: ServiceName): string => join(folder, `${name}.sqlite`)
+  const fileOf = (name: DatabaseName): string => join(folder, `${name}.sqlite`)
   return {
     description: 'SQLite, one file a service',
-    undoLogDdl: undefined,
+    ddl: [],
     urlOf: (name) => `sqlite:${fileOf(name)}`,
     async query(name, sql) {
       const database = new DatabaseSync(fileOf(name), { timeout: 5000 })

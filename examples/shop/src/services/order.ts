@@ -1,6 +1,12 @@
 /** Takes orders: the global transaction begins and ends here. */
-import { client, createApp, serve, transactions, withBusinessKey } from 'settee'
-import { accountContract, orderContract, stockContract, type Purchase } from '../contracts.ts'
+import { client, createApp, producer, serve, transactions, withBusinessKey } from 'settee'
+import {
+  accountContract,
+  orderContract,
+  orders,
+  stockContract,
+  type Purchase,
+} from '../contracts.ts'
 import { openDatabase } from '../database.ts'
 
 export const orderSchema = `
@@ -22,6 +28,7 @@ export const order = createApp({ name: 'order' }).use(
     const database = openDatabase(house)
     const stock = client(house, stockContract)
     const account = client(house, accountContract)
+    const { send } = producer(house)
 
     async function purchase({ orderId, userId, productId, quantity, paymentDelayMs }: Purchase) {
       house.log.info(`${userId} orders ${quantity} of ${productId}`, { userId, productId })
@@ -36,6 +43,8 @@ export const order = createApp({ name: 'order' }).use(
         // Whoever looks into an order finds its transaction in the console.
         tx.currentXid(),
       ])
+      // It goes out only if the transaction commits, so not when the payment fails.
+      await send(orders, { orderId, userId })
       await account.debit({ orderId, userId, amount, delayMs: paymentDelayMs })
       house.log.info(`${userId} has paid ${amount} cents`, { userId, amount })
       return { amount }

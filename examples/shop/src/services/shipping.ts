@@ -1,0 +1,28 @@
+/** Ships what was bought. A message may come twice; behind the barrier its work happens once. */
+import { barrier, consume, createApp } from 'settee'
+import { callCarrier } from '../carrier.ts'
+import { orders } from '../contracts.ts'
+import { openDatabase } from '../database.ts'
+
+/** Without a key, so that the audit would see a second shipment. */
+export const shippingSchema = `
+  CREATE TABLE shipments (
+    order_id VARCHAR(64) NOT NULL,
+    user_id VARCHAR(64) NOT NULL
+  )`
+
+export const shipping = createApp({ name: 'shipping' }).use(
+  consume(orders, {
+    create(house) {
+      const once = barrier(openDatabase(house))
+      return async ({ orderId, userId }, message) => {
+        await once(message, (local) =>
+          local.query('INSERT INTO shipments VALUES ($1, $2)', [orderId, userId]),
+        )
+        await callCarrier(message.signal)
+      }
+    },
+  }),
+)
+
+if (import.meta.main) await shipping.run()
