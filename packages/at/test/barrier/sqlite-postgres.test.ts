@@ -47,7 +47,8 @@ suite('node:sqlite', () => {
     }
     for (const olderThanDays of [0, NaN, Infinity])
       await assert.rejects(once.forget({ olderThanDays }), badOption)
-    for (const given of [undefined, {}]) assert.throws(() => barrier(given as never), badOption)
+    for (const given of [undefined, {}, postgres()])
+      assert.throws(() => barrier(given as never), badOption)
   })
 
   test('a try that nobody awaits fails its transaction', async () => {
@@ -90,14 +91,6 @@ for (const [name, once] of [
     })
   })
 }
-
-suite('postgres', () => {
-  const { port, user, password } = server
-  const sql = postgres({ host: '127.0.0.1', port, user, password, database: 'shipping' })
-  after(() => sql.end())
-  const once = barrier(sql)
-  testBarrier(tx, { ...onPostgres, once, run: (db, text) => db.unsafe(text) })
-})
 
 suite('transactions of the application', () => {
   type Run = Parameters<typeof wrapped.transaction<void>>[0]

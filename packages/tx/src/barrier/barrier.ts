@@ -65,7 +65,7 @@ const maxDays = 36_500
  * SQLite it is made by itself. On a plain DatabaseSync works take turns, and wait up to 30,000 ms;
  * while one awaits, statements of others would run in its transaction, so share only a pool of `at`.
  *
- * @param database a pool of `pg`, `postgres`, `mysql2/promise` or `mariadb`, or a DatabaseSync, each
+ * @param database a pool of `pg`, `mysql2/promise` or `mariadb`, or a DatabaseSync, each
  *   also as `at` returns it; for an ORM a {@link BarrierDatabase}. It stays yours to close.
  * @throws SETTEE_TX_BAD_OPTION for anything else.
  */

@@ -22,11 +22,10 @@ export interface BarrierDatabase<Connection> {
   rowsOf(connection: Connection, sql: string): unknown
 }
 
-/** In this order: `pg`; `mysql2/promise` and `mariadb`; `postgres`; `node:sqlite`, plain and of `at`. */
+/** In this order: `pg`; `mysql2/promise` and `mariadb`; `node:sqlite`, plain and of `at`. */
 export type Driver =
   | { readonly totalCount: number; connect(): Promise<unknown> }
   | { getConnection(): Promise<unknown> }
-  | { readonly begin: unknown; readonly unsafe: unknown }
   | SqliteDatabase
   | { readonly query: unknown; transaction(run: never): Promise<unknown> }
 
@@ -69,13 +68,18 @@ export function databaseOf(given: object): BarrierDatabase<unknown> {
   if (has('connect', 'totalCount')) return onPg(given as never)
   if (has('getConnection', 'pool')) return onMysql(given as never, ([rows]) => rows)
   if (has('getConnection', 'activeConnections')) return onMysql(given as never, (rows) => rows)
-  if (has('begin', 'unsafe')) return onPostgresJs(given as never)
+  if (has('begin', 'unsafe')) {
+    throw badOption(
+      'barrier() takes pg, but not postgres: when a connection is lost, that driver runs the rest ' +
+        'of its transaction on the next one, and the work would happen twice',
+    )
+  }
   if (has('prepare', 'isTransaction')) return onSqlite(given as never)
   if (has('transaction', 'connect', 'query', 'end')) {
     return { dialect: 'sqlite', transaction: (run) => own.transaction(run), rowsOf: pgRowsOf }
   }
   throw badOption(
-    'barrier() takes a pool of pg, postgres, mysql2/promise or mariadb, a database of node:sqlite, ' +
+    'barrier() takes a pool of pg, mysql2/promise or mariadb, a database of node:sqlite, ' +
       'or { dialect, transaction, rowsOf } with the dialect postgres, mysql or sqlite',
   )
 }
@@ -115,16 +119,6 @@ function onPg(pool: { connect(): Promise<PgClient> }): BarrierDatabase<PgClient>
         client.off('error', onError)
       }
     },
-  }
-}
-
-function onPostgresJs(sql: {
-  begin(run: unknown): Promise<unknown>
-}): BarrierDatabase<{ unsafe(text: string): unknown }> {
-  return {
-    dialect: 'postgres',
-    rowsOf: (local, text) => local.unsafe(text),
-    transaction: (run) => sql.begin(run),
   }
 }
 

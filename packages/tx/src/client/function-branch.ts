@@ -20,7 +20,7 @@ export interface BranchDefinition<Context> {
   readonly name: string
   /** After the commit, at least once, in the order in which the branches have joined. */
   readonly confirm: (context: Context, branch: BranchKey) => unknown
-  /** After the rollback, at least once, against that order. Default: nothing to do. */
+  /** After the rollback, at least once, against that order (Seata 2.0.0: in it). Default: none. */
   readonly cancel?: (context: Context, branch: BranchKey) => unknown
 }
 
