@@ -1,11 +1,15 @@
 /** The embedded queue as a part of the control plane. */
 import { statfs } from 'node:fs/promises'
 import path from 'node:path'
-import { defineModule, type House, type Module } from '@settee/boot'
+import { bootError, defineModule } from '@settee/boot'
+import type { ApiCall, House, Module, Part } from '@settee/boot'
 import { createRetainingJournal, createRetainingMemoryJournal } from '@settee/journal'
-import { assert, type Config, type ConfigSchema, type Timer } from '@settee/kit'
+import { assert, isSetteeError, type Config, type ConfigSchema, type Timer } from '@settee/kit'
 import * as v from 'valibot'
 import { mqApi } from './api.ts'
+import { measureQueue } from './metrics.ts'
+import type { Handlers } from './people/handlers.ts'
+import { showTarget, Watch } from './people/watch.ts'
 import { Broker, tickMs } from './server/broker.ts'
 import { createDoor } from './server/door.ts'
 import { defaultLimits, type QueueLimits } from './server/limits.ts'
@@ -62,6 +66,7 @@ export const mq: Module = defineModule({
     config.onChange(() => Object.assign(limits, limitsOf(house, config)))
     const broker = createBroker(house, limits)
     const door = createDoor(broker, house, config.host, config.port)
+    const watch = new Watch(broker)
     return {
       broker,
       async start() {
@@ -71,7 +76,7 @@ export const mq: Module = defineModule({
           throw error
         })
       },
-      ...watchTargets(broker, house),
+      ...lookEachSecond(broker, house, watch),
       async stop() {
         // What is being flushed is still answered.
         await broker.store.durable().catch(() => {})
@@ -82,15 +87,7 @@ export const mq: Module = defineModule({
         const { address, connectionCount } = door
         return [{ address, protocol: 'Bolt v1', connectionCount }]
       },
-      handlers: {
-        lag: () =>
-          Array.from(broker.state.subscriptions.values(), ({ topic, group, lag, leases }) => ({
-            topic: topic.name,
-            group,
-            lag,
-            deadCount: leases.dead.size,
-          })),
-      },
+      ...servePeople(broker, watch),
     }
   },
 })
@@ -134,8 +131,13 @@ function createBroker({ dataDir, clock, random, log, fail }: House, limits: Queu
   })
 }
 
-/** Compares each second which subscriptions have a target with those that are served. */
-function watchTargets(broker: Broker, house: House): Record<'open' | 'close', () => Promise<void>> {
+/** Compares the subscriptions that there are with those that are served, watched and measured. */
+function lookEachSecond(
+  broker: Broker,
+  house: House,
+  watch: Watch,
+): Record<'open' | 'close', () => Promise<void>> {
+  const measureNew = measureQueue(house, broker, watch)
   let targets: Targets | undefined
   let timer: Timer | undefined
   const serve = async (): Promise<void> => {
@@ -147,6 +149,8 @@ function watchTargets(broker: Broker, house: House): Record<'open' | 'close', ()
   const tick = (): void => {
     timer = house.clock.after(tickMs, tick)
     broker.upkeep.run('targets are not served', serve)
+    broker.upkeep.run('groups are not watched', () => watch.look())
+    measureNew()
   }
   return {
     open: async () => tick(),
@@ -154,6 +158,31 @@ function watchTargets(broker: Broker, house: House): Record<'open' | 'close', ()
       timer?.cancel()
       timer = undefined
       await targets?.stop()
+    },
+  }
+}
+
+/** The handlers are loaded when the first is called: the control plane starts sooner. */
+function servePeople(broker: Broker, watch: Watch): Part<typeof mqApi.methods> {
+  let loading: Promise<Handlers> | undefined
+  const load = (): Promise<Handlers> =>
+    (loading ??= import('./people/handlers.ts').then((file) => file.createHandlers(broker, watch)))
+  const handlerOf = (name: string) => async (request: never, call: ApiCall) => {
+    try {
+      return await (await load())[name as keyof Handlers](request, call)
+    } catch (error) {
+      if (!isSetteeError(error, 'SETTEE_MQ_NOT_FOUND')) throw error
+      throw bootError('SETTEE_HTTP_NOT_FOUND', error.message)
+    }
+  }
+  const handlers = Object.keys(mqApi.methods).map((name) => [name, handlerOf(name)])
+  return {
+    handlers: Object.fromEntries(handlers) as Handlers,
+    story: async (key) => (await load()).story(key),
+    needs: () => watch.needs(),
+    recordOf({ body: _body, values: _values, dryRun, target, ...rest }) {
+      if (dryRun === true) return null
+      return typeof target === 'string' ? { ...rest, target: showTarget(target) } : rest
     },
   }
 }

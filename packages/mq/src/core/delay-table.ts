@@ -29,6 +29,11 @@ export class DelayTable {
     return this.#due.minKey
   }
 
+  /** Every row is below this. */
+  get rowCount(): number {
+    return this.#rowCount
+  }
+
   /** Gives its row. */
   add(topicId: number, messageId: string, entry: Entry): number {
     const row = this.#firstFree
@@ -85,8 +90,8 @@ export class DelayTable {
     return this.#rowsWhere((at) => readSegment(this.#rows, at) === segment)
   }
 
-  rowsWith(terms: Terms): number[] {
-    return this.#rowsWhere((at) => mayHave(this.#rows, at, terms))
+  rowsWith(terms: Terms, from?: number, to?: number): number[] {
+    return this.#rowsWhere((at) => mayHave(this.#rows, at, terms), from, to)
   }
 
   reindex(): void {
@@ -108,9 +113,9 @@ export class DelayTable {
     this.reindex()
   }
 
-  #rowsWhere(isMeant: (at: number) => boolean): number[] {
+  #rowsWhere(isMeant: (at: number) => boolean, from = 0, to = Infinity): number[] {
     const rows: number[] = []
-    for (let row = 0; row < this.#rowCount; row++) {
+    for (let row = from; row < Math.min(to, this.#rowCount); row++) {
       if (isMeant(row * rowBytes) && this.#isUsed(row)) rows.push(row)
     }
     return rows

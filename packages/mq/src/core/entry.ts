@@ -32,7 +32,11 @@ export function entryOf(message: Envelope, place: RecordPlace, at: number): Entr
 }
 
 /** What finds a message. */
-export function wordsOf({ id, keys, xid }: Envelope): readonly string[] {
+export function wordsOf({
+  id,
+  keys,
+  xid,
+}: Pick<Envelope, 'id' | 'keys' | 'xid'>): readonly string[] {
   return xid === '' ? [id, ...keys] : [id, xid, ...keys]
 }
 

@@ -33,6 +33,12 @@ export class History {
   #notes: string[] = []
   #count = 0
 
+  /** Steps up to this time may be missing, in ms since the Unix epoch. */
+  get forgottenUntil(): number {
+    if (this.#count <= historyLength) return -Infinity
+    return this.#rows.getFloat64((this.#count % historyLength) * rowBytes + 8)
+  }
+
   add(subscriptionId: number, offset: number, step: Step): void {
     const row = this.#count++ % historyLength
     const at = row * rowBytes

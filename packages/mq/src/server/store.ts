@@ -49,6 +49,7 @@ export class Store {
   #durableIndex = 0
   /** Of the last record that was written to be read in the place of an older one. */
   #lastCopyIndex = 0
+  #lastPageIndex = 0
   #appendedBytes = 0
   #durableBytes = 0
   #snapshot = { index: 0, appendedBytes: 0, sizeBytes: 0 }
@@ -119,6 +120,7 @@ export class Store {
       if (!isSetteeError(cause, 'SETTEE_JOURNAL_FULL')) throw cause
       throw mqError('SETTEE_MQ_FULL', cause.message, { cause })
     }
+    if (kind === 'page') this.#lastPageIndex = this.#lastIndex
     if (kind === 'copy') this.#lastCopyIndex = this.#lastIndex
     try {
       return this.#apply(record, writer.length)
@@ -157,6 +159,22 @@ export class Store {
     }
     this.#cache(page)
     return use()
+  }
+
+  /**
+   * A copy of `page` with its entries, which pushes no other out of memory; undefined when retention
+   * has removed it meanwhile. Rejects when it cannot be read.
+   */
+  async peek(page: Page): Promise<Page | undefined> {
+    if (page.entries !== undefined) return { ...page }
+    const place = page.place!
+    // Without need a search would wait for a flush at each page.
+    if (this.#lastPageIndex > this.#durableIndex) await this.durable()
+    const [content] = await this.#read<'page'>([place])
+    if (page.place !== place) return this.peek(page)
+    if (!(content instanceof Error)) return { ...page, entries: copyToView(content!.entries) }
+    if (page.newestSegment < this.state.firstSegment) return undefined
+    throw content
   }
 
   /** Undefined for those that are not kept. Rejects when a page cannot be read. */

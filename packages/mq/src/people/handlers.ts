@@ -1,0 +1,164 @@
+/** What serves the API and tells stories. Loaded when the first person asks. */
+import { randomBytes } from 'node:crypto'
+import type { ApiHandlers, Part } from '@settee/boot'
+import type { mqApi, TopicView } from '../api.ts'
+import { checkRange } from '../core/subscription.ts'
+import type { Topic } from '../core/topic.ts'
+import { badOption } from '../errors.ts'
+import { blankEnvelope } from '../protocol/message.ts'
+import type { Broker } from '../server/broker.ts'
+import { lifeOf, listMessages, offsetOf, readAt } from './messages.ts'
+import { Search } from './search.ts'
+import { storyOf } from './story.ts'
+import { subscribing } from './subscribing.ts'
+import { oneLine, several, type Watch } from './watch.ts'
+
+export type Handlers = ApiHandlers<typeof mqApi.methods> & Required<Pick<Part, 'story'>>
+
+const maxListedHalves = 100
+
+export function createHandlers(broker: Broker, watch: Watch): Handlers {
+  return {
+    ...looking(broker, watch),
+    ...reading(broker),
+    ...changingTopics(broker),
+    ...movingGroups(broker),
+    ...subscribing(broker, watch),
+  }
+}
+
+function looking(broker: Broker, watch: Watch): Pick<Handlers, 'topics' | 'topic' | 'lag'> {
+  const { state, upkeep } = broker
+  const halvesByTopic = () => Map.groupBy(state.halves.values(), ({ topic }) => topic)
+  const inOrder = <Value>(named: ReadonlyMap<string, Value>): Value[] =>
+    [...named.keys()].toSorted().map((name) => named.get(name)!)
+  const groupsOf = (topic: Topic) => inOrder(topic.subscriptions).map((one) => watch.groupOf(one))
+  const viewOf = (topic: Topic, halfCount = 0): TopicView => ({
+    topic: topic.name,
+    messageTotal: topic.end,
+    groupCount: topic.subscriptions.size,
+    delayedCount: topic.delayedCount,
+    halfCount,
+    backlogBytes: upkeep.backlogBytesOf(topic),
+    lastAt: topic.pageOf(topic.end - 1)?.newestAt ?? null,
+  })
+  return {
+    lag: () => inOrder(state.topics).flatMap(groupsOf),
+    topics() {
+      const halves = halvesByTopic()
+      return inOrder(state.topics).map((topic) => viewOf(topic, halves.get(topic)?.length))
+    },
+    topic(request) {
+      const topic = broker.topicOf(request.topic)
+      const halves = halvesByTopic().get(topic) ?? []
+      return {
+        ...viewOf(topic, halves.length),
+        version: topic.version,
+        shortage: upkeep.shortage ?? upkeep.shortageOf(topic) ?? '',
+        groups: groupsOf(topic),
+        halves: halves.slice(0, maxListedHalves).map(({ id, entry }) => ({ id, at: entry.at })),
+      }
+    },
+  }
+}
+
+function reading(broker: Broker): Pick<Handlers, 'messages' | 'message' | 'dead' | 'story'> {
+  const { store } = broker
+  const search = new Search(store)
+  return {
+    story: (key) => storyOf(store, search, key),
+    message: async ({ topic, id, bodyBytes }) =>
+      lifeOf(store, await search.one(broker.topicOf(topic), id, bodyBytes)),
+    async messages({ from, ...request }) {
+      const topic = broker.topicOf(request.topic)
+      const offset = from === undefined ? undefined : await offsetOf(store, topic, from)
+      return listMessages(store, topic, offset, request)
+    },
+    async dead({ from = '@0', limit, bodyBytes, ...request }) {
+      const { topic, leases } = broker.subscriptionOf(request.topic, request.group)
+      const first = await offsetOf(store, topic, from)
+      const offsets = Float64Array.from(leases.dead.keys()).filter((offset) => offset >= first)
+      const messages = await readAt(store, topic, offsets.toSorted(), bodyBytes, limit)
+      const items = messages.flatMap((message) => {
+        const task = leases.dead.get(message.offset!)
+        return task ? { ...message, attempt: task.attempt, reason: oneLine(task.reason) } : []
+      })
+      return { count: leases.dead.size, items }
+    },
+  }
+}
+
+function changingTopics(broker: Broker): Pick<Handlers, 'send' | 'remove' | 'endHalf'> {
+  return {
+    async send({ body, keys = [], ...request }, { by, describe }) {
+      const { topic, id = `01${randomBytes(16).toString('hex').toUpperCase()}` } = request
+      const { offset, recallHandle } = await broker.send({
+        ...blankEnvelope,
+        ...request,
+        id,
+        keys,
+        body: Buffer.from(body),
+        producer: `${by}@by-hand`,
+        bornAt: Math.floor(broker.store.clock.now()),
+      })
+      describe({ sentence: `sent a message to ${topic}`, after: id })
+      const groupCount = broker.state.topics.get(topic)?.subscriptions.size ?? 0
+      return { id, offset: recallHandle === '' ? offset : null, groupCount }
+    },
+    async remove({ topic }, { describe }) {
+      await broker.removeTopic(topic)
+      describe({ sentence: `removed the topic ${topic}` })
+      return { topic }
+    },
+    async endHalf({ topic, id, outcome }, { describe }) {
+      await broker.endHalf(topic, id, outcome === 'commit')
+      const verb = outcome === 'commit' ? 'committed' : 'rolled back'
+      describe({ sentence: `${verb} the half message ${id} of ${topic}` })
+      return { id, outcome }
+    },
+  }
+}
+
+function movingGroups(broker: Broker): Pick<Handlers, 'replay' | 'skip' | 'revive' | 'discard'> {
+  async function locate(topic: string, group: string, position: string) {
+    const wanted = await offsetOf(broker.store, broker.topicOf(topic), position)
+    const one = broker.subscriptionOf(topic, group)
+    checkRange('offset', wanted, 0, one.topic.end)
+    // What retention has removed would count as lag.
+    const offset = Math.max(wanted, one.topic.pageFrom(wanted)?.offset ?? one.topic.end)
+    const { open } = one.leases
+    const openBefore = open.keys().reduce((sum, each) => sum + Number(each < offset), 0)
+    return { offset, cursor: one.cursor, openBefore, openFrom: open.size - openBefore }
+  }
+  return {
+    async replay({ topic, group, from, dryRun }, { describe }) {
+      const { offset, cursor, openFrom } = await locate(topic, group, from)
+      const count = Math.max(cursor - offset, 0) - openFrom
+      if (!dryRun) await broker.seek(topic, group, 'replayed', offset)
+      const sentence = `replayed up to ${several(count, 'message')} of ${topic} to ${group}`
+      describe({ sentence, before: `@${cursor}`, after: `@${Math.min(cursor, offset)}` })
+      return { offset, count }
+    },
+    async skip({ topic, group, to, dryRun }, { describe }) {
+      const { offset, cursor, openBefore } = await locate(topic, group, to)
+      const count = Math.max(offset - cursor, 0) + openBefore
+      if (!dryRun) await broker.seek(topic, group, 'skipped', offset)
+      const sentence = `let ${group} skip up to ${several(count, 'message')} of ${topic}`
+      describe({ sentence, before: `@${cursor}`, after: `@${Math.max(cursor, offset)}` })
+      return { offset, count }
+    },
+    async revive({ topic, group, offsets }, { describe }) {
+      const count = await broker.endDead(topic, group, 'revived', offsets)
+      describe({ sentence: `sent ${several(count, 'dead letter')} of ${topic} back to ${group}` })
+      return { count }
+    },
+    async discard({ topic, group, offsets, all }, { describe }) {
+      if (all === (offsets !== undefined)) {
+        throw badOption('say which dead letters are given up: either --offsets or --all')
+      }
+      const count = await broker.endDead(topic, group, 'discarded', offsets)
+      describe({ sentence: `discarded ${several(count, 'dead letter')} of ${topic} for ${group}` })
+      return { count }
+    },
+  }
+}

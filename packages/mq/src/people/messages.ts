@@ -1,0 +1,218 @@
+/** Messages as people read them. Nothing here consumes, or takes the place of a consumer's page. */
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { createGunzip } from 'node:zlib'
+import { messageOf, parseDuration, readTrace } from '@settee/kit'
+import type { Fate, Life, MessageList, MessageView } from '../api.ts'
+import type { Entry } from '../core/entry.ts'
+import { hash53 } from '../core/hash.ts'
+import type { Step } from '../core/history.ts'
+import type { Subscription } from '../core/subscription.ts'
+import { entryAt, type Page, type Topic } from '../core/topic.ts'
+import { badOption } from '../errors.ts'
+import { blankEnvelope, type Envelope } from '../protocol/message.ts'
+import type { Store } from '../server/store.ts'
+import { oneLine } from './watch.ts'
+
+/** Where a message is. */
+export type Spot = Pick<MessageView, 'topic' | 'state' | 'offset' | 'at'>
+
+/** Read and unpacked for one answer; the message that goes beyond it is the last. */
+const maxAnswerBytes = 4 * 2 ** 20
+const maxGroups = 100
+const maxSteps = 100
+
+/** The offset that a person means by `10m`, a time, `@12`, `start` or `end`. */
+export async function offsetOf(store: Store, topic: Topic, position: string): Promise<number> {
+  if (position === 'end') return topic.end
+  if (/^@\d{1,15}$/.test(position)) return Number(position.slice(1))
+  const at = timeOf(position, store.clock.now())
+  // Not by halving: times need not rise, for a clock may be set back.
+  for (const page of topic.pages.values().filter(({ newestAt }) => newestAt >= at)) {
+    const read = await store.peek(page)
+    for (let offset = page.offset; read && offset < topic.endOf(page); offset++) {
+      const entry = entryAt(read, offset)
+      if (entry.at >= at && entry.segment >= store.state.firstSegment) return offset
+    }
+  }
+  return topic.end
+}
+
+function timeOf(position: string, now: number): number {
+  if (position === 'start') return 0
+  if (/^\d+[smhd]$/.test(position)) return now - parseDuration('the time', position)
+  const at = /^\d{4}-.+T.+(Z|[+-]\d\d:\d\d)$/.test(position) ? Date.parse(position) : NaN
+  if (!Number.isNaN(at)) return at
+  throw badOption(
+    `${JSON.stringify(position)} is no place in a topic; write 10m for ten minutes ago, ` +
+      '2027-01-04T08:00+08:00, @12 for an offset, start or end',
+  )
+}
+
+/** The oldest first; without `from` the newest `limit`. */
+export async function listMessages(
+  store: Store,
+  topic: Topic,
+  from: number | undefined,
+  { limit, bodyBytes }: { readonly limit: number; readonly bodyBytes: number },
+): Promise<MessageList> {
+  const { id: topicId, end } = topic
+  if (from === undefined) {
+    const newest = Array.from({ length: Math.min(limit, end) }, (_none, i) => end - 1 - i)
+    const items = (await readAt(store, topic, newest, bodyBytes)).toReversed()
+    return { topicId, next: end, end, goneCount: 0, items }
+  }
+  const items = await readAt(store, topic, offsetsIn(topic, from, end), bodyBytes, limit)
+  const next = items.length === 0 ? end : items.at(-1)!.offset! + 1
+  return { topicId, next, end, goneCount: Math.max(next - from - items.length, 0), items }
+}
+
+function* offsetsIn(topic: Topic, from: number, end: number): Generator<number> {
+  for (let page = topic.pageFrom(from); page; page = topic.pageFrom(topic.endOf(page))) {
+    for (let offset = Math.max(from, page.offset); offset < topic.endOf(page); offset++) {
+      if (offset >= end) return
+      yield offset
+    }
+  }
+}
+
+/**
+ * Of offsets that the topic has at the call. Leaves out what retention has removed, but not what
+ * cannot be read; ends early at {@link maxAnswerBytes}.
+ */
+export async function readAt(
+  store: Store,
+  topic: Topic,
+  offsets: Iterable<number>,
+  bodyBytes: number,
+  limit = Infinity,
+): Promise<MessageView[]> {
+  await store.durable()
+  const pages = new Map<Page, Page | undefined>()
+  async function read(page: Page, offset: number): Promise<MessageView | undefined> {
+    const { firstSegment } = store.state
+    const spot = { topic: topic.name, state: 'stored', offset, at: page.newestAt } as const
+    try {
+      const isStale = pages.get(page)?.place !== page.place || page.place === undefined
+      if (isStale) pages.set(page, await store.peek(page))
+    } catch (error) {
+      return viewOf(spot, error as Error, 0)
+    }
+    const entry = pages.get(page) && entryAt(pages.get(page)!, offset)
+    if (entry === undefined || entry.segment < firstSegment) return undefined
+    const view = await readMessage(store, spot, entry, bodyBytes)
+    const mayHaveMoved = view.problem !== '' && firstSegment !== store.state.firstSegment
+    return mayHaveMoved ? read(page, offset) : view
+  }
+  const views: MessageView[] = []
+  let sizeBytes = 0
+  for (const offset of offsets) {
+    const page = topic.pageOf(offset)
+    const view = page && (await read(page, offset))
+    if (view === undefined) continue
+    sizeBytes += Math.max(view.sizeBytes, view.body.length)
+    if (views.push(view) === limit || sizeBytes >= maxAnswerBytes) break
+  }
+  return views
+}
+
+/** Of an entry that is durable. */
+export async function readMessage(
+  store: Store,
+  spot: Omit<Spot, 'at'>,
+  entry: Entry,
+  bodyBytes: number,
+): Promise<MessageView> {
+  const [content] = await store.read([entry])
+  const message = content instanceof Error ? content : content!.message
+  return viewOf({ ...spot, at: entry.at }, message, bodyBytes)
+}
+
+async function viewOf(spot: Spot, read: Envelope | Error, bodyBytes: number): Promise<MessageView> {
+  const message = read instanceof Error ? blankEnvelope : read
+  const { topic: _topic, deliverAt: _at, delayMs: _ms, trace, body, ...told } = message
+  const headers = Object.fromEntries(trace.map(({ name, value }) => [name, value]))
+  let problem = read instanceof Error ? messageOf(read) : ''
+  let bytes = body
+  try {
+    if (told.isGzip && bodyBytes > 0) bytes = await unpack(body, bodyBytes)
+  } catch (error) {
+    problem = `its body is no gzip: ${messageOf(error)}`
+  }
+  const traceId = readTrace(headers).span?.traceId ?? ''
+  const shown = showBody(bytes, bodyBytes)
+  return { ...spot, ...told, traceId, sizeBytes: body.length, ...shown, problem }
+}
+
+/** Little more than `maxBytes` of it, whatever it would grow to. */
+async function unpack(body: Uint8Array, maxBytes: number): Promise<Uint8Array> {
+  const chunks: Buffer[] = []
+  let sizeBytes = 0
+  for await (const chunk of createGunzip().end(body) as AsyncIterable<Buffer>) {
+    chunks.push(chunk)
+    sizeBytes += chunk.length
+    if (sizeBytes > maxBytes) break
+  }
+  return Buffer.concat(chunks)
+}
+
+function showBody(
+  all: Uint8Array,
+  maxBytes: number,
+): Pick<MessageView, 'body' | 'encoding' | 'isCut'> {
+  const bytes = all.subarray(0, maxBytes)
+  const isCut = all.length > maxBytes
+  try {
+    // As a stream it holds back a character that the cut has split.
+    const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
+    const body = utf8.decode(bytes, { stream: isCut })
+    if (!/[^\P{Cc}\t\n\r]/u.test(body)) return { body, encoding: 'text', isCut }
+  } catch {
+    // It is no UTF-8.
+  }
+  return { body: Buffer.from(bytes).toString('hex'), encoding: 'hex', isCut }
+}
+
+export async function lifeOf(store: Store, message: MessageView): Promise<Life> {
+  const all = [...(store.state.topics.get(message.topic)?.subscriptions.values() ?? [])]
+  const groups: Fate[] = []
+  for (const subscription of message.offset === null ? [] : all.slice(0, maxGroups)) {
+    // Each walks through all of the history.
+    await nextTurn()
+    groups.push(fateOf(store, subscription, message))
+  }
+  return { ...message, groupCount: all.length, groups }
+}
+
+function fateOf({ state, steadyMs }: Store, one: Subscription, message: MessageView): Fate {
+  const task = one.taskAt(message.offset!)
+  const steps = state.history.stepsOf(one.id, message.offset!)
+  const mayLackSteps = message.at <= state.history.forgottenUntil || steps.length > maxSteps
+  const isTimed = task?.phase === 'leased' || task?.phase === 'waiting'
+  return {
+    group: one.group,
+    standing: standingOf(one, message, steps.at(-1)?.kind, mayLackSteps),
+    attempt: task?.attempt ?? 0,
+    reason: oneLine(task?.reason ?? ''),
+    leftMs: isTimed ? Math.max(task.dueMs - steadyMs, 0) : 0,
+    steps: steps.slice(-maxSteps).map((step) => ({ ...step, note: oneLine(step.note) })),
+    mayLackSteps,
+  }
+}
+
+/** The cursor passes also what was never handled, so only a step proves an acknowledgement. */
+function standingOf(
+  one: Subscription,
+  { offset, tag, id }: MessageView,
+  last: Step['kind'] | undefined,
+  mayLackSteps: boolean,
+): Fate['standing'] {
+  const phase = one.taskAt(offset!)?.phase ?? 'done'
+  if (phase !== 'done') return phase === 'waiting' ? 'retrying' : phase
+  // The tag of one that cannot be read is unknown.
+  const isTaken = id === '' || one.takes(hash53(tag))
+  if (offset! >= one.cursor) return isTaken ? 'ready' : 'filtered'
+  if (last === 'acknowledged' || last === 'discarded' || last === 'forwarded') return last
+  if (last !== undefined) return 'skipped'
+  if (mayLackSteps) return 'forgotten'
+  return isTaken ? 'skipped' : 'filtered'
+}

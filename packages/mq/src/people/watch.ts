@@ -1,0 +1,227 @@
+/**
+ * How groups stand, and what of it waits for a person. Both are answered at once from memory; what
+ * takes time or the disk to know is noted by a look each second.
+ */
+import type { Need } from '@settee/boot'
+import type { GroupView } from '../api.ts'
+import type { Task } from '../core/leases.ts'
+import { rpcTarget, type Subscription } from '../core/subscription.ts'
+import { entryAt } from '../core/topic.ts'
+import type { Broker } from '../server/broker.ts'
+
+type OwnNeed = Omit<Need, 'module'>
+
+interface Notes {
+  /** When it last had a consumer or needed none, in steady ms, and its deliveries then. */
+  served: { readonly atMs: number; readonly count: number }
+  /** When the message at its cursor came, for a page that is not in memory. */
+  next?: { readonly cursor: number; readonly at: number }
+  commonest?: { readonly version: string; readonly reason: string }
+}
+
+/** So long a group may have no consumer, and a half message no decision: longer than a deployment. */
+export const patienceMs = 5 * 60_000
+const maxNamedConsumers = 20
+const maxComparedReasons = 2000
+
+export class Watch {
+  readonly #broker: Broker
+  readonly #notes = new WeakMap<Subscription, Notes>()
+  /** By the ids of needs. */
+  #since = new Map<string, number>()
+
+  constructor(broker: Broker) {
+    this.#broker = broker
+  }
+
+  /** To be called each second. */
+  async look(): Promise<void> {
+    const { state, store } = this.#broker
+    for (const one of state.subscriptions.values()) {
+      const { topic, cursor, totals } = one
+      const notes = this.#notesOf(one)
+      // Who asks without waiting is seen only by what it has taken.
+      const hasMoved = one.lag === 0 || totals.delivered !== notes.served.count
+      if (hasMoved || this.#broker.consumersOf(one).size > 0) {
+        notes.served = { atMs: store.steadyMs, count: totals.delivered }
+      }
+      const page = topic.pageFrom(cursor)
+      if (page === undefined || page.entries !== undefined || notes.next?.cursor === cursor)
+        continue
+      // A page that cannot be read is reported by the dispatcher, when a consumer needs it.
+      const read = await store.peek(page).catch(() => undefined)
+      const at = read ? entryAt(read, Math.max(cursor, page.offset)).at : page.newestAt
+      notes.next = { cursor, at }
+    }
+  }
+
+  groupOf(one: Subscription): GroupView {
+    const { topic, group, lag, leases, policy } = one
+    const now = this.#broker.store.clock.now()
+    const counts = { ready: topic.end - one.cursor, leased: 0, waiting: 0 }
+    let readyAt = Math.min(this.#nextAt(one), now)
+    let oldestAt = readyAt
+    for (const { phase, at } of leases.open.values()) {
+      oldestAt = Math.min(oldestAt, at)
+      if (phase === 'ready') readyAt = Math.min(readyAt, at)
+      if (phase === 'ready' || phase === 'leased' || phase === 'waiting') counts[phase]++
+    }
+    const consumers = [...this.#broker.consumersOf(one)].toSorted()
+    return {
+      topic: topic.name,
+      group,
+      lag,
+      lagMs: Math.round(now - oldestAt),
+      deadCount: leases.dead.size,
+      leasedCount: counts.leased,
+      retryingCount: counts.waiting,
+      readyCount: counts.ready,
+      readyMs: Math.round(now - readyAt),
+      acknowledgedTotal: one.totals.acknowledged,
+      consumerCount: consumers.length,
+      consumers: consumers.slice(0, maxNamedConsumers),
+      ...policy,
+      target: showTarget(policy.target),
+    }
+  }
+
+  needs(): readonly OwnNeed[] {
+    const ofGroups = this.#broker.state.subscriptions.values().flatMap((one) => this.#ofGroup(one))
+    const needs = [...this.#ofQueue(), ...this.#ofHalves(), ...ofGroups].map((need) => ({
+      ...need,
+      since: this.#since.get(need.id) ?? need.since,
+    }))
+    this.#since = new Map(needs.map(({ id, since }) => [id, since]))
+    return needs
+  }
+
+  *#ofQueue(): Generator<OwnNeed> {
+    const { upkeep, state } = this.#broker
+    for (const [what, { sentence: problem, since }] of upkeep.problems) {
+      const sentence = `in the queue, ${problem}; it tries again by itself once the cause is gone`
+      yield { ...this.#need('problem', { problem }, sentence), id: `mq:problem:${what}`, since }
+    }
+    const { shortage } = upkeep
+    if (shortage) yield this.#need('full', { shortage }, `no message is taken: ${shortage}`)
+    for (const topic of state.topics.values()) {
+      const why = upkeep.shortageOf(topic)
+      if (why === undefined) continue
+      yield this.#need('topicFull', { topic: topic.name }, `no message is taken: ${why}`)
+    }
+  }
+
+  *#ofHalves(): Generator<OwnNeed> {
+    const { state, store } = this.#broker
+    const beforeMs = store.steadyMs - patienceMs
+    const late = state.halves.values().filter(({ checkAtMs }) => checkAtMs <= beforeMs)
+    for (const [topic, halves] of Map.groupBy(late, (half) => half.topic.name)) {
+      const count = halves.length
+      const sentence =
+        `no producer decides on ${several(count, 'half message')} of ${topic}; ` +
+        'start one, or commit or roll back by hand'
+      yield this.#need('undecided', { topic, count }, sentence, halves[0]!.checkAtMs)
+    }
+  }
+
+  *#ofGroup(one: Subscription): Generator<OwnNeed> {
+    const { limits, steadyMs } = this.#broker.store
+    const { group, leases, lag } = one
+    const topic = one.topic.name
+    const [first] = leases.dead.values()
+    if (first !== undefined) {
+      const [count, reason] = [leases.dead.size, this.#commonestReasonOf(one)]
+      const why = reason === '' ? '' : ` (${count === 1 ? '' : 'most often: '}${reason})`
+      const sentence =
+        `${group} has ${several(count, 'dead letter')} of ${topic}${why}; ` +
+        `mend the cause, then send ${count === 1 ? 'it' : 'them'} back`
+      yield this.#need('dead', { topic, group, count, reason }, sentence, first.dueMs)
+    }
+    if (this.#isJammed(one)) {
+      const sentence =
+        `${group} gets no new messages of ${topic}, for ${limits.maxTasks} have failed or wait ` +
+        'behind one that has; mend the cause, and send dead letters back or discard them'
+      yield this.#need('jammed', { topic, group, count: limits.maxTasks }, sentence)
+    }
+    const { atMs } = this.#notesOf(one).served
+    if (steadyMs - atMs >= patienceMs && this.groupOf(one).readyCount > 0) {
+      const sentence =
+        `${group} has no consumer for ${several(lag, 'message')} of ${topic}; ` +
+        'start one, or unsubscribe the group if it is gone for good'
+      yield this.#need('unserved', { topic, group, count: lag }, sentence, atMs)
+    }
+  }
+
+  /** A long line of one order key fills the tasks too, but moves by itself. */
+  #isJammed({ leases, cursor, topic }: Subscription): boolean {
+    if (leases.size < this.#broker.store.limits.maxTasks || cursor === topic.end) return false
+    const isFresh = ({ phase, attempt }: Task): boolean =>
+      (phase === 'ready' && attempt === 0) || (phase === 'leased' && attempt === 1)
+    return !leases.open.values().some(isFresh)
+  }
+
+  #need(
+    kind: string,
+    values: Need['values'] & { readonly topic?: string; readonly group?: string },
+    sentence: string,
+    sinceMs?: number,
+  ): OwnNeed {
+    const { clock, steadyMs } = this.#broker.store
+    const page = pageOf(values.topic, values.group)
+    const since = clock.now() - (steadyMs - (sinceMs ?? steadyMs))
+    return { id: `mq:${kind}:${page}`, kind, sentence, values, since, page }
+  }
+
+  #commonestReasonOf(one: Subscription): string {
+    const notes = this.#notesOf(one)
+    const version = `${one.totals.dead} ${one.leases.dead.size}`
+    if (notes.commonest?.version !== version) {
+      // Reasons that differ in an id or an amount are one.
+      const alike = Map.groupBy(one.leases.dead.values().take(maxComparedReasons), ({ reason }) =>
+        reason.replaceAll(/\d+/g, ''),
+      )
+      const most = alike.values().reduce((best, each) => (each.length > best.length ? each : best))
+      notes.commonest = { version, reason: oneLine(most[0]!.reason) }
+    }
+    return notes.commonest.reason
+  }
+
+  /** Until its page is read, the latest that it can be. */
+  #nextAt(one: Subscription): number {
+    const page = one.topic.pageFrom(one.cursor)
+    if (page === undefined) return Infinity
+    if (page.entries !== undefined) return entryAt(page, Math.max(one.cursor, page.offset)).at
+    const { next } = this.#notesOf(one)
+    return next?.cursor === one.cursor ? next.at : page.newestAt
+  }
+
+  #notesOf(one: Subscription): Notes {
+    if (!this.#notes.has(one)) {
+      const served = { atMs: this.#broker.store.steadyMs, count: one.totals.delivered }
+      this.#notes.set(one, { served })
+    }
+    return this.#notes.get(one)!
+  }
+}
+
+/** In the console. */
+export function pageOf(topic?: string, group?: string): string {
+  const page = topic === undefined ? '/topics' : `/topics/${encodeURIComponent(topic)}`
+  return group === undefined ? page : `${page}/groups/${encodeURIComponent(group)}`
+}
+
+/** Without what may be secret, also of one that will be refused. */
+export function showTarget(target: string): string {
+  if (target === '' || target === 'none' || rpcTarget.test(target)) return target
+  const url = URL.parse(target)
+  if (url === null || url.origin === 'null') return '…'
+  return url.href === `${url.origin}/` ? url.origin : `${url.origin}/…`
+}
+
+/** What a consumer has said goes to terminals, which obey control characters. */
+export function oneLine(text: string): string {
+  return text.replaceAll(/[\s\p{Cc}]+/gu, ' ').trim()
+}
+
+export function several(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`
+}
