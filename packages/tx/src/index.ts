@@ -1,7 +1,12 @@
 export { barrier, type Barrier, type BarrierKey } from './barrier/barrier.ts'
 export type { BarrierDatabase } from './barrier/drivers.ts'
 export { mysqlBarrierDdl, postgresBarrierDdl } from './barrier/table.ts'
-export { defineBranch, type BranchDefinition, type BranchKey } from './client/function-branch.ts'
+export {
+  defineBranch,
+  type BranchDefinition,
+  type BranchKey,
+  type JoinOptions,
+} from './client/function-branch.ts'
 export { runWithXid } from './client/propagation-context.ts'
 export type { Propagation } from './client/propagation.ts'
 export { transactions } from './client/transactions.ts'

@@ -9,7 +9,7 @@ import { randomBytes } from 'node:crypto'
 import type { House } from '@settee/boot'
 import { checkOptionNames, currentBusinessKey, currentContext, isSetteeError } from '@settee/kit'
 import { trackWork, writeTrace, type OptionNames, type RequestContext } from '@settee/kit'
-import { defineBranch, transactions } from '@settee/tx'
+import { defineBranch, transactions, type JoinOptions } from '@settee/tx'
 import { ByteReader, ByteWriter } from '@settee/wire'
 import { badOption, mqError } from '../errors.ts'
 import {
@@ -31,7 +31,8 @@ export interface SendOptions {
   readonly tag?: string
   /**
    * Messages with the same one are handled one at a time, in the order in which the queue has stored
-   * them; one that has become a dead letter lets the next go. At most 63 characters.
+   * them, which among transactions is that of their commits. One that has become a dead letter lets
+   * the next go. At most 63 characters.
    */
   readonly orderKey?: string
   /** Not delivered before so many ms have passed; in a transaction, since its commit. */
@@ -114,7 +115,7 @@ export function producer(house: House): Producer {
 class Sender implements Producer {
   readonly #house: Pick<House, 'clock' | 'tracer'>
   readonly #link: Link
-  readonly #join: (context: { message: string }, summary: string) => Promise<unknown>
+  readonly #join: (context: { message: string }, options: JoinOptions) => Promise<unknown>
   /** With the count as long as RocketMQ's ids, 34 hex digits. */
   readonly #idPrefix = `01${randomBytes(10).toString('hex').toUpperCase()}`
   #count = 0
@@ -217,7 +218,8 @@ class Sender implements Producer {
     }
     await this.#link.engine.check?.(message)
     const summary = `send ${message.id} to ${message.topic}`
-    await this.#join({ message: writer.bytes().toString('base64') }, summary)
+    const orderKey = message.orderKey === '' ? undefined : `mq:${message.topic}/${message.orderKey}`
+    await this.#join({ message: writer.bytes().toString('base64') }, { summary, orderKey })
   }
 }
 

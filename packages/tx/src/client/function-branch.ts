@@ -24,6 +24,17 @@ export interface BranchDefinition<Context> {
   readonly cancel?: (context: Context, branch: BranchKey) => unknown
 }
 
+/** What a branch joins with, beside its context. */
+export interface JoinOptions {
+  /** What it is going to do, for people. */
+  readonly summary?: string
+  /**
+   * Branches with the same one, of any application, are confirmed in the order in which their
+   * transactions have committed. Seata's own coordinator does not know it.
+   */
+  readonly orderKey?: string | undefined
+}
+
 const definitionNames = { name: true, confirm: true, cancel: true }
 
 /**
@@ -36,7 +47,7 @@ const definitionNames = { name: true, confirm: true, cancel: true }
  * ```
  *
  * @returns what joins the running transaction with a context, which travels as JSON of at most about
- *   60,000 characters, and with a summary for people. It rejects with SETTEE_TX_PROPAGATION outside
+ *   60,000 characters. It rejects with SETTEE_TX_PROPAGATION outside
  *   of one, SETTEE_TX_BRANCH_REFUSED, SETTEE_TX_STORE_FAILED (also for too large a context), and
  *   SETTEE_TX_BRANCH_UNCONFIRMED: then the branch may exist, so let the transaction roll back.
  * @throws SETTEE_TX_BAD_OPTION when the name is in use.
@@ -44,7 +55,7 @@ const definitionNames = { name: true, confirm: true, cancel: true }
 export function defineBranch<Context extends object>(
   { resources }: TransactionHost,
   definition: BranchDefinition<Context>,
-): (context: Context, summary?: string) => Promise<BranchKey> {
+): (context: Context, options?: JoinOptions) => Promise<BranchKey> {
   checkOptionNames('defineBranch()', definition, definitionNames, badOption)
   const { name: resourceId, confirm, cancel } = definition
   // Found out in phase two, it would be repeated for ever.
@@ -68,15 +79,17 @@ export function defineBranch<Context extends object>(
     async deleteUndoLogs() {},
     async close() {},
   })
-  const join = async (actionContext: Context, statement: string): Promise<BranchKey> => {
+  const join = async (actionContext: Context, options: JoinOptions): Promise<BranchKey> => {
+    checkOptionNames(resourceId, options, { summary: true, orderKey: true }, badOption)
+    const { summary: statement = '', orderKey } = options
     const { xid } = currentContext()
     if (xid === undefined) {
       throw txError('SETTEE_TX_PROPAGATION', `${resourceId} is a branch; call it inside of tx.run`)
     }
-    const branch = { xid, branchType, resourceId, actionContext, statement }
+    const branch = { xid, branchType, resourceId, actionContext, statement, orderKey }
     return { xid, branchId: await resources.port.registerBranch({ ...branch, ...noLocks }) }
   }
-  return (context, summary = '') => trackWork(`the branch ${resourceId}`, join(context, summary))
+  return (context, options = {}) => trackWork(`the branch ${resourceId}`, join(context, options))
 }
 
 const noLocks = { lockKeys: '', lockWaitMs: 0, holdsRowLocks: false }

@@ -253,6 +253,8 @@ export class ResourceManager implements BranchPort {
   ): Promise<BranchRegisterResponse> {
     const { xid, branchType, resourceId, lockKeys, holdsRowLocks, statement } = registration
     const applicationData = JSON.stringify({
+      // First, where the coordinator looks for it.
+      orderKey: registration.orderKey,
       autoCommit: !holdsRowLocks,
       skipCheckLock: false,
       lockWaitMs,

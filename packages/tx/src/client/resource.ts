@@ -27,6 +27,8 @@ export interface BranchRegistration {
   readonly statement?: string
   /** Fit for JSON; the coordinator keeps it for phase two. Default none. */
   readonly actionContext?: unknown
+  /** Branches with the same one are confirmed in the order of their commits. Default none. */
+  readonly orderKey?: string | undefined
 }
 
 export interface BranchPort {

@@ -245,3 +245,71 @@ describe('phase two', () => {
     assert.equal(scenario.status(xid), 'TimeoutRollbacked')
   })
 })
+
+describe('branches with an order key', () => {
+  function startOrdered() {
+    const started = start()
+    const open = (...keys: string[]) => {
+      const xid = started.scenario.begin()
+      const ids = keys.map((orderKey) => {
+        const applicationData = JSON.stringify({ orderKey })
+        return started.scenario.register(xid, { type: BranchType.TCC, applicationData })
+      })
+      return { xid, ids, id: ids[0]! }
+    }
+    const restarted = (): number[] => {
+      const driver = new PhaseTwo(started.scenario.state)
+      driver.recover()
+      return driver.takeCalls(started.scenario.now).map(({ branchId }) => branchId)
+    }
+    return { ...started, open, restarted }
+  }
+
+  it('wait for an earlier commit that is tried again, also after a restart; others do not', () => {
+    const { scenario, driver, calls, pass, open, restarted } = startOrdered()
+    const [later, earlier, other, undone] = [open('a"1'), open('a"1'), open('a"2'), open('a"1')]
+    pass(scenario.rollback(undone.xid))
+    pass(scenario.commit(earlier.xid))
+    scenario.now++
+    for (const { xid } of [later, other]) pass(scenario.commit(xid))
+    assert.deepEqual(calls(), [
+      `rollback ${undone.id}`,
+      `commit ${earlier.id}`,
+      `commit ${other.id}`,
+    ])
+    assert.equal(driver.order.isHeldUp(later.xid), false)
+    pass(scenario.end(earlier.xid, earlier.id, BranchStatus.PhaseTwo_CommitFailed_Retryable))
+    assert.equal(driver.order.isHeldUp(later.xid), true)
+    assert.deepEqual(restarted(), [earlier.id, other.id, undone.id])
+    scenario.now += 1000
+    assert.deepEqual(calls(), [`commit ${earlier.id}`])
+    pass(scenario.end(earlier.xid, earlier.id, committed))
+    assert.deepEqual(calls(), [`commit ${later.id}`])
+  })
+
+  it('never wait for each other, whichever keys they share', () => {
+    const { scenario, calls, pass, open } = startOrdered()
+    const [first, second] = [open('a', 'b', 'a'), open('b', 'a')]
+    for (const { xid } of [first, second]) pass(scenario.commit(xid))
+    const after = ({ xid, ids }: typeof first, i: number): string[] => {
+      pass(scenario.end(xid, ids[i]!, committed))
+      return calls()
+    }
+    assert.deepEqual(calls(), [`commit ${first.id}`])
+    assert.deepEqual(after(first, 0), [`commit ${first.ids[1]}`])
+    assert.deepEqual(after(first, 1), [`commit ${first.ids[2]}`, `commit ${second.id}`])
+    assert.deepEqual(after(second, 0), [])
+    assert.deepEqual(after(first, 2), [`commit ${second.ids[1]}`])
+  })
+
+  it('wait behind one that has failed until a person forgets it', () => {
+    const { scenario, calls, pass, open, restarted } = startOrdered()
+    const [{ xid, id }, next] = [open('a'), open('a')]
+    for (const one of [xid, next.xid]) pass(scenario.commit(one))
+    calls()
+    pass(scenario.end(xid, id, BranchStatus.PhaseTwo_CommitFailed_Unretryable))
+    assert.deepEqual([calls(), restarted()], [[], []])
+    pass(scenario.apply({ kind: 'forget', xid, reason: '', now: scenario.now }))
+    assert.deepEqual(calls(), [`commit ${next.id}`])
+  })
+})

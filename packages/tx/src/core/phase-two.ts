@@ -11,6 +11,7 @@
  * manager for its resource connects. What is due next is found by an index, never by a scan. A
  * resource that fails for all is asked by one branch at a time (resource-gate.ts), so that it costs
  * others nothing. Under load the AT commits of many transactions go together (commit-batch.ts).
+ * Branches with an order key wait for those of earlier commits (commit-order.ts).
  */
 import {
   backoffOption,
@@ -25,6 +26,7 @@ import { encodeRepair } from '../protocol/repair.ts'
 import { BranchStatus, BranchType, GlobalStatus, nameOf } from '../protocol/status.ts'
 import type { BranchOutcome } from './commands.ts'
 import { CommitBatch } from './commit-batch.ts'
+import { CommitOrder } from './commit-order.ts'
 import { pendingWork } from './coordinator.ts'
 import { DueIndex } from './due-index.ts'
 import {
@@ -83,6 +85,7 @@ interface Attempt extends GatedAttempt {
 }
 
 export class PhaseTwo {
+  readonly order = new CommitOrder()
   readonly #state: CoordinatorState
   readonly #retry: BackoffOptions
   readonly #maxCallsInFlight: number
@@ -117,6 +120,7 @@ export class PhaseTwo {
     const { timeouts, ending } = pendingWork(this.#state)
     for (const { xid, timesOutAt } of timeouts) this.#timeouts.set(xid, timesOutAt)
     for (const xid of ending) this.#ready.add(xid)
+    this.order.recover(this.#state.transactions.values())
   }
 
   /** Takes in what a command changed. @param now wall time in ms. */
@@ -126,6 +130,8 @@ export class PhaseTwo {
       else if (effect.kind === 'drive') this.#drive(effect.xid, now)
       else if (effect.kind === 'settled') this.#timeouts.delete(effect.xid)
       else if (effect.kind === 'attempted') this.#attempted(effect, now)
+      if (effect.kind === 'drive' || effect.kind === 'settled')
+        this.order.advance(effect.xid, this.#ready)
     }
   }
 
@@ -194,7 +200,9 @@ export class PhaseTwo {
 
   #drive(xid: string, now: number): void {
     this.#timeouts.delete(xid)
-    const isAnswered = this.#state.transactions.get(xid)?.status === GlobalStatus.AsyncCommitting
+    const transaction = this.#state.transactions.get(xid)
+    if (transaction !== undefined) this.order.join(transaction)
+    const isAnswered = transaction?.status === GlobalStatus.AsyncCommitting
     if (!isAnswered || !this.#commits.keep(xid, now)) this.#ready.add(xid)
   }
 
@@ -202,6 +210,7 @@ export class PhaseTwo {
   #takeCallsOf(transaction: Transaction, calls: BranchCall[]): boolean {
     const { xid } = transaction
     for (const branch of nextBranches(transaction)) {
+      if (this.order.mustWait(transaction, branch)) continue
       const { branchId } = branch
       let attempts = this.#attempts.get(xid)
       if (attempts?.has(branchId) === true) continue

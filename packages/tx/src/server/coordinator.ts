@@ -326,6 +326,10 @@ export class CoordinatorShell implements Service {
     this.#registrar.handle(effects)
     for (const effect of effects) {
       if (effect.kind === 'settled') this.#settleWaiters.settle(effect.xid, effect.status)
+      else if (effect.kind === 'drive' && this.#phaseTwo.order.isHeldUp(effect.xid)) {
+        // It is decided, and its manager need not wait for the troubles of another.
+        this.#settleWaiters.settle(effect.xid, statusOf(this.state, effect.xid))
+      }
     }
     this.#pump()
   }
