@@ -1,0 +1,191 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { defineModule } from '@settee/boot'
+import {
+  currentBusinessKey,
+  currentContext,
+  openGuard,
+  SetteeError,
+  withBusinessKey,
+} from '@settee/kit'
+import { transactions } from '@settee/tx'
+import * as v from 'valibot'
+import { consume, topic, type ConsumeOptions, type Message } from '../index.ts'
+import { openStage } from './test-stage.ts'
+
+const orders = topic<unknown>('orders')
+
+/** A consumer whose handlers end when the test says so. */
+function holder(options?: ConsumeOptions) {
+  const held: { message: Message; end: () => void }[] = []
+  const module = consume(
+    orders,
+    (_, message) => new Promise<void>((end) => held.push({ message, end })),
+    options,
+  )
+  return { held, module }
+}
+
+test('a consumer holds no more than its concurrency, for as long as its handlers take', async (t) => {
+  const { send, start, until, pass, broker } = await openStage(t)
+  const [first, second] = [holder({ concurrency: 2 }), holder()]
+  for (const n of [1, 2, 3]) await send(orders, n)
+  await start('mail', first.module)
+  await until(() => first.held.length === 2)
+  await start('mail', second.module)
+  await pass(70_000)
+  assert.deepEqual([first.held.length, second.held.length], [2, 1])
+  for (const { end } of [...first.held, ...second.held]) end()
+  await until(() => broker.subscriptionOf('orders', 'mail').lag === 0)
+})
+
+test('a handler that never ends is told so, its attempts count, and its late end does not', async (t) => {
+  const { send, start, until, pass, broker } = await openStage(t)
+  const { held, module } = holder({ timeoutMs: 2000, maxAttempts: 2, concurrency: 1 })
+  await send(orders, 1)
+  await start('mail', module)
+  await until(() => held.length === 2)
+  assert.equal((held[0]!.message.signal.reason as SetteeError).code, 'SETTEE_MQ_TIMEOUT')
+  held[0]!.end()
+  await pass(5000)
+  assert.match(
+    broker.subscriptionOf('orders', 'mail').leases.dead.get(0)!.reason,
+    /timeoutMs of 2000/,
+  )
+})
+
+test('the signal of a handler aborts when its lease is lost', async (t) => {
+  const { send, start, until, broker } = await openStage(t)
+  const { held, module } = holder()
+  await send(orders, 1)
+  await start('mail', module)
+  await until(() => held.length === 1)
+  await broker.seek('orders', 'mail', 'skipped', 1)
+  const { signal } = held[0]!.message
+  await until(() => signal.aborted)
+  assert.equal((signal.reason as SetteeError).code, 'SETTEE_MQ_LEASE_LOST')
+})
+
+test('a stop waits for handlers, and gives back without an attempt what does not end', async (t) => {
+  const { send, start, until, during, pass } = await openStage(t)
+  const [first, second] = [holder(), holder()]
+  await send(orders, 1)
+  const stuck = await send(orders, 2)
+  const app = await start('mail', first.module)
+  await until(() => first.held.length === 2)
+  const stopped = app.stop()
+  await pass(3000)
+  const late = await send(orders, 3)
+  first.held[0]!.end()
+  await during(stopped)
+  assert.deepEqual(
+    first.held.map(({ message }) => message.signal.aborted),
+    [false, true],
+  )
+  await start('mail', second.module)
+  await until(() => second.held.length === 2)
+  assert.deepEqual(
+    second.held.map(({ message }) => [message.id, message.attempt]),
+    [
+      [stuck.id, 1],
+      [late.id, 1],
+    ],
+  )
+})
+
+test('an idle consumer stops while the clock stands still, also when the queue is away', async (t) => {
+  const { start, until, during, broker, plane, lines } = await openStage(t)
+  const apps = [await start('a', holder().module), await start('b', holder().module)]
+  await until(() => broker.state.subscriptions.size === 2)
+  await apps[0]!.stop()
+  await during(plane.stop())
+  await until(() => lines.some((line) => line.startsWith('the queue is not reached')))
+  await apps[1]!.stop()
+})
+
+test('a body that does not fit is refused, or dead at once, and holds nobody up', async (t) => {
+  const { send, start, until, broker } = await openStage(t)
+  const strict = topic('orders', { schema: v.object({ cents: v.bigint() }) })
+  await assert.rejects(send(strict, { cents: 1 as never }), { code: 'SETTEE_MQ_BAD_BODY' })
+  await send(orders, { cents: 'many' }, { orderKey: 'ada' })
+  await send(topic('orders', { format: 'bytes' }), Buffer.of(34, 0xff, 34), { orderKey: 'ada' })
+  await send(strict, { cents: 5n }, { orderKey: 'ada' })
+  const seen: unknown[] = []
+  await start(
+    'mail',
+    consume(strict, (body) => seen.push(body)),
+  )
+  await until(() => seen.length > 0)
+  assert.deepEqual(seen, [{ cents: 5n }])
+  const [unfit, unreadable] = broker.subscriptionOf('orders', 'mail').leases.dead.values()
+  assert.match(`${unfit!.attempt} ${unfit!.reason}`, /^1 .*body\.cents/)
+  assert.match(unreadable!.reason, /cannot be read as json/)
+})
+
+test('a handler has the business key of its own message, and no transaction', async (t) => {
+  const { send, start, until, house } = await openStage(t)
+  const seen: unknown[] = []
+  const module = consume(orders, () => seen.push([currentBusinessKey(), currentContext().xid]))
+  await withBusinessKey('order-1', () =>
+    transactions(house).run({ name: 'pay' }, () => send(orders, 1)),
+  )
+  await send(orders, 2)
+  await withBusinessKey('of the start', () => start('mail', module))
+  await until(() => seen.length === 2)
+  assert.deepEqual(seen, [
+    ['order-1', undefined],
+    [undefined, undefined],
+  ])
+})
+
+test('what a limit refuses has not used up an attempt', async (t) => {
+  const { send, start, until } = await openStage(t)
+  let refusalCount = 0
+  const around: typeof openGuard.around = (_resource, _direction, handle) => (request, call) =>
+    refusalCount++ < 3
+      ? Promise.reject(new SetteeError('SETTEE_GUARD_REFUSED', false, ''))
+      : handle(request, call)
+  const guard = Object.assign(openGuard.bind(undefined), { around })
+  const { held, module } = holder({ maxAttempts: 1 })
+  await send(orders, 1)
+  await start(
+    'mail',
+    defineModule({ name: 'guard', summary: '', create: () => ({ guard }) }),
+    module,
+  )
+  await until(() => held.length === 1)
+  assert.deepEqual([refusalCount, held[0]!.message.attempt], [4, 1])
+})
+
+test('a new version with other tags says why it waits, and takes over from the old', async (t) => {
+  const { send, start, until, broker, lines } = await openStage(t)
+  const old = await start('mail', holder({ tags: ['paid'] }).module)
+  await until(() => broker.state.subscriptions.size === 1)
+  const { held, module } = holder({ tags: ['paid', 'refunded'] })
+  await start('mail', module)
+  await until(() => lines.some((line) => line.includes('a consumer with other tags waits')))
+  await old.stop()
+  await send(orders, 1, { tag: 'refunded' })
+  await until(() => held.length === 1)
+})
+
+test('mistakes that would lose messages in silence are errors', async (t) => {
+  const { send, start, until, lines, broker } = await openStage(t)
+  await assert.rejects(start('mail', holder().module, holder().module), /consumed twice/)
+  for (const options of [
+    { tags: 'paid' },
+    { tags: ['*'] },
+    { from: 'new' },
+    { retries: 3 },
+    { concurrency: 0 },
+  ]) {
+    assert.throws(() => holder(options as never), { code: 'SETTEE_MQ_BAD_OPTION' })
+  }
+  await send(orders, 1)
+  await start(
+    'mail',
+    consume(orders, (_house) => () => {}),
+  )
+  await until(() => lines.some((line) => line.includes('{ create: (house) => handler }')))
+  assert.equal(broker.subscriptionOf('orders', 'mail').lag, 1)
+})

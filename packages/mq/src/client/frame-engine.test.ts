@@ -1,0 +1,99 @@
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
+import { test, type TestContext } from 'node:test'
+import { Secret, systemRandom } from '@settee/kit'
+import { parseAddress } from '@settee/wire'
+import { ack } from '../protocol/engine.ts'
+import { blankEnvelope } from '../protocol/message.ts'
+import { FrameEngine } from './frame-engine.ts'
+import { openStage } from './test-stage.ts'
+
+const token = 'a-token-that-is-long-enough'
+const message = (id: string) => ({ ...blankEnvelope, topic: 'orders', id, body: Buffer.from('1') })
+const wanted = { topic: 'orders', group: 'mail', tags: [], maxAttempts: 0, startsAtEnd: false }
+const request = { ...wanted, maxCount: 1, leaseMs: 30_000, waitMs: 20_000 }
+const { signal } = new AbortController()
+
+/** An engine behind a line that loses answers and breaks when it is told to. */
+async function openLine(t: TestContext, given = token) {
+  const stage = await openStage(t, ['--token', token])
+  const line = { losesAnswers: false, near: [] as Socket[], far: [] as Socket[] }
+  const server = createServer({ noDelay: true }, (near) => {
+    const far = connect({ ...parseAddress(stage.addressOf('mq'))!, noDelay: true })
+    near.on('error', () => {}).on('data', (bytes) => far.write(bytes))
+    far.on('error', () => {}).on('data', (bytes) => line.losesAnswers || near.write(bytes))
+    line.near.push(near)
+    line.far.push(far)
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const engine = new FrameEngine({
+    ...stage,
+    address: `127.0.0.1:${(server.address() as AddressInfo).port}`,
+    client: 'mail',
+    token: new Secret(given),
+    timeoutMs: 10_000,
+    random: systemRandom,
+  })
+  const cut = (): void => {
+    for (const socket of [...line.near, ...line.far]) socket.destroy()
+    line.losesAnswers = false
+  }
+  t.after(async () => {
+    await engine.close()
+    cut()
+    server.close()
+  })
+  return { ...stage, line, engine, cut }
+}
+
+test('a send and an acknowledgement whose answers are lost are made again, and count once', async (t) => {
+  const { engine, line, cut, until, during, broker } = await openLine(t)
+  await engine.send(message('a'))
+  const [delivery] = await engine.receive(request, signal)
+  line.losesAnswers = true
+  const both = Promise.all([engine.send(message('b')), engine.settle('mail', delivery!, ack)])
+  const { totals, topic } = broker.subscriptionOf('orders', 'mail')
+  await until(() => totals.acknowledged === 1)
+  cut()
+  assert.equal((await during(both))[0].offset, 1)
+  assert.deepEqual([topic.end, totals.acknowledged], [2, 1])
+})
+
+test('a send that may have been stored says so', async (t) => {
+  const { engine, line, during } = await openLine(t)
+  await engine.send(message('a'))
+  line.losesAnswers = true
+  await assert.rejects(during(engine.send(message('b'))), { code: 'SETTEE_MQ_UNCONFIRMED' })
+})
+
+test('with a wrong token nothing is stored, and the error has the fix', async (t) => {
+  const { engine, during, broker } = await openLine(t, 'wrong')
+  const refusal = { code: 'SETTEE_MQ_UNREACHABLE', message: /SETTEE_TOKEN/ }
+  await assert.rejects(during(engine.send(message('a'))), refusal)
+  assert.equal(broker.state.topics.size, 0)
+})
+
+test('a delivery that is lost with its connection comes again long before its lease ends', async (t) => {
+  const { engine, line, cut, until, during, broker, clock } = await openLine(t)
+  await engine.send(message('a'))
+  line.losesAnswers = true
+  const lost = engine.receive(request, signal)
+  await until(() => broker.state.subscriptionOf('orders', 'mail')?.totals.delivered)
+  const cutAt = clock.now()
+  cut()
+  assert.deepEqual(await lost, [])
+  assert.equal((await during(engine.receive(request, signal)))[0]!.attempt, 2)
+  assert.ok(clock.now() - cutAt < 7000)
+})
+
+test('the late end of a former connection leaves the leases of the new one alone', async (t) => {
+  const { engine, line, during, pass, broker } = await openLine(t)
+  await engine.send(message('a'))
+  const [delivery] = await engine.receive(request, signal)
+  line.near[0]!.destroy()
+  await during(engine.settle('mail', delivery!, { kind: 'renew', afterMs: 30_000, reason: '' }))
+  line.far[0]!.destroy()
+  await pass(20_000)
+  assert.equal(broker.subscriptionOf('orders', 'mail').taskAt(0)!.phase, 'leased')
+})

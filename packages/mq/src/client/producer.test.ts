@@ -1,0 +1,93 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { transactions } from '@settee/tx'
+import { consume, topic } from '../index.ts'
+import { openStage } from './test-stage.ts'
+
+const orders = topic<unknown>('orders')
+
+test('what cannot be sent is refused before it leaves', async (t) => {
+  const { send, broker } = await openStage(t)
+  const refusals = [
+    [undefined, {}, 'BAD_OPTION'],
+    [() => {}, {}, 'BAD_BODY'],
+    ['x'.repeat(4 * 2 ** 20), {}, 'TOO_LARGE'],
+    [1, { properties: { note: '€'.repeat(6000) } }, 'TOO_LARGE'],
+    [1, { properties: { count: 1 } }, 'BAD_OPTION'],
+    [1, { delay: 5 }, 'BAD_OPTION'],
+    [1, { delayMs: Number.NaN }, 'BAD_OPTION'],
+    [1, { delayMs: '5s' }, 'BAD_OPTION'],
+    [1, { deliverAt: new Date('soon') }, 'BAD_OPTION'],
+    [1, { delayMs: 5, deliverAt: new Date() }, 'BAD_OPTION'],
+    [1, { delayMs: 5, orderKey: 'ada' }, 'BAD_OPTION'],
+    [1, { orderKey: 42 }, 'BAD_OPTION'],
+    [1, { keys: 'order-42' }, 'BAD_OPTION'],
+    [1, { id: '' }, 'BAD_OPTION'],
+  ] as const
+  for (const [body, options, code] of refusals) {
+    await assert.rejects(send(orders, body, options as never), { code: `SETTEE_MQ_${code}` })
+  }
+  const large = send(topic('orders', { format: 'bytes' }), Buffer.alloc(200e6))
+  await assert.rejects(large, { code: 'SETTEE_MQ_TOO_LARGE', message: /limit is 4194304/ })
+  assert.equal(broker.state.topics.size, 0)
+})
+
+test('sends that nobody awaits one by one keep their order and the bodies that they had', async (t) => {
+  const { send, start, until, during } = await openStage(t)
+  const body = { n: 0 }
+  const numbers = Array.from({ length: 6000 }, (_, n) => n)
+  await send(topic('first'), 'connects')
+  await during(Promise.all(numbers.map((n) => send(orders, Object.assign(body, { n })))))
+  const seen: number[] = []
+  await start(
+    'mail',
+    consume(topic<typeof body>('orders'), ({ n }) => seen.push(n), { concurrency: 500 }),
+  )
+  await until(() => seen.length === numbers.length)
+  assert.deepEqual(seen, numbers)
+})
+
+test('transactions commit while the queue is full, and their messages follow in order', async (t) => {
+  const { send, start, until, pass, broker, house, plane } = await openStage(t)
+  const seen: unknown[] = []
+  await send(topic('first'), 'connects')
+  plane.house.settings.apply({ 'mq.max-topics': '1' })
+  await assert.rejects(send(orders, 0), { code: 'SETTEE_MQ_FULL' })
+  const numbers = Array.from({ length: 12 }, (_, n) => n)
+  for (let n = 0; n < numbers.length; n += 2) {
+    await transactions(house).run({ name: 'pay' }, async () => {
+      await send(orders, n, { orderKey: 'ada' })
+      await send(orders, n + 1, { orderKey: 'ada' })
+    })
+  }
+  await pass(3000)
+  assert.equal(broker.state.topics.has('orders'), false)
+  plane.house.settings.apply({})
+  await start(
+    'mail',
+    consume(orders, (n) => seen.push(n)),
+  )
+  await until(() => seen.length === numbers.length)
+  assert.deepEqual(seen, numbers)
+})
+
+test('what a transaction cannot keep its word on rolls it back, with its other messages', async (t) => {
+  const { send, recall, pass, broker, house } = await openStage(t)
+  const tx = transactions(house)
+  const { recallHandle } = await send(orders, 0, { delayMs: 10 * 365 * 86_400_000 })
+  const mistakes = {
+    SETTEE_MQ_TOO_LARGE: () => send(orders, 'x'.repeat(45 * 1024)),
+    SETTEE_MQ_UNSUPPORTED: () => recall(orders, recallHandle),
+    SETTEE_TX_NOT_AWAITED: () => void send(orders, 2),
+  }
+  for (const [code, mistake] of Object.entries(mistakes)) {
+    await assert.rejects(
+      tx.run({ name: 'pay' }, () => send(orders, 1).then<unknown>(mistake)),
+      { code },
+    )
+  }
+  await tx.run({ name: 'pay' }, () => send(orders, 'x'.repeat(43 * 1024)))
+  await pass(2000)
+  assert.equal(broker.topicOf('orders').end, 1)
+  assert.equal(await recall(orders, recallHandle), true)
+})

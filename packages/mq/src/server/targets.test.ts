@@ -1,0 +1,56 @@
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { text } from 'node:stream/consumers'
+import { test } from 'node:test'
+import { currentContext, withBusinessKey } from '@settee/kit'
+import { defineContract, method, serve } from '@settee/rpc'
+import { openStage } from '../client/test-stage.ts'
+import { topic } from '../index.ts'
+
+const orders = topic<{ n: number }>('orders')
+
+test('an HTTP address gets a message until it answers 2xx, and none when it is unsubscribed', async (t) => {
+  const { send, until, pass, broker, lines } = await openStage(t)
+  const statuses = [503, 302, 204]
+  const seen: unknown[] = []
+  const server = createServer((request, response) => {
+    void text(request).then((body) => {
+      const { 'idempotency-key': key, 'content-type': type } = request.headers
+      seen.push([request.method, request.url, key, type, body])
+      response.writeHead(statuses.shift()!, { location: '/login', connection: 'close' }).end()
+    })
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  t.after(() => server.close())
+  const target = `http://127.0.0.1:${(server.address() as AddressInfo).port}/hook?key=s3cret`
+  await send(orders, { n: 1 }, { id: 'one' })
+  await broker.subscribe('orders', 'crm', { target })
+  await until(() => broker.subscriptionOf('orders', 'crm').lag === 0)
+  await broker.unsubscribe('orders', 'crm')
+  await send(orders, { n: 2 })
+  await pass(3000)
+  const call = ['POST', '/hook?key=s3cret', 'orders/crm/one', 'application/json', '{"n":1}']
+  assert.deepEqual(seen, [call, call, call])
+  assert.equal(broker.state.subscriptions.size, 0)
+  assert.match(lines.join(), /has answered 503/)
+  assert.doesNotMatch(lines.join(), /s3cret/)
+})
+
+test('an rpc method gets the body as its request, also when its service starts later', async (t) => {
+  const { send, start, until, during, broker } = await openStage(t)
+  const contract = defineContract('shop.Mail', { thank: method<{ n: number }, void>() })
+  const seen: unknown[] = []
+  await withBusinessKey('order-1', () => send(orders, { n: 1 }, { id: 'one' }))
+  await broker.subscribe('orders', 'mail', { target: 'rpc:shop.Mail/thank' })
+  const { totals } = broker.subscriptionOf('orders', 'mail')
+  await until(() => totals.failed > 0)
+  const thank = (request: unknown): void => void seen.push(request, { ...currentContext().baggage })
+  await during(start('mail', serve(contract, { thank })))
+  await until(() => totals.acknowledged === 1)
+  assert.deepEqual(seen, [
+    { n: 1 },
+    { 'business-key': 'order-1', 'idempotency-key': 'orders/mail/one' },
+  ])
+})

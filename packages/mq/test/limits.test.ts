@@ -1,0 +1,204 @@
+/** One real queue on real files is pushed to its limits, while a bystander sends and receives. */
+import assert from 'node:assert/strict'
+import { fork, type ChildProcess } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { connect, type Socket } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, before, test } from 'node:test'
+import { FrameEncoder, type RequestTemplate } from '@settee/bolt'
+import { processLogger, Secret, sleep, systemClock, systemRandom } from '@settee/kit'
+import { ByteWriter, parseAddress } from '@settee/wire'
+import { FrameEngine } from '../src/client/frame-engine.ts'
+import { ack, type Delivery } from '../src/protocol/engine.ts'
+import { exchanges } from '../src/protocol/frames.ts'
+import { blankEnvelope, type Envelope } from '../src/protocol/message.ts'
+
+const mebibyte = 2 ** 20
+const dir = mkdtempSync(join(tmpdir(), 'settee-mq-'))
+let queue: ChildProcess
+let address: string
+let main: FrameEngine
+let bystander: FrameEngine
+let count = 0
+
+async function startQueue(): Promise<void> {
+  const execArgv = ['--conditions=@settee/source', '--expose-gc']
+  queue = fork(new URL('queue-process.ts', import.meta.url), ['--data', dir], { execArgv })
+  address = String(await answerOfQueue())
+}
+
+async function answerOfQueue(): Promise<unknown> {
+  return (await once(queue, 'message', { signal: AbortSignal.timeout(60_000) }))[0]
+}
+
+async function killQueue(): Promise<void> {
+  if (queue.kill('SIGKILL')) await once(queue, 'exit')
+}
+
+/** Gives what the queue holds, in MiB. */
+async function tell(settings: object = {}): Promise<number> {
+  queue.send(settings)
+  return Number(await answerOfQueue())
+}
+
+async function assertHoldsLess(limit: number): Promise<void> {
+  const held = await tell()
+  assert.ok(held < limit, `it holds ${held} MiB, and not less than ${limit}`)
+}
+
+function engineOf(client: string): FrameEngine {
+  const ports = { clock: systemClock, random: systemRandom, log: { ...processLogger, warn() {} } }
+  return new FrameEngine({
+    ...ports,
+    address: async () => address,
+    client,
+    token: new Secret(''),
+    timeoutMs: 120_000,
+  })
+}
+
+function messageOf(topic: string, body: Uint8Array = Uint8Array.of(49)): Envelope {
+  return { ...blankEnvelope, topic, id: String(count++), body }
+}
+
+function requestOf(topic: string, group = 'group') {
+  return {
+    topic,
+    group,
+    tags: [],
+    maxAttempts: 0,
+    startsAtEnd: false,
+    maxCount: 1000,
+    leaseMs: 600_000,
+    waitMs: 10,
+  }
+}
+
+async function take(engine: FrameEngine, topic: string, least: number): Promise<Delivery[]> {
+  const taken: Delivery[] = []
+  for (let round = 0; round === 0 || taken.length < least; round++) {
+    assert.ok(round < 5000, `only ${taken.length} of ${topic} have come`)
+    const some = await engine.receive(requestOf(topic), new AbortController().signal)
+    await Promise.all(some.map((one) => engine.settle('group', one, ack)))
+    taken.push(...some)
+  }
+  return taken
+}
+
+async function assertBystanderIsServed(): Promise<void> {
+  const message = messageOf('quiet')
+  await bystander.send(message)
+  assert.deepEqual(
+    (await take(bystander, 'quiet', 1)).map((one) => one.message.id),
+    [message.id],
+  )
+}
+
+async function sendWhenThereIsRoom(message: Envelope): Promise<void> {
+  for (let round = 0; round < 600; round++) {
+    if (await main.send(message).catch(() => sleep(100))) return
+  }
+  assert.fail('it has not healed')
+}
+
+function frameOf(template: RequestTemplate, content: unknown): Buffer {
+  const writer = new ByteWriter(1024, 2 ** 28)
+  const encoder = new FrameEncoder({ maxFrameBytes: 2 ** 28 })
+  encoder.beginRequest(writer, template, ++count, 60_000)
+  encoder.finish(content)
+  return writer.bytes()
+}
+
+async function openBareSocket(client: string): Promise<Socket> {
+  const socket = connect(parseAddress(address)!).unref()
+  socket.write(frameOf(exchanges.hello.request, { token: '', client }))
+  await once(socket, 'data')
+  return socket
+}
+
+before(async () => {
+  await startQueue()
+  main = engineOf('main')
+  bystander = engineOf('bystander')
+})
+
+after(async () => {
+  await Promise.all([main.close(), bystander.close(), killQueue()])
+  rmSync(dir, { recursive: true })
+})
+
+test('a frame of 50 MB is refused and costs no memory; one of 200 MB ends its connection alone', async () => {
+  const atFirst = await tell()
+  const socket = await openBareSocket('large')
+  const frame = frameOf(exchanges.send.request, messageOf('large', Buffer.alloc(50e6)))
+  const answer = once(socket, 'data')
+  await new Promise((resolve) => socket.write(frame.subarray(0, -1), resolve))
+  assert.match(String(await answer), /SETTEE_MQ_TOO_LARGE/)
+  await assertHoldsLess(atFirst + 8)
+  await assertBystanderIsServed()
+  socket.write(
+    Buffer.concat([frame.subarray(-1), frameOf(exchanges.send.request, messageOf('large'))]),
+  )
+  assert.equal((await take(main, 'large', 1)).length, 1)
+  socket.write(frameOf(exchanges.send.request, messageOf('large', Buffer.alloc(200e6))))
+  await new Promise((resolve) => socket.on('error', () => {}).once('close', resolve))
+  await assertHoldsLess(atFirst + 8)
+  await assertBystanderIsServed()
+})
+
+test('a consumer that asks for all and reads nothing holds little, and others get the rest', async () => {
+  const body = Buffer.alloc(mebibyte, 1)
+  await Promise.all(Array.from({ length: 100 }, () => main.send(messageOf('deaf', body))))
+  const atFirst = await tell()
+  const socket = (await openBareSocket('deaf')).pause()
+  const greedy = { ...requestOf('deaf'), waitMs: 60_000 }
+  for (let i = 0; i < 200; i++) socket.write(frameOf(exchanges.receive.request, greedy))
+  await assertBystanderIsServed()
+  const some = await take(main, 'deaf', 60)
+  await assertHoldsLess(atFirst + 24)
+  socket.destroy()
+  const all = [...some, ...(await take(main, 'deaf', 100 - some.length))]
+  assert.equal(new Set(all.map(({ offset }) => offset)).size, 100)
+})
+
+test('a group that stands still stops the producers of its topic alone, until it goes on', async () => {
+  await tell({ 'mq.retention-size': '256MiB' })
+  await take(main, 'still', 0)
+  const body = Buffer.alloc(4 * mebibyte, 2)
+  for (let i = 0; i < 16; i++) await main.send(messageOf('still', body))
+  await assert.rejects(main.send(messageOf('still')), {
+    code: 'SETTEE_MQ_FULL',
+    message: /of still/,
+  })
+  await assertBystanderIsServed()
+  for (const { message } of await take(main, 'still', 16)) assert.ok(body.equals(message.body))
+  await sendWhenThereIsRoom(messageOf('still'))
+})
+
+test('a disk that is short refuses producers, serves consumers, and heals', async () => {
+  await main.send(messageOf('short'))
+  await tell({ 'mq.min-free': '1000000GiB' })
+  await assert.rejects(main.send(messageOf('short')), {
+    code: 'SETTEE_MQ_FULL',
+    message: /make space/,
+  })
+  await take(main, 'short', 1)
+  await tell()
+  await sendWhenThereIsRoom(messageOf('short'))
+})
+
+test('a flood of a million tiny ones waits in little memory, each once, over a kill', async () => {
+  const atFirst = await tell()
+  await take(main, 'flood', 0)
+  const firstId = count
+  for (let round = 0; round < 50; round++) {
+    const sends = Array.from({ length: 20_000 }, () => main.send(messageOf('flood')))
+    if (round === 30) await sends[5000]!.then(killQueue).then(startQueue)
+    await Promise.all([assertBystanderIsServed(), ...sends])
+  }
+  assert.equal((await main.send(messageOf('flood'))).offset, 1_000_000)
+  await assertHoldsLess(atFirst + 48)
+  assert.equal((await take(main, 'flood', 1))[0]!.message.id, String(firstId))
+})
