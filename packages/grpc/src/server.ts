@@ -2,7 +2,6 @@
 import {
   performServerHandshake,
   type IncomingHttpHeaders,
-  type OutgoingHttpHeaders,
   type ServerHttp2Stream,
 } from 'node:http2'
 import { createServer, type AddressInfo, type Socket } from 'node:net'
@@ -13,6 +12,7 @@ import {
 } from 'node:tls'
 import {
   countRange,
+  durationRange,
   messageOf,
   numberOptions,
   sizeRange,
@@ -20,27 +20,25 @@ import {
   type Clock,
 } from '@settee/kit'
 import { assertMayBind, badOption, listen } from '@settee/wire'
+import { ok, ServerCall, type Budget, type GrpcCall } from './call.ts'
 import { grpcError, statuses, statusOf } from './errors.ts'
 import { contentType, encodeFrame, ignore, keepAlive, readEach, readLimits } from './messages.ts'
 import { maxSessionMemory, readOne, send, type GrpcLimits, type GrpcStream } from './messages.ts'
+import { proxyHeaderLength } from './proxy-header.ts'
 
-/** The same object for all calls of one connection. */
-export interface GrpcConnection {
-  readonly ip: string
-  /** For handlers that refuse plaintext. */
-  readonly isEncrypted: boolean
-  readonly closed: Promise<void>
-}
+export type { GrpcCall, GrpcConnection } from './call.ts'
+export { createSelfSigned } from './self-signed.ts'
 
-/** Who calls. */
-export interface GrpcCall {
-  readonly metadata: IncomingHttpHeaders
-  readonly connection: GrpcConnection
-}
+/** A list is for a method that answers with a stream; it goes out in one piece. */
+export type GrpcAnswer = Uint8Array | readonly Uint8Array[]
 
 /** A call ends when its handler does: with OK, or with the status of a thrown `grpcError`. */
 export type GrpcMethod =
-  | { unary(request: Buffer, call: GrpcCall): Uint8Array | Promise<Uint8Array> }
+  | {
+      /** Asked before the request is read. What it gives is the answer: a stranger costs no memory. */
+      refuse?(call: GrpcCall): Uint8Array | undefined
+      unary(request: Buffer, call: GrpcCall): GrpcAnswer | Promise<GrpcAnswer>
+    }
   | { stream(stream: GrpcStream, call: GrpcCall): Promise<void> }
 
 /** What {@link GrpcServer} takes. */
@@ -60,10 +58,12 @@ export interface GrpcServerOptions extends GrpcLimits {
   /** Calls at once on one connection; further ones get RESOURCE_EXHAUSTED. Default 1,000. */
   readonly maxConcurrentCalls?: number
   /**
-   * Bytes of all connections' requests that have begun to arrive and not ended; beyond it, those of
-   * more than 4 KiB get RESOURCE_EXHAUSTED. Default 256 MiB.
+   * Bytes of all connections' requests that have begun to arrive, and of unary answers that have not
+   * gone out; beyond it, those of more than 4 KiB get RESOURCE_EXHAUSTED. Default 256 MiB.
    */
   readonly maxUnfinishedBytes?: number
+  /** Such a message that takes longer has its stream reset. Default 30,000. */
+  readonly maxTransferMs?: number
   readonly clock?: Clock
 }
 
@@ -71,12 +71,14 @@ const counts = {
   maxConnections: [10_000, countRange],
   maxConcurrentCalls: [1000, countRange],
   maxUnfinishedBytes: [256 * 2 ** 20, sizeRange],
+  maxTransferMs: [30_000, durationRange],
 } as const
-const shortMessageBytes = 4096
 const tlsHandshake = 0x16
 const maxStatusLength = 500
-const head = { ':status': 200, 'content-type': contentType }
-const ok = { 'grpc-status': 0 }
+/** Streams of a connection beyond its calls: those that are being refused, or whose answer waits. */
+const spareStreamCount = 1000
+/** With the 64 KiB of HTTP/2 all calls of a connection would wait for one that is large. */
+const connectionWindowBytes = 2 ** 20
 
 /** A port with methods. */
 export class GrpcServer {
@@ -84,7 +86,9 @@ export class GrpcServer {
   readonly #server = createServer({ noDelay: true }, (socket) => this.#onSocket(socket))
   readonly #tls: TlsServer | undefined
   readonly #sockets = new Set<Socket>()
-  #unfinishedBytes = 0
+  readonly #unaryCalls = new Set<ServerCall>()
+  readonly #budget: Budget
+  #isDraining = false
 
   /** @throws SETTEE_WIRE_BAD_OPTION. */
   constructor(options: GrpcServerOptions) {
@@ -93,6 +97,8 @@ export class GrpcServer {
       ...numberOptions('', options, counts, badOption),
     }
     this.#options = { clock: systemClock, ...options, ...limits }
+    const { clock, maxTransferMs, maxUnfinishedBytes } = this.#options
+    this.#budget = { clock, maxTransferMs, leftBytes: maxUnfinishedBytes }
     this.#server.on('error', ignore).maxConnections = limits.maxConnections
     this.#tls =
       options.tls &&
@@ -117,6 +123,20 @@ export class GrpcServer {
     return (this.#server.address() as AddressInfo).port
   }
 
+  /**
+   * For before {@link stop}: new calls are UNAVAILABLE, and the unary ones under way have their
+   * signals aborted and `limitMs` to answer. Streams go on.
+   */
+  async drain(limitMs: number): Promise<void> {
+    this.#isDraining = true
+    const calls = [...this.#unaryCalls]
+    for (const call of calls) call.interrupt()
+    const late = Promise.withResolvers<void>()
+    const timer = this.#options.clock.after(limitMs, late.resolve)
+    await Promise.race([late.promise, Promise.all(calls.map(({ ended }) => ended))])
+    timer.cancel()
+  }
+
   /** Closes all connections at once; calls under way end as UNAVAILABLE. */
   async stop(): Promise<void> {
     for (const socket of this.#sockets) socket.destroy()
@@ -131,95 +151,101 @@ export class GrpcServer {
       silence.cancel()
       this.#sockets.delete(socket)
     })
-    socket.once('data', (first: Buffer) => {
+    let first: Buffer = Buffer.alloc(0)
+    const onData = (chunk: Buffer): void => {
+      first = Buffer.concat([first, chunk])
+      const start = proxyHeaderLength(first)
+      if (start >= first.length) return
       silence.cancel()
-      socket.pause().unshift(first)
-      if (first[0] === tlsHandshake && this.#tls) this.#tls.emit('connection', socket)
+      socket.off('data', onData).pause().unshift(first.subarray(start))
+      if (first[start] === tlsHandshake && this.#tls) this.#tls.emit('connection', socket)
       else if (tls?.requestCert === true) socket.destroy()
       else this.#serve(socket, false)
-    })
+    }
+    socket.on('data', onData)
   }
 
   #serve(socket: Socket, isEncrypted: boolean): void {
     const { clock, keepaliveMs, maxConcurrentCalls } = this.#options
     const ip = socket.remoteAddress ?? ''
-    const session = performServerHandshake(socket, { maxSessionMemory })
+    const settings = { maxConcurrentStreams: maxConcurrentCalls + spareStreamCount }
+    const session = performServerHandshake(socket, { maxSessionMemory, settings })
+    session.setLocalWindowSize(connectionWindowBytes)
     const closed = new Promise<void>((resolve) => session.once('close', resolve))
     const connection = { ip, isEncrypted, closed }
     keepAlive(session, clock, keepaliveMs, () => socket.destroy())
     // Handlers, not streams: a peer can reset its streams, and their handlers run on.
     let callCount = 0
+    const onStream = async (
+      stream: ServerHttp2Stream,
+      metadata: IncomingHttpHeaders,
+    ): Promise<void> => {
+      stream.on('error', ignore)
+      // Its reset may have come in the same packet.
+      if (stream.closed || stream.destroyed) return
+      const call = new ServerCall(stream, metadata, connection, this.#budget)
+      stream.on('close', () => {
+        this.#unaryCalls.delete(call)
+        call.onClose()
+      })
+      try {
+        if (callCount++ >= maxConcurrentCalls) {
+          throw grpcError('RESOURCE_EXHAUSTED', `${maxConcurrentCalls} calls are under way`)
+        }
+        await this.#run(call)
+      } catch (error) {
+        this.#fail(call, error)
+      }
+      callCount--
+    }
     session
       .on('error', ignore)
-      .on('stream', (stream: ServerHttp2Stream, metadata: IncomingHttpHeaders) => {
-        stream.on('error', ignore)
-        // Its reset may have come in the same packet.
-        if (stream.closed || stream.destroyed) return
-        if (callCount >= maxConcurrentCalls) {
-          return this.#fail(
-            stream,
-            grpcError('RESOURCE_EXHAUSTED', `${callCount} calls are under way`),
-          )
-        }
-        callCount++
-        void this.#run(stream, { metadata, connection })
-          .catch((error: unknown) => this.#fail(stream, error))
-          .then(() => callCount--)
-      })
+      .on(
+        'stream',
+        (stream: ServerHttp2Stream, metadata: IncomingHttpHeaders) =>
+          void onStream(stream, metadata),
+      )
   }
 
-  async #run(stream: ServerHttp2Stream, call: GrpcCall): Promise<void> {
+  async #run(call: ServerCall): Promise<void> {
     const { methods, maxMessageBytes, maxQueuedBytes } = this.#options
+    const { stream, hold } = call
     const { ':path': path = '', 'content-type': type = '' } = call.metadata
     if (!type.startsWith(contentType))
       return stream.respond({ ':status': 415 }, { endStream: true })
     if (!Object.hasOwn(methods, path))
       throw grpcError('UNIMPLEMENTED', `there is no method ${path}`)
+    if (this.#isDraining) throw grpcError('UNAVAILABLE', 'the server is stopping')
     const method = methods[path]!
-    const hold = this.#openAccount()
     if ('unary' in method) {
-      const request = await readOne(stream, maxMessageBytes, hold).finally(() => hold(0))
+      const refusal = method.refuse?.(call)
+      if (refusal !== undefined) return call.finish(ok, encodeFrame(refusal))
+      this.#unaryCalls.add(call)
+      const request = await readOne(stream, maxMessageBytes, hold)
+      hold(0)
       if (request === undefined) throw grpcError('INTERNAL', 'the request has no whole message')
-      return finish(stream, ok, encodeFrame(await method.unary(request, call)))
+      const answer = await method.unary(request, call)
+      return call.finish(
+        ok,
+        answer instanceof Uint8Array ? encodeFrame(answer) : Buffer.concat(answer.map(encodeFrame)),
+      )
     }
-    stream.respond(head, { waitForTrailers: true })
+    call.begin()
     const messages: GrpcStream = {
       send: (message) => send(stream, message, maxQueuedBytes),
       [Symbol.asyncIterator]: () => readEach(stream, maxMessageBytes, hold),
     }
     await method.stream(messages, call)
-    finish(stream, ok)
+    call.finish(ok)
   }
 
-  /** Keeps the share of one call in `maxUnfinishedBytes`. */
-  #openAccount(): (sizeBytes: number) => void {
-    let heldBytes = 0
-    return (sizeBytes) => {
-      const othersBytes = this.#unfinishedBytes - heldBytes
-      const fits =
-        sizeBytes <= Math.max(shortMessageBytes, this.#options.maxUnfinishedBytes - othersBytes)
-      heldBytes = fits ? sizeBytes : 0
-      this.#unfinishedBytes = othersBytes + heldBytes
-      if (!fits)
-        throw grpcError('RESOURCE_EXHAUSTED', 'too many requests are unfinished; try again')
-    }
-  }
-
-  #fail(stream: ServerHttp2Stream, error: unknown): void {
+  #fail(call: ServerCall, error: unknown): void {
     const status = statusOf(error)
     if (status === undefined) this.#options.onError(error)
     const message = status === undefined ? 'the handler has failed' : messageOf(error)
-    finish(stream, {
+    call.finish({
       'grpc-status': statuses.indexOf(status ?? 'INTERNAL'),
       'grpc-message': encodeURI(message.slice(0, maxStatusLength).toWellFormed()),
     })
   }
-}
-
-function finish(stream: ServerHttp2Stream, trailers: OutgoingHttpHeaders, last?: Buffer): void {
-  // What nobody has read would keep the stream from closing.
-  stream.resume()
-  if (stream.destroyed || stream.closed) return
-  if (!stream.headersSent) stream.respond(head, { waitForTrailers: true })
-  stream.once('wantTrailers', () => stream.sendTrailers(trailers)).end(last)
 }

@@ -1,5 +1,5 @@
 /** A server with a method for each way in which a call can go. */
-import { EventEmitter } from 'node:events'
+import { EventEmitter, once } from 'node:events'
 import type { TestContext } from 'node:test'
 import { createManualClock } from '@settee/kit'
 import { GrpcClient, grpcError, type GrpcClientOptions } from './index.ts'
@@ -13,6 +13,13 @@ export async function startServer(t: TestContext, options: Partial<GrpcServerOpt
     '/T/refuse': { unary: () => Promise.reject(grpcError('NOT_FOUND', '没有 100%')) },
     '/T/crash': { unary: () => Promise.reject(new Error('s3cret')) },
     '/T/hang': { unary: () => new Promise(() => events.emit('hang')) },
+    '/T/wait': {
+      async unary(request, call) {
+        events.emit('wait', call)
+        await once(call.signal, 'abort')
+        return [request, request]
+      },
+    },
     '/T/each': {
       async stream(stream) {
         try {

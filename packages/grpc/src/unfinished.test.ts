@@ -11,9 +11,9 @@ test('unfinished messages of all connections share a budget, and give it back', 
   const stranger = connectHttp2(`http://127.0.0.1:${port}`).on('error', () => {})
   const headers = { ':method': 'POST', ':path': '/T/each', 'content-type': contentType }
   const stream = stranger.request(headers).on('error', () => {})
-  stream.write(encodeFrame(large).subarray(0, -1))
-  await once(stream, 'response')
-  while (stream.writableLength > 0) await client.unary('/T/echo', Buffer.from('short'))
+  await new Promise((resolve) => stream.write(encodeFrame(large).subarray(0, -1), resolve))
+  await new Promise((resolve) => stranger.ping(resolve))
+  await client.unary('/T/echo', Buffer.from('short'))
   await assert.rejects(client.unary('/T/echo', large), /unfinished/)
   stranger.destroy()
   await once(events, 'ended')

@@ -1,0 +1,139 @@
+/** One call as its server has it: what it holds in memory, for how long, and how it ends. */
+import type { IncomingHttpHeaders, OutgoingHttpHeaders, ServerHttp2Stream } from 'node:http2'
+import type { Clock, Timer } from '@settee/kit'
+import { grpcError } from './errors.ts'
+import { cancel, contentType } from './messages.ts'
+
+/** The same object for all calls of one connection. */
+export interface GrpcConnection {
+  readonly ip: string
+  /** For handlers that refuse plaintext. */
+  readonly isEncrypted: boolean
+  readonly closed: Promise<void>
+}
+
+/** Who calls. */
+export interface GrpcCall {
+  readonly metadata: IncomingHttpHeaders
+  readonly connection: GrpcConnection
+  /** How long the caller said that it would wait, in ms; Infinity when it has not. */
+  readonly timeoutMs: number
+  /** Aborts when the caller has given up or is gone, and when the server drains. */
+  readonly signal: AbortSignal
+  /** When the call is over: whether its status OK has gone out. It may still be lost on the way. */
+  readonly ended: Promise<boolean>
+}
+
+/** What all calls of a server share. */
+export interface Budget {
+  readonly clock: Clock
+  readonly maxTransferMs: number
+  leftBytes: number
+}
+
+export const ok = { 'grpc-status': 0 }
+const head = { ':status': 200, 'content-type': contentType }
+const shortMessageBytes = 4096
+const unitsMs: Readonly<Record<string, number>> = {
+  H: 3_600_000,
+  M: 60_000,
+  S: 1000,
+  m: 1,
+  u: 1e-3,
+  n: 1e-6,
+}
+
+/** Signal, promise and timer are made for the few calls that need them. */
+export class ServerCall implements GrpcCall {
+  readonly metadata: IncomingHttpHeaders
+  readonly connection: GrpcConnection
+  readonly stream: ServerHttp2Stream
+  readonly #budget: Budget
+  #heldBytes = 0
+  #timer: Timer | undefined
+  #interruption: AbortController | undefined
+  #end: PromiseWithResolvers<boolean> | undefined
+  #isAnswered = false
+  #isClosed = false
+
+  constructor(
+    stream: ServerHttp2Stream,
+    metadata: IncomingHttpHeaders,
+    connection: GrpcConnection,
+    budget: Budget,
+  ) {
+    this.stream = stream
+    this.metadata = metadata
+    this.connection = connection
+    this.#budget = budget
+  }
+
+  get timeoutMs(): number {
+    const [, count, unit] = /^(\d+)([HMSmun])$/.exec(String(this.metadata['grpc-timeout'])) ?? []
+    return unit === undefined ? Infinity : Number(count) * unitsMs[unit]!
+  }
+
+  get signal(): AbortSignal {
+    return (this.#interruption ??= new AbortController()).signal
+  }
+
+  get ended(): Promise<boolean> {
+    if (this.#isClosed) return Promise.resolve(this.#isAnswered)
+    return (this.#end ??= Promise.withResolvers()).promise
+  }
+
+  interrupt(): void {
+    this.#interruption ??= new AbortController()
+    this.#interruption.abort()
+  }
+
+  /** Says how much it has of a message that is on its way. Throws RESOURCE_EXHAUSTED. */
+  readonly hold = (sizeBytes: number): void => {
+    const budget = this.#budget
+    const roomBytes = budget.leftBytes + this.#heldBytes
+    const fits = sizeBytes <= Math.max(shortMessageBytes, roomBytes)
+    // Less than before: a message is through, and the next has its own time.
+    if (sizeBytes < this.#heldBytes) this.#stopTimer()
+    this.#heldBytes = fits && !this.#isClosed ? sizeBytes : 0
+    budget.leftBytes = roomBytes - this.#heldBytes
+    if (!fits) throw grpcError('RESOURCE_EXHAUSTED', 'too many messages are unfinished; try again')
+    if (sizeBytes > shortMessageBytes) this.#startTimer()
+  }
+
+  begin(): void {
+    this.stream.respond(head, { waitForTrailers: true })
+  }
+
+  finish(trailers: OutgoingHttpHeaders, last?: Buffer): void {
+    const { stream } = this
+    // What nobody has read would keep the stream from closing.
+    if (!stream.readableEnded) stream.resume()
+    if (stream.destroyed || stream.closed) return
+    this.hold(last?.length ?? 0)
+    if (this.#end !== undefined || !stream.readableEnded) this.#startTimer()
+    if (!stream.headersSent) this.begin()
+    stream.on('wantTrailers', () => {
+      this.#isAnswered = trailers === ok
+      stream.sendTrailers(trailers)
+    })
+    stream.end(last)
+  }
+
+  onClose(): void {
+    this.#isClosed = true
+    this.hold(0)
+    this.#stopTimer()
+    if (!this.#isAnswered) this.interrupt()
+    this.#end?.resolve(this.#isAnswered)
+  }
+
+  #startTimer(): void {
+    const { clock, maxTransferMs } = this.#budget
+    if (!this.#isClosed) this.#timer ??= clock.after(maxTransferMs, () => cancel(this.stream))
+  }
+
+  #stopTimer(): void {
+    this.#timer?.cancel()
+    this.#timer = undefined
+  }
+}
