@@ -4,6 +4,7 @@ import { config } from '@settee/config/module'
 import { nacos } from '@settee/config/nacos'
 import { consoleDir } from '@settee/console'
 import { mq } from '@settee/mq/module'
+import { rocketmq } from '@settee/mq/rocketmq'
 import { alerts } from '@settee/observe/alerts'
 import { log } from '@settee/observe/log'
 import { observeAll } from '@settee/observe/store'
@@ -22,6 +23,7 @@ export const services: readonly Module[] = [
   registry,
   tx,
   mq,
+  rocketmq,
   alerts,
 ]
 

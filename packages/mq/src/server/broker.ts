@@ -451,7 +451,7 @@ function checkCount(count: number, limit: number, what: string): void {
   if (count >= limit) throw mqError('SETTEE_MQ_FULL', `the queue has its limit of ${limit} ${what}`)
 }
 
-function haveSameTags(some: readonly string[], others: readonly string[]): boolean {
+export function haveSameTags(some: readonly string[], others: readonly string[]): boolean {
   if (some.length + others.length === 0) return true
   return new Set(some).symmetricDifference(new Set(others)).size === 0
 }
@@ -460,7 +460,7 @@ function describeTags(tags: readonly string[]): string {
   return tags.length === 0 ? 'all messages' : `the tags ${tags.join(', ').slice(0, 200)}`
 }
 
-function tagConflict({ topic, group, policy }: Subscription, other: string): Error {
+export function tagConflict({ topic, group, policy }: Subscription, other: string): Error {
   return mqError(
     'SETTEE_MQ_CONFLICT',
     `${other} takes ${describeTags(policy.tags)} of ${topic.name} for the group ${group}; a ` +

@@ -2,6 +2,7 @@
  * Our envelope as RocketMQ's message, and back. Trace and transaction have no place there, so they
  * travel as user properties, where OpenTelemetry's agents put theirs too, and are known by name.
  */
+import { hash } from 'node:crypto'
 import type { Delivery } from '../../protocol/engine.ts'
 import { latestTime, type Envelope, type Property } from '../../protocol/message.ts'
 import type { systemProperties, wireMessage } from './messages.ts'
@@ -42,6 +43,11 @@ export function toMessage(
     },
     body: envelope.body,
   }
+}
+
+/** Every client wants one with what it gets, and MD5 is the one that all of them write alike. */
+export function digestOf(body: Uint8Array): { type: 'MD5'; checksum: string } {
+  return { type: 'MD5', checksum: hash('md5', body).toUpperCase() }
 }
 
 /** Which kind of RocketMQ's topics takes it. */

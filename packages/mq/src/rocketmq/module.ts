@@ -1,0 +1,33 @@
+/** The embedded queue for clients of RocketMQ. Nothing of its protocol is loaded while it is off. */
+import { defineModule, type Module } from '@settee/boot'
+import { brokerOf } from '../module.ts'
+import type { GrpcDoor } from './door/grpc-door.ts'
+import { settings } from './door/settings.ts'
+
+/** Stands behind `mq`, whose limits, console and commands hold for these clients too. */
+export const rocketmq: Module = defineModule({
+  name: 'rocketmq',
+  summary: 'Serves the queue to clients of RocketMQ 5.',
+  settings,
+  create(house, config) {
+    if (!config.enabled) return {}
+    // One for each of RocketMQ's protocols; the older one, remoting, has none yet.
+    const doors: GrpcDoor[] = []
+    return {
+      async start() {
+        const { openGrpcDoor } = await import('./door/grpc-door.ts')
+        doors.push(await openGrpcDoor(brokerOf(house), house, config))
+      },
+      async stop() {
+        for (const door of doors) await door.stop()
+      },
+      get doors() {
+        return doors.map(({ address, protocol, connectionCount }) => ({
+          address,
+          protocol,
+          connectionCount,
+        }))
+      },
+    }
+  },
+})
