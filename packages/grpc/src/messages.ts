@@ -4,7 +4,7 @@
  *     compressed (1 byte)   length (4 bytes)   bytes
  */
 import { constants, type Http2Session, type Http2Stream } from 'node:http2'
-import { durationRange, numberOptions, sizeRange, type Clock } from '@settee/kit'
+import { durationRange, messageOf, numberOptions, sizeRange, type Clock } from '@settee/kit'
 import { badOption, FrameSplitter, type FrameLength } from '@settee/wire'
 import { grpcError } from './errors.ts'
 
@@ -109,7 +109,7 @@ export async function* readEach(
     }
   } catch (error) {
     if (!stream.destroyed) throw error
-    throw grpcError('UNAVAILABLE', 'the stream was broken off')
+    throw grpcError('UNAVAILABLE', messageOf(stream.errored?.cause ?? 'the stream was broken off'))
   } finally {
     onUnfinished?.(0)
   }

@@ -55,6 +55,7 @@ test('a server that goes is unavailable to calls, streams and newcomers', async 
     ...calls.map((call) => assert.rejects(call, ended('UNAVAILABLE'))),
   ])
   await assert.rejects(connect().unary('/T/echo', small), /ECONNREFUSED/)
+  await assert.rejects(connect().stream('/T/each')[Symbol.asyncIterator]().next(), /ECONNREFUSED/)
 })
 
 test('a stream on which too much waits is reset, and nobody waits on', async (t) => {
