@@ -5,8 +5,16 @@ import { defineModule, type House, type Module } from '@settee/boot'
 import type { Config, ConfigSchema } from '@settee/kit'
 import type { Engine } from '../protocol/engine.ts'
 import { FrameEngine } from './frame-engine.ts'
+import { linkRocketMq } from './rocketmq-link.ts'
 
 export const settings = {
+  rocketmq: {
+    type: 'string',
+    default: '',
+    summary: 'Proxies of a RocketMQ 5 in place of the embedded queue: [https://]HOST:PORT,…',
+  },
+  'access-key': { type: 'string', default: '', summary: 'The user for RocketMQ.' },
+  'access-secret': { type: 'secret', default: '', summary: 'The password of that user.' },
   timeout: {
     type: 'durationMs',
     default: 10_000,
@@ -40,13 +48,21 @@ const linkKey = Symbol('queue')
 export function linkOf(house: House): Link {
   return house.share(linkKey, () => {
     const { identity, clock, random, token, controlPlane } = house
-    const { timeout: timeoutMs } = house.settings.of(queueSettings) as unknown as Config<
-      typeof settings
-    >
+    const config = house.settings.of(queueSettings) as unknown as Config<typeof settings>
+    const {
+      timeout: timeoutMs,
+      rocketmq,
+      'access-key': accessKey,
+      'access-secret': secret,
+    } = config
     // Not of the house's randomness: two processes with one seed are still two.
     const client = `${identity.name.slice(0, 64)}@${hostname().slice(0, 64)}/${randomBytes(4).toString('hex')}`
     const shared = { client, timeoutMs, clock, random, log: house.log.component('mq') }
-    const engine = new FrameEngine({ ...shared, token, address: controlPlane.addressOf('mq') })
-    return { value: { engine, client, system: 'settee' }, part: { stop: () => engine.close() } }
+    const system = rocketmq === '' ? 'settee' : 'rocketmq'
+    const engine =
+      system === 'rocketmq'
+        ? linkRocketMq(rocketmq, { ...shared, accessKey, secret })
+        : new FrameEngine({ ...shared, token, address: controlPlane.addressOf('mq') })
+    return { value: { engine, client, system }, part: { stop: () => engine.close() } }
   })
 }

@@ -1,0 +1,201 @@
+/** The proxies of a RocketMQ: which to ask for which broker, and asking again when one fails. */
+import { isIP } from 'node:net'
+import { backoffMs, isSetteeError, messageOf, sleep } from '@settee/kit'
+import type { Logger, Random, Timer } from '@settee/kit'
+import { formatAddress } from '@settee/wire'
+import { mqError } from '../errors.ts'
+import { Connection, type ConnectionOptions, type Role, type Session } from './engine-connection.ts'
+import type { TopicRules } from './engine-refusals.ts'
+import type { endpoints } from './protocol/messages.ts'
+import type { Decoded } from './protocol/schema.ts'
+
+export interface ClusterOptions extends ConnectionOptions {
+  readonly addresses: Decoded<typeof endpoints>['addresses']
+  readonly hasTls: boolean
+  readonly random: Random
+  readonly log: Logger
+}
+
+/** The origins of the proxies of each broker, in the order of the brokers' names. */
+type Brokers = ReadonlyMap<string, readonly string[]>
+
+export interface Route extends TopicRules {
+  readonly readable: Brokers
+  readonly writable: Brokers
+}
+
+const beatMs = 10_000
+const routeMaxAgeMs = 10_000
+/** For so long after its failure a proxy is taken only if no other is left. */
+const shunMs = 30_000
+const backoff = { minMs: 50, maxMs: 1000 }
+export const producing: Role = { group: '', filters: new Map() }
+
+export class Cluster {
+  readonly options: ClusterOptions
+  /** The newest to each origin. */
+  readonly #connections = new Map<string, Connection>()
+  readonly #retired = new Set<Connection>()
+  readonly #failedMs = new Map<string, number>()
+  readonly #routes = new Map<string, { route: Promise<Route>; askedMs: number }>()
+  #timer: Timer
+  #turn = 0
+  #isAway = false
+  #isClosed = false
+
+  constructor(options: ClusterOptions) {
+    this.options = options
+    this.#timer = options.clock.after(beatMs, this.#beat)
+  }
+
+  /** With one of `origins`, in turn. */
+  sessionOf(origins: readonly string[], role: Role): Promise<Session> {
+    if (this.#isClosed) throw mqError('SETTEE_MQ_CLOSED', 'the application has stopped')
+    const nowMs = this.options.clock.monotonic()
+    const good = origins.filter((one) => this.#isGood(one, nowMs))
+    const origin =
+      good.length > 0
+        ? good[this.#turn++ % good.length]!
+        : origins.toSorted(
+            (one, other) => this.#failedMs.get(one)! - this.#failedMs.get(other)!,
+          )[0]!
+    if (!this.#connections.has(origin))
+      this.#connections.set(origin, new Connection(origin, this.options))
+    return this.#connections.get(origin)!.sessionOf(role)
+  }
+
+  /** One that is known is renewed behind the caller's back, and serves while RocketMQ is away. */
+  routeOf(topic: string): Promise<Route> {
+    const askedMs = this.options.clock.monotonic()
+    const known = this.#routes.get(topic)
+    if (known !== undefined && askedMs - known.askedMs < routeMaxAgeMs) return known.route
+    const asked = this.#queryRoute(topic)
+    const entry = { route: known?.route ?? asked, askedMs }
+    this.#routes.set(topic, entry)
+    void asked.then(
+      () => void (entry.route = asked),
+      async (error: unknown) => {
+        const serves = await entry.route.then(
+          () => isPassing(error),
+          () => false,
+        )
+        if (!serves) this.#routes.delete(topic)
+      },
+    )
+    return entry.route
+  }
+
+  /**
+   * The one loop of attempts: none begins later than `timeoutMs` after `startMs`, by default now.
+   * @throws SETTEE_MQ_UNCONFIRMED if any attempt may have had its effect, whatever the last says.
+   */
+  async persist<Result>(attempt: () => Promise<Result>, startMs?: number): Promise<Result> {
+    const { clock, random, log, timeoutMs } = this.options
+    const deadlineMs = (startMs ?? clock.monotonic()) + timeoutMs
+    let isInDoubt = false
+    for (let failures = 1; ; failures++) {
+      try {
+        const result = await attempt()
+        if (this.#isAway && failures > 1) log.info('RocketMQ answers again')
+        this.#isAway = false
+        return result
+      } catch (cause) {
+        isInDoubt ||= isSetteeError(cause, 'SETTEE_MQ_UNCONFIRMED')
+        const pauseMs = backoffMs(failures, backoff, random)
+        if (!isPassing(cause) || this.#isClosed || clock.monotonic() + pauseMs >= deadlineMs) {
+          throw isInDoubt ? mqError('SETTEE_MQ_UNCONFIRMED', messageOf(cause), { cause }) : cause
+        }
+        if (failures > 1 && !this.#isAway) log.warn(`a call is tried again: ${messageOf(cause)}`)
+        this.#isAway ||= failures > 1
+        await sleep(pauseMs, clock)
+      }
+    }
+  }
+
+  /** Tells the proxies that it goes; after {@link close} it waits for none. */
+  async leave(): Promise<void> {
+    await Promise.allSettled(this.#sessions().map((session) => session.leave()))
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#timer.cancel()
+    for (const connection of [...this.#connections.values(), ...this.#retired]) connection.close()
+  }
+
+  #isGood(origin: string, nowMs: number): boolean {
+    const connection = this.#connections.get(origin)
+    if (connection?.isRetired) {
+      this.#connections.delete(origin)
+      this.#retired.add(connection)
+      this.#failedMs.set(origin, nowMs)
+    }
+    return !this.#failedMs.has(origin)
+  }
+
+  #sessions(): Session[] {
+    return [...this.#connections.values()].flatMap((one) =>
+      one.isRetired ? [] : [...one.sessions.values()],
+    )
+  }
+
+  readonly #beat = (): void => {
+    const { clock, log } = this.options
+    this.#timer = clock.after(beatMs, this.#beat)
+    // One without an answer retires its connection; who is hindered by that says so.
+    for (const session of this.#sessions()) session.beat().catch(log.debug)
+    for (const connection of this.#retired)
+      if (connection.isClosed) this.#retired.delete(connection)
+    for (const [origin, failedMs] of this.#failedMs) {
+      if (clock.monotonic() - failedMs >= shunMs) this.#failedMs.delete(origin)
+    }
+  }
+
+  async #queryRoute(name: string): Promise<Route> {
+    const { addresses } = this.options
+    const version = isIP(addresses[0]!.host)
+    const scheme = version === 0 ? 'DOMAIN_NAME' : (`IPv${version}` as 'IPv4' | 'IPv6')
+    const session = await this.sessionOf(this.#originsOf(addresses), producing)
+    const { messageQueues } = await session.call('QueryRoute', {
+      topic: { name },
+      endpoints: { scheme, addresses },
+    })
+    const leaders = messageQueues
+      .filter(({ broker }) => broker.id === 0 && broker.endpoints.addresses.length > 0)
+      .toSorted((one, other) => (one.broker.name < other.broker.name ? -1 : 1))
+    const brokersThat = (may: 'READ' | 'WRITE'): Brokers =>
+      new Map(
+        leaders
+          .filter(({ permission }) => permission.includes(may))
+          .map(({ broker }) => [broker.name, this.#originsOf(broker.endpoints.addresses)]),
+      )
+    const { publishing } = session.settings
+    return {
+      readable: brokersThat('READ'),
+      writable: brokersThat('WRITE'),
+      types: publishing?.validateMessageType ? messageQueues[0]?.acceptMessageTypes : undefined,
+      maxBodyBytes: publishing?.maxBodySize || Infinity,
+    }
+  }
+
+  /**
+   * A proxy answers with the hosts that it was given and the port that it listens on, which is wrong
+   * behind a balancer or a container's port. So a host of the setting keeps its ports.
+   */
+  #originsOf(named: ClusterOptions['addresses']): string[] {
+    const { addresses, hasTls } = this.options
+    const all = named.flatMap((one) => {
+      const given = addresses.filter(({ host }) => host === one.host)
+      return given.length > 0 ? given : [one]
+    })
+    return [
+      ...new Set(
+        all.map(({ host, port }) => `${hasTls ? 'https' : 'http'}://${formatAddress(host, port)}`),
+      ),
+    ]
+  }
+}
+
+function isPassing(error: unknown): boolean {
+  return isSetteeError(error) && error.retryable
+}

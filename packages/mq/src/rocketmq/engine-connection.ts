@@ -1,0 +1,232 @@
+/**
+ * One connection to a proxy of RocketMQ. A client there is a producer or a consumer of one group, so
+ * a process is several: each is a session, with its id and a stream on which settings are agreed.
+ */
+import { GrpcClient, statusOf } from '@settee/grpc'
+import { messageOf, type Clock } from '@settee/kit'
+import { mqError } from '../errors.ts'
+import { maxBodyBytes } from '../protocol/message.ts'
+import { checkStatus, missingGroup } from './engine-refusals.ts'
+import { codes } from './protocol/codes.ts'
+import { calls, pathOf, type settings, type wireMessage } from './protocol/messages.ts'
+import type { CallName, RequestDraft, ResponseOf } from './protocol/messages.ts'
+import type { Decoded } from './protocol/schema.ts'
+import { formatDateTime, sign, type Credentials } from './protocol/signature.ts'
+
+export interface ConnectionOptions extends Credentials {
+  /** Of this process, and of no other. */
+  readonly client: string
+  /** Of one call with all its attempts, in ms; one attempt has half of it. */
+  readonly timeoutMs: number
+  readonly clock: Clock
+}
+
+/** Whom a session speaks for. */
+export interface Role {
+  /** Empty for the producer. */
+  readonly group: string
+  /** The filter of each topic that it consumes. */
+  readonly filters: Map<string, string>
+}
+
+export class Connection {
+  readonly origin: string
+  readonly options: ConnectionOptions
+  readonly sessions = new Map<Role, Session>()
+  readonly grpc: GrpcClient
+  /** Takes no more calls, and closes after the last: a proxy that stops in order still answers. */
+  isRetired = false
+  #callCount = 0
+  #whyClosed: string | undefined
+
+  constructor(origin: string, options: ConnectionOptions) {
+    this.origin = origin
+    this.options = options
+    this.grpc = new GrpcClient(origin, { clock: options.clock, maxMessageBytes: 2 * maxBodyBytes })
+  }
+
+  get attemptMs(): number {
+    return Math.ceil(this.options.timeoutMs / 2)
+  }
+
+  /** Resolves when the proxy knows it. */
+  sessionOf(role: Role): Promise<Session> {
+    if (!this.sessions.has(role)) this.sessions.set(role, new Session(this, role))
+    return this.sessions.get(role)!.ready
+  }
+
+  /**
+   * Waits for `answer`, and gives its failure a code of ours.
+   * @param limitMs for streams, which have no deadline on this side: then the connection is dead.
+   */
+  async watch<Answer>(
+    answer: Promise<Answer>,
+    lost: 'SETTEE_MQ_UNREACHABLE' | 'SETTEE_MQ_UNCONFIRMED',
+    limitMs = 0,
+  ): Promise<Answer> {
+    const timer =
+      limitMs > 0
+        ? this.options.clock.after(limitMs, () => this.close(`no answer within ${limitMs} ms`))
+        : undefined
+    this.#callCount++
+    try {
+      return await answer
+    } catch (cause) {
+      const status = statusOf(cause)
+      if (status === undefined) throw cause
+      const isRefusal = refusals.has(status)
+      this.isRetired ||= !isRefusal
+      throw mqError(
+        isRefusal ? 'SETTEE_MQ_REFUSED' : lost,
+        `RocketMQ at ${this.origin}: ${this.#whyClosed ?? messageOf(cause)}`,
+        { cause },
+      )
+    } finally {
+      timer?.cancel()
+      if (--this.#callCount === 0 && this.isRetired) this.close()
+    }
+  }
+
+  get isClosed(): boolean {
+    return this.isRetired && this.#callCount === 0
+  }
+
+  close(why?: string): void {
+    this.#whyClosed ??= why
+    this.isRetired = true
+    this.grpc.close()
+  }
+}
+
+const refusals = new Set([
+  'INVALID_ARGUMENT',
+  'PERMISSION_DENIED',
+  'UNAUTHENTICATED',
+  'UNIMPLEMENTED',
+])
+
+export class Session {
+  readonly ready: Promise<Session>
+  /** As the proxy has last told them; there once it is ready. */
+  settings!: Decoded<typeof settings>
+  readonly #connection: Connection
+  readonly #role: Role
+  #metadata: Record<string, string>
+  #telemetry: ReturnType<GrpcClient['stream']> | undefined
+
+  constructor(connection: Connection, role: Role) {
+    this.#connection = connection
+    this.#role = role
+    this.#metadata = this.#sign()
+    const { promise, resolve, reject } = Promise.withResolvers<Session>()
+    this.ready = connection.watch(promise, 'SETTEE_MQ_UNREACHABLE', connection.attemptMs)
+    this.#listen(resolve).catch((error: unknown) => {
+      connection.sessions.delete(role)
+      // RocketMQ has no code for it here.
+      reject(messageOf(error).includes('group not found') ? missingGroup(role.group) : error)
+    })
+  }
+
+  /** One attempt. Throws unless its status is OK. */
+  async call<Name extends Exclude<CallName, 'Telemetry' | 'ReceiveMessage'>>(
+    name: Name,
+    request: RequestDraft<Name>,
+  ): Promise<ResponseOf<Name>> {
+    const connection = this.#connection
+    const options = { metadata: this.#metadata, timeoutMs: connection.attemptMs }
+    const answer = connection.grpc.unary(
+      pathOf(name),
+      calls[name].request.encode(request as never),
+      options,
+    )
+    const lost = name === 'QueryRoute' ? 'SETTEE_MQ_UNREACHABLE' : 'SETTEE_MQ_UNCONFIRMED'
+    const response = calls[name].response.decode(await connection.watch(answer, lost))
+    checkStatus(response.status, lost)
+    return response
+  }
+
+  /** `onMessage` is told each at once: they are leased, even if the stream breaks afterwards. */
+  receive(
+    request: RequestDraft<'ReceiveMessage'>,
+    onMessage: (message: Decoded<typeof wireMessage>) => void,
+  ): Promise<void> {
+    const connection = this.#connection
+    const limitMs = request.longPollingTimeout! + connection.attemptMs
+    const read = async (): Promise<void> => {
+      const stream = connection.grpc.stream(pathOf('ReceiveMessage'), {
+        ...this.#metadata,
+        'grpc-timeout': `${limitMs}m`,
+      })
+      void stream.send(calls.ReceiveMessage.request.encode(request))
+      stream.end()
+      for await (const bytes of stream) {
+        const { status, message } = calls.ReceiveMessage.response.decode(bytes)
+        if (message !== undefined) onMessage(message)
+        if (status?.code === codes.CONSUMER_GROUP_NOT_FOUND) throw missingGroup(this.#role.group)
+        if (status !== undefined && status.code !== codes.MESSAGE_NOT_FOUND) checkStatus(status)
+      }
+    }
+    return connection.watch(read(), 'SETTEE_MQ_UNREACHABLE', limitMs + connection.attemptMs)
+  }
+
+  /** The settings go each time: the proxy may have forgotten them, or the group was changed. */
+  async beat(): Promise<void> {
+    await this.ready
+    const { group } = this.#role
+    this.#metadata = this.#sign()
+    this.#announce()
+    await this.call(
+      'Heartbeat',
+      group === '' ? { clientType: 'PRODUCER' } : { clientType: 'SIMPLE', group: { name: group } },
+    )
+  }
+
+  async leave(): Promise<void> {
+    const { group } = this.#role
+    await this.call('NotifyClientTermination', group === '' ? {} : { group: { name: group } })
+  }
+
+  async #listen(onReady: (session: Session) => void): Promise<never> {
+    const { grpc, origin } = this.#connection
+    this.#telemetry = grpc.stream(pathOf('Telemetry'), this.#metadata)
+    this.#announce()
+    for await (const bytes of this.#telemetry) {
+      const command = calls.Telemetry.response.decode(bytes)
+      if (command.status !== undefined) checkStatus(command.status)
+      if (command.settings === undefined) continue
+      this.settings = command.settings
+      onReady(this)
+    }
+    throw mqError('SETTEE_MQ_UNREACHABLE', `RocketMQ at ${origin} has ended the session`)
+  }
+
+  /**
+   * The producer names no topics. RocketMQ would ask it about the half messages of other producers
+   * of these, of which it knows nothing, and drop them when it has asked often enough.
+   */
+  #announce(): void {
+    const { group, filters } = this.#role
+    const subscriptions = Array.from(filters, ([name, expression]) => ({
+      topic: { name },
+      expression: { type: 'TAG' as const, expression },
+    }))
+    const own =
+      group === ''
+        ? { clientType: 'PRODUCER' as const, publishing: {} }
+        : { clientType: 'SIMPLE' as const, subscription: { group: { name: group }, subscriptions } }
+    void this.#telemetry!.send(calls.Telemetry.request.encode({ settings: own }))
+  }
+
+  #sign(): Record<string, string> {
+    const { options } = this.#connection
+    const dateTime = formatDateTime(options.clock.now())
+    return {
+      'x-mq-client-id': `${encodeURI(options.client)}/${this.#role.group}`,
+      // A proxy fails on a language that it does not know, and older ones know no Node.
+      'x-mq-language': 'OTHER',
+      'x-mq-protocol': 'v2',
+      'x-mq-date-time': dateTime,
+      ...(options.accessKey !== '' && { authorization: sign(options, dateTime) }),
+    }
+  }
+}

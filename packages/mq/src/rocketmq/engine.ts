@@ -1,0 +1,170 @@
+/**
+ * RocketMQ 5 as the queue of an application, over the gRPC of its proxies.
+ *
+ *     engine ─► feed, for each topic and group ─┐
+ *        └─ send, recall ───────────────────────┴─► cluster: routes, attempts ─► connection, session
+ */
+import { isSetteeError, messageOf, Queue } from '@settee/kit'
+import { hash32 } from '../core/hash.ts'
+import { badOption, mqError } from '../errors.ts'
+import type { Delivery, Engine, Outcome, ReceiveRequest, Stored } from '../protocol/engine.ts'
+import type { Envelope } from '../protocol/message.ts'
+import { Cluster, producing, type ClusterOptions, type Route } from './engine-cluster.ts'
+import type { Role } from './engine-connection.ts'
+import { Feed } from './engine-feed.ts'
+import { checkRules, fitMessage, missingTopic, unsupported } from './engine-refusals.ts'
+import { toMessage, typeOf } from './protocol/mapping.ts'
+
+/** Sends under way: each is a stream, and a connection has 64 MiB for all of them. */
+const maxSendCount = 512
+const maxSendBytes = 16 * 2 ** 20
+const maxWaitingCount = 100_000
+const closeLimitMs = 3000
+
+/** How often leases are renewed is said by who loads it. */
+export class RocketMqEngine implements Required<Omit<Engine, 'renewEveryMs'>> {
+  readonly #cluster: Cluster
+  readonly #roles = new Map<string, Role>()
+  readonly #feeds = new Map<string, Feed>()
+  /** The end of the last send of each topic and order key. */
+  readonly #lastSends = new Map<string, Promise<void>>()
+  readonly #waiting = new Queue<() => void>()
+  #acceptedCount = 0
+  /** Of what may be under way, in bytes. */
+  #room = maxSendBytes
+
+  constructor(options: ClusterOptions) {
+    this.#cluster = new Cluster(options)
+  }
+
+  async check(message: Envelope): Promise<void> {
+    fitMessage(message, this.#cluster.options.clock.now())
+    await this.#cluster.persist(() => this.#routeFor(message))
+  }
+
+  /** RocketMQ stores calls in any order, so those of one order key go one after the other. */
+  async send(envelope: Envelope): Promise<Stored> {
+    const { clock } = this.#cluster.options
+    const startMs = clock.monotonic()
+    const message = fitMessage(envelope, clock.now())
+    if (this.#acceptedCount >= maxWaitingCount) {
+      throw mqError(
+        'SETTEE_MQ_BUSY',
+        `${maxWaitingCount} messages wait to be sent; await some first`,
+      )
+    }
+    this.#acceptedCount++
+    if (message.orderKey === '') return this.#sendInTurn(message, startMs)
+    const key = `${message.topic}/${message.orderKey}`
+    const stored = Promise.resolve(this.#lastSends.get(key)).then(() =>
+      this.#sendInTurn(message, startMs),
+    )
+    const forget = (): void =>
+      void (this.#lastSends.get(key) === ended && this.#lastSends.delete(key))
+    const ended = stored.then(forget, forget)
+    this.#lastSends.set(key, ended)
+    return stored
+  }
+
+  recall(topic: string, recallHandle: string): Promise<boolean> {
+    // `v1 TOPIC BROKER TIME ID`; a proxy inside of a broker recalls for no other.
+    const [, , broker = ''] = Buffer.from(recallHandle, 'base64url').toString().split(' ')
+    const attempt = async (): Promise<boolean> => {
+      const { readable } = await this.#cluster.routeOf(topic)
+      const origins = readable.get(broker) ?? [...readable.values()].flat()
+      if (origins.length === 0) throw noBroker(topic)
+      const session = await this.#cluster.sessionOf(origins, producing)
+      await session
+        .call('RecallMessage', { topic: { name: topic }, recallHandle })
+        .catch(explainRecall)
+      return true
+    }
+    return this.#cluster.persist(attempt).catch((error: unknown) => {
+      if (isSetteeError(error, 'SETTEE_MQ_NOT_FOUND')) return false
+      throw error
+    })
+  }
+
+  /** For one consumer of each topic and group, whose tags and signal stay the same. */
+  async receive(request: ReceiveRequest, signal: AbortSignal): Promise<readonly Delivery[]> {
+    if (signal.aborted) return []
+    const { topic, group } = request
+    const key = `${topic}/${group}`
+    if (!this.#roles.has(group)) this.#roles.set(group, { group, filters: new Map() })
+    if (!this.#feeds.has(key))
+      this.#feeds.set(key, new Feed(this.#cluster, this.#roles.get(group)!, request, signal))
+    return this.#feeds.get(key)!.take(request)
+  }
+
+  settle(group: string, delivery: Delivery, outcome: Outcome): Promise<string> {
+    return this.#feeds.get(`${delivery.message.topic}/${group}`)!.settle(delivery, outcome)
+  }
+
+  async close(): Promise<void> {
+    const cluster = this.#cluster
+    const timer = cluster.options.clock.after(closeLimitMs, () => cluster.close())
+    await Promise.all(Array.from(this.#feeds.values(), (feed) => feed.close()))
+    await cluster.leave()
+    timer.cancel()
+    cluster.close()
+  }
+
+  async #sendInTurn(message: Envelope, startMs: number): Promise<Stored> {
+    const { clock, timeoutMs } = this.#cluster.options
+    const weight = Math.max(message.body.length, maxSendBytes / maxSendCount)
+    if (this.#room > 0) this.#room -= weight
+    else await new Promise((resolve) => this.#waiting.push(() => resolve((this.#room -= weight))))
+    try {
+      if (clock.monotonic() - startMs < timeoutMs)
+        return await this.#cluster.persist(() => this.#attempt(message), startMs)
+      throw mqError(
+        'SETTEE_MQ_UNREACHABLE',
+        'RocketMQ has not taken the messages before this one in time',
+      )
+    } finally {
+      this.#acceptedCount--
+      this.#room += weight
+      while (this.#room > 0 && this.#waiting.length > 0) this.#waiting.shift()!()
+    }
+  }
+
+  async #attempt(message: Envelope): Promise<Stored> {
+    const { topic, orderKey } = message
+    const brokers = [...(await this.#routeFor(message)).writable.values()]
+    if (brokers.length === 0) throw noBroker(topic)
+    // A proxy inside of a broker stores there; one in front of several chooses by itself.
+    const origins =
+      orderKey === '' ? brokers.flat() : brokers[(hash32(orderKey, 1) >>> 0) % brokers.length]!
+    const session = await this.#cluster.sessionOf(origins, producing)
+    const { entries } = await session.call('SendMessage', { messages: [toMessage(message)] })
+    const { offset = 0, recallHandle = '' } = entries[0] ?? {}
+    return { offset: message.deliverAt > 0 ? 0 : offset, recallHandle }
+  }
+
+  async #routeFor(message: Envelope): Promise<Route> {
+    try {
+      const route = await this.#cluster.routeOf(message.topic)
+      checkRules(message, route)
+      return route
+    } catch (error) {
+      throw isSetteeError(error, 'SETTEE_MQ_NOT_FOUND')
+        ? missingTopic(message.topic, typeOf(message))
+        : error
+    }
+  }
+}
+
+function noBroker(topic: string): Error {
+  return mqError('SETTEE_MQ_UNREACHABLE', `no broker of RocketMQ is open for ${topic}`)
+}
+
+/** RocketMQ calls each of these an internal error; only the words tell them apart. */
+function explainRecall(error: unknown): never {
+  const said = messageOf(error)
+  if (/timestamp invalid|too late/.test(said))
+    throw mqError('SETTEE_MQ_NOT_FOUND', 'it is too late')
+  if (/handle is invalid|topic not match/.test(said))
+    throw badOption('that is no recallHandle of this topic', 'recallHandle')
+  if (!said.includes('operation is forbidden')) throw error
+  throw unsupported('recall', 'recalls nothing until its brokers have recallMessageEnable=true')
+}

@@ -1,0 +1,87 @@
+/** The scenes against the embedded queue. Time passes with the turns of the event loop. */
+import assert from 'node:assert/strict'
+import { after, test } from 'node:test'
+import { createApp, http } from '@settee/boot'
+import { createManualClock } from '@settee/kit'
+import { tx } from '@settee/tx/module'
+import { mq } from '../src/module.ts'
+// Loaded before time runs.
+import '../src/rocketmq/engine.ts'
+import { rocketmq } from '../src/rocketmq/module.ts'
+import { producer } from '../src/index.ts'
+import { scenes } from './test-scenes.ts'
+import { Stage } from './test-stage.ts'
+
+const clock = createManualClock(Date.UTC(2030, 0))
+const server = await createApp({ name: 'settee' })
+  .use(tx)
+  .use(mq)
+  .use(rocketmq)
+  .use(http({ port: 0 }))
+  .start({ argv: ['--tx.port=0', '--rocketmq.enabled', '--rocketmq.port=0'], clock })
+const addressOf = (door: string): string => server.doors.find(({ name }) => name === door)!.address
+await (await fetch(`${addressOf('http')}/api/v1/system/overview`)).text()
+const ways = { 'our frames': [], gRPC: [`--mq.rocketmq=${addressOf('rocketmq')}`] }
+
+let turn = setImmediate(function pass() {
+  clock.advance(4)
+  turn = setImmediate(pass)
+})
+after(() => server.stop().finally(() => clearImmediate(turn)))
+
+for (const [way, flags] of Object.entries(ways)) {
+  const argv = [`--url=${addressOf('http')}`, ...flags]
+  for (const scene of scenes) {
+    test(`over ${way}: ${scene.name}`, async () => {
+      await using stage = await Stage.open(scene, { argv, clock })
+      await scene.play(stage)
+    })
+  }
+}
+
+const overGrpc = { argv: [`--url=${addressOf('http')}`, ...ways.gRPC], clock }
+
+test('over gRPC: producer and consumer outlive a restart of the server, and tell of its absence', async () => {
+  const start = (port = '0') =>
+    createApp({ name: 'settee' })
+      .use(mq)
+      .use(rocketmq)
+      .start({ argv: ['--rocketmq.enabled', `--rocketmq.port=${port}`], clock })
+  let queue = await start()
+  await using stack = new AsyncDisposableStack()
+  stack.defer(() => queue.stop())
+  const { address } = queue.doors.find(({ name }) => name === 'rocketmq')!
+  await using stage = await Stage.open(
+    {},
+    { argv: [...overGrpc.argv, `--mq.rocketmq=${address}`], clock },
+  )
+  const inbox = await stage.consume()
+  await stage.send('before')
+  await inbox.gets(1)
+  await queue.stop()
+  await stage.warning(/gets nothing of/)
+  await assert.rejects(stage.send('never'), {
+    code: 'SETTEE_MQ_UNREACHABLE',
+    message: /ECONNREFUSED/,
+  })
+  await stage.tx.run({ name: 'pay' }, () => stage.send('meanwhile'))
+  queue = await start(address.split(':')[1])
+  assert.deepEqual(await inbox.gets(2), ['before', 'meanwhile'])
+})
+
+test('over gRPC: more sends than may be under way wait for their turn', async () => {
+  await using stage = await Stage.open({}, overGrpc)
+  await Promise.all(Array.from({ length: 600 }, (_, i) => stage.send(i)))
+})
+
+test('over gRPC: settings that cannot work are refused, without quoting a password', async () => {
+  await using stage = await Stage.open({}, overGrpc)
+  const addresses = ['mq', 'mq:8081,', 'https://a:1,b:1', 'ada:s3cret@mq:8081', 'grpc://mq:8081']
+  for (const flag of [
+    ...addresses.map((one) => `--mq.rocketmq=${one}`),
+    '--mq.access-secret=s3cret',
+  ]) {
+    const { house } = await stage.start([flag])
+    assert.throws(() => producer(house), { code: 'SETTEE_MQ_BAD_OPTION', message: /^(?!.*s3cret)/ })
+  }
+})
