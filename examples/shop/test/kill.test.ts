@@ -96,6 +96,7 @@ async function killAtRandom(
   const { killCount, seed, longestPauseMs } = run
   const random = createSeededRandom(seed)
   const killed: Victim[] = []
+  const left: Victim[] = []
   let boughtBefore = 0
   while (killed.length < killCount) {
     if (killed.length % 2 === 1) {
@@ -103,7 +104,9 @@ async function killAtRandom(
       boughtBefore = toldBought.length
     }
     await sleep(random.below(longestPauseMs))
-    const victim = victims[random.below(victims.length)]!
+    // Everybody has a turn before anybody has the next, whatever the seed.
+    if (left.length === 0) left.push(...victims)
+    const victim = left.splice(random.below(left.length), 1)[0]!
     await shop.killAndRestart(victim)
     killed.push(victim)
     // A busy machine takes minutes for all, and the runner waits as long as it hears something.
