@@ -1,5 +1,5 @@
 /** The embedded queue as a part of the control plane. */
-import { statfs } from 'node:fs/promises'
+import { readdir, statfs } from 'node:fs/promises'
 import path from 'node:path'
 import { bootError, defineModule } from '@settee/boot'
 import type { ApiCall, House, Module, Part } from '@settee/boot'
@@ -67,10 +67,13 @@ export const mq: Module = defineModule({
     const broker = createBroker(house, limits)
     const door = createDoor(broker, house, config.host, config.port)
     const watch = new Watch(broker)
+    const folder = rememberFolder(house)
     return {
       broker,
       async start() {
+        await folder.check()
         await broker.start()
+        await folder.remember()
         await door.start().catch(async (error: unknown) => {
           await broker.stop()
           throw error
@@ -129,6 +132,36 @@ function createBroker({ dataDir, clock, random, log, fail }: House, limits: Queu
       return blocks === 0 ? Infinity : bavail * bsize
     },
   })
+}
+
+/** The journal of the process knows that there was a queue: a backup without it is not an empty one. */
+function rememberFolder({
+  dataDir,
+  replicate,
+  log,
+}: House): Record<'check' | 'remember', () => Promise<void>> {
+  let wasMade = false
+  const note = (): void => void (wasMade = true)
+  const replica = replicate<number, void>({
+    encode: (mark, writer) => writer.u8(mark),
+    decode: (reader) => reader.u8(),
+    apply: note,
+    snapshot: () => Uint8Array.of(1),
+    restore: note,
+  })
+  return {
+    async check() {
+      if (dataDir === null || !wasMade || (await readdir(dataDir)).includes('mq')) return
+      throw bootError(
+        'SETTEE_BOOT_FORGOTTEN_STATE',
+        `${path.join(dataDir, 'mq')} is missing, and with it all messages; restore it, or make it ` +
+          'as an empty folder to go on without them',
+      )
+    },
+    async remember() {
+      if (dataDir !== null && !wasMade) await replica.proposeAsync(1).catch(log.warn)
+    },
+  }
 }
 
 /** Compares the subscriptions that there are with those that are served, watched and measured. */

@@ -2,15 +2,17 @@
 import assert from 'node:assert/strict'
 import { fork, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { FrameEncoder, type RequestTemplate } from '@settee/bolt'
+import { createApp } from '@settee/boot'
 import { processLogger, Secret, sleep, systemClock, systemRandom } from '@settee/kit'
 import { ByteWriter, parseAddress } from '@settee/wire'
 import { FrameEngine } from '../src/client/frame-engine.ts'
+import { mq } from '../src/module.ts'
 import { ack, type Delivery } from '../src/protocol/engine.ts'
 import { exchanges } from '../src/protocol/frames.ts'
 import { blankEnvelope, type Envelope } from '../src/protocol/message.ts'
@@ -201,4 +203,13 @@ test('a flood of a million tiny ones waits in little memory, each once, over a k
   assert.equal((await main.send(messageOf('flood'))).offset, 1_000_000)
   await assertHoldsLess(atFirst + 48)
   assert.equal((await take(main, 'flood', 1))[0]!.message.id, String(firstId))
+})
+
+test('a state folder that has lost its messages does not pass for an empty queue', async () => {
+  await killQueue()
+  rmSync(join(dir, 'mq'), { recursive: true })
+  const app = createApp({ name: 'settee', dataDir: dir }).use(mq)
+  await assert.rejects(app.start(), /mq is missing, and with it all messages/)
+  mkdirSync(join(dir, 'mq'))
+  await startQueue()
 })
