@@ -8,6 +8,7 @@
 import path from 'node:path'
 import { assert } from '@settee/kit'
 import { findRecordEnd, recordHeaderBytes } from './batch-format.ts'
+import { journalError } from './errors.ts'
 import { corrupt } from './file-format.ts'
 import { resolveOptions, type FileJournalOptions } from './file-journal-options.ts'
 import { FileJournal } from './file-journal.ts'
@@ -34,7 +35,7 @@ export interface RetainingJournal extends Journal {
   readonly firstReplayedSegment: number
   /**
    * Reads durable records, neighbours in one go. Never rejects: in the place of one that cannot be
-   * read stands SETTEE_JOURNAL_CORRUPT, or the error of the file system.
+   * read stands SETTEE_JOURNAL_CORRUPT, _CLOSED, or the error of the file system.
    */
   read(places: readonly RecordPlace[]): Promise<(Uint8Array | Error)[]>
   /** Removes the segments before `segment`, at most `firstReplayedSegment`; reads under way end first. */
@@ -58,6 +59,8 @@ export function createRetainingMemoryJournal(segmentBytes: number): RetainingJou
 const maxIdleFiles = 32
 /** To read over so many bytes is cheaper than another trip to the thread pool. */
 const maxGapBytes = 16 * 1024
+/** One read takes no further record once it is so long. */
+const maxRunBytes = 2 ** 20
 
 interface OpenFile {
   readonly segment: Promise<Segment>
@@ -70,6 +73,7 @@ class RetainingFileJournal extends FileJournal implements RetainingJournal {
   /** The one that was used longest ago first. */
   readonly #files = new Map<number, OpenFile>()
   readonly #reads = new Set<Promise<unknown>>()
+  #isClosed = false
 
   constructor(options: Required<FileJournalOptions>) {
     super(options)
@@ -83,6 +87,10 @@ class RetainingFileJournal extends FileJournal implements RetainingJournal {
   }
 
   async read(places: readonly RecordPlace[]): Promise<(Uint8Array | Error)[]> {
+    if (this.#isClosed) {
+      const message = `the journal in ${this.#options.dir} is not open`
+      return places.map(() => journalError('SETTEE_JOURNAL_CLOSED', message))
+    }
     const read = this.#readRuns(runsOf(places))
     this.#reads.add(read)
     const records = await read
@@ -102,6 +110,7 @@ class RetainingFileJournal extends FileJournal implements RetainingJournal {
 
   override async close(): Promise<void> {
     await super.close()
+    this.#isClosed = true
     await Promise.all(this.#reads)
     await this.#closeFiles(() => true)
   }
@@ -155,8 +164,9 @@ function runsOf(places: readonly RecordPlace[]): RecordPlace[][] {
   let last: RecordPlace | undefined
   for (const place of places) {
     const gapBytes = last?.segment === place.segment ? place.position - endOf(last) : -1
-    if (gapBytes < 0 || gapBytes > maxGapBytes) runs.push([place])
-    else runs.at(-1)!.push(place)
+    const run = gapBytes >= 0 && gapBytes <= maxGapBytes ? runs.at(-1) : undefined
+    if (run !== undefined && place.position - run[0]!.position < maxRunBytes) run.push(place)
+    else runs.push([place])
     last = place
   }
   return runs
@@ -170,13 +180,17 @@ async function readRun(
   const bytes = Buffer.allocUnsafe(endOf(run.at(-1)!) - base)
   bytes.fill(0, await readFully(segment.file, bytes, base))
   const viewed = { bytes, view: new DataView(bytes.buffer, bytes.byteOffset, bytes.length) }
+  // Views of small records would keep all that lies between them in memory.
+  const isSparse = run.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) < bytes.length / 4
   return run.map((place) => {
     const isOnMark = place.position % sectorBytes === 0
     const start = place.position - base + (isOnMark ? 1 : 0)
     const end = removeMarks(bytes, start, endOf(place) - base)
-    return findRecordEnd(viewed, start, end, segment.salt) === end
-      ? bytes.subarray(start + recordHeaderBytes, end)
-      : corrupt(segment.path, place.position, 'the record is not valid')
+    if (findRecordEnd(viewed, start, end, segment.salt) !== end) {
+      return corrupt(segment.path, place.position, 'the record is not valid')
+    }
+    const record = bytes.subarray(start + recordHeaderBytes, end)
+    return isSparse ? Buffer.from(record) : record
   })
 }
 

@@ -19,6 +19,8 @@ export type DiskOperation = 'create' | 'open' | 'read' | 'write' | 'sync' | 'ren
 export interface SimulatedFiles extends JournalFiles {
   /** Asked before every operation: an error makes it fail, a number makes a write that short. */
   fault: ((operation: DiskOperation, file: string) => Error | number | undefined) | undefined
+  /** The time that an operation takes. Default: a turn of the event loop. */
+  wait: (operation: DiskOperation) => Promise<unknown>
   /** Cuts the power at the `count`-th operation from now: it and all later ones never end. */
   cutPowerAfter(count: number): void
   /** Resolves when the power is cut. */
@@ -55,6 +57,7 @@ export function createSimulatedFiles(random: Random): SimulatedFiles {
 
 class SimulatedDisk implements SimulatedFiles {
   fault: SimulatedFiles['fault'] = undefined
+  wait: SimulatedFiles['wait'] = () => new Promise(setImmediate)
   powerCut: Promise<void> = Promise.resolve()
   readonly #random: Random
   #inodes = new Map<string, Inode>()
@@ -142,7 +145,7 @@ class SimulatedDisk implements SimulatedFiles {
   /** One step of the disk; gives the number of bytes that a write is cut to. */
   async operate(operation: DiskOperation, file: string): Promise<number | undefined> {
     const life = this.#life
-    await new Promise(setImmediate)
+    await this.wait(operation)
     if (life !== this.#life) return new Promise(() => undefined)
     if (this.#operationsLeft-- <= 0) {
       this.#onPowerCut?.()
