@@ -20,7 +20,10 @@ type Effect<Kind extends RecordKind> = (
 
 export function applyRecord(state: QueueState, record: LogRecord, place: RecordPlace): void {
   state.steadyMs = record.steadyMs
-  state.segmentTimes[place.segment - state.firstSegment] = record.at
+  const { segmentTimes, firstSegment } = state
+  // The one before may have no record: each stop of the journal takes room too.
+  while (firstSegment + segmentTimes.length < place.segment) segmentTimes.push(record.at)
+  segmentTimes[place.segment - firstSegment] = record.at
   const effect = effects[record.kind] as Effect<RecordKind>
   effect(state, record.content, record.at, place)
 }
@@ -46,7 +49,6 @@ const effects: { readonly [Kind in RecordKind]: Effect<Kind> } = {
     const entry = entryOf(message, place, Math.max(at, deliverAt))
     if (checkAfterMs > 0) {
       state.halves.set(name, { topic, id, entry, checkAtMs: state.steadyMs + checkAfterMs })
-      state.recent.set(name, 0)
       topic.heldBytes += weightOf(entry)
     } else if (deliverAt > at) {
       state.recent.set(name, -1 - state.delayed.add(topic.id, id, entry))
@@ -64,12 +66,12 @@ const effects: { readonly [Kind in RecordKind]: Effect<Kind> } = {
     }
   },
   recalled(state, { row, id }) {
-    state.recent.set(endOf(nameOf(takeDelayed(state, row).topic, id)), 0)
+    noteEnd(state, nameOf(takeDelayed(state, row).topic, id), false, -1 - row)
   },
   halfEnded(state, { name, isCommit }, at) {
     const { topic, entry } = state.halves.get(name)!
     state.halves.delete(name)
-    state.recent.set(endOf(name), Number(isCommit))
+    noteEnd(state, name, isCommit, 0)
     topic.heldBytes -= weightOf(entry)
     if (isCommit) publish(state, topic, { ...entry, at })
   },
@@ -190,7 +192,12 @@ const effects: { readonly [Kind in RecordKind]: Effect<Kind> } = {
 function publish(state: QueueState, topic: Topic, entry: Entry): void {
   const page = topic.append(entry)
   if (topic.isFull(page)) state.unwritten.set(page, topic)
-  if (entry.segment === state.firstSegment) state.revivalCount++
+}
+
+/** The id is remembered for longer than its end, which else a new message with that id would get. */
+function noteEnd({ recent }: QueueState, name: string, isCommit: boolean, where: number): void {
+  recent.set(endOf(name), Number(isCommit))
+  recent.set(name, where)
 }
 
 function takeDelayed(

@@ -4,11 +4,8 @@ import { entryAt, type Page, type Topic } from './topic.ts'
 
 /** What the groups of a topic have not finished, and what is delayed or half; rather too much. */
 export function backlogBytesOf(topic: Topic, firstSegment: number): number {
-  let sum = topic.heldBytes
-  for (const { leases } of topic.subscriptions.values()) {
-    sum += leases.sizeBytes + leases.size * entryBytes
-  }
   const cursor = topic.slowestCursor
+  let sum = topic.heldBytes + taskBytesBefore(topic, cursor)
   for (let page = topic.pageFrom(cursor); page; page = topic.pageFrom(topic.endOf(page))) {
     sum += page.weightBytes
     if (page.entries === undefined) continue
@@ -18,6 +15,24 @@ export function backlogBytesOf(topic: Topic, firstSegment: number): number {
       if (offset < cursor || entry.segment < firstSegment) sum -= weightOf(entry)
     }
   }
+  return sum
+}
+
+/** A message counts once, however many groups have it; and it keeps all entries of its page. */
+function taskBytesBefore(topic: Topic, cursor: number): number {
+  const { pageLength } = topic
+  const offsets = new Set<number>()
+  const pages = new Set<number>()
+  let sum = 0
+  for (const { leases } of topic.subscriptions.values()) {
+    for (const { offset, sizeBytes } of [...leases.open.values(), ...leases.dead.values()]) {
+      if (offset >= cursor || offsets.has(offset)) continue
+      offsets.add(offset)
+      pages.add(offset - (offset % pageLength))
+      sum += sizeBytes
+    }
+  }
+  for (const first of pages) sum += Math.min(pageLength, cursor - first) * entryBytes
   return sum
 }
 

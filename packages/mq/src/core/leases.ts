@@ -53,8 +53,8 @@ export class Leases {
   readonly open = new Map<number, Task>()
   /** In the order in which they died. */
   readonly dead = new Map<number, Task>()
-  /** Of the open and the dead. */
-  sizeBytes = 0
+  /** Those of the open that a consumer has. */
+  readonly leased = new Set<Task>()
   lastToken = 0
   readonly #lastOfOrder = new Map<number, Task>()
   #ready = new MinHeap<Task>()
@@ -79,7 +79,6 @@ export class Leases {
 
   /** Adds a task as it was. */
   restore(task: Task): void {
-    this.sizeBytes += task.sizeBytes
     if (task.phase === 'dead') return void this.dead.set(task.offset, task)
     this.open.set(task.offset, task)
     const before = this.#lastOfOrder.get(task.order)
@@ -144,8 +143,8 @@ export class Leases {
 
   /** The connection of `consumer` is lost; without one, all are. */
   shorten(nowMs: number, consumer?: string): void {
-    for (const task of this.open.values()) {
-      if (task.phase !== 'leased' || task.graceMs === 0) continue
+    for (const task of this.leased) {
+      if (task.graceMs === 0) continue
       if (consumer !== undefined && task.consumer !== consumer) continue
       task.dueMs = Math.min(task.dueMs, nowMs + task.graceMs)
       this.#enter(task, 'leased')
@@ -156,14 +155,12 @@ export class Leases {
   remove(task: Task): void {
     if (!this.dead.delete(task.offset)) this.#close(task)
     task.phase = 'done'
-    this.sizeBytes -= task.sizeBytes
   }
 
   /** Forgets all other tasks, open or dead. */
   keep(isKept: (task: Task) => boolean): void {
     const tasks = [...this.open.values(), ...this.dead.values()].filter(isKept)
-    for (const map of [this.open, this.dead, this.#lastOfOrder]) map.clear()
-    this.sizeBytes = 0
+    for (const map of [this.open, this.dead, this.leased, this.#lastOfOrder]) map.clear()
     this.reindex()
     for (const task of tasks) this.restore({ ...task, next: undefined })
   }
@@ -177,6 +174,8 @@ export class Leases {
 
   #enter(task: Task, phase: Task['phase']): void {
     task.phase = phase
+    if (phase === 'leased') this.leased.add(task)
+    else this.leased.delete(task)
     if (phase === 'ready') this.#ready.push(task.offset, task)
     else this.#deadlines.push(task.dueMs, task)
     const heapLength = this.#ready.length + this.#deadlines.length
@@ -192,6 +191,7 @@ export class Leases {
 
   #close(task: Task): void {
     this.open.delete(task.offset)
+    this.leased.delete(task)
     if (task.next === undefined) this.#lastOfOrder.delete(task.order)
     else this.#enter(task.next, 'ready')
     task.next = undefined

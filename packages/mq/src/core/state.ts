@@ -38,12 +38,17 @@ export class QueueState {
   segmentTimes: number[] = []
   /** Pages that are full and no records yet. */
   readonly unwritten = new Map<Page, Topic>()
-  /** Grows when something in the first segment may be needed in a place where it was not. */
+  /** Grows when messages may be needed again that all groups had finished. */
   revivalCount = 0
 
   constructor(recentIdCount: number, pageLength: number) {
     this.recent = new RecentIds(recentIdCount)
     this.pageLength = pageLength
+  }
+
+  /** Of all subscriptions, open or dead. */
+  get taskCount(): number {
+    return this.subscriptions.values().reduce((sum, { leases }) => sum + leases.size, 0)
   }
 
   addTopic(topic: Topic): void {

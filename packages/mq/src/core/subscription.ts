@@ -128,7 +128,7 @@ export class Subscription {
    * @throws SETTEE_MQ_LEASE_LOST.
    */
   holderOf(receipt: string, isAck: boolean): Task | undefined {
-    const [id, offset = -1, token = 0] = receipt.split('.', 3).map(Number)
+    const [, id, offset = 0, token = 0] = /^(\d+)\.(\d+)\.(\d+)$/.exec(receipt)?.map(Number) ?? []
     if (id === this.id && token > 0 && token <= this.leases.lastToken) {
       const task = this.taskAt(offset)
       // Work that was done after all needs no person.

@@ -124,7 +124,7 @@ export class Watch {
   }
 
   *#ofGroup(one: Subscription): Generator<OwnNeed> {
-    const { limits, steadyMs } = this.#broker.store
+    const { steadyMs } = this.#broker.store
     const { group, leases, lag } = one
     const topic = one.topic.name
     const [first] = leases.dead.values()
@@ -138,9 +138,9 @@ export class Watch {
     }
     if (this.#isJammed(one)) {
       const sentence =
-        `${group} gets no new messages of ${topic}, for ${limits.maxTasks} have failed or wait ` +
+        `${group} gets no new messages of ${topic}, for ${leases.size} have failed or wait ` +
         'behind one that has; mend the cause, and send dead letters back or discard them'
-      yield this.#need('jammed', { topic, group, count: limits.maxTasks }, sentence)
+      yield this.#need('jammed', { topic, group, count: leases.size }, sentence)
     }
     const { atMs } = this.#notesOf(one).served
     if (steadyMs - atMs >= patienceMs && this.groupOf(one).readyCount > 0) {
@@ -152,8 +152,9 @@ export class Watch {
   }
 
   /** A long line of one order key fills the tasks too, but moves by itself. */
-  #isJammed({ leases, cursor, topic }: Subscription): boolean {
-    if (leases.size < this.#broker.store.limits.maxTasks || cursor === topic.end) return false
+  #isJammed(one: Subscription): boolean {
+    const { leases, cursor, topic } = one
+    if (this.#broker.store.roomFor(one, 1) > 0 || cursor === topic.end) return false
     const isFresh = ({ phase, attempt }: Task): boolean =>
       (phase === 'ready' && attempt === 0) || (phase === 'leased' && attempt === 1)
     return !leases.open.values().some(isFresh)

@@ -127,6 +127,9 @@ export function checkEnvelope(message: Envelope): void {
       'type',
     )
   }
+  if (!Number.isSafeInteger(message.bornAt) || message.bornAt < 0) {
+    throw badOption(`bornAt must be whole ms since 1970, not ${message.bornAt}`, 'bornAt')
+  }
   if (body.length === 0) throw badOption(`a message of ${topic} has no body`, 'body')
   checkSize('body', body.length, maxBodyBytes, 'bytes')
   checkProperties(message)

@@ -16,7 +16,7 @@ import type { Delivery, Outcome, ReceiveRequest, Stored } from '../protocol/engi
 import { checkEnvelope, checkText, deadLetterTopicOf, latestTime } from '../protocol/message.ts'
 import type { Envelope } from '../protocol/message.ts'
 import { cannotGoOn, Dispatcher, type Receiver } from './dispatcher.ts'
-import { Store, type StoreOptions } from './store.ts'
+import { stopping, Store, type StoreOptions } from './store.ts'
 import { Upkeep } from './upkeep.ts'
 
 export interface BrokerOptions extends StoreOptions {
@@ -81,17 +81,8 @@ export class Broker {
    */
   async send(message: Envelope, checkAfterMs = 0): Promise<Stored> {
     checkEnvelope(message)
-    const { store, state } = this
-    const topic = this.openTopic(message.topic)
-    const name = nameOf(topic, message.id, message.originTopic)
-    if (state.recent.get(name) === undefined && !state.halves.has(name)) {
-      const content = { message: withTime(message, store.clock.now()), checkAfterMs }
-      this.#checkRoom(topic, content)
-      this.upkeep.onStored(topic, weightOf(store.append('message', content)))
-      this.#wakeTopic(topic)
-    }
-    const where = state.recent.get(name) ?? 0
-    await store.durable()
+    const where = this.#put(message, checkAfterMs)
+    await this.store.durable()
     return where < 0
       ? { offset: 0, recallHandle: `${-1 - where}:${message.id}` }
       : { offset: where, recallHandle: '' }
@@ -134,7 +125,7 @@ export class Broker {
     receiver: Receiver,
     signal: AbortSignal,
   ): Promise<readonly Delivery[]> {
-    if (!this.#isRunning) throw mqError('SETTEE_MQ_CLOSED', 'the queue is stopping')
+    if (!this.#isRunning) throw stopping()
     checkText('client', receiver.consumer)
     checkRange('maxCount', request.maxCount, 1, maxReceiveCount)
     checkRange('leaseMs', request.leaseMs, 1, longestWaitMs)
@@ -262,9 +253,27 @@ export class Broker {
 
   // ---- decisions -------------------------------------------------------------------------------
 
+  /** Stores it unless its id is known; gives where it is, as `state.recent` has it. */
+  #put(message: Envelope, checkAfterMs: number): number {
+    const { store, state } = this
+    const topic = this.openTopic(message.topic)
+    const name = nameOf(topic, message.id, message.originTopic)
+    if (state.recent.get(name) === undefined && !state.halves.has(name)) {
+      const content = { message: withTime(message, store.clock.now()), checkAfterMs }
+      this.#checkRoom(topic, content)
+      this.upkeep.onStored(topic, weightOf(store.append('message', content)))
+      this.#wakeTopic(topic)
+    }
+    return state.recent.get(name) ?? 0
+  }
+
   #checkRoom(topic: Topic, { message, checkAfterMs }: Content<'message'>): void {
     const { limits, unflushedBytes } = this.store
     const { halves, delayed } = this.state
+    // Who ends or recalls a message names no origin, and would never find it.
+    if (message.originTopic !== '' && checkAfterMs + message.deliverAt > 0) {
+      throw badOption('a dead letter cannot be delayed, or a half message', 'type')
+    }
     if (checkAfterMs !== 0) {
       checkRange('checkAfterMs', checkAfterMs, 1, latestTime)
       if (message.deliverAt > 0) throw badOption('a half message cannot be delayed', 'type')
@@ -410,23 +419,33 @@ export class Broker {
       this.#attempt(() => this.store.append('tick', {}))
     }
     upkeep.tick()
-    upkeep.run('dead letters cannot be handed to their consumers', () => this.#forwardDead())
+    for (const one of state.subscriptions.values()) {
+      if (one.leases.dead.size === 0 || !this.#isForwarded(one)) continue
+      const what = `dead letters of ${one.group} in ${one.topic.name} cannot be handed on`
+      upkeep.run(what, () => this.#forwardDead(one))
+    }
   }
 
   /** Dead letters that a program consumes, as users of RocketMQ have it, need no person. */
-  async #forwardDead(): Promise<void> {
-    for (const { topic, group, leases } of this.state.subscriptions.values()) {
-      const to = leases.dead.size > 0 && this.state.topics.get(deadLetterTopicOf(group))
-      if (!to || topic.name.startsWith(deadLetterTopicOf(''))) continue
+  #isForwarded({ id, topic, group }: Subscription): boolean {
+    const { subscriptions, topics } = this.state
+    if (!subscriptions.has(id) || topic.name.startsWith(deadLetterTopicOf(''))) return false
+    return Boolean(topics.get(deadLetterTopicOf(group))?.subscriptions.size)
+  }
+
+  async #forwardDead(subscription: Subscription): Promise<void> {
+    const { id, topic, group, leases } = subscription
+    const change = { topic: deadLetterTopicOf(group), originTopic: topic.name, deliverAt: 0 }
+    for (const offset of leases.dead.keys()) {
       await this.store.durable()
-      for (const offset of leases.dead.keys()) {
-        if (to.subscriptions.size === 0) break
-        const [message] = await this.store.messagesAt(topic, [offset])
-        // It stays for a person.
-        if (message instanceof Error || !leases.dead.has(offset)) continue
-        await this.send({ ...message!, topic: to.name, originTopic: topic.name, deliverAt: 0 })
-        await this.endDead(topic.name, group, 'forwarded', [offset])
-      }
+      const [message] = await this.store.messagesAt(topic, [offset])
+      if (!this.#isForwarded(subscription)) return
+      // It stays for a person.
+      if (message instanceof Error || !leases.dead.has(offset)) continue
+      // Both at once, so that nobody revives it in between.
+      this.#put({ ...message!, ...change }, 0)
+      this.store.append('deadEnded', { id, offsets: [offset], how: 'forwarded' })
+      this.#wake(subscription)
     }
   }
 }

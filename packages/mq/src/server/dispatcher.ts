@@ -8,7 +8,7 @@
  */
 import { isSetteeError, messageOf, type Timer } from '@settee/kit'
 import type { Task } from '../core/leases.ts'
-import { leaseLost, type Subscription } from '../core/subscription.ts'
+import type { Subscription } from '../core/subscription.ts'
 import { mqError } from '../errors.ts'
 import { maxReasonLength, release } from '../protocol/engine.ts'
 import type { Delivery, Outcome, ReceiveRequest } from '../protocol/engine.ts'
@@ -57,9 +57,7 @@ export class Dispatcher {
   consumersOf(subscription: Subscription): Set<string> {
     const waiting = this.#receives.get(subscription) ?? []
     const consumers = new Set(Array.from(waiting, ({ receiver }) => receiver.consumer))
-    for (const { phase, consumer } of subscription.leases.open.values()) {
-      if (phase === 'leased') consumers.add(consumer)
-    }
+    for (const { consumer } of subscription.leases.leased) consumers.add(consumer)
     return consumers
   }
 
@@ -138,8 +136,7 @@ export class Dispatcher {
 
   /** @throws SETTEE_MQ_LEASE_LOST. */
   settle(subscription: Subscription, receipt: string, { kind, afterMs, reason }: Outcome): void {
-    const { id, topic, group } = subscription
-    if (!this.#store.state.subscriptions.has(id)) throw leaseLost(topic.name, group)
+    const { id } = subscription
     const offset = subscription.holderOf(receipt, kind === 'ack')?.offset
     if (offset === undefined) return
     // Through bytes, for a slice would keep all of a long text in memory.
@@ -183,9 +180,10 @@ export class Dispatcher {
   /** Moves the cursor on; false when that is not possible now. */
   #admit(subscription: Subscription, maxCount: number): boolean {
     const store = this.#store
-    const { id, topic, cursor, leases } = subscription
-    const count = Math.min(maxCount, store.limits.maxTasks - leases.size)
-    if (count <= 0 || cursor === topic.end) return false
+    const { id, topic, cursor } = subscription
+    if (cursor === topic.end) return false
+    const count = store.roomFor(subscription, maxCount)
+    if (count <= 0) return false
     const page = topic.pageFrom(cursor)
     if (page === undefined) {
       store.append('admitted', { id, cursor: topic.end, work: [] })
@@ -212,16 +210,32 @@ export class Dispatcher {
   ): Promise<Delivery[]> {
     const leased = tasks.map((task) => ({ ...task, receipt: subscription.receiptOf(task) }))
     const messages = await this.#read(subscription, tasks)
+    if (!this.#store.state.subscriptions.has(subscription.id)) return []
     const deliveries: Delivery[] = []
     for (const [i, { offset, at, attempt, token, receipt }] of leased.entries()) {
       const message = messages[i]!
       // The disk was slower than the lease is long.
       if (subscription.leases.open.get(offset)?.token !== token) continue
       if (signal.aborted) this.settle(subscription, receipt, release)
-      else if (message instanceof Error) this.settle(subscription, receipt, unreadable(message))
+      else if (message instanceof Error) this.#putAside(subscription, receipt, message)
       else deliveries.push({ message, offset, storedAt: at, attempt, receipt })
     }
     return deliveries
+  }
+
+  /**
+   * A damaged message is a dead letter, which a person sees; it is never passed over. One that the
+   * disk may give later keeps its attempts, and its place in its order.
+   */
+  #putAside(subscription: Subscription, receipt: string, error: Error): void {
+    const isDamaged = isSetteeError(error, 'SETTEE_JOURNAL_CORRUPT')
+    if (!isDamaged)
+      this.#upkeep.report(`messages of ${subscription.topic.name} cannot be read`, error)
+    this.settle(subscription, receipt, {
+      kind: isDamaged ? 'dead' : 'release',
+      afterMs: unreadablePauseMs,
+      reason: `it cannot be read: ${messageOf(error)}`,
+    })
   }
 
   async #read({ topic }: Subscription, tasks: readonly Task[]): ReturnType<Store['messagesAt']> {
@@ -242,10 +256,4 @@ export class Dispatcher {
 /** The problem of a group whose next page cannot be read. */
 export function cannotGoOn({ topic, group }: Subscription): string {
   return `${group} cannot go on in ${topic.name}`
-}
-
-/** A damaged message is a dead letter, which a person sees; it is never passed over. */
-function unreadable(error: Error): Outcome {
-  const kind = isSetteeError(error, 'SETTEE_JOURNAL_CORRUPT') ? 'dead' : 'retry'
-  return { kind, afterMs: unreadablePauseMs, reason: `it cannot be read: ${messageOf(error)}` }
 }

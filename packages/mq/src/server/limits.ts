@@ -13,6 +13,8 @@ export interface QueueLimits {
   readonly maxHalves: number
   /** Messages of one subscription that are leased, wait for a retry or their order, or are dead. */
   readonly maxTasks: number
+  /** Those of all subscriptions. Beyond it each still gets its part, one in `maxSubscriptions`. */
+  readonly maxTotalTasks: number
   /** Receives that wait at once. */
   readonly maxReceives: number
   /** Ids by which a repeated send is recognised. */
@@ -43,6 +45,7 @@ export const defaultLimits: QueueLimits = {
   maxDelayed: 2_000_000,
   maxHalves: 20_000,
   maxTasks: 20_000,
+  maxTotalTasks: 200_000,
   maxReceives: 20_000,
   recentIdCount: 500_000,
   maxUnflushedBytes: 16 * mebibyte,

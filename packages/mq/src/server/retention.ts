@@ -20,8 +20,9 @@ export async function dropFirstSegment(store: Store): Promise<void> {
   const { state } = store
   const segment = state.firstSegment
   await store.durable()
+  // These first: what of them comes into its topic meanwhile is then found on its page.
+  await copyHeld(store, segment)
   for (let revivalCount = -1; revivalCount !== state.revivalCount;) {
-    await copyHeld(store, segment)
     revivalCount = state.revivalCount
     for (const topic of state.topics.values()) {
       for (const page of topic.pages.values()) {
@@ -44,13 +45,17 @@ export async function removeDropped(store: Store): Promise<void> {
 }
 
 async function copyHeld(store: Store, segment: number): Promise<void> {
-  const { delayed, halves } = store.state
+  const { delayed, halves, topicsById } = store.state
   await copyEach(store, delayed.rowsIn(segment), {
     placeOf: (row) => delayed.entryAt(row),
+    describe: (row) =>
+      `a message of ${topicsById.get(delayed.topicIdAt(row))!.name} that is delayed until ` +
+      new Date(delayed.entryAt(row)!.at).toISOString(),
     onCopy: (row, place) => store.append('delayedMoved', { row, place }),
   })
   await copyEach(store, [...halves.keys()], {
     placeOf: (name) => halves.get(name)?.entry,
+    describe: (name) => `the half message ${halves.get(name)!.id}`,
     onCopy: (name, place) => store.append('halfMoved', { name, place }),
   })
 }
@@ -62,6 +67,7 @@ async function copyPage(store: Store, topic: Topic, page: Page): Promise<void> {
   const copies = new Map<number, RecordPlace>()
   await copyEach(store, [...offsets.keys()], {
     placeOf: (i) => places[i],
+    describe: (i) => `message ${offsets[i]} of ${topic.name}, which a group has not finished,`,
     onCopy: (i, place) => copies.set(offsets[i]!, place),
   })
   if (copies.size === 0) return
@@ -77,6 +83,8 @@ async function copyPage(store: Store, topic: Topic, page: Page): Promise<void> {
 interface Copying<Key> {
   /** Asked again after the reading, for the queue goes on meanwhile. */
   readonly placeOf: (key: Key) => RecordPlace | undefined
+  /** For the person who has to give up a damaged one, or to restore its file. */
+  readonly describe: (key: Key) => string
   readonly onCopy: (key: Key, place: RecordPlace) => void
 }
 
@@ -84,7 +92,7 @@ interface Copying<Key> {
 async function copyEach<Key>(
   store: Store,
   keys: readonly Key[],
-  { placeOf, onCopy }: Copying<Key>,
+  { placeOf, describe, onCopy }: Copying<Key>,
 ): Promise<void> {
   const isMeant = (key: Key): boolean => placeOf(key)?.segment === store.state.firstSegment
   for (let next = 0; next < keys.length;) {
@@ -99,7 +107,11 @@ async function copyEach<Key>(
     const contents = await store.read(some.map((key) => placeOf(key)!))
     for (const [i, content] of contents.entries()) {
       if (!isMeant(some[i]!)) continue
-      if (content instanceof Error) throw content
+      if (content instanceof Error) {
+        throw new Error(`${describe(some[i]!)} cannot be read: ${content.message}`, {
+          cause: content,
+        })
+      }
       onCopy(some[i]!, store.append('copy', content))
     }
   }

@@ -12,6 +12,7 @@ import { decodeRecord, encodeRecord } from '../core/records.ts'
 import type { Content, LogRecord, RecordKind } from '../core/records.ts'
 import { encodeSnapshot, restoreSnapshot } from '../core/snapshot.ts'
 import { QueueState } from '../core/state.ts'
+import type { Subscription } from '../core/subscription.ts'
 import { entryAt, type Page, type Topic } from '../core/topic.ts'
 import { mqError } from '../errors.ts'
 import type { Envelope } from '../protocol/message.ts'
@@ -30,8 +31,9 @@ interface Waiter extends PromiseWithResolvers<void> {
   readonly appendedBytes: number
 }
 
-/** On a full disk, what is left of the segment goes to all but new messages. */
-const mayUseReserve = { reserve: true }
+const withReserve = { reserve: true }
+/** Of a segment, of which a half is left when the disk is found full. */
+const copyShareOfReserve = 1 / 8
 
 export class Store {
   readonly state: QueueState
@@ -50,6 +52,8 @@ export class Store {
   /** Of the last record that was written to be read in the place of an older one. */
   #lastCopyIndex = 0
   #lastPageIndex = 0
+  /** Of copies on a full disk since a segment was dropped. */
+  #reserveCopyBytes = 0
   #appendedBytes = 0
   #durableBytes = 0
   #snapshot = { index: 0, appendedBytes: 0, sizeBytes: 0 }
@@ -103,7 +107,7 @@ export class Store {
 
   async close(): Promise<void> {
     await this.journal.close()
-    this.#refuse(mqError('SETTEE_MQ_CLOSED', 'the queue is stopping'))
+    this.#refuse(stopping())
   }
 
   /** @throws SETTEE_MQ_FULL, or why the journal takes nothing; then nothing has changed. */
@@ -114,9 +118,10 @@ export class Store {
     writer.reset()
     encodeRecord(writer, record)
     try {
-      const options = kind === 'message' ? undefined : mayUseReserve
+      const options = this.#mayUseReserve(kind, writer.length) ? withReserve : undefined
       this.#lastIndex = this.journal.append(writer.bytes(), options)
     } catch (cause) {
+      if (isSetteeError(cause, 'SETTEE_JOURNAL_CLOSED')) throw stopping()
       if (!isSetteeError(cause, 'SETTEE_JOURNAL_FULL')) throw cause
       throw mqError('SETTEE_MQ_FULL', cause.message, { cause })
     }
@@ -138,6 +143,15 @@ export class Store {
     const appendedBytes = this.#appendedBytes
     this.#waiters.push({ promise, resolve, reject, index: this.#lastIndex, appendedBytes })
     return promise
+  }
+
+  /** How many of `count` more tasks a subscription may have; none at 0 or less. */
+  roomFor({ leases }: Subscription, count: number): number {
+    const { limits, state } = this
+    const wanted = Math.min(count, limits.maxTasks - leases.size)
+    const own = Math.ceil(limits.maxTotalTasks / limits.maxSubscriptions) - leases.size
+    if (wanted <= own) return wanted
+    return Math.min(wanted, Math.max(own, limits.maxTotalTasks - state.taskCount))
   }
 
   writeFullPages(): void {
@@ -179,29 +193,22 @@ export class Store {
 
   /** Undefined for those that are not kept. Rejects when a page cannot be read. */
   async entriesAt(topic: Topic, offsets: readonly number[]): Promise<(Entry | undefined)[]> {
-    const entries: (Entry | undefined)[] = []
-    for (const offset of offsets) {
-      const page = offset < topic.end ? topic.pageOf(offset) : undefined
-      const entry =
-        page &&
-        (page.entries
-          ? entryAt(page, offset)
-          : await this.withPage(page, () => entryAt(page, offset)))
-      entries.push(
-        entry !== undefined && entry.segment >= this.state.firstSegment ? entry : undefined,
-      )
-    }
-    return entries
+    return (await this.#lookUp(topic, offsets)).map((entry) => {
+      if (entry instanceof Error) throw entry
+      return entry
+    })
   }
 
   /** Of durable messages. In the place of one that cannot be read stands why. */
   async messagesAt(topic: Topic, offsets: readonly number[]): Promise<(Envelope | Error)[]> {
     for (;;) {
       const { firstSegment } = this.state
-      const entries = await this.entriesAt(topic, offsets)
-      const read = (await this.read(entries.filter((entry) => entry !== undefined))).values()
-      const messages = entries.map((entry, i) => {
-        const content = entry === undefined ? notKept(topic, offsets[i]!) : read.next().value!
+      const found = await this.#lookUp(topic, offsets)
+      const entries = found.map((entry, i) => entry ?? notKept(topic, offsets[i]!))
+      const places = entries.filter((entry): entry is Entry => !(entry instanceof Error))
+      const read = (await this.read(places)).values()
+      const messages = entries.map((entry) => {
+        const content = entry instanceof Error ? entry : read.next().value!
         return content instanceof Error ? content : content.message
       })
       // Else they may have been moved between the look at their page and the reading.
@@ -229,6 +236,39 @@ export class Store {
     await this.durable()
     await this.journal.saveSnapshot(taken.index, writer.bytes())
     this.#snapshot = { ...taken, sizeBytes: writer.length }
+  }
+
+  /**
+   * On a full disk, what is left of the segment is for consumers to finish their messages. Copies get
+   * a little of it: a few may free a segment, but many would leave nothing for acknowledgements.
+   */
+  #mayUseReserve(kind: RecordKind, sizeBytes: number): boolean {
+    if (kind === 'segmentDropped') this.#reserveCopyBytes = 0
+    if (kind !== 'copy') return kind !== 'message'
+    if (this.journal.stats().state !== 'full') return false
+    const sum = this.#reserveCopyBytes + sizeBytes
+    if (sum > this.limits.segmentBytes * copyShareOfReserve) return false
+    this.#reserveCopyBytes = sum
+    return true
+  }
+
+  async #lookUp(topic: Topic, offsets: readonly number[]): Promise<(Entry | Error | undefined)[]> {
+    const entries: (Entry | Error | undefined)[] = []
+    for (const offset of offsets) {
+      const page = offset < topic.end ? topic.pageOf(offset) : undefined
+      try {
+        const entry =
+          page &&
+          (page.entries
+            ? entryAt(page, offset)
+            : await this.withPage(page, () => entryAt(page, offset)))
+        entries.push(entry && entry.segment >= this.state.firstSegment ? entry : undefined)
+      } catch (error) {
+        // Retention may have removed the page meanwhile.
+        entries.push(topic.pageOf(offset) && (error as Error))
+      }
+    }
+    return entries
   }
 
   async #read<Kind extends RecordKind>(
@@ -285,6 +325,10 @@ export class Store {
     for (const waiter of this.#waiters) waiter.reject(this.#failure)
     this.#waiters.clear()
   }
+}
+
+export function stopping(): Error {
+  return mqError('SETTEE_MQ_CLOSED', 'the queue is stopping')
 }
 
 function notKept({ name }: Topic, offset: number): Error {

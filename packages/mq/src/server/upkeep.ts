@@ -17,6 +17,12 @@ export interface Problem {
 
 /** After a job has failed, in ms. */
 const pauseMs = 5000
+/** A problem that nobody has met for so long is over, in ms. */
+const lapseMs = 60_000
+/** Age alone has a log that is nearly all needed copied no more often, in ms. */
+const minCopyPeriodMs = 24 * 3_600_000
+/** Of `retentionBytes`: when so much has come, the next round does not wait for its time. */
+const maxUnmeasuredShare = 1 / 16
 
 export class Upkeep {
   /** By what cannot be done, such as `old messages cannot be removed`. */
@@ -28,8 +34,10 @@ export class Upkeep {
   #backlogBytes = 0
   #freeBytes = Infinity
   #removedBefore = 1
-  /** From when each job may run again, in steady ms; Infinity while it runs. */
-  readonly #jobs = new Map<string, number>()
+  #unmeasuredBytes = 0
+  readonly #running = new Set<string>()
+  /** When each problem was last met, in steady ms. */
+  readonly #metMs = new Map<string, number>()
   #isStopped = false
 
   constructor(store: Store, log: Logger, readFreeBytes: () => Promise<number>) {
@@ -74,10 +82,16 @@ export class Upkeep {
     this.#backlogs.set(topic, this.backlogBytesOf(topic) + sizeBytes)
     this.#backlogBytes += sizeBytes
     this.#freeBytes -= sizeBytes
+    this.#unmeasuredBytes += sizeBytes
+    if (this.#unmeasuredBytes >= this.#store.limits.retentionBytes * maxUnmeasuredShare) this.tick()
   }
 
   tick(): void {
     const store = this.#store
+    for (const [what, metMs] of this.#metMs) {
+      if (store.steadyMs - metMs >= lapseMs && !this.#running.has(what)) this.forget(what)
+    }
+    this.#unmeasuredBytes = 0
     this.#backlogs.clear()
     this.#backlogBytes = 0
     for (const topic of store.state.topics.values()) {
@@ -94,32 +108,38 @@ export class Upkeep {
 
   /** Runs `job` unless it runs, or has failed a moment ago. `what` says what its failure means. */
   run(what: string, job: () => Promise<void>): void {
-    if (this.#isStopped || (this.#jobs.get(what) ?? 0) > this.#store.steadyMs) return
-    this.#jobs.set(what, Infinity)
-    job().then(
-      () => this.forget(what),
-      (error: unknown) => {
-        this.#jobs.set(what, this.#store.steadyMs + pauseMs)
-        this.report(what, error)
-      },
-    )
+    const isPaused = this.#store.steadyMs < (this.#metMs.get(what) ?? -Infinity) + pauseMs
+    if (!this.#isStopped && !isPaused && !this.#running.has(what)) void this.#run(what, job)
   }
 
-  /** Said once in the log, and to people until {@link forget}. */
+  /** Said once in the log, and to people until {@link forget} or a minute after it was last said. */
   report(what: string, error: unknown): void {
-    if (this.#isStopped || this.problems.has(what)) return
+    if (this.#isStopped) return
+    const known = this.problems.get(what)
     const sentence = `${what}: ${messageOf(error)}`
-    this.problems.set(what, { sentence, since: this.#store.clock.now() })
-    this.#log.warn(sentence)
+    this.problems.set(what, { sentence, since: known?.since ?? this.#store.clock.now() })
+    this.#metMs.set(what, this.#store.steadyMs)
+    if (known === undefined) this.#log.warn(sentence)
   }
 
   forget(what: string): void {
-    this.#jobs.delete(what)
+    this.#metMs.delete(what)
     if (this.problems.delete(what)) this.#log.info(`it is over that ${what}`)
   }
 
   stop(): void {
     this.#isStopped = true
+  }
+
+  async #run(what: string, job: () => Promise<void>): Promise<void> {
+    this.#running.add(what)
+    try {
+      await job()
+      this.forget(what)
+    } catch (error) {
+      this.report(what, error)
+    }
+    this.#running.delete(what)
   }
 
   async #measureDisk(): Promise<void> {
@@ -143,10 +163,14 @@ export class Upkeep {
 
   #isFirstSegmentDue(): boolean {
     const { state, limits, clock, sizeBytes } = this.#store
-    if (clock.now() - state.segmentTimes[0]! > limits.retentionMs) return true
-    const isTight = sizeBytes > limits.retentionBytes || this.#freeBytes < limits.minFreeBytes
+    const now = clock.now()
+    // One that was written while the clock was ahead is at least as old as those behind it.
+    const ageMs = now - (state.segmentTimes.find((at) => at <= now) ?? now)
     // What is nearly all needed would be copied round and round.
-    return isTight && sizeBytes > 1.5 * this.#backlogBytes + 2 * limits.segmentBytes
+    const spareCount = (sizeBytes - 1.5 * this.#backlogBytes) / limits.segmentBytes
+    if (ageMs > limits.retentionMs) return spareCount > 1 || ageMs > minCopyPeriodMs
+    const isTight = sizeBytes > limits.retentionBytes || this.#freeBytes < limits.minFreeBytes
+    return isTight && spareCount > 2
   }
 }
 

@@ -1,0 +1,31 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { ByteReader, ByteWriter } from '@settee/wire'
+import { decodeRecord, encodeRecord } from './records.ts'
+import { goldenRecords } from './test-golden.ts'
+import { liveFully } from './test-state.ts'
+
+const decode = (hex: string) => decodeRecord(new ByteReader(Buffer.from(hex, 'hex')))
+
+it('each kind of record is written and read as it stands in files', () => {
+  const { records } = liveFully()
+  for (const [kind, hex] of Object.entries(goldenRecords)) {
+    const record = records.findLast((one) => one.kind === kind)!
+    const writer = new ByteWriter()
+    encodeRecord(writer, record)
+    assert.equal(Buffer.from(writer.bytes()).toString('hex'), hex)
+    assert.deepEqual(decode(hex), record)
+  }
+})
+
+it('the ends of dead letters keep their numbers', () => {
+  for (const [i, how] of ['revived', 'discarded', 'forwarded'].entries()) {
+    const { content } = decode(goldenRecords.deadEnded.slice(0, -1) + i)
+    assert.deepEqual(content, { id: 2, offsets: [1], how })
+  }
+})
+
+it('a kind without golden bytes is one of a newer release', () => {
+  const next = Object.keys(goldenRecords).length.toString(16)
+  assert.throws(() => decode(next + goldenRecords.tick.slice(2)), { code: 'SETTEE_MQ_FORMAT' })
+})

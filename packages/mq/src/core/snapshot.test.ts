@@ -1,0 +1,35 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { ByteReader, ByteWriter } from '@settee/wire'
+import { encodeSnapshot, restoreSnapshot } from './snapshot.ts'
+import { QueueState } from './state.ts'
+import { goldenSnapshot } from './test-golden.ts'
+import { liveFully } from './test-state.ts'
+
+function encode(state: QueueState): string {
+  const writer = new ByteWriter()
+  encodeSnapshot(writer, state)
+  return Buffer.from(writer.bytes()).toString('hex')
+}
+
+function restore(hex: string): QueueState {
+  const state = new QueueState(16, 3)
+  restoreSnapshot(new ByteReader(Buffer.from(hex, 'hex')), state)
+  return state
+}
+
+it('a snapshot is written as it stands in files, and again so after a restart', () => {
+  assert.equal(encode(liveFully().state), goldenSnapshot)
+  assert.equal(encode(restore(goldenSnapshot)), goldenSnapshot)
+})
+
+it('a snapshot holds all of the state but the entries of written pages', () => {
+  const { state, topic } = liveFully()
+  topic.pageOf(0)!.entries = undefined
+  state.revivalCount = 0
+  assert.deepEqual(restore(goldenSnapshot), state)
+})
+
+it('a snapshot of a newer release is refused', () => {
+  assert.throws(() => restore(`01${goldenSnapshot.slice(2)}`), { code: 'SETTEE_MQ_FORMAT' })
+})

@@ -1,0 +1,27 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { Book, entryWith } from './test-state.ts'
+import { entryAt, Topic } from './topic.ts'
+
+it('a page knows between which segments its messages lie, and what they weigh', () => {
+  const topic = new Topic(1, 'orders', 3)
+  for (const n of [2, 9, 5, 6, 7]) topic.append(entryWith('a', n, n * 10))
+  const [full, open] = [topic.pageOf(2)!, topic.pageOf(3)!]
+  assert.deepEqual(
+    [full.oldestSegment, full.newestSegment, full.newestAt, full.weightBytes],
+    [2, 9, 90, 432],
+  )
+  assert.deepEqual([topic.endOf(full), topic.endOf(open), topic.totalBytes], [3, 5, 500])
+  assert.deepEqual([entryAt(open, 4), topic.isFull(open)], [entryWith('a', 7, 70), false])
+  assert.ok(topic.isFull(topic.append(entryWith('a', 1, 1))))
+})
+
+it('goes on behind pages that are gone', () => {
+  const book = new Book()
+  book.send('abcdefg')
+  book.topic.pages.delete(3)
+  assert.deepEqual(
+    [1, 3, 6, 7].map((offset) => book.topic.pageFrom(offset)?.offset),
+    [0, 6, 6, undefined],
+  )
+})
