@@ -14,6 +14,11 @@ export const defaultPackages: readonly string[] = [
   'at',
 ]
 
+/** Files beside a pure core that decide as much, and with them the tests that need no socket. */
+const widerCores: Readonly<Record<string, RegExp>> = {
+  mq: /\/(core|sim)\/|\/server\/(broker|dispatcher|store|retention|upkeep)\.(test\.)?ts$/,
+}
+
 /**
  * All mutants of the package's pure core, or of all its code when it has none. The table of errors
  * decides nothing, and a test could only repeat it.
@@ -36,9 +41,12 @@ export function findTests(repository: Repository, name: string): readonly string
     findCore(repository, name).length === 0
       ? /\/(src|test)\/.*\.test\.ts$|\/sim\/.*\/simulation\.test\.ts$/
       : /\/src\/.*(?<!\.integration)\.test\.ts$|\/sim\/.*\/simulation\.test\.ts$/
-  return codeFiles(repository, `packages/${name}`).filter((file) => tests.test(file))
+  return codeFiles(repository, `packages/${name}`).filter(
+    (file) => tests.test(file) && (widerCores[name]?.test(file) ?? true),
+  )
 }
 
 function findCore(repository: Repository, name: string): readonly string[] {
-  return codeFiles(repository, `packages/${name}/src/core`)
+  const core = widerCores[name] ?? /\/src\/core\//
+  return codeFiles(repository, `packages/${name}/src`).filter((file) => core.test(file))
 }

@@ -27,6 +27,12 @@ export class EventQueue {
   /** Events that were run. */
   eventCount = 0
   readonly #heap = new MinHeap<Entry>()
+  readonly #hasImmediates: boolean
+
+  /** @param hasImmediates for code that uses `setImmediate`: the event loop turns after each event. */
+  constructor({ hasImmediates = false } = {}) {
+    this.#hasImmediates = hasImmediates
+  }
 
   after(delayMs: number, run: () => void): Scheduled {
     const entry = new Entry(run)
@@ -51,7 +57,7 @@ export class EventQueue {
       }
       // A tick asked for by a microtask starts when no microtask is left: then all promises have
       // settled that could, in whatever context this runs.
-      const again = (): void => process.nextTick(step)
+      const again = (): void => process.nextTick(this.#hasImmediates ? setImmediate : step, step)
       queueMicrotask(again)
     })
   }

@@ -1,0 +1,255 @@
+/**
+ * What a group may get and must get, from calls and answers alone. A call widens what is allowed, for
+ * it may take effect unanswered; only its answer narrows it.
+ */
+import type { Delivery, Outcome } from '../../src/protocol/engine.ts'
+import type { Receiver } from '../../src/server/dispatcher.ts'
+import type { Answer } from './machine.ts'
+import type { TopicModel } from './topic-model.ts'
+import type { World } from './world.ts'
+
+/** Of one message with one group. */
+class Course {
+  /** Of its last delivery. */
+  receipt = ''
+  receiver: Receiver | undefined
+  /** Whether its consumer has said nothing but `renew`. */
+  isHeld = false
+  /** Nobody gets it before. */
+  untilMs = 0
+  attempt = 0
+  minNextAttempt = 1
+  /** The unseen leases of the group at its last delivery. */
+  unseenCount = 0
+  /** Those that were not refused. */
+  ackCount = 0
+  isFinished = false
+  /** Skipped, discarded, or maybe not kept any more when it was asked for again. */
+  isExcused = false
+  isGivenUp = false
+  isDead = false
+  hasDied = false
+  /** Grows with each call that overtakes the answers under way. */
+  version = 0
+
+  get mayBeOver(): boolean {
+    return this.ackCount > 0 || this.isExcused || this.hasDied
+  }
+}
+
+export interface Asking {
+  readonly receiver: Receiver
+  readonly signal: AbortSignal
+  /** The earliest end of the leases that it gets. */
+  readonly untilMs: number
+}
+
+interface GroupPolicy {
+  readonly tags: readonly string[]
+  readonly maxAttempts: number
+}
+
+/** The queue counts whole ms. */
+const roundingMs = 2
+
+export class GroupModel {
+  readonly topic: TopicModel
+  readonly name: string
+  readonly policy: GroupPolicy
+  /** From the first call of a replay, skip or new start until one is answered, nothing is judged. */
+  isMoving = false
+  readonly #world: World
+  readonly #courses = new Map<number, Course>()
+  readonly #asking = new Set<Asking>()
+  /** How often a message may have used an attempt without reaching a consumer. */
+  #unseenCount = 0
+
+  constructor(world: World, topic: TopicModel, name: string, policy: GroupPolicy) {
+    this.#world = world
+    this.topic = topic
+    this.name = name
+    this.policy = policy
+  }
+
+  /** Gives what takes the answer, with the time by the clock of the queue. */
+  onReceive(asking: Asking): (answer: Answer<readonly Delivery[]>, now: number) => void {
+    this.#asking.add(asking)
+    return (answer, now) => {
+      for (const delivery of answer.kind === 'done' ? answer.value : []) {
+        this.topic.onDelivery(delivery, now)
+        this.#onDelivery(delivery, asking)
+      }
+      this.#asking.delete(asking)
+      if (answer.kind === 'refused' || this.#isLate(asking)) this.#unseenCount++
+    }
+  }
+
+  /** Gives what takes the answer. */
+  onSettle(offset: number, receipt: string, outcome: Outcome): (answer: Answer<void>) => void {
+    const course = this.#courseAt(offset)
+    const { isMoving } = this
+    const isOwn = receipt === course.receipt
+    const isAck = outcome.kind === 'ack'
+    const mustWork = isOwn && this.#isLeased(course)
+    const mayWork = isOwn || (isAck && (course.mayBeOver || !this.#takes(offset)))
+    const onDone = isOwn ? this.#onOutcome(course, outcome) : undefined
+    this.#note(offset, `${outcome.kind} after ${outcome.afterMs} ms with ${receipt}`)
+    return ({ kind }) => {
+      this.#note(offset, `${outcome.kind} with ${receipt}: ${kind}`)
+      if (kind === 'done') onDone?.()
+      else if (isOwn && isAck && kind !== 'unknown') course.ackCount--
+      if (isMoving) return
+      if (kind === 'done') this.#check(mayWork, 'only its holder settles a message', offset)
+      if (kind === 'lost') this.#check(!mustWork, 'a receipt holds for its lease', offset)
+    }
+  }
+
+  /** Without a `receiver` the queue has ended. */
+  onLeave(receiver?: Receiver): void {
+    if (receiver === undefined) this.#unseenCount++
+    for (const course of this.#courses.values()) {
+      if (!course.receiver?.graceMs || (receiver && receiver !== course.receiver)) continue
+      course.untilMs = Math.min(course.untilMs, this.#world.nowMs + course.receiver.graceMs)
+      course.version++
+    }
+  }
+
+  /** It stands in the list of dead letters, with so many attempts. */
+  onDead(offset: number, attempt: number): void {
+    const course = this.#courseAt(offset)
+    if (course.isDead) return
+    this.#note(offset, `is dead after ${attempt} attempts`)
+    this.#world.count('dead letters')
+    const wasLast = Math.min(attempt, this.#maxAttemptOf(course)) >= this.policy.maxAttempts
+    const isRight = course.isGivenUp || (wasLast && !this.#isLeased(course))
+    this.#check(isRight, 'dead only after the last attempt', offset)
+    course.isDead = course.hasDied = true
+  }
+
+  onEndDead(offset: number, how: 'revived' | 'discarded'): void {
+    const course = this.#courseAt(offset)
+    this.#note(offset, how)
+    course.version++
+    if (how === 'discarded') course.isExcused = true
+    else Object.assign(course, { untilMs: 0, minNextAttempt: 1 })
+  }
+
+  onSkipped(end: number): void {
+    for (let offset = 0; offset < end; offset++) {
+      const course = this.#courseAt(offset)
+      course.isExcused = true
+      course.isHeld = false
+      course.isFinished ||= !course.hasDied
+    }
+  }
+
+  onReplayed(start: number): void {
+    for (const [offset, { ackCount, isExcused }] of this.#courses) {
+      if (offset < start) continue
+      this.#courses.set(
+        offset,
+        Object.assign(new Course(), { isExcused: isExcused || ackCount > 0 }),
+      )
+    }
+  }
+
+  /** The queue has shown that it still has a message which the group was to get again. */
+  onKept(offset: number): void {
+    this.#courseAt(offset).isExcused = false
+  }
+
+  /** @param deadLetters where those of this group go. */
+  checkEnd(deadLetters: TopicModel | undefined): void {
+    for (const [offset, sent] of this.topic.log.entries()) {
+      const { ackCount, isExcused, hasDied } = this.#courseAt(offset)
+      if (sent && deadLetters?.sent.has(sent.message.id)) {
+        this.#check(hasDied, 'only the dead are forwarded', offset)
+      } else if (this.#takes(offset)) {
+        this.#check(ackCount > 0 || isExcused, 'nothing is lost', offset)
+      }
+    }
+  }
+
+  #onDelivery(
+    { message, offset, attempt, receipt }: Delivery,
+    { receiver, untilMs }: Asking,
+  ): void {
+    const course = this.#courseAt(offset)
+    this.#note(offset, `${message.id} goes to ${receiver.consumer}: attempt ${attempt}, ${receipt}`)
+    this.#world.count('deliveries')
+    this.#check(this.#takes(offset), 'a group gets its tags', offset)
+    this.#check(!course.isFinished, 'nothing finished comes back', offset)
+    this.#check(this.#hasCome(course.untilMs), 'leases and pauses are kept', offset)
+    const most = Math.min(this.#maxAttemptOf(course) + 1, this.policy.maxAttempts)
+    this.#check(attempt >= course.minNextAttempt && attempt <= most, 'attempts are counted', offset)
+    if (message.orderKey !== '') this.#checkOrder(message.orderKey, offset)
+    Object.assign(course, { receipt, receiver, untilMs, attempt, minNextAttempt: attempt + 1 })
+    Object.assign(course, { isHeld: true, isDead: false, isGivenUp: false, ackCount: 0 })
+    course.unseenCount = this.#unseenCount
+  }
+
+  #checkOrder(orderKey: string, offset: number): void {
+    for (const [other, sent] of this.topic.log.entries()) {
+      if (sent?.message.orderKey !== orderKey || other === offset || !this.#takes(other)) continue
+      const course = this.#courseAt(other)
+      this.#check(other > offset || course.mayBeOver, 'order has no gaps', other)
+      this.#check(!this.#isLeased(course), 'one of an order at a time', other)
+    }
+  }
+
+  /** Gives what follows when it is done. */
+  #onOutcome(course: Course, { kind, afterMs }: Outcome): () => void {
+    course.isHeld &&= kind === 'renew'
+    if (kind === 'ack') {
+      course.ackCount++
+      return () => (course.isFinished = true)
+    }
+    const untilMs = kind === 'dead' ? Infinity : this.#world.nowMs + afterMs
+    const version = ++course.version
+    course.untilMs = Math.min(course.untilMs, untilMs)
+    course.isGivenUp ||= kind === 'dead'
+    if (kind === 'release') course.minNextAttempt = Math.min(course.minNextAttempt, course.attempt)
+    return () => {
+      if (kind === 'release') course.attempt--
+      if (version !== course.version) return
+      course.untilMs = untilMs
+      if (kind !== 'renew') course.receiver = undefined
+    }
+  }
+
+  #maxAttemptOf({ attempt, unseenCount }: Course): number {
+    const late = [...this.#asking].filter((one) => this.#isLate(one))
+    return attempt + this.#unseenCount - unseenCount + late.length
+  }
+
+  /** Whether a lease may have ended before the answer. */
+  #isLate({ signal, untilMs }: Asking): boolean {
+    return signal.aborted || this.#hasCome(untilMs)
+  }
+
+  #isLeased({ isHeld, untilMs }: Course): boolean {
+    return isHeld && !this.#hasCome(untilMs)
+  }
+
+  #hasCome(atMs: number): boolean {
+    return this.#world.nowMs + roundingMs >= atMs
+  }
+
+  #takes(offset: number): boolean {
+    const { tags } = this.policy
+    return tags.length === 0 || tags.includes(this.topic.log[offset]?.message.tag ?? '')
+  }
+
+  #courseAt(offset: number): Course {
+    if (!this.#courses.has(offset)) this.#courses.set(offset, new Course())
+    return this.#courses.get(offset)!
+  }
+
+  #note(offset: number, text: string): void {
+    this.#world.trace.add(`${offset} of ${this.name}`, text)
+  }
+
+  #check(holds: boolean, invariant: string, offset: number): void {
+    this.#world.check(holds || this.isMoving, invariant, `${offset} of ${this.name}`)
+  }
+}

@@ -1,0 +1,108 @@
+/** A producer of all kinds of messages, which sends again whatever it has no answer for. */
+import type { Stored } from '../../src/protocol/engine.ts'
+import { blankEnvelope, type Envelope } from '../../src/protocol/message.ts'
+import type { Broker } from '../../src/server/broker.ts'
+import type { Machine } from './machine.ts'
+import type { Sent, TopicModel } from './topic-model.ts'
+import type { World } from './world.ts'
+
+const maxMessageCount = 20
+
+export class Producer {
+  readonly #world: World
+  readonly #machine: Machine
+  readonly #topic: TopicModel
+
+  constructor(world: World, machine: Machine, topic: TopicModel) {
+    this.#world = world
+    this.#machine = machine
+    this.#topic = topic
+  }
+
+  /** Resolves when the fate of all its messages is known. */
+  async run(name: string): Promise<void> {
+    const world = this.#world
+    const { chance } = world
+    const endings: Promise<void>[] = []
+    let lastOffset = -1
+    for (let i = 0; i < maxMessageCount && !world.isCalm; i++) {
+      await world.pause(chance.pick([0, 0, 100, 3000]))
+      const kind = chance.pick(['plain', 'ordered', 'ordered', 'delayed', 'half'])
+      const now = this.#machine.process.clock.now()
+      const message = this.#draw(`${name}-${i}`, kind, now)
+      const sent = this.#topic.add(message, kind === 'half' ? 'held' : 'owed', now)
+      const stored = await this.#send(sent)
+      if (stored === undefined) sent.fate = 'void'
+      else if (kind === 'half') endings.push(this.#endHalf(sent))
+      else if (stored.recallHandle !== '') endings.push(this.#recall(sent, stored.recallHandle))
+      else {
+        this.#topic.place(sent, stored.offset)
+        world.check(stored.offset > lastOffset, 'offsets rise', message.id)
+        lastOffset = stored.offset
+      }
+    }
+    await Promise.all(endings)
+  }
+
+  #draw(id: string, kind: string, now: number): Envelope {
+    const { chance } = this.#world
+    const delayMs = chance.integer(1, chance.pick([300, 9000]))
+    return {
+      ...blankEnvelope,
+      topic: this.#topic.name,
+      id,
+      tag: chance.pick(['', 'paid', 'sent']),
+      body: Buffer.alloc(chance.integer(1, chance.pick([20, 200, 1200])), chance.pick([id, '\0'])),
+      ...(kind === 'ordered' && { orderKey: chance.pick(['a', 'b']) }),
+      ...(kind === 'delayed' && chance.pick([{ delayMs }, { deliverAt: now + delayMs }])),
+    }
+  }
+
+  /** Undefined when it has given up, which it does only after a clear refusal. */
+  async #send({ message, fate }: Sent): Promise<Stored | undefined> {
+    const send = (broker: Broker) => broker.send(message, fate === 'held' ? 1000 : 0)
+    const first = this.#machine.call(send)
+    // Without patience it sends again while the first still waits for its flush.
+    if (this.#world.strikes('lost answers', 0.1)) return this.#ask(message.id, send)
+    const answer = await first
+    if (answer.kind === 'refused' && this.#world.chance.happens(0.3)) return undefined
+    return answer.kind === 'done'
+      ? this.#doubt(message.id, send, answer.value)
+      : this.#ask(message.id, send)
+  }
+
+  async #endHalf(sent: Sent): Promise<void> {
+    const { topic, id } = sent.message
+    await this.#world.pause(8000)
+    const isCommit = this.#world.chance.happens(0.7)
+    sent.fate = isCommit ? 'owed' : 'void'
+    await this.#ask(id, (broker) => broker.endHalf(topic, id, isCommit))
+  }
+
+  async #recall(sent: Sent, handle: string): Promise<void> {
+    const { topic, id } = sent.message
+    if (this.#world.chance.happens(0.5)) return
+    await this.#world.pause(4000)
+    if (await this.#ask(id, (broker) => broker.recall(topic, handle))) sent.fate = 'void'
+  }
+
+  async #ask<Value>(id: string, work: (broker: Broker) => Promise<Value>): Promise<Value> {
+    return this.#doubt(id, work, await this.#machine.insist(work))
+  }
+
+  /** The answer `first` may be lost on its way. */
+  async #doubt<Value>(
+    id: string,
+    work: (broker: Broker) => Promise<Value>,
+    first: Value,
+  ): Promise<Value> {
+    const world = this.#world
+    const told = JSON.stringify(first)
+    world.trace.add(id, `its producer is told ${told ?? 'that it is ended'}`)
+    if (!world.strikes('lost answers', 0.2)) return first
+    await world.pause(1000)
+    const again = await this.#ask(id, work)
+    world.check(JSON.stringify(again) === told, 'a repeated call gets the same answer', id)
+    return again
+  }
+}

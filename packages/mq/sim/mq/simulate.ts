@@ -1,0 +1,160 @@
+/**
+ * One world from one seed: messages and faults; then calm, until all is consumed; then the books
+ * are checked, and the space has to come back.
+ *
+ *     orders ─► audit      takes all, so that the model learns every offset
+ *            ─► search     is replayed, skipped and subscribed anew
+ *            ─► billing    takes some tags ─ dead letters ─► %DLQ%billing ─► repair
+ *     mails  ─► post       shares the log with them
+ */
+import type { SeedOutcome } from '@settee/sim/seed-run'
+import type { Delivery } from '../../src/protocol/engine.ts'
+import { deadLetterTopicOf } from '../../src/protocol/message.ts'
+import type { Broker } from '../../src/server/broker.ts'
+import { Consumer } from './consumer.ts'
+import { GroupModel } from './group-model.ts'
+import { Machine } from './machine.ts'
+import { endDead, move } from './operator.ts'
+import { Producer } from './producer.ts'
+import { TopicModel } from './topic-model.ts'
+import { World } from './world.ts'
+
+export interface SeedResult extends SeedOutcome {
+  readonly counts: Readonly<Record<string, number>>
+  /** The violation and the last events that concern it; empty without one. */
+  readonly story: string
+}
+
+const endWithinMs = 240_000
+/** Ends a run that is busy while no time passes. */
+const maxEventCount = 200_000
+const traceLines = 40
+
+export async function simulateSeed(seed: number): Promise<SeedResult> {
+  const world = new World(seed)
+  const { queue, trace } = world
+  const estate = new Estate(world)
+  world.spawn(estate.live())
+  await queue.run(() => {
+    estate.listDead()
+    return !estate.goal || world.violation !== undefined || queue.eventCount > maxEventCount
+  }, endWithinMs)
+  world.check(estate.goal === '', estate.goal, `not after ${Math.round(queue.nowMs)} ms`)
+  const { violation } = world
+  const lines = violation && [
+    `${violation.invariant}: ${violation.text}`,
+    `faults: ${[...world.faults].join(', ') || 'none'}; the last events:`,
+    ...trace.about(new Set([violation.text]), traceLines),
+  ]
+  const counts = { events: queue.eventCount, ...world.counts }
+  return { seed, violation, counts, story: lines?.join('\n') ?? '' }
+}
+
+class Estate {
+  /** What has to happen next; empty at the end. */
+  goal = 'every call is answered'
+  readonly #world: World
+  readonly #machine: Machine
+  readonly #topics: readonly [orders: TopicModel, mails: TopicModel, deadLetters: TopicModel]
+  readonly #groups: readonly [search: GroupModel, billing: GroupModel, ...GroupModel[]]
+
+  constructor(world: World) {
+    const machine = new Machine(world)
+    const orders = new TopicModel(world, 'orders')
+    const mails = new TopicModel(world, 'mails')
+    const deadLetters = new TopicModel(world, deadLetterTopicOf('billing'), orders)
+    const group = (topic: TopicModel, name: string, tags: readonly string[] = []): GroupModel =>
+      new GroupModel(world, topic, name, { tags, maxAttempts: world.chance.pick([1, 2, 3, 17]) })
+    this.#world = world
+    this.#machine = machine
+    this.#topics = [orders, mails, deadLetters]
+    this.#groups = [
+      group(orders, 'search'),
+      group(orders, 'billing', world.chance.pick([['paid'], ['paid', 'sent']])),
+      group(orders, 'audit'),
+      group(mails, 'post'),
+      group(deadLetters, 'repair'),
+    ]
+    machine.onDown = () => this.#groups.forEach((one) => one.onLeave())
+    machine.onClockJump = () =>
+      this.#topics.forEach((one) => one.seeClock(machine.process.clock.now()))
+  }
+
+  async live(): Promise<void> {
+    const world = this.#world
+    const machine = this.#machine
+    const [orders, mails] = this.#topics
+    const seen: Delivery[] = []
+    for (const group of this.#groups) {
+      const { topic, name, policy } = group
+      await machine.insist((broker) => broker.subscribe(topic.name, name, policy))
+      for (let i = world.chance.integer(1, 2); i > 0; i--) {
+        world.spawn(new Consumer(world, machine, group, seen).run(`${name}-${i}`))
+      }
+    }
+    world.spawn(this.#revive())
+    const producers = [orders, orders, mails].map((topic) => new Producer(world, machine, topic))
+    await Promise.all([this.#meddle(), ...producers.map((one, i) => one.run(`p${i}`))])
+    await this.#reach('everything drains', isDrained)
+    // What the books are checked against has come from the disk.
+    machine.crash()
+    this.#checkBooks(await this.#reach('everything stays drained', isDrained))
+    machine.jumpClock(2 * 3_600_000)
+    await this.#reach('space is given back', ({ upkeep, state }) => {
+      const hasBacklog = state.topics.values().some((topic) => upkeep.backlogBytesOf(topic) !== 0)
+      // One is being filled, one may be full since the jump, and one is the spare.
+      return !hasBacklog && machine.files.names.filter((name) => name.endsWith('.log')).length <= 3
+    })
+    this.goal = ''
+  }
+
+  /** Shows the model the dead letters, as the console would. */
+  listDead(): void {
+    for (const group of this.#groups) {
+      const dead = this.#machine.broker?.state.subscriptionOf(group.topic.name, group.name)?.leases
+        .dead
+      if (dead?.size) for (const { offset, attempt } of dead.values()) group.onDead(offset, attempt)
+    }
+  }
+
+  async #meddle(): Promise<void> {
+    const world = this.#world
+    const [search] = this.#groups
+    while (!world.isCalm) {
+      await world.pause(6000)
+      if (world.chance.happens(0.3)) await endDead(this.#machine, search, 'discarded')
+      else await move(world, this.#machine, search)
+    }
+  }
+
+  async #revive(): Promise<void> {
+    const world = this.#world
+    for (;;) {
+      await world.pause(world.isCalm ? 500 : 2000)
+      await endDead(this.#machine, world.chance.pick(this.#groups), 'revived')
+    }
+  }
+
+  async #reach(goal: string, isReached: (broker: Broker) => boolean): Promise<Broker> {
+    this.goal = goal
+    for (;;) {
+      await this.#world.pause(1000)
+      const { broker } = this.#machine
+      if (broker !== undefined && isReached(broker)) return broker
+    }
+  }
+
+  #checkBooks(broker: Broker): void {
+    const [, billing] = this.#groups
+    for (const topic of this.#topics) topic.checkEnd(broker.topicOf(topic.name).end)
+    for (const one of this.#groups) one.checkEnd(one === billing ? this.#topics[2] : undefined)
+  }
+}
+
+function isDrained({ state, store }: Broker): boolean {
+  const waitingCount = state.delayed.size + state.halves.size + state.taskCount
+  return (
+    waitingCount + store.unflushedBytes === 0 &&
+    state.subscriptions.values().every(({ lag }) => lag === 0)
+  )
+}

@@ -1,0 +1,24 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { simulateSeed } from './simulate.ts'
+
+const seedCount = 12
+
+it(`the queue keeps its word under each fault, from ${seedCount} seeds`, async () => {
+  const met = new Set<string>()
+  for (let seed = 1; seed <= seedCount; seed++) {
+    const { story, counts } = await simulateSeed(seed)
+    assert.ok(story === '', `npm run sim -- mq --seed ${seed}: ${story}`)
+    for (const name of Object.keys(counts)) met.add(name)
+  }
+  // Where nothing goes wrong nothing is proven.
+  const wanted = ['power losses', 'lies', 'page loads', 'delayedMoved', 'expired', 'forwarded']
+  assert.deepEqual(
+    wanted.filter((name) => !met.has(name)),
+    [],
+  )
+})
+
+it('the same seed gives the same run', async () => {
+  assert.deepEqual(await simulateSeed(7), await simulateSeed(7))
+})

@@ -1,0 +1,84 @@
+/** What producers were told about a topic, and whether what comes out of it agrees. */
+import { isDeepStrictEqual } from 'node:util'
+import type { Delivery } from '../../src/protocol/engine.ts'
+import type { Envelope } from '../../src/protocol/message.ts'
+import type { World } from './world.ts'
+
+export interface Sent {
+  readonly message: Envelope
+  /** `held`: half, and nobody has asked for its commit. `void`: refused, recalled or rolled back. */
+  fate: 'owed' | 'held' | 'void'
+  /** The least and the most that the clock of the queue has shown since it was first sent. */
+  minAt: number
+  maxAt: number
+  offset?: number
+}
+
+export class TopicModel {
+  readonly name: string
+  /** By id. */
+  readonly sent = new Map<string, Sent>()
+  /** By offset, with holes where nobody was told yet. */
+  readonly log: (Sent | undefined)[] = []
+  readonly #world: World
+  /** Of a topic of dead letters: where they come from. */
+  readonly #origin: TopicModel | undefined
+
+  constructor(world: World, name: string, origin?: TopicModel) {
+    this.#world = world
+    this.name = name
+    this.#origin = origin
+  }
+
+  add(message: Envelope, fate: Sent['fate'], now: number): Sent {
+    const sent = { message, fate, minAt: now, maxAt: now }
+    this.sent.set(message.id, sent)
+    return sent
+  }
+
+  seeClock(now: number): void {
+    for (const sent of this.sent.values()) {
+      sent.minAt = Math.min(sent.minAt, now)
+      sent.maxAt = Math.max(sent.maxAt, now)
+    }
+  }
+
+  place(sent: Sent, offset: number): void {
+    const { id } = sent.message
+    this.#world.check((sent.offset ??= offset) === offset, 'a message is stored once', id)
+    this.#world.check((this.log[offset] ??= sent) === sent, 'an offset is given once', id)
+  }
+
+  onDelivery({ message, offset }: Delivery, now: number): void {
+    const world = this.#world
+    const { id } = message
+    const sent = this.sent.get(id) ?? this.#addDeadLetter(id, now)
+    if (sent?.fate !== 'owed') return world.check(false, 'only what was sent comes', id)
+    const { deliverAt, delayMs } = sent.message
+    const isIntact = isDeepStrictEqual({ ...message, deliverAt, delayMs }, sent.message)
+    world.check(isIntact, 'a message is intact', id)
+    const dueAt = Math.max(deliverAt, sent.minAt + delayMs)
+    world.check(Math.max(sent.maxAt, now) >= dueAt, 'never early', id)
+    this.place(sent, offset)
+  }
+
+  checkEnd(end: number): void {
+    for (const [id, { fate, offset }] of this.sent) {
+      if (fate === 'owed') this.#world.check(offset !== undefined, 'nothing is lost', id)
+      else this.#world.check(offset === undefined, 'only what was sent comes', id)
+    }
+    this.#world.check(this.log.filter(Boolean).length === end, 'offsets have no gaps', this.name)
+  }
+
+  #addDeadLetter(id: string, now: number): Sent | undefined {
+    const first = this.#origin?.sent.get(id)?.message
+    return (
+      first &&
+      this.add(
+        { ...first, topic: this.name, originTopic: first.topic, deliverAt: 0, delayMs: 0 },
+        'owed',
+        now,
+      )
+    )
+  }
+}

@@ -1,0 +1,131 @@
+/** Many seeds of a simulation on all cores: both ends of its threads, and what is printed. */
+import { parentPort, Worker } from 'node:worker_threads'
+import { messageOf } from '@settee/kit'
+import type { SimulationOptions } from './simulation.ts'
+
+export interface SeedOutcome {
+  readonly seed: number
+  readonly violation: { readonly invariant: string; readonly text: string } | undefined
+  /** Numbers by name: how often the run has met what it is for. */
+  readonly counts: object
+}
+
+export interface SeedRunOptions extends SimulationOptions {
+  readonly name: string
+  /** A module that calls {@link serveSeeds}; its `workerData` has `mutant`. */
+  readonly worker: URL
+  /** Prints what has happened in a seed that failed. */
+  readonly explain: (seed: number) => Promise<void>
+}
+
+/** Failures that are shown in full. */
+const maxShown = 3
+/** A terminal shows one line that changes; a log gets a line now and then. */
+const isTerminal = process.stdout.isTTY
+const progressPeriodMs = isTerminal ? 500 : 10_000
+
+/** Whether all seeds passed. */
+export async function runSeeds(options: SeedRunOptions): Promise<boolean> {
+  const failed = await new SeedRun(options).finish()
+  for (const seed of failed.slice(0, maxShown)) await options.explain(seed)
+  if (failed.length > maxShown)
+    console.log(`\nfailed as well: ${failed.slice(maxShown).join(', ')}`)
+  console.log(`\n${options.seedCount - failed.length} passed, ${failed.length} failed`)
+  return failed.length === 0
+}
+
+/** In a thread of {@link runSeeds}: runs the seeds that it is given, one after the other. */
+export function serveSeeds(simulate: (seed: number) => Promise<SeedOutcome>): void {
+  const port = parentPort!
+  port.on('message', (seed: number | undefined) => {
+    if (seed === undefined) port.close()
+    else void simulate(seed).then((outcome) => port.postMessage(outcome))
+  })
+  // Asks for the first.
+  port.postMessage(undefined)
+}
+
+class SeedRun {
+  readonly #options: SeedRunOptions
+  readonly #startedMs = performance.now()
+  readonly #totals = new Map<string, number>()
+  readonly #failed: number[] = []
+  #nextSeed: number
+  #doneCount = 0
+
+  constructor(options: SeedRunOptions) {
+    this.#options = options
+    this.#nextSeed = options.firstSeed
+  }
+
+  /** @returns the seeds that failed, in order. */
+  async finish(): Promise<readonly number[]> {
+    const progress = setInterval(() => this.#print(false), progressPeriodMs)
+    try {
+      const { workerCount } = this.#options
+      await Promise.all(Array.from({ length: workerCount }, () => this.#work()))
+    } finally {
+      clearInterval(progress)
+    }
+    this.#print(true)
+    const totals = [...this.#totals].map(([name, count]) => `${count} ${name}`)
+    console.log(totals.join(', '))
+    return this.#failed.toSorted((left, right) => left - right)
+  }
+
+  /** Workers take seeds as they get free. One that dies has failed its seed, and is replaced. */
+  async #work(): Promise<void> {
+    while (this.#hasMore()) await this.#runWorker()
+  }
+
+  #runWorker(): Promise<void> {
+    const { mutant } = this.#options
+    const worker = new Worker(this.#options.worker, { workerData: { mutant } })
+    let current: number | undefined
+    const next = (): void => {
+      current = this.#hasMore() ? this.#nextSeed++ : undefined
+      worker.postMessage(current)
+    }
+    return new Promise((resolve) => {
+      worker.on('message', (outcome: SeedOutcome | undefined) => {
+        if (outcome !== undefined) this.#add(outcome)
+        next()
+      })
+      worker.on('error', (error) => {
+        console.log(`\nseed ${current ?? '?'} brought its thread down: ${messageOf(error)}`)
+        if (current === undefined) this.#nextSeed = Infinity
+        this.#doneCount++
+        this.#failed.push(current ?? this.#options.firstSeed)
+      })
+      worker.on('exit', () => resolve())
+    })
+  }
+
+  #hasMore(): boolean {
+    const { firstSeed, seedCount } = this.#options
+    return this.#nextSeed < firstSeed + seedCount
+  }
+
+  #add({ seed, violation, counts }: SeedOutcome): void {
+    this.#doneCount++
+    if (violation !== undefined) {
+      this.#failed.push(seed)
+      console.log(
+        `${isTerminal ? '\r' : ''}seed ${seed}: ${violation.invariant}: ${violation.text}`,
+      )
+    }
+    for (const [name, count] of Object.entries(counts) as [string, number][]) {
+      this.#totals.set(name, (this.#totals.get(name) ?? 0) + count)
+    }
+  }
+
+  #print(isLast: boolean): void {
+    const seconds = (performance.now() - this.#startedMs) / 1000
+    const rate = (this.#doneCount / seconds).toFixed(0)
+    const { name, seedCount, mutant } = this.#options
+    const what = mutant === undefined ? name : `${name} with ${mutant}`
+    const failed = this.#failed.length
+    const line = `${what}: ${this.#doneCount} of ${seedCount} seeds, ${rate}/s, ${failed} failed`
+    process.stdout.write(isTerminal && !isLast ? `\r${line}` : `${isTerminal ? '\r' : ''}${line}\n`)
+  }
+}
