@@ -15,7 +15,7 @@ export function renderStory(key: string, entries: readonly StoryEntry[]): string
   if (entries.length === 0) {
     const told =
       `Nothing is known of ${JSON.stringify(key)}. What can be found: an xid, a business key such ` +
-      'as order-42, and the name of a transaction, a service or an application.'
+      'as order-42, and the name of a transaction, a service, an application or a topic.'
     return wrapText(told, lineWidth).join('\n')
   }
   const lines = entries.map(({ at, subject, sentence, why, count, lastAt, needsPerson }) => {

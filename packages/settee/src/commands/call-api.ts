@@ -28,6 +28,7 @@ import {
   type Secret,
   type Setting,
 } from '@settee/kit'
+import { mqApi } from '@settee/mq/api'
 import { observeApi, type Trace } from '@settee/observe/api'
 import { createControlPlane } from '@settee/server'
 import { cliError } from '../errors.ts'
@@ -56,8 +57,21 @@ export function listCalls(): readonly Call[] {
   return createControlPlane().modules.flatMap((module) =>
     Object.entries(module.api?.methods ?? {})
       .filter(([, { http }]) => http !== undefined)
-      .map(([name, method]) => describeCall(module, name, method)),
+      .map(([name, method]) => describeCall(module, name, method))
+      .flatMap((call) => (call.method === mqApi.methods.messages ? [call, tailOf(call)] : call)),
   )
+}
+
+/** The one command that is no method: it asks for messages again and again. */
+function tailOf({ schema, ...call }: Call): Call {
+  const bodyBytes = { ...schema.properties!['bodyBytes'], default: 65_536 }
+  return {
+    ...call,
+    words: 'mq tail',
+    usage: 'mq tail TOPIC',
+    summary: 'Follows a topic without consuming, a line for each message.',
+    schema: { ...schema, properties: { ...schema.properties, bodyBytes } },
+  }
 }
 
 function describeCall(module: Module, name: string, method: AnyMethod): Call {
@@ -140,14 +154,22 @@ export async function callApi(argv: readonly string[]): Promise<boolean> {
   const { config, positional, target } = readOptions(optionsOf(call), argv)
   const { by, why, url, json } = config
   const given = positional.slice(call.words.split(' ').length)
-  const requests = readRequests(call, config, given)
+  // Late, for `settee dev` starts through this file too.
+  const queue = call.module.api === mqApi ? await import('./queue.ts') : undefined
+  const written = readRequests(call, config, given)
+  const requests = (await queue?.completeRequests(written)) ?? written
   for (const fields of requests) await refuseMisfits(call, fields)
+  if (call.words === 'mq tail') {
+    await queue!.tail((fields) => send(target, call, { ...fields }), requests[0]!, json === true)
+    return true
+  }
   const reason = isChange(call) && { by, why }
   const answer = await sendAll(target, call, requests, reason)
   print(
     json === true
       ? JSON.stringify(answer, undefined, 2)
-      : render(call, requests[0]!, String(url), answer),
+      : (queue?.renderQueue(call.method, requests.at(-1), answer) ??
+          render(call, requests[0]!, String(url), answer)),
   )
   return true
 }
@@ -337,7 +359,10 @@ export async function send(
       continue
     }
     if (response.ok) return answer
-    throw cliError('SETTEE_CLI_REFUSED', answer.error?.message ?? `status ${response.status}`)
+    const { status } = response
+    throw cliError('SETTEE_CLI_REFUSED', answer.error?.message ?? `status ${status}`, {
+      details: { status },
+    })
   }
   throw cliError(
     'SETTEE_CLI_UNREACHABLE',

@@ -1,0 +1,98 @@
+/** What the commands of the queue have beyond their API: local times, standard input, and `tail`. */
+import { buffer } from 'node:stream/consumers'
+import { isUtf8 } from 'node:buffer'
+import { setTimeout as pause } from 'node:timers/promises'
+import { isSetteeError, messageOf } from '@settee/kit'
+import type { MessageList } from '@settee/mq/api'
+import { cliError } from '../errors.ts'
+import { renderMessage } from '../render-queue.ts'
+import { fail } from '../terminal.ts'
+
+export { renderQueue } from '../render-queue.ts'
+
+type Fields = Readonly<Record<string, unknown>>
+
+/** Between two questions of `tail`, when there is nothing new. */
+const pauseMs = 250
+const batchLength = 500
+const localTime = /^\d{4}-\d\d-\d\d[ T]\d\d:\d\d(:\d\d)?$/
+
+/** A time may be written as it is printed, in the zone of the terminal; the body `-` is the input. */
+export async function completeRequests(requests: readonly Fields[]): Promise<readonly Fields[]> {
+  const [first] = requests as [Fields]
+  // Else the words of a body would make topics.
+  if ('body' in first && requests.some(({ topic }) => topic !== first['topic'])) {
+    throw cliError(
+      'SETTEE_CLI_USAGE',
+      'put the body in quotes, or give - to read it from the input',
+    )
+  }
+  const complete = async ([name, value]: [string, unknown]) => {
+    if (name === 'body' && value === '-') return [name, await readInput()]
+    const isLocal = (name === 'from' || name === 'to') && localTime.test(String(value))
+    return [name, (isLocal && new Date(String(value).replace(' ', 'T')).toJSON()) || value]
+  }
+  return Promise.all(
+    requests.map(async (one) =>
+      Object.fromEntries(await Promise.all(Object.entries(one).map(complete))),
+    ),
+  )
+}
+
+async function readInput(): Promise<string> {
+  const bytes = await buffer(process.stdin)
+  if (isUtf8(bytes)) return bytes.toString()
+  throw cliError('SETTEE_CLI_USAGE', 'the input is no UTF-8; only an application can send bytes')
+}
+
+/**
+ * Follows a topic by its offsets, so nothing is missed while the reader or the control plane pauses.
+ * Resolves when a write finds that nobody reads any more. Remarks go to stderr.
+ */
+export async function tail(
+  ask: (fields: Fields) => Promise<unknown>,
+  first: Fields,
+  isJson: boolean,
+): Promise<void> {
+  let request = first
+  let last: MessageList | undefined
+  let trouble = ''
+  const goOn = (offset: number) => (request = { ...first, from: `@${offset}`, limit: batchLength })
+  // The callback of the write is told too.
+  process.stdout.on('error', () => {})
+  for (;;) {
+    let list: MessageList
+    try {
+      list = (await ask(request)) as MessageList
+    } catch (error) {
+      const isMissing = isSetteeError(error) && error.details?.['status'] === 404
+      if (isMissing) goOn(0)
+      else if (request === first) throw error
+      if (trouble !== messageOf(error)) fail(`${(trouble = messageOf(error))}; waiting`)
+      await pause(pauseMs)
+      continue
+    }
+    trouble = ''
+    if (last !== undefined && (list.topicId !== last.topicId || list.end < last.next)) {
+      fail('the topic was made anew; following it from its start')
+      last = undefined
+      goOn(0)
+      continue
+    }
+    if (list.goneCount > 0) fail(`${list.goneCount} messages are no longer kept`)
+    const lines = list.items.map((one) => `${isJson ? JSON.stringify(one) : renderMessage(one)}\n`)
+    if (!(await write(lines.join('')))) return
+    last = list
+    goOn(list.next)
+    if (list.next === list.end) await pause(pauseMs)
+  }
+}
+
+/** Waits for a slow reader; false when there is none. */
+function write(text: string): Promise<boolean> {
+  return new Promise((resolve, reject) => {
+    process.stdout.write(text, (error?: NodeJS.ErrnoException | null) =>
+      error && error.code !== 'EPIPE' ? reject(error) : resolve(!error),
+    )
+  })
+}

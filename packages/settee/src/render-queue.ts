@@ -1,0 +1,128 @@
+/**
+ * What the commands of the queue tell. A message is one line, so that grep works:
+ *
+ *     2027-01-04 08:00:00  @12  [paid]  order-42  {"amount":5}
+ */
+import type { Shown } from '@settee/boot'
+import type { AnyMethod, RequestOf, ResponseOf } from '@settee/kit'
+import { mqApi, type Fate, type GroupView, type Life, type MessageView } from '@settee/mq/api'
+import { formatInstant, renderAnswer } from './render-answer.ts'
+import { formatTable } from './table.ts'
+import { lineWidth } from './terminal.ts'
+
+type Methods = typeof mqApi.methods
+type Renderers = {
+  readonly [Name in keyof Methods]?: (
+    answer: Shown<ResponseOf<Methods[Name]>>,
+    request: RequestOf<Methods[Name]>,
+  ) => string
+}
+
+const renderers: Renderers = {
+  lag: renderGroups,
+  topic: ({ groups, shortage, halves, ...rest }) => {
+    const facts = { ...rest, ...(shortage && { shortage }), ...(halves.length > 0 && { halves }) }
+    return `${renderAnswer(facts)}\n\n${renderGroups(groups)}`
+  },
+  messages: ({ items, next, end }) =>
+    [...items.map(renderMessage), ...(next < end ? [`More with --from @${next}.`] : [])].join(
+      '\n',
+    ) || 'No messages.',
+  message: renderLife,
+  dead: ({ count, items }) =>
+    [
+      ...items.map((one) => `${renderMessage(one)}\n    attempt ${one.attempt}: ${one.reason}`),
+      count === 0 ? 'No dead letters.' : `${items.length} of ${several(count, 'dead letter')}.`,
+    ].join('\n'),
+  send: ({ id, offset, groupCount }, { topic }) =>
+    `Sent ${id} to ${topic}, ${offset === null ? 'for later' : `at @${offset}`}.` +
+    (groupCount === 0 ? ' No group takes this topic yet.' : ''),
+  replay: ({ offset, count }, { group, dryRun }) =>
+    `${group} ${dryRun ? 'would get' : 'gets'} up to ${several(count)} again, from @${offset} on.`,
+  skip: ({ offset, count }, { group, dryRun }) =>
+    `${group} ${dryRun ? 'would skip' : 'skips'} up to ${several(count)}, all before @${offset}.`,
+  revive: ({ count }, { group }) => `Sent ${several(count, 'dead letter')} back to ${group}.`,
+  discard: ({ count }, { group }) => `Discarded ${several(count, 'dead letter')} of ${group}.`,
+  subscribe: ({ topic, group, tags, maxAttempts, minBackoffMs, maxBackoffMs, target }) => {
+    const policy = { maxAttempts, minBackoffMs, maxBackoffMs, target: target || 'none' }
+    return renderAnswer({ topic, group, tags: tags.join(', ') || '*', ...policy })
+  },
+  unsubscribe: ({ count }, { group }) =>
+    `Removed ${group}, with ${several(count)} unfinished or dead.`,
+  remove: ({ topic }) => `Removed ${topic}.`,
+}
+
+/** Undefined for a method that has no words of its own here. */
+export function renderQueue(
+  method: AnyMethod,
+  request: unknown,
+  answer: unknown,
+): string | undefined {
+  const [name] = Object.entries(mqApi.methods).find(([, one]) => one === method) ?? []
+  return renderers[name as keyof Methods]?.(answer as never, request as never)
+}
+
+/** A terminal gets as much of the body as one of its lines holds, a pipe all. */
+export function renderMessage(message: MessageView): string {
+  const { at, offset, tag, keys } = message
+  const body = bodyOf(message).replaceAll(/\n\s*/g, ' ').trim()
+  const isLong = process.stdout.isTTY && body.length > lineWidth
+  const shown = isLong ? `${body.slice(0, lineWidth)}…` : body
+  const parts = [formatInstant(at), `@${offset}`, tag && `[${tag}]`, keys.join(), shown]
+  return parts.filter((part) => part !== '').join('  ')
+}
+
+function bodyOf({ body, encoding, isCut, problem }: MessageView): string {
+  if (problem !== '') return `(unreadable: ${problem})`
+  // A carriage return would let a body write over what stands before it.
+  return `${encoding === 'hex' ? '0x' : ''}${body.replaceAll(/\r\n?/g, '\n')}${isCut ? '…' : ''}`
+}
+
+function renderGroups(groups: readonly GroupView[]): string {
+  if (groups.length === 0) return 'No group has subscribed yet.'
+  return formatTable(
+    ['topic', 'group', 'lag', 'oldest', 'leased', 'retrying', 'dead', 'consumers'],
+    groups.map((one) => [
+      one.topic,
+      one.group,
+      String(one.lag),
+      one.lag === 0 ? '-' : formatAge(one.lagMs),
+      ...[one.leasedCount, one.retryingCount, one.deadCount].map(String),
+      one.target || String(one.consumerCount || 'none'),
+    ]),
+  )
+}
+
+function renderLife(life: Life): string {
+  const { id, state, offset, at, producer, tag, orderKey, xid, traceId, groups } = life
+  const keys = life.keys.join(', ')
+  const properties = life.properties.map(({ name, value }) => `${name}=${value}`).join(' ')
+  const facts = { id, state, offset, at, producer, tag, keys, orderKey, xid, traceId, properties }
+  const untoldCount = offset === null ? 0 : life.groupCount - groups.length
+  return [
+    renderAnswer(Object.fromEntries(Object.entries(facts).filter(([, value]) => value !== ''))),
+    bodyOf(life).trimEnd(),
+    ...groups.map(renderFate),
+    ...(untoldCount > 0 ? [`And ${several(untoldCount, 'more group')}.`] : []),
+  ].join('\n\n')
+}
+
+function renderFate({ group, standing, reason, leftMs, steps, mayLackSteps }: Fate): string {
+  const wait = standing === 'retrying' ? ` in ${formatAge(leftMs)}` : ''
+  return [
+    `${group}: ${standing}${wait}${reason && ` (${reason})`}`,
+    ...(mayLackSteps ? ['  earlier steps may be forgotten'] : []),
+    ...steps.map((one) =>
+      `  ${formatInstant(one.at)}  ${one.kind.padEnd(14)}${one.note}`.trimEnd(),
+    ),
+  ].join('\n')
+}
+
+function formatAge(ms: number): string {
+  if (ms < 120_000) return `${(ms / 1000).toFixed(1)} s`
+  return ms < 7_200_000 ? `${Math.round(ms / 60_000)} min` : `${Math.round(ms / 3_600_000)} h`
+}
+
+function several(count: number, noun = 'message'): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`
+}

@@ -1,0 +1,78 @@
+/** The commands of the queue as real processes, before a control plane in this one. */
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { mkdirSync, mkdtempDisposableSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, test } from 'node:test'
+import { createControlPlane } from '@settee/server'
+import { createApp, producer, topic } from '../src/index.ts'
+import { anyPorts, startSettee } from './process.ts'
+
+const dir = mkdtempDisposableSync(join(tmpdir(), 'settee-queue-'))
+const argv = [...anyPorts, '--log.level=error', '--mq.min-free=0', `--data=${dir.path}/state`]
+let plane = await createControlPlane().start({ argv })
+const url = plane.doors.find(({ name }) => name === 'http')!.address
+const quiet = ['--log.level=error', '--observe.traces=false']
+const app = await createApp({ name: 'shop' }).start({ argv: [`--url=${url}`, ...quiet] })
+const { send } = producer(app.house)
+after(async () => {
+  await app.stop()
+  await plane.stop()
+  dir.remove()
+})
+
+const start = (...args: string[]) =>
+  startSettee([...args, `--url=${url}`], { stdio: 'pipe', env: { TZ: 'Asia/Shanghai' } })
+
+async function run(args: readonly string[], input = ''): Promise<string> {
+  const { child, ended } = start(...args)
+  child.stdin!.end(input)
+  const { stdout, stderr } = await ended
+  return stdout + stderr
+}
+
+test('a topic from a file gets a message, which is skipped and replayed from its printed time', async () => {
+  mkdirSync(`${dir.path}/files/topics`, { recursive: true })
+  writeFileSync(`${dir.path}/files/topics/orders.json`, '{"groups":{"mail":{"maxAttempts":3}}}')
+  const by = '--by=ada'
+  assert.match(await run(['apply', `${dir.path}/files`, '--yes', by]), /\+ mail.maxAttempts = 3/)
+  assert.match(await run(['mq', 'send', 'orders', 'a', 'b', 'c', by]), /put the body in quotes/)
+  const sent = await run(['mq', 'send', 'orders', '-', '--keys=order-42', by], '{\r"n": 1\n}\n')
+  assert.match(sent, /^Sent \w{34} to orders, at @0.\n$/)
+  const line = await run(['mq', 'messages', 'orders'])
+  assert.equal(line.slice(19), '  @0  order-42  { "n": 1 }\n')
+  await run(['mq', 'skip', 'orders', 'mail', 'end', by])
+  assert.equal(
+    await run(['mq', 'replay', 'orders', 'mail', line.slice(0, 19), by]),
+    'mail gets up to 1 message again, from @0 on.\n',
+  )
+  assert.match(await run(['mq', 'lag']), /orders +mail +1 +[\d.]+ \w+ +0 +0 +0 +none/)
+})
+
+test('tail waits for its topic, misses nothing over a restart, and ends with its reader', async (t) => {
+  const ticks = topic<number>('ticks')
+  const numbers = Array.from({ length: 700 }, (_none, i) => i)
+  const tail = start('mq', 'tail', 'ticks', '--json')
+  t.after(() => tail.child.kill())
+  await once(tail.child.stderr!, 'data')
+  await Promise.all(numbers.map((n) => send(ticks, n)))
+  await tail.waitFor(/"offset":699/)
+  await Promise.all([plane.stop(), once(tail.child.stderr!, 'data')])
+  plane = await createControlPlane().start({ argv: [...argv, `--http.port=${new URL(url).port}`] })
+  await send(ticks, 700)
+  const lines = (await tail.waitFor(/"offset":700.*\n/)).trim().split('\n')
+  assert.deepEqual(
+    lines.map((line) => JSON.parse(line).offset),
+    [...numbers, 700],
+  )
+  tail.child.stdout!.destroy()
+  await send(ticks, 701)
+  assert.equal((await tail.ended).code, 0)
+
+  const second = start('mq', 'tail', 'ticks', '--limit=1')
+  t.after(() => second.child.kill())
+  assert.match(await second.waitFor(/\n/), /^.{19} {2}@701 {2}701\n$/)
+  second.child.kill('SIGINT')
+  assert.equal((await second.ended).stderr, '')
+})
