@@ -68,6 +68,7 @@ export const en = {
   'details.inDriver': 'In driver and database',
   'details.inSettee': 'In Settee, with its waits',
   'details.transaction': 'Its transaction',
+  'details.message': 'Its message',
   'details.holder': 'Who held the row',
   'details.similar': 'Traces with it',
   'details.service': 'Its service',

@@ -54,7 +54,7 @@ export function MapPicture({ map }: { readonly map: ServiceMap }): ReactNode {
             key={node.name}
             node={node}
             box={layout.box}
-            isCaller={map.calls.some(({ from }) => from === node.name)}
+            isCalled={layout.arrows.some(({ call }) => call.to === node.name)}
             flow={map.services.find(({ name }) => name === node.name)}
             tell={tell}
             onFocus={setFocus}
@@ -101,7 +101,7 @@ function Numbers(props: { readonly arrow: MapArrow; readonly tell: FlowTeller })
 function Service(props: {
   readonly node: MapNode
   readonly box: NodeBox
-  readonly isCaller: boolean
+  readonly isCalled: boolean
   /** Undefined for what nobody calls, and for what is no service, such as a database. */
   readonly flow: ServiceMap['services'][number] | undefined
   readonly tell: FlowTeller
@@ -117,8 +117,8 @@ function Service(props: {
     onPointerEnter: () => onFocus(name),
     onPointerLeave: () => onFocus(undefined),
   }
-  if (flow === undefined && !props.isCaller) {
-    // A database is called as `postgresql orders`.
+  if (flow === undefined && props.isCalled) {
+    // A database is called as `postgresql orders`, a topic as `topic orders`.
     const [system = '', ...database] = name.split(' ')
     return (
       <span {...looks} data-foreign="true">

@@ -76,6 +76,7 @@ function SpanDetails(props: DetailsContext & { readonly span: TraceSpan }): Reac
         {holder === undefined ? null : (
           <a href={linkTo('/transactions/:xid', { xid: holder })}>{t('details.holder')}</a>
         )}
+        <MessageLink attributes={span.attributes} />
         <a href={linkTo('/traces', { service: span.service, name: span.name })}>
           {t('details.similar')}
         </a>
@@ -204,6 +205,18 @@ function AttributeText({
       {text}
     </a>
   )
+}
+
+/** Only the embedded queue has pages here. */
+function MessageLink({
+  attributes,
+}: {
+  readonly attributes: Readonly<Record<string, unknown>>
+}): ReactNode {
+  const { t } = useWords(pageWords)
+  const { 'messaging.destination.name': topic, 'messaging.message.id': id } = attributes
+  if (attributes['messaging.system'] !== 'settee') return null
+  return <a href={linkTo('/topics/:topic/messages/:id', { topic, id })}>{t('details.message')}</a>
 }
 
 /** The beginning of a text that may be endless, and all of it on demand. */

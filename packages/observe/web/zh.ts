@@ -67,6 +67,7 @@ export const zh: Readonly<Record<keyof typeof en, string>> = {
   'details.inDriver': '驱动与数据库耗时',
   'details.inSettee': 'Settee 耗时（含等待）',
   'details.transaction': '所属事务',
+  'details.message': '查看消息',
   'details.holder': '持锁事务',
   'details.similar': '包含它的链路',
   'details.service': '所属服务',

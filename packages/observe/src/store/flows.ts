@@ -4,6 +4,7 @@
  *     server span               its service and its operation
  *     server below client span  a call between their services, as long as the caller has waited
  *     client span of a database its service calls that system; the statement is an operation
+ *     producer, consumer span   from its service to the topic, from the topic to its service
  */
 import type { TraceSpan } from '../api.ts'
 import { countCall, createFigures, addFigures, type Figures } from './figures.ts'
@@ -83,13 +84,16 @@ function clientsOf(spans: readonly TraceSpan[]): Map<string, TraceSpan> {
   return clients
 }
 
-/** The database or broker that a span asks, as `postgresql orders`; empty when it asks none. */
+/** The database or topic that a span asks, as `postgresql orders`; empty when it asks none. */
 function systemOf({ attributes }: TraceSpan): string {
   const system =
     attributes['db.system.name'] ?? attributes['db.system'] ?? attributes['messaging.system']
   if (system === undefined) return ''
-  const database = attributes['db.namespace']
-  return database === undefined ? String(system) : `${system} ${database}`
+  // Other brokers have a queue for each reply, or names that differ between the two ends.
+  const hasTopics = ['settee', 'rocketmq', 'kafka'].includes(String(system))
+  const name = attributes[hasTopics ? 'messaging.destination.name' : 'db.namespace']
+  if (name === undefined) return String(system)
+  return `${system === 'settee' ? 'topic' : system} ${name}`
 }
 
 function isStatement({ attributes }: TraceSpan): boolean {
