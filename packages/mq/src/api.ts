@@ -24,6 +24,8 @@ export const GroupView = v.object({
   consumerCount: number,
   /** The first twenty. */
   consumers: strings,
+  /** The first five that have failed and are still tried. */
+  failures: v.array(v.object({ offset: number, attempt: number, reason: string })),
   tags: strings,
   maxAttempts: number,
   minBackoffMs: number,

@@ -20,6 +20,17 @@ type Renderers = {
 
 const renderers: Renderers = {
   lag: renderGroups,
+  topics: (topics) =>
+    renderAnswer(
+      topics.map(({ topic, messageTotal, groupCount, delayedCount, halfCount, lastAt }) => ({
+        topic,
+        messages: messageTotal,
+        groups: groupCount,
+        delayed: delayedCount,
+        half: halfCount,
+        lastAt,
+      })),
+    ),
   topic: ({ groups, shortage, halves, ...rest }) => {
     const facts = { ...rest, ...(shortage && { shortage }), ...(halves.length > 0 && { halves }) }
     return `${renderAnswer(facts)}\n\n${renderGroups(groups)}`
@@ -80,7 +91,7 @@ function bodyOf({ body, encoding, isCut, problem }: MessageView): string {
 
 function renderGroups(groups: readonly GroupView[]): string {
   if (groups.length === 0) return 'No group has subscribed yet.'
-  return formatTable(
+  const table = formatTable(
     ['topic', 'group', 'lag', 'oldest', 'leased', 'retrying', 'dead', 'consumers'],
     groups.map((one) => [
       one.topic,
@@ -91,6 +102,10 @@ function renderGroups(groups: readonly GroupView[]): string {
       one.target || String(one.consumerCount || 'none'),
     ]),
   )
+  const reasons = groups.flatMap(({ topic, group, failures: [first] }) =>
+    first ? `\n  ${group} fails at ${topic} @${first.offset}: ${first.reason}` : [],
+  )
+  return `${table}\n${reasons.join('')}`.trimEnd()
 }
 
 function renderLife(life: Life): string {

@@ -30,7 +30,7 @@ function startDev(t: TestContext, args: readonly string[] = [], withChannel = fa
 
 async function assertAllPortsFree(stdout: string): Promise<void> {
   const ports = new Set([...stdout.matchAll(/127\.0\.0\.1:(\d+)/g)].map(([, port]) => Number(port)))
-  assert.equal(ports.size, 5)
+  assert.equal(ports.size, 6)
   for (const port of ports) {
     const probe = createServer().listen(port, '127.0.0.1')
     await once(probe, 'listening')
@@ -68,7 +68,7 @@ test('it tells its parent its addresses, and stops when the channel to it closes
     dev.child.on('message', (message: Ready) => message.kind === 'ready' && resolve(message))
   })
   const addresses = new Map(ready.doors.map(({ name, address }) => [name, address]))
-  assert.deepEqual([...addresses.keys()], ['observe', 'config', 'registry', 'tx', 'http'])
+  assert.deepEqual([...addresses.keys()], ['observe', 'config', 'registry', 'tx', 'mq', 'http'])
   // Ctrl-C reaches the whole group, and the parent decides who stops when.
   dev.child.kill('SIGINT')
   const health = await fetch(`${addresses.get('http')}/health`)
@@ -86,7 +86,7 @@ test('SIGTERM stops a child although the channel to its parent stays open', asyn
   assert.equal((await dev.ended).code, 0)
 })
 
-test('it keeps nothing in its data directory but the journal and the traces once it has stopped', async (t) => {
+test('it keeps nothing in its data directory but journal, queue and traces once it has stopped', async (t) => {
   const data = await mkdtemp(join(tmpdir(), 'settee-dev-'))
   t.after(() => rm(data, { recursive: true }))
   const dev = startDev(t, [`--data=${data}`], true)
@@ -95,7 +95,7 @@ test('it keeps nothing in its data directory but the journal and the traces once
   await (await fetch(`${doors.at(-1)!.address}/api/v1/observe/store`)).text()
   dev.child.kill('SIGTERM')
   await dev.ended
-  assert.deepEqual((await readdir(data)).toSorted(), ['journal', 'traces'])
+  assert.deepEqual((await readdir(data)).toSorted(), ['journal', 'mq', 'traces'])
   const left = (await readdir(join(data, 'journal'))).filter((name) => /lock|tmp/.test(name))
   assert.deepEqual(left, [])
 })

@@ -11,6 +11,7 @@ import { maxMeasured, measureQueue } from '../metrics.ts'
 import { brokerOf, mq } from '../module.ts'
 import type { Outcome } from '../protocol/engine.ts'
 import { blankEnvelope, type Envelope } from '../protocol/message.ts'
+import { dropFirstSegment, removeDropped } from '../server/retention.ts'
 import { maxFound, Search } from './search.ts'
 import { patienceMs, Watch } from './watch.ts'
 
@@ -128,6 +129,21 @@ test('a list of large messages is short, and says where it goes on', async () =>
   assert.equal(await list('from=end'), ' then 3')
 })
 
+test('what retention has removed is counted, and what cannot be read is listed', async () => {
+  await using q = await open()
+  await q.fill(300)
+  for (let i = 0; i < 9; i++) await q.send({ topic: 'large', body: Buffer.alloc(4 * 2 ** 20) })
+  await dropFirstSegment(q.broker.store)
+  await removeDropped(q.broker.store)
+  await q.fill(300)
+  const list = () => q.get<MessageList>('mq/topics/orders/messages?from=@0&limit=1')
+  like(await list(), { goneCount: 300, items: [{ offset: 300, problem: '' }] })
+  const page = q.broker.topicOf('orders').pageOf(300)!
+  Object.assign(page, { entries: undefined, place: { ...page.place, segment: 9 } })
+  assert.match((await list()).items[0]!.problem, /\w/)
+  assert.match((await q.story('m400')).join(), /256 messages not searched/)
+})
+
 test('a replay begins at its time, and a dry run only counts', async () => {
   await using q = await open()
   for (let i = 0; i < 3; i++) {
@@ -144,7 +160,8 @@ test('a replay begins at its time, and a dry run only counts', async () => {
     assert.equal(await q.post(`${mail}/replay`, { from }), 409)
   }
   await q.post(`${mail}/replay`, { from: '20s' })
-  assert.equal(await q.handle('retry'), 1)
+  assert.equal(await q.handle('retry', 'down'), 1)
+  like(await q.get('mq/lag'), [{ failures: [{ offset: 1, attempt: 1, reason: 'down' }] }])
   like(await q.post(`${mail}/skip`, { to: 'end' }), { offset: 3, count: 2 })
 })
 

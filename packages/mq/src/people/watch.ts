@@ -22,6 +22,7 @@ interface Notes {
 /** So long a group may have no consumer, and a half message no decision: longer than a deployment. */
 export const patienceMs = 5 * 60_000
 const maxNamedConsumers = 20
+const maxToldFailures = 5
 const maxComparedReasons = 2000
 
 export class Watch {
@@ -61,7 +62,11 @@ export class Watch {
     const counts = { ready: topic.end - one.cursor, leased: 0, waiting: 0 }
     let readyAt = Math.min(this.#nextAt(one), now)
     let oldestAt = readyAt
-    for (const { phase, at } of leases.open.values()) {
+    const failures = []
+    for (const { phase, at, offset, attempt, reason } of leases.open.values()) {
+      if ((reason !== '' || attempt > 1) && failures.length < maxToldFailures) {
+        failures.push({ offset, attempt, reason: oneLine(reason) })
+      }
       oldestAt = Math.min(oldestAt, at)
       if (phase === 'ready') readyAt = Math.min(readyAt, at)
       if (phase === 'ready' || phase === 'leased' || phase === 'waiting') counts[phase]++
@@ -80,6 +85,7 @@ export class Watch {
       acknowledgedTotal: one.totals.acknowledged,
       consumerCount: consumers.length,
       consumers: consumers.slice(0, maxNamedConsumers),
+      failures,
       ...policy,
       target: showTarget(policy.target),
     }
@@ -101,7 +107,8 @@ export class Watch {
       const sentence = `in the queue, ${problem}; it tries again by itself once the cause is gone`
       yield { ...this.#need('problem', { problem }, sentence), id: `mq:problem:${what}`, since }
     }
-    const { shortage } = upkeep
+    // Nobody is woken for a queue that is not used.
+    const shortage = state.topics.size > 0 && upkeep.shortage
     if (shortage) yield this.#need('full', { shortage }, `no message is taken: ${shortage}`)
     for (const topic of state.topics.values()) {
       const why = upkeep.shortageOf(topic)
@@ -132,20 +139,20 @@ export class Watch {
       const [count, reason] = [leases.dead.size, this.#commonestReasonOf(one)]
       const why = reason === '' ? '' : ` (${count === 1 ? '' : 'most often: '}${reason})`
       const sentence =
-        `${group} has ${several(count, 'dead letter')} of ${topic}${why}; ` +
+        `the group ${group} has ${several(count, 'dead letter')} of ${topic}${why}; ` +
         `mend the cause, then send ${count === 1 ? 'it' : 'them'} back`
       yield this.#need('dead', { topic, group, count, reason }, sentence, first.dueMs)
     }
     if (this.#isJammed(one)) {
       const sentence =
-        `${group} gets no new messages of ${topic}, for ${leases.size} have failed or wait ` +
+        `the group ${group} gets no new messages of ${topic}, for ${leases.size} have failed or wait ` +
         'behind one that has; mend the cause, and send dead letters back or discard them'
       yield this.#need('jammed', { topic, group, count: leases.size }, sentence)
     }
     const { atMs } = this.#notesOf(one).served
     if (steadyMs - atMs >= patienceMs && this.groupOf(one).readyCount > 0) {
       const sentence =
-        `${group} has no consumer for ${several(lag, 'message')} of ${topic}; ` +
+        `the group ${group} has no consumer for ${several(lag, 'message')} of ${topic}; ` +
         'start one, or unsubscribe the group if it is gone for good'
       yield this.#need('unserved', { topic, group, count: lag }, sentence, atMs)
     }

@@ -1,0 +1,16 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { layOut } from './body-text.ts'
+
+test('a body is laid out without a change to what it says', () => {
+  const cases = [
+    ['{"id":9007199254740993, "id":1.10}', '{\n  "id": 9007199254740993,\n  "id": 1.10\n}'],
+    ['["a, \\"b\\": {",[]]', '[\n  "a, \\"b\\": {",\n  []\n]'],
+    ['{"cut": [1,', '{"cut": [1,'],
+    ['pay \u202E0001', 'pay \\u{202e}0001'],
+  ] as const
+  for (const [body, shown] of cases) assert.equal(layOut({ body, encoding: 'text' }), shown)
+  assert.equal(layOut({ body: '00ff10', encoding: 'hex' }), '00ff 10')
+  const deep = '['.repeat(2000) + ']'.repeat(2000)
+  assert.ok(layOut({ body: deep, encoding: 'text' }).length < 2 * deep.length)
+})

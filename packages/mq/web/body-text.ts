@@ -1,0 +1,33 @@
+/** Bodies laid out for the eye, with every value as it was sent. */
+import type { MessageView } from '../src/api.ts'
+
+const maxDepth = 16
+
+export function layOut({ body, encoding }: Pick<MessageView, 'body' | 'encoding'>): string {
+  if (encoding === 'text') return showInvisible(indentJson(body))
+  return (body.match(/.{1,32}/g) ?? []).map((line) => line.match(/.{1,4}/g)!.join(' ')).join('\n')
+}
+
+/** Marks that turn the direction of writing could make 1000 of 0001. */
+export function showInvisible(text: string): string {
+  return text.replaceAll(/\p{Cf}/gu, (mark) => `\\u{${mark.codePointAt(0)!.toString(16)}}`)
+}
+
+/** Token by token: parsed and written again, a long id or an amount would be rounded. */
+function indentJson(text: string): string {
+  try {
+    JSON.parse(text)
+  } catch {
+    return text
+  }
+  let depth = 0
+  const newLine = (): string => (depth > maxDepth ? '' : `\n${'  '.repeat(depth)}`)
+  return text.replaceAll(/"(?:[^"\\]|\\.)*"|\{\}|\[\]|[{}[\],:]|\s+/g, (token) => {
+    if (token === ':') return ': '
+    if (token === '{' || token === '[') depth++
+    if (token === '{' || token === '[' || token === ',') return token + newLine()
+    if (token !== '}' && token !== ']') return token.trim()
+    depth--
+    return newLine() + token
+  })
+}

@@ -1,0 +1,194 @@
+/** One group in one topic: how it stands, its dead letters, and all that a person can do for it. */
+import { BackLink, Counts, EmptyState, Facts, follow, Loaded, Panel } from '@settee/console/web'
+import { ReasonDialog, RecordTable, useAnswer, useTitle, useWords } from '@settee/console/web'
+import type { Column, PageProps } from '@settee/console/web'
+import { Button } from 'antd'
+import { useState, type ReactNode } from 'react'
+import type { DeadLetter, GroupView } from '../src/api.ts'
+import { messageLink, mq, topicLink } from './api.ts'
+import { DeadDialogs, MoveDialog } from './dialogs.tsx'
+import { Notices } from './notices.tsx'
+import { pageWords } from './page-words.ts'
+import { Found, useMessageColumns } from './pieces.tsx'
+import { GroupLabel } from './queue-card.tsx'
+
+/** The most that the API gives at once. */
+const maxShown = 500
+
+interface GroupProps {
+  readonly view: GroupView
+}
+
+export function GroupPage({ fields: { topic = '', group = '' } }: PageProps): ReactNode {
+  const { t } = useWords(pageWords)
+  useTitle(`${topic} → ${group}`)
+  return (
+    <>
+      <BackLink to={topicLink({ topic })}>
+        <span className="mq-name">{topic}</span>
+      </BackLink>
+      <Found query={useAnswer(mq, 'topic', { topic })}>
+        {({ groups }) => {
+          const view = groups.find((one) => one.group === group)
+          if (view === undefined) return <EmptyState title={t('noGroup', { topic, group })} />
+          return (
+            <>
+              <Head view={view} />
+              <Notices topic={topic} group={group} />
+              {view.deadCount === 0 ? null : <DeadLetters key={`${topic} ${group}`} view={view} />}
+              {view.failures.length === 0 ? null : <Failures view={view} />}
+              <Subscription view={view} />
+            </>
+          )
+        }}
+      </Found>
+    </>
+  )
+}
+
+function Head({ view }: GroupProps): ReactNode {
+  const { t, format } = useWords(pageWords)
+  const note = t('oldest', { duration: format.duration(view.lagMs) })
+  return (
+    <div className="panel stack">
+      <div className="mq-row">
+        <h1>{view.group}</h1>
+        <GroupLabel group={view} />
+        <div className="mq-row mq-end">
+          <MoveDialog view={view} method="replay" />
+          <MoveDialog view={view} method="skip" />
+        </div>
+      </div>
+      <Counts
+        counts={[
+          { name: t('lag'), value: view.lag, ...(view.lag > 0 && { note }) },
+          { name: t('leasedCount'), value: view.leasedCount },
+          { name: t('retryingCount'), value: view.retryingCount, tone: 'waiting' },
+          { name: t('deadCount'), value: view.deadCount, tone: 'bad' },
+          { name: t('is.acknowledged'), value: view.acknowledgedTotal },
+        ]}
+      />
+    </div>
+  )
+}
+
+function DeadLetters({ view: { topic, group, deadCount } }: GroupProps): ReactNode {
+  const { t } = useWords(pageWords)
+  const [limit, setLimit] = useState(20)
+  const [chosen, choose] = useState<readonly number[]>([])
+  const query = useAnswer(mq, 'dead', { topic, group, limit, bodyBytes: 0 }, true)
+  const shown = query.data?.items.length ?? deadCount
+  const columns: readonly Column<DeadLetter>[] = [
+    {
+      key: 'chosen',
+      title: t('choose'),
+      isObvious: true,
+      render: ({ offset }) => (
+        <input
+          type="checkbox"
+          aria-label={`@${offset}`}
+          checked={chosen.includes(offset!)}
+          onChange={({ target }) =>
+            choose(target.checked ? [...chosen, offset!] : chosen.filter((one) => one !== offset))
+          }
+        />
+      ),
+    },
+    ...useMessageColumns(''),
+    { key: 'attempts', title: t('attempts'), render: ({ attempt }) => attempt },
+    {
+      key: 'reason',
+      title: t('reason'),
+      place: 'wide',
+      render: ({ reason }) => <span className="mq-name">{t.said(reason)}</span>,
+    },
+  ]
+  return (
+    <section className="panel stack mq-dead">
+      <div className="mq-row">
+        <h2>{t('deadCount')}</h2>
+        <div className="mq-row mq-end">
+          <DeadDialogs
+            topic={topic}
+            group={group}
+            which={chosen.length === 0 ? deadCount : chosen}
+            onDone={() => choose([])}
+          />
+        </div>
+      </div>
+      <Loaded query={query}>
+        {({ items }) => (
+          <RecordTable label={t('deadCount')} columns={columns} rows={items} rowKey={messageLink} />
+        )}
+      </Loaded>
+      {shown >= deadCount ? null : (
+        <div className="pager">
+          <span className="quiet">{t('oldestOf', { shown, count: deadCount })}</span>
+          {shown < limit || limit >= maxShown ? null : (
+            <Button onClick={() => setLimit(5 * limit)}>{t('showMore')}</Button>
+          )}
+        </div>
+      )}
+    </section>
+  )
+}
+
+function Failures({ view: { topic, failures, maxAttempts } }: GroupProps): ReactNode {
+  const { t } = useWords(pageWords)
+  return (
+    <Panel title={t('failing')}>
+      <ul className="lines">
+        {failures.map(({ offset, attempt, reason }) => (
+          <li key={offset}>
+            <a href={messageLink({ topic, id: '', offset })}>@{offset}</a>
+            <span className="mq-name">{t.said(reason)}</span>
+            <span className="quiet">{t('attemptOf', { attempt, maxAttempts })}</span>
+          </li>
+        ))}
+      </ul>
+    </Panel>
+  )
+}
+
+function Subscription({ view }: GroupProps): ReactNode {
+  const { t, format } = useWords(pageWords)
+  const { topic, group, tags, target, lag, deadCount, consumers, consumerCount } = view
+  const pauses = [view.minBackoffMs, view.maxBackoffMs].map(format.duration).join(' – ')
+  const names = consumerCount > consumers.length ? [...consumers, '…'] : consumers
+  const chips = (texts: readonly string[], none: string): ReactNode =>
+    texts.length === 0 ? (
+      none
+    ) : (
+      <span className="chips">
+        {texts.map((text) => (
+          <code key={text}>{text}</code>
+        ))}
+      </span>
+    )
+  return (
+    <Panel title={t('subscription')}>
+      <div className="mq-row">
+        <Facts
+          facts={[
+            [t('tag'), chips(tags, t('allTags'))],
+            [t('maxAttempts'), view.maxAttempts],
+            [t('pauses'), target === '' ? null : pauses],
+            [t(target ? 'target' : 'consumerCount'), chips(target ? [target] : names, t('none'))],
+          ]}
+        />
+        <div className="mq-end">
+          <ReasonDialog
+            api={mq}
+            method="unsubscribe"
+            request={{ topic, group }}
+            action={t('unsubscribe')}
+            title={`${topic} → ${group}`}
+            onDone={() => follow(topicLink(view))}
+          >
+            <p>{t('unsubscribeHint', { lag, deadCount })}</p>
+          </ReasonDialog>
+        </div>
+      </div>
+    </Panel>
+  )
+}

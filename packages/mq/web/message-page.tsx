@@ -1,0 +1,193 @@
+/** The life of one message: who has sent it in which transaction, and what each group has done. */
+import { BackLink, CopyButton, Facts, follow, Label, linkTo, Panel } from '@settee/console/web'
+import { ReasonDialog, Timeline, useAnswer, useServerNow, useTitle } from '@settee/console/web'
+import { useWords, type Happening, type PageProps, type Tone } from '@settee/console/web'
+import type { ReactNode } from 'react'
+import type { Fate, Life } from '../src/api.ts'
+import { groupLink, mq, topicLink } from './api.ts'
+import { layOut } from './body-text.ts'
+import { DeadDialogs } from './dialogs.tsx'
+import { pageWords } from './page-words.ts'
+import { Found } from './pieces.tsx'
+
+interface LifeProps {
+  readonly life: Life
+}
+
+/** Of standings and steps; all others are calm. */
+const tones: Readonly<Record<string, Tone>> = {
+  ready: 'active',
+  leased: 'active',
+  delivered: 'active',
+  revived: 'active',
+  blocked: 'waiting',
+  retrying: 'waiting',
+  failed: 'waiting',
+  expired: 'waiting',
+  dead: 'bad',
+  acknowledged: 'good',
+}
+
+export function MessagePage({ fields: { topic = '', id = '' } }: PageProps): ReactNode {
+  useTitle(`${topic} ${id}`)
+  return (
+    <>
+      <BackLink to={topicLink({ topic })}>
+        <span className="mq-name">{topic}</span>
+      </BackLink>
+      <Found query={useAnswer(mq, 'message', { topic, id })}>
+        {(life) => (
+          <>
+            <Head life={life} />
+            <div className="columns mq-columns">
+              <div className="stack">
+                {life.groups.map((fate) => (
+                  <FatePanel key={fate.group} life={life} fate={fate} />
+                ))}
+                <Remark life={life} />
+              </div>
+              <Content life={life} />
+            </div>
+          </>
+        )}
+      </Found>
+    </>
+  )
+}
+
+function Head({ life }: LifeProps): ReactNode {
+  const { t, format } = useWords(pageWords)
+  const now = useServerNow()
+  const { topic, id, offset, state, xid, traceId, originTopic } = life
+  const link = (text: string, to: string) =>
+    text === '' ? null : (
+      <a key={text} href={to}>
+        {text}
+      </a>
+    )
+  const keys = [...new Set(life.keys)].map((key) => link(key, linkTo('/find', { key })))
+  return (
+    <div className="panel stack mq-name">
+      <div className="mq-row">
+        <h1>{offset === null ? topic : `${topic} @${offset}`}</h1>
+        {state === 'stored' ? null : <Label tone="waiting">{t(`is.${state}`)}</Label>}
+        <span className="xid mq-end">
+          <code>{id}</code>
+          <CopyButton what="id" text={id} />
+        </span>
+      </div>
+      <Facts
+        facts={[
+          [t(`at.${state}`), format.instant(life.at, now)],
+          [t('producer'), life.producer || null],
+          [
+            t('keys'),
+            keys.length === 0 ? null : (
+              <span key="keys" className="mq-row">
+                {keys}
+              </span>
+            ),
+          ],
+          [t('tag'), life.tag || null],
+          [t('orderKey'), life.orderKey || null],
+          [t('origin'), link(originTopic, topicLink({ topic: originTopic }))],
+          [t('transaction'), link(xid, linkTo('/transactions/:xid', { xid }))],
+          [t('trace'), link(traceId && t('showTrace'), linkTo('/traces/:traceId', { traceId }))],
+        ]}
+      />
+    </div>
+  )
+}
+
+function FatePanel({ life, fate }: LifeProps & { readonly fate: Fate }): ReactNode {
+  const { t, format } = useWords(pageWords)
+  const { topic } = life
+  const { group, standing, steps, reason } = fate
+  const happenings = steps.map(({ at, kind, note }): Happening => ({
+    at: format.offset(at - life.at),
+    tone: tones[kind] ?? 'calm',
+    what: t.orElse(kind, `is.${kind}`),
+    ...(kind === 'delivered' && { who: note }),
+    ...(kind === 'failed' && { why: t.said(note) }),
+  }))
+  const hint = t.orElse('', `why.${standing}`, { duration: format.countdown(fate.leftMs) })
+  return (
+    <section className="panel stack mq-name" aria-label={group}>
+      <div className="mq-row">
+        <h2>
+          <a href={groupLink({ topic, group })}>{group}</a>
+        </h2>
+        <Label tone={tones[standing] ?? 'calm'}>{t(`is.${standing}`)}</Label>
+        {standing === 'dead' ? (
+          <div className="mq-row mq-end">
+            <DeadDialogs topic={topic} group={group} which={[life.offset!]} />
+          </div>
+        ) : null}
+        {hint === '' ? null : <span className="quiet">{hint}</span>}
+      </div>
+      {fate.mayLackSteps ? <p className="quiet">{t('mayLackSteps')}</p> : null}
+      {fate.mayLackSteps && reason !== '' ? <p>{t.said(reason)}</p> : null}
+      {steps.length === 0 ? null : <Timeline happenings={happenings} />}
+    </section>
+  )
+}
+
+/** Why groups are not shown. */
+function Remark({ life }: LifeProps): ReactNode {
+  const { t, format } = useWords(pageWords)
+  const duration = format.countdown(life.at - useServerNow())
+  const { topic, id, state, groupCount, groups } = life
+  if (state === 'delayed') return <p className="panel">{t('why.delayed', { duration })}</p>
+  if (state === 'stored') {
+    if (groupCount === 0) return <p className="panel quiet">{t('noGroups')}</p>
+    const count = groupCount - groups.length
+    return count === 0 ? null : <p className="quiet">{t('moreGroups', { count })}</p>
+  }
+  return (
+    <div className="panel stack">
+      <p>{t('why.half')}</p>
+      <div className="mq-row">
+        {(['commit', 'rollback'] as const).map((outcome) => (
+          <ReasonDialog
+            key={outcome}
+            api={mq}
+            method="endHalf"
+            request={{ topic, id, outcome }}
+            action={t(outcome)}
+            title={id}
+            onDone={() => follow(topicLink(life))}
+          >
+            <p>{t(`${outcome}Hint`)}</p>
+          </ReasonDialog>
+        ))}
+      </div>
+    </div>
+  )
+}
+
+function Content({ life }: LifeProps): ReactNode {
+  const { t, format } = useWords(pageWords)
+  const { body, isCut, problem, properties } = life
+  const notes = [
+    format.bytes(life.sizeBytes),
+    life.isGzip && 'gzip',
+    life.encoding === 'hex' && t('hex'),
+    isCut && t('cut'),
+  ]
+  return (
+    <div className="stack">
+      <Panel title={t('body')} aside={notes.filter(Boolean).join(' · ')}>
+        {problem === '' ? null : <p className="error-text">{t('unreadable', { problem })}</p>}
+        <div className="mq-body" translate="no">
+          <pre tabIndex={0}>{layOut(life)}</pre>
+          {isCut ? null : <CopyButton what={t('body')} text={body} />}
+        </div>
+      </Panel>
+      {properties.length === 0 ? null : (
+        <Panel title={t('properties')} className="mq-name">
+          <Facts facts={properties.map(({ name, value }) => [name, value])} />
+        </Panel>
+      )}
+    </div>
+  )
+}

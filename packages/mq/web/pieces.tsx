@@ -1,0 +1,104 @@
+/** What several pages of the queue have. */
+import { ApiError, Breakable, EmptyState, Loaded, RecordTable } from '@settee/console/web'
+import { useServerNow, useWords, type Column } from '@settee/console/web'
+import type { ComponentProps, ReactNode } from 'react'
+import type { GroupView, MessageView } from '../src/api.ts'
+import { groupLink, messageLink } from './api.ts'
+import { showInvisible } from './body-text.ts'
+import { pageWords } from './page-words.ts'
+import { GroupLabel } from './queue-card.tsx'
+import './section.css'
+
+/** As `Loaded`, for what may not exist. */
+export function Found<Value>(props: ComponentProps<typeof Loaded<Value>>): ReactNode {
+  const { t } = useWords(pageWords)
+  const { error } = props.query
+  if (!(error instanceof ApiError && error.status === 404)) return <Loaded {...props} />
+  return <EmptyState title={t('gone')} hint={t.said(error.message)} />
+}
+
+export function GroupTable(props: {
+  readonly groups: readonly GroupView[]
+  readonly namesTopics?: boolean
+}): ReactNode {
+  const { t, format } = useWords(pageWords)
+  const figure = (
+    key: 'lag' | 'lagMs' | 'leasedCount' | 'retryingCount' | 'consumerCount',
+    write = format.count,
+  ): Column<GroupView> => ({
+    key,
+    title: t(key),
+    align: 'end',
+    render: (one) => (one[key] === 0 && key !== 'lag' ? null : write(one[key])),
+  })
+  const columns: readonly Column<GroupView>[] = [
+    {
+      key: 'group',
+      title: t('group'),
+      place: 'lead',
+      render: (one) => (
+        <a className="row-link mq-name" href={groupLink(one)}>
+          <Breakable text={props.namesTopics ? `${one.topic} → ${one.group}` : one.group} />
+        </a>
+      ),
+    },
+    { key: 'state', title: t('state'), place: 'mark', render: (one) => <GroupLabel group={one} /> },
+    figure('lag'),
+    figure('lagMs', format.duration),
+    figure('leasedCount'),
+    figure('retryingCount'),
+    figure('consumerCount'),
+  ]
+  return (
+    <div className="mq-groups">
+      <RecordTable label={t('groups')} columns={columns} rows={props.groups} rowKey={groupLink} />
+    </div>
+  )
+}
+
+/** The columns with which lists of messages begin. */
+export function useMessageColumns(linkClass: string): readonly Column<MessageView>[] {
+  const { t, format } = useWords(pageWords)
+  const now = useServerNow()
+  const short = (text: string) => (text === '' ? null : <span className="mq-short">{text}</span>)
+  const columns: readonly Column<MessageView>[] = [
+    {
+      key: 'offset',
+      title: t('offset'),
+      render: (one) => (
+        <a className={`${linkClass} digits`} href={messageLink(one)}>
+          @{one.offset}
+        </a>
+      ),
+    },
+    { key: 'at', title: t('at.stored'), render: ({ at }) => format.time(at, now) },
+    { key: 'keys', title: t('keys'), render: ({ keys }) => short(keys.join(', ')) },
+    { key: 'tag', title: t('tag'), render: ({ tag }) => short(tag) },
+  ]
+  return columns.map((column) => ({ ...column, isObvious: true }))
+}
+
+export function Preview({ message }: { readonly message: MessageView }): ReactNode {
+  const { t } = useWords(pageWords)
+  const { body, encoding, isCut, problem } = message
+  if (problem !== '') return <span data-tone="bad">{t('unreadable', { problem })}</span>
+  const text = encoding === 'hex' ? `0x${body}` : showInvisible(body)
+  return <code translate="no">{isCut ? `${text}…` : text}</code>
+}
+
+/** The browser's own field; it gives an instant in UTC, or nothing while it is incomplete. */
+export function TimeField(props: {
+  readonly label: string
+  readonly onChange: (instant: string) => void
+}): ReactNode {
+  return (
+    <input
+      className="choice"
+      type="datetime-local"
+      step={1}
+      max="9999-01-01T00:00"
+      aria-label={props.label}
+      onChange={({ target }) => props.onChange(new Date(target.value).toJSON() ?? '')}
+    />
+  )
+}

@@ -1,0 +1,87 @@
+/** The queue on the overview: the groups that are worst off. */
+import { Card, Counts, Label, linkTo, Loaded, useAnswer, useWords } from '@settee/console/web'
+import { addressOf, type Speaker } from '@settee/console/web'
+import type { ReactNode } from 'react'
+import type { GroupView } from '../src/api.ts'
+import { groupLink, mq } from './api.ts'
+import { queueWords } from './words.ts'
+
+const maxRowsOnCard = 4
+/** A group whose oldest message is younger keeps up. */
+const behindMs = 10_000
+/** From this age on the overview is not green. */
+const lateMs = 5 * 60_000
+
+export const delays = {
+  address: addressOf(mq, 'lag'),
+  tell: (groups: readonly GroupView[], { t, format }: Speaker<'late'>): readonly string[] =>
+    groups
+      .filter(({ lagMs }) => lagMs >= lateMs)
+      .slice(0, maxRowsOnCard)
+      .map(({ topic, group, lagMs }) =>
+        t('late', { topic, group, duration: format.duration(lagMs) }),
+      ),
+}
+
+export function QueueCard(): ReactNode {
+  const { t } = useWords(queueWords)
+  const query = useAnswer(mq, 'lag')
+  const sum = (name: 'lag' | 'deadCount') => query.data!.reduce((all, one) => all + one[name], 0)
+  return (
+    <Card title={t('nav')} to={linkTo('/topics')}>
+      <Loaded query={query}>
+        {(groups) => (
+          <>
+            <Counts
+              counts={[
+                { name: t('groups'), value: groups.length },
+                { name: t('lag'), value: sum('lag') },
+                { name: t('deadCount'), value: sum('deadCount'), tone: 'bad' },
+              ]}
+            />
+            <ul className="lines">
+              {worstFirst(groups)
+                .slice(0, maxRowsOnCard)
+                .map((one) => (
+                  <li key={groupLink(one)}>
+                    <a style={{ overflowWrap: 'anywhere' }} href={groupLink(one)}>
+                      {one.topic} → {one.group}
+                    </a>
+                    <GroupLabel group={one} />
+                  </li>
+                ))}
+            </ul>
+          </>
+        )}
+      </Loaded>
+    </Card>
+  )
+}
+
+/** The worst first. */
+const tones = {
+  dead: 'bad',
+  unserved: 'waiting',
+  behind: 'waiting',
+  fine: 'good',
+  idle: 'calm',
+} as const
+
+function healthOf({ deadCount, consumerCount, lagMs }: GroupView): keyof typeof tones {
+  if (deadCount > 0) return 'dead'
+  if (lagMs >= behindMs) return consumerCount === 0 ? 'unserved' : 'behind'
+  return consumerCount === 0 ? 'idle' : 'fine'
+}
+
+/** Among equals the order stays, so that rows do not jump with their figures. */
+export function worstFirst(groups: readonly GroupView[]): readonly GroupView[] {
+  const rankOf = (one: GroupView): number => Object.keys(tones).indexOf(healthOf(one))
+  return groups.toSorted((one, other) => rankOf(one) - rankOf(other))
+}
+
+export function GroupLabel({ group }: { readonly group: GroupView }): ReactNode {
+  const { t } = useWords(queueWords)
+  const health = healthOf(group)
+  const key = health === 'idle' ? 'unserved' : health
+  return <Label tone={tones[health]}>{t(`health.${key}`, { count: group.deadCount })}</Label>
+}

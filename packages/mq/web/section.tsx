@@ -1,0 +1,25 @@
+/** The queue in the console: who is behind, what has become of a message, and dead letters. */
+import { InboxOutlined } from '@ant-design/icons'
+import { latePage, type Section } from '@settee/console/web'
+import { mq } from './api.ts'
+import { delays, QueueCard } from './queue-card.tsx'
+import { queueWords } from './words.ts'
+
+export const section: Section = {
+  api: mq,
+  words: queueWords,
+  icon: <InboxOutlined />,
+  order: 22,
+  pages: {
+    '/topics': latePage(async () => (await import('./topics-page.tsx')).TopicsPage),
+    '/topics/:topic': latePage(async () => (await import('./topic-page.tsx')).TopicPage),
+    '/topics/:topic/groups/:group': latePage(
+      async () => (await import('./group-page.tsx')).GroupPage,
+    ),
+    '/topics/:topic/messages/:id': latePage(
+      async () => (await import('./message-page.tsx')).MessagePage,
+    ),
+  },
+  Card: QueueCard,
+  delays,
+}

@@ -1,0 +1,181 @@
+/** One topic: its groups, its half messages, and a look at what goes through it. */
+import { BackLink, Facts, follow, linkTo, Loaded, Panel, ReasonDialog } from '@settee/console/web'
+import { RecordTable, StillList, useAnswer, useServerNow, useTitle } from '@settee/console/web'
+import { useWords, type Column, type PageProps } from '@settee/console/web'
+import { Button, Input } from 'antd'
+import { useState, type ReactNode } from 'react'
+import type { MessageView, TopicDetail } from '../src/api.ts'
+import { messageLink, mq } from './api.ts'
+import { Notices } from './notices.tsx'
+import { pageWords } from './page-words.ts'
+import { Found, GroupTable, Preview, TimeField, useMessageColumns } from './pieces.tsx'
+
+const pageLength = 20
+
+export function TopicPage({ fields: { topic = '', from = '' } }: PageProps): ReactNode {
+  const { t } = useWords(pageWords)
+  useTitle(topic)
+  return (
+    <>
+      <BackLink to={linkTo('/topics')}>{t('nav')}</BackLink>
+      <Found query={useAnswer(mq, 'topic', { topic })}>
+        {(detail) => (
+          <>
+            <Head detail={detail} />
+            <Notices topic={topic} />
+            <Panel title={t('groups')}>
+              {detail.groupCount === 0 ? (
+                <p className="quiet">{t('noGroups')}</p>
+              ) : (
+                <GroupTable groups={detail.groups} />
+              )}
+            </Panel>
+            {detail.halfCount === 0 ? null : <Halves detail={detail} />}
+            <Messages topic={topic} from={from} />
+          </>
+        )}
+      </Found>
+    </>
+  )
+}
+
+function Head({ detail }: { readonly detail: TopicDetail }): ReactNode {
+  const { t, format } = useWords(pageWords)
+  const { topic, groupCount, delayedCount, halfCount } = detail
+  return (
+    <div className="panel stack">
+      <div className="mq-row">
+        <h1>{topic}</h1>
+        <div className="mq-row mq-end">
+          <SendDialog topic={topic} />
+          {groupCount + delayedCount + halfCount > 0 ? null : (
+            <ReasonDialog
+              api={mq}
+              method="remove"
+              request={{ topic }}
+              action={t('remove')}
+              title={topic}
+              onDone={() => follow(linkTo('/topics'))}
+            >
+              <p>{t('removeHint')}</p>
+            </ReasonDialog>
+          )}
+        </div>
+      </div>
+      <Facts
+        facts={[
+          [t('messageTotal'), format.count(detail.messageTotal)],
+          [t('delayedCount'), format.count(delayedCount)],
+          [t('backlogBytes'), format.bytes(detail.backlogBytes)],
+        ]}
+      />
+    </div>
+  )
+}
+
+function SendDialog({ topic }: { readonly topic: string }): ReactNode {
+  const { t } = useWords(pageWords)
+  const [fields, setFields] = useState({ body: '', keys: '', tag: '' })
+  const bind = (name: keyof typeof fields) => ({
+    value: fields[name],
+    spellCheck: false,
+    onChange: ({ target }: { target: { value: string } }) =>
+      setFields({ ...fields, [name]: target.value }),
+  })
+  return (
+    <ReasonDialog
+      api={mq}
+      method="send"
+      request={{ topic, ...fields, keys: fields.keys || [] }}
+      action={t('send')}
+      title={topic}
+      isReady={fields.body !== ''}
+    >
+      <label>
+        {t('body')}
+        <Input.TextArea required rows={4} {...bind('body')} />
+      </label>
+      <label>
+        {t('keys')}
+        <Input {...bind('keys')} />
+      </label>
+      <label>
+        {t('tag')}
+        <Input {...bind('tag')} />
+      </label>
+    </ReasonDialog>
+  )
+}
+
+function Halves({ detail }: { readonly detail: TopicDetail }): ReactNode {
+  const { t, format } = useWords(pageWords)
+  const now = useServerNow()
+  const { topic, halves, halfCount } = detail
+  const shown = halves.slice(0, pageLength)
+  return (
+    <Panel title={t('halfCount')} aside={t('oldestOf', { shown: shown.length, count: halfCount })}>
+      <ul className="lines">
+        {shown.map(({ id, at }) => (
+          <li key={id}>
+            <a className="mq-name" href={messageLink({ topic, id, offset: null })}>
+              <code>{id}</code>
+            </a>
+            <span className="quiet">
+              {t('needs.for', { duration: format.countdown(now - at) })}
+            </span>
+          </li>
+        ))}
+      </ul>
+    </Panel>
+  )
+}
+
+function Messages({ topic, from }: { readonly topic: string; readonly from: string }): ReactNode {
+  const { t } = useWords(pageWords)
+  const query = useAnswer(mq, 'messages', { topic, from, limit: pageLength })
+  const columns: readonly Column<MessageView>[] = [
+    ...useMessageColumns('row-link'),
+    { key: 'body', title: t('body'), place: 'fill', render: (one) => <Preview message={one} /> },
+  ]
+  const go = (to: string) =>
+    follow(linkTo('/topics/:topic', { topic, from: to }), { replace: true })
+  const { items = [], next = 0, end = 0, goneCount = 0 } = query.data ?? {}
+  const first = items[0]?.offset ?? next
+  // Of large messages a list has fewer, and a longer step would pass some over.
+  const older = Math.max(first - (items.length || pageLength), 0)
+  return (
+    <>
+      <div className="mq-row">
+        <h2>{t(from === '' ? 'newestMessages' : 'earlierMessages')}</h2>
+        <label className="mq-row mq-end quiet">
+          {t('from')}
+          <TimeField label={t('from')} onChange={go} />
+        </label>
+        <div className="mq-row">
+          <Button disabled={first === 0 || goneCount > 0} onClick={() => go(`@${older}`)}>
+            {t('older')}
+          </Button>
+          <Button disabled={next === end} onClick={() => go(`@${next}`)}>
+            {t('newer')}
+          </Button>
+          <Button disabled={from === ''} onClick={() => go('')}>
+            {t('newest')}
+          </Button>
+        </div>
+      </div>
+      <Loaded query={query}>
+        {() =>
+          items.length === 0 ? (
+            <p className="panel quiet">{t('noMessages')}</p>
+          ) : (
+            <StillList key={from} rows={items.toReversed()} rowKey={messageLink}>
+              {(rows) => (
+                <RecordTable label={t('nav')} columns={columns} rows={rows} rowKey={messageLink} />
+              )}
+            </StillList>
+          )
+        }
+      </Loaded>
+    </>
+  )
+}

@@ -1,0 +1,112 @@
+/** All groups, the worst off first, and all topics. */
+import { Breakable, CodeSnippet, EmptyState, follow, linkTo, Loaded } from '@settee/console/web'
+import { PageHead, Panel, RecordTable, SearchField, useAnswer } from '@settee/console/web'
+import { useServerNow, useWords, type Column, type PageProps } from '@settee/console/web'
+import type { ReactNode } from 'react'
+import type { TopicView } from '../src/api.ts'
+import { mq, topicLink } from './api.ts'
+import { Notices } from './notices.tsx'
+import { pageWords } from './page-words.ts'
+import { GroupTable } from './pieces.tsx'
+import { worstFirst } from './queue-card.tsx'
+
+const maxRows = 100
+const snippet = `const orders = topic<Order>('orders')
+app.use(consume(orders, ship))
+await producer(house).send(orders, order)`
+
+export function TopicsPage({ fields: { text = '' } }: PageProps): ReactNode {
+  const { t } = useWords(pageWords)
+  return (
+    <>
+      <PageHead title={t('nav')} hint={t('hint')} />
+      <Notices />
+      <Loaded query={useAnswer(mq, 'topics')}>
+        {(topics) =>
+          topics.length === 0 ? (
+            <EmptyState title={t('emptyTitle')} hint={t('emptyHint')}>
+              <CodeSnippet code={snippet} />
+            </EmptyState>
+          ) : (
+            <Lists all={topics} text={text} />
+          )
+        }
+      </Loaded>
+    </>
+  )
+}
+
+function Lists(props: { readonly all: readonly TopicView[]; readonly text: string }): ReactNode {
+  const { t } = useWords(pageWords)
+  const columns = useColumns()
+  const { all, text } = props
+  const fits = (name: string): boolean => name.toLowerCase().includes(text.trim().toLowerCase())
+  const groups = (useAnswer(mq, 'lag').data ?? []).filter((one) =>
+    fits(`${one.topic} ${one.group}`),
+  )
+  const topics = all.filter(({ topic }) => fits(topic))
+  const more = ({ length }: readonly unknown[]) =>
+    length > maxRows ? t('more', { count: length - maxRows }) : undefined
+  return (
+    <>
+      <div className="toolbar">
+        <SearchField
+          label={t('search')}
+          value={text}
+          onChange={(next) => follow(linkTo('/topics', { text: next }), { replace: true })}
+        />
+      </div>
+      {groups.length + topics.length === 0 ? (
+        <EmptyState title={t('noMatch', { text })}>
+          <a href={linkTo('/find', { key: text })}>{t('findInstead')}</a>
+        </EmptyState>
+      ) : null}
+      {groups.length === 0 ? null : (
+        <Panel title={t('groups')} aside={more(groups)}>
+          <GroupTable groups={worstFirst(groups).slice(0, maxRows)} namesTopics />
+        </Panel>
+      )}
+      {topics.length === 0 ? null : (
+        <Panel title={t('topics')} aside={more(topics)}>
+          <RecordTable
+            label={t('topics')}
+            columns={columns}
+            rows={topics.slice(0, maxRows)}
+            rowKey={topicLink}
+          />
+        </Panel>
+      )}
+    </>
+  )
+}
+
+function useColumns(): readonly Column<TopicView>[] {
+  const { t, format } = useWords(pageWords)
+  const now = useServerNow()
+  const figures = [
+    ['messageTotal', format.count],
+    ['groupCount', format.count],
+    ['delayedCount', format.count],
+    ['halfCount', format.count],
+    ['backlogBytes', format.bytes],
+    ['lastAt', (at: number) => format.time(at, now)],
+  ] as const
+  return [
+    {
+      key: 'topic',
+      title: t('topic'),
+      place: 'lead',
+      render: (one) => (
+        <a className="row-link mq-name" href={topicLink(one)}>
+          <Breakable text={one.topic} />
+        </a>
+      ),
+    },
+    ...figures.map(([key, write]): Column<TopicView> => ({
+      key,
+      title: t(key),
+      align: 'end',
+      render: (one) => (one[key] ? write(one[key]) : null),
+    })),
+  ]
+}

@@ -1,0 +1,57 @@
+/** A dead letter is found, read and sent back in a real Chromium, before a real consumer. */
+import assert from 'node:assert/strict'
+import { EventEmitter, once } from 'node:events'
+import { test } from 'node:test'
+import { createApp } from '@settee/boot'
+import { consume, producer, queueSettings, topic } from '@settee/mq'
+import { createControlPlane } from '../src/index.ts'
+import { assertNoHorizontalScrolling, narrow, openTestBrowser } from './test-browser.ts'
+
+const hostile = `<img src=x onerror=alert(1)>${'x'.repeat(200)}`
+
+test('a dead letter needs a person, goes back after the fix, and can be replayed', async () => {
+  await using stack = new AsyncDisposableStack()
+  const orders = topic<string>('orders')
+  const mailbox = new EventEmitter()
+  function mail(body: string): void {
+    if (!mailbox.emit('mail', body)) throw new Error(`no mailbox for ${body}`)
+  }
+  const argv = ['http', 'tx', 'registry', 'observe'].map((one) => `--${one}.port=0`)
+  const plane = await createControlPlane().start({ argv: ['--log.level=error', ...argv] })
+  stack.defer(() => plane.stop())
+  const url = plane.doors.find(({ name }) => name === 'http')!.address
+  const app = await createApp({ name: 'mail' })
+    .use(queueSettings)
+    .use(consume(orders, mail, { maxAttempts: 1 }))
+    .start({ argv: ['--url', url] })
+  stack.defer(() => app.stop())
+  await producer(app.house).send(orders, hostile, { keys: [hostile], tag: hostile })
+  const browser = await openTestBrowser()
+  stack.defer(() => browser.close())
+  const page = await browser.openPage({ viewport: narrow })
+  async function mailAgainBy(name: string, promise: string): Promise<void> {
+    await page.getByRole('button', { name }).click()
+    await page.getByText(promise).waitFor()
+    await page.getByLabel('Your name').fill('Ada')
+    await page.locator('dialog textarea').fill('the mailbox is back')
+    const [mailed] = await Promise.all([once(mailbox, 'mail'), page.click('dialog [type=submit]')])
+    assert.deepEqual(mailed, [hostile])
+    await page.locator('dialog').waitFor({ state: 'detached' })
+  }
+
+  await page.goto(`${url}/#/needs`)
+  await page.getByText(/1 dead letter of orders .*no mailbox/).waitFor()
+  await page.getByRole('link', { name: 'Settle it' }).click()
+  await page.getByRole('link', { name: '@0' }).click()
+  assert.equal(await page.locator('pre').textContent(), JSON.stringify(hostile))
+  await assertNoHorizontalScrolling(page, 'a message')
+  await page.goBack()
+  await page.getByRole('checkbox').waitFor()
+  await assertNoHorizontalScrolling(page, 'a group')
+  await mailAgainBy('Send all back', 'mail gets 1 dead letter again')
+  await page.locator('.counts li', { hasText: 'Acknowledged1' }).waitFor()
+  await mailAgainBy('Replay', 'Up to 1 message comes again')
+  await page.goto(`${url}/#/needs`)
+  await page.getByText('Nothing needs you').waitFor()
+  assert.deepEqual(browser.complaints, [])
+})
