@@ -61,7 +61,8 @@ export async function listMessages(
     const items = (await readAt(store, topic, newest, bodyBytes)).toReversed()
     return { topicId, next: end, end, goneCount: 0, items }
   }
-  const items = await readAt(store, topic, offsetsIn(topic, from, end), bodyBytes, limit)
+  const offsets = { [Symbol.iterator]: () => offsetsIn(topic, from, end) }
+  const items = await readAt(store, topic, offsets, bodyBytes, limit)
   const next = items.length === 0 ? end : items.at(-1)!.offset! + 1
   return { topicId, next, end, goneCount: Math.max(next - from - items.length, 0), items }
 }
@@ -76,7 +77,8 @@ function* offsetsIn(topic: Topic, from: number, end: number): Generator<number> 
 }
 
 /**
- * Of offsets that the topic has at the call. Leaves out what retention has removed, but not what
+ * Of offsets that the topic has at the call, and that can be walked twice.
+ * Leaves out what retention has removed, but not what
  * cannot be read; ends early at {@link maxAnswerBytes}.
  */
 export async function readAt(
@@ -87,32 +89,49 @@ export async function readAt(
   limit = Infinity,
 ): Promise<MessageView[]> {
   await store.durable()
-  const pages = new Map<Page, Page | undefined>()
-  async function read(page: Page, offset: number): Promise<MessageView | undefined> {
-    const { firstSegment } = store.state
-    const spot = { topic: topic.name, state: 'stored', offset, at: page.newestAt } as const
-    try {
-      const isStale = pages.get(page)?.place !== page.place || page.place === undefined
-      if (isStale) pages.set(page, await store.peek(page))
-    } catch (error) {
-      return viewOf(spot, error as Error, 0)
-    }
-    const entry = pages.get(page) && entryAt(pages.get(page)!, offset)
-    if (entry === undefined || entry.segment < firstSegment) return undefined
-    const view = await readMessage(store, spot, entry, bodyBytes)
-    const mayHaveMoved = view.problem !== '' && firstSegment !== store.state.firstSegment
-    return mayHaveMoved ? read(page, offset) : view
-  }
+  const { firstSegment } = store.state
+  const located = await locate(store, topic, offsets, limit)
+  const places = located.flatMap(({ entry }) => (entry instanceof Error ? [] : entry))
+  const contents = (await store.read(places)).values()
   const views: MessageView[] = []
+  let length = 0
+  for (const { offset, at, entry } of located) {
+    const content = entry instanceof Error ? entry : contents.next().value!
+    const spot = { topic: topic.name, state: 'stored', offset, at } as const
+    // Retention may have moved it between the look at its page and the reading.
+    const isStale = content instanceof Error && firstSegment !== store.state.firstSegment
+    const [view] = isStale
+      ? await readAt(store, topic, [offset], bodyBytes)
+      : [await viewOf(spot, content, bodyBytes)]
+    if (view === undefined) continue
+    views.push(view)
+    length += view.body.length
+    if (length >= maxAnswerBytes) break
+  }
+  // All were removed meanwhile, and what follows them is not looked at yet.
+  const isOvertaken = views.length === 0 && located.length > 0
+  return isOvertaken ? readAt(store, topic, offsets, bodyBytes, limit) : views
+}
+
+async function locate(store: Store, topic: Topic, offsets: Iterable<number>, limit: number) {
+  const { firstSegment } = store.state
+  const located: { offset: number; at: number; entry: Entry | Error }[] = []
+  const pages = new Map<Page, Page | Error | undefined>()
   let sizeBytes = 0
   for (const offset of offsets) {
     const page = topic.pageOf(offset)
-    const view = page && (await read(page, offset))
-    if (view === undefined) continue
-    sizeBytes += Math.max(view.sizeBytes, view.body.length)
-    if (views.push(view) === limit || sizeBytes >= maxAnswerBytes) break
+    if (page === undefined) continue
+    if (!pages.has(page)) pages.set(page, await store.peek(page).catch((error: Error) => error))
+    const read = pages.get(page)
+    const entry = read instanceof Error ? read : read && entryAt(read, offset)
+    if (entry instanceof Error) located.push({ offset, at: page.newestAt, entry })
+    else if (entry !== undefined && entry.segment >= firstSegment) {
+      located.push({ offset, at: entry.at, entry })
+      sizeBytes += entry.sizeBytes
+    }
+    if (located.length === limit || sizeBytes >= maxAnswerBytes) break
   }
-  return views
+  return located
 }
 
 /** Of an entry that is durable. */
@@ -123,12 +142,15 @@ export async function readMessage(
   bodyBytes: number,
 ): Promise<MessageView> {
   const [content] = await store.read([entry])
-  const message = content instanceof Error ? content : content!.message
-  return viewOf({ ...spot, at: entry.at }, message, bodyBytes)
+  return viewOf({ ...spot, at: entry.at }, content!, bodyBytes)
 }
 
-async function viewOf(spot: Spot, read: Envelope | Error, bodyBytes: number): Promise<MessageView> {
-  const message = read instanceof Error ? blankEnvelope : read
+async function viewOf(
+  spot: Spot,
+  read: { readonly message: Envelope } | Error,
+  bodyBytes: number,
+): Promise<MessageView> {
+  const message = read instanceof Error ? blankEnvelope : read.message
   const { topic: _topic, deliverAt: _at, delayMs: _ms, trace, body, ...told } = message
   const headers = Object.fromEntries(trace.map(({ name, value }) => [name, value]))
   let problem = read instanceof Error ? messageOf(read) : ''

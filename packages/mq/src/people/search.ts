@@ -24,6 +24,8 @@ export const maxFound = 20
 /** Of one search: the pages of a million messages. Each reading counts with at least the second. */
 const defaultBudgetBytes = 48 * 2 ** 20
 const minReadBytes = 8192
+/** On a busy process it ends sooner: all live pages of the console wait for the slowest answer. */
+const maxSearchMs = 2000
 const maxRememberedWords = 8
 const delayedPerTurn = 65_536
 
@@ -86,6 +88,7 @@ class Hunt {
   #hits: { readonly topic: Topic; readonly message: MessageView }[] = []
   #untoldCount = 0
   #leftBytes = 0
+  #endMs = 0
   #running: Promise<Found> | undefined
 
   constructor(store: Store, word: string) {
@@ -104,6 +107,7 @@ class Hunt {
     // First, for what comes due meanwhile is then on a page.
     const held = await this.#searchHeld(budgetBytes / 8)
     this.#leftBytes = budgetBytes
+    this.#endMs = this.#store.steadyMs + maxSearchMs
     this.#hits = this.#hits.filter(
       ({ topic, message }) => topicsById.has(topic.id) && topic.pageOf(message.offset!),
     )
@@ -116,7 +120,7 @@ class Hunt {
     const newestFirst = open.toReversed().toSorted((a, b) => b.page.newestAt - a.page.newestAt)
     for (const { topic, page, end } of newestFirst) {
       const isWanted = page.newestAt >= (this.#hits[maxFound - 1]?.message.at ?? 0)
-      if (isWanted && this.#leftBytes > 0) await this.#searchPage(topic, page, end)
+      if (isWanted && this.#mayGoOn) await this.#searchPage(topic, page, end)
       unseenCount += end - this.#nextOn(page)
     }
     const messages = [...held.messages, ...this.#hits.map(({ message }) => message)]
@@ -128,7 +132,7 @@ class Hunt {
     // What cannot be read stays among the unseen.
     const read = await this.#store.peek(page).catch(() => undefined)
     let offset = this.#nextOn(page)
-    for (; read && offset < end && this.#leftBytes > 0; offset++) {
+    for (; read && offset < end && this.#mayGoOn; offset++) {
       if (!mayHave(read.entries!, (offset - page.offset) * entryBytes, this.#terms)) continue
       this.#leftBytes -= Math.max(entryAt(read, offset).sizeBytes, minReadBytes)
       const [message] = await readAt(this.#store, topic, [offset], 0)
@@ -159,6 +163,10 @@ class Hunt {
       if (entry) await verify(topicsById.get(delayed.topicIdAt(row))!, 'delayed', entry)
     }
     return found
+  }
+
+  get #mayGoOn(): boolean {
+    return this.#leftBytes > 0 && this.#store.steadyMs < this.#endMs
   }
 
   #mayBeMeant(message: MessageView): boolean {
