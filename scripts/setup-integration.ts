@@ -21,7 +21,7 @@ const installCommand = `apt-get update && apt-get install -y --no-install-recomm
 const programs: Readonly<Record<string, readonly [debianPackage: string, purpose: string]>> = {
   java: ['openjdk-17-jdk-headless', 'runs the Seata clients and servers of the interop runs'],
   mvn: ['maven', 'builds the Java side of the interop runs'],
-  pip3: ['python3-pip', 'installs the Python client of Nacos for the interop runs'],
+  pip3: ['python3-pip', 'installs the Python clients of Nacos and RocketMQ for the interop runs'],
 }
 
 process.exitCode = installDebianPackages() || installOrms()

@@ -3,13 +3,13 @@ import { generateKeyPairSync, randomBytes, sign, X509Certificate } from 'node:cr
 
 const tags = { integer: 2, bits: 3, id: 6, text: 12, utcTime: 23, time: 24, sequence: 48, set: 49 }
 const ecdsaWithSha256 = '2a8648ce3d040302'
-const commonName = '550403'
+const nameAttribute = '550403'
 
 /** A new key and its certificate as PEM, valid at any time. It hides the traffic, and proves nothing. */
 export function createSelfSigned(name: string): { key: string; cert: string } {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
   const algorithm = der('sequence', der('id', Buffer.from(ecdsaWithSha256, 'hex')))
-  const attribute = der('sequence', der('id', Buffer.from(commonName, 'hex')), der('text', name))
+  const attribute = der('sequence', der('id', Buffer.from(nameAttribute, 'hex')), der('text', name))
   const subject = der('sequence', der('set', attribute))
   const signed = der(
     'sequence',

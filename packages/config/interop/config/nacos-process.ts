@@ -1,6 +1,6 @@
 /** Does what lines of JSON ask of the npm package `nacos`, which is in the folder of the argument. */
 import { createRequire } from 'node:module'
-import { createInterface } from 'node:readline'
+import { answerLines } from '@settee/interop/lines'
 
 type Client = Record<
   'on' | 'publishSingle' | 'getConfig' | 'remove' | 'subscribe',
@@ -39,13 +39,4 @@ const operations: Record<string, (request: Record<string, string>) => unknown> =
   heard: () => heard,
 }
 
-console.log('{"ready":true}')
-for await (const line of createInterface({ input: process.stdin })) {
-  const { id, op, ...request } = JSON.parse(line) as Record<string, string>
-  try {
-    console.log(JSON.stringify({ id, ok: { value: (await operations[op!]!(request)) ?? '' } }))
-  } catch (error) {
-    console.log(JSON.stringify({ id, error: { type: 'Error', message: String(error) } }))
-  }
-}
-process.exit()
+await answerLines(operations)

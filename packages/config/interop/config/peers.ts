@@ -1,8 +1,6 @@
 /** The clients of Nacos, each in a process that takes the same requests. Installed at first use. */
-import { execFile } from 'node:child_process'
-import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
+import { installNpm, installPip } from '@settee/interop/install'
 import { buildJava, startJava, startProgram, type JavaProgram } from '@settee/interop/java'
 
 export interface Peer {
@@ -16,7 +14,6 @@ const here = import.meta.dirname
 const target = join(here, '..', 'target')
 /** On a busy machine a cold JVM misses its own limit of 3 s. */
 const patience = { 'nacos.remote.client.grpc.server.check.timeout': '30000' }
-const installTimeoutMs = 10 * 60_000
 
 /** Java comes last: its builds block, while the others download. */
 export const peers: readonly Peer[] = [
@@ -24,11 +21,7 @@ export const peers: readonly Peer[] = [
     name: 'npm nacos',
     version: '2.6.3',
     async prepare() {
-      const dir = await install(`nacos@${this.version}`, 'npm', [
-        'install',
-        '--ignore-scripts',
-        '--prefix',
-      ])
+      const dir = await installNpm(target, `nacos@${this.version}`)
       return () =>
         startProgram(
           process.execPath,
@@ -41,13 +34,7 @@ export const peers: readonly Peer[] = [
     name: 'Python nacos-sdk-python',
     version: '3.2.0',
     async prepare() {
-      const dir = await install(`nacos-sdk-python==${this.version}`, 'pip3', [
-        'install',
-        '-q',
-        '--upgrade',
-        '--no-compile',
-        '--target',
-      ])
+      const dir = await installPip(target, `nacos-sdk-python==${this.version}`)
       return () =>
         startProgram(
           'python3',
@@ -72,13 +59,3 @@ export const peers: readonly Peer[] = [
     },
   })),
 ]
-
-/** @param words the last of them takes the folder, which is returned. */
-async function install(what: string, command: string, words: readonly string[]): Promise<string> {
-  const dir = join(target, what.replace(/[@=]+/, '-'))
-  const stamp = join(dir, 'stamp')
-  if (existsSync(stamp)) return dir
-  await promisify(execFile)(command, [...words, dir, what], { timeout: installTimeoutMs })
-  writeFileSync(stamp, what)
-  return dir
-}

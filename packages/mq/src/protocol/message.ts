@@ -90,7 +90,7 @@ const rules = {
   topic: [/^[\w%|-]{1,127}$/, `1 to 127 ${letters}`],
   group: [/^[\w%|-]{1,120}$/, `1 to 120 ${letters}`],
   id: [/^[!-~]{1,128}$/, '1 to 128 characters of ASCII without spaces'],
-  tag: [/^(?!\s)[^|\p{Cc}\p{Cs}]{1,16384}(?<!\s)$/u, `${printable}, no | and no space at an end`],
+  tag: [/^(?!\s)[^|\p{Cc}\p{Cs}]+(?<!\s)$/u, `${printable}, no | and no space at an end`],
   key: [/^(?!\s*$)[^\p{Cc}\p{Cs}]+$/u, printable],
   orderKey: [/^(?!\s*$)[^\p{Cc}\p{Cs}]{1,63}$/u, `1 to 63 ${printable}`],
   property: [/^[^\p{Cc}\p{Cs}]*$/u, printable],

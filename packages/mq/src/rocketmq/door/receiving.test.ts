@@ -70,6 +70,15 @@ test('the same attempt again gets what its lost answer had, uncounted; the next 
   assert.deepEqual(await receive('b'), [['2', 1]])
 })
 
+test('a message whose answer is lost again and again has failed, and lets the others pass', async (t) => {
+  const request = { attemptId: 'a', batchSize: 1 }
+  const { ada, task } = await startHolding(t, request)
+  await ada.send('2')
+  await ada.receive(request)
+  assert.equal((await ada.receive(request))[0]?.message.id, '2')
+  assert.deepEqual([task().phase, task().attempt], ['waiting', 1])
+})
+
 test('what a push consumer has when it stops goes to the next at once, uncounted', async (t) => {
   const { door, ada } = await startHolding(t)
   await ada.code('NotifyClientTermination', names)

@@ -8,6 +8,7 @@
  */
 import type { GrpcCall } from '@settee/grpc/server'
 import { backoffMs, isSetteeError, type Random } from '@settee/kit'
+import type { Task } from '../../core/leases.ts'
 import { checkRange, leaseLost, type Subscription } from '../../core/subscription.ts'
 import { badOption } from '../../errors.ts'
 import {
@@ -55,6 +56,7 @@ export class Receiving {
   readonly #clients: Clients
   readonly #random: Random
   readonly #explain: Explain
+  readonly #lostBefore = new WeakSet<Task>()
 
   constructor(broker: Broker, clients: Clients, random: Random, explain: Explain) {
     this.#broker = broker
@@ -133,7 +135,7 @@ export class Receiving {
       checkRange('invisibleDuration', afterMs, 0, longestWaitMs)
       const asked: Outcome = { kind: suspend ? 'release' : 'renew', afterMs, reason: '' }
       const hasFailed = receiptHandle.startsWith(pushMark) && !suspend
-      await this.#settle(request, receiptHandle, hasFailed ? this.#retryOf(request) : asked)
+      await this.#settle(request, receiptHandle, hasFailed ? this.#failureOf(request) : asked)
       return { status: ok, receiptHandle }
     } catch (error) {
       // Java takes over the receipt before it looks at the status.
@@ -155,8 +157,8 @@ export class Receiving {
     const subscription = this.#broker.state.subscriptionOf(topic, group)
     if (subscription === undefined) return
     const last = client.lastAnswers.get(subscription)
-    if (attemptId !== '' && last?.attemptId === attemptId)
-      void this.#settleAll(client, subscription, last.receipts, release)
+    if (attemptId !== '' && last?.attemptId === attemptId && last.receipts.length > 0)
+      void this.#takeBack(client, subscription, last.receipts)
     if (haveSameTags(subscription.policy.tags, tags)) return
     // The broker knows who waits or holds a message, but not who is between two receives.
     const sinceMs = this.#broker.store.steadyMs - tagsHoldMs
@@ -178,16 +180,43 @@ export class Receiving {
     client.unreadBytes += sizeBytes
     const hasGoneOut = await call.ended
     client.unreadBytes -= sizeBytes
-    if (!hasGoneOut) await this.#settleAll(client, subscription, receipts, release)
+    if (!hasGoneOut) await this.#takeBack(client, subscription, receipts)
+  }
+
+  /**
+   * Of an answer that has not arrived. The first time that is no attempt. After that it is one, or a
+   * message that a client cannot take would stand before all others for ever: Node's refuses 4 MiB.
+   */
+  async #takeBack(
+    client: Client,
+    subscription: Subscription,
+    receipts: readonly string[],
+  ): Promise<void> {
+    const lost = heldBy(client, subscription).filter((task) =>
+      receipts.includes(subscription.receiptOf(task)),
+    )
+    const takeBack = (task: Task): Promise<void> => {
+      const reason = 'it has not reached its consumer, for whom it may be too large'
+      const outcome = this.#lostBefore.has(task)
+        ? this.#retryOf(subscription, task, reason)
+        : release
+      this.#lostBefore.add(task)
+      return this.#settleAll(client, subscription, [subscription.receiptOf(task)], outcome)
+    }
+    await Promise.all(lost.map(takeBack))
   }
 
   /** The pause is the group's, whatever is asked for: Node sends seconds as ms, Python always 1 s. */
-  #retryOf({ topic, group, receiptHandle }: RequestOf<'ChangeInvisibleDuration'>): Outcome {
+  #failureOf({ topic, group, receiptHandle }: RequestOf<'ChangeInvisibleDuration'>): Outcome {
     const subscription = this.#subscriptionOf({ topic, group })
-    const { attempt } = subscription.holderOf(receiptOf(receiptHandle), false)!
+    const task = subscription.holderOf(receiptOf(receiptHandle), false)!
+    return this.#retryOf(subscription, task, 'its listener has failed')
+  }
+
+  #retryOf(subscription: Subscription, { attempt }: Task, reason: string): Outcome {
     const { minBackoffMs: minMs, maxBackoffMs: maxMs } = subscription.policy
     const afterMs = Math.ceil(backoffMs(attempt, { ...defaultBackoff, minMs, maxMs }, this.#random))
-    return { kind: 'retry', afterMs, reason: 'its listener has failed' }
+    return { kind: 'retry', afterMs, reason }
   }
 
   #subscriptionOf({ topic, group }: Names): Subscription {
@@ -203,19 +232,13 @@ export class Receiving {
     return this.#broker.settle(topic.name, group, receiptOf(receiptHandle), outcome)
   }
 
-  /** All that it has got as a push consumer and nobody else has since. */
+  /** All that it has got as a push consumer. */
   async #settleHeld(client: Client, group: string, outcome: Outcome): Promise<void> {
     const own = this.#broker.state.subscriptions.values().filter((one) => one.group === group)
     const settle = (subscription: Subscription): Promise<void> => {
-      const held = subscription.leases.open
-        .values()
-        .filter((task) => task.consumer === client.id && task.graceMs > 0 && task.token > 0)
-      return this.#settleAll(
-        client,
-        subscription,
-        Array.from(held, (task) => subscription.receiptOf(task)),
-        outcome,
-      )
+      const pushed = heldBy(client, subscription).filter((task) => task.graceMs > 0)
+      const receipts = pushed.map((task) => subscription.receiptOf(task))
+      return this.#settleAll(client, subscription, receipts, outcome)
     }
     await Promise.all(own.map(settle))
   }
@@ -251,6 +274,11 @@ export function tagsOf({ type, expression }: Receive['filterExpression']): strin
     .filter((tag) => tag !== '')
   if (tags.length > 0 && tags.every((tag) => isValid('tag', tag))) return tags
   throw refusal('ILLEGAL_FILTER_EXPRESSION', 'a filter is * or tags with || between them')
+}
+
+/** Also those whose time is over, as long as nobody else has them. */
+function heldBy({ id }: Client, { leases }: Subscription): Task[] {
+  return [...leases.open.values()].filter(({ consumer, token }) => consumer === id && token > 0)
 }
 
 function requestOf(given: Receive, timeoutMs: number): ReceiveRequest {

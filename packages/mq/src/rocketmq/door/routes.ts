@@ -43,8 +43,11 @@ export function settingsFor(
   if (subscription === undefined)
     throw refusal('UNRECOGNIZED_CLIENT_TYPE', 'the settings are of no producer and no consumer')
   const { group, subscriptions } = subscription
-  checkGroup(group.name)
-  for (const { expression } of subscriptions) tagsOf(expression)
+  // A simple consumer is told by its first receive, for Java hides why a start has failed.
+  if (clientType !== 'SIMPLE') {
+    checkGroup(group.name)
+    for (const { expression } of subscriptions) tagsOf(expression)
+  }
   const known = state.subscriptionOf(subscriptions[0]?.topic.name ?? '', group.name)
   const { maxAttempts, minBackoffMs: initial, maxBackoffMs: max } = known?.policy ?? defaultPolicy
   return {

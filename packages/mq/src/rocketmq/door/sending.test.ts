@@ -66,6 +66,19 @@ test('what cannot be done has the code that RocketMQ has for it, and stores noth
   assert.equal(door.broker().state.topics.size, 0)
 })
 
+test('a consumer that could never work fails at its start, and is told why', async (t) => {
+  const ada = (await startDoor(t)).connect('ada')
+  const subscription = { ...names, subscriptions: [{ expression: { type: 'SQL' } }] } as const
+  for (const [clientType, why] of [
+    ['PUSH', /SQL filters/],
+    ['LITE_PUSH', /lite topics/],
+  ] as const) {
+    const commands = ada.open('Telemetry', { settings: { clientType, subscription } })
+    assert.match((await commands.next()).value!.status!.message, why)
+    await assert.rejects(commands.next(), why)
+  }
+})
+
 test('a half message is asked about for ever: its sender, and after a restart all producers in turn', async (t) => {
   const door = await startDoor(t, '--rocketmq.check-every', '1s')
   await listen(door.connect('other'))

@@ -10,8 +10,8 @@ const clientType = enumeration(['PRODUCER', 'PUSH', 'SIMPLE', 'PULL', 'LITE_PUSH
 const language = enumeration(['JAVA', 'CPP', 'DOT_NET', 'GO', 'RUST', 'PYTHON', 'PHP', 'NODE_JS'])
 
 export const status = message({ code: [1, int], message: [2, text] })
-export const resource = message({ namespace: [1, text], name: [2, text] })
-export const filter = message({ type: [1, enumeration(['TAG', 'SQL'])], expression: [2, text] })
+const resource = message({ namespace: [1, text], name: [2, text] })
+const filter = message({ type: [1, enumeration(['TAG', 'SQL'])], expression: [2, text] })
 
 export const endpoints = message({
   scheme: [1, enumeration(['IPv4', 'IPv6', 'DOMAIN_NAME'])],
@@ -102,14 +102,14 @@ export const settings = message({
 
 const orphan = message({ message: [1, wireMessage], transactionId: [2, text] })
 
-export const telemetryCommand = message({
+const telemetryCommand = message({
   status: [1, optional(status)],
   settings: [2, optional(settings)],
   recoverOrphanedTransaction: [5, optional(orphan)],
   reconnectEndpoints: [8, optional(message({ nonce: [1, text] }))],
 })
 
-export const sendResult = message({
+const sendResult = message({
   status: [1, status],
   messageId: [2, text],
   transactionId: [3, text],

@@ -1,0 +1,31 @@
+/** The queue alone in its process, so that it can be killed. Takes the flags of the control plane. */
+import { createApp, http } from '@settee/boot'
+import { answerLines } from '@settee/interop/lines'
+import { eventually } from '@settee/interop/report'
+import { tx } from '@settee/tx/module'
+import { brokerOf, mq } from '../../src/module.ts'
+import { rocketmq } from '../../src/rocketmq/module.ts'
+
+const app = await createApp({ name: 'settee' })
+  .use(tx)
+  .use(mq)
+  .use(rocketmq)
+  .use(http({ port: 0 }))
+  .start({ argv: process.argv.slice(2) })
+const broker = brokerOf(app.house)
+
+await answerLines<{ topic: string; group: string; maxAttempts: number }>({
+  doors: () => Object.fromEntries(app.doors.map(({ name, address }) => [name, address])),
+  subscribe: ({ topic, group, maxAttempts }) =>
+    broker.subscribe(topic, group, { maxAttempts, minBackoffMs: 250 }),
+  replay: ({ topic, group }) => broker.seek(topic, group, 'replayed', 0),
+  skip: ({ topic, group }) => broker.seek(topic, group, 'skipped', broker.topicOf(topic).end),
+  /** Waits until nothing more can come, which is how a scene knows that something never does. */
+  async finish({ topic, group }) {
+    const isDone = () =>
+      broker.state.subscriptionOf(topic, group)?.lag === 0 && broker.topicOf(topic).heldBytes === 0
+    await eventually(`${group} has finished ${topic}`, isDone, 55_000)
+    await broker.store.durable()
+    return broker.subscriptionOf(topic, group).totals
+  },
+})

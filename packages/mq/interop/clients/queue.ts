@@ -1,0 +1,38 @@
+/** Controls queue-process.ts. */
+import { join } from 'node:path'
+import { startProgram, type JavaProgram } from '@settee/interop/java'
+import { freePort } from '@settee/interop/server'
+
+export const secret = 'night-shift'
+/** For what is installed, and for logs. */
+export const target = join(import.meta.dirname, '..', 'target')
+
+export interface Queue extends AsyncDisposable, Pick<JavaProgram, 'request'> {
+  readonly address: string
+  /** SIGKILL, and a new process with the same folder and port. */
+  restart(): Promise<void>
+}
+
+export async function startQueue(dir: string, name: string, ...flags: string[]): Promise<Queue> {
+  const port = await freePort()
+  const words = [
+    join(import.meta.dirname, 'queue-process.ts'),
+    `--data=${join(dir, name)}`,
+    ...`--rocketmq.enabled --rocketmq.port ${port} --rocketmq.secret ${secret} --rocketmq.check-every 1s`.split(
+      ' ',
+    ),
+    '--tx.port=0',
+    ...flags,
+  ]
+  const start = () => startProgram(process.execPath, words, join(target, `${name}.log`))
+  let program = await start()
+  return {
+    address: `127.0.0.1:${port}`,
+    request: (op, parameters) => program.request(op, parameters),
+    async restart() {
+      await program.stop()
+      program = await start()
+    },
+    [Symbol.asyncDispose]: () => program.stop(),
+  }
+}

@@ -1,0 +1,19 @@
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { test } from 'node:test'
+import { javaScenes } from '../interop/clients/java-scenes.ts'
+import { scenes } from '../interop/clients/scenes.ts'
+
+test("each of RocketMQ's cases names a scene that exists, or why it has none", () => {
+  const page = readFileSync(new URL('../../../docs/rocketmq.md', import.meta.url), 'utf8')
+  const rows = page.slice(page.indexOf('| class')).trim().split('\n').slice(2)
+  const named = rows
+    .map((row) => row.split('|')[3]!.trim())
+    .filter((cell) => !cell.startsWith('**no:** '))
+  assert.equal(rows.length, 124)
+  assert.deepEqual(
+    named.filter((name) => !Object.hasOwn({ ...scenes, ...javaScenes }, name)),
+    [],
+  )
+  assert.ok(named.length >= 100 && page.includes(`For ${named.length} of them`))
+})
