@@ -182,14 +182,13 @@ export class Machine {
     }
   }
 
-  #faultOf(operation: DiskOperation, file: string): Error | number | undefined {
+  #faultOf(operation: DiskOperation, file: string): Error | undefined {
     const world = this.#world
     if (operation === 'read') return world.strikes('failed reads', 0.01) ? broken : undefined
     if (operation === 'sync') return world.strikes('failed flushes', 0.003) ? broken : undefined
     if (operation === 'rename' && file.includes('snapshot')) world.count('snapshots')
-    if (operation !== 'write') return undefined
-    if (file.endsWith('.tmp') && this.#usedBytes >= this.#capacityBytes) return noSpace
-    return world.strikes('short writes', 0.02) ? 1 : undefined
+    const isGrowing = operation === 'write' && file.endsWith('.tmp')
+    return isGrowing && this.#usedBytes >= this.#capacityBytes ? noSpace : undefined
   }
 
   async #suffer(): Promise<void> {

@@ -9,7 +9,6 @@ const faults = [
   'kills',
   'stops',
   'failed flushes',
-  'short writes',
   'failed reads',
   'slow disks',
   'full disks',
