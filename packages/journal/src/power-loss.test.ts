@@ -176,3 +176,21 @@ test('after a crash at any operation all that was acknowledged is there', async 
     JSON.stringify(counts),
   )
 })
+
+test('a power cut or a kill in the middle of a proper stop is not taken for damage', async () => {
+  for (let seed = 0; seed < 100; seed++) {
+    const random = createSeededRandom(seed)
+    const files = createSimulatedFiles(random)
+    const { replica } = createLife(files, random)
+    await replica.start()
+    await replica.proposeAsync({ number: 1, padding: 0 })
+    files.cutPowerAfter(seed % 12)
+    await Promise.race([replica.stop(), files.powerCut])
+    for (const kill of [random.below(2) === 0 ? 'kill' : undefined, undefined] as const) {
+      files.restart(kill)
+      const next = createLife(files, random)
+      await next.replica.start()
+      assert.deepEqual(next.machine.numbers, [1], `seed ${seed}`)
+    }
+  }
+})

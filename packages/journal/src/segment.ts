@@ -117,10 +117,12 @@ export async function writeLeave(segment: Segment, end: number, nextIndex: numbe
 export async function writeProof(segment: Segment, end: number, nextIndex: number): Promise<void> {
   const at = alignBatch(end)
   const sectorEnd = Math.ceil(at / sectorBytes) * sectorBytes
-  const count = (sectorEnd - at) / batchHeaderBytes + 1
+  const count = (sectorEnd - at) / batchHeaderBytes
   // The log needs room to leave the segment later.
-  if (at + (count + 1) * batchHeaderBytes > segment.sizeBytes) return
-  await writeEmptyBatches(segment, end, { nextIndex, leavesSegment: false, count })
+  if (sectorEnd + 2 * batchHeaderBytes > segment.sizeBytes) return
+  // A flush for each sector: a power cut that left the second alone would look like damage.
+  if (count > 0) await writeEmptyBatches(segment, end, { nextIndex, leavesSegment: false, count })
+  await writeEmptyBatches(segment, sectorEnd, { nextIndex, leavesSegment: false, count: 1 })
 }
 
 async function writeEmptyBatches(
