@@ -10,6 +10,8 @@ export interface TestRelay {
   silence(): Promise<void>
   /** New connections work again; those that fell silent stay so. */
   restore(): void
+  /** Ends a connection instead of passing bytes on, in either direction, when `isDue` says so. */
+  cutWhen(isDue: () => boolean, how: 'end' | 'resetAndDestroy'): void
   close(): void
 }
 
@@ -17,16 +19,21 @@ export interface TestRelay {
 export async function startRelay(target: number, endDelayMs = 0): Promise<TestRelay> {
   const sockets = new Set<Socket>()
   let silent: PromiseWithResolvers<void> | undefined
-  const relay = createServer((socket) => {
-    const onwards = connect(target, '127.0.0.1')
+  let cut: Parameters<TestRelay['cutWhen']> = [() => false, 'end']
+  const relay = createServer({ noDelay: true }, (socket) => {
+    const onwards = connect(target, '127.0.0.1').setNoDelay()
     let isLost = false
     const pass = (from: Socket, to: Socket): void => {
       sockets.add(from)
       from.on('error', () => {})
       from.on('data', (bytes) => {
         isLost ||= silent !== undefined
+        const [isDue, how] = cut
         if (isLost) silent?.resolve()
-        else to.write(bytes)
+        else if (isDue()) {
+          onwards.destroy()
+          socket[how]()
+        } else to.write(bytes)
       })
       from.on('close', () => {
         if (!isLost) setTimeout(() => to.destroy(), endDelayMs)
@@ -43,6 +50,7 @@ export async function startRelay(target: number, endDelayMs = 0): Promise<TestRe
       return silent.promise
     },
     restore: () => (silent = undefined),
+    cutWhen: (...given) => (cut = given),
     close() {
       relay.close()
       for (const socket of sockets) socket.destroy()

@@ -15,6 +15,7 @@ import { isTransactionPlan } from '../plan.ts'
 import { answerQuery } from './answer.ts'
 import { JsConnection, type Work } from './connection.ts'
 import type { JsEndOptions, JsQuery, JsRoot, JsSql } from './driver.ts'
+import { releaseUnlessFenced } from './fence.ts'
 import { governSql, isGoverned, type Run } from './govern-sql.ts'
 import { leaseConnection } from './lease.ts'
 import { ownQuery } from './query-text.ts'
@@ -81,8 +82,13 @@ export function interceptSql(environment: AtEnvironment, pool: Connection, sql: 
     return begin(...args.slice(0, -1), (scope: JsSql) => work(asForeign(scope) as never))
   })
   override(sql, 'reserve', async () => {
-    if (branchXid() === undefined) return asForeign(await reserve())
-    return new JsConnection(environment, sql, await leaseConnection(sql)).reserve()
+    if (branchXid() !== undefined) {
+      return new JsConnection(environment, sql, await leaseConnection(sql)).reserve()
+    }
+    const reserved = await reserve()
+    const { release } = reserved
+    reserved.release = () => releaseUnlessFenced(release)
+    return asForeign(reserved)
   })
   // Their connections live longer than the transaction in which they are opened.
   for (const name of ['listen', 'notify', 'subscribe'] as const) {

@@ -99,7 +99,7 @@ export interface JsEndOptions {
 }
 
 export interface JsRoot extends JsSql {
-  reserve(): Promise<JsSql>
+  reserve(): Promise<JsSql & { release: () => void }>
   begin(...args: readonly unknown[]): Promise<unknown>
   largeObject(...args: readonly unknown[]): Promise<unknown>
   readonly listen: ((...args: readonly unknown[]) => Promise<unknown>) & {

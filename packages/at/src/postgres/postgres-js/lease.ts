@@ -11,22 +11,12 @@
  *
  * The package takes a broken connection back by itself and opens another session with it for
  * somebody else: what is still sent on it, as a COMMIT, would run there or end the process. So
- * nothing is.
+ * nothing is, and nothing of those who had the connection before gets in (fence.ts).
  */
 import { runOutside } from '../../caller-context.ts'
 import { ignoreError } from '../pg-driver.ts'
 import type { JsHandler, JsQuery, JsRoot, JsSql } from './driver.ts'
-
-/** The package's own object of a connection. */
-interface JsSocket {
-  /** The connections that are in the same state. */
-  queue: { remove(socket: JsSocket): unknown; push(socket: JsSocket): unknown }
-  /** Called when all that was sent has its answer; null while the connection is everybody's. */
-  reserved: ((() => void) & { release?: boolean }) | null
-  onclose: (error: Error) => void
-  /** Sends a query; false when no other may follow before its answer. */
-  execute(query: JsQuery): unknown
-}
+import { closedError, fenceSocket, type Fence, type JsSocket } from './fence.ts'
 
 export class Lease {
   /** The application's function, but all goes on this connection. */
@@ -34,32 +24,33 @@ export class Lease {
   /** Fails when the connection breaks while it is leased. */
   readonly lost: Promise<never>
   readonly #root: JsRoot
-  readonly #socket: JsSocket
+  readonly #fence: Fence
   #waiting: JsQuery[] = []
-  #isFull = false
+  #isFull: boolean
   #isLost = false
   /** With it the connection is given back. */
   #last: JsQuery | undefined
   #isOver = false
 
-  /** Called while the package sends a statement on the connection. */
-  constructor(root: JsRoot, socket: JsSocket) {
+  /** Called while the package sends `first` on the connection. */
+  constructor(root: JsRoot, socket: JsSocket, first: JsQuery) {
     this.#root = root
-    this.#socket = socket
+    this.#fence = fenceSocket(socket, () => this.#sendWaiting())
+    // A stranger's query before it is sent again when its plan is out of date: not behind a BEGIN.
+    this.#isFull = !first.active
     this.sql = redirect(root, (query) => this.#send(query))
     const { promise, reject } = Promise.withResolvers<never>()
     promise.catch(ignoreError)
     this.lost = promise
-    socket.reserved = Object.assign(() => this.#sendWaiting(), { release: true })
     socket.onclose = (error) => {
       if (this.#isOver) return
       this.#isLost = true
+      this.#fence.lift()
       reject(error)
+      // What was sent since the socket failed would take the next session's greeting for its answer.
+      socket.terminate()
       this.#sendWaiting()
     }
-    // The package looks for a connection to send on in these.
-    socket.queue.remove(socket)
-    socket.queue = { remove: () => {}, push: () => {} }
   }
 
   get isLost(): boolean {
@@ -85,16 +76,16 @@ export class Lease {
   #send(query: JsQuery): void {
     if (query.cancelled !== null) return
     if (this.#isLost || this.#isOver) {
-      query.reject(new Error('the connection was closed meanwhile and is not queryable'))
+      query.reject(closedError())
     } else if (this.#isFull) {
       this.#waiting.push(query)
     } else {
       if (query === this.#last) {
         this.#isOver = true
-        this.#socket.reserved = null
+        this.#fence.lift()
       }
       this.#watch(query)
-      this.#isFull = !this.#socket.execute(query)
+      this.#isFull = !this.#fence.execute(query)
     }
   }
 
@@ -112,9 +103,10 @@ export class Lease {
 export async function leaseConnection(root: JsRoot): Promise<Lease> {
   for (;;) {
     const { promise, resolve, reject } = Promise.withResolvers<Lease | undefined>()
-    const onexecute = (socket: JsSocket): void => resolve(new Lease(root, socket))
+    const onexecute = (socket: JsSocket): void => resolve(new Lease(root, socket, first))
+    const first = root.unsafe('', [], { onexecute })
     // It is not told when it has to wait on a connection that has too much to send.
-    sendOwn(root.unsafe('', [], { onexecute })).then(() => resolve(undefined), reject)
+    sendOwn(first).then(() => resolve(undefined), reject)
     const lease = await promise
     if (lease !== undefined) return lease
   }

@@ -1,0 +1,264 @@
+/**
+ * `postgres` opens a new session with the object of a connection that broke. Who had the old session
+ * goes on to send there, and a query that was left over takes an answer of the new one.
+ */
+import assert from 'node:assert/strict'
+import { EventEmitter, once } from 'node:events'
+import { connect, type Socket } from 'node:net'
+import { after, before, test, type TestContext } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
+import { BranchStatus } from '@settee/tx/resource'
+import postgres from 'postgres'
+import { runOutside } from '../../src/caller-context.ts'
+import { ignoreError } from '../../src/postgres/pg-driver.ts'
+import { createPostgresJsResource } from '../../src/postgres/postgres-resource.ts'
+import { createFixture, until } from '../../src/postgres/test-fixture.ts'
+import { startTestPostgres, type TestPostgres } from '../../src/postgres/test-postgres.ts'
+import { startRelay } from '../../src/test-relay.ts'
+
+let server: TestPostgres
+before(async () => {
+  server = await startTestPostgres()
+})
+after(() => server.stop())
+
+const untouched = { money: [100, 100], undoLogs: 0 }
+const moved = { money: [99, 101], undoLogs: 1 }
+const debit = 'UPDATE account SET money = money - 1 WHERE id = 1'
+const credit = 'UPDATE account SET money = money + 1 WHERE id = 2'
+const transfer = 'UPDATE account SET money = money + CASE id WHEN 1 THEN -1 ELSE 1 END'
+
+/** A function with one connection, so that everybody meets on it. */
+async function open(t: TestContext, options: object = {}) {
+  const { address, coordinator, plain } = await createFixture(
+    server,
+    `CREATE TABLE account (id int PRIMARY KEY, money int); CREATE TABLE note (id int);
+    INSERT INTO account VALUES (1, 100), (2, 100)`,
+  )
+  const relay = await startRelay(server.port)
+  const events = new EventEmitter()
+  const sql = postgres({
+    ...(address as postgres.Options<{}>),
+    port: relay.port,
+    max: 1,
+    backoff: () => 0,
+    onclose: () => events.emit('close'),
+    ...options,
+  })
+  const { resource } = createPostgresJsResource({ port: coordinator, resourceId: 'js', sql })
+  coordinator.add(resource)
+  t.after(async () => {
+    await resource.close()
+    await sql.end({ timeout: 0 })
+    relay.close()
+  })
+  // What is asked of the catalogue once would take the steps that the tests count on.
+  await coordinator.rollback((await coordinator.run(async () => sql.unsafe(transfer))).xid)
+
+  async function state(): Promise<typeof moved> {
+    const { rows } = await plain.query(`SELECT array_agg(money ORDER BY id) AS money,
+      (SELECT count(*)::int FROM undo_log WHERE log_status = 0) AS "undoLogs" FROM account`)
+    return rows[0] as typeof moved
+  }
+  async function terminate(handle: Pick<postgres.Sql, 'unsafe'>): Promise<void> {
+    const [row] = await handle.unsafe('SELECT pg_backend_pid() AS pid')
+    const ending = plain.query('SELECT pg_terminate_backend($1)', [row!['pid']])
+    await Promise.all([once(events, 'close'), ending])
+  }
+  return { sql, coordinator, resource, relay, plain, events, state, terminate }
+}
+type Scene = Awaited<ReturnType<typeof open>>
+
+/** Loses the connection of a `begin`; `rest` is what it does when it is told to go on. */
+async function loseBegin(
+  { sql, terminate }: Scene,
+  rest: (inner: postgres.TransactionSql) => unknown,
+): Promise<() => void> {
+  const goOn = Promise.withResolvers<void>()
+  const begun = sql.begin(async (inner) => {
+    await terminate(inner)
+    await goOn.promise
+    await rest(inner)
+  })
+  await assert.rejects(begun, { code: 'CONNECTION_CLOSED' })
+  return goOn.resolve
+}
+
+async function loseReserved({ sql, terminate }: Scene): Promise<postgres.ReservedSql> {
+  const reserved = await sql.reserve()
+  await terminate(reserved)
+  return reserved
+}
+
+const formerOwners: Record<string, (scene: Scene) => Promise<() => void>> = {
+  'the COMMIT of a begin': (scene) => loseBegin(scene, () => {}),
+  'the ROLLBACK of a begin': (scene) => loseBegin(scene, () => assert.fail('gives up')),
+  'a savepoint of a begin': (scene) =>
+    loseBegin(scene, (inner) => inner.savepoint((part) => part.unsafe(debit))),
+  'a change on a reservation': async (scene) => {
+    const reserved = await loseReserved(scene)
+    return () => void reserved.unsafe(debit).catch(ignoreError)
+  },
+}
+
+for (const [name, lose] of Object.entries(formerOwners)) {
+  // A COMMIT does its harm when no undo log follows, the others when one does.
+  const isGranted = !name.includes('COMMIT')
+  const end = isGranted ? 'commits' : 'is refused'
+  test(`${name} that lost its connection stays out of a branch that ${end}`, async (t) => {
+    const scene = await open(t)
+    const { sql, coordinator, state } = scene
+    const goOn = await lose(scene)
+    coordinator.beforeRegister = async () => {
+      runOutside(goOn)
+      await setImmediate()
+      if (!isGranted) throw new Error('no branch')
+    }
+    const running = coordinator.run(async () => sql.unsafe(transfer))
+    await (isGranted ? running : assert.rejects(running, /no branch/))
+    assert.deepEqual(await state(), isGranted ? moved : untouched)
+  })
+}
+
+test('a lost reservation neither waits for a branch nor gives its connection away', async (t) => {
+  const scene = await open(t)
+  const { sql, coordinator, plain } = scene
+  const reserved = await loseReserved(scene)
+  await sql`SELECT`
+  let noted: Promise<unknown> | undefined
+  let refused: Promise<void> | undefined
+  coordinator.beforeRegister = () =>
+    runOutside(async () => {
+      noted = sql`INSERT INTO note VALUES (1)`.execute()
+      refused = assert.rejects(reserved`SELECT`, /closed meanwhile/)
+      await setImmediate()
+      reserved.release()
+      throw new Error('no branch')
+    })
+  const running = coordinator.run(async () => sql.unsafe(transfer))
+  await assert.rejects(running, /no branch/)
+  await noted
+  assert.equal((await plain.query('TABLE note')).rowCount, 1)
+  await refused
+})
+
+test('where no branch is, a lost reservation goes on as with the package alone', async (t) => {
+  const scene = await open(t)
+  const reserved = await loseReserved(scene)
+  await scene.coordinator.run(async () => scene.sql.unsafe(transfer))
+  await scene.sql`SELECT`
+  assert.equal((await reserved`SELECT 1`).count, 1)
+  reserved.release()
+})
+
+test('a query between the error of a socket and its end gets no answer of the next', async (t) => {
+  const sockets: Socket[] = []
+  const socket = (): Socket => sockets[sockets.push(connect(server.port, '127.0.0.1')) - 1]!
+  const { sql, coordinator, events } = await open(t, { socket })
+  await coordinator.run(async () => {
+    const reserved = await sql.reserve()
+    await reserved`TABLE account`
+    const reopened = once(events, 'close').then(async () => sql`SELECT`)
+    await once(sockets[0]!.destroy(new Error('reset')), 'error')
+    await assert.rejects(reserved`TABLE account`, { code: 'CONNECTION_DESTROYED' })
+    reserved.release()
+    await reopened
+  })
+})
+
+test("a stranger's query that the package sends again stays out of the branch behind it", async (t) => {
+  let emptyCount = 0
+  const debug = (_id: number, text: string): unknown => text === '' && emptyCount++
+  const { sql, coordinator, plain } = await open(t, { debug })
+  const note = async (): Promise<unknown> => sql`INSERT INTO note VALUES (1) RETURNING *`
+  await note()
+  const migration = await plain.connect()
+  await migration.query('BEGIN; ALTER TABLE note ADD more int')
+  const noted = note()
+  await setImmediate()
+  emptyCount = 0
+  const running = coordinator.run(() => sql.begin(() => assert.fail('gives up')))
+  const ended = assert.rejects(running, /gives up/)
+  await until(() => emptyCount > 0)
+  await migration.query('COMMIT')
+  migration.release()
+  await Promise.all([noted, ended])
+  assert.equal((await plain.query('TABLE note')).rowCount, 2)
+})
+
+/** Each goes on after an error, as a careless application does. */
+const transfers: Record<string, (sql: postgres.Sql) => Promise<unknown>> = {
+  'a statement': async (sql) => sql.unsafe(transfer),
+  'a begin with savepoints': (sql) =>
+    sql.begin(async (inner) => {
+      await inner.unsafe(debit).catch(ignoreError)
+      await inner
+        .savepoint((part) => part.unsafe(debit).then(() => assert.fail()))
+        .catch(ignoreError)
+      await inner.savepoint((part) => part.unsafe(credit))
+    }),
+  'a reservation': async (sql) => {
+    const reserved = await sql.reserve()
+    for (const text of ['BEGIN', debit, credit]) await reserved.unsafe(text).catch(ignoreError)
+    await reserved`COMMIT`.finally(() => reserved.release())
+  },
+}
+
+const maxSteps = 100
+
+for (const how of ['end', 'resetAndDestroy'] as const) {
+  /** Runs `round` once for each request and answer of the work that it gives to `cut`. */
+  async function cutEachStep(
+    { relay }: Scene,
+    round: (cut: (work: () => Promise<unknown>) => Promise<boolean>) => Promise<void>,
+  ): Promise<void> {
+    for (let step = 0; step < maxSteps; step++) {
+      let left = step
+      await round(async (work) => {
+        relay.cutWhen(() => left-- === 0, how)
+        const [{ status }] = await Promise.allSettled([work()])
+        relay.cutWhen(() => false, how)
+        return status === 'fulfilled'
+      })
+      if (left >= 0) return assert.ok(step >= 8, `only ${step} steps`)
+    }
+    assert.fail('the steps have no end')
+  }
+
+  for (const [name, work] of Object.entries(transfers)) {
+    test(`${name} leaves all or nothing wherever its connection is cut by ${how}`, async (t) => {
+      const scene = await open(t)
+      const { sql, coordinator, events, state } = scene
+      await cutEachStep(scene, async (cut) => {
+        await sql`SELECT`
+        // A stranger has the connection as soon as it is back.
+        const stranger = once(events, 'close').then(() =>
+          sql.begin((inner) => inner`SELECT pg_current_xact_id_if_assigned()`.values()),
+        )
+        const xid = coordinator.begin()
+        const isDone = await cut(() => coordinator.within(xid, () => work(sql)))
+        if (isDone) events.removeAllListeners()
+        else assert.deepEqual([...(await stranger)], [[null]])
+        const found = await state()
+        assert.deepEqual(found, isDone || found.undoLogs > 0 ? moved : untouched)
+        await coordinator.rollback(xid)
+        assert.deepEqual(await state(), untouched)
+      })
+    })
+  }
+
+  test(`a rollback does all or nothing wherever its connection is cut by ${how}`, async (t) => {
+    const scene = await open(t)
+    const { sql, coordinator, resource, state } = scene
+    await cutEachStep(scene, async (cut) => {
+      const { xid } = await coordinator.run(async () => sql.unsafe(`${debit}; ${credit}`))
+      await sql`SELECT`
+      const { branchId } = coordinator.branchesOf(xid)[0]!
+      const isDone = await cut(() => resource.rollbackBranch(xid, branchId))
+      const found = await state()
+      assert.deepEqual(found, isDone || found.undoLogs === 0 ? untouched : moved)
+      assert.deepEqual(await coordinator.rollback(xid), [BranchStatus.PhaseTwo_Rollbacked])
+      assert.deepEqual(await state(), untouched)
+    })
+  })
+}
