@@ -44,11 +44,13 @@ test('a server that drains answers what is under way, and takes nothing new', as
   await assert.rejects(client.unary('/T/echo', small), /is stopping/)
 })
 
-test('a request of 200 MB is refused by its first five bytes', async (t) => {
+test('a request of 200 MB is refused by its first five bytes, and cut off when it goes on', async (t) => {
   const stream = openRaw(t, (await startServer(t)).port, '/T/echo')
   stream.resume().write(Buffer.from('000bebc200', 'hex'))
   const [trailers] = (await once(stream, 'trailers')) as [Record<string, string>]
   assert.match(trailers['grpc-message']!, /200000000/)
+  stream.write(Buffer.alloc(2 * 2 ** 20))
+  await once(stream, 'aborted')
 })
 
 test('an answer that nobody reads counts against the budget, until its stream is reset', async (t) => {

@@ -34,6 +34,8 @@ export interface Budget {
 export const ok = { 'grpc-status': 0 }
 const head = { ':status': 200, 'content-type': contentType }
 const shortMessageBytes = 4096
+/** Several windows of HTTP/2, so that the status is with the caller before the reset. */
+const maxDiscardedBytes = 2 ** 20
 const unitsMs: Readonly<Record<string, number>> = {
   H: 3_600_000,
   M: 60_000,
@@ -106,8 +108,7 @@ export class ServerCall implements GrpcCall {
 
   finish(trailers: OutgoingHttpHeaders, last?: Buffer): void {
     const { stream } = this
-    // What nobody has read would keep the stream from closing.
-    if (!stream.readableEnded) stream.resume()
+    if (!stream.readableEnded) discardRest(stream)
     if (stream.destroyed || stream.closed) return
     this.hold(last?.length ?? 0)
     if (this.#end !== undefined || !stream.readableEnded) this.#startTimer()
@@ -136,4 +137,13 @@ export class ServerCall implements GrpcCall {
     this.#timer?.cancel()
     this.#timer = undefined
   }
+}
+
+/** What nobody has read would keep the stream from closing. Who goes on sending is stopped. */
+function discardRest(stream: ServerHttp2Stream): void {
+  let leftBytes = maxDiscardedBytes
+  stream.resume().on('data', ({ length }: Buffer) => {
+    leftBytes -= length
+    if (leftBytes < 0) stream.close()
+  })
 }

@@ -31,7 +31,7 @@ test('a failure has its status, and costs neither the connection nor a place on 
     message: '没有 100%',
   })
   await assert.rejects(client.unary('/T/none', small), ended('UNIMPLEMENTED'))
-  await assert.rejects(client.unary('/T/echo', Buffer.alloc(1e6)), /100 is the limit/)
+  await assert.rejects(client.unary('/T/echo', Buffer.alloc(1e7)), /100 is the limit/)
   await assert.rejects(client.unary('/T/echo', Buffer.alloc(11)), /10 is the limit/)
   await Promise.all([
     once(events, 'failure'),
