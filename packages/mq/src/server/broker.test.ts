@@ -162,6 +162,9 @@ it('a consumer changes the tags of its group only while no other runs', async ()
   for (const maxAttempts of [0, 3])
     await rig.take({ consumer: 'bob', tags: ['sent', 'paid'], maxAttempts })
   assert.equal(rig.group.policy, policy)
+  // Bob is between two receives, until he has stayed away for long.
+  await assert.rejects(rig.take({ tags: ['paid', 'lost'] }), { message: /^bob takes/ })
+  await rig.pass(30_000)
   await rig.take({ tags: ['paid', 'lost'] })
   assert.deepEqual(
     rig.lines,

@@ -147,7 +147,7 @@ export class Broker {
 
   /** The connection of `consumer` is lost: it waits no more, and its leases have their grace. */
   leave(consumer: string): void {
-    this.#dispatcher.dismiss((_subscription, one) => one === consumer)
+    this.#dispatcher.leave(consumer)
     for (const subscription of this.state.subscriptions.values()) {
       subscription.leases.shorten(this.store.steadyMs, consumer)
       this.#arm(subscription.leases.nextDueMs)
@@ -299,9 +299,7 @@ export class Broker {
       if (haveSameTags(policy.tags, tags)) {
         if (maxAttempts === 0 || maxAttempts === policy.maxAttempts) return known
       } else {
-        const other = this.consumersOf(known)
-          .values()
-          .find((one) => one !== consumer)
+        const other = this.#dispatcher.findOther(known, consumer)
         if (other !== undefined) throw tagConflict(known, other)
       }
     }
@@ -470,7 +468,7 @@ function checkCount(count: number, limit: number, what: string): void {
   if (count >= limit) throw mqError('SETTEE_MQ_FULL', `the queue has its limit of ${limit} ${what}`)
 }
 
-export function haveSameTags(some: readonly string[], others: readonly string[]): boolean {
+function haveSameTags(some: readonly string[], others: readonly string[]): boolean {
   if (some.length + others.length === 0) return true
   return new Set(some).symmetricDifference(new Set(others)).size === 0
 }
@@ -479,7 +477,7 @@ function describeTags(tags: readonly string[]): string {
   return tags.length === 0 ? 'all messages' : `the tags ${tags.join(', ').slice(0, 200)}`
 }
 
-export function tagConflict({ topic, group, policy }: Subscription, other: string): Error {
+function tagConflict({ topic, group, policy }: Subscription, other: string): Error {
   return mqError(
     'SETTEE_MQ_CONFLICT',
     `${other} takes ${describeTags(policy.tags)} of ${topic.name} for the group ${group}; a ` +

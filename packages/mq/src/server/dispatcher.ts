@@ -35,6 +35,8 @@ interface Receive extends PromiseWithResolvers<readonly Delivery[]> {
 const maxLooksPerTurn = 32
 /** Until a message is tried again that the disk would not give, in ms. */
 const unreadablePauseMs = 10_000
+/** For so long after a receive its consumer is taken to come again, unless it has left. */
+const betweenReceivesMs = 30_000
 
 export class Dispatcher {
   readonly #store: Store
@@ -44,6 +46,8 @@ export class Dispatcher {
   readonly #receives = new Map<Subscription, Set<Receive>>()
   /** Subscriptions that wait until fewer bodies are being read. */
   readonly #heldBack = new Set<Subscription>()
+  /** When each consumer was last answered, in steady ms, the earliest first. */
+  readonly #answered = new WeakMap<Subscription, Map<string, number>>()
   #receiveCount = 0
   #readingBytes = 0
 
@@ -59,6 +63,18 @@ export class Dispatcher {
     const consumers = new Set(Array.from(waiting, ({ receiver }) => receiver.consumer))
     for (const { consumer } of subscription.leases.leased) consumers.add(consumer)
     return consumers
+  }
+
+  /** Another consumer that runs, be it between two receives. */
+  findOther(subscription: Subscription, consumer: string): string | undefined {
+    const all = [...this.consumersOf(subscription), ...this.#answeredOf(subscription).keys()]
+    return all.find((one) => one !== consumer)
+  }
+
+  leave(consumer: string): void {
+    this.dismiss((_subscription, one) => one === consumer)
+    for (const one of this.#store.state.subscriptions.values())
+      this.#answered.get(one)?.delete(consumer)
   }
 
   receive(
@@ -145,7 +161,20 @@ export class Dispatcher {
     this.#wake(subscription)
   }
 
+  #answeredOf(subscription: Subscription): Map<string, number> {
+    const answered = this.#answered.get(subscription) ?? new Map<string, number>()
+    this.#answered.set(subscription, answered)
+    for (const [consumer, atMs] of answered) {
+      if (atMs + betweenReceivesMs > this.#store.steadyMs) break
+      answered.delete(consumer)
+    }
+    return answered
+  }
+
   #remove(subscription: Subscription, receive: Receive): void {
+    const answered = this.#answeredOf(subscription)
+    answered.delete(receive.receiver.consumer)
+    answered.set(receive.receiver.consumer, this.#store.steadyMs)
     const receives = this.#receives.get(subscription)!
     receives.delete(receive)
     if (receives.size === 0) this.#receives.delete(subscription)

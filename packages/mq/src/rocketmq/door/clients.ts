@@ -29,7 +29,6 @@ export interface Client {
 
 /** To a receive. */
 interface LastAnswer {
-  readonly atMs: number
   readonly attemptId: string
   readonly receipts: readonly string[]
 }

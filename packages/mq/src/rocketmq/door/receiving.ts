@@ -20,7 +20,7 @@ import {
 } from '../../protocol/engine.ts'
 import type { Delivery, Outcome, ReceiveRequest } from '../../protocol/engine.ts'
 import { checkText, isValid } from '../../protocol/message.ts'
-import { haveSameTags, tagConflict, type Broker } from '../../server/broker.ts'
+import type { Broker } from '../../server/broker.ts'
 import { codes } from '../protocol/codes.ts'
 import { digestOf, toMessage } from '../protocol/mapping.ts'
 import type { RequestOf, ResponseDraft } from '../protocol/messages.ts'
@@ -41,8 +41,6 @@ export const graceMs = 15_000
 export const comebackMs = 60_000
 /** An empty answer leaves so long before the deadline of its call. */
 const reserveMs = 500
-/** For so long after a receive a connected consumer still decides the tags of its group. */
-const tagsHoldMs = 30_000
 /** A client for which more waits gets no messages until it has read them. */
 const maxUnreadBytes = 8 * 2 ** 20
 /** Of an attempt's id, which is kept, and a namespace, which is repeated. */
@@ -95,8 +93,7 @@ export class Receiving {
     if (subscription === undefined) return [nothing]
     const receipts = deliveries.map(({ receipt }) => receipt)
     // The end of a receive that was given up must not hide the answer to a later one.
-    if (!call.signal.aborted)
-      client.lastAnswers.set(subscription, { atMs: store.steadyMs, attemptId, receipts })
+    if (!call.signal.aborted) client.lastAnswers.set(subscription, { attemptId, receipts })
     if (deliveries.length === 0) return [nothing]
     if (client.unreadBytes > maxUnreadBytes) {
       await this.#settleAll(client, subscription, receipts, release)
@@ -151,7 +148,7 @@ export class Receiving {
     return { status: ok }
   }
 
-  #prepare({ topic, group, tags }: ReceiveRequest, client: Client, attemptId: string): void {
+  #prepare({ topic, group }: ReceiveRequest, client: Client, attemptId: string): void {
     if (client.unreadBytes > maxUnreadBytes)
       throw refusal('TOO_MANY_REQUESTS', 'earlier answers are not read yet')
     const subscription = this.#broker.state.subscriptionOf(topic, group)
@@ -159,14 +156,6 @@ export class Receiving {
     const last = client.lastAnswers.get(subscription)
     if (attemptId !== '' && last?.attemptId === attemptId && last.receipts.length > 0)
       void this.#takeBack(client, subscription, last.receipts)
-    if (haveSameTags(subscription.policy.tags, tags)) return
-    // The broker knows who waits or holds a message, but not who is between two receives.
-    const sinceMs = this.#broker.store.steadyMs - tagsHoldMs
-    for (const other of this.#clients.all.values()) {
-      const atMs = other.lastAnswers.get(subscription)?.atMs ?? sinceMs
-      if (other !== client && other.isConsuming && atMs > sinceMs)
-        throw tagConflict(subscription, other.id)
-    }
   }
 
   async #watchAnswer(
