@@ -102,7 +102,7 @@ export class Stage implements AsyncDisposable {
     const gets = async (wanted: number): Promise<unknown[]> => {
       await this.until(() => bodies.length >= wanted)
       await this.sleep(quietMs)
-      assert.deepEqual(bodies.slice(wanted), [])
+      assert.equal(bodies.length, wanted, [`more than ${wanted}`, ...this.warnings].join('\n'))
       return bodies
     }
     return { bodies, messages, gets, app: await this.start(flags, consume(of, note, rest)) }

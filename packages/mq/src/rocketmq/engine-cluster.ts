@@ -40,7 +40,8 @@ export class Cluster {
   readonly #routes = new Map<string, { route: Promise<Route>; askedMs: number }>()
   #timer: Timer
   #turn = 0
-  #isAway = false
+  /** Since the last beat. */
+  #hasWarned = false
   #isClosed = false
 
   constructor(options: ClusterOptions) {
@@ -95,18 +96,19 @@ export class Cluster {
     let isInDoubt = false
     for (let failures = 1; ; failures++) {
       try {
-        const result = await attempt()
-        if (this.#isAway && failures > 1) log.info('RocketMQ answers again')
-        this.#isAway = false
-        return result
+        return await attempt()
       } catch (cause) {
         isInDoubt ||= isSetteeError(cause, 'SETTEE_MQ_UNCONFIRMED')
         const pauseMs = backoffMs(failures, backoff, random)
         if (!isPassing(cause) || this.#isClosed || clock.monotonic() + pauseMs >= deadlineMs) {
           throw isInDoubt ? mqError('SETTEE_MQ_UNCONFIRMED', messageOf(cause), { cause }) : cause
         }
-        if (failures > 1 && !this.#isAway) log.warn(`a call is tried again: ${messageOf(cause)}`)
-        this.#isAway ||= failures > 1
+        if (!this.#hasWarned && (failures > 1 || isInDoubt)) {
+          this.#hasWarned = true
+          log.warn(
+            `a call is tried again${isInDoubt ? ', and may be done twice' : ''}: ${messageOf(cause)}`,
+          )
+        }
         await sleep(pauseMs, clock)
       }
     }
@@ -142,6 +144,7 @@ export class Cluster {
   readonly #beat = (): void => {
     const { clock, log } = this.options
     this.#timer = clock.after(beatMs, this.#beat)
+    this.#hasWarned = false
     // One without an answer retires its connection; who is hindered by that says so.
     for (const session of this.#sessions()) session.beat().catch(log.debug)
     for (const connection of this.#retired)
