@@ -106,7 +106,7 @@ export interface JavaProgram {
   readonly pid: number
   readonly logFile: string
   /** Sends a request and waits for its answer; throws {@link JavaError}. */
-  request(op: string, parameters?: JsonObject): Promise<JsonObject>
+  request(op: string, parameters?: JsonObject, timeoutMs?: number): Promise<JsonObject>
   /** Ends the JVM at once. Harmless when it has ended. */
   stop(): Promise<void>
 }
@@ -213,13 +213,17 @@ class ControlledJava implements JavaProgram {
     await this.#ready.promise.finally(() => clearTimeout(timer))
   }
 
-  request(op: string, parameters: JsonObject = {}): Promise<JsonObject> {
+  request(
+    op: string,
+    parameters: JsonObject = {},
+    timeoutMs = requestTimeoutMs,
+  ): Promise<JsonObject> {
     const id = ++this.#lastId
     return new Promise((resolve, reject) => {
       const timer = setTimeout(() => {
         this.#waiting.delete(id)
-        reject(new Error(`${op} was not answered within ${requestTimeoutMs} ms`))
-      }, requestTimeoutMs)
+        reject(new Error(`${op} was not answered within ${timeoutMs} ms`))
+      }, timeoutMs)
       this.#waiting.set(id, { resolve, reject, timer })
       this.#child.stdin.write(`${JSON.stringify({ id, op, ...parameters })}\n`)
     })

@@ -1,0 +1,146 @@
+/**
+ * The original RocketMQ in one JVM, with synchronous flush, and all that it writes in a temporary
+ * folder. Name server and brokers listen on loopback; the two ports of the proxy and the one for
+ * replicas have no such setting.
+ */
+import { mkdtempDisposable, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { buildJava, startJava } from '@settee/interop/java'
+import { freePort } from '@settee/interop/server'
+
+export const rocketMqVersion = '5.5.0'
+
+export interface RocketMqOptions {
+  /** `local`: one broker inside of the proxy, its fastest form. `cluster`: two behind it. */
+  readonly mode: 'local' | 'cluster'
+  /** Whom the proxy lets in. Default: everybody. */
+  readonly user?: { readonly username: string; readonly password: string }
+  /** Default: a quick start, which is not for measuring. */
+  readonly jvmArguments?: readonly string[]
+}
+
+export interface RocketMq {
+  /** Of gRPC. */
+  readonly address: string
+  readonly pid: number
+  /** With four queues on each broker. */
+  addTopic(name: string, type: string): Promise<unknown>
+  /** One for the type FIFO keeps the order. */
+  addGroup(name: string, type: string, maxRetries?: number): Promise<unknown>
+  /** Runs `mqadmin …`, in which NAMESRV and CLUSTER stand for its own. */
+  run(line: string): Promise<unknown>
+}
+
+const quickStart = ['-Xmx1g', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Xverify:none']
+/** Of each of its programs; some seconds on a machine that is not busy. */
+const startTimeoutMs = 240_000
+const cluster = 'DefaultCluster'
+const host = '127.0.0.1'
+
+/** Fetches the jars when that is needed; the JVM and its files end with `stack`. */
+export async function startRocketMq(
+  stack: AsyncDisposableStack,
+  options: RocketMqOptions,
+): Promise<RocketMq> {
+  const { mode, user, jvmArguments = quickStart } = options
+  const build = buildJava(join(import.meta.dirname, '../java/rocketmq-server'), rocketMqVersion)
+  const home = stack.use(await mkdtempDisposable(join(tmpdir(), 'settee-rocketmq-'))).path
+  const listenPort = await freePort()
+  const namesrvAddr = `${host}:${listenPort}`
+  const jvm = await startJava({
+    build,
+    mainClass: 'settee.interop.RocketMqServer',
+    jvmArguments,
+    properties: {
+      'user.home': home,
+      'java.io.tmpdir': home,
+      'rocketmq.home.dir': home,
+      RMQ_PROXY_HOME: home,
+      'rocketmq.namesrv.addr': namesrvAddr,
+    },
+    logFile: join(build.target, `${mode}.log`),
+  })
+  stack.defer(() => jvm.stop())
+  const run = (op: string, ...words: string[]) => jvm.request(op, { words }, startTimeoutMs)
+  const brokerFile = async (name: string) =>
+    writeSettings(join(home, `${name}.conf`), await brokerSettings(home, name, options))
+
+  await run(
+    'mqnamesrv',
+    '-c',
+    await writeSettings(join(home, 'namesrv.conf'), { bindAddress: host, listenPort }),
+  )
+  if (mode === 'cluster') {
+    for (const name of ['broker-a', 'broker-b']) await run('mqbroker', '-c', await brokerFile(name))
+  }
+  const proxy = {
+    rocketMQClusterName: cluster,
+    proxyMode: mode,
+    namesrvAddr,
+    grpcServerPort: await freePort(),
+    remotingListenPort: await freePort(),
+    enablePrintJstack: false,
+    ...(mode === 'local' && { brokerConfigPath: await brokerFile('broker-a') }),
+    // That a topic or a group is missing is otherwise remembered for 20 s.
+    ...(mode === 'cluster' && {
+      topicRouteServiceCacheRefreshSeconds: 2,
+      topicConfigCacheRefreshSeconds: 2,
+      subscriptionGroupConfigCacheRefreshSeconds: 2,
+    }),
+    ...(user && {
+      authenticationEnabled: true,
+      authenticationMetadataProvider:
+        'org.apache.rocketmq.proxy.auth.ProxyAuthenticationMetadataProvider',
+    }),
+  }
+  await writeFile(join(home, 'proxy.json'), JSON.stringify(proxy))
+  await run('mqproxy', '-pc', join(home, 'proxy.json'))
+  return {
+    address: `${host}:${proxy.grpcServerPort}`,
+    pid: jvm.pid,
+    addTopic: (name, type) => run('topic', name, type),
+    addGroup: (name, type, maxRetries = 16) => run('group', name, type, String(maxRetries)),
+    run: (line) =>
+      run(
+        'mqadmin',
+        ...line.replace('NAMESRV', namesrvAddr).replace('CLUSTER', cluster).split(' ').slice(1),
+      ),
+  }
+}
+
+async function brokerSettings(
+  home: string,
+  brokerName: string,
+  { mode, user }: RocketMqOptions,
+): Promise<object> {
+  return {
+    brokerClusterName: cluster,
+    brokerName,
+    brokerIP1: host,
+    brokerIP2: host,
+    bindAddress: host,
+    listenPort: await freePort(),
+    haListenPort: await freePort(),
+    storePathRootDir: join(home, brokerName),
+    flushDiskType: 'SYNC_FLUSH',
+    enableMixedMessageType: true,
+    recallMessageEnable: true,
+    // As in production; and asking for a group would make it.
+    autoCreateSubscriptionGroup: false,
+    ...(mode === 'cluster' && { mappedFileSizeCommitLog: 64 * 2 ** 20 }),
+    ...(user && {
+      authenticationMetadataProvider:
+        'org.apache.rocketmq.auth.authentication.provider.LocalAuthenticationMetadataProvider',
+      initAuthenticationUser: JSON.stringify(user),
+    }),
+  }
+}
+
+async function writeSettings(file: string, settings: object): Promise<string> {
+  await writeFile(
+    file,
+    Object.entries(settings).map((entry) => `${entry.join('=')}\n`),
+  )
+  return file
+}
