@@ -20,6 +20,8 @@ import { readFile } from 'node:fs/promises'
 export interface BenchOptions {
   /** Short warm-up and measurement: shows that a bench works, not how fast things are. */
   readonly quick: boolean
+  /** The words behind its name, for a bench whose cases can run alone. Default none. */
+  readonly cases?: readonly string[]
 }
 
 /** A metric's unit, and whether a higher value is the better one. */
@@ -30,6 +32,8 @@ const metrics = {
   p50Ms: { unit: 'ms', higherIsBetter: false },
   p99Ms: { unit: 'ms', higherIsBetter: false },
   maxPauseMs: { unit: 'ms', higherIsBetter: false },
+  maxMs: { unit: 'ms', higherIsBetter: false },
+  peakMiB: { unit: 'MiB', higherIsBetter: false },
   bytesPerItem: { unit: 'B', higherIsBetter: false },
 } as const
 
@@ -61,7 +65,7 @@ export interface Workload {
   /** Operations that one call of `start` stands for, when a peer batches. Default 1. */
   readonly opsPerStart?: number
   /** Other processes whose CPU time belongs to the operations. Default none. */
-  readonly processes?: readonly BenchProcess[]
+  readonly processes?: readonly Pick<BenchProcess, 'cpuUs'>[]
   /** Whether this process's CPU time belongs to the operations too. Default true. */
   readonly ownCpu?: boolean
   /** Resolves when the work that goes on behind the operations is done; its CPU time counts. */
@@ -259,7 +263,12 @@ export function createReport(name: string, options: BenchOptions): Report {
   return {
     add(finding) {
       findings.push(finding)
-      console.log(`measured ${name}, ${finding.case}: ${finding.system} ${finding.version}`)
+      const figures = Object.entries(finding.figures).map(
+        ([metric, value]) => `${metric} ${round(value)}`,
+      )
+      console.log(
+        `measured ${name}, ${finding.case}: ${finding.system} ${finding.version}: ${figures.join(', ')}`,
+      )
     },
     rows() {
       return findings.flatMap((finding) =>

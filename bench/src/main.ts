@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- NAME [--quick] [--json FILE]`: runs one benchmark, prints its table, and writes
- * its rows as JSON lines. Without NAME it says which there are.
+ * `npm run bench -- NAME [CASE…] [--quick] [--json FILE]`: runs one benchmark, prints its table, and
+ * writes its rows as JSON lines. Without NAME it says which there are.
  */
 import '../../scripts/answer-help.ts'
 import { writeFile } from 'node:fs/promises'
@@ -28,7 +28,7 @@ async function main(): Promise<void> {
     allowPositionals: true,
   })
   const bench = await loadProgram<Bench>('bench', positionals[0])
-  const rows = await bench.run({ quick: values.quick })
+  const rows = await bench.run({ quick: values.quick, cases: positionals.slice(1) })
   const machine = `Node ${process.version}, ${cpus().length} x ${cpus()[0]?.model ?? 'unknown CPU'}`
   console.log(`\n${machine}. In brackets: how many times better Settee is.`)
   if (values.quick) console.log('QUICK RUN: short warm-up, the numbers are not for quoting.')

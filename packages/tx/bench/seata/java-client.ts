@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { JavaClient } from '../../interop/seata/java-clients/java-client.ts'
 import type { BenchOptions, Figures } from '@settee/bench'
-import { cpuUsOf } from './java-server.ts'
+import { cpuUsOf } from '@settee/bench/usage'
 
 export const javaClientVersion = '2.6.0'
 

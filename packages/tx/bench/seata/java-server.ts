@@ -1,6 +1,5 @@
 /** The original Seata server as a process of the bench: its CPU time includes all JVM threads. */
-import { execFileSync } from 'node:child_process'
-import { readFileSync } from 'node:fs'
+import { cpuUsOf } from '@settee/bench/usage'
 import { messageOf } from '@settee/kit'
 import {
   seataServerVersion,
@@ -30,19 +29,4 @@ export async function startJavaServer(isQuiet: boolean): Promise<BenchProcess> {
     cpuUs: () => Promise.resolve(cpuUsOf(server.pid)),
     stop: () => server.stop(),
   }
-}
-
-const usPerTick = 1e6 / Number(execFileSync('getconf', ['CLK_TCK'], { encoding: 'utf8' }))
-
-/** CPU time of a process with all its threads, in us. */
-export function cpuUsOf(pid: number): number {
-  return ticksOf(pid) * usPerTick
-}
-
-/** User and system time of a process in clock ticks: fields 14 and 15 of `/proc/PID/stat`. */
-function ticksOf(pid: number): number {
-  const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
-  // The name, field 2, is in parentheses and may contain anything.
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
-  return Number(fields[11]) + Number(fields[12])
 }

@@ -1,0 +1,64 @@
+/**
+ * The queue with messages of 1 KiB, each on the disk before its answer. Servers have processes and
+ * files of their own, and run one after the other; CPU time and memory are theirs alone. RocketMQ has
+ * synchronous flush and its broker inside of its proxy, and the same client speaks gRPC to both.
+ *
+ *     send       1, 64 and 512 in flight
+ *     latency    from `send` to the handler, at 1,000 a second
+ *     delayed    how late a million are at their handler, due over ten minutes
+ *     waiting    the memory with a million that a group has not taken yet
+ *     recovery   from the start after a kill with 10 GB until the oldest is at a handler
+ *
+ * Without a case the first two run, and with `--quick` all.
+ */
+import { createReport, versionOf, type BenchOptions, type Figures, type Row } from '@settee/bench'
+import { rocketMqVersion } from '../interop/rocketmq/server.ts'
+import { measureDelayed, measureRecovery, measureWaiting } from './mq/masses.ts'
+import { startOriginal, startSettee, type Server } from './mq/servers.ts'
+import { measureLatency, measureSends } from './mq/traffic.ts'
+
+const compared = { send: measureSends, latency: measureLatency }
+const alone = { delayed: measureDelayed, waiting: measureWaiting, recovery: measureRecovery }
+const ways = ['gRPC', 'frames'] as const
+
+export async function run(options: BenchOptions): Promise<Row[]> {
+  const wanted = casesOf(options)
+  const report = createReport('mq', options)
+  const ours = { system: 'settee', version: await versionOf('@settee/mq'), ours: true }
+  const theirs = { system: 'RocketMQ', version: rocketMqVersion, ours: false }
+
+  async function* compare(
+    start: (stack: AsyncDisposableStack) => Promise<Server>,
+  ): AsyncGenerator<[string, Figures]> {
+    await using stack = new AsyncDisposableStack()
+    let server: Server | undefined
+    for (const [name, measure] of Object.entries(compared)) {
+      if (wanted.includes(name)) yield* measure((server ??= await start(stack)), options)
+    }
+  }
+
+  for (const way of ways) {
+    for await (const [name, figures] of compare((stack) => startSettee(stack, way))) {
+      report.add({ ...ours, case: `${name}, ours over ${way}`, figures })
+    }
+  }
+  for await (const [name, figures] of compare((stack) => startOriginal(stack, options))) {
+    for (const way of ways) report.add({ ...theirs, case: `${name}, ours over ${way}`, figures })
+  }
+  for (const [key, measure] of Object.entries(alone)) {
+    if (!wanted.includes(key)) continue
+    await using stack = new AsyncDisposableStack()
+    const [name, figures] = await measure(await startSettee(stack, 'frames'), options)
+    report.add({ ...ours, case: name, figures })
+  }
+  return [...Map.groupBy(report.rows(), (row) => row.case).values()].flat()
+}
+
+function casesOf({ cases = [], quick }: BenchOptions): readonly string[] {
+  const all = Object.keys({ ...compared, ...alone })
+  const unknown = cases.find((name) => !all.includes(name))
+  if (unknown !== undefined)
+    throw new Error(`There is no case "${unknown}"; choose of: ${all.join(', ')}.`)
+  if (cases.length > 0) return cases
+  return quick ? all : Object.keys(compared)
+}

@@ -1,0 +1,16 @@
+/** The whole control plane of the mq bench, with its metrics. */
+import { reportReady } from '@settee/bench'
+import { createControlPlane } from '@settee/server'
+import { brokerOf } from '../../src/module.ts'
+
+const ports = ['http', 'tx', 'registry', 'observe'].map((name) => `--${name}.port=0`)
+const { doors, house } = await createControlPlane().start({
+  argv: [...ports, '--log.level=warn', '--mq.retention-size=64GiB', ...process.argv.slice(2)],
+})
+const broker = brokerOf(house)
+await broker.subscribe('waiting', 'bench', {})
+reportReady({
+  pid: process.pid,
+  addresses: Object.fromEntries(doors.map(({ name, address }) => [name, address])),
+  waitingCount: broker.subscriptionOf('waiting', 'bench').lag,
+})

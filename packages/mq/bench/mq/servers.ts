@@ -1,0 +1,105 @@
+/** The servers of the mq bench, and the application that uses them. */
+import { randomBytes } from 'node:crypto'
+import { mkdtempDisposable } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { startProcess, type BenchOptions, type BenchProcess } from '@settee/bench'
+import { createApp } from '@settee/boot'
+import { startCoordinator } from '../../interop/rocketmq/coordinator.ts'
+import { startRocketMq } from '../../interop/rocketmq/server.ts'
+import { consume, producer, queueSettings, topic, type SendOptions } from '../../src/index.ts'
+
+export interface Server {
+  readonly pid: number
+  /** Of an application that uses it. */
+  readonly argv: readonly string[]
+  /** Of load, until its compilers have done their work. */
+  readonly warmUpMs: number
+}
+
+export interface Settee extends Server {
+  /** In the topic `waiting`, when it started. */
+  readonly waitingCount: number
+  /** Kills it with SIGKILL, and starts another on its files. */
+  restart(): Promise<Settee>
+}
+
+export async function startSettee(
+  stack: AsyncDisposableStack,
+  way: 'frames' | 'gRPC',
+): Promise<Settee> {
+  const { path } = stack.use(await mkdtempDisposable(join(tmpdir(), 'settee-bench-mq-')))
+  const flags = [
+    `--data=${path}`,
+    ...(way === 'gRPC' ? ['--rocketmq.enabled', '--rocketmq.port=0'] : []),
+  ]
+  let child: BenchProcess | undefined
+  stack.defer(() => child?.stop())
+  async function start(): Promise<Settee> {
+    child = await startProcess(new URL('server-process.ts', import.meta.url), flags)
+    const { addresses, ...told } = child.ready as Pick<Settee, 'pid' | 'waitingCount'> & {
+      addresses: Record<string, string>
+    }
+    return {
+      ...told,
+      argv: [
+        `--url=${addresses['http']}`,
+        ...(way === 'gRPC' ? [`--mq.rocketmq=${addresses['rocketmq']}`] : []),
+      ],
+      warmUpMs: 4000,
+      async restart() {
+        process.kill(told.pid, 'SIGKILL')
+        await child!.stop()
+        child = undefined
+        return start()
+      },
+    }
+  }
+  return start()
+}
+
+export async function startOriginal(
+  stack: AsyncDisposableStack,
+  { quick }: BenchOptions,
+): Promise<Server> {
+  const rocketMq = await startRocketMq(stack, {
+    mode: 'local',
+    ...(!quick && { jvmArguments: ['-Xms2g', '-Xmx2g'] }),
+  })
+  for (const name of ['send', 'latency']) await rocketMq.addTopic(name, 'NORMAL')
+  await rocketMq.addGroup('bench', 'NORMAL')
+  return {
+    pid: rocketMq.pid,
+    argv: [await startCoordinator(stack), `--mq.rocketmq=${rocketMq.address}`],
+    warmUpMs: 60_000,
+  }
+}
+
+export const bodyBytes = 1024
+
+/** Each body begins with a number. */
+export interface Client extends AsyncDisposable {
+  send(stamp?: number, options?: SendOptions): Promise<unknown>
+}
+
+/** @param onMessage makes it a consumer too. */
+export async function startClient(
+  { argv }: Server,
+  name: string,
+  onMessage?: (stamp: number) => void,
+): Promise<Client> {
+  const of = topic<Buffer>(name, { format: 'bytes' })
+  const app = createApp({ name: 'bench' }).use(queueSettings)
+  if (onMessage !== undefined)
+    app.use(consume(of, (got) => onMessage(got.readDoubleBE()), { concurrency: 256 }))
+  const running = await app.start({ argv: [...argv, '--mq.timeout=60s'] })
+  const { send } = producer(running.house)
+  const body = randomBytes(bodyBytes)
+  return {
+    send(stamp = 0, options) {
+      body.writeDoubleBE(stamp)
+      return send(of, body, options)
+    },
+    [Symbol.asyncDispose]: () => running.stop(),
+  }
+}
