@@ -221,8 +221,6 @@ describe('the console in Chromium', () => {
     await rowOf('one too dear').getByText('not enough money').waitFor()
     holder = await shop.openPurchase({ name: 'one that holds its row', row: 3 })
     waiter = await shop.openPurchase({ name: 'one that wants the row', row: 5 })
-    // It is refused when the control plane goes away under it.
-    granted = shop.waitForRow(waiter.xid, 'account', 3).catch(() => false)
     retryingXid = await shop.purchase({
       name: 'one whose stock is away',
       keeper: 'stock',
@@ -270,6 +268,8 @@ describe('the console in Chromium', () => {
     await page.waitForFunction(() => document.querySelectorAll('tbody tr').length === 1)
     await expectText('one that wants the row')
     await field.fill('')
+    // The field writes the address after a pause, which must not overtake the next page.
+    await rowOf('one too dear').waitFor()
   })
 
   test('the overview counts them, and is not green while something is waited for', async () => {
@@ -279,6 +279,8 @@ describe('the console in Chromium', () => {
     await expectCount('Waiting', '1')
     await expectCount('Running', '2')
     await expectText(/^1 transaction waits for stock/)
+    // It is refused when the control plane goes away under it.
+    granted = shop.waitForRow(waiter.xid, 'account', 3).catch(() => false)
     await page.locator('.counts li', { hasText: 'Locked rows' }).getByText('1 waits').waitFor()
     await expectText(addressOf(controlPlane, 'tx'))
   })
