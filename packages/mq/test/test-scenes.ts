@@ -23,8 +23,11 @@ export const scenes: readonly Scene[] = [
         if (!isDone) await stage.sleep(leaseMs + 3000)
         isDone = !signal.aborted
       })
-      assert.deepEqual(new Set(await inbox.gets(6)), new Set(numbers(6)))
-      assert.deepEqual(attemptsOf(inbox), [1, 1, 1, 1, 1, 1])
+      await inbox.gets(1)
+      const rival = await stage.consume()
+      await stage.until(() => isDone && new Set([...inbox.bodies, ...rival.bodies]).size === 6)
+      await rival.gets(6 - inbox.bodies.length)
+      assert.deepEqual([inbox, rival].flatMap(attemptsOf), [1, 1, 1, 1, 1, 1])
       assert.deepEqual(stage.warnings, [])
     },
   },
