@@ -165,3 +165,11 @@ it('on a full disk a little is copied for each segment, and the rest is left to 
   await dropFirstSegment(store)
   assert.ok(store.journal.last.position - position < 4096)
 })
+
+it('no more than two mebibytes of copies wait for a flush', async () => {
+  const rig = await startRig({ segmentBytes: 4 * 2 ** 20 })
+  const { store } = rig.broker
+  await rig.send('abcd', { delayMs: 5, body: Buffer.alloc(2 ** 20) })
+  await rig.hold('sync', () => dropFirstSegment(store))
+  assert.equal(Math.round(store.unflushedBytes / 2 ** 20), 2)
+})

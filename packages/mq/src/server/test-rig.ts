@@ -72,7 +72,7 @@ export class Rig {
       monotonic: () => own.monotonic() + 777,
     }
     const say = (line: unknown): void => void this.lines.push(String(line))
-    const sizes = { segmentBytes, maxRecordBytes: segmentBytes / 2 }
+    const sizes = { segmentBytes: limits.segmentBytes, maxRecordBytes: limits.segmentBytes / 2 }
     this.broker = new Broker({
       journal: createRetainingJournal({
         dir: '/mq',

@@ -68,6 +68,9 @@ it('between two rounds all that comes counts as unfinished', async () => {
     counted.push(rig.broker.upkeep.backlogBytesOf(rig.broker.topicOf('orders')) > 0)
   }
   assert.deepEqual(counted, [true, true, false, true])
+  const topic = rig.broker.topicOf('orders')
+  await rig.peek(rig.broker.removeTopic('orders'), 1000)
+  assert.equal(rig.broker.upkeep.backlogBytesOf(topic), 0)
 })
 
 it('takes nothing while it is far over its size, and again when files can be removed', async () => {
