@@ -33,6 +33,11 @@ export interface JoinOptions {
    * transactions have committed. Seata's own coordinator does not know it.
    */
   readonly orderKey?: string | undefined
+  /**
+   * What its confirm needs, where that can fail alone, as a topic; up to 200 characters. Each lane has
+   * its own breaker, and refuses new branches while 25,000 committed ones wait. Also only ours.
+   */
+  readonly lane?: string
 }
 
 const definitionNames = { name: true, confirm: true, cancel: true }
@@ -62,6 +67,7 @@ export function defineBranch<Context extends object>(
   if (typeof confirm !== 'function' || typeof (cancel ?? confirm) !== 'function') {
     throw badOption(`confirm and cancel of the branch ${resourceId} must be functions`)
   }
+  const hasCancel = cancel !== undefined
   const branchType = BranchType.TCC
   const contextOf = (applicationData = ''): Context =>
     (JSON.parse(applicationData) as { actionContext: Context }).actionContext
@@ -80,13 +86,22 @@ export function defineBranch<Context extends object>(
     async close() {},
   })
   const join = async (actionContext: Context, options: JoinOptions): Promise<BranchKey> => {
-    checkOptionNames(resourceId, options, { summary: true, orderKey: true }, badOption)
-    const { summary: statement = '', orderKey } = options
+    checkOptionNames(resourceId, options, { summary: true, orderKey: true, lane: true }, badOption)
+    const { summary: statement = '', orderKey, lane } = options
     const { xid } = currentContext()
     if (xid === undefined) {
       throw txError('SETTEE_TX_PROPAGATION', `${resourceId} is a branch; call it inside of tx.run`)
     }
-    const branch = { xid, branchType, resourceId, actionContext, statement, orderKey }
+    const branch = {
+      xid,
+      branchType,
+      resourceId,
+      actionContext,
+      statement,
+      orderKey,
+      lane,
+      hasCancel,
+    }
     return { xid, branchId: await resources.port.registerBranch({ ...branch, ...noLocks }) }
   }
   return (context, options = {}) => trackWork(`the branch ${resourceId}`, join(context, options))

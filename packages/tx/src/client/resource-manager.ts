@@ -253,14 +253,17 @@ export class ResourceManager implements BranchPort {
   ): Promise<BranchRegisterResponse> {
     const { xid, branchType, resourceId, lockKeys, holdsRowLocks, statement } = registration
     const applicationData = JSON.stringify({
-      // First, where the coordinator looks for it.
+      // First, where the coordinator looks for them.
       orderKey: registration.orderKey,
+      lane: registration.lane,
       autoCommit: !holdsRowLocks,
       skipCheckLock: false,
       lockWaitMs,
       statement,
       actionContext: registration.actionContext,
       trace: placeOfPhaseTwo(),
+      // Last, for the same reason.
+      hasCancel: registration.hasCancel,
     })
     const request: BranchRegisterRequest = {
       type: MessageType.BranchRegister,

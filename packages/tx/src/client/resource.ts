@@ -29,6 +29,10 @@ export interface BranchRegistration {
   readonly actionContext?: unknown
   /** Branches with the same one are confirmed in the order of their commits. Default none. */
   readonly orderKey?: string | undefined
+  /** The part of its resource that it needs, where one can fail alone. Default none. */
+  readonly lane?: string | undefined
+  /** False when its rollback has nothing to do, and needs no call. Default true. */
+  readonly hasCancel?: boolean
 }
 
 export interface BranchPort {

@@ -58,10 +58,12 @@ export class CommitOrder {
     return key !== undefined && (this.#firstOf(key) ?? transaction) !== transaction
   }
 
-  /** Whether it stands behind one that has failed before, and may take long. */
-  isHeldUp(xid: string): boolean {
+  /** Whether it stands behind one that has failed before or is among `slow`, and may take long. */
+  isHeldUp(xid: string, slow?: WeakSet<Transaction>): boolean {
+    const isSlow = (first: Transaction) =>
+      first.status !== GlobalStatus.Committing || slow?.has(first)
     const keys = this.#members.get(xid)?.last.keys()
-    return keys?.some((key) => this.#firstOf(key)!.status !== GlobalStatus.Committing) ?? false
+    return keys?.some((key) => isSlow(this.#firstOf(key)!)) ?? false
   }
 
   #firstOf(key: string): Transaction | undefined {

@@ -29,6 +29,7 @@ import { CommitBatch } from './commit-batch.ts'
 import { CommitOrder } from './commit-order.ts'
 import { pendingWork } from './coordinator.ts'
 import { DueIndex } from './due-index.ts'
+import { LaneBacklog, laneOf } from './lanes.ts'
 import {
   jitteredBackoffMs,
   ResourceGates,
@@ -64,11 +65,14 @@ export interface PhaseTwoOptions extends ResourceGateOptions {
   readonly retry?: BackoffOptions
   /** Calls that wait for an answer at the same time. Default 10,000. */
   readonly maxCallsInFlight?: number
+  /** Committed branches that wait in one lane, a large one once for each 4 KiB. Default 25,000. */
+  readonly maxUnconfirmedPerLane?: number
 }
 
 const optionNames: OptionNames<PhaseTwoOptions> = {
   retry: true,
   maxCallsInFlight: true,
+  maxUnconfirmedPerLane: true,
   maxCallsInFlightPerResource: true,
   failureThreshold: true,
   probe: true,
@@ -86,6 +90,8 @@ interface Attempt extends GatedAttempt {
 
 export class PhaseTwo {
   readonly order = new CommitOrder()
+  readonly lanes: LaneBacklog
+  readonly #heldUp = new WeakSet<Transaction>()
   readonly #state: CoordinatorState
   readonly #retry: BackoffOptions
   readonly #maxCallsInFlight: number
@@ -104,6 +110,15 @@ export class PhaseTwo {
     this.#state = state
     checkOptionNames('phaseTwo', options, optionNames, badOption)
     this.#gates = new ResourceGates(options)
+    this.lanes = new LaneBacklog(
+      numberOption(
+        'phaseTwo.maxUnconfirmedPerLane',
+        options.maxUnconfirmedPerLane,
+        25_000,
+        countRange,
+        badOption,
+      ),
+    )
     const retry = { minMs: 1_000, maxMs: 60_000 }
     this.#retry = backoffOption('phaseTwo.retry', options.retry, retry, badOption)
     this.#maxCallsInFlight = numberOption(
@@ -121,6 +136,7 @@ export class PhaseTwo {
     for (const { xid, timesOutAt } of timeouts) this.#timeouts.set(xid, timesOutAt)
     for (const xid of ending) this.#ready.add(xid)
     this.order.recover(this.#state.transactions.values())
+    for (const transaction of this.#state.transactions.values()) this.lanes.join(transaction)
   }
 
   /** Takes in what a command changed. @param now wall time in ms. */
@@ -128,7 +144,7 @@ export class PhaseTwo {
     for (const effect of effects) {
       if (effect.kind === 'begun') this.#timeouts.set(effect.xid, effect.timesOutAt)
       else if (effect.kind === 'drive') this.#drive(effect.xid, now)
-      else if (effect.kind === 'settled') this.#timeouts.delete(effect.xid)
+      else if (effect.kind === 'settled') this.#settled(effect.xid)
       else if (effect.kind === 'attempted') this.#attempted(effect, now)
       if (effect.kind === 'drive' || effect.kind === 'settled')
         this.order.advance(effect.xid, this.#ready)
@@ -198,10 +214,29 @@ export class PhaseTwo {
     return this.#attempts.get(xid)?.get(branchId)?.gate.openSince ?? null
   }
 
+  /** Whether a commit waits for the troubles of others, which its manager need not. */
+  isHeldUp(xid: string): boolean {
+    const transaction = this.#state.transactions.get(xid)
+    return transaction !== undefined && this.#heldUp.has(transaction)
+  }
+
+  #settled(xid: string): void {
+    this.#timeouts.delete(xid)
+    if (!this.#state.transactions.has(xid)) this.lanes.leave(xid)
+  }
+
+  #lineUp(transaction: Transaction): void {
+    this.order.join(transaction)
+    this.lanes.join(transaction)
+    const next = transaction.status === GlobalStatus.Committing && nextBranches(transaction)[0]
+    const isGated = next && laneOf(next) !== undefined && this.#gates.isBroken(next)
+    if (isGated || this.order.isHeldUp(transaction.xid, this.#heldUp)) this.#heldUp.add(transaction)
+  }
+
   #drive(xid: string, now: number): void {
     this.#timeouts.delete(xid)
     const transaction = this.#state.transactions.get(xid)
-    if (transaction !== undefined) this.order.join(transaction)
+    if (transaction !== undefined) this.#lineUp(transaction)
     const isAnswered = transaction?.status === GlobalStatus.AsyncCommitting
     if (!isAnswered || !this.#commits.keep(xid, now)) this.#ready.add(xid)
   }
@@ -216,7 +251,7 @@ export class PhaseTwo {
       if (attempts?.has(branchId) === true) continue
       if (this.#inFlightCount >= this.#maxCallsInFlight) return false
       if (attempts === undefined) this.#attempts.set(xid, (attempts = new Map()))
-      const gate = this.#gates.open(branch)
+      const gate = this.#gates.open(branch, isCommitting(transaction.status))
       const attempt = { xid, branchId, isInFlight: false, isRetriedAtOnce: false, gate }
       attempts.set(branchId, attempt)
       gate.attempts.add(attempt)
@@ -230,6 +265,7 @@ export class PhaseTwo {
 
   #attempted(effect: Extract<Effect, { kind: 'attempted' }>, now: number): void {
     const { xid, branchId, willRetry } = effect
+    if (!willRetry) this.lanes.leave(xid, branchId)
     const attempt = this.#attempts.get(xid)?.get(branchId)
     if (attempt === undefined || !attempt.isInFlight) return
     attempt.isInFlight = false
@@ -302,6 +338,16 @@ function callOf(transaction: Transaction, branch: Branch): BranchCall {
 function applicationDataFor(transaction: Transaction, branch: Branch): string {
   if (branch === transaction.sagaCall) return nameOf(GlobalStatus, transaction.status)
   return branch.repair === null ? branch.applicationData : encodeRepair(branch.repair.choice)
+}
+
+/**
+ * The outcome of a call that need not be made: the rollback of a branch whose applicationData ends
+ * with `"hasCancel":false`. Else the rows of earlier branches stay locked while its process is away.
+ */
+export function foregoneOutcome(call: BranchCall): BranchOutcome | undefined {
+  const { xid, branchId, direction, applicationData } = call
+  if (direction === 'commit' || !applicationData.endsWith(',"hasCancel":false}')) return undefined
+  return { xid, branchId, status: BranchStatus.PhaseTwo_Rollbacked, error: '' }
 }
 
 /** The outcome of a call that got no answer: not connected, timed out, or an error answer. */

@@ -80,7 +80,10 @@ export function lateBranch(transaction: Transaction, now: number): Refusal {
 }
 
 /** @param explanation which limit was exceeded, and what to do. */
-export function branchNotStored(command: RegisterBranchCommand, explanation: string): Refusal {
+export function branchNotStored(
+  command: Pick<RegisterBranchCommand, 'xid' | 'branchId'>,
+  explanation: string,
+): Refusal {
   return refuse(
     ExceptionCode.FailedToAddBranch,
     `Failed to store branch xid = ${command.xid} branchId = ${command.branchId}`,

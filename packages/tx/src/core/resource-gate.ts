@@ -10,7 +10,7 @@
  * nothing, because its own delay grows already. Whoever has not failed yet is the first to ask.
  *
  * AT branches of a resource share its gate, whoever registered them; branches of other types belong
- * to the application that registered them, and so do their gates.
+ * to the application that registered them, and so do their gates, for commits one a lane (lanes.ts).
  */
 import {
   backoffMs,
@@ -23,6 +23,7 @@ import {
 import { badOption } from '../errors.ts'
 import { BranchType } from '../protocol/status.ts'
 import { DueIndex } from './due-index.ts'
+import { laneOf } from './lanes.ts'
 import { applicationOf, type Branch } from './transaction.ts'
 
 export interface ResourceGateOptions {
@@ -108,17 +109,21 @@ export class ResourceGates<Attempt extends GatedAttempt> {
     return this.#due.nextDueAt
   }
 
-  /** The gate of a branch. */
-  open(branch: Branch): ResourceGate<Attempt> {
+  /** The gate of a branch. A rollback must not stand behind the commits of a lane that fails. */
+  open(branch: Branch, isCommit = false): ResourceGate<Attempt> {
     const { resourceId } = branch
-    const key =
-      branch.type === BranchType.AT ? resourceId : `${resourceId}\n${applicationOf(branch)}`
+    const key = keyOf(branch, isCommit)
     let gate = this.#gates.get(key)
     if (gate === undefined) {
       gate = new ResourceGate(key, resourceId, this.#maxInFlight)
       this.#gates.set(key, gate)
     }
     return gate
+  }
+
+  /** Whether the gate for the commit of a branch is open, for "broken". */
+  isBroken(branch: Branch): boolean {
+    return (this.#gates.get(keyOf(branch, true))?.openSince ?? null) !== null
   }
 
   /** All gates of a resource. */
@@ -196,6 +201,11 @@ export class ResourceGates<Attempt extends GatedAttempt> {
     gate.probeFailures = 0
     this.#due.delete(gate)
   }
+}
+
+function keyOf(branch: Branch, isCommit: boolean): string {
+  if (branch.type === BranchType.AT) return branch.resourceId
+  return `${(isCommit && laneOf(branch)) || branch.resourceId}\n${applicationOf(branch)}`
 }
 
 /** Who goes first: one that has not failed yet, else the one that waits longest; empty if none. */

@@ -37,11 +37,12 @@ import type { LockQueue, LockQueueOptions } from '../core/lock-queue.ts'
 import { createCoordinatorMachine, type CoordinatorMachine } from '../core/machine.ts'
 import {
   failedOutcome,
+  foregoneOutcome,
   PhaseTwo,
   type BranchCall,
   type PhaseTwoOptions,
 } from '../core/phase-two.ts'
-import type { LockConflict } from '../core/refusal.ts'
+import { branchNotStored, type LockConflict } from '../core/refusal.ts'
 import { Registrar, type Registration, type RegisterRequest } from '../core/registrar.ts'
 import { refused, type CommandResult, type Effect } from '../core/result.ts'
 import type { CoordinatorState } from '../core/state.ts'
@@ -217,6 +218,14 @@ export class CoordinatorShell implements Service {
     isCallerOpen: () => boolean,
   ): void {
     const branchId = this.#ids.next(this.#now())
+    const shortage = this.#phaseTwo.lanes.shortageOf(request)
+    if (shortage !== undefined) {
+      return this.#timed(reply)(
+        branchNotStored({ ...request, branchId }, shortage),
+        undefined,
+        branchId,
+      )
+    }
     this.#registrar.register({ request, branchId, reply: this.#timed(reply), isCallerOpen })
   }
 
@@ -326,7 +335,7 @@ export class CoordinatorShell implements Service {
     this.#registrar.handle(effects)
     for (const effect of effects) {
       if (effect.kind === 'settled') this.#settleWaiters.settle(effect.xid, effect.status)
-      else if (effect.kind === 'drive' && this.#phaseTwo.order.isHeldUp(effect.xid)) {
+      else if (effect.kind === 'drive' && this.#phaseTwo.isHeldUp(effect.xid)) {
         // It is decided, and its manager need not wait for the troubles of another.
         this.#settleWaiters.settle(effect.xid, statusOf(this.state, effect.xid))
       }
@@ -368,6 +377,8 @@ export class CoordinatorShell implements Service {
   }
 
   #call(call: BranchCall): void {
+    const foregone = foregoneOutcome(call)
+    if (foregone !== undefined) return this.#onOutcome(foregone)
     const startMs = this.#metrics?.start() ?? 0
     let isDone = false
     const done = (outcome: BranchOutcome): void => {

@@ -4,6 +4,7 @@
  */
 import type { Logger } from '@settee/kit'
 import type { BranchOutcome } from '../core/commands.ts'
+import { laneOf } from '../core/lanes.ts'
 import type { BranchCall } from '../core/phase-two.ts'
 import { BranchStatus } from '../protocol/status.ts'
 
@@ -40,7 +41,8 @@ export class OperatorLog {
 
   /** One attempt to end a branch is over. */
   branchEnded(call: BranchCall, { status, error }: BranchOutcome): void {
-    const { resourceId, xid, branchId, direction } = call
+    const { xid, branchId, direction } = call
+    const resourceId = laneOf(call) ?? call.resourceId
     const verb = direction === 'commit' ? 'committed' : 'rolled back'
     if (status === BranchStatus.PhaseTwo_RollbackFailed_Unretryable) {
       const what = `a branch in ${resourceId} is not rolled back before somebody decides`

@@ -1,0 +1,29 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { BranchStatus, BranchType } from '../protocol/status.ts'
+import { PhaseTwo } from './phase-two.ts'
+import { Scenario } from './test-fixtures.ts'
+
+const branchOf = (lane: string, filler = '') => ({
+  type: BranchType.TCC,
+  resourceId: 'mq:shop',
+  applicationData: JSON.stringify({ orderKey: 'a","lane":"other', lane, filler }),
+})
+
+it('a lane in which too much waits is full, alone, also after a restart, until some is confirmed', () => {
+  const scenario = new Scenario()
+  const start = () => new PhaseTwo(scenario.state, { maxUnconfirmedPerLane: 3 })
+  const [driver, restarted] = [start(), start()]
+  const xid = scenario.begin()
+  const first = scenario.register(xid, branchOf('mails'))
+  scenario.register(xid, branchOf('mails', 'x'.repeat(5000)))
+  driver.handle(scenario.commit(xid).effects, scenario.now)
+  restarted.recover()
+  const { effects } = scenario.end(xid, first, BranchStatus.PhaseTwo_Committed)
+  for (const one of [driver, restarted]) {
+    assert.match(one.lanes.shortageOf(branchOf('mails'))!, /mq:shop for mails/)
+    assert.equal(one.lanes.shortageOf(branchOf('other')), undefined)
+    one.handle(effects, scenario.now)
+    assert.equal(one.lanes.shortageOf(branchOf('mails')), undefined)
+  }
+})
