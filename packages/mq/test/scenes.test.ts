@@ -85,3 +85,10 @@ test('over gRPC: settings that cannot work are refused, without quoting a passwo
     assert.throws(() => producer(house), { code: 'SETTEE_MQ_BAD_OPTION', message: /^(?!.*s3cret)/ })
   }
 })
+
+test('over gRPC: what the next process of an application sends again is the same message', async () => {
+  await using stage = await Stage.open({}, overGrpc)
+  await stage.send('paid', { id: 'order-42' })
+  await producer((await stage.start()).house).send(stage.topic, 'paid', { id: 'order-42' })
+  await (await stage.consume()).gets(1)
+})

@@ -27,6 +27,8 @@ interface Inquiry {
 
 /** Ids whose sender is remembered. Equal ones are made within the same second. */
 const senderCount = 200_000
+/** `NAME@HOST/RANDOM/`, as engine-connection.ts names one. */
+const ownProducer = /\/[\da-f]{8}\/$/
 const firstInquiry: Inquiry = { sender: '', count: 0, nextMs: 0 }
 
 export class Sending {
@@ -160,10 +162,12 @@ export class Sending {
 
   /**
    * The broker stores an id once. But these are made of hardware address, process id, second and a
-   * count, which two containers can share: the id of another client is another message.
+   * count, which two containers can share: the id of another client is another message. Not so
+   * with ours, where the next process of an application repeats the send of one that has died.
    */
-  #idOf(id: string, { idHash }: Client): string {
+  #idOf(id: string, { id: client, idHash }: Client): string {
     checkText('id', id)
+    if (ownProducer.test(client)) return id
     const first = this.#senders.get(id)
     if (first === undefined) this.#senders.set(id, idHash)
     return first === undefined || first === idHash ? id : `${id}-${idHash.toString(36)}`

@@ -76,3 +76,12 @@ test('a signature holds for its key, secret and time alone', () => {
   assert.ok(!isSigned({ ...own, secret: new Secret('two') }, dateTime, header))
   assert.ok(!isSigned(own, dateTime, ''))
 })
+
+test('lists within lists cannot make millions of objects of one request', () => {
+  const { request } = calls.SendMessage
+  const userProperties = Array.from({ length: 16_000 }, () => ({}))
+  const one = request.encode({ messages: [{ userProperties }] })
+  const many = Buffer.concat(Array.from({ length: 9 }, () => one))
+  assert.throws(() => request.decode(many), { code: 'SETTEE_MQ_FORMAT' })
+  assert.equal(request.decode(one).messages.length, 1)
+})

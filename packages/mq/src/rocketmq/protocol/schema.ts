@@ -28,6 +28,9 @@ export type Draft<One extends Type<unknown, never>> = Parameters<One['write']>[2
 
 /** An item of two bytes becomes an object. */
 const maxItemCount = 16_384
+/** Of all lists of a message together, for lists hold lists. */
+const maxTotalItemCount = 8 * maxItemCount
+let totalItemCount = 0
 /** An arena that has grown beyond it is not kept. */
 const maxArenaBytes = 2 ** 20
 let arena = new ProtobufWriter()
@@ -118,6 +121,8 @@ export function repeated<Value, Input>(
       for (const one of items) item.write(writer, field, one)
     },
     read(reader, before) {
+      if (++totalItemCount > maxTotalItemCount)
+        throw malformed(`its lists have more than ${maxTotalItemCount} items`)
       const one = item.read(reader, item.blank)
       if (before.length === 0) return [one]
       if ((before as Value[]).push(one) <= maxItemCount) return before
@@ -173,7 +178,10 @@ export function message(fields: Fields): MessageType<object, Record<string, unkn
       arena = new ProtobufWriter()
       return writer.bytes()
     },
-    decode: (whole) => readFields(new ProtobufReader(whole, malformed), whole.length),
+    decode(whole) {
+      totalItemCount = 0
+      return readFields(new ProtobufReader(whole, malformed), whole.length)
+    },
   }
 }
 
