@@ -31,6 +31,7 @@ export {
   defineContract,
   method,
   oneway,
+  readVerdict,
   type AnyMethod,
   type Checked,
   type Contract,

@@ -17,6 +17,8 @@ import type { Targets } from './server/targets.ts'
 
 /** The least that has room for retention to work in, and all that a queue in memory gets. */
 const smallestBytes = 8 * defaultLimits.segmentBytes
+/** For the next segment and a snapshot, without which no segment can be removed. */
+const leastFreeBytes = 2 * defaultLimits.segmentBytes
 
 const settings = {
   host: { type: 'string', default: '127.0.0.1', summary: 'Address of the queue.' },
@@ -38,7 +40,7 @@ const settings = {
     type: 'sizeBytes',
     default: defaultLimits.minFreeBytes,
     isDynamic: true,
-    summary: 'Space on the disk that messages leave to all else.',
+    summary: 'Space on the disk that messages leave to all else; never less than 64MiB.',
   },
   'max-topics': {
     type: 'integer',
@@ -107,7 +109,7 @@ function limitsOf({ dataDir }: House, config: Config<typeof settings>): QueueLim
     ...defaultLimits,
     retentionMs: config.retention,
     retentionBytes: dataDir === null ? smallestBytes : config['retention-size'],
-    minFreeBytes: config['min-free'],
+    minFreeBytes: Math.max(config['min-free'], leastFreeBytes),
     maxTopics: config['max-topics'],
     maxSubscriptions: 2 * config['max-topics'],
     maxDelayed: config['max-delayed'],

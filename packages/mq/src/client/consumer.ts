@@ -21,6 +21,8 @@ export interface Message {
   readonly id: string
   readonly topic: string
   readonly group: string
+  /** Of a dead letter in `%DLQ%GROUP`: where it was sent. Else empty. */
+  readonly originTopic: string
   /** Names this message for this group: what a barrier remembers it by. */
   readonly idempotencyKey: string
   /** Empty when it has none; so is `orderKey`. */
@@ -300,6 +302,7 @@ class HandledMessage implements Message {
   readonly id: string
   readonly topic: string
   readonly group: string
+  readonly originTopic: string
   readonly idempotencyKey: string
   readonly tag: string
   readonly orderKey: string
@@ -314,7 +317,10 @@ class HandledMessage implements Message {
     this.id = message.id
     this.topic = message.topic
     this.group = group
-    this.idempotencyKey = `${message.topic}/${group}/${message.id}`
+    this.originTopic = message.originTopic
+    // An id names a message only within the topic to which it was sent.
+    const origin = message.originTopic && `:${message.originTopic}`
+    this.idempotencyKey = `${message.topic}${origin}/${group}/${message.id}`
     this.tag = message.tag
     this.orderKey = message.orderKey
     this.keys = message.keys

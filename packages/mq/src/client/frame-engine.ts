@@ -13,6 +13,7 @@ import {
   exchanges,
   maxFrameBytes,
   refusal,
+  sendWindowBytes,
   type Exchange,
   type Refusal,
 } from '../protocol/frames.ts'
@@ -65,6 +66,7 @@ export class FrameEngine implements Engine {
   #peer: BoltPeer | undefined
   #sweepTimer: Timer | undefined
   #problem = 'it is not connected yet'
+  #sentBytes = 0
   #isAway = false
   #isClosed = false
 
@@ -157,10 +159,20 @@ export class FrameEngine implements Engine {
   }
 
   get #hasRoom(): boolean {
-    return this.#isOpen && this.#peer!.pendingCount < maxSentCalls && this.#returned.length === 0
+    return this.#isBelow(1) && this.#returned.length === 0
+  }
+
+  /** Whether less than `share` of what may be on the connection is. */
+  #isBelow(share: number): boolean {
+    return (
+      this.#isOpen &&
+      this.#peer!.pendingCount < share * maxSentCalls &&
+      this.#sentBytes < share * sendWindowBytes
+    )
   }
 
   #attempt(errand: Errand, nowMs: number): void {
+    this.#sentBytes += bodyBytesOf(errand)
     this.#peer!.call(
       new Attempt(errand, Math.max(errand.deadlineMs - nowMs, 1), this.#onEnd),
       nowMs,
@@ -168,10 +180,10 @@ export class FrameEngine implements Engine {
   }
 
   readonly #onEnd: OnEnd = (errand, problem) => {
+    this.#sentBytes -= bodyBytesOf(errand)
     if (problem === undefined) {
       // In bursts, for a set that is emptied from the front is slow to find its first.
-      if (this.#waiting.size > 0 && this.#peer!.pendingCount <= maxSentCalls / 2)
-        this.#sendWaiting()
+      if (this.#waiting.size > 0 && this.#isBelow(0.5)) this.#sendWaiting()
       return
     }
     this.#problem = problem.message
@@ -206,9 +218,11 @@ export class FrameEngine implements Engine {
       // A receive whose time ends before its wait would lease messages to nobody.
       const isReceive = errand.exchange === exchanges.receive
       const waitMs = isReceive ? (errand.content as ReceiveRequest).waitMs : 0
-      if (errand.deadlineMs - waitMs > nowMs && !this.#isClosed) continue
+      const hasTime = errand.deadlineMs - waitMs > nowMs && !this.#isClosed
+      if (hasTime && (errand.exchange === exchanges.send || !this.#isOpen)) continue
       this.#waiting.delete(errand)
-      if (isReceive) errand.resolve([] as never)
+      if (hasTime) this.#attempt(errand, nowMs)
+      else if (isReceive) errand.resolve([] as never)
       else errand.reject(this.#failureOf(errand))
     }
     this.#sendWaiting()
@@ -267,6 +281,10 @@ export class FrameEngine implements Engine {
       this.#options.log.warn(`the queue is not reached, and is tried again: ${message}`)
     this.#isAway = true
   }
+}
+
+function bodyBytesOf({ exchange, content }: Errand): number {
+  return exchange === exchanges.send ? (content as Envelope).body.length : 0
 }
 
 class Attempt extends BoltCall {

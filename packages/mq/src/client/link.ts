@@ -32,7 +32,10 @@ export const queueSettings: Module = defineModule({
   name: 'mq',
   summary: 'Sends and consumes messages.',
   settings,
-  create: () => ({}),
+  create(house) {
+    enginesOf(house)
+    return {}
+  },
 })
 
 export interface Link {
@@ -44,6 +47,18 @@ export interface Link {
 }
 
 const linkKey = Symbol('queue')
+const enginesKey = Symbol('engines')
+
+/**
+ * Parts stop against the order of their making, and this one is made with the settings: so the
+ * connection outlives all who may still send, as a transaction for which the stop waits.
+ */
+function enginesOf(house: House): Engine[] {
+  return house.share(enginesKey, () => {
+    const value: Engine[] = []
+    return { value, part: { stop: async () => value[0]?.close() } }
+  })
+}
 
 export function linkOf(house: House): Link {
   return house.share(linkKey, () => {
@@ -63,6 +78,7 @@ export function linkOf(house: House): Link {
       system === 'rocketmq'
         ? linkRocketMq(rocketmq, { ...shared, accessKey, secret })
         : new FrameEngine({ ...shared, token, address: controlPlane.addressOf('mq') })
-    return { value: { engine, client, system }, part: { stop: () => engine.close() } }
+    enginesOf(house).push(engine)
+    return { value: { engine, client, system }, part: {} }
   })
 }

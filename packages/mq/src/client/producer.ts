@@ -121,6 +121,13 @@ class Sender implements Producer {
   #count = 0
 
   constructor(house: House) {
+    const { xid, span } = currentContext()
+    if (xid !== undefined || span !== undefined) {
+      house.log.warn(
+        'producer(house) is first called within a request, so after a restart committed messages ' +
+          'wait for the next such request; call it where the application is made',
+      )
+    }
     this.#house = { clock: house.clock, tracer: house.tracer }
     this.#link = linkOf(house)
     this.#join = defineBranch<{ message: string }>(transactions(house), {
@@ -219,7 +226,10 @@ class Sender implements Producer {
     await this.#link.engine.check?.(message)
     const summary = `send ${message.id} to ${message.topic}`
     const orderKey = message.orderKey === '' ? undefined : `mq:${message.topic}/${message.orderKey}`
-    await this.#join({ message: writer.bytes().toString('base64') }, { summary, orderKey })
+    await this.#join(
+      { message: writer.bytes().toString('base64') },
+      { summary, orderKey, lane: message.topic },
+    )
   }
 }
 

@@ -10,6 +10,8 @@ import { flag, list, oneOf, struct, text, uint, type Field } from './fields.ts'
 import { envelope, maxBodyBytes, maxPropertyBytes } from './message.ts'
 
 export const maxFrameBytes = maxBodyBytes + 2 ** 17
+/** A client sends no further message while bodies of this size wait for their answers. */
+export const sendWindowBytes = 2 * maxBodyBytes
 
 export interface Exchange<Request, Response> {
   readonly request: RequestTemplate

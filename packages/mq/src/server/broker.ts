@@ -74,6 +74,11 @@ export class Broker {
 
   // ---- producers -------------------------------------------------------------------------------
 
+  /** Whether so much waits for its flush that a send is refused. */
+  get isBusy(): boolean {
+    return this.store.unflushedBytes >= this.store.limits.maxUnflushedBytes
+  }
+
   /**
    * A message whose id is known gets the answer of the first, and is not stored again.
    * @param checkAfterMs above 0 makes it a half message, which waits for {@link endHalf}.
@@ -284,7 +289,7 @@ export class Broker {
     }
     const shortage = this.upkeep.shortage ?? this.upkeep.shortageOf(topic)
     if (shortage !== undefined) throw mqError('SETTEE_MQ_FULL', shortage)
-    if (unflushedBytes < limits.maxUnflushedBytes) return
+    if (!this.isBusy) return
     throw mqError('SETTEE_MQ_BUSY', `${unflushedBytes} bytes wait for the disk; send less at once`)
   }
 

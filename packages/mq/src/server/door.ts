@@ -6,9 +6,15 @@ import type { House } from '@settee/boot'
 import { isSetteeError, messageOf, type Timer } from '@settee/kit'
 import { isLoopback, Listener, TimerWheel, type Connection } from '@settee/wire'
 import { badOption, mqError } from '../errors.ts'
-import { release, type Delivery, type ReceiveRequest } from '../protocol/engine.ts'
-import { exchanges, maxFrameBytes, refusal, type Answerer } from '../protocol/frames.ts'
-import { checkText } from '../protocol/message.ts'
+import { release, type Delivery, type ReceiveRequest, type Stored } from '../protocol/engine.ts'
+import {
+  exchanges,
+  maxFrameBytes,
+  refusal,
+  sendWindowBytes,
+  type Answerer,
+} from '../protocol/frames.ts'
+import { checkEnvelope, checkText, type Envelope } from '../protocol/message.ts'
 import type { Broker } from './broker.ts'
 
 type DoorHouse = Pick<House, 'clock' | 'log' | 'allowRemote' | 'token'>
@@ -46,6 +52,9 @@ class Visitor {
   #client: string | undefined
   #interruption: AbortController | undefined
   #callCount = 0
+  /** Resolves when the last message that waits for the disk has had its turn. */
+  #lastTurn: Promise<void> = Promise.resolve()
+  #waitingBytes = 0
 
   constructor(hall: Hall, connection: Connection) {
     const { clock, wheel } = hall
@@ -67,7 +76,7 @@ class Visitor {
 
   readonly #answerer: Answerer = {
     hello: async ({ token, client }) => this.#welcome(token, client),
-    send: (message) => this.#hall.broker.send(message),
+    send: (message) => this.#send(message),
     recall: ({ topic, recallHandle }) => this.#hall.broker.recall(topic, recallHandle),
     receive: (request) => this.#receive(request),
     interrupt: async () => this.#interrupt(),
@@ -113,6 +122,36 @@ class Visitor {
     visitors.set(client, this)
     this.#client = client
     this.#helloTimer.cancel()
+  }
+
+  /** One with an order key waits for a busy disk: refused, it would be overtaken by the next. */
+  #send(message: Envelope): Promise<Stored> {
+    const { broker } = this.#hall
+    const mustWait = message.orderKey !== '' && (this.#waitingBytes > 0 || broker.isBusy)
+    return mustWait ? this.#sendInTurn(message) : broker.send(message)
+  }
+
+  async #sendInTurn(message: Envelope): Promise<Stored> {
+    const { broker } = this.#hall
+    checkEnvelope(message)
+    if (this.#waitingBytes >= sendWindowBytes) {
+      throw mqError(
+        'SETTEE_MQ_BUSY',
+        `${this.#waitingBytes} bytes of this client wait for the disk`,
+      )
+    }
+    const before = this.#lastTurn
+    const { promise, resolve: letNextGo } = Promise.withResolvers<void>()
+    this.#lastTurn = promise
+    this.#waitingBytes += message.body.length
+    try {
+      await before
+      while (broker.isBusy) await broker.store.durable()
+    } finally {
+      this.#waitingBytes -= message.body.length
+      letNextGo()
+    }
+    return broker.send(message)
   }
 
   async #receive(request: ReceiveRequest): Promise<readonly Delivery[]> {

@@ -4,7 +4,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { test } from 'node:test'
-import { currentContext, withBusinessKey } from '@settee/kit'
+import { currentContext, silentTracer, Span, withBusinessKey } from '@settee/kit'
 import { defineContract, method, serve } from '@settee/rpc'
 import { openStage } from '../client/test-stage.ts'
 import { topic } from '../index.ts'
@@ -12,7 +12,11 @@ import { topic } from '../index.ts'
 const orders = topic<{ n: number }>('orders')
 
 test('an HTTP address gets a message until it answers 2xx, and none when it is unsubscribed', async (t) => {
-  const { send, until, pass, broker, lines } = await openStage(t)
+  const { send, until, pass, broker, lines, plane } = await openStage(t)
+  const span = Object.assign(new Span('a'.repeat(32), '0', { isSampled: true }), {
+    set: (_name: string, value: unknown) => void lines.push(String(value)),
+  })
+  Object.assign(plane.house.parts[0]!.part, { tracer: { ...silentTracer, open: () => span } })
   const statuses = [503, 302, 204]
   const seen: unknown[] = []
   const server = createServer((request, response) => {
@@ -24,14 +28,14 @@ test('an HTTP address gets a message until it answers 2xx, and none when it is u
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
   t.after(() => server.close())
-  const target = `http://127.0.0.1:${(server.address() as AddressInfo).port}/hook?key=s3cret`
+  const target = `http://127.0.0.1:${(server.address() as AddressInfo).port}/s3cret?key=s3cret`
   await send(orders, { n: 1 }, { id: 'one' })
   await broker.subscribe('orders', 'crm', { target })
   await until(() => broker.subscriptionOf('orders', 'crm').lag === 0)
   await broker.unsubscribe('orders', 'crm')
   await send(orders, { n: 2 })
   await pass(3000)
-  const call = ['POST', '/hook?key=s3cret', 'orders/crm/one', 'application/json', '{"n":1}']
+  const call = ['POST', '/s3cret?key=s3cret', 'orders/crm/one', 'application/json', '{"n":1}']
   assert.deepEqual(seen, [call, call, call])
   assert.equal(broker.state.subscriptions.size, 0)
   assert.match(lines.join(), /has answered 503/)

@@ -6,7 +6,7 @@
  *     rpc:NAME/METHOD the body is the request; the baggage `idempotency-key` names the message
  */
 import { once } from 'node:events'
-import { createFetch, type House } from '@settee/boot'
+import { contextHeaders, type House } from '@settee/boot'
 import { currentContext, defineContract, messageOf, method, runWithContext } from '@settee/kit'
 import { createRegistryClient, type RegistryClient } from '@settee/registry'
 import { createRpcClient, type RpcClient } from '@settee/rpc'
@@ -91,12 +91,12 @@ export class Targets {
   }
 
   #post(url: string): Handler<unknown> {
-    const fetch = createFetch(this.#house)
-    // Without path and query, where secrets are.
+    // Without path and query, where secrets are; `createFetch` would put the path into traces.
     const { origin } = new URL(url)
     return async (content, { idempotencyKey, id, topic, tag, attempt, signal }) => {
       const body = content as Uint8Array<ArrayBuffer>
       const headers = {
+        ...contextHeaders(),
         'content-type': isJson(body) ? 'application/json' : 'application/octet-stream',
         'idempotency-key': idempotencyKey,
         'settee-message-id': id,
