@@ -3,7 +3,7 @@
  * the others before they connect. So a port may change, and one of several control planes may be
  * away.
  */
-import { messageOf, type Secret } from '@settee/kit'
+import { messageOf, systemClock, type Clock, type Secret } from '@settee/kit'
 import { formatAddress, isLoopback, parseAddress, type AddressSource } from '@settee/wire'
 import type { Overview } from './api.ts'
 import { bootError } from './errors.ts'
@@ -25,7 +25,11 @@ export interface ControlPlaneAddresses {
 const askTimeoutMs = 1000
 
 /** @param url HTTP addresses, comma-separated; the first that answers is taken. */
-export function createControlPlaneAddresses(url: string, token: Secret): ControlPlaneAddresses {
+export function createControlPlaneAddresses(
+  url: string,
+  token: Secret,
+  clock: Clock,
+): ControlPlaneAddresses {
   const urls = url.split(',').map((one) => one.trim().replace(/\/+$/, ''))
   let isAway = false
   return {
@@ -38,7 +42,7 @@ export function createControlPlaneAddresses(url: string, token: Secret): Control
       let hasAnswered = false
       for (const one of urls) {
         try {
-          const doors = await askForDoors(one, token)
+          const doors = await withinLimit(clock, (signal) => askForDoors(one, token, signal))
           hasAnswered = true
           isAway = false
           return findAddress(doors, one, part)
@@ -57,10 +61,32 @@ export function createControlPlaneAddresses(url: string, token: Secret): Control
   }
 }
 
-async function askForDoors(url: string, token: Secret): Promise<Overview['doors']> {
+/**
+ * The time has to be over on the machine and on `clock`. That of a test may race ahead of any answer,
+ * or stand still, and then nobody would ask again after one slow answer.
+ */
+async function withinLimit<Answer>(
+  clock: Clock,
+  ask: (signal: AbortSignal) => Promise<Answer>,
+): Promise<Answer> {
+  const late = new AbortController()
+  const dueMs = clock.monotonic() + askTimeoutMs
+  let timer = systemClock.after(askTimeoutMs, () => {
+    timer = clock.after(dueMs - clock.monotonic(), () =>
+      late.abort(new Error(`timeout after ${askTimeoutMs} ms`)),
+    )
+  })
+  return ask(late.signal).finally(() => timer.cancel())
+}
+
+async function askForDoors(
+  url: string,
+  token: Secret,
+  signal: AbortSignal,
+): Promise<Overview['doors']> {
   const response = await fetch(`${url}/api/v1/system/overview`, {
     headers: token.isEmpty ? {} : { authorization: `Bearer ${token.reveal()}` },
-    signal: AbortSignal.timeout(askTimeoutMs),
+    signal,
   })
   const body = (await response.json()) as Overview & { error?: { message: string } }
   if (body.error !== undefined) throw new Error(body.error.message)

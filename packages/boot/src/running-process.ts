@@ -63,7 +63,7 @@ export class RunningProcess implements RunningApp {
     this.#options = options
     this.#settings = new ProcessSettings(config, this.#warn)
     for (const module of modules) this.#settings.of(module)
-    this.#controlPlane = createControlPlaneAddresses(config['url'], config['token'])
+    this.#controlPlane = createControlPlaneAddresses(config['url'], config['token'], clock)
     const machine = new ChangeMachine()
     this.#changes = createChangeLog(machine, this.#replicate('changes', machine), clock, this.#warn)
     this.house = this.#houseOf(nobody)

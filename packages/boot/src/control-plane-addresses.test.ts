@@ -1,0 +1,27 @@
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { createServer, type ServerResponse } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { test } from 'node:test'
+import { createManualClock, sleep } from '@settee/kit'
+import { createApp } from './app.ts'
+
+test('a slow control plane is given up only when the clock of the application has moved', async (t) => {
+  const server = createServer()
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  t.after(() => server.close().closeAllConnections())
+  const clock = createManualClock()
+  const argv = [`--url=http://127.0.0.1:${(server.address() as AddressInfo).port}`]
+  const app = await createApp({ name: 'shop' }).start({ argv, clock })
+  t.after(() => app.stop())
+  const ask = app.house.controlPlane.addressOf('mq') as () => Promise<string>
+  const timerCount = clock.pendingCount
+  const slow = ask()
+  const [, response] = (await once(server, 'request')) as [unknown, ServerResponse]
+  const silent = assert.rejects(ask(), /timeout after 1000 ms/)
+  while (clock.pendingCount < timerCount + 2) await Promise.race([slow, sleep(20)])
+  response.end('{"doors":[{"name":"mq","address":"127.0.0.1:7"}]}')
+  assert.equal(await slow, '127.0.0.1:7')
+  clock.advance(1000)
+  await silent
+})
