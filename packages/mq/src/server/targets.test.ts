@@ -4,7 +4,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { test } from 'node:test'
-import { currentContext, silentTracer, Span, withBusinessKey } from '@settee/kit'
+import { currentContext, runWithContext, silentTracer, Span, withBusinessKey } from '@settee/kit'
 import { defineContract, method, serve } from '@settee/rpc'
 import { openStage } from '../client/test-stage.ts'
 import { topic } from '../index.ts'
@@ -21,21 +21,29 @@ test('an HTTP address gets a message until it answers 2xx, and none when it is u
   const seen: unknown[] = []
   const server = createServer((request, response) => {
     void text(request).then((body) => {
-      const { 'idempotency-key': key, 'content-type': type } = request.headers
-      seen.push([request.method, request.url, key, type, body])
+      const { 'idempotency-key': key, 'content-type': type, baggage } = request.headers
+      seen.push([request.method, request.url, key, type, body, baggage])
       response.writeHead(statuses.shift()!, { location: '/login', connection: 'close' }).end()
     })
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
   t.after(() => server.close())
   const target = `http://127.0.0.1:${(server.address() as AddressInfo).port}/s3cret?key=s3cret`
-  await send(orders, { n: 1 }, { id: 'one' })
+  const inherited = { baggage: { 'idempotency-key': 'of-another-message' } }
+  await runWithContext(inherited, () => send(orders, { n: 1 }, { id: 'one' }))
   await broker.subscribe('orders', 'crm', { target })
   await until(() => broker.subscriptionOf('orders', 'crm').lag === 0)
   await broker.unsubscribe('orders', 'crm')
   await send(orders, { n: 2 })
   await pass(3000)
-  const call = ['POST', '/s3cret?key=s3cret', 'orders/crm/one', 'application/json', '{"n":1}']
+  const call = [
+    'POST',
+    '/s3cret?key=s3cret',
+    'orders/crm/one',
+    'application/json',
+    '{"n":1}',
+    'idempotency-key=orders%2Fcrm%2Fone',
+  ]
   assert.deepEqual(seen, [call, call, call])
   assert.equal(broker.state.subscriptions.size, 0)
   assert.match(lines.join(), /has answered 503/)

@@ -65,7 +65,7 @@ export class Targets {
       this.#sourceOf(subscription),
       { name: topic.name, format: isRpc ? 'json' : 'bytes' },
       { group, tags, maxAttempts: 0, startsAtEnd: false, concurrency, timeoutMs, backoff },
-      isRpc ? this.#call(target) : this.#post(target),
+      withOwnKey(isRpc ? this.#call(target) : this.#post(target)),
     )
     this.#consumers.set(policy, consumer)
     consumer.start()
@@ -121,14 +121,12 @@ export class Targets {
   #call(target: string): Handler<unknown> {
     const { name = '', version = '1.0', method: verb = '' } = rpcTarget.exec(target)!.groups!
     let call: ((request: unknown, options: { signal: AbortSignal }) => Promise<unknown>) | undefined
-    return (body, { idempotencyKey, signal }) => {
+    return (body, { signal }) => {
       // Here, so that a name which rpc refuses is the reason of its messages.
       call ??= this.#openRpc().client(
         defineContract(name, { [verb]: method<unknown, unknown>({ timeoutMs }) }, { version }),
       )[verb]!
-      const context = currentContext()
-      const baggage = { ...context.baggage, 'idempotency-key': idempotencyKey }
-      return runWithContext({ ...context, baggage }, () => call!(body, { signal }))
+      return call(body, { signal })
     }
   }
 
@@ -141,6 +139,15 @@ export class Targets {
       address: own ?? controlPlane.addressOf('registry'),
     })
     return (this.#rpc ??= createRpcClient({ ...shared, registry: this.#registry, tracer, meter }))
+  }
+}
+
+/** Messages that a target has sent all carry the key of the one that it was called for. */
+function withOwnKey(handle: Handler<unknown>): Handler<unknown> {
+  return (body, message) => {
+    const context = currentContext()
+    const baggage = { ...context.baggage, 'idempotency-key': message.idempotencyKey }
+    return runWithContext({ ...context, baggage }, () => handle(body, message))
   }
 }
 
