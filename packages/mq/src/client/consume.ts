@@ -10,10 +10,10 @@ import {
 import type { BackoffOptions, OptionNames } from '@settee/kit'
 import { badOption } from '../errors.ts'
 import { defaultBackoff, longestWaitMs, maxReceiveCount } from '../protocol/engine.ts'
-import { checkText } from '../protocol/message.ts'
+import { checkText, isValid } from '../protocol/message.ts'
 import { Consumer, type Handler, type Plan } from './consumer.ts'
 import { linkOf, queueSettings, settings } from './link.ts'
-import type { Topic } from './topic.ts'
+import { checkTopic, type Topic } from './topic.ts'
 
 /** What {@link consume} takes. */
 export interface ConsumeOptions {
@@ -72,7 +72,7 @@ export function consume<Body>(
   handler: Handler<Body> | { readonly create: (house: House) => Handler<Body> },
   options: ConsumeOptions = {},
 ): Module {
-  checkText('topic', topic.name)
+  checkTopic(topic)
   const plan = planOf(options)
   if (typeof handler !== 'function')
     checkOptionNames('the handler', handler, { create: true }, badOption)
@@ -126,6 +126,12 @@ function planOf(options: ConsumeOptions): Omit<Plan, 'group'> {
 
 /** Two handlers in one group would each get half of the messages. */
 function claim(house: House, topic: string, group: string): void {
+  if (group === house.identity.name && !isValid('group', group)) {
+    throw badOption(
+      `the application's name ${group} cannot name a group; give consume() a { group } of letters, digits, _ or -`,
+      'group',
+    )
+  }
   checkText('group', group)
   const taken = house.share(takenKey, () => ({ value: new Set<string>(), part: {} }))
   if (taken.has(`${topic}/${group}`)) {

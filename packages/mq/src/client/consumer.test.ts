@@ -172,6 +172,9 @@ test('a new version with other tags says why it waits, and takes over from the o
 test('mistakes that would lose messages in silence are errors', async (t) => {
   const { send, start, until, lines, broker } = await openStage(t)
   await assert.rejects(start('mail', holder().module, holder().module), /consumed twice/)
+  await assert.rejects(start('shop.mail', holder().module), /give consume\(\) a \{ group \}/)
+  await assert.rejects(send('orders' as never, 1), /write topic\('orders'\)/)
+  await assert.rejects(send(topic('a'), 1, { delayMs: '1d' as never }), /number of milliseconds/)
   for (const options of [
     { tags: 'paid' },
     { tags: ['*'] },

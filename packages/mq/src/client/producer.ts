@@ -21,7 +21,7 @@ import {
 } from '../protocol/message.ts'
 import { linkOf, type Link } from './link.ts'
 import { describeMessage } from './spans.ts'
-import { checkBody, encodeBody, type Topic } from './topic.ts'
+import { checkBody, checkTopic, encodeBody, type Topic } from './topic.ts'
 
 /** What {@link Producer.send} takes. */
 export interface SendOptions {
@@ -71,7 +71,7 @@ export interface Producer {
     options?: SendOptions,
   ) => Promise<Sent>
   /**
-   * Takes a delayed message back; false when it is too late.
+   * Takes a delayed message back; false when it is too late, or not of this topic.
    * @throws SETTEE_MQ_UNSUPPORTED inside of a transaction, whose rollback could not undo it.
    */
   readonly recall: (topic: Topic<unknown>, recallHandle: string) => Promise<boolean>
@@ -143,6 +143,7 @@ class Sender implements Producer {
   }
 
   readonly recall: Producer['recall'] = async (topic, recallHandle) => {
+    checkTopic(topic)
     if (currentContext().xid !== undefined) {
       throw mqError('SETTEE_MQ_UNSUPPORTED', 'a recall cannot be rolled back; do it after tx.run')
     }
@@ -158,6 +159,7 @@ class Sender implements Producer {
     options: SendOptions,
     context: RequestContext,
   ): Promise<Sent> {
+    checkTopic(topic)
     checkOptionNames('send()', options, optionNames, badOption)
     const { id = this.#idPrefix + (this.#count++).toString(16).toUpperCase().padStart(12, '0') } =
       options
@@ -190,6 +192,7 @@ class Sender implements Producer {
   ): Envelope {
     const { keys = [], tag = '', orderKey = '', delayMs = 0, deliverAt, properties = {} } = options
     if (typeof keys !== 'object') throw badOption('keys must be an array of texts', 'key')
+    if (typeof delayMs !== 'number') throw badOption('delayMs must be a number of milliseconds')
     const businessKey = currentBusinessKey(context)
     const isNewKey = isValid('key', businessKey) && !keys.includes(businessKey!)
     const isTraced = context.span !== undefined || context.baggage !== undefined

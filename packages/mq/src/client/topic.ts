@@ -41,6 +41,13 @@ export function topic<Body>(name: string, options: TopicOptions<Body> = {}): Top
   return { ...options, name }
 }
 
+/** Other queues take a name here, and Node runs code whose types nobody has checked. */
+export function checkTopic(given: Topic<unknown> | string): void {
+  if (typeof given === 'string')
+    throw badOption(`write topic('${given}'), not its name alone`, 'topic')
+  checkText('topic', given.name)
+}
+
 /** A copy: what the caller does with `body` afterwards is not sent. */
 export function encodeBody({ name, format }: Topic<unknown>, body: unknown): Uint8Array {
   try {
