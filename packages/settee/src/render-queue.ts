@@ -40,10 +40,12 @@ const renderers: Renderers = {
       '\n',
     ) || 'No messages.',
   message: renderLife,
-  dead: ({ count, items }) =>
+  dead: ({ count, items }, { topic, group }) =>
     [
       ...items.map((one) => `${renderMessage(one)}\n    attempt ${one.attempt}: ${one.reason}`),
-      count === 0 ? 'No dead letters.' : `${items.length} of ${several(count, 'dead letter')}.`,
+      count === 0
+        ? 'No dead letters.'
+        : `${items.length} of ${several(count, 'dead letter')}. To send all back: settee mq revive ${topic} ${group}`,
     ].join('\n'),
   send: ({ id, offset, groupCount }, { topic }) =>
     `Sent ${id} to ${topic}, ${offset === null ? 'for later' : `at @${offset}`}.` +

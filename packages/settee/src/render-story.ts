@@ -3,7 +3,7 @@
  *
  *     2026-12-21 06:15:13  the rollback of purchase order-42 has stopped; its rows stay locked until
  *                          you decide how they shall be
- *                          http://127.0.0.1:7091/transactions/127.0.0.1:8091:7
+ *                          http://127.0.0.1:7091/#/transactions/127.0.0.1:8091:7
  */
 import { styleText } from 'node:util'
 import type { Change, Need, StoryEntry } from '@settee/boot'
@@ -15,7 +15,8 @@ export function renderStory(key: string, entries: readonly StoryEntry[]): string
   if (entries.length === 0) {
     const told =
       `Nothing is known of ${JSON.stringify(key)}. What can be found: an xid, a business key such ` +
-      'as order-42, and the name of a transaction, a service, an application or a topic.'
+      'as order-42, and the name of a transaction, a service, an application or a topic. ' +
+      'A message is found by its keys or its id, not by its body.'
     return wrapText(told, lineWidth).join('\n')
   }
   const lines = entries.map(({ at, subject, sentence, why, count, lastAt, needsPerson }) => {
@@ -31,7 +32,7 @@ export function renderStory(key: string, entries: readonly StoryEntry[]): string
 export function renderNeeds(url: string, needs: readonly Need[]): string {
   if (needs.length === 0) return 'Nothing waits for a person.'
   // A colon needs no escape in a path, and the xid can be copied.
-  const pageOf = ({ page }: Need): string => `${url}${page.replaceAll('%3A', ':')}`
+  const pageOf = ({ page }: Need): string => `${url}/#${page.replaceAll('%3A', ':')}`
   return needs.map((need) => tell(need.since, [need.sentence, pageOf(need)])).join('\n')
 }
 

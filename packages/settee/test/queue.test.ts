@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { createControlPlane } from '@settee/server'
-import { createApp, producer, topic } from '../src/index.ts'
+import { consume, createApp, producer, topic } from '../src/index.ts'
 import { anyPorts, startSettee } from './process.ts'
 
 const dir = mkdtempDisposableSync(join(tmpdir(), 'settee-queue-'))
@@ -48,6 +48,20 @@ test('a topic from a file gets a message, which is skipped and replayed from its
     'mail gets up to 1 message again, from @0 on.\n',
   )
   assert.match(await run(['mq', 'lag']), /orders +mail +1 +[\d.]+ \w+ +0 +0 +0 +none/)
+})
+
+test('a dead letter is told with its page in the console, and with the command that sends it back', async (t) => {
+  const parcels = topic<number>('parcels')
+  const broken = consume(parcels, () => assert.fail('no street'), { maxAttempts: 1 })
+  const post = await createApp({ name: 'post' })
+    .use(broken)
+    .start({ argv: [`--url=${url}`, ...quiet] })
+  t.after(() => post.stop())
+  await send(parcels, 1)
+  let needs = ''
+  while (!needs.includes('parcels')) needs = await run(['needs'])
+  assert.ok(needs.includes(`${url}/#/topics/parcels/groups/post`), needs)
+  assert.match(await run(['mq', 'dead', 'parcels', 'post']), /: settee mq revive parcels post\n$/)
 })
 
 test('tail waits for its topic, misses nothing over a restart, and ends with its reader', async (t) => {

@@ -220,7 +220,7 @@ test('answers fit into 100 columns, and what a person copies stays whole', async
   const expected: readonly (readonly [string[], RegExp])[] = [
     [
       ['needs'],
-      new RegExp(`^ {2}[-:\\d ]{19} {2}the rollback [^]*\n {23}${url}/transactions/${xid}\n$`),
+      new RegExp(`^ {2}[-:\\d ]{19} {2}the rollback [^]*\n {23}${url}/#/transactions/${xid}\n$`),
     ],
     [
       ['changes'],
