@@ -14,7 +14,7 @@ export {
   type Module,
 } from '@settee/boot'
 export { createApp } from './create-app.ts'
-export { defineErrors, isSetteeError, withBusinessKey } from '@settee/kit'
-export { consume, producer, topic } from '@settee/mq'
+export { currentContext, defineErrors, isSetteeError, withBusinessKey } from '@settee/kit'
+export { consume, producer, topic, type Message, type Producer, type Topic } from '@settee/mq'
 export { client, defineContract, method, oneway, serve } from '@settee/rpc'
 export { barrier, mysqlBarrierDdl, postgresBarrierDdl, transactions } from '@settee/tx'

@@ -6,6 +6,7 @@ import { createApp } from '@settee/boot'
 import { sleep } from '@settee/kit'
 import { client, defineContract, method, serve } from '@settee/rpc'
 import { transactions } from '@settee/tx'
+import { consume, producer, topic, type Message } from './index.ts'
 import { testApp } from './testing.ts'
 
 const stockContract = defineContract('test.Stock', {
@@ -59,4 +60,27 @@ test('an application runs in a test with its neighbours, and time moves by hand'
   await tested.advance(121_000)
   await refused
   while (countItems() !== 7) await new Promise(setImmediate)
+})
+
+test('a jump of a month brings a delayed message, and its retry waits for its pause', async () => {
+  const monthMs = 30 * 86_400_000
+  const reminders = topic<string>('reminders')
+  const seen: string[] = []
+  const remind = (user: string, { attempt }: Message): void => {
+    seen.push(`${user} ${attempt}`)
+    if (attempt === 1) throw new Error('no line')
+  }
+  const mail = createApp({ name: 'mail' }).use(
+    consume(reminders, remind, { backoff: { minMs: 10_000 } }),
+  )
+  await using tested = await testApp(mail)
+  const dueAt = tested.clock.now() + monthMs
+  await producer(tested.app.house).send(reminders, 'ada', { delayMs: monthMs })
+  await tested.jump(monthMs - 1)
+  assert.equal(seen.length, 0)
+  await tested.jump(1)
+  assert.equal(tested.clock.now(), dueAt)
+  assert.deepEqual(seen, ['ada 1'])
+  await tested.advance(15_000)
+  assert.deepEqual(seen, ['ada 1', 'ada 2'])
 })

@@ -14,6 +14,12 @@ export interface TestedApp extends AsyncDisposable {
    * dead; resolves at its end. It stands still while a real database answers.
    */
   advance(ms: number): Promise<void>
+  /**
+   * Puts the date of {@link TestedApp.clock} forward at no cost, for messages that are delayed by hours
+   * or days. Only the last 2,000 ms pass as in `advance`: timeouts, sleeps and the pauses between
+   * attempts notice no more than these.
+   */
+  jump(ms: number): Promise<void>
   readonly app: RunningApp
   /** The control plane that it uses. */
   readonly controlPlane: RunningApp
@@ -38,6 +44,9 @@ export interface TestedApp extends AsyncDisposable {
  */
 export async function testApp(app: App, argv: readonly string[] = []): Promise<TestedApp> {
   const clock = createManualClock(Date.now())
+  const startedAt = clock.now()
+  let jumpedMs = 0
+  clock.now = () => startedAt + jumpedMs + clock.monotonic()
   const unwatch = watchOutsideAnswers()
   const started: RunningApp[] = []
   const start = async (one: App, flags: readonly string[]): Promise<RunningApp> => {
@@ -72,6 +81,10 @@ export async function testApp(app: App, argv: readonly string[] = []): Promise<T
     return {
       clock,
       advance,
+      jump(ms) {
+        jumpedMs += Math.max(ms - landingMs, 0)
+        return advance(Math.min(ms, landingMs))
+      },
       app: running,
       controlPlane,
       client: (contract) => client(caller.house, contract),
@@ -88,6 +101,8 @@ export async function testApp(app: App, argv: readonly string[] = []): Promise<T
 /** A heartbeat is answered within some turns of the event loop; silence is noticed after seconds. */
 const stepMs = 250
 const turnsPerStep = 32
+/** The queue looks at the date once a second. */
+const landingMs = 2000
 
 /** Any ports, and no pauses that would wait for the clock. */
 const inMemory = [
@@ -97,6 +112,8 @@ const inMemory = [
   '--observe.port=0',
   '--registry.push-pause=0',
   '--registry.warm-up=0',
+  // Tests fail calls on purpose, and their time outruns the thread that rules are checked in.
+  '--log.level=warn,alerts=error',
   // The thread of the traces ends in real time, in which hours pass here.
   '--stop-limit=24h',
 ]
