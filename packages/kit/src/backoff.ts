@@ -32,7 +32,7 @@ export function backoffMs(failures: number, options: BackoffOptions, random: Ran
 /** The value of an option that is a backoff, checked as {@link numberOption} does it. */
 export function backoffOption(
   name: string,
-  value: BackoffOptions | undefined,
+  value: Partial<BackoffOptions> | undefined,
   fallback: BackoffOptions,
   badOption: (message: string) => SetteeError,
 ): BackoffOptions {

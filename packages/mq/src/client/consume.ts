@@ -26,7 +26,7 @@ export interface ConsumeOptions {
   /** After so many it is a dead letter. Default: as the group has it, at first 17. */
   readonly maxAttempts?: number
   /** Pauses between attempts, up to 12 h. Default: 1,000 ms, doubling up to an hour. */
-  readonly backoff?: BackoffOptions
+  readonly backoff?: Partial<BackoffOptions>
   /** After this an attempt has failed, and its signal aborts, within 500 ms. Default 300,000. */
   readonly timeoutMs?: number
   /** Where a new group begins: with the oldest message that is kept, which is the default, or now. */
