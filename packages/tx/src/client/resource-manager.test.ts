@@ -290,9 +290,9 @@ describe('phase two', () => {
     const repair = { ...branch, applicationData: '{"repair":{"choice":"now"}}' }
     await coordinator.endBranch('rollback', repair)
     assert.deepEqual(ended, [
-      ['commit', xid, 8],
-      ['rollback', xid, 8, undefined],
-      ['rollback', xid, 8, 'now'],
+      ['commit', xid, 8, ''],
+      ['rollback', xid, 8, undefined, ''],
+      ['rollback', xid, 8, 'now', repair.applicationData],
     ])
   })
 
