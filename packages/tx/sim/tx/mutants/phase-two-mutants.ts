@@ -104,8 +104,8 @@ export const phaseTwoMutants: readonly Mutant[] = [
       {
         path: `${core}/phase-two.ts`,
         from: `    this.#timeouts.delete(xid)
-    const isAnswered`,
-        to: `    const isAnswered`,
+    const transaction`,
+        to: `    const transaction`,
       },
     ],
     caughtBy: ['a decision stands', 'told is what happens', 'phase two follows the decision'],
