@@ -6,7 +6,7 @@ import { createManualClock } from '@settee/kit'
 import { tx } from '@settee/tx/module'
 import { mq } from '../src/module.ts'
 // Loaded before time runs.
-import '../src/rocketmq/engine.ts'
+import '../src/rocketmq/engine/engine.ts'
 import { rocketmq } from '../src/rocketmq/module.ts'
 import { producer } from '../src/index.ts'
 import { scenes } from './test-scenes.ts'

@@ -3,7 +3,7 @@ import { runRequest } from '@settee/kit'
 import { parseAddress } from '@settee/wire'
 import { badOption } from '../errors.ts'
 import type { Engine } from '../protocol/engine.ts'
-import type { ClusterOptions } from '../rocketmq/engine-cluster.ts'
+import type { ClusterOptions } from '../rocketmq/engine/cluster.ts'
 
 type Proxies = Pick<ClusterOptions, 'addresses' | 'hasTls'>
 
@@ -17,7 +17,7 @@ export function linkRocketMq(
     throw badOption('--mq.access-key, in ASCII without spaces, and --mq.access-secret go together')
   }
   const load = async () =>
-    new (await import('../rocketmq/engine.ts')).RocketMqEngine({ ...options, ...proxies })
+    new (await import('../rocketmq/engine/engine.ts')).RocketMqEngine({ ...options, ...proxies })
   let loaded: ReturnType<typeof load> | undefined
   // Its timers outlive the request that needs it first.
   const engine = () => (loaded ??= runRequest({}, load, undefined, undefined))

@@ -5,15 +5,15 @@
  *        └─ send, recall ───────────────────────┴─► cluster: routes, attempts ─► connection, session
  */
 import { isSetteeError, messageOf, Queue } from '@settee/kit'
-import { hash32 } from '../core/hash.ts'
-import { badOption, mqError } from '../errors.ts'
-import type { Delivery, Engine, Outcome, ReceiveRequest, Stored } from '../protocol/engine.ts'
-import type { Envelope } from '../protocol/message.ts'
-import { Cluster, producing, type ClusterOptions, type Route } from './engine-cluster.ts'
-import type { Role } from './engine-connection.ts'
-import { Feed } from './engine-feed.ts'
-import { checkRules, fitMessage, missingTopic, unsupported } from './engine-refusals.ts'
-import { toMessage, typeOf } from './protocol/mapping.ts'
+import { hash32 } from '../../core/hash.ts'
+import { badOption, mqError } from '../../errors.ts'
+import type { Delivery, Engine, Outcome, ReceiveRequest, Stored } from '../../protocol/engine.ts'
+import type { Envelope } from '../../protocol/message.ts'
+import { Cluster, producing, type ClusterOptions, type Route } from './cluster.ts'
+import type { Role } from './connection.ts'
+import { Feed } from './feed.ts'
+import { checkRules, fitMessage, missingTopic, unsupported } from './refusals.ts'
+import { toMessage, typeOf } from '../protocol/mapping.ts'
 
 /** Sends under way: each is a stream, and a connection has 64 MiB for all of them. */
 const maxSendCount = 512

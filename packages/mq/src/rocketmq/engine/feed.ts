@@ -6,14 +6,14 @@
  * back; of a batch it would count an attempt for all when the first fails.
  */
 import { isSetteeError, messageOf, type Timer } from '@settee/kit'
-import { mqError } from '../errors.ts'
-import { defaultMaxAttempts, release } from '../protocol/engine.ts'
-import type { Delivery, Outcome, ReceiveRequest } from '../protocol/engine.ts'
-import { deadLetterTopicOf } from '../protocol/message.ts'
-import type { Cluster, Route } from './engine-cluster.ts'
-import type { Role, Session } from './engine-connection.ts'
-import { isReserved, missingTopic, updateGroup } from './engine-refusals.ts'
-import { toDelivery } from './protocol/mapping.ts'
+import { mqError } from '../../errors.ts'
+import { defaultMaxAttempts, release } from '../../protocol/engine.ts'
+import type { Delivery, Outcome, ReceiveRequest } from '../../protocol/engine.ts'
+import { deadLetterTopicOf } from '../../protocol/message.ts'
+import type { Cluster, Route } from './cluster.ts'
+import type { Role, Session } from './connection.ts'
+import { isReserved, missingTopic, updateGroup } from './refusals.ts'
+import { toDelivery } from '../protocol/mapping.ts'
 
 /** RocketMQ's shortest: it serves a poll even when its consumer has gone. */
 const pollMs = 5000

@@ -4,14 +4,14 @@
  */
 import { GrpcClient, statusOf } from '@settee/grpc'
 import { messageOf, type Clock } from '@settee/kit'
-import { mqError } from '../errors.ts'
-import { maxBodyBytes } from '../protocol/message.ts'
-import { checkStatus, missingGroup } from './engine-refusals.ts'
-import { codes } from './protocol/codes.ts'
-import { calls, pathOf, type settings, type wireMessage } from './protocol/messages.ts'
-import type { CallName, RequestDraft, ResponseOf } from './protocol/messages.ts'
-import type { Decoded } from './protocol/schema.ts'
-import { formatDateTime, sign, type Credentials } from './protocol/signature.ts'
+import { mqError } from '../../errors.ts'
+import { maxBodyBytes } from '../../protocol/message.ts'
+import { checkStatus, missingGroup } from './refusals.ts'
+import { codes } from '../protocol/codes.ts'
+import { calls, pathOf, type settings, type wireMessage } from '../protocol/messages.ts'
+import type { CallName, RequestDraft, ResponseOf } from '../protocol/messages.ts'
+import type { Decoded } from '../protocol/schema.ts'
+import { formatDateTime, sign, type Credentials } from '../protocol/signature.ts'
 
 export interface ConnectionOptions extends Credentials {
   /** Of this process, and of no other. */

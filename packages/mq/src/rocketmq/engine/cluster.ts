@@ -3,11 +3,11 @@ import { isIP } from 'node:net'
 import { backoffMs, isSetteeError, messageOf, sleep } from '@settee/kit'
 import type { Logger, Random, Timer } from '@settee/kit'
 import { formatAddress } from '@settee/wire'
-import { mqError } from '../errors.ts'
-import { Connection, type ConnectionOptions, type Role, type Session } from './engine-connection.ts'
-import type { TopicRules } from './engine-refusals.ts'
-import type { endpoints } from './protocol/messages.ts'
-import type { Decoded } from './protocol/schema.ts'
+import { mqError } from '../../errors.ts'
+import { Connection, type ConnectionOptions, type Role, type Session } from './connection.ts'
+import type { TopicRules } from './refusals.ts'
+import type { endpoints } from '../protocol/messages.ts'
+import type { Decoded } from '../protocol/schema.ts'
 
 export interface ClusterOptions extends ConnectionOptions {
   readonly addresses: Decoded<typeof endpoints>['addresses']

@@ -1,11 +1,11 @@
 /** What RocketMQ refuses, or would change without a word, and what to do about it. */
 import { currentBusinessKey, readTrace, type SetteeError } from '@settee/kit'
-import { mqError, type MqErrorCode } from '../errors.ts'
-import { checkEnvelope, deadLetterTopicOf, type Envelope } from '../protocol/message.ts'
-import { codes, nameOfCode } from './protocol/codes.ts'
-import { toMessage, typeOf } from './protocol/mapping.ts'
-import type { Status } from './protocol/messages.ts'
-import { isReservedProperty } from './protocol/reserved.ts'
+import { mqError, type MqErrorCode } from '../../errors.ts'
+import { checkEnvelope, deadLetterTopicOf, type Envelope } from '../../protocol/message.ts'
+import { codes, nameOfCode } from '../protocol/codes.ts'
+import { toMessage, typeOf } from '../protocol/mapping.ts'
+import type { Status } from '../protocol/messages.ts'
+import { isReservedProperty } from '../protocol/reserved.ts'
 
 export interface TopicRules {
   /** Of the messages that it takes; undefined when the proxy does not look. */
