@@ -37,7 +37,10 @@ export interface Barrier<Connection> {
    *   inside of `tx.run`, whose rollback could undo work that a second attempt has taken for done.
    */
   (key: BarrierKey, work: Work<Connection>): Promise<boolean>
-  /** The same, but never after `cancel`. Allowed in `tx.run`; nothing but `cancel` undoes it. */
+  /**
+   * The same, but never after `cancel`. Allowed in `tx.run`, yet its work is outside of that: nothing
+   * but `cancel` undoes it, and a message that it sends leaves at once.
+   */
   readonly try: (key: BarrierKey, work: Work<Connection>) => Promise<boolean>
   /** The same, but only if `try` has done its work. */
   readonly cancel: (key: BarrierKey, work: Work<Connection>) => Promise<boolean>

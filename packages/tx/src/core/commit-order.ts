@@ -53,9 +53,11 @@ export class CommitOrder {
     if (member.last.size === 0) this.#members.delete(xid)
   }
 
-  mustWait(transaction: Transaction, branch: Branch): boolean {
-    const key = this.#members.has(transaction.xid) ? keyOf(branch) : undefined
-    return key !== undefined && (this.#firstOf(key) ?? transaction) !== transaction
+  /** The first in the line in which `branch` has to wait; undefined when it need not. */
+  findAhead(xid: string, branch: Branch): Transaction | undefined {
+    const key = this.#members.has(xid) ? keyOf(branch) : undefined
+    const first = key === undefined ? undefined : this.#firstOf(key)
+    return first?.xid === xid ? undefined : first
   }
 
   /** Whether it stands behind one that has failed before or is among `slow`, and may take long. */

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { BranchStatus, BranchType } from '../protocol/status.ts'
 import { failedOutcome, PhaseTwo, type BranchCall, type PhaseTwoOptions } from './phase-two.ts'
+import { describeTransaction } from './read-model.ts'
 import type { CommandResult } from './result.ts'
 import { committed, rolledBack, Scenario } from './test-fixtures.ts'
 
@@ -280,6 +281,8 @@ describe('branches with an order key', () => {
     assert.equal(driver.order.isHeldUp(later.xid), false)
     pass(scenario.end(earlier.xid, earlier.id, BranchStatus.PhaseTwo_CommitFailed_Retryable))
     assert.equal(driver.order.isHeldUp(later.xid), true)
+    const { waitingFor } = describeTransaction(scenario.state, later.xid, driver)!
+    assert.ok(waitingFor?.startsWith(`waiting for ${earlier.xid},`))
     assert.deepEqual(restarted(), [earlier.id, other.id, undone.id])
     scenario.now += 1000
     assert.deepEqual(calls(), [`commit ${earlier.id}`])

@@ -245,7 +245,7 @@ export class PhaseTwo {
   #takeCallsOf(transaction: Transaction, calls: BranchCall[]): boolean {
     const { xid } = transaction
     for (const branch of nextBranches(transaction)) {
-      if (this.order.mustWait(transaction, branch)) continue
+      if (this.order.findAhead(xid, branch) !== undefined) continue
       const { branchId } = branch
       let attempts = this.#attempts.get(xid)
       if (attempts?.has(branchId) === true) continue

@@ -16,6 +16,7 @@ import type {
 import { BranchStatus, BranchType, GlobalStatus, nameOf } from '../protocol/status.ts'
 import { splitName } from '../protocol/transaction-name.ts'
 import { readDirtyRows } from './dirty-rows.ts'
+import type { CommitOrder } from './commit-order.ts'
 import { nextBranches } from './phase-two.ts'
 import { isRepairable } from './repair.ts'
 import type { CoordinatorState } from './state.ts'
@@ -43,6 +44,7 @@ export interface TransactionQuery {
 
 /** When phase two tries again; {@link PhaseTwo} is one. */
 export interface RetrySchedule {
+  readonly order?: Pick<CommitOrder, 'findAhead' | 'isHeldUp'>
   nextAttemptAt(xid: string, branchId: number): number | null
   /** Since when its resource fails for all, in ms; null when it does not. */
   breakerOpenSince(xid: string, branchId: number): number | null
@@ -198,11 +200,26 @@ function summarize(transaction: Transaction, schedule: RetrySchedule): Transacti
   }
 }
 
+type Wait = Pick<TransactionSummary, 'waitingFor' | 'waitingTarget' | 'waitingSince'>
+
+/** A line that moves by itself is no news. */
+function describeLine(
+  { xid, ending }: Transaction,
+  next: Branch | undefined,
+  { order }: RetrySchedule,
+): Wait {
+  const ahead = next && order?.isHeldUp(xid) === true ? order.findAhead(xid, next) : undefined
+  return {
+    waitingFor: ahead
+      ? `waiting for ${ahead.xid}, which has committed earlier with its order key`
+      : null,
+    waitingTarget: ahead?.applicationId ?? null,
+    waitingSince: (ahead && ending?.at) ?? null,
+  }
+}
+
 /** The first branch that phase two must end and could not, or may not try because others failed. */
-function describeWait(
-  transaction: Transaction,
-  schedule: RetrySchedule,
-): Pick<TransactionSummary, 'waitingFor' | 'waitingTarget' | 'waitingSince'> {
+function describeWait(transaction: Transaction, schedule: RetrySchedule): Wait {
   const { xid, applicationId } = transaction
   const next = nextBranches(transaction)
   const branch =
@@ -210,9 +227,7 @@ function describeWait(
     next.find(({ branchId }) => schedule.breakerOpenSince(xid, branchId) !== null)
   const openSince = branch && schedule.breakerOpenSince(xid, branch.branchId)
   const since = branch?.failingSince ?? openSince ?? null
-  if (branch === undefined || since === null) {
-    return { waitingFor: null, waitingTarget: null, waitingSince: null }
-  }
+  if (branch === undefined || since === null) return describeLine(transaction, next[0], schedule)
   const target = applicationOf(branch) || applicationId
   const nextAt = schedule.nextAttemptAt(xid, branch.branchId)
   const parts = [
