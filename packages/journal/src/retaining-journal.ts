@@ -55,8 +55,10 @@ export function createRetainingMemoryJournal(segmentBytes: number): RetainingJou
   return new RetainingMemoryJournal(segmentBytes)
 }
 
-/** Files that stay open while nobody reads them. */
-const maxIdleFiles = 32
+/** Files that stay open while nobody reads them: scattered reads would open one for each record. */
+const maxIdleFiles = 256
+/** Of one call. Flushes need the threads of the pool too, of which there are four. */
+const maxReadsAtOnce = 3
 /** To read over so many bytes is cheaper than another trip to the thread pool. */
 const maxGapBytes = 16 * 1024
 /** One read takes no further record once it is so long. */
@@ -115,8 +117,16 @@ class RetainingFileJournal extends FileJournal implements RetainingJournal {
     await this.#closeFiles(() => true)
   }
 
-  /** One after the other: flushes need the threads of the pool too. */
   async #readRuns(runs: readonly RecordPlace[][]): Promise<(Uint8Array | Error)[]> {
+    if (runs.length <= 1) return this.#readInTurn(runs)
+    const share = Math.ceil(runs.length / maxReadsAtOnce)
+    const shares = Array.from({ length: maxReadsAtOnce }, (_, i) =>
+      this.#readInTurn(runs.slice(i * share, (i + 1) * share)),
+    )
+    return (await Promise.all(shares)).flat()
+  }
+
+  async #readInTurn(runs: readonly RecordPlace[][]): Promise<(Uint8Array | Error)[]> {
     const records: (Uint8Array | Error)[] = []
     for (const run of runs) {
       const file = this.#open(run[0]!.segment)

@@ -75,6 +75,8 @@ export async function writeSnapshot(
         const end = Math.min(at + chunkBytes, bytes.length)
         crc = crc32c(bytes, at, end, crc)
         await writeFully(file, bytes.subarray(at, end), headerBytes + at)
+        // Flushes of records would wait behind one of the whole file.
+        if (end < bytes.length) await file.sync()
       }
       await writeFully(file, encodeU32(crc), headerBytes + bytes.length)
       await file.sync()

@@ -35,6 +35,8 @@ const withReserve = { reserve: true }
 /** Of a segment, of which a half is left when the disk is found full. */
 const copyShareOfReserve = 1 / 8
 
+const zeros = new Uint8Array(2 ** 19)
+
 export class Store {
   readonly state: QueueState
   readonly journal: RetainingJournal
@@ -231,6 +233,12 @@ export class Store {
 
   async #saveSnapshot(): Promise<void> {
     const writer = new ByteWriter(Math.ceil(this.#snapshot.sizeBytes * 1.25), sizeRange.max)
+    // Most of the pause would be the kernel handing out fresh pages, so they are touched before.
+    while (writer.length + zeros.length <= this.#snapshot.sizeBytes) {
+      writer.raw(zeros)
+      await new Promise(setImmediate)
+    }
+    writer.reset()
     encodeSnapshot(writer, this.state)
     const taken = { index: this.#lastIndex, appendedBytes: this.#appendedBytes }
     await this.durable()
