@@ -45,14 +45,15 @@ it('a record is read by its place, wherever in a sector it begins; a restart tel
 it('segments outlive a snapshot and a restart, until they are removed; a read under way ends first', async () => {
   const files = newDisk()
   const [first, second] = [onDisk(files), onDisk(files)]
-  const records = recordsOf(40, 2000)
+  // More segments than files stay open.
+  const records = recordsOf(300, 2000)
   const places = await fill(first, records)
   await assert.rejects(first.removeBefore(2), /what a restart needs/)
-  await first.saveSnapshot(40, new Uint8Array(0))
+  await first.saveSnapshot(300, new Uint8Array(0))
   await first.close()
   assert.deepEqual(codesOf(await first.read(places.slice(-1))), ['SETTEE_JOURNAL_CLOSED'])
-  assert.deepEqual([await fill(second, []), second.firstReplayedSegment], [[], 40])
-  assert.deepEqual((await Promise.all([second.read(places), second.removeBefore(39)]))[0], records)
+  assert.deepEqual([await fill(second, []), second.firstReplayedSegment], [[], 300])
+  assert.deepEqual((await Promise.all([second.read(places), second.removeBefore(299)]))[0], records)
   assert.deepEqual(
     (await second.read(places)).filter((one) => !(one instanceof Error)),
     records.slice(-2),
