@@ -28,14 +28,16 @@ const harmless = [
   'search_path = pg_catalog, public',
 ]
 
+/** They run until phase two has lifted them, so they are long, and a lock makes it take longer. */
+const limits = ["transaction_timeout = '500ms'", "statement_timeout = '500ms'"]
+
 /** What the last user of a connection may have left there for phase two. */
 const left = [
   'ROLE weak',
   'SESSION AUTHORIZATION weak',
   'default_transaction_read_only = on',
-  "transaction_timeout = '1ms'",
+  ...limits,
   "idle_in_transaction_session_timeout = '1ms'",
-  "statement_timeout = '1ms'",
   'search_path = shadow, pg_catalog, public',
 ]
 
@@ -73,7 +75,14 @@ describe('settings of a session', () => {
       for (const end of ['commit', 'rollback'] as const) {
         const { xid } = await coordinator.run(() => pool.query('UPDATE every SET f = f * 2'))
         await pool.query(`SET ${setting}`)
-        assert.deepEqual(await coordinator[end](xid), [end === 'commit' ? 5 : 8], setting)
+        const holder = await fixture.plain.connect()
+        await holder.query('BEGIN; LOCK undo_log')
+        const held = holder.query(`SELECT pg_sleep(${limits.includes(setting) ? 0.7 : 0}); COMMIT`)
+        const [statuses] = await Promise.all([
+          coordinator[end](xid),
+          held.finally(() => holder.release()),
+        ])
+        assert.deepEqual(statuses, [end === 'commit' ? 5 : 8], setting)
         assert.equal(await fixture.undoCount(), 0, setting)
         await pool.query('RESET SESSION AUTHORIZATION')
         await pool.query('RESET ROLE; RESET ALL')
