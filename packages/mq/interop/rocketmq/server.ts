@@ -96,6 +96,8 @@ export async function startRocketMq(
   }
   await writeFile(join(home, 'proxy.json'), JSON.stringify(proxy))
   await run('mqproxy', '-pc', join(home, 'proxy.json'))
+  // A broker that has started may not be registered yet, and would get no topics.
+  await run('await', mode === 'cluster' ? '2' : '1')
   return {
     address: `${host}:${proxy.grpcServerPort}`,
     pid: jvm.pid,

@@ -42,6 +42,9 @@ public final class RocketMqServer {
       case "mqbroker" -> BrokerStartup.main(words);
       case "mqproxy" -> ProxyStartup.main(words);
       case "mqadmin" -> MQAdminStartup.main0(words, null);
+      case "await" -> {
+        while (brokers().size() < Integer.parseInt(words[0])) Thread.sleep(200);
+      }
       case "topic" -> {
         var topic = new TopicConfig(words[0], 4, 4);
         topic.setAttributes(Map.of("+message.type", words[1]));
