@@ -6,7 +6,6 @@
  * read the API through its visitor's browser, by letting its own name point to 127.0.0.1 (DNS
  * rebinding). With a token such a page has nothing to show, and any name will do.
  */
-import { timingSafeEqual } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import { isIPv4 } from 'node:net'
 import type { Secret } from '@settee/kit'
@@ -99,7 +98,7 @@ export function checkToken(request: IncomingMessage, url: URL, token: Secret): v
     url.searchParams.get('token'),
     readCookie(cookie, cookieName(request)),
   ]
-  if (given.some((candidate) => isSameText(candidate ?? '', token.reveal()))) return
+  if (given.some((candidate) => token.matches(candidate ?? ''))) return
   throw bootError(
     'SETTEE_HTTP_UNAUTHORIZED',
     'the API needs the token of SETTEE_TOKEN: send it as "authorization: Bearer TOKEN", or open ' +
@@ -125,10 +124,4 @@ function readCookie(header: string | undefined, name: string): string | undefine
   } catch {
     return undefined
   }
-}
-
-function isSameText(given: string, expected: string): boolean {
-  const givenBytes = Buffer.from(given)
-  const expectedBytes = Buffer.from(expected)
-  return givenBytes.length === expectedBytes.length && timingSafeEqual(givenBytes, expectedBytes)
 }
