@@ -9,11 +9,10 @@
 import type { RecordPlace } from '@settee/journal'
 import { MinHeap } from '@settee/kit'
 import { bytesOf, copyToView, entryBytes, mayHave, readEntry, readSegment } from './entry.ts'
-import { readTime, writeEntry, writePlace, type Entry, type Terms } from './entry.ts'
+import { nowhere, readTime, writeEntry, writePlace, type Entry, type Terms } from './entry.ts'
 import { hash53 } from './hash.ts'
 
 const rowBytes = entryBytes + 12
-const nowhere: RecordPlace = { segment: 0, position: 0, sizeBytes: 0 }
 const maxStaleCount = 1024
 
 export class DelayTable {

@@ -21,6 +21,8 @@ export interface Entry extends RecordPlace {
 /** A Bloom filter of 96 bits over what people search for: id, keys and xid. */
 export type Terms = readonly [number, number, number]
 
+/** Segments count from 1. */
+export const nowhere: RecordPlace = { segment: 0, position: 0, sizeBytes: 0 }
 export const entryBytes = 44
 const termsAt = 32
 

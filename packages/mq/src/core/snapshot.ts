@@ -1,7 +1,7 @@
 /** The state as bytes. Messages and full pages are not in it: they stay where they are in the log. */
 import type { ByteReader, ByteWriter } from '@settee/wire'
 import { bytes, list, oneOf, struct, text, uint, type ValueOf } from '../protocol/fields.ts'
-import { bytesOf, copyToView, entryBytes, readEntry, writeEntry } from './entry.ts'
+import { bytesOf, copyToView, entryBytes, nowhere, readEntry, writeEntry } from './entry.ts'
 import { phases } from './leases.ts'
 import { place, policy, workFields } from './records.ts'
 import type { QueueState } from './state.ts'
@@ -73,7 +73,6 @@ const snapshot = struct({
 })
 
 const noEntries = new Uint8Array(0)
-const nowhere = { segment: 0, position: 0, sizeBytes: 0 }
 
 export function encodeSnapshot(writer: ByteWriter, state: QueueState): void {
   snapshot.write(writer, {
