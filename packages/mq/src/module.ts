@@ -53,7 +53,7 @@ const settings = {
     default: defaultLimits.maxDelayed,
     isDynamic: true,
     schema: v.pipe(v.number(), v.maxValue(10_000_000)),
-    summary: 'Messages that may wait for their time, about 100 bytes of memory each.',
+    summary: 'Messages that may wait for their time; each takes memory.',
   },
 } as const satisfies ConfigSchema
 

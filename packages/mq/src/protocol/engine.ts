@@ -85,5 +85,5 @@ export const release: Outcome = { kind: 'release', afterMs: 0, reason: '' }
 
 /** RocketMQ's: the first attempt and 16 more. */
 export const defaultMaxAttempts = 17
-/** With 17 attempts about four hours in all. */
+/** With 17 attempts about five hours in all. */
 export const defaultBackoff = { minMs: 1000, maxMs: 3_600_000, jitter: 0.2 } as const

@@ -27,7 +27,7 @@ export interface QueueLimits {
   readonly maxReadingBytes: number
   readonly maxCachedPages: number
   readonly segmentBytes: number
-  /** A restart reads so much of the log at most, and so many records. */
+  /** A snapshot is due after so much of the log, or so many records. */
   readonly snapshotEveryBytes: number
   readonly snapshotEveryRecords: number
   /** Entries of a page. A part of the format: only tests have another. */
