@@ -5,13 +5,11 @@ import { messageOf, SetteeError } from '@settee/kit'
 import { createClient, createServer } from '../test/cluster.ts'
 import { defineContract, method, type RpcClientOptions, type RpcServerOptions } from './index.ts'
 
-/** On a loaded machine megabytes take longer than the default. */
-const patient = { timeoutMs: 60_000 }
 const contract = defineContract('test.Echo', {
-  echo: method<unknown, unknown>(patient),
-  make: method<string, unknown>(patient),
-  fail: method<string, unknown>(patient),
-  size: method<string, number>(patient),
+  echo: method<unknown, unknown>(),
+  make: method<string, unknown>(),
+  fail: method<string, unknown>(),
+  size: method<string, number>(),
 })
 
 interface Pair {
