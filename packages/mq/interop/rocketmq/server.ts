@@ -73,6 +73,8 @@ export async function startRocketMq(
   )
   if (mode === 'cluster') {
     for (const name of ['broker-a', 'broker-b']) await run('mqbroker', '-c', await brokerFile(name))
+    // One that has started may not be registered yet, and would get no topics, nor the proxy's own.
+    await run('await', '2')
   }
   const proxy = {
     rocketMQClusterName: cluster,
@@ -96,8 +98,7 @@ export async function startRocketMq(
   }
   await writeFile(join(home, 'proxy.json'), JSON.stringify(proxy))
   await run('mqproxy', '-pc', join(home, 'proxy.json'))
-  // A broker that has started may not be registered yet, and would get no topics.
-  await run('await', mode === 'cluster' ? '2' : '1')
+  if (mode === 'local') await run('await', '1')
   return {
     address: `${host}:${proxy.grpcServerPort}`,
     pid: jvm.pid,
