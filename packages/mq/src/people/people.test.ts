@@ -304,3 +304,12 @@ test('figures have our names and those of RocketMQ, each in its unit, up to a li
   await q.post(`${mail}/unsubscribe`)
   like(read(), { 'settee_mq_lag orders mail': 0 })
 })
+
+test('the tags of a group are not changed under a consumer that is between two receives', async () => {
+  await using q = await open()
+  await q.send()
+  await q.handle('ack')
+  assert.equal(await q.post(`${mail}/subscribe`, { tags: 'paid' }), 409)
+  q.broker.leave('mailer')
+  like(await q.post(`${mail}/subscribe`, { tags: 'paid' }), { tags: ['paid'] })
+})

@@ -164,6 +164,11 @@ export class Broker {
     return this.#dispatcher.consumersOf(subscription)
   }
 
+  /** A consumer that runs, be it between two receives. */
+  findRunning(subscription: Subscription): string | undefined {
+    return this.#dispatcher.findRunning(subscription)
+  }
+
   // ---- people ----------------------------------------------------------------------------------
 
   /** @throws SETTEE_MQ_NOT_FOUND. */
@@ -304,7 +309,7 @@ export class Broker {
       if (haveSameTags(policy.tags, tags)) {
         if (maxAttempts === 0 || maxAttempts === policy.maxAttempts) return known
       } else {
-        const other = this.#dispatcher.findOther(known, consumer)
+        const other = this.#dispatcher.findRunning(known, consumer)
         if (other !== undefined) throw tagConflict(known, other)
       }
     }

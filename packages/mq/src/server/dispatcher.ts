@@ -65,10 +65,10 @@ export class Dispatcher {
     return consumers
   }
 
-  /** Another consumer that runs, be it between two receives. */
-  findOther(subscription: Subscription, consumer: string): string | undefined {
+  /** A consumer that runs, be it between two receives. */
+  findRunning(subscription: Subscription, except?: string): string | undefined {
     const all = [...this.consumersOf(subscription), ...this.#answeredOf(subscription).keys()]
-    return all.find((one) => one !== consumer)
+    return all.find((one) => one !== except)
   }
 
   leave(consumer: string): void {
