@@ -1,6 +1,7 @@
 /** The control plane: an application like any other, and the list of its parts. */
 import { createApp, http, type App, type Module } from '@settee/boot'
 import { config } from '@settee/config/module'
+import { scheduler } from '@settee/scheduler/module'
 import { nacos } from '@settee/config/nacos'
 import { consoleDir } from '@settee/console'
 import { mq } from '@settee/mq/module'
@@ -25,6 +26,7 @@ export const services: readonly Module[] = [
   mq,
   rocketmq,
   alerts,
+  scheduler,
 ]
 
 /** What {@link createControlPlane} takes. */

@@ -1,0 +1,1 @@
+export { jobErrors, type JobErrorCode } from './errors.ts'
