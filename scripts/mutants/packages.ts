@@ -16,7 +16,13 @@ export const defaultPackages: readonly string[] = [
 
 /** Files beside a pure core that decide as much, and with them the tests that need no socket. */
 const widerCores: Readonly<Record<string, RegExp>> = {
+  kit: /\/src\//,
   mq: /\/(core|sim)\/|\/server\/(broker|dispatcher|store|retention|upkeep)\.(test\.)?ts$/,
+}
+
+/** Tests of a package that stand on a higher floor, because they need what is there. */
+const testsAbove: Readonly<Record<string, readonly string[]>> = {
+  kit: ['packages/wire/src/fields.test.ts'],
 }
 
 /**
@@ -41,9 +47,10 @@ export function findTests(repository: Repository, name: string): readonly string
     findCore(repository, name).length === 0
       ? /\/(src|test)\/.*\.test\.ts$|\/sim\/.*\/simulation\.test\.ts$/
       : /\/src\/.*(?<!\.integration)\.test\.ts$|\/sim\/.*\/simulation\.test\.ts$/
-  return codeFiles(repository, `packages/${name}`).filter(
+  const own = codeFiles(repository, `packages/${name}`).filter(
     (file) => tests.test(file) && (widerCores[name]?.test(file) ?? true),
   )
+  return [...own, ...(testsAbove[name] ?? [])]
 }
 
 function findCore(repository: Repository, name: string): readonly string[] {

@@ -82,7 +82,7 @@ export function checkPureCores(repository: Repository): Problem[] {
     const use = impure.exec(blankNonCode(source, false))
     if (use !== null) problems.push(`${path} uses ${use[0]}: take it as an argument`)
     for (const { specifier, isTypeOnly } of importsOf(source)) {
-      if (isTypeOnly || specifier === '@settee/kit') continue
+      if (isTypeOnly || specifier === '@settee/kit' || specifier === '@settee/kit/fields') continue
       const target = posix.join(posix.dirname(path), specifier)
       if (specifier.startsWith('.') && repository.files.includes(target)) {
         if (!seen.has(target)) waiting.push(target)

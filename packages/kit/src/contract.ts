@@ -231,6 +231,20 @@ export async function checkValue<Value>(
   return readVerdict(await schema['~standard'].validate(value), name)
 }
 
+/** As {@link checkValue}, but the problem names fields and quotes no value: for logs and alerts. */
+export async function checkQuietly<Value>(
+  schema: StandardSchema<Value>,
+  value: unknown,
+  name: string,
+): Promise<Checked<Value>> {
+  const result = await schema['~standard'].validate(value)
+  // Each library quotes in its own way, and so may a message of the user.
+  const issues =
+    result.issues &&
+    Array.from(result.issues, ({ path }) => ({ path, message: 'is not as its schema says' }))
+  return readVerdict(issues === undefined ? result : { issues }, name)
+}
+
 /** What a schema has said of the value `name`. */
 export function readVerdict<Value>(
   result: StandardSchemaResult<Value>,

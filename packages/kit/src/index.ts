@@ -26,6 +26,7 @@ export {
   type Setting,
 } from './config.ts'
 export {
+  checkQuietly,
   checkValue,
   contractErrors,
   defineContract,
@@ -55,6 +56,16 @@ export {
   servedRequest,
   type RequestContext,
 } from './context.ts'
+export { hash32, hash53 } from './core/hash.ts'
+export {
+  Leases,
+  taskOutcomeKinds,
+  taskPhases,
+  type Task,
+  type TaskOutcome,
+  type Work,
+} from './core/leases.ts'
+export { RecentIds } from './core/recent-ids.ts'
 export {
   causesOf,
   defineErrors,

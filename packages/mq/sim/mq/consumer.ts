@@ -1,5 +1,6 @@
 /** A consumer that fails, dawdles, dies and lies until all is calm, and then does its work. */
-import { ack, outcomeKinds, type Delivery, type Outcome } from '../../src/protocol/engine.ts'
+import { taskOutcomeKinds } from '@settee/kit'
+import { ack, type Delivery, type Outcome } from '../../src/protocol/engine.ts'
 import type { Receiver } from '../../src/server/dispatcher.ts'
 import type { GroupModel } from './group-model.ts'
 import type { Machine } from './machine.ts'
@@ -87,7 +88,7 @@ export class Consumer {
 
   #drawOutcome(): Outcome {
     const { chance } = this.#world
-    const kind = chance.pick([...outcomeKinds, 'retry', 'retry'] as const)
+    const kind = chance.pick([...taskOutcomeKinds, 'retry', 'retry'] as const)
     return { kind, afterMs: chance.pick([0, 200, 2000]), reason: 'out of stock' }
   }
 

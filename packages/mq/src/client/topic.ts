@@ -1,6 +1,6 @@
 /** A topic as both sides declare it, and its bodies as bytes. */
 import { readValue, writeValue } from '@settee/bolt'
-import { checkOptionNames, messageOf, readVerdict, type StandardSchema } from '@settee/kit'
+import { checkOptionNames, messageOf, checkQuietly, type StandardSchema } from '@settee/kit'
 import { badOption, mqError } from '../errors.ts'
 import { checkText, maxBodyBytes, type Envelope } from '../protocol/message.ts'
 
@@ -83,12 +83,7 @@ export function decodeBody({ name, format = 'json' }: Topic<unknown>, message: E
 
 /** @throws SETTEE_MQ_BAD_BODY, which names fields and quotes no value: it goes to logs and alerts. */
 export async function checkBody<Body>({ name, schema }: Topic<Body>, body: unknown): Promise<Body> {
-  const result = await schema!['~standard'].validate(body)
-  // Each library quotes in its own way, and so may a message of the user.
-  const issues =
-    result.issues &&
-    Array.from(result.issues, ({ path }) => ({ path, message: 'is not as its schema says' }))
-  const checked = readVerdict<Body>(issues === undefined ? result : { issues }, 'body')
+  const checked = await checkQuietly<Body>(schema!, body, 'body')
   if (checked.problem === undefined) return checked.value
   throw mqError('SETTEE_MQ_BAD_BODY', `a message does not fit ${name}: ${checked.problem}`)
 }

@@ -3,9 +3,9 @@
  * decided or refused here, and no page is read: a record carries all that its effect needs.
  */
 import type { RecordPlace } from '@settee/journal'
+import type { Task } from '@settee/kit'
 import { copyToView, entryBytes, entryOf, readSegment, weightOf, type Entry } from './entry.ts'
 import type { Step } from './history.ts'
-import type { Task } from './leases.ts'
 import type { Content, LogRecord, RecordKind } from './records.ts'
 import { endOf, nameOf, type QueueState } from './state.ts'
 import { Subscription } from './subscription.ts'

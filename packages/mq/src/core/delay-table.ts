@@ -7,10 +7,9 @@
  *                                                  the topic the next free row
  */
 import type { RecordPlace } from '@settee/journal'
-import { MinHeap } from '@settee/kit'
+import { hash53, MinHeap } from '@settee/kit'
 import { bytesOf, copyToView, entryBytes, mayHave, readEntry, readSegment } from './entry.ts'
 import { nowhere, readTime, writeEntry, writePlace, type Entry, type Terms } from './entry.ts'
-import { hash53 } from './hash.ts'
 
 const rowBytes = entryBytes + 12
 const maxStaleCount = 1024

@@ -5,8 +5,8 @@
  *     | segment | position | size | order | time | tag | terms (3 × 4) |
  */
 import type { RecordPlace } from '@settee/journal'
+import { hash32, hash53 } from '@settee/kit'
 import type { Envelope } from '../protocol/message.ts'
-import { hash32, hash53 } from './hash.ts'
 
 export interface Entry extends RecordPlace {
   /** Hash of its order key, 0 for none. Two keys with one hash wait for each other, no more. */

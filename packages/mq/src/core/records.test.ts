@@ -27,5 +27,5 @@ it('the ends of dead letters keep their numbers', () => {
 
 it('a kind without golden bytes is one of a newer release', () => {
   const next = Object.keys(goldenRecords).length.toString(16)
-  assert.throws(() => decode(next + goldenRecords.tick.slice(2)), { code: 'SETTEE_MQ_FORMAT' })
+  assert.throws(() => decode(next + goldenRecords.tick.slice(2)), { code: 'SETTEE_FIELD_FORMAT' })
 })

@@ -5,10 +5,10 @@
  *
  * The head has one size, so that the copy of a message is as large as the message.
  */
+import { taskOutcomeKinds } from '@settee/kit'
+import { bytes, flag, list, oneOf, struct, text, uint } from '@settee/kit/fields'
+import type { Field, ValueOf } from '@settee/kit/fields'
 import type { ByteReader, ByteWriter } from '@settee/wire'
-import { outcomeKinds } from '../protocol/engine.ts'
-import { bytes, flag, list, oneOf, struct, text, uint } from '../protocol/fields.ts'
-import type { Field, ValueOf } from '../protocol/fields.ts'
 import { envelope } from '../protocol/message.ts'
 
 export const policy = struct({
@@ -40,7 +40,7 @@ const fields = {
   settled: struct({
     id: uint,
     offset: uint,
-    kind: oneOf(outcomeKinds),
+    kind: oneOf(taskOutcomeKinds),
     afterMs: uint,
     reason: text,
   }),
@@ -82,7 +82,7 @@ export function encodeRecord(writer: ByteWriter, { kind, at, steadyMs, content }
   field.write(writer, content)
 }
 
-/** @throws SETTEE_MQ_FORMAT. */
+/** @throws SETTEE_FIELD_FORMAT. */
 export function decodeRecord(reader: ByteReader): LogRecord {
   const kind = kinds.read(reader)
   const at = Number(reader.i64())

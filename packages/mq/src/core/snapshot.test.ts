@@ -31,5 +31,5 @@ it('a snapshot holds all of the state but the entries of written pages', () => {
 })
 
 it('a snapshot of a newer release is refused', () => {
-  assert.throws(() => restore(`01${goldenSnapshot.slice(2)}`), { code: 'SETTEE_MQ_FORMAT' })
+  assert.throws(() => restore(`01${goldenSnapshot.slice(2)}`), { code: 'SETTEE_FIELD_FORMAT' })
 })

@@ -1,8 +1,8 @@
 /** The state as bytes. Messages and full pages are not in it: they stay where they are in the log. */
+import { taskPhases } from '@settee/kit'
+import { bytes, list, oneOf, struct, text, uint, type ValueOf } from '@settee/kit/fields'
 import type { ByteReader, ByteWriter } from '@settee/wire'
-import { bytes, list, oneOf, struct, text, uint, type ValueOf } from '../protocol/fields.ts'
 import { bytesOf, copyToView, entryBytes, nowhere, readEntry, writeEntry } from './entry.ts'
-import { phases } from './leases.ts'
 import { place, policy, workFields } from './records.ts'
 import type { QueueState } from './state.ts'
 import { Subscription } from './subscription.ts'
@@ -10,7 +10,7 @@ import { Topic } from './topic.ts'
 
 const task = struct({
   ...workFields,
-  phase: oneOf(phases),
+  phase: oneOf(taskPhases),
   attempt: uint,
   token: uint,
   dueMs: uint,
@@ -91,7 +91,7 @@ export function encodeSnapshot(writer: ByteWriter, state: QueueState): void {
   })
 }
 
-/** Into an empty state. Throws SETTEE_MQ_FORMAT. */
+/** Into an empty state. Throws SETTEE_FIELD_FORMAT. */
 export function restoreSnapshot(reader: ByteReader, state: QueueState): void {
   const saved = snapshot.read(reader)
   Object.assign(state, saved.counts)

@@ -1,9 +1,9 @@
 /** All that the queue knows without reading from the disk. Records change it: see apply.ts. */
+import { RecentIds } from '@settee/kit'
 import type { Envelope } from '../protocol/message.ts'
 import { DelayTable } from './delay-table.ts'
 import type { Entry } from './entry.ts'
 import { History } from './history.ts'
-import { RecentIds } from './recent-ids.ts'
 import type { Subscription } from './subscription.ts'
 import type { Page, Topic } from './topic.ts'
 

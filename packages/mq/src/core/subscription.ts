@@ -6,11 +6,10 @@
  *              ✓ ✓ t ✓ ✓ t t │ not looked at       t: a task, open or dead
  *                            cursor
  */
+import { hash53, Leases, type Task, type Work } from '@settee/kit'
 import { badOption, mqError } from '../errors.ts'
 import { defaultBackoff, defaultMaxAttempts, longestWaitMs } from '../protocol/engine.ts'
 import { checkText, maxPropertyBytes } from '../protocol/message.ts'
-import { hash53 } from './hash.ts'
-import { Leases, type Task, type Work } from './leases.ts'
 import { entryAt, type Page, type Topic } from './topic.ts'
 
 export interface Policy {

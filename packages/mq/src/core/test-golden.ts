@@ -1,14 +1,5 @@
 /** Bytes of the first format, as hex. They stand in the files of users: add to them, change none. */
 
-/** Text, hash32 with the seed 3, hash53. */
-export const goldenHashes = [
-  ['', 121076950, 0],
-  ['a', 160833985, 73812956272113],
-  ['paid', -1090654680, 3050484228199496],
-  ['order-4711', 1040810810, 6313872644905334],
-  ['订单 💶', -1783576847, 5641594179523441],
-] as const
-
 /** Of `liveFully` the last record of each kind. */
 export const goldenRecords = {
   topicAdded: '0100000000000003e800000000000000320004676f6e65',

@@ -1,10 +1,9 @@
 /** Messages as people read them. Nothing here consumes, or takes the place of a consumer's page. */
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { createGunzip } from 'node:zlib'
-import { messageOf, parseDuration, readTrace } from '@settee/kit'
+import { hash53, messageOf, parseDuration, readTrace } from '@settee/kit'
 import type { Fate, Life, MessageList, MessageView } from '../api.ts'
 import type { Entry } from '../core/entry.ts'
-import { hash53 } from '../core/hash.ts'
 import type { Step } from '../core/history.ts'
 import type { Subscription } from '../core/subscription.ts'
 import { entryAt, type Page, type Topic } from '../core/topic.ts'

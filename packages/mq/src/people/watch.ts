@@ -3,8 +3,8 @@
  * takes time or the disk to know is noted by a look each second.
  */
 import type { Need } from '@settee/boot'
+import type { Task } from '@settee/kit'
 import type { GroupView } from '../api.ts'
-import type { Task } from '../core/leases.ts'
 import { rpcTarget, type Subscription } from '../core/subscription.ts'
 import { entryAt } from '../core/topic.ts'
 import type { Broker } from '../server/broker.ts'

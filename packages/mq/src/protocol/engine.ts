@@ -2,6 +2,7 @@
  * What producers and consumers need of a queue. The embedded one is behind it in its own process
  * and over our frames; RocketMQ is behind it over gRPC.
  */
+import type { TaskOutcome } from '@settee/kit'
 import type { Envelope } from './message.ts'
 
 export interface Engine {
@@ -58,22 +59,8 @@ export interface Delivery {
   readonly receipt: string
 }
 
-/**
- * - `ack`: done, for good.
- * - `renew`: the lease ends `afterMs` from now.
- * - `retry`: failed; again after `afterMs`, or dead if that was its last attempt.
- * - `dead`: failed, and no further attempt can help.
- * - `release`: not tried; again after `afterMs`, and the attempt does not count.
- */
-export const outcomeKinds = ['ack', 'renew', 'retry', 'dead', 'release'] as const
-
-export interface Outcome {
-  readonly kind: (typeof outcomeKinds)[number]
-  /** Whole ms. */
-  readonly afterMs: number
-  /** For people; cut at {@link maxReasonLength}. */
-  readonly reason: string
-}
+/** Its reason is cut at {@link maxReasonLength}. */
+export type Outcome = TaskOutcome
 
 export const maxReasonLength = 300
 /** Of a lease and of a pause: RocketMQ's. */

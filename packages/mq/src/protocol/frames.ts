@@ -4,9 +4,10 @@
  */
 import { codecId, createRequestTemplate, createResponseTemplate } from '@settee/bolt'
 import type { ContentCodec, RequestTemplate, ResponseTemplate } from '@settee/bolt'
+import { taskOutcomeKinds } from '@settee/kit'
+import { flag, list, oneOf, struct, text, uint, type Field } from '@settee/kit/fields'
 import { ByteReader } from '@settee/wire'
-import { maxReceiveCount, outcomeKinds } from './engine.ts'
-import { flag, list, oneOf, struct, text, uint, type Field } from './fields.ts'
+import { maxReceiveCount } from './engine.ts'
 import { envelope, maxBodyBytes, maxPropertyBytes } from './message.ts'
 
 export const maxFrameBytes = maxBodyBytes + 2 ** 17
@@ -56,7 +57,7 @@ export const exchanges = {
     struct({
       ...subscription,
       receipt: text,
-      kind: oneOf(outcomeKinds),
+      kind: oneOf(taskOutcomeKinds),
       afterMs: uint,
       reason: text,
     }),

@@ -2,8 +2,8 @@
  * A message as it travels and is stored, and its limits. These are RocketMQ's, so that what works
  * with the embedded queue works there. What a message does not have is empty or 0.
  */
+import { bytes, flag, list, struct, text, uint, type Field } from '@settee/kit/fields'
 import { badOption, mqError } from '../errors.ts'
-import { bytes, flag, list, struct, text, uint, type Field } from './fields.ts'
 
 export interface Envelope {
   readonly topic: string

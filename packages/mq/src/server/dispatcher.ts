@@ -6,8 +6,7 @@
  * A consumer gets a message only when its lease is on the disk, so that attempts are counted rightly
  * over crashes, and a receipt outlives a restart.
  */
-import { isSetteeError, messageOf, type Timer } from '@settee/kit'
-import type { Task } from '../core/leases.ts'
+import { isSetteeError, messageOf, type Task, type Timer } from '@settee/kit'
 import type { Subscription } from '../core/subscription.ts'
 import { mqError } from '../errors.ts'
 import { maxReasonLength, release } from '../protocol/engine.ts'

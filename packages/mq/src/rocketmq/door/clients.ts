@@ -4,7 +4,7 @@
  */
 import type { GrpcStream } from '@settee/grpc'
 import type { GrpcCall, GrpcConnection } from '@settee/grpc/server'
-import { hash53 } from '../../core/hash.ts'
+import { hash53 } from '@settee/kit'
 import type { Subscription } from '../../core/subscription.ts'
 import { checkText } from '../../protocol/message.ts'
 import type { Broker } from '../../server/broker.ts'

@@ -7,8 +7,7 @@
  *              └─ it is back ── 60 s      no more, for it may never have got them
  */
 import type { GrpcCall } from '@settee/grpc/server'
-import { backoffMs, isSetteeError, type Random } from '@settee/kit'
-import type { Task } from '../../core/leases.ts'
+import { backoffMs, isSetteeError, type Random, type Task } from '@settee/kit'
 import { checkRange, leaseLost, type Subscription } from '../../core/subscription.ts'
 import { badOption } from '../../errors.ts'
 import {

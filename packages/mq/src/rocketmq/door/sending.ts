@@ -1,5 +1,5 @@
 /** What producers call, and the questions to them about half messages. */
-import { RecentIds } from '../../core/recent-ids.ts'
+import { RecentIds } from '@settee/kit'
 import { nameOf, type Half } from '../../core/state.ts'
 import { badOption } from '../../errors.ts'
 import { checkEnvelope, checkText, isValid, type Envelope } from '../../protocol/message.ts'

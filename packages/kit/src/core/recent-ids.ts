@@ -7,7 +7,6 @@
  *
  * With 96 bits, one in 10^23 new names is taken for one of half a million others.
  */
-import { bytesOf } from './entry.ts'
 import { hash32 } from './hash.ts'
 
 const rowBytes = 20
@@ -54,7 +53,11 @@ export class RecentIds {
 
   /** Its rows, the oldest first, in two pieces. */
   save(): readonly Uint8Array[] {
-    const all = bytesOf(this.#rows, Math.min(this.#count, this.#capacity) * rowBytes)
+    const all = new Uint8Array(
+      this.#rows.buffer,
+      0,
+      Math.min(this.#count, this.#capacity) * rowBytes,
+    )
     const cut = (this.#count % this.#capacity) * rowBytes
     return [all.subarray(cut), all.subarray(0, cut)]
   }
@@ -62,7 +65,7 @@ export class RecentIds {
   /** Into an empty one, whose capacity may be another. */
   restore(pieces: readonly Uint8Array[]): void {
     const rows = Buffer.concat(pieces).subarray(-this.#rows.byteLength)
-    bytesOf(this.#rows).set(rows)
+    new Uint8Array(this.#rows.buffer).set(rows)
     while (this.#count * rowBytes < rows.length) this.#chainNext()
   }
 

@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { ack, type Outcome } from '../protocol/engine.ts'
-import { Leases, type Task } from './leases.ts'
+import { Leases, type Task, type TaskOutcome } from './leases.ts'
 
 const terms = { consumer: 'ann', dueMs: 100, graceMs: 10 }
-const outcome = (kind: Outcome['kind']): Outcome => ({ kind, afterMs: 30, reason: 'why' })
+const outcome = (kind: TaskOutcome['kind']): TaskOutcome => ({ kind, afterMs: 30, reason: 'why' })
 
 function leasesOf(...orders: number[]): Leases {
   const leases = new Leases()
@@ -60,7 +59,7 @@ it('a lease ends at the time of its last renewal, and the last one in death', ()
 it('a late acknowledgement ends a task that was ready again', () => {
   const [leases, task] = leaseOne()
   leases.expire(task, 100, 2)
-  leases.settle(task, ack, 101, 2)
+  leases.settle(task, outcome('ack'), 101, 2)
   assert.equal(leases.takeReady(), undefined)
 })
 

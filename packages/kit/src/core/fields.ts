@@ -5,13 +5,39 @@
  *     text     length (2 bytes), UTF-8           bytes    uint length, the bytes
  *     list     uint count, the items             struct   its fields in the order of declaration
  */
-import { assert } from '@settee/kit'
-import type { ByteReader, ByteWriter } from '@settee/wire'
-import { mqError } from '../errors.ts'
+import { assert } from '../assert.ts'
+import { defineErrors } from '../errors.ts'
+
+const fieldError = defineErrors({
+  SETTEE_FIELD_FORMAT: {
+    retryable: false,
+    summary: 'Bytes are in a form that this release does not read.',
+  },
+})
+
+/** What is needed of the `ByteWriter` of `@settee/wire`. */
+export interface FieldWriter {
+  readonly length: number
+  u8(value: number): void
+  u16(value: number): void
+  patchU16(at: number, value: number): void
+  /** @returns the number of bytes written. */
+  utf8(value: string): number
+  raw(value: Uint8Array): void
+}
+
+/** What is needed of its `ByteReader`, which throws rather than read beyond its end. */
+export interface FieldReader {
+  u8(): number
+  u16(): number
+  utf8(sizeBytes: number): string
+  raw(sizeBytes: number): Uint8Array
+}
 
 export interface Field<Value> {
-  write(writer: ByteWriter, value: Value): void
-  read(reader: ByteReader): Value
+  write(writer: FieldWriter, value: Value): void
+  /** @throws SETTEE_FIELD_FORMAT, and what the reader throws. */
+  read(reader: FieldReader): Value
 }
 
 export type ValueOf<One> = One extends Field<infer Value> ? Value : never
@@ -31,12 +57,13 @@ export const uint: Field<number> = {
       value += (byte & 127) * weight
       if (byte < 128 && Number.isSafeInteger(value)) return value
     }
-    throw mqError('SETTEE_MQ_FORMAT', 'a number has more than 53 bits')
+    throw fieldError('SETTEE_FIELD_FORMAT', 'a number has more than 53 bits')
   },
 }
 
 export const flag: Field<boolean> = oneOf([false, true])
 
+/** Of at most 65,535 bytes; a longer one is a bug of who writes it. */
 export const text: Field<string> = {
   write(writer, value) {
     const start = writer.length
@@ -69,7 +96,7 @@ export function oneOf<const Value>(values: readonly Value[]): Field<Value> {
       const index = reader.u8()
       if (index < values.length) return values[index]!
       const message = `kind ${index} is unknown; a newer release of Settee has written it`
-      throw mqError('SETTEE_MQ_FORMAT', message)
+      throw fieldError('SETTEE_FIELD_FORMAT', message)
     },
   }
 }
@@ -82,7 +109,7 @@ export function list<Item>(item: Field<Item>, maxCount = Infinity): Field<readon
     },
     read(reader) {
       const count = uint.read(reader)
-      if (count > maxCount) throw mqError('SETTEE_MQ_FORMAT', `a list has ${count} items`)
+      if (count > maxCount) throw fieldError('SETTEE_FIELD_FORMAT', `a list has ${count} items`)
       const items: Item[] = []
       while (items.length < count) items.push(item.read(reader))
       return items

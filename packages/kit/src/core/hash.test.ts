@@ -1,7 +1,15 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { hash32, hash53 } from './hash.ts'
-import { goldenHashes } from './test-golden.ts'
+
+/** Text, hash32 with the seed 3, hash53. */
+const goldenHashes = [
+  ['', 121076950, 0],
+  ['a', 160833985, 73812956272113],
+  ['paid', -1090654680, 3050484228199496],
+  ['order-4711', 1040810810, 6313872644905334],
+  ['订单 💶', -1783576847, 5641594179523441],
+] as const
 
 it('hashes are those that stand in files', () => {
   assert.deepEqual(

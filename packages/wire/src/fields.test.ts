@@ -1,8 +1,9 @@
+/** The fields of kit, tested here because reader and writer are. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { ByteReader, ByteWriter } from '@settee/wire'
 import fc from 'fast-check'
-import { bytes, flag, list, struct, text, uint, type Field } from './fields.ts'
+import { bytes, flag, list, struct, text, uint, type Field } from '@settee/kit/fields'
+import { ByteReader, ByteWriter } from './index.ts'
 
 function encode<Value>(field: Field<Value>, value: Value): string {
   const writer = new ByteWriter()
@@ -40,7 +41,7 @@ it('a number takes seven bits a byte, and must be whole', () => {
 })
 
 it('refuses a number, kind or count that is too large, and a length without its bytes', () => {
-  const format = { code: 'SETTEE_MQ_FORMAT' }
+  const format = { code: 'SETTEE_FIELD_FORMAT' }
   assert.throws(() => decode(uint, '8080808080808010'), format)
   assert.throws(() => decode(flag, '02'), format)
   assert.throws(() => decode(list(flag, 1), '020000'), format)

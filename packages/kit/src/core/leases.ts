@@ -9,10 +9,9 @@
  * Times are steady ms, which no setting of a clock moves. The two heaps only say what is next: they
  * may hold what is stale, and can be made again from the tasks.
  */
-import { MinHeap } from '@settee/kit'
-import type { Outcome } from '../protocol/engine.ts'
+import { MinHeap } from '../heap.ts'
 
-export const phases = ['blocked', 'ready', 'leased', 'waiting', 'dead', 'done'] as const
+export const taskPhases = ['blocked', 'ready', 'leased', 'waiting', 'dead', 'done'] as const
 
 /** What a task is about. */
 export interface Work {
@@ -26,7 +25,7 @@ export interface Work {
 }
 
 export interface Task extends Work {
-  phase: (typeof phases)[number]
+  phase: (typeof taskPhases)[number]
   /** Leases so far. */
   attempt: number
   /** Fencing token of its last lease, which holds until the next; 0 once its holder has answered. */
@@ -42,23 +41,41 @@ export interface Task extends Work {
   next: Task | undefined
 }
 
+/**
+ * - `ack`: done, for good.
+ * - `renew`: the lease ends `afterMs` from now.
+ * - `retry`: failed; again after `afterMs`, or dead if that was its last attempt.
+ * - `dead`: failed, and no further attempt can help.
+ * - `release`: not tried; again after `afterMs`, and the attempt does not count.
+ */
+export const taskOutcomeKinds = ['ack', 'renew', 'retry', 'dead', 'release'] as const
+
+export interface TaskOutcome {
+  readonly kind: (typeof taskOutcomeKinds)[number]
+  /** Whole ms. */
+  readonly afterMs: number
+  /** For people. */
+  readonly reason: string
+}
+
 /** Who gets tasks, and until when. */
-export type Terms = Pick<Task, 'consumer' | 'dueMs' | 'graceMs'>
+type Terms = Pick<Task, 'consumer' | 'dueMs' | 'graceMs'>
 
 /** Stale entries that the heaps may have beyond one for each task. */
 const maxStaleCount = 1024
 
-export class Leases {
+/** `One` is a plain object, for {@link keep} copies it. */
+export class Leases<One extends Task = Task> {
   /** All but the dead, in the order in which they were added. */
-  readonly open = new Map<number, Task>()
+  readonly open = new Map<number, One>()
   /** In the order in which they died. */
-  readonly dead = new Map<number, Task>()
+  readonly dead = new Map<number, One>()
   /** Those of the open that a consumer has. */
-  readonly leased = new Set<Task>()
+  readonly leased = new Set<One>()
   lastToken = 0
-  readonly #lastOfOrder = new Map<number, Task>()
-  #ready = new MinHeap<Task>()
-  #deadlines = new MinHeap<Task>()
+  readonly #lastOfOrder = new Map<number, One>()
+  #ready = new MinHeap<One>()
+  #deadlines = new MinHeap<One>()
 
   get size(): number {
     return this.open.size + this.dead.size
@@ -69,7 +86,8 @@ export class Leases {
     return this.#deadlines.minKey
   }
 
-  add({ offset, order, sizeBytes, at }: Work): void {
+  /** For plain tasks; one that has more goes in by {@link restore}. */
+  add(this: Leases, { offset, order, sizeBytes, at }: Work): void {
     // prettier-ignore
     this.restore({
       offset, order, sizeBytes, at, phase: 'ready', attempt: 0, token: 0, dueMs: 0, consumer: '',
@@ -78,7 +96,7 @@ export class Leases {
   }
 
   /** Adds a task as it was. */
-  restore(task: Task): void {
+  restore(task: One): void {
     if (task.phase === 'dead') return void this.dead.set(task.offset, task)
     this.open.set(task.offset, task)
     const before = this.#lastOfOrder.get(task.order)
@@ -90,19 +108,19 @@ export class Leases {
   }
 
   /** The next that is ready. Lease it or {@link putBack}, or it is forgotten until {@link reindex}. */
-  takeReady(): Task | undefined {
+  takeReady(): One | undefined {
     for (let task = this.#ready.pop(); task !== undefined; task = this.#ready.pop()) {
       if (task.phase === 'ready') return task
     }
     return undefined
   }
 
-  putBack(task: Task): void {
+  putBack(task: One): void {
     this.#ready.push(task.offset, task)
   }
 
   /** Ends the pauses that are over, and gives the next task whose lease is. */
-  takeExpired(nowMs: number): Task | undefined {
+  takeExpired(nowMs: number): One | undefined {
     while (this.#deadlines.minKey <= nowMs) {
       const task = this.#deadlines.pop()!
       if (task.dueMs > nowMs) continue
@@ -112,7 +130,7 @@ export class Leases {
     return undefined
   }
 
-  lease(task: Task, { consumer, dueMs, graceMs }: Terms): void {
+  lease(task: One, { consumer, dueMs, graceMs }: Terms): void {
     task.attempt++
     task.token = ++this.lastToken
     task.consumer = consumer
@@ -122,7 +140,12 @@ export class Leases {
   }
 
   /** Takes the answer of the holder. */
-  settle(task: Task, { kind, afterMs, reason }: Outcome, nowMs: number, maxAttempts: number): void {
+  settle(
+    task: One,
+    { kind, afterMs, reason }: TaskOutcome,
+    nowMs: number,
+    maxAttempts: number,
+  ): void {
     if (kind === 'ack') return this.remove(task)
     task.dueMs = nowMs + afterMs
     if (kind === 'renew') return this.#enter(task, 'leased')
@@ -135,7 +158,7 @@ export class Leases {
   }
 
   /** Its holder has not answered in time, and still may until somebody else has it. */
-  expire(task: Task, nowMs: number, maxAttempts: number): void {
+  expire(task: One, nowMs: number, maxAttempts: number): void {
     task.reason = 'its consumer has not acknowledged it in time'
     if (task.attempt >= maxAttempts) this.#bury(task, nowMs)
     else this.#enter(task, 'ready')
@@ -152,13 +175,13 @@ export class Leases {
   }
 
   /** Of a task that is not blocked. */
-  remove(task: Task): void {
+  remove(task: One): void {
     if (!this.dead.delete(task.offset)) this.#close(task)
     task.phase = 'done'
   }
 
   /** Forgets all other tasks, open or dead. */
-  keep(isKept: (task: Task) => boolean): void {
+  keep(isKept: (task: One) => boolean): void {
     const tasks = [...this.open.values(), ...this.dead.values()].filter(isKept)
     for (const map of [this.open, this.dead, this.leased, this.#lastOfOrder]) map.clear()
     this.reindex()
@@ -172,7 +195,7 @@ export class Leases {
       if (task.phase !== 'blocked') this.#enter(task, task.phase)
   }
 
-  #enter(task: Task, phase: Task['phase']): void {
+  #enter(task: One, phase: Task['phase']): void {
     task.phase = phase
     if (phase === 'leased') this.leased.add(task)
     else this.leased.delete(task)
@@ -182,18 +205,18 @@ export class Leases {
     if (heapLength > 2 * this.open.size + maxStaleCount) this.reindex()
   }
 
-  #bury(task: Task, nowMs: number): void {
+  #bury(task: One, nowMs: number): void {
     this.#close(task)
     task.phase = 'dead'
     task.dueMs = nowMs
     this.dead.set(task.offset, task)
   }
 
-  #close(task: Task): void {
+  #close(task: One): void {
     this.open.delete(task.offset)
     this.leased.delete(task)
     if (task.next === undefined) this.#lastOfOrder.delete(task.order)
-    else this.#enter(task.next, 'ready')
+    else this.#enter(task.next as One, 'ready')
     task.next = undefined
   }
 }
