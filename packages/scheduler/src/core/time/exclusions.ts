@@ -1,0 +1,175 @@
+/** The days and hours at which a job does not fire, and the local times that they leave open. */
+import { badOption } from '../../errors.ts'
+import {
+  countBelow,
+  dayMs,
+  endDay,
+  firstDayOf,
+  firstYear,
+  januaryOf,
+  lastYear,
+  lengthOf,
+  minuteMs,
+  monthOf,
+  weekdayNames,
+  weekdayOf,
+} from './local-time.ts'
+
+/** Ranges of hours in one list. A search may have to leap over each of them on every day. */
+const maxHourRanges = 8
+const leapYear = 2000
+
+/** Whole numbers, both ends included. */
+type Range = readonly [first: number, last: number]
+
+/** One list of exclusions, read. */
+export interface Exclusions {
+  /** The days that count after all. */
+  readonly kept: ReadonlySet<number>
+  readonly days: Ranges
+  /** As `yearlyKey` gives them. */
+  readonly yearly: ReadonlySet<number>
+  readonly weekdays: ReadonlySet<number>
+  /** In ms since midnight. */
+  readonly hours: readonly Range[]
+}
+
+class Ranges {
+  readonly #firsts: number[] = []
+  readonly #lasts: number[] = []
+
+  constructor(ranges: readonly Range[]) {
+    for (const [first, last] of ranges.toSorted((a, b) => a[0] - b[0])) {
+      const isApart = first > (this.#lasts.at(-1) ?? -Infinity) + 1
+      if (isApart) this.#firsts.push(first)
+      this.#lasts.push(isApart ? last : Math.max(last, this.#lasts.pop()!))
+    }
+  }
+
+  /** The first number at or after `from` that is in none of the ranges. */
+  skip(from: number): number {
+    const index = countBelow(this.#lasts, from)
+    return from < (this.#firsts[index] ?? Infinity) ? from : this.#lasts[index]! + 1
+  }
+}
+
+/** @throws SETTEE_JOB_BAD_OPTION */
+export function parseExclusions(entries: readonly string[]): Exclusions {
+  const kept = new Set<number>()
+  const yearly = new Set<number>()
+  const weekdays = new Set<number>()
+  const days: Range[] = []
+  const hours: Range[][] = []
+  for (const entry of entries) {
+    const text = entry.trim().toLowerCase()
+    if (weekdayNames.includes(text)) weekdays.add(weekdayNames.indexOf(text))
+    else if (text.startsWith('!')) kept.add(readDay(text.slice(1), entry))
+    else if (text.includes(':')) hours.push(readHours(text, entry))
+    else if (/^\d\d-\d\d$/.test(text)) yearly.add(yearlyKey(readDay(`${leapYear}-${text}`, entry)))
+    else days.push(readDays(text, entry))
+  }
+  if (hours.length > maxHourRanges) {
+    throw badOption(
+      `A list of exclusions has at most ${maxHourRanges} ranges of hours, not ${hours.length}.`,
+    )
+  }
+  return { kept, days: new Ranges(days), yearly, weekdays, hours: hours.flat() }
+}
+
+function refuse(entry: string, why: string): never {
+  throw badOption(`The exclusion "${entry}" cannot work: ${why}.`)
+}
+
+function readDays(text: string, entry: string): Range {
+  const [, from = text, to = text] = /^(.{10})\.\.(.*)$/.exec(text) ?? []
+  const first = readDay(from, entry)
+  const last = readDay(to, entry)
+  return first <= last ? [first, last] : refuse(entry, 'it ends before it begins')
+}
+
+function readDay(text: string, entry: string): number {
+  if (!/^\d{4}-\d\d-\d\d$/.test(text)) {
+    refuse(
+      entry,
+      'write it as 2027-01-01, 2027-02-06..2027-02-12, 12-25, sat, 23:50-00:10 or !2027-02-07',
+    )
+  }
+  const [year, monthOfYear, date] = text.split('-').map(Number) as [number, number, number]
+  if (year < firstYear || year > lastYear)
+    refuse(entry, `the year must be ${firstYear} to ${lastYear}`)
+  if (monthOfYear < 1 || monthOfYear > 12)
+    refuse(entry, 'the month must be 01 to 12, before the day')
+  const month = januaryOf(year) + monthOfYear - 1
+  if (date < 1 || date > lengthOf(month)) refuse(entry, 'that month has no such day')
+  return firstDayOf(month) + date - 1
+}
+
+function readHours(text: string, entry: string): Range[] {
+  const parts = /^(\d\d):([0-5]\d)-(\d\d):([0-5]\d)$/.exec(text)
+  if (parts === null) refuse(entry, 'write hours as 23:50-00:10')
+  const start = (Number(parts[1]) * 60 + Number(parts[2])) * minuteMs
+  const end = (Number(parts[3]) * 60 + Number(parts[4])) * minuteMs
+  if (start >= dayMs || end > dayMs) refuse(entry, 'a day ends at 24:00')
+  if (start === end) refuse(entry, 'it ends when it begins; the whole day is 00:00-24:00')
+  // Hours across midnight are those that began yesterday, and those that end tomorrow.
+  return start < end
+    ? [[start, end - 1]]
+    : [
+        [start - dayMs, end - 1],
+        [start, end + dayMs - 1],
+      ]
+}
+
+/** The same number for the same date of every year. */
+function yearlyKey(day: number): number {
+  const month = monthOf(day)
+  return (month % 12) * 31 + day - firstDayOf(month)
+}
+
+/** The local times that several lists leave open. */
+export class OpenTimes {
+  readonly #lists: readonly Exclusions[]
+  readonly #hours: Ranges
+  /** Excluded days that were walked last: the jobs of a calendar all come to the same holidays. */
+  #closed: Range = [Infinity, Infinity]
+
+  /** The first list that names a day with its year decides about it. */
+  constructor(lists: readonly Exclusions[]) {
+    this.#lists = lists
+    this.#hours = new Ranges(lists.flatMap((list) => list.hours))
+  }
+
+  /** Whether a time of day, in ms since midnight, is open on the days that are. */
+  hasTimeOfDay(time: number): boolean {
+    return this.#hours.skip(time) === time
+  }
+
+  /** The first open local time at or after `from`; Infinity when there is none. */
+  readonly first = (from: number): number => {
+    const opening = this.#hours.skip(0)
+    if (opening >= dayMs) return Infinity
+    const start = Math.max(from, 0)
+    const today = Math.floor(start / dayMs)
+    const time = this.#hours.skip(start % dayMs)
+    const day = this.#firstDay(time < dayMs ? today : today + 1)
+    return day < endDay ? day * dayMs + (day === today ? time : opening) : Infinity
+  }
+
+  #firstDay(from: number): number {
+    const [first, last] = this.#closed
+    let day = from
+    while (day < endDay && !this.#hasDay(day)) day = (day >= first ? Math.max(day, last) : day) + 1
+    if (day > from) this.#closed = [from, day - 1]
+    return day
+  }
+
+  #hasDay(day: number): boolean {
+    for (const { kept, days } of this.#lists) {
+      if (kept.has(day)) return true
+      if (days.skip(day) !== day) return false
+    }
+    return !this.#lists.some(
+      ({ weekdays, yearly }) => weekdays.has(weekdayOf(day)) || yearly.has(yearlyKey(day)),
+    )
+  }
+}

@@ -1,0 +1,42 @@
+/** Puts a job's timing, its zone and what its exclusions leave open together. */
+import type { Timetable, Timing } from '../timing.ts'
+import { firstMatch, type Cron } from './cron.ts'
+import type { OpenTimes } from './exclusions.ts'
+import { intersect, minuteMs, type Times } from './local-time.ts'
+import { parseCron } from './parse-cron.ts'
+import { whenReached, whenShown, type Zone } from './zone.ts'
+
+const never: Times = () => Infinity
+const always: Times = (from) => from
+
+/**
+ * Without `open`, nothing is excluded.
+ * @throws SETTEE_JOB_BAD_OPTION for a wrong cron expression.
+ */
+export function createTimetable(timing: Timing, zone: Zone, open?: OpenTimes): Timetable {
+  const times = intersect(
+    instantsOf(timing, zone, open),
+    open === undefined ? always : whenShown(zone, open.first),
+  )
+  const leadMs = Math.max(timing.fixedDelayMs, 1)
+  return { next: (after) => (after === Infinity ? after : times(Math.floor(after) + leadMs)) }
+}
+
+function instantsOf(timing: Timing, zone: Zone, open: OpenTimes | undefined): Times {
+  const { cron, fixedRateMs, fixedDelayMs, at } = timing
+  if (cron !== '') return instantsOfCron(parseCron(cron), zone, open)
+  if (fixedRateMs !== 0) return (from) => Math.ceil(from / fixedRateMs) * fixedRateMs
+  if (fixedDelayMs !== 0) return always
+  return at === 0 ? never : (from) => (from <= at ? at : Infinity)
+}
+
+function instantsOfCron(cron: Cron, zone: Zone, open: OpenTimes | undefined): Times {
+  const toInstants = cron.hours.length === 24 ? whenShown : whenReached
+  const matches: Times = (from) => firstMatch(cron, from)
+  if (open === undefined) return toInstants(zone, matches)
+  const hasOpenTime = cron.hours.some((hour) =>
+    cron.minutes.some((minute) => open.hasTimeOfDay((hour * 60 + minute) * minuteMs)),
+  )
+  // Excluded here already, or a gap would move an excluded time to an instant that is open.
+  return hasOpenTime ? toInstants(zone, intersect(matches, open.first)) : never
+}

@@ -1,0 +1,64 @@
+/**
+ * From local times to instants, where clocks are put forward and back. There are two ways:
+ *
+ *     the clock shows    01:30  03:00  03:30        01:30  01:00  01:30  02:00
+ *     whenReached        02:30 ───┘                   └─ 01:30
+ *     whenShown, xx:30     x             x            x             x
+ */
+import { dayMs, type Times } from './local-time.ts'
+
+/**
+ * Local time less UTC at an instant, in ms. It is less than a day either way, and changes by at most
+ * a day and at most once in `steadyMs`.
+ */
+export type Zone = (instant: number) => number
+
+/** The nearest two changes of a zone since 1970 are an hour less than seven days apart. */
+export const steadyMs: number = 4 * dayMs
+
+/** The first instant up to `until`, at most `steadyMs` later, with another offset; or Infinity. */
+export function changeBetween(zone: Zone, from: number, until: number): number {
+  const offset = zone(from)
+  if (zone(until) === offset) return Infinity
+  let before = from
+  let after = until
+  while (after - before > 1) {
+    const middle = Math.floor((before + after) / 2)
+    if (zone(middle) === offset) before = middle
+    else after = middle
+  }
+  return after
+}
+
+/** The instants at which the clock shows one of the times: never in a gap, twice when repeated. */
+export function whenShown(zone: Zone, localTimes: Times): Times {
+  return (from) => {
+    let instant = from
+    while (instant !== Infinity) {
+      const offset = zone(instant)
+      const local = localTimes(instant + offset)
+      const tomorrow = instant + dayMs
+      const change = changeBetween(zone, instant, tomorrow)
+      if (local - offset < Math.min(change, tomorrow)) return local - offset
+      // Only a change within a day can bring back local times that the search has left behind.
+      instant = Math.min(change, Math.max(tomorrow, local - dayMs))
+    }
+    return instant
+  }
+}
+
+/** The instants at which the clock first reaches or passes one of the times: once for each. */
+export function whenReached(zone: Zone, localTimes: Times): Times {
+  return (from) => {
+    const local = localTimes(latestShown(zone, from - 1) + 1)
+    if (local === Infinity) return local
+    const change = changeBetween(zone, local - dayMs, local + dayMs)
+    const unchanged = local - zone(local - dayMs)
+    return unchanged < change ? unchanged : Math.max(change, local - zone(change))
+  }
+}
+
+function latestShown(zone: Zone, instant: number): number {
+  const beforeChange = Math.min(changeBetween(zone, instant - dayMs, instant) - 1, instant)
+  return Math.max(instant + zone(instant), beforeChange + zone(beforeChange))
+}

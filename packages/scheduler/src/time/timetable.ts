@@ -1,0 +1,51 @@
+/**
+ * When jobs fire; docs/schedules.md has the rules. A timetable is made in microseconds, so nobody
+ * needs to keep one: only zones and exclusions, which many jobs share, are cached.
+ */
+import { OpenTimes, parseExclusions, type Exclusions } from '../core/time/exclusions.ts'
+import { createTimetable } from '../core/time/next-times.ts'
+import type { Timetable, Timing } from '../core/timing.ts'
+import { remember } from './remember.ts'
+import { zoneOf } from './zones.ts'
+
+/** Different lists `except` that are kept for each calendar. */
+const maxExceptLists = 128
+
+interface ReadCalendar {
+  readonly exclusions: Exclusions
+  readonly byExcept: Map<string, OpenTimes>
+}
+
+const noCalendar: readonly string[] = []
+const calendars = new WeakMap<readonly string[], ReadCalendar>()
+
+/**
+ * @param calendar The exclusions of the job's calendar. An array is read once: pass another when
+ * they have changed.
+ * @throws SETTEE_JOB_BAD_OPTION for a wrong expression, zone or exclusion. Numbers are not checked.
+ */
+export function timetableOf(timing: Timing, calendar: readonly string[] = noCalendar): Timetable {
+  const open = openTimesOf(timing.except, calendar.length === 0 ? noCalendar : calendar)
+  return createTimetable(timing, zoneOf(timing.timeZone), open)
+}
+
+/** @throws SETTEE_JOB_BAD_OPTION for the first entry that is wrong. */
+export function checkExclusions(entries: readonly string[]): void {
+  parseExclusions(entries)
+}
+
+function openTimesOf(
+  except: readonly string[],
+  calendar: readonly string[],
+): OpenTimes | undefined {
+  if (except.length === 0 && calendar.length === 0) return undefined
+  if (!calendars.has(calendar)) {
+    calendars.set(calendar, { exclusions: parseExclusions(calendar), byExcept: new Map() })
+  }
+  const { exclusions, byExcept } = calendars.get(calendar)!
+  const key = JSON.stringify(except)
+  return (
+    byExcept.get(key) ??
+    remember(byExcept, maxExceptLists, key, new OpenTimes([parseExclusions(except), exclusions]))
+  )
+}

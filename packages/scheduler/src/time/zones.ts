@@ -1,0 +1,105 @@
+/**
+ * The offsets of time zones, from the data that Node brings. Intl tells the offset at an instant, but
+ * not when it changes: so a page of some months is probed when first needed, and its changes kept.
+ */
+import { assert, nearestOf } from '@settee/kit'
+import { dayMs, endDay } from '../core/time/local-time.ts'
+import { changeBetween, steadyMs, type Zone } from '../core/time/zone.ts'
+import { badOption } from '../errors.ts'
+import { remember } from './remember.ts'
+
+/** There are about 600 names, but each can be spelled in small and capital letters. */
+const maxZones = 1024
+const maxNameLength = 64
+const pageMs = 32 * steadyMs
+/** For each zone: 22 years. */
+const maxPages = 64
+const lastInstant = (endDay + 1) * dayMs
+
+/** The offset from `since` on; `earlier` leads back to the start of the page. */
+interface Period {
+  readonly since: number
+  readonly offset: number
+  readonly earlier: Period | undefined
+}
+
+const utc: Zone = () => 0
+const zones = new Map<string, Zone>()
+
+/**
+ * The zone of an IANA name, or of an offset as `+08:00`; UTC for ''.
+ * @throws SETTEE_JOB_BAD_OPTION
+ */
+export function zoneOf(name: string): Zone {
+  if (name === 'UTC' || name === '') return utc
+  return zones.get(name) ?? remember(zones, maxZones, name, createZone(name))
+}
+
+function createZone(name: string): Zone {
+  // A format holds some 50 kB outside the heap, and is needed three times a year.
+  let held = new WeakRef(createFormat(name))
+  const pages = new Map<number, Period>()
+
+  function load(page: number): Period {
+    const format = held.deref() ?? createFormat(name)
+    held = new WeakRef(format)
+    const last = probePage((instant) => readOffset(format.format(instant)), page * pageMs)
+    return remember(pages, maxPages, page, last)
+  }
+
+  return (wanted) => {
+    // Intl throws for instants that no Date can hold.
+    const instant = Math.min(Math.max(wanted, 0), lastInstant)
+    const page = Math.floor(instant / pageMs)
+    let period = pages.get(page) ?? load(page)
+    while (instant < period.since) period = period.earlier!
+    return period.offset
+  }
+}
+
+function probePage(probe: Zone, start: number): Period {
+  let period: Period = { since: start, offset: probe(start), earlier: undefined }
+  for (let from = start; from < start + pageMs; from += steadyMs) {
+    const offset = probe(from + steadyMs)
+    if (offset === period.offset) continue
+    period = { since: changeBetween(probe, from, from + steadyMs), offset, earlier: period }
+  }
+  return period
+}
+
+function readOffset(text: string): number {
+  const parts = /GMT(?:([+-])(\d\d):(\d\d)(?::(\d\d))?)?$/.exec(text)
+  assert(parts !== null, 'Intl writes an offset as GMT+08:00')
+  const seconds = Number(parts[2] ?? 0) * 3600 + Number(parts[3] ?? 0) * 60 + Number(parts[4] ?? 0)
+  return seconds * (parts[1] === '-' ? -1000 : 1000)
+}
+
+function createFormat(timeZone: string): Intl.DateTimeFormat {
+  // Intl takes CST for Chicago and BST for Dhaka, which people in China and Britain do not expect.
+  if (/^[a-z]st$/i.test(timeZone)) {
+    throw badOption(
+      `The time zone "${timeZone}" is an abbreviation, and those are ambiguous; name a place, as "Asia/Shanghai".`,
+    )
+  }
+  try {
+    return new Intl.DateTimeFormat('en-US', {
+      timeZone,
+      timeZoneName: 'longOffset',
+      year: 'numeric',
+    })
+  } catch {
+    const given = timeZone.slice(0, maxNameLength)
+    throw badOption(`The time zone "${given}" is not known; ${adviceFor(given)}`)
+  }
+}
+
+function adviceFor(given: string): string {
+  // By the city alone: all names of a continent are near to each other.
+  const cityOf = (name: string): string => name.slice(name.lastIndexOf('/') + 1).toLowerCase()
+  const byCity = new Map(Intl.supportedValuesOf('timeZone').map((name) => [cityOf(name), name]))
+  byCity.set('beijing', 'Asia/Shanghai')
+  const city = nearestOf(cityOf(given), [...byCity.keys()])
+  return city === undefined
+    ? 'write it as "Asia/Shanghai", "UTC" or "+08:00".'
+    : `did you mean "${byCity.get(city)}"?`
+}
