@@ -14,6 +14,6 @@ export const codecId = {
   fory: 23,
   /** Not of SOFARPC: JSON with tags, see `valueCodec`. */
   settee: 83,
-  /** Not of SOFARPC: the fields of `@settee/mq`. */
-  setteeQueue: 81,
+  /** Not of SOFARPC: `@settee/kit/fields`, the content of exchanges. */
+  setteeFields: 81,
 } as const

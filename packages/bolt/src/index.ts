@@ -2,6 +2,22 @@ export { codecId } from './codec-id.ts'
 export { createBytesCodec, jsonCodec, valueCodec, type ContentCodec } from './content-codec.ts'
 export { boltV1, boltV2, boltV2Crc, boltV2Revision1, type BoltDialect } from './dialect.ts'
 export { boltErrors } from './errors.ts'
+export { Caller, type CallerOptions } from './exchange/caller.ts'
+export {
+  createExchangeDoor,
+  maxCallsAtOnce,
+  type Answerer,
+  type DoorHouse,
+  type Visit,
+} from './exchange/door.ts'
+export {
+  clientIdOf,
+  defineProtocol,
+  exchange,
+  hello,
+  type Exchange,
+  type Protocol,
+} from './exchange/protocol.ts'
 export { FrameEncoder, type FrameEncoderOptions } from './frame-encoder.ts'
 export {
   BoltFrame,

@@ -7,7 +7,7 @@ import { connect, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import { FrameEncoder, type RequestTemplate } from '@settee/bolt'
+import { FrameEncoder, hello, type RequestTemplate } from '@settee/bolt'
 import { createApp } from '@settee/boot'
 import { processLogger, Secret, sleep, systemClock, systemRandom } from '@settee/kit'
 import { ByteWriter, parseAddress } from '@settee/wire'
@@ -115,7 +115,7 @@ function frameOf(template: RequestTemplate, content: unknown): Buffer {
 
 async function openBareSocket(client: string): Promise<Socket> {
   const socket = connect(parseAddress(address)!).unref()
-  socket.write(frameOf(exchanges.hello.request, { token: '', client }))
+  socket.write(frameOf(hello.request, { token: '', client }))
   await once(socket, 'data')
   return socket
 }

@@ -1,6 +1,5 @@
 /** Which queue an application uses, and its one connection there. */
-import { randomBytes } from 'node:crypto'
-import { hostname } from 'node:os'
+import { clientIdOf } from '@settee/bolt'
 import { defineModule, type House, type Module } from '@settee/boot'
 import type { Config, ConfigSchema } from '@settee/kit'
 import type { Engine } from '../protocol/engine.ts'
@@ -70,8 +69,7 @@ export function linkOf(house: House): Link {
       'access-key': accessKey,
       'access-secret': secret,
     } = config
-    // Not of the house's randomness: two processes with one seed are still two.
-    const client = `${identity.name.slice(0, 64)}@${hostname().slice(0, 64)}/${randomBytes(4).toString('hex')}`
+    const client = clientIdOf(identity.name)
     const shared = { client, timeoutMs, clock, random, log: house.log.component('mq') }
     const system = rocketmq === '' ? 'settee' : 'rocketmq'
     const engine =

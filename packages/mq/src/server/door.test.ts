@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { connect } from 'node:net'
 import { test } from 'node:test'
-import { FrameEncoder, type RequestTemplate } from '@settee/bolt'
+import { FrameEncoder, hello, type RequestTemplate } from '@settee/bolt'
 import { createSeededRandom } from '@settee/kit'
 import { ByteWriter, parseAddress } from '@settee/wire'
 import { openStage } from '../client/test-stage.ts'
@@ -20,7 +20,7 @@ const terms = {
   leaseMs: 9,
   waitMs: 0,
 }
-const hello = frameOf(exchanges.hello.request, { token, client: 'eve' })
+const helloFrame = frameOf(hello.request, { token, client: 'eve' })
 const calls = [
   frameOf(exchanges.send.request, {
     ...blankEnvelope,
@@ -47,7 +47,7 @@ test('damaged frames harm nobody else, and before a hello nothing is taken', asy
   const random = createSeededRandom(1)
   const damage = (frame: Buffer) =>
     frame.map((byte) => (random.float() < 0.02 ? random.below(256) : byte))
-  for (const greeting of [[], [hello]]) {
+  for (const greeting of [[], [helloFrame]]) {
     assert.equal(broker.state.topics.size, 0)
     for (let round = 0; round < 100; round++) {
       const socket = connect(parseAddress(addressOf('mq'))!).on('error', () => {})
