@@ -23,6 +23,11 @@ const widerCores: Readonly<Record<string, RegExp>> = {
 /** Tests of a package that stand on a higher floor, because they need what is there. */
 const testsAbove: Readonly<Record<string, readonly string[]>> = {
   kit: ['packages/wire/src/fields.test.ts'],
+  bolt: [
+    'packages/mq/src/client/frame-engine.test.ts',
+    'packages/mq/src/server/door.test.ts',
+    'packages/scheduler/src/client/frame-link.test.ts',
+  ],
 }
 
 /**

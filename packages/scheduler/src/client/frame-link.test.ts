@@ -1,0 +1,129 @@
+import assert from 'node:assert/strict'
+import { test, type TestContext } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
+import { createManualClock, processLogger, Secret, systemRandom } from '@settee/kit'
+import { jobError } from '../errors.ts'
+import { maxPayloadBytes, maxResultBytes, maxShards } from '../protocol/desk.ts'
+import type { Desk, Orders, Report } from '../protocol/desk.ts'
+import { createDoor, type Served } from '../server/door.ts'
+import { FrameLink } from './frame-link.ts'
+
+const call = { job: 'pay', id: 'a', payload: '"订单"', trace: '{}', at: 1, delayMs: 2, priority: 3 }
+const offer = { name: 'pay', concurrency: 2, options: '{}', payload: '1' }
+const labels = [{ name: 'disk', value: 'fast' }]
+const profile = { app: 'shop', zone: 'a', labels, ageMs: 7, concurrency: 4, handlers: [offer] }
+const holding = { running: [1], ending: [2 ** 40], isDraining: true }
+const line = { at: 5, text: 'half' }
+const note = { token: 1, traceId: 'f', done: 0, total: 2, linesBefore: 3, lines: [line] }
+const report: Report = {
+  notes: [note],
+  outcomes: [{ token: 2, kind: 'hopeless', text: 'why', traceId: '' }],
+}
+// prettier-ignore
+const largest = {
+  token: 3, job: 'pay', jobId: 1, handler: 'h', key: 'a', scheduledAt: 8, startedAt: 9, shard: 0,
+  shardCount: 2, attempt: 1, payload: 'p'.repeat(maxPayloadBytes), wantsResult: true, trace: '',
+  results: Array.from({ length: maxShards }, () => 'r'.repeat(maxResultBytes)),
+}
+const orders: Orders = { isUnknown: false, starts: [largest], stops: [{ token: 1, why: 'lost' }] }
+const never = () => new Promise<never>(() => {})
+
+/** A door that notes what comes through it. Only the clock of its links moves. */
+async function openDoor(t: TestContext, own: Partial<Desk & Served> = {}) {
+  const seen: unknown[] = []
+  const noting =
+    <Answer>(answer: Answer) =>
+    async (request: unknown) => {
+      seen.push(request)
+      return answer
+    }
+  const served: Served = {
+    deskOf: (worker) => ({
+      join: noting([worker]),
+      poll: noting(orders),
+      report: noting([2]),
+      ...own,
+    }),
+    enqueue: own.enqueue ?? noting(undefined),
+    leave: (worker) => void seen.push(`${worker} has left`),
+  }
+  const token = new Secret('a-token-that-is-long-enough')
+  const house = { clock: createManualClock(), log: processLogger, allowRemote: false, token }
+  const door = createDoor(served, house, '127.0.0.1', 0)
+  await door.start()
+  t.after(() => door.stop())
+  const clock = createManualClock()
+  const connect = (): FrameLink => {
+    const terms = { client: 'ann', timeoutMs: 3000, random: systemRandom }
+    const link = new FrameLink({ ...house, ...terms, clock, address: door.address })
+    t.after(() => link.close())
+    return link
+  }
+  return { seen, clock, connect, link: connect() }
+}
+
+test('each call arrives as it was made, and so does the largest answer', async (t) => {
+  const { link, seen } = await openDoor(t)
+  assert.deepEqual(await link.join({ ...profile, ageMs: 7.5 }), ['ann'])
+  assert.deepEqual(await link.poll(holding), orders)
+  assert.deepEqual(await link.report({ ...report, notes: [{ ...note, done: NaN }] }), [2])
+  await link.enqueue(call)
+  assert.deepEqual(seen, [profile, holding, report, call])
+})
+
+test('what can never travel is refused at once, and alone', async (t) => {
+  const { link, seen } = await openDoor(t)
+  const reportOf = (length: number, text: string) =>
+    link.report({
+      ...report,
+      notes: [{ ...note, lines: Array.from({ length }, () => ({ at: 1, text })) }],
+    })
+  await assert.rejects(link.enqueue({ ...call, at: -1 }), { code: 'SETTEE_JOB_BAD_OPTION' })
+  await assert.rejects(reportOf(1000, 'x'.repeat(9000)), { code: 'SETTEE_JOB_TOO_LARGE' })
+  await assert.rejects(reportOf(1001, ''), { code: 'SETTEE_JOB_REFUSED' })
+  await link.enqueue(call)
+  assert.deepEqual(seen, [call])
+})
+
+test('a call is made again after a refusal that passes, and after no other', async (t) => {
+  const kinds = (['BUSY', 'CLOSED', 'UNCONFIRMED', 'FULL'] as const).values()
+  const { link, clock } = await openDoor(t, {
+    enqueue: () => Promise.reject(jobError(`SETTEE_JOB_${kinds.next().value!}`, 'no')),
+  })
+  await link.join(profile)
+  const refused = assert.rejects(link.enqueue(call), { code: 'SETTEE_JOB_FULL' })
+  for (let i = 0; i < 3; i++) {
+    // Its answer comes behind the refusal.
+    await link.join(profile)
+    clock.advance(50)
+  }
+  await refused
+})
+
+test('a worker passes a full window, and a close tells the sent from the unsent', async (t) => {
+  const { link } = await openDoor(t, { enqueue: never })
+  await link.join(profile)
+  const large = { ...call, payload: largest.payload }
+  const codes = Array.from({ length: 65 }, () =>
+    link.enqueue(large).catch(({ code }: { code: string }) => code),
+  )
+  await Promise.all([link.poll(holding), link.report(report)])
+  await link.close()
+  assert.deepEqual((await Promise.all(codes)).slice(-2), [
+    'SETTEE_JOB_UNCONFIRMED',
+    'SETTEE_JOB_UNREACHABLE',
+  ])
+  await assert.rejects(link.poll(holding), { code: 'SETTEE_JOB_CLOSED' })
+})
+
+test('a newer connection ends the former with its poll, and each leaves once', async (t) => {
+  const { link, connect, seen } = await openDoor(t, { poll: never })
+  await link.join(profile)
+  const lost = assert.rejects(link.poll(holding), { code: 'SETTEE_JOB_UNCONFIRMED' })
+  const newer = connect()
+  await Promise.all([lost, newer.enqueue(call)])
+  assert.deepEqual(seen.splice(0), [profile, 'ann has left', call])
+  await newer.close()
+  while (seen.length === 0) await setImmediate(undefined, { signal: t.signal })
+  assert.deepEqual(seen, ['ann has left'])
+})

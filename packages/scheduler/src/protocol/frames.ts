@@ -1,0 +1,99 @@
+/** The calls of desk.ts as exchanges on Bolt. Each may be made again when its answer is lost. */
+import { defineProtocol, exchange } from '@settee/bolt'
+import { flag, list, oneOf, struct, text, uint, type Field } from '@settee/kit/fields'
+import { jobErrors } from '../errors.ts'
+import { maxHandlers, maxHeld, maxShards, outcomeKinds, stopReasons } from './desk.ts'
+import type {
+  Call,
+  Holding,
+  Note,
+  Offer,
+  Orders,
+  Outcome,
+  Profile,
+  Report,
+  Start,
+  Stop,
+} from './desk.ts'
+
+const maxLabels = 1000
+const maxNoteLines = 1000
+
+/** What clocks and handlers have measured: an odd one must not fail the outcomes beside it. */
+const measure: Field<number> = {
+  ...uint,
+  write: (writer, value) =>
+    uint.write(writer, value > 0 ? Math.min(Math.floor(value), Number.MAX_SAFE_INTEGER) : 0),
+}
+const tokens = list(uint, maxHeld)
+
+const offer = struct<Offer>({ name: text, concurrency: uint, options: text, payload: text })
+const profile = struct<Profile>({
+  app: text,
+  zone: text,
+  labels: list(struct({ name: text, value: text }), maxLabels),
+  ageMs: measure,
+  concurrency: uint,
+  handlers: list(offer, maxHandlers),
+})
+
+const holding = struct<Holding>({ running: tokens, ending: tokens, isDraining: flag })
+const start = struct<Start>({
+  token: uint,
+  job: text,
+  jobId: uint,
+  handler: text,
+  key: text,
+  scheduledAt: uint,
+  startedAt: uint,
+  shard: uint,
+  shardCount: uint,
+  attempt: uint,
+  payload: text,
+  results: list(text, maxShards),
+  wantsResult: flag,
+  trace: text,
+})
+const orders = struct<Orders>({
+  isUnknown: flag,
+  starts: list(start, maxHeld),
+  stops: list(struct<Stop>({ token: uint, why: oneOf(stopReasons) }), maxHeld),
+})
+
+const note = struct<Note>({
+  token: uint,
+  traceId: text,
+  done: measure,
+  total: measure,
+  linesBefore: uint,
+  lines: list(struct({ at: measure, text }), maxNoteLines),
+})
+const outcome = struct<Outcome>({ token: uint, kind: oneOf(outcomeKinds), text, traceId: text })
+const report = struct<Report>({ notes: list(note, maxHeld), outcomes: list(outcome, maxHeld) })
+
+const call = struct<Call>({
+  job: text,
+  id: text,
+  payload: text,
+  trace: text,
+  at: uint,
+  delayMs: uint,
+  priority: uint,
+})
+
+export const exchanges = {
+  join: exchange('join', profile, list(text, maxHandlers)),
+  poll: exchange('poll', holding, orders),
+  report: exchange('report', report, tokens),
+  enqueue: exchange('enqueue', call, struct({})),
+}
+
+export const protocol = defineProtocol({
+  server: 'the scheduler',
+  exchanges,
+  maxFrameBytes: 8 * 2 ** 20,
+  // Small, for a poll is the heartbeat and stands behind what is on the connection.
+  windowBytes: 2 * 2 ** 20,
+  errors: jobErrors,
+  codePrefix: 'SETTEE_JOB_',
+})

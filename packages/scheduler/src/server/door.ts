@@ -1,0 +1,43 @@
+/** The port for our own frames. It checks their form; what they say is checked behind it. */
+import { createExchangeDoor, type DoorHouse } from '@settee/bolt'
+import type { Listener } from '@settee/wire'
+import type { Call, Desk } from '../protocol/desk.ts'
+import { protocol } from '../protocol/frames.ts'
+
+/** `worker` is the id that a client has said in its hello. */
+export interface Served {
+  /** Asked for each call, and never for a client that only enqueues. */
+  deskOf(worker: string): Desk
+  enqueue(call: Call): Promise<void>
+  /**
+   * Its connection is lost or replaced; never told once a newer one is served. It may never have
+   * joined.
+   */
+  leave(worker: string): void
+}
+
+/** @throws SETTEE_JOB_BAD_OPTION for a port that would be open to all. */
+export function createDoor(
+  scheduler: Served,
+  house: DoorHouse,
+  host: string,
+  port: number,
+): Listener {
+  return createExchangeDoor({
+    protocol,
+    house,
+    name: 'job',
+    host,
+    port,
+    danger: 'start and take all jobs',
+    welcome: (worker) => ({
+      answerer: {
+        join: (profile) => scheduler.deskOf(worker).join(profile),
+        poll: (holding) => scheduler.deskOf(worker).poll(holding),
+        report: (report) => scheduler.deskOf(worker).report(report),
+        enqueue: (call) => scheduler.enqueue(call),
+      },
+      leave: () => scheduler.leave(worker),
+    }),
+  })
+}
