@@ -1,0 +1,42 @@
+/** The engines of next times that run in Node, behind one function. The bench uses them too. */
+import { createRequire } from 'node:module'
+import { join } from 'node:path'
+import { installNpm } from '@settee/interop/install'
+import { timingOf } from '../../src/time/test-timing.ts'
+import { timetableOf } from '../../src/time/timetable.ts'
+
+export interface Question {
+  readonly cron: string
+  readonly timeZone: string
+  readonly after: number
+}
+
+/** Parses, and gives the next time in ms, or Infinity; throws for what it refuses. */
+export type Engine = (question: Question) => number
+
+export const peerVersions = { croner: '11.2.0', 'cron-parser': '5.10.7' } as const
+export type PeerName = keyof typeof peerVersions
+
+interface Exports {
+  Cron: new (cron: string, options: object) => { nextRun(after: Date): Date | null }
+  CronExpressionParser: { parse(cron: string, options: object): { next(): { getTime(): number } } }
+}
+
+export const settee: Engine = ({ cron, timeZone, after }) =>
+  timetableOf(timingOf({ cron, timeZone })).next(after)
+
+/** Installs it at first use. */
+export async function loadPeer(name: PeerName): Promise<Engine> {
+  const folder = await installNpm(
+    join(import.meta.dirname, '../target'),
+    `${name}@${peerVersions[name]}`,
+  )
+  const { Cron, CronExpressionParser } = createRequire(`${folder}/`)(name) as Exports
+  return name === 'croner'
+    ? ({ cron, timeZone, after }) =>
+        new Cron(cron, { timezone: timeZone }).nextRun(new Date(after))?.getTime() ?? Infinity
+    : ({ cron, timeZone, after }) =>
+        CronExpressionParser.parse(cron, { tz: timeZone, currentDate: new Date(after) })
+          .next()
+          .getTime()
+}
