@@ -1,1 +1,7 @@
+export { job, type Job } from './client/job.ts'
+export { jobs, type EnqueueOptions, type Jobs } from './client/jobs.ts'
+export { jobSettings } from './client/link.ts'
+export type { Handler, Run } from './client/run.ts'
+export { schedule, type ScheduleOptions } from './client/schedule.ts'
+export type { JobOptions } from './core/options.ts'
 export { jobErrors, type JobErrorCode } from './errors.ts'

@@ -1,46 +1,82 @@
-/** Scheduler as a part of the control plane. */
-import { defineModule, type Module } from '@settee/boot'
-import { schedulerApi } from './api.ts'
+/** The scheduler as a part of the control plane. */
+import { defineModule, type House, type Module } from '@settee/boot'
+import { assert, type Config, type ConfigSchema } from '@settee/kit'
+import * as v from 'valibot'
+import { defaultLimits } from './core/limits.ts'
+import { createDoor } from './server/door.ts'
+import { Scheduler, type SchedulerLimits } from './server/scheduler.ts'
 
-/** How many names are remembered. */
-const maxNames = 10_000
+const settings = {
+  host: { type: 'string', default: '127.0.0.1', summary: 'Address of the scheduler.' },
+  port: { type: 'port', default: 0, summary: 'Its port (Bolt); applications find any.' },
+  'worker-timeout': {
+    type: 'durationMs',
+    default: 30_000,
+    schema: v.pipe(v.number(), v.minValue(3000, 'must be at least 3s')),
+    summary: 'Silence after which the runs of a worker go to others; 5 s without its connection.',
+  },
+  'max-jobs': {
+    type: 'integer',
+    default: defaultLimits.maxJobs,
+    isDynamic: true,
+    summary: 'Jobs that may exist.',
+  },
+  'max-open': {
+    type: 'integer',
+    default: defaultLimits.maxOpen,
+    isDynamic: true,
+    schema: v.pipe(v.number(), v.maxValue(2_000_000)),
+    summary: 'Firings that may wait or run, a quarter of them for one job; each takes memory.',
+  },
+  'max-open-size': {
+    type: 'sizeBytes',
+    default: defaultLimits.maxOpenBytes,
+    isDynamic: true,
+    schema: v.pipe(v.number(), v.maxValue(2 ** 28, 'must be at most 256MiB')),
+    summary: 'The same for their payloads.',
+  },
+} as const satisfies ConfigSchema
 
-/** Greets, and remembers whom. */
+/** The scheduler. */
 export const scheduler: Module = defineModule({
-  name: 'scheduler',
-  summary: 'Greets, and remembers whom.',
-  settings: { word: { type: 'string', default: 'Hello', summary: 'How it greets.' } },
-  api: schedulerApi,
-  create({ replicate }, { word }) {
-    const counts = new Map<string, number>()
-    const replica = replicate<string, number>({
-      encode: (name, writer) => void writer.utf8(name),
-      decode: (reader) => reader.utf8(reader.remaining),
-      apply(name) {
-        const count = (counts.get(name) ?? 0) + 1
-        counts.set(name, count)
-        if (counts.size > maxNames) counts.delete(counts.keys().next().value!)
-        return count
-      },
-      snapshot: () => Buffer.from(JSON.stringify([...counts])),
-      restore(bytes) {
-        const saved = JSON.parse(Buffer.from(bytes).toString()) as [string, number][]
-        counts.clear()
-        for (const [name, count] of saved) counts.set(name, count)
-      },
-    })
+  name: 'job',
+  summary: 'Fires jobs at their times or by call, and has workers run them.',
+  settings,
+  create(house, config) {
+    const limits = limitsOf(config)
+    config.onChange(() => Object.assign(limits, limitsOf(config)))
+    const engine = new Scheduler(house, limits)
+    const door = createDoor(engine, house, config.host, config.port)
     return {
-      get version() {
-        return replica.stats().appliedIndex
+      engine,
+      async start() {
+        await door.start()
+        engine.start()
       },
-      handlers: {
-        greetings: () => [...counts].map(([name, count]) => ({ name, count })),
-        async greet({ name }, { describe }) {
-          const count = await replica.proposeAsync(name)
-          describe({ before: `${count - 1}`, after: `${count}` })
-          return `${word}, ${name}`
-        },
+      async stop() {
+        await engine.stop()
+        await door.stop()
+      },
+      get doors() {
+        const { address, connectionCount } = door
+        return [{ address, protocol: 'Bolt v1', connectionCount }]
       },
     }
   },
 })
+
+/** The scheduler of a process, for a module that stands behind {@link scheduler} in its list. */
+export function schedulerOf({ parts }: Pick<House, 'parts'>): Scheduler {
+  const part = parts.find(({ module }) => module === scheduler)?.part
+  assert(part !== undefined && 'engine' in part, 'the scheduler is used before who needs it')
+  return part.engine as Scheduler
+}
+
+function limitsOf(config: Config<typeof settings>): SchedulerLimits {
+  return {
+    silenceMs: Math.ceil(config['worker-timeout']),
+    maxJobs: config['max-jobs'],
+    maxOpen: config['max-open'],
+    maxOpenBytes: config['max-open-size'],
+  }
+}

@@ -5,6 +5,7 @@ import { guard } from '@settee/guard/module'
 import { queueSettings } from '@settee/mq'
 import { log } from '@settee/observe/log'
 import { observe } from '@settee/observe/module'
+import { jobSettings } from '@settee/scheduler'
 
 /**
  * Describes an application made of parts.
@@ -24,5 +25,6 @@ export function createApp(options: AppOptions): App {
     .use(observe)
     .use(guard)
     .use(queueSettings)
+    .use(jobSettings)
     .use(dynamicSettings)
 }

@@ -1,0 +1,65 @@
+/** A job as both sides declare it, and its payloads as text. */
+import { readValue, writeValue } from '@settee/bolt'
+import { checkOptionNames, checkQuietly, messageOf, type StandardSchema } from '@settee/kit'
+import { checkName } from '../core/options.ts'
+import { badOption, jobError } from '../errors.ts'
+
+/** Made by {@link job}. */
+export interface Job<Payload = void> {
+  readonly name: string
+  /** Checked before a payload is enqueued and before it is handled. Default: nothing is. */
+  readonly schema?: StandardSchema<Payload>
+}
+
+/**
+ * Names a job and the type of its payloads, for who enqueues it and who runs it. A payload has up to
+ * 32 KiB as JSON; Date, Map, Set, bigint and bytes arrive as they were.
+ *
+ * ```ts
+ * export const invoice = job<{ orderId: number }>('invoice')
+ * export const mail = job('mail', { schema: v.object({ to: v.string() }) })
+ * ```
+ *
+ * @param name 1 to 128 letters, digits or `_ . : -`; one name is one job in the whole estate.
+ * @throws SETTEE_JOB_BAD_OPTION.
+ */
+export function job<Payload = void>(
+  name: string,
+  options: Omit<Job<Payload>, 'name'> = {},
+): Job<Payload> {
+  checkName('the name of a job', name)
+  checkOptionNames('job()', options, { schema: true }, badOption)
+  return { ...options, name }
+}
+
+export function jobOf<Payload>(given: Job<Payload> | string): Job<Payload> {
+  return typeof given === 'object' && given !== null ? given : job(given)
+}
+
+/** Throws SETTEE_JOB_BAD_PAYLOAD, as the next two do. */
+export function encodePayload(what: string, value: unknown): string {
+  try {
+    return writeValue(value) ?? ''
+  } catch (cause) {
+    throw jobError('SETTEE_JOB_BAD_PAYLOAD', `${what} cannot be sent: ${messageOf(cause)}`, {
+      cause,
+    })
+  }
+}
+
+export function decodePayload(text: string): unknown {
+  try {
+    return text === '' ? undefined : readValue(text)
+  } catch {
+    throw jobError('SETTEE_JOB_BAD_PAYLOAD', 'the payload is no JSON')
+  }
+}
+
+export async function validatePayload<Payload>(
+  { name, schema }: Job<Payload>,
+  payload: unknown,
+): Promise<Payload> {
+  const checked = await checkQuietly(schema!, payload, 'payload')
+  if (checked.problem === undefined) return checked.value
+  throw jobError('SETTEE_JOB_BAD_PAYLOAD', `a payload does not fit ${name}: ${checked.problem}`)
+}

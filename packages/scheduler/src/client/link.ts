@@ -1,0 +1,81 @@
+/** An application's one connection to the scheduler, and its one worker. */
+import { clientIdOf } from '@settee/bolt'
+import { defineModule, type House, type Module } from '@settee/boot'
+import { countRange, numberOption, type Config, type ConfigSchema } from '@settee/kit'
+import { badOption } from '../errors.ts'
+import { maxConcurrency, type Link } from '../protocol/desk.ts'
+import { FrameLink } from './frame-link.ts'
+import { Worker } from './worker.ts'
+
+export const settings = {
+  concurrency: {
+    type: 'integer',
+    default: 256,
+    summary: 'Runs at once in this process, of all its jobs.',
+  },
+  timeout: {
+    type: 'durationMs',
+    default: 10_000,
+    summary: 'Longest time of an enqueue, with all its attempts.',
+  },
+  'drain-limit': {
+    type: 'durationMs',
+    default: 10_000,
+    summary: 'Longest wait for running jobs when stopping; then their signals abort.',
+  },
+} as const satisfies ConfigSchema
+
+/** The settings `--job.…` of an application. `createApp` of the package `settee` uses them by itself. */
+export const jobSettings: Module = defineModule({
+  name: 'job',
+  summary: 'Runs and enqueues jobs.',
+  settings,
+  create(house) {
+    holderOf(house)
+    return {}
+  },
+})
+
+const linkKey = Symbol('scheduler')
+const workerKey = Symbol('worker')
+
+/** Made with the settings, and so stopped after all who may still enqueue. */
+function holderOf(house: House): { link?: Link } {
+  return house.share(linkKey, () => {
+    const value: { link?: Link } = {}
+    return { value, part: { stop: async () => value.link?.close() } }
+  })
+}
+
+function configOf(house: House): Config<typeof settings> {
+  return house.settings.of(jobSettings) as unknown as Config<typeof settings>
+}
+
+export function linkOf(house: House): Link {
+  const { identity, clock, random, token, controlPlane } = house
+  return (holderOf(house).link ??= new FrameLink({
+    address: controlPlane.addressOf('job'),
+    client: clientIdOf(identity.name),
+    timeoutMs: configOf(house).timeout,
+    log: house.log.component('job'),
+    token,
+    clock,
+    random,
+  }))
+}
+
+export function workerOf(house: House): Worker {
+  return house.share(workerKey, () => {
+    const config = configOf(house)
+    const range = { ...countRange, max: maxConcurrency }
+    const value = new Worker(
+      house,
+      linkOf(house),
+      numberOption('--job.concurrency', config.concurrency, 0, range, badOption),
+    )
+    return {
+      value,
+      part: { open: () => value.start(), close: () => value.stop(config['drain-limit']) },
+    }
+  })
+}

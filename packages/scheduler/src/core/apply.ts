@@ -1,0 +1,224 @@
+/**
+ * What each command does. One that was overtaken on its way to the disk does nothing and gives 0;
+ * a call gives the id of its firing, the others how much they have changed.
+ */
+import type { TaskOutcome } from '@settee/kit'
+import type { Content, Kind, Round } from './commands.ts'
+import {
+  advance,
+  cancelAll,
+  conclude,
+  dropRun,
+  fire,
+  makeFiring,
+  makeRuns,
+  open,
+  stopRun,
+} from './firings.ts'
+import { forget, remember } from './history.ts'
+import type { Ending, Firing, Job, Run, State } from './state.ts'
+
+const keptAttempts = 10
+
+export function applyRound(state: State, { at, steadyMs, commands }: Round): number[] {
+  state.at = at
+  state.steadyMs = steadyMs
+  return commands.map(({ kind, content }) => steps[kind](state, content as never))
+}
+
+const steps: { readonly [One in Kind]: (state: State, content: Content<One>) => number } = {
+  define(state, { job: name, version, cursor, ...spec }) {
+    if ((state.jobs.get(name)?.version ?? 0) !== version) return 0
+    const job = Object.assign(state.jobOf(name), spec)
+    if (cursor > 0) job.cursor = Math.max(cursor, job.firedAt)
+    return change(state, job)
+  },
+
+  remove(state, { job: name }) {
+    const job = state.jobs.get(name)
+    if (job === undefined || job.backlog !== undefined) return 0
+    state.jobs.delete(name)
+    forget(state, job)
+    job.isPaused = true
+    return change(state, job)
+  },
+
+  pause(state, { job: name, isPaused }) {
+    const job = state.jobs.get(name)
+    if (job === undefined || job.version === 0) return 0
+    job.isPaused = isPaused
+    return change(state, job)
+  },
+
+  move(state, { job: name, cursor, mayRewind }) {
+    const job = state.jobs.get(name)
+    if (job === undefined || job.version === 0) return 0
+    job.cursor = mayRewind ? cursor : Math.max(cursor, job.cursor)
+    job.firedAt = Math.min(job.firedAt, job.cursor)
+    return change(state, job)
+  },
+
+  calendar(state, { name, isRemoved, except }) {
+    if (isRemoved) state.calendars.delete(name)
+    else state.calendars.set(name, except)
+    for (const job of state.jobs.values()) if (job.timing.calendar === name) change(state, job)
+    return 1
+  },
+
+  fire(state, { job: name, version, times, mustQueue, missedCount, missedFrom, missedTo }) {
+    const job = state.jobs.get(name)
+    if (job?.version !== version) return 0
+    if (missedTo > job.cursor) {
+      job.cursor = job.firedAt = missedTo
+      leaveOut(state, job, missedFrom, { phase: 'missed', count: missedCount, endedAt: missedTo })
+    }
+    for (const at of times) {
+      if (at <= job.cursor) continue
+      job.cursor = job.firedAt = at
+      if (job.policy.overlap === 'skip' && !mustQueue && (job.backlog?.activeCount ?? 0) > 0) {
+        leaveOut(state, job, at, { phase: 'skipped', count: 1, endedAt: at })
+      } else fire(state, open(state, makeFiring(++state.lastFiringId, job, 'time', at)), mustQueue)
+    }
+    state.observer?.onCursor(job)
+    return 1
+  },
+
+  call(state, content) {
+    const { job, key, cause, at } = content
+    const name = callName(job, key)
+    const known = state.recentCalls.get(name)
+    if (known !== undefined) return known
+    const firing = makeFiring(
+      ++state.lastFiringId,
+      state.jobOf(job),
+      cause,
+      at || state.at,
+      content,
+    )
+    state.recentCalls.set(name, firing.id)
+    open(state, firing)
+    if (at > state.at) state.observer?.onFiring(firing)
+    else fire(state, firing)
+    return firing.id
+  },
+
+  due(state, { firing: id }) {
+    const firing = state.firings.get(id)
+    if (firing?.phase !== 'deferred') return 0
+    fire(state, firing)
+    return 1
+  },
+
+  cancel(state, content) {
+    const firings = firingsOf(state, content).filter(
+      ({ phase }) => phase === 'dead' || !content.isDeadOnly,
+    )
+    cancelAll(state, firings, 'cancelled')
+    return firings.length
+  },
+
+  retry(state, content) {
+    const firings = firingsOf(state, content).filter(({ phase }) => phase === 'dead')
+    for (const firing of firings) fire(state, firing, true)
+    return firings.length
+  },
+
+  split(state, { run: id, homes }) {
+    const run = state.leases.open.get(id)
+    if (run === undefined) return 0
+    dropRun(state, run)
+    makeRuns(state, run.firing, homes.length, homes)
+    return 1
+  },
+
+  start(state, { run: id, token, worker, silenceMs }) {
+    const { leases } = state
+    const run = leases.open.get(id)
+    if (run === undefined || run.phase === 'leased' || token <= leases.lastToken) return 0
+    leases.lastToken = token - 1
+    const dueMs = state.steadyMs + run.firing.job.policy.timeoutMs
+    leases.lease(run, { consumer: worker, dueMs, graceMs: silenceMs })
+    // prettier-ignore
+    run.attempts = run.attempts.slice(1 - keptAttempts).concat([
+      { token, worker, startedAt: state.at, endedAt: 0, ending: 'running', reason: '', traceId: '' },
+    ])
+    state.observer?.onRun(run)
+    return 1
+  },
+
+  timeout(state, content) {
+    const run = heldRun(state, content)
+    if (run === undefined) return 0
+    stopRun(state, run, 'timeout')
+    return 1
+  },
+
+  end(state, content) {
+    const run = heldRun(state, content)
+    if (run === undefined) return 0
+    const { ending, pauseMs: afterMs, text, traceId } = content
+    const { firing } = run
+    const attempt = run.attempts.at(-1)!
+    attempt.endedAt = state.at
+    attempt.ending = ending
+    attempt.traceId = traceId
+    if (ending === 'succeeded') run.result = text
+    else attempt.reason = text
+    run.stop = ''
+    const kind = firing.stop === '' ? leaseOutcomes[ending] : 'ack'
+    state.leases.settle(
+      run,
+      { kind, afterMs, reason: text },
+      state.steadyMs,
+      firing.job.policy.maxAttempts,
+    )
+    state.observer?.onRun(run)
+    conclude(state, firing)
+    return 1
+  },
+}
+
+const leaseOutcomes: Readonly<Record<Ending, TaskOutcome['kind']>> = {
+  running: 'release',
+  released: 'release',
+  succeeded: 'ack',
+  failed: 'retry',
+  lost: 'retry',
+  hopeless: 'dead',
+  // Another attempt could run beside it.
+  abandoned: 'dead',
+}
+
+export function callName(job: string, key: string): string {
+  return `${job}/${key}`
+}
+
+function change(state: State, job: Job): number {
+  job.version++
+  advance(state, job)
+  state.observer?.onJob(job)
+  return 1
+}
+
+function leaveOut(
+  state: State,
+  job: Job,
+  at: number,
+  how: Pick<Firing, 'phase' | 'count' | 'endedAt'>,
+): void {
+  const firing = Object.assign(makeFiring(++state.lastFiringId, job, 'time', at), how)
+  remember(state, firing)
+  state.observer?.onFiring(firing)
+}
+
+function firingsOf(state: State, { job, firing }: Content<'retry'>): Firing[] {
+  if (firing === 0) return [...(state.jobs.get(job)?.backlog?.firings ?? [])]
+  const one = state.firings.get(firing)
+  return one?.job.name === job ? [one] : []
+}
+
+/** The fence: only the newest attempt speaks for a run, and only once. */
+function heldRun({ leases }: State, { run: id, token }: Content<'timeout'>): Run | undefined {
+  const run = leases.open.get(id)
+  return run?.phase === 'leased' && run.token === token ? run : undefined
+}

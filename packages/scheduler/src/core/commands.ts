@@ -1,0 +1,103 @@
+/**
+ * What stands in the journal. Commands hold what was decided (which times, which worker, what pause),
+ * so a replay needs no time zone, and gives the same state under a release that would decide otherwise.
+ *
+ *     round    | at | steady ms | count | kind, its fields | kind, its fields | …
+ */
+import { flag, list, oneOf, struct, text, uint, type Field, type ValueOf } from '@settee/kit/fields'
+import { defaultPolicy, defaultTiming, differenceOf } from './options.ts'
+import { causes, endings } from './state.ts'
+
+/** Of timings and of policies: most jobs have that of many others. */
+const maxShared = 4096
+
+/** JSON of what differs from the defaults, so that options can be added. */
+function shared<Value extends object>(
+  defaults: Value,
+): Field<Value> & { share(value: Value): Value } {
+  const known = new Map<string, Value>()
+  const textOf = (value: Value): string => JSON.stringify(differenceOf(value, defaults))
+  const valueOf = (json: string): Value => {
+    if (known.has(json)) return known.get(json)!
+    if (known.size >= maxShared) known.clear()
+    const value = { ...defaults, ...(JSON.parse(json) as Partial<Value>) }
+    known.set(json, value)
+    return value
+  }
+  return {
+    write: (writer, value) => text.write(writer, textOf(value)),
+    read: (reader) => valueOf(text.read(reader)),
+    share: (value) => valueOf(textOf(value)),
+  }
+}
+
+export const timing = shared(defaultTiming)
+export const policy = shared(defaultPolicy)
+export const specFields = { timing, policy, payload: text, declared: text, edits: text }
+const attempt = { run: uint, token: uint }
+/** 0 stands for all of the job. */
+const firings = { job: text, firing: uint }
+
+/** New kinds are added at the end. */
+const fields = {
+  /** Each `version` is the one that the job must have. */
+  define: struct({ job: text, version: uint, ...specFields, cursor: uint }),
+  remove: struct({ job: text }),
+  pause: struct({ job: text, isPaused: flag }),
+  move: struct({ job: text, cursor: uint, mayRewind: flag }),
+  calendar: struct({ name: text, isRemoved: flag, except: list(text) }),
+  fire: struct({
+    job: text,
+    version: uint,
+    times: list(uint),
+    mustQueue: flag,
+    missedCount: uint,
+    missedFrom: uint,
+    missedTo: uint,
+  }),
+  /** `at` is 0 for now. */
+  call: struct({
+    job: text,
+    cause: oneOf(causes),
+    key: text,
+    payload: text,
+    trace: text,
+    at: uint,
+    priority: uint,
+  }),
+  due: struct({ firing: uint }),
+  cancel: struct({ ...firings, isDeadOnly: flag }),
+  retry: struct(firings),
+  split: struct({ run: uint, homes: list(text) }),
+  start: struct({ ...attempt, worker: text, silenceMs: uint }),
+  timeout: struct(attempt),
+  end: struct({ ...attempt, ending: oneOf(endings), pauseMs: uint, text, traceId: text }),
+}
+
+export type Kind = keyof typeof fields
+export type Content<One extends Kind> = ValueOf<(typeof fields)[One]>
+
+export interface Command<One extends Kind = Kind> {
+  readonly kind: One
+  readonly content: Content<One>
+}
+
+/** How a decision gets into the journal. */
+export type Decide = <One extends Kind>(kind: One, content: Content<One>) => void
+
+const kinds = oneOf(Object.keys(fields) as Kind[])
+
+const command: Field<Command> = {
+  write(writer, { kind, content }) {
+    const field: Field<unknown> = fields[kind]
+    kinds.write(writer, kind)
+    field.write(writer, content)
+  },
+  read(reader) {
+    const kind = kinds.read(reader)
+    return { kind, content: fields[kind].read(reader) }
+  },
+}
+
+export const round = struct({ at: uint, steadyMs: uint, commands: list(command) })
+export type Round = ValueOf<typeof round>

@@ -1,0 +1,307 @@
+/**
+ * Decides which run starts where. All that it knows follows from the state and the roster.
+ *
+ *     ready ─► gate of its job ─► lane ─► worker
+ *              pause, concurrency  │       its concurrency, that of the handler, that of the group
+ *                                  └ runs that wait for the same: if the first cannot start, none can
+ *
+ * A place is taken and given up when that is decided, not when it is durable: the journal keeps the
+ * order, and the end of one run shares a flush with the start of the next.
+ */
+import { MinHeap } from '@settee/kit'
+import { maxShards } from '../protocol/desk.ts'
+import type { Content } from './commands.ts'
+import type { Policy } from './options.ts'
+import type { Ports } from './planner.ts'
+import type { Member } from './roster.ts'
+import type { Job, Run } from './state.ts'
+
+/** A run on its way. Heaps may hold tickets that are `over`. */
+interface Ticket {
+  readonly run: Run
+  readonly policy: Policy
+  stage: 'gated' | 'lined' | 'placed' | 'over'
+  /** Which counts it, once it has passed. */
+  gate: Gate | undefined
+  lane: Lane | undefined
+  member: Member | undefined
+  token: number
+}
+
+interface Gate {
+  passedCount: number
+  readonly waiting: MinHeap<Ticket>
+}
+
+interface Lane {
+  readonly key: string
+  readonly policy: Policy
+  readonly priority: number
+  readonly home: string
+  readonly isUnsplit: boolean
+  readonly tickets: MinHeap<Ticket>
+  count: number
+  /** Of its last start, or the last before it was made: who has waited longest goes first. */
+  lastToken: number
+}
+
+/** What a run that is ready waits for. */
+export type Obstacle = 'paused' | 'concurrency' | 'noWorker' | 'group' | 'busyWorkers'
+
+/** Keeps tokens among the safe integers, whatever a clock says: the year 2223. */
+const latestTokenAt = 8e12
+/** More than any id of a run. */
+const priorityWeight = 2 ** 48
+
+export class Dispatcher {
+  readonly #ports: Ports
+  readonly #tickets = new Map<Run, Ticket>()
+  readonly #gates = new Map<Job, Gate>()
+  readonly #lanes = new Map<string, Lane>()
+  /** The lanes that may have a worker. */
+  #served = new Set<Lane>()
+  readonly #groups = new Map<string, number>()
+  #lastLane: Lane | undefined
+  #rosterVersion = 0
+  #lastToken: number
+
+  constructor(ports: Ports) {
+    const { state, roster } = (this.#ports = ports)
+    this.#lastToken = state.leases.lastToken
+    for (const run of state.leases.leased) {
+      const ticket = this.#makeTicket(run)
+      this.#place(ticket, roster.memberOf(run.consumer, run.graceMs), run.token)
+      this.#count(ticket)
+    }
+  }
+
+  /** Starts what can. */
+  step(now: number): void {
+    const { state, roster } = this.#ports
+    // So tokens grow also when the journal was lost, or is that of a backup.
+    this.#lastToken = Math.max(this.#lastToken, 1000 * Math.min(now, latestTokenAt))
+    for (let run = state.leases.takeReady(); run !== undefined; run = state.leases.takeReady()) {
+      if (!this.#tickets.has(run)) this.#admit(run)
+    }
+    if (this.#rosterVersion !== roster.version) this.#served = new Set(this.#lanes.values())
+    this.#rosterVersion = roster.version
+    const lanes = [...this.#served].sort(
+      (one, other) => other.priority - one.priority || one.lastToken - other.lastToken,
+    )
+    for (let turns of Map.groupBy(lanes, ({ priority }) => priority).values()) {
+      while (turns.length > 0) turns = turns.filter((lane) => this.#startFirst(lane))
+    }
+  }
+
+  /** Ends the attempt that a worker has, unless that was decided before. */
+  end(run: Run, how: Omit<Content<'end'>, 'run' | 'token'>): void {
+    const ticket = this.#tickets.get(run)
+    if (ticket?.stage !== 'placed') return
+    this.#free(ticket)
+    const { ending, pauseMs, text, traceId } = how
+    this.#ports.decide('end', {
+      run: run.offset,
+      token: ticket.token,
+      ending,
+      pauseMs,
+      text,
+      traceId,
+    })
+  }
+
+  /** The state has it neither leased nor as it was when it got its ticket. */
+  forget(run: Run): void {
+    const ticket = this.#tickets.get(run)
+    if (ticket !== undefined) this.#free(ticket)
+    this.#tickets.delete(run)
+  }
+
+  /** The job has changed: its runs that wait queue anew. */
+  review(job: Job): void {
+    const runs = [...(job.backlog?.firings ?? [])].flatMap((firing) => firing.runs)
+    const tickets = runs.flatMap((run) => this.#tickets.get(run) ?? [])
+    this.#gates.delete(job)
+    const waiting = tickets.filter(({ stage }) => stage === 'gated' || stage === 'lined')
+    for (const ticket of tickets) ticket.gate = undefined
+    for (const ticket of tickets) if (ticket.stage === 'placed') this.#count(ticket)
+    for (const ticket of waiting.sort((one, other) => rankOf(one.run) - rankOf(other.run))) {
+      this.#free(ticket)
+      this.#admit(ticket.run)
+    }
+  }
+
+  obstacleOf(run: Run): Obstacle {
+    const { policy, isPaused } = run.firing.job
+    const isGated = this.#tickets.get(run)?.stage === 'gated'
+    if (isGated && isPaused) return 'paused'
+    if (this.#ports.roster.poolOf(policy).members.length === 0) return 'noWorker'
+    if (isGated) return 'concurrency'
+    return this.#isGroupFull(policy) ? 'group' : 'busyWorkers'
+  }
+
+  #makeTicket(run: Run): Ticket {
+    const { policy } = run.firing.job
+    // prettier-ignore
+    const ticket: Ticket = { run, policy, stage: 'gated', gate: undefined, lane: undefined, member: undefined, token: 0 }
+    this.#tickets.set(run, ticket)
+    return ticket
+  }
+
+  #admit(run: Run): void {
+    const ticket = this.#makeTicket(run)
+    const { job, cause } = run.firing
+    // It stays where it is until the review of its job.
+    if (job.isPaused && cause !== 'person') return
+    const gate = this.#gates.get(job)
+    if (gate === undefined || gate.passedCount < job.policy.concurrency) this.#line(ticket)
+    else gate.waiting.push(rankOf(run), ticket)
+  }
+
+  #count(ticket: Ticket): void {
+    const { job } = ticket.run.firing
+    if (job.policy.concurrency === 0) return
+    ticket.gate = this.#gates.get(job) ?? { passedCount: 0, waiting: new MinHeap() }
+    ticket.gate.passedCount++
+    this.#gates.set(job, ticket.gate)
+  }
+
+  #line(ticket: Ticket): void {
+    const lane = (this.#lastLane = this.#laneOf(ticket))
+    this.#count(ticket)
+    ticket.stage = 'lined'
+    ticket.lane = lane
+    lane.count++
+    lane.tickets.push(ticket.run.offset, ticket)
+  }
+
+  #laneOf({ run, policy }: Ticket): Lane {
+    const { home } = run
+    const priority = priorityOf(run)
+    const isUnsplit = run.shardCount === 0
+    const last = this.#lastLane
+    const isAsLast = last?.policy === policy && last.priority === priority && last.home === home
+    if (isAsLast && last.isUnsplit === isUnsplit && last.count > 0) return last
+    const terms = [policy.group, policy.groupConcurrency, priority, home, isUnsplit]
+    const key = this.#ports.roster.poolOf(policy).key + JSON.stringify(terms)
+    let lane = this.#lanes.get(key)
+    if (lane === undefined) {
+      // prettier-ignore
+      lane = { key, policy, priority, home, isUnsplit, tickets: new MinHeap(), count: 0, lastToken: this.#lastToken }
+      this.#lanes.set(key, lane)
+      this.#served.add(lane)
+    }
+    return lane
+  }
+
+  /** False when nothing of the lane can start. */
+  #startFirst(lane: Lane): boolean {
+    const { roster, decide } = this.#ports
+    const { members } = roster.poolOf(lane.policy)
+    if (members.length === 0) this.#served.delete(lane)
+    if (members.length === 0 || lane.count === 0) return false
+    if (lane.isUnsplit) {
+      const ticket = takeFirst(lane.tickets)!
+      this.#free(ticket)
+      decide('split', {
+        run: ticket.run.offset,
+        homes: members
+          .map(({ id }) => id)
+          .sort()
+          .slice(0, maxShards),
+      })
+      return true
+    }
+    const member = this.#isGroupFull(lane.policy) ? undefined : pick(members, lane)
+    if (member === undefined) return false
+    const ticket = takeFirst(lane.tickets)!
+    const token = (lane.lastToken = member.lastToken = ++this.#lastToken)
+    this.#leaveLane(lane)
+    this.#place(ticket, member, token)
+    decide('start', {
+      run: ticket.run.offset,
+      token,
+      worker: member.id,
+      silenceMs: member.silenceMs,
+    })
+    return true
+  }
+
+  #isGroupFull({ group, groupConcurrency }: Policy): boolean {
+    return (this.#groups.get(group) ?? 0) >= groupConcurrency
+  }
+
+  #place(ticket: Ticket, member: Member, token: number): void {
+    ticket.stage = 'placed'
+    ticket.member = member
+    ticket.token = token
+    member.runs.set(token, ticket.run)
+    this.#weigh(ticket, 1)
+  }
+
+  #weigh({ member, policy: { handler, group } }: Ticket, sign: 1 | -1): void {
+    add(member!.counts, handler, sign)
+    if (group !== '') add(this.#groups, group, sign)
+  }
+
+  #leaveLane(lane: Lane): void {
+    if (--lane.count > 0) return
+    this.#lanes.delete(lane.key)
+    this.#served.delete(lane)
+  }
+
+  #free(ticket: Ticket): void {
+    const { stage, gate, run } = ticket
+    ticket.stage = 'over'
+    ticket.gate = undefined
+    if (stage === 'lined') this.#leaveLane(ticket.lane!)
+    if (stage === 'placed') {
+      ticket.member!.runs.delete(ticket.token)
+      this.#weigh(ticket, -1)
+    }
+    if (gate === undefined) return
+    const { job } = run.firing
+    const next = --gate.passedCount < job.policy.concurrency ? takeFirst(gate.waiting) : undefined
+    if (next !== undefined) this.#line(next)
+    if (gate.passedCount === 0) this.#gates.delete(job)
+  }
+}
+
+/** The least busy that has room; of equals, the one whose last start is longest ago. */
+function pick(members: readonly Member[], { home, policy: { handler } }: Lane): Member | undefined {
+  const atHome = home === '' ? undefined : members.find(({ id }) => id === home)
+  let best: Member | undefined
+  let bestLoad = 1
+  for (const member of atHome === undefined ? members : [atHome]) {
+    if (
+      !member.isPolling ||
+      (member.counts.get(handler) ?? 0) >= member.offerOf(handler)!.concurrency
+    )
+      continue
+    const load = member.runs.size / member.profile!.concurrency
+    if (load < bestLoad || (load === bestLoad && member.lastToken < (best?.lastToken ?? 0))) {
+      best = member
+      bestLoad = load
+    }
+  }
+  return best
+}
+
+function takeFirst(tickets: MinHeap<Ticket>): Ticket | undefined {
+  let ticket = tickets.pop()
+  while (ticket?.stage === 'over') ticket = tickets.pop()
+  return ticket
+}
+
+function priorityOf({ firing }: Run): number {
+  return firing.priority || firing.job.policy.priority
+}
+
+function rankOf(run: Run): number {
+  return run.offset - priorityOf(run) * priorityWeight
+}
+
+function add(counts: Map<string, number>, name: string, sign: 1 | -1): void {
+  const count = (counts.get(name) ?? 0) + sign
+  if (count === 0) counts.delete(name)
+  else counts.set(name, count)
+}

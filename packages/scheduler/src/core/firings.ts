@@ -1,0 +1,201 @@
+/** The life of a firing and its runs; the diagram is in state.ts. */
+import { hash53 } from '@settee/kit'
+import { remember } from './history.ts'
+import { Backlog, hasSucceeded, keyOf } from './state.ts'
+import type { Firing, FiringPhase, Job, Run, State } from './state.ts'
+
+/** Time for a handler to end after its signal has aborted, in ms. */
+export const stopLimitMs = 30_000
+/** A longer key of a step is hashed. */
+const maxKeyLength = 1000
+const none = [] as const
+
+type Content = Partial<Pick<Firing, 'key' | 'priority' | 'payload' | 'results' | 'trace'>>
+
+export function makeFiring(
+  id: number,
+  job: Job,
+  cause: Firing['cause'],
+  scheduledAt: number,
+  content: Content = {},
+): Firing {
+  const { key = '', priority = 0, payload = '', results = none, trace = '' } = content
+  // prettier-ignore
+  return {
+    id, job, cause, key, scheduledAt, priority, payload, results, trace, phase: 'deferred', stop: '',
+    endedAt: 0, count: 1, runs: none,
+  }
+}
+
+export function makeRun(
+  offset: number,
+  firing: Firing,
+  shard: number,
+  shardCount: number,
+  home: string,
+): Run {
+  // prettier-ignore
+  return {
+    offset, order: 0, sizeBytes: 0, at: 0, phase: 'ready', attempt: 0, token: 0, dueMs: 0, consumer: '',
+    graceMs: 0, reason: '', next: undefined, firing, shard, shardCount, home, stop: '', result: '', attempts: none,
+  }
+}
+
+/** Takes it in, in the phase that it has. */
+export function open(state: State, firing: Firing): Firing {
+  const backlog = (firing.job.backlog ??= new Backlog())
+  state.firings.set(firing.id, firing)
+  backlog.firings.add(firing)
+  weigh(state, firing, 1)
+  tally(firing, 1)
+  return firing
+}
+
+/** Its time has come: it begins as soon as the overlap of its job allows. */
+export function fire(state: State, firing: Firing, mustQueue = false): void {
+  const { policy, backlog } = firing.job
+  if (policy.overlap === 'replace' && !mustQueue) {
+    const others = [...backlog!.firings].filter(isLive)
+    cancelAll(state, others, 'replaced')
+  }
+  enter(firing, 'queued')
+  advance(state, firing.job)
+}
+
+/** Begins what may. */
+export function advance(state: State, { backlog, policy, version }: Job): void {
+  if (backlog === undefined || version === 0) return
+  while (policy.overlap === 'beside' || backlog.activeCount === 0) {
+    const firing = backlog.queued.pop()
+    if (firing === undefined) return
+    if (firing.phase !== 'queued') continue
+    enter(firing, 'active')
+    if (firing.runs.length > 0) revive(state, firing)
+    else makeRuns(state, firing, policy.shards === 'all' ? 0 : policy.shards, none)
+  }
+}
+
+export function makeRuns(
+  state: State,
+  firing: Firing,
+  shardCount: number,
+  homes: readonly string[],
+): void {
+  const runs = new Array<Run>(Math.max(shardCount, 1))
+  for (let shard = 0; shard < runs.length; shard++) {
+    runs[shard] = makeRun(++state.lastRunId, firing, shard, shardCount, homes[shard] ?? '')
+    state.leases.restore(runs[shard]!)
+  }
+  firing.runs = runs
+}
+
+function revive({ leases }: State, firing: Firing): void {
+  firing.endedAt = 0
+  for (const run of firing.runs) {
+    if (run.phase !== 'dead') continue
+    leases.remove(run)
+    run.phase = 'ready'
+    run.attempt = 0
+    leases.restore(run)
+  }
+}
+
+/** Those that are active last, so that their end begins none of the others. */
+export function cancelAll(
+  state: State,
+  firings: readonly Firing[],
+  why: 'cancelled' | 'replaced',
+): void {
+  const active = firings.filter(({ phase }) => phase === 'active')
+  for (const firing of [...firings.filter(({ phase }) => phase !== 'active'), ...active]) {
+    firing.stop ||= why
+    for (const run of firing.runs) {
+      if (run.phase === 'leased') stopRun(state, run, why)
+      else if (run.phase !== 'done') dropRun(state, run)
+    }
+    conclude(state, firing)
+  }
+}
+
+export function stopRun(state: State, run: Run, why: Run['stop']): void {
+  if (run.stop !== '') return
+  run.stop = why
+  state.leases.settle(
+    run,
+    { kind: 'renew', afterMs: stopLimitMs, reason: '' },
+    state.steadyMs,
+    Infinity,
+  )
+  state.observer?.onRun(run)
+}
+
+export function dropRun(state: State, run: Run): void {
+  state.leases.remove(run)
+  state.observer?.onRun(run)
+}
+
+/** Ends it, or lets it die, if none of its runs can go on. */
+export function conclude(state: State, firing: Firing): void {
+  const { job, runs, stop } = firing
+  if (runs.some(({ phase }) => phase !== 'done' && phase !== 'dead')) return
+  const startsDelay = firing.cause === 'time' && isLive(firing) && job.timing.fixedDelayMs > 0
+  firing.endedAt = state.at
+  if (runs.length > 0 && runs.every(hasSucceeded)) {
+    for (const name of job.policy.next) follow(state, firing, state.jobOf(name))
+    close(state, firing, 'succeeded')
+  } else if (stop === '') enter(firing, 'dead')
+  else close(state, firing, stop as FiringPhase)
+  state.observer?.onFiring(firing)
+  advance(state, job)
+  if (!startsDelay) return
+  job.cursor = Math.max(job.cursor, state.at)
+  state.observer?.onCursor(job)
+}
+
+function follow(state: State, before: Firing, job: Job): void {
+  const key = `${before.job.name}/${keyOf(before)}`
+  const step = makeFiring(++state.lastFiringId, job, 'step', before.scheduledAt, {
+    key: key.length > maxKeyLength ? `step/${hash53(key)}` : key,
+    payload: job.payload === '' ? before.payload || before.job.payload : '',
+    results: before.runs.map(({ result }) => result),
+    trace: before.trace,
+  })
+  // Each brings results of its own, which would be lost if the next took its place.
+  fire(state, open(state, step), true)
+}
+
+function close(state: State, firing: Firing, phase: FiringPhase): void {
+  const { job } = firing
+  enter(firing, phase)
+  weigh(state, firing, -1)
+  state.firings.delete(firing.id)
+  job.backlog!.firings.delete(firing)
+  if (job.backlog!.firings.size === 0) job.backlog = undefined
+  remember(state, firing)
+}
+
+function isLive({ phase }: Firing): boolean {
+  return phase === 'queued' || phase === 'active'
+}
+
+function enter(firing: Firing, phase: FiringPhase): void {
+  tally(firing, -1)
+  firing.phase = phase
+  tally(firing, 1)
+}
+
+function tally(firing: Firing, sign: 1 | -1): void {
+  const backlog = firing.job.backlog!
+  if (firing.phase === 'queued' && sign === 1) backlog.queued.push(firing.id, firing)
+  if (firing.phase === 'active') backlog.activeCount += sign
+  if (firing.phase === 'dead') backlog.deadCount += sign
+  if (firing.cause === 'time' && isLive(firing)) backlog.timedCount += sign
+}
+
+/** A character counts as a byte. */
+function weigh(state: State, { job, payload, trace, results }: Firing, sign: 1 | -1): void {
+  let sizeBytes = payload.length + trace.length
+  for (const result of results) sizeBytes += result.length
+  state.sizeBytes += sign * sizeBytes
+  job.backlog!.sizeBytes += sign * sizeBytes
+}

@@ -1,0 +1,49 @@
+/**
+ * Firings that have ended. Each job has a shelf of its own, so that one which fires each second does
+ * not push out the one that fires each night; beyond a thousand jobs, those without code share one.
+ */
+import type { Firing, Job, State } from './state.ts'
+
+const maxShelves = 1000
+const sharedShelf = ''
+const sharedLength = 2000
+/** Runs on all shelves together, roughly, and the bounds of one shelf. */
+const runBudget = 10_000
+const leastLength = 10
+const mostLength = 500
+const keptPayloadLength = 500
+
+export function remember(state: State, firing: Firing): void {
+  const { history } = state
+  const { job, phase, runs } = firing
+  const isOwn = history.has(job.name) || history.size < maxShelves || job.declared !== ''
+  const name = isOwn ? job.name : sharedShelf
+  let shelf = history.get(name)
+  if (shelf === undefined) history.set(name, (shelf = []))
+  const last = shelf.at(-1)
+  if (phase === 'skipped' && last?.phase === phase && last.job === job) {
+    last.count++
+    last.endedAt = firing.endedAt
+    return
+  }
+  if (firing.payload.length > keptPayloadLength)
+    firing.payload = `(${firing.payload.length} characters)`
+  if (firing.results.length > 0) firing.results = []
+  firing.trace = ''
+  for (const run of runs) run.result = ''
+  shelf.push(firing)
+  const room = isOwn ? Math.min(runBudget / history.size, mostLength) : sharedLength
+  const length = Math.max(room / Math.max(runs.length, 1), leastLength)
+  while (shelf.length > length) shelf.shift()
+}
+
+/** In the order of their ends. */
+export function historyOf({ history }: State, job: Job): readonly Firing[] {
+  return history.get(job.name) ?? history.get(sharedShelf)?.filter((one) => one.job === job) ?? []
+}
+
+export function forget({ history }: State, job: Job): void {
+  history.delete(job.name)
+  const others = history.get(sharedShelf)?.filter((one) => one.job !== job)
+  if (others !== undefined) history.set(sharedShelf, others)
+}

@@ -1,0 +1,141 @@
+/**
+ * Decides which times fire. All that it knows follows from the cursors of the jobs.
+ *
+ *     timed ─ its time ─► due ─ it has a worker ─► firing ─ durable ─► timed
+ *                          └► crowded, until there is room
+ *
+ * A job without a worker, or without room, keeps its cursor: what it is behind costs no memory, and is
+ * caught up by its policy, as if the scheduler had been away.
+ */
+import { MinHeap, Queue } from '@settee/kit'
+import { catchUp } from './catch-up.ts'
+import type { Decide } from './commands.ts'
+import { shortageOf, type Limits } from './limits.ts'
+import { isTimed, type Policy } from './options.ts'
+import type { Roster } from './roster.ts'
+import type { Firing, Job, State } from './state.ts'
+import type { Timetable } from './timing.ts'
+
+/** Firings by time of one job that may be queued or active. */
+export const maxTimedCount = 100
+
+export interface Ports {
+  readonly state: State
+  readonly roster: Roster
+  readonly limits: Limits
+  readonly decide: Decide
+  /** None while its times cannot be told. */
+  readonly timetableOf: (job: Job) => Timetable | undefined
+}
+
+/** Due jobs that have the same workers. Lines take turns, so a mass of jobs delays no other handler. */
+interface Line {
+  readonly policy: Policy
+  readonly jobs: Queue<Job>
+}
+
+export class Planner {
+  readonly #ports: Ports
+  readonly #timed = new MinHeap<Job>()
+  /** Ids, so that one which is cancelled is garbage. */
+  readonly #deferred = new MinHeap<number>()
+  readonly #lines = new Map<string, Line>()
+  /** The lines that may have a worker. */
+  readonly #turns = new Queue<Line>()
+  #crowded: Job[] = []
+  #rosterVersion = 0
+
+  constructor(ports: Ports) {
+    this.#ports = ports
+    for (const job of ports.state.jobs.values()) this.plan(job)
+    for (const firing of ports.state.firings.values()) this.defer(firing)
+  }
+
+  /** When {@link step} has more to do, unless it has used up its budget. */
+  get nextAt(): number {
+    return Math.min(this.#timed.minKey, this.#deferred.minKey)
+  }
+
+  plan(job: Job): void {
+    const isResting = job.isPaused || !isTimed(job.timing) || awaitsEnd(job)
+    const dueAt = isResting
+      ? Infinity
+      : (this.#ports.timetableOf(job)?.next(job.cursor) ?? Infinity)
+    if (job.plan === 'timed' && job.dueAt === dueAt) return
+    job.dueAt = dueAt
+    job.plan = dueAt === Infinity ? 'none' : 'timed'
+    if (job.plan === 'timed') this.#timed.push(dueAt, job)
+  }
+
+  defer({ phase, scheduledAt, id }: Firing): void {
+    if (phase === 'deferred') this.#deferred.push(scheduledAt, id)
+  }
+
+  /** Lets the crowded try again. */
+  sweep(): void {
+    const crowded = this.#crowded
+    this.#crowded = []
+    for (const job of crowded) if (job.plan === 'crowded') this.plan(job)
+  }
+
+  /** Decides on about `budget` deferred calls, and on as many times. */
+  step(now: number, budget: number): void {
+    const { roster, decide } = this.#ports
+    for (let left = budget; left > 0 && this.#deferred.minKey <= now; left--) {
+      decide('due', { firing: this.#deferred.pop()! })
+    }
+    this.#lineUp(now)
+    for (let left = budget; left > 0 && this.#turns.length > 0;) {
+      const line = this.#turns.shift()!
+      const { key, members } = roster.poolOf(line.policy)
+      if (members.length === 0) continue
+      const job = line.jobs.shift()!
+      if (job.plan === 'due' && roster.poolOf(job.policy).key === key) left -= this.#fire(job, now)
+      if (line.jobs.length > 0) this.#turns.push(line)
+      else this.#lines.delete(key)
+    }
+  }
+
+  #lineUp(now: number): void {
+    const { roster } = this.#ports
+    if (this.#rosterVersion !== roster.version) {
+      this.#rosterVersion = roster.version
+      this.#turns.clear()
+      for (const line of this.#lines.values()) this.#turns.push(line)
+    }
+    for (let at = this.#timed.minKey; at <= now; at = this.#timed.minKey) {
+      const job = this.#timed.pop()!
+      if (job.plan !== 'timed' || job.dueAt !== at) continue
+      job.plan = 'due'
+      const { key } = roster.poolOf(job.policy)
+      let line = this.#lines.get(key)
+      if (line === undefined) {
+        this.#lines.set(key, (line = { policy: job.policy, jobs: new Queue() }))
+        this.#turns.push(line)
+      }
+      line.jobs.push(job)
+    }
+  }
+
+  /** Gives how many times it has dealt with. */
+  #fire(job: Job, now: number): number {
+    const { state, limits, decide, timetableOf } = this.#ports
+    const room = maxTimedCount - (job.backlog?.timedCount ?? 0)
+    // The clock may have gone back since it was due, and a person may have retried the last firing.
+    if (job.dueAt > now || awaitsEnd(job)) this.plan(job)
+    else if (room <= 0 || shortageOf(state, limits, job) !== '') {
+      job.plan = 'crowded'
+      this.#crowded.push(job)
+    } else {
+      job.plan = 'firing'
+      const fire = catchUp(job, timetableOf(job)!, now, room)
+      decide('fire', fire)
+      return fire.times.length + fire.missedCount
+    }
+    return 0
+  }
+}
+
+function awaitsEnd({ timing, backlog }: Job): boolean {
+  return timing.fixedDelayMs > 0 && (backlog?.timedCount ?? 0) > 0
+}

@@ -1,0 +1,93 @@
+/** The whole state as bytes: format, counters, calendars, jobs, firings, history, recent calls. */
+import { taskPhases } from '@settee/kit'
+import { bytes, flag, list, oneOf, struct, text, uint, type Field } from '@settee/kit/fields'
+import type { ByteReader, ByteWriter } from '@settee/wire'
+import { specFields } from './commands.ts'
+import { makeFiring, makeRun, open } from './firings.ts'
+import { causes, endings, firingPhases, stops, type Firing, type Job, type State } from './state.ts'
+
+const format = oneOf(['first'])
+const counters = struct({
+  lastJobId: uint,
+  lastFiringId: uint,
+  lastRunId: uint,
+  at: uint,
+  steadyMs: uint,
+})
+const calendars = list(struct({ name: text, except: list(text) }))
+const recentCalls = list(bytes)
+const stop = oneOf(stops)
+// prettier-ignore
+const jobFields = struct({
+  id: uint, name: text, version: uint, ...specFields, isPaused: flag, cursor: uint, firedAt: uint,
+})
+// prettier-ignore
+const attempt = struct({
+  token: uint, worker: text, startedAt: uint, endedAt: uint, ending: oneOf(endings), reason: text, traceId: text,
+})
+// prettier-ignore
+const run = struct({
+  offset: uint, phase: oneOf(taskPhases), attempt: uint, token: uint, dueMs: uint, consumer: text, graceMs: uint,
+  reason: text, shard: uint, shardCount: uint, home: text, stop, result: text, attempts: list(attempt),
+})
+// prettier-ignore
+const firingFields = struct({
+  id: uint, cause: oneOf(causes), key: text, scheduledAt: uint, priority: uint, payload: text, results: list(text),
+  trace: text, phase: oneOf(firingPhases), stop, endedAt: uint, count: uint, runs: list(run),
+})
+
+export function writeSnapshot(writer: ByteWriter, state: State): void {
+  format.write(writer, 'first')
+  counters.write(writer, state)
+  bodyOf(state).write(writer, {
+    lastToken: state.leases.lastToken,
+    calendars: Array.from(state.calendars, ([name, except]) => ({ name, except })),
+    jobs: [...state.jobs.values()],
+    firings: [...state.firings.values()],
+    history: Array.from(state.history, ([name, shelf]) => ({ name, shelf })),
+    recentCalls: state.recentCalls.save(),
+  })
+}
+
+/** Into an empty state. */
+export function readSnapshot(reader: ByteReader, state: State): void {
+  format.read(reader)
+  Object.assign(state, counters.read(reader))
+  const body = bodyOf(state).read(reader)
+  state.leases.lastToken = body.lastToken
+  for (const { name, except } of body.calendars) state.calendars.set(name, except)
+  for (const { name, shelf } of body.history) state.history.set(name, [...shelf])
+  for (const firing of body.firings) {
+    for (const one of open(state, firing).runs) if (one.phase !== 'done') state.leases.restore(one)
+  }
+  state.recentCalls.restore(body.recentCalls)
+}
+
+/** Jobs join the state as they are read, for firings name them. */
+function bodyOf(state: State) {
+  const jobs = list<Job>({
+    write: (writer, job) => jobFields.write(writer, job),
+    read(reader) {
+      const read = jobFields.read(reader)
+      return Object.assign(state.addJob(read.id, read.name), read)
+    },
+  })
+  const firing: Field<Firing> = {
+    write(writer, one) {
+      text.write(writer, one.job.name)
+      firingFields.write(writer, one)
+    },
+    read(reader) {
+      const job = state.jobs.get(text.read(reader))!
+      const read = firingFields.read(reader)
+      const one = makeFiring(read.id, job, read.cause, read.scheduledAt)
+      const runs = read.runs.map((it) =>
+        Object.assign(makeRun(it.offset, one, it.shard, it.shardCount, it.home), it),
+      )
+      return Object.assign(one, read, { runs })
+    },
+  }
+  const firings = list(firing)
+  const history = list(struct({ name: text, shelf: firings }))
+  return struct({ lastToken: uint, calendars, jobs, firings, history, recentCalls })
+}

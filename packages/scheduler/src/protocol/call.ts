@@ -1,0 +1,29 @@
+/** What a call must be. Both sides check: after the commit of its transaction it is too late to refuse it. */
+import { numberOption } from '@settee/kit'
+import { checkName, priorityRange, spanRange } from '../core/options.ts'
+import { badOption, jobError } from '../errors.ts'
+import { maxPayloadBytes, maxTraceLength, type Call } from './desk.ts'
+
+const atRange = { min: 0, max: Date.UTC(10_000), unit: 'ms' }
+
+/** Throws SETTEE_JOB_BAD_OPTION or _TOO_LARGE. */
+export function checkCall({ job, id, payload, trace, at, delayMs, priority }: Call): void {
+  checkName('the name of a job', job)
+  if (typeof id !== 'string' || id === '' || id.length > 200 || !id.isWellFormed()) {
+    throw badOption('id must be a text of 1 to 200 characters')
+  }
+  checkPayload(job, payload)
+  if (trace.length > maxTraceLength)
+    throw jobError('SETTEE_JOB_TOO_LARGE', `the baggage has over ${maxTraceLength} characters`)
+  numberOption('at', at, 0, atRange, badOption)
+  numberOption('delayMs', delayMs, 0, spanRange, badOption)
+  if (priority !== 0) numberOption('priority', priority, 0, priorityRange, badOption)
+}
+
+export function checkPayload(job: string, payload: string): void {
+  if (3 * payload.length <= maxPayloadBytes || Buffer.byteLength(payload) <= maxPayloadBytes) return
+  throw jobError(
+    'SETTEE_JOB_TOO_LARGE',
+    `a payload of ${job} has over ${maxPayloadBytes} bytes; keep the content in a database, and pass its key`,
+  )
+}

@@ -1,0 +1,309 @@
+/**
+ * Which jobs there are. Code declares a job, and what its youngest worker says holds: so a rollout and
+ * its rollback both end right. What a person has edited lies over that until it is reset.
+ */
+import { messageOf } from '@settee/kit'
+import { policy as policies, timing as timings, type Content } from '../core/commands.ts'
+import { stepsFrom } from '../core/limits.ts'
+import {
+  applyEdits,
+  checkName,
+  definitionOf,
+  isTimed,
+  mergeEdits,
+  specOf,
+} from '../core/options.ts'
+import type { Definition, Edits } from '../core/options.ts'
+import type { Job } from '../core/state.ts'
+import type { Timetable } from '../core/timing.ts'
+import { badOption, jobError } from '../errors.ts'
+import { checkPayload } from '../protocol/call.ts'
+import type { Offer } from '../protocol/desk.ts'
+import { checkExclusions, timetableOf } from '../time/timetable.ts'
+import type { Scheduler } from './scheduler.ts'
+
+/** A declaration that is not in force. */
+export interface Refusal {
+  readonly job: string
+  readonly app: string
+  readonly sentence: string
+}
+
+const maxCalendars = 1000
+const maxCalendarLength = 100_000
+
+/** Its changes throw SETTEE_JOB_BAD_OPTION, _NOT_FOUND, _CONFLICT, and what `Rounds.ask` does. */
+export class Catalog {
+  refusals: readonly Refusal[] = []
+  /** Jobs whose times cannot be told, and why. */
+  readonly unplanned = new Map<Job, string>()
+  readonly #scheduler: Scheduler
+  /** Of the roster, when all that it declares was last in force. */
+  #reconciledVersion = 0
+  #reconciling: Promise<void> | undefined
+  #addingCount = 0
+
+  constructor(scheduler: Scheduler) {
+    this.#scheduler = scheduler
+  }
+
+  jobOf(name: string): Job {
+    const job = this.#scheduler.state.jobs.get(name)
+    if (job === undefined) throw jobError('SETTEE_JOB_NOT_FOUND', `there is no job ${name}`)
+    return job
+  }
+
+  readonly timetableOf = (job: Job): Timetable | undefined => {
+    const { calendar } = job.timing
+    const except = this.#scheduler.state.calendars.get(calendar)
+    try {
+      // Without it the job would fire on holidays.
+      if (calendar !== '' && except === undefined)
+        throw badOption(`its calendar ${calendar} does not exist`)
+      return timetableOf(job.timing, except)
+    } catch (error) {
+      this.unplanned.set(job, messageOf(error))
+      return undefined
+    }
+  }
+
+  /** What {@link edit} would write; `reset` goes back to what the code declares. */
+  draft(name: string, edits: Edits | 'reset'): Content<'define'> {
+    const job = this.#scheduler.state.jobs.get(name)
+    if (job !== undefined && job.declared !== '') {
+      return this.#draft(
+        name,
+        job.declared,
+        edits === 'reset' ? {} : mergeEdits(editsOf(job), edits),
+      )
+    }
+    if (edits === 'reset')
+      throw jobError(
+        'SETTEE_JOB_CONFLICT',
+        `no code declares ${name}, so there is nothing to go back to`,
+      )
+    return this.#draft(
+      name,
+      '',
+      mergeEdits(job === undefined || job.version === 0 ? {} : definitionOf(job), edits),
+    )
+  }
+
+  /** Makes a job, or changes the options that are named. */
+  async edit(name: string, edits: Edits | 'reset'): Promise<void> {
+    await this.#define(this.draft(name, edits))
+    this.#reconciledVersion = 0
+  }
+
+  /** A paused job does not fire, and starts no run but those that a person asks for. */
+  async pause(name: string): Promise<void> {
+    await this.#scheduler.rounds.ask('pause', { job: this.#definedOf(name).name, isPaused: true })
+  }
+
+  /** @param catchesUp whether the times of the pause count as late, and not as unwanted. */
+  async resume(name: string, catchesUp = false): Promise<void> {
+    const { rounds, now } = this.#scheduler
+    const { isPaused, timing } = this.#definedOf(name)
+    if (isPaused && !catchesUp && timing.at === 0)
+      await rounds.ask('move', { job: name, cursor: now, mayRewind: false })
+    await rounds.ask('pause', { job: name, isPaused: false })
+  }
+
+  /** All times from `from` on are to come, also those that have fired. */
+  async replay(name: string, from: number): Promise<void> {
+    const cursor = Math.max(Math.floor(from) - 1, 0)
+    if (!Number.isSafeInteger(cursor)) throw badOption(`${from} is no time`)
+    await this.#scheduler.rounds.ask('move', {
+      job: this.#definedOf(name).name,
+      cursor,
+      mayRewind: true,
+    })
+  }
+
+  async remove(name: string): Promise<void> {
+    const { rounds, roster } = this.#scheduler
+    const { app } = this.jobOf(name).policy
+    if (
+      roster.members
+        .values()
+        .some(({ profile, offers }) => profile?.app === app && offers.get(name)?.options)
+    ) {
+      throw jobError(
+        'SETTEE_JOB_CONFLICT',
+        `${app} declares ${name} and runs; take it out of the code, or pause it`,
+      )
+    }
+    if ((await rounds.ask('remove', { job: name })) === 0) {
+      throw jobError(
+        'SETTEE_JOB_CONFLICT',
+        `${name} has firings that have not ended; pause it and cancel them first`,
+      )
+    }
+    this.#reconciledVersion = 0
+  }
+
+  /** Without `except` it is removed. */
+  async setCalendar(name: string, except: readonly string[] | undefined): Promise<void> {
+    const { state, rounds } = this.#scheduler
+    checkName('the name of a calendar', name)
+    checkExclusions(except ?? [])
+    const isNew = !state.calendars.has(name)
+    if (
+      (isNew && state.calendars.size >= maxCalendars) ||
+      String(except).length > maxCalendarLength
+    ) {
+      throw badOption(
+        `there may be ${maxCalendars} calendars of ${maxCalendarLength} characters each`,
+      )
+    }
+    const users = state.jobs
+      .values()
+      .filter(({ timing }) => timing.calendar === name)
+      .toArray()
+    if (except === undefined && users.length > 0) {
+      throw jobError('SETTEE_JOB_CONFLICT', `the job ${users[0]!.name} uses the calendar ${name}`)
+    }
+    // Yesterday's holiday must not fire because it is in the calendar no more.
+    for (const job of users) {
+      if (job.timing.fixedDelayMs > 0 || rounds.refusal !== undefined) continue
+      rounds.decide('move', { job: job.name, cursor: this.#settledOf(job), mayRewind: false })
+    }
+    await rounds.durable()
+    await rounds.ask('calendar', { name, isRemoved: except === undefined, except: except ?? [] })
+  }
+
+  /** Compares what workers declare with what is in force. Never rejects: the next sweep goes on. */
+  async reconcile(): Promise<void> {
+    const { roster } = this.#scheduler
+    while (this.#reconciling !== undefined) await this.#reconciling
+    if (this.#reconciledVersion === roster.version || this.#scheduler.isWarming) return
+    this.#reconciledVersion = roster.version
+    const defining = this.#draftDeclared().map((draft) => this.#define(draft))
+    this.#reconciling = Promise.allSettled(defining).then((results) => {
+      if (results.some(({ status }) => status === 'rejected')) this.#reconciledVersion = 0
+      this.#reconciling = undefined
+    })
+    await this.#reconciling
+  }
+
+  /** Throws SETTEE_JOB_FULL when there is no room for a job of this name. */
+  checkRoom(name: string): void {
+    const { state, limits } = this.#scheduler
+    if (state.jobs.has(name) || state.jobs.size + this.#addingCount < limits.maxJobs) return
+    throw jobError(
+      'SETTEE_JOB_FULL',
+      `there are ${limits.maxJobs} jobs; remove some, or raise --job.max-jobs`,
+    )
+  }
+
+  #draftDeclared(): Content<'define'>[] {
+    const members = [...this.#scheduler.roster.members.values()].sort(
+      (one, other) => other.bornMs - one.bornMs,
+    )
+    const seen = new Set<string>()
+    const drafts = new Map<string, Content<'define'>>()
+    const refusals: Refusal[] = []
+    for (const { profile, offers } of members) {
+      for (const [job, offer] of offers) {
+        const { app } = profile!
+        if (offer.options === '' || seen.has(`${job}/${app}`)) continue
+        seen.add(`${job}/${app}`)
+        try {
+          this.#declare(app, offer, drafts)
+        } catch (error) {
+          refusals.push({
+            job,
+            app,
+            sentence: `the job ${job} of ${app} is not in force: ${messageOf(error)}`,
+          })
+        }
+      }
+    }
+    this.refusals = refusals
+    return [...drafts.values()]
+  }
+
+  #declare(
+    app: string,
+    { name, options, payload }: Offer,
+    drafts: Map<string, Content<'define'>>,
+  ): void {
+    const job = this.#scheduler.state.jobs.get(name)
+    const owner = (drafts.get(name) ?? job)?.policy.app || app
+    if (owner !== app) {
+      throw badOption(
+        `${owner} has one of that name; rename it, or move it: settee job edit ${name} --app ${app}`,
+      )
+    }
+    const declared = JSON.stringify({
+      ...(JSON.parse(options) as object),
+      app,
+      handler: name,
+      payload,
+    })
+    if (declared !== job?.declared)
+      drafts.set(name, this.#draft(name, declared, job ? editsOf(job) : {}, drafts))
+  }
+
+  #draft(
+    name: string,
+    declared: string,
+    edits: Edits,
+    drafts?: Map<string, Content<'define'>>,
+  ): Content<'define'> {
+    const { state } = this.#scheduler
+    const job = state.jobs.get(name)
+    const { timing, policy, payload } = specOf(
+      name,
+      applyEdits(JSON.parse(declared || '{}') as Definition, edits),
+    )
+    if (isTimed(timing)) timetableOf(timing)
+    this.checkRoom(name)
+    if (stepsFrom(policy.next, (one) => drafts?.get(one) ?? state.jobs.get(one)).has(name)) {
+      throw badOption(
+        `next leads back to ${name}, and would never end; for that there is fixedDelayMs`,
+      )
+    }
+    const edited = declared === '' || Object.keys(edits).length === 0 ? '' : JSON.stringify(edits)
+    for (const text of [payload, declared, edited]) checkPayload(name, text)
+    const spec = {
+      timing: timings.share(timing),
+      policy: policies.share(policy),
+      payload: payload.toWellFormed(),
+    }
+    const isSame = JSON.stringify(spec.timing) === JSON.stringify(job?.timing)
+    const cursor = isSame ? 0 : Math.min(this.#settledOf(job), (timing.at || Infinity) - 1)
+    return { job: name, version: job?.version ?? 0, ...spec, declared, edits: edited, cursor }
+  }
+
+  /** Up to when it owes nothing. New times count from there: 02:00 moved to 03:00 at noon does not fire today. */
+  #settledOf(job: Job | undefined): number {
+    const { now } = this.#scheduler
+    if (job === undefined || !isTimed(job.timing)) return now
+    const timetable = this.timetableOf(job)
+    return timetable === undefined ? job.cursor : Math.min(now, timetable.next(job.cursor) - 1)
+  }
+
+  async #define(draft: Content<'define'>): Promise<void> {
+    const added = draft.version === 0 ? 1 : 0
+    this.#addingCount += added
+    const result = await this.#scheduler.rounds
+      .ask('define', draft)
+      .finally(() => (this.#addingCount -= added))
+    if (result === 0)
+      throw jobError('SETTEE_JOB_CONFLICT', `${draft.job} was changed meanwhile; look at it again`)
+  }
+
+  #definedOf(name: string): Job {
+    const job = this.jobOf(name)
+    if (job.version > 0) return job
+    throw jobError(
+      'SETTEE_JOB_CONFLICT',
+      `${name} was called, but no application has declared it yet`,
+    )
+  }
+}
+
+export function editsOf({ edits }: Job): Edits {
+  return JSON.parse(edits || '{}') as Edits
+}

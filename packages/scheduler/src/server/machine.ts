@@ -1,0 +1,32 @@
+/** The state behind the journal. */
+import type { StateMachine } from '@settee/journal'
+import { ByteReader, ByteWriter } from '@settee/wire'
+import { applyRound } from '../core/apply.ts'
+import { round, type Round } from '../core/commands.ts'
+import { readSnapshot, writeSnapshot } from '../core/snapshot.ts'
+import { State } from '../core/state.ts'
+
+export interface Machine extends StateMachine<Round, readonly number[]> {
+  readonly state: State
+}
+
+export function createMachine(rememberedCalls?: number): Machine {
+  const state = new State(rememberedCalls)
+  return {
+    state,
+    source: { module: import.meta.url, create: 'createMachine', options: rememberedCalls },
+    encode: (one, writer) => round.write(writer, one),
+    decode: (reader) => round.read(reader),
+    apply: (one) => applyRound(state, one),
+    snapshot() {
+      const writer = new ByteWriter()
+      writeSnapshot(writer, state)
+      return writer.bytes()
+    },
+    restore: (bytes) =>
+      readSnapshot(
+        new ByteReader(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)),
+        state,
+      ),
+  }
+}
