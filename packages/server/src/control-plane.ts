@@ -25,8 +25,8 @@ export const services: readonly Module[] = [
   tx,
   mq,
   rocketmq,
-  alerts,
   scheduler,
+  alerts,
 ]
 
 /** What {@link createControlPlane} takes. */

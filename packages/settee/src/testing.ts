@@ -15,8 +15,8 @@ export interface TestedApp extends AsyncDisposable {
    */
   advance(ms: number): Promise<void>
   /**
-   * Puts the date of {@link TestedApp.clock} forward at no cost, for messages that are delayed by hours
-   * or days. Only the last 2,000 ms pass as in `advance`: timeouts, sleeps and the pauses between
+   * Puts the date of {@link TestedApp.clock} forward at no cost, for messages and jobs that are hours
+   * or days ahead. Only the last 2,000 ms pass as in `advance`: timeouts, sleeps and the pauses between
    * attempts notice no more than these.
    */
   jump(ms: number): Promise<void>

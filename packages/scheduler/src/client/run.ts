@@ -185,11 +185,17 @@ function carriedBy(trace: string): RequestContext {
 }
 
 function lineOf(said: unknown, fields: LogFields | undefined): string {
-  const { message, values } = describeEntry(said, fields)
-  const pairs = Object.entries(values).map(
-    ([name, value]) => `${name}=${typeof value === 'string' ? value : JSON.stringify(value)}`,
+  const entry = describeEntry(said, fields)
+  return [entry.message, ...pairsOf('', entry.fields)].join(' ')
+}
+
+/** Texts stay as they are, so that a stack has its lines. */
+function pairsOf(prefix: string, fields: object): string[] {
+  return Object.entries(fields).flatMap(([name, value]: [string, unknown]) =>
+    typeof value === 'object' && value !== null && !Array.isArray(value)
+      ? pairsOf(`${prefix}${name}.`, value)
+      : `${prefix}${name}=${typeof value === 'string' ? value : JSON.stringify(value)}`,
   )
-  return [message, ...pairs].join(' ')
 }
 
 function wholeOf(count: number): number {

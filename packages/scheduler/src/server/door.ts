@@ -8,7 +8,7 @@ import { protocol } from '../protocol/frames.ts'
 export interface Served {
   /** Asked for each call, and never for a client that only enqueues. */
   deskOf(worker: string): Desk
-  enqueue(call: Call): Promise<void>
+  enqueue(call: Call): Promise<unknown>
   /**
    * Its connection is lost or replaced; never told once a newer one is served. It may never have
    * joined.
@@ -35,7 +35,7 @@ export function createDoor(
         join: (profile) => scheduler.deskOf(worker).join(profile),
         poll: (holding) => scheduler.deskOf(worker).poll(holding),
         report: (report) => scheduler.deskOf(worker).report(report),
-        enqueue: (call) => scheduler.enqueue(call),
+        enqueue: (call) => scheduler.enqueue(call) as Promise<void>,
       },
       leave: () => scheduler.leave(worker),
     }),
