@@ -13,6 +13,7 @@ const debianPackages: Readonly<Record<string, string>> = {
   'mariadb-client-core': 'makes the files of a new MariaDB',
   'mariadb-server-core': 'is the database of the MySQL tests',
   openssl: 'makes the certificates of the TLS tests',
+  'redis-server': 'is the store of BullMQ, a peer of the scheduler',
 }
 
 const installCommand = `apt-get update && apt-get install -y --no-install-recommends`

@@ -258,7 +258,10 @@ class OwnServer implements DatabaseServer {
 const remedies: readonly (readonly [reason: RegExp, advice: string])[] = [
   [/No space left|quota/, 'free some space, or set TMPDIR to a folder on another disk'],
   [/effective user ID/, 'give this user a line in /etc/passwd'],
-  [/spawn mariadb\S* ENOENT|my_print_defaults/, 'install it with npm run setup:integration'],
+  [
+    /spawn (mariadb|redis)\S* ENOENT|my_print_defaults/,
+    'install it with npm run setup:integration',
+  ],
   [
     /denied/,
     'root starts it as nobody, who must reach this checkout and TMPDIR, or be let in by setpriv: ' +
