@@ -1,0 +1,52 @@
+/** A scheduler or a worker in a process of its own: ROLE FOLDER SETTINGS… */
+import { existsSync, writeSync } from 'node:fs'
+import path from 'node:path'
+import { DatabaseSync } from 'node:sqlite'
+import { createApp, http } from '@settee/boot'
+import { sleep } from '@settee/kit'
+import { barrier } from '@settee/tx'
+import { schedule, type Run } from '../src/index.ts'
+import { scheduler, schedulerOf } from '../src/module.ts'
+
+const [role, dir, ...argv] = process.argv.slice(2) as [string, string, ...string[]]
+/** At once: what follows may be a kill, or a blocked loop. */
+const tell = (news: object) => writeSync(1, `${JSON.stringify(news)}\n`)
+const tellRun = (what: string, { idempotencyKey: key, fencingToken: token, attempt }: Run) =>
+  tell({ what, key, token, attempt })
+process.stdin.resume().on('end', () => process.exit())
+
+if (role === 'scheduler') {
+  const { doors, house } = await createApp({ name: 'settee' })
+    .use(scheduler)
+    .use(http({ port: 0 }))
+    .start({ argv })
+  tell({ what: 'ready', key: doors.find(({ name }) => name === 'http')!.address })
+  const { state } = schedulerOf(house)
+  process.stdin.on('data', () =>
+    tell({ what: state.jobs.get('pay')?.backlog === undefined ? 'idle' : 'busy' }),
+  )
+} else {
+  const once = barrier(new DatabaseSync(path.join(dir, 'bank.db'), { timeout: 20_000 }))
+  const pay = async (run: Run) => {
+    tellRun('pay', run)
+    await once(run, (db) => db.prepare('INSERT INTO payments VALUES (?)').run(run.idempotencyKey))
+    tellRun('paid', run)
+    while (existsSync(path.join(dir, 'hold'))) await sleep(10)
+  }
+  const block = (run: Run) => {
+    tellRun('block', run)
+    const cell = new Int32Array(new SharedArrayBuffer(4))
+    for (let i = 0; i < 6000 && run.attempt === 1 && existsSync(path.join(dir, 'hold')); i++)
+      Atomics.wait(cell, 0, 0, 10)
+  }
+  await createApp({ name: 'bank' })
+    .use(schedule('pay', { maxAttempts: 100 }, pay))
+    .use(schedule('block', {}, block))
+    .use(
+      schedule('tick', { fixedRateMs: 100, catchUp: 'all', overlap: 'beside' }, (run) =>
+        tellRun('tick', run),
+      ),
+    )
+    .start({ argv })
+  tell({ what: 'ready' })
+}

@@ -1,0 +1,140 @@
+/** Real processes, sockets and files. */
+import assert from 'node:assert/strict'
+import { spawn, type ChildProcess } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { createInterface } from 'node:readline'
+import { DatabaseSync } from 'node:sqlite'
+import { describe, it, type TestContext } from 'node:test'
+import { createApp } from '@settee/boot'
+import { sleep } from '@settee/kit'
+import { jobSettings } from '../src/index.ts'
+import { linkOf } from '../src/client/link.ts'
+
+interface News {
+  readonly what: string
+  readonly key: string
+  readonly token: number
+  readonly attempt: number
+  readonly from: ChildProcess
+}
+
+async function kill(child: ChildProcess): Promise<void> {
+  if (child.kill('SIGKILL')) await once(child, 'close')
+}
+
+async function startEstate(test: TestContext, ...settings: string[]) {
+  const dir = mkdtempSync(path.join(tmpdir(), 'settee-jobs-'))
+  const children: ChildProcess[] = []
+  const news: News[] = []
+  let said = ''
+  const all = (what: string) => news.filter((one) => one.what === what)
+  const until = async (holds: () => unknown) => {
+    for (let i = 0; !holds(); i++)
+      await sleep(i < 2500 ? 20 : assert.fail(`never: ${String(holds)}\n${said}`))
+  }
+  const start = async (role: string, ...argv: string[]) => {
+    const file = path.join(import.meta.dirname, 'estate-process.ts')
+    const from = spawn(process.execPath, ['--conditions=@settee/source', file, role, dir, ...argv])
+    children.push(from)
+    from.stderr.on('data', (chunk) => (said += String(chunk)))
+    createInterface(from.stdout).on('line', (line) =>
+      news.push({ ...(JSON.parse(line) as News), from }),
+    )
+    await until(() => all('ready').some((one) => one.from === from))
+    return from
+  }
+  const bank = new DatabaseSync(path.join(dir, 'bank.db'))
+  test.after(async () => {
+    await Promise.all(children.map(kill))
+    bank.close()
+    rmSync(dir, { recursive: true })
+  })
+  bank.exec('PRAGMA journal_mode = WAL; CREATE TABLE payments (key TEXT)')
+  writeFileSync(path.join(dir, 'hold'), '')
+  const flags = [`--data=${dir}/data`, ...settings]
+  let server = await start('scheduler', ...flags)
+  const url = news[0]!.key
+  const workers = await Promise.all([1, 2].map(() => start('worker', '--url', url)))
+  const caller = await createApp({ name: 'caller' })
+    .use(jobSettings)
+    .start({ argv: ['--url', url, '--job.timeout=50s'] })
+  test.after(() => caller.stop())
+  const call = { payload: '', trace: '', at: 0, delayMs: 0, priority: 0 }
+  return {
+    all,
+    until,
+    workers,
+    bank,
+    news,
+    said: () => said,
+    release: () => rmSync(path.join(dir, 'hold')),
+    enqueue: (job: string, id: string) => linkOf(caller.house).enqueue({ ...call, job, id }),
+    isIdle: () => server.stdin.write('?') && all('idle').length > 0,
+    async restart() {
+      await kill(server)
+      server = await start('scheduler', ...flags, `--http.port=${new URL(url).port}`)
+    },
+  }
+}
+
+describe('among processes', { concurrency: true }, () => {
+  it('scheduler and worker are killed in the middle, and each payment is made exactly once', async (test) => {
+    const { all, until, workers, bank, release, enqueue, isIdle, restart } = await startEstate(test)
+    const ids = Array.from({ length: 100 }, (_, i) => String(i))
+    await Promise.all(ids.slice(0, 50).map((id) => enqueue('pay', id)))
+    await until(() => all('paid').length === 32 && all('tick').length > 0)
+    await Promise.all([...ids.slice(50).map((id) => enqueue('pay', id)), restart()])
+    const tickCount = all('tick').length
+    await until(
+      () =>
+        all('tick')
+          .slice(tickCount)
+          .filter(({ from }) => from === workers[0]).length > 3,
+    )
+    await kill(workers[0]!)
+    release()
+    await until(isIdle)
+    const paid = bank
+      .prepare('SELECT key FROM payments ORDER BY key')
+      .all()
+      .map(({ key }) => key)
+    assert.deepEqual(paid, ids.map((id) => `job pay/${id}/0`).sort())
+    await until(() => all('pay').length >= 116)
+    const twice = [...Map.groupBy(all('pay'), ({ key }) => key).values()].filter(
+      (starts) => starts.length > 1,
+    )
+    assert.equal(twice.length, 16)
+    for (const [first, second, third] of twice)
+      assert.ok(first!.from === workers[0] && second!.token > first!.token && !third)
+    await until(() => {
+      const times = [...new Set(all('tick').map(({ key }) => Date.parse(key.split('/')[1]!)))]
+      return Math.max(...times) - Math.min(...times) === 100 * (times.length - 1)
+    })
+  })
+
+  it('a handler blocks its loop: that is said, others go on, and its late answer is refused', async (test) => {
+    const { all, until, news, said, release, enqueue } = await startEstate(
+      test,
+      '--job.worker-timeout=5s',
+    )
+    await enqueue('block', 'one')
+    await until(() => all('block').length === 2)
+    const [first, second] = all('block') as [News, News]
+    assert.ok(first.from !== second.from && second.token > first.token)
+    assert.ok(
+      news
+        .slice(news.indexOf(first), news.indexOf(second))
+        .some(({ what, from }) => what === 'tick' && from === second.from),
+    )
+    release()
+    await until(() =>
+      /a handler may block its event loop[^]*the outcome of a run is refused/.test(said()),
+    )
+    await until(() =>
+      all('tick').some(({ from, token }) => from === first.from && token > second.token),
+    )
+  })
+})
