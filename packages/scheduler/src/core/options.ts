@@ -39,7 +39,8 @@ export interface JobOptions {
   readonly catchUpWindowMs?: number
   /**
    * What a firing does while an earlier one has not ended. `replace` stops that, and waits for its end.
-   * Calls are never skipped: they queue. Default: `skip` with times, `beside` without.
+   * Calls are never skipped: they queue. Default: `skip`; `queue` with `catchUp: 'all'`; `beside` for a
+   * job without times.
    */
   readonly overlap?: (typeof overlaps)[number]
   /** After so many it waits for a person. One whose worker is lost counts. Default 5. */
@@ -132,7 +133,7 @@ export function specOf(name: string, given: Definition): Spec {
     app: textOf('app', given.app ?? ''),
     handler: textOf('handler', given.handler, name),
     catchUp: choiceOf('catchUp', given.catchUp ?? 'last', catchUps),
-    overlap: choiceOf('overlap', given.overlap ?? (isTimed(timing) ? 'skip' : 'beside'), overlaps),
+    overlap: choiceOf('overlap', given.overlap ?? usualOverlap(timing, given), overlaps),
     ...numberOptions('', given, numbers, badOption),
     backoff: backoffOption('backoff', given.backoff, defaultPolicy.backoff, badOption),
     ...(shards === 'all' ? { shards } : numberOptions('', { shards }, shardCounts, badOption)),
@@ -178,13 +179,19 @@ export function isTimed(timing: Timing): boolean {
   return whenNames.some((name) => timing[name] !== defaultTiming[name])
 }
 
+/** Who wants all times does not want today's skipped because yesterday's is being caught up. */
+function usualOverlap(timing: Timing, { catchUp }: JobOptions): Policy['overlap'] {
+  if (!isTimed(timing)) return 'beside'
+  return catchUp === 'all' ? 'queue' : 'skip'
+}
+
 /** What gives this spec, without what goes without saying. */
 export function definitionOf({ timing, policy, payload }: Spec): Definition {
   const { at, ...when } = differenceOf(timing, defaultTiming)
   return {
     ...when,
     ...(at !== undefined && { at: new Date(at).toISOString() }),
-    ...differenceOf(policy, { ...defaultPolicy, overlap: isTimed(timing) ? 'skip' : 'beside' }),
+    ...differenceOf(policy, { ...defaultPolicy, overlap: usualOverlap(timing, policy) }),
     ...(payload !== '' && { payload }),
   }
 }
