@@ -5,6 +5,7 @@ import { schedule } from './schedule.ts'
 for (const [options, message] of [
   [{ cron: '0 25 * * *' }, /^schedule\('settle'\): .*hour/],
   [{ cron: '0 0 30 2 *' }, /never/],
+  [{ cron: '0 2 * * sat', except: ['sat'] }, /never fire/],
   [{ cron: undefined }, /cron is undefined/],
   [{ cron: '0 2 * * *', timeZone: 'Asia/Shangai' }, /Asia\/Shanghai/],
   [{ cron: '0 2 * * *', timezone: 'UTC' }, /did you mean timeZone/],

@@ -1,11 +1,11 @@
 /** How an application runs a job: the word for `createApp`. */
 import { applicationHouse, defineModule, type House, type Module } from '@settee/boot'
 import { checkOptionNames, countRange, isSetteeError, numberOption } from '@settee/kit'
-import { defaultPolicy, defaultTiming, isTimed, specOf, type JobOptions } from '../core/options.ts'
+import { defaultPolicy, defaultTiming, specOf, type JobOptions } from '../core/options.ts'
 import { badOption } from '../errors.ts'
 import { checkPayload } from '../protocol/call.ts'
 import { maxConcurrency, maxHandlers, type Offer } from '../protocol/desk.ts'
-import { timetableOf } from '../time/timetable.ts'
+import { checkTiming } from '../time/timetable.ts'
 import { encodePayload, jobOf, type Job } from './job.ts'
 import { jobSettings, settings, workerOf } from './link.ts'
 import type { Handler } from './run.ts'
@@ -89,7 +89,7 @@ function offerOf(name: string, given: ScheduleOptions<unknown>): Offer {
       ...(given.next && { next: given.next.map((one) => jobOf(one).name) }),
     }
     const { timing } = specOf(name, { ...options, app: 'any' })
-    if (isTimed(timing)) timetableOf(timing)
+    checkTiming(timing)
     const payload = encodePayload(`the payload of ${name}`, value)
     checkPayload(name, payload)
     const concurrency = numberOption(

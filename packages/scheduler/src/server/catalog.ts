@@ -19,7 +19,7 @@ import type { Timetable } from '../core/timing.ts'
 import { badOption, jobError } from '../errors.ts'
 import { checkPayload } from '../protocol/call.ts'
 import type { Offer } from '../protocol/desk.ts'
-import { checkExclusions, timetableOf } from '../time/timetable.ts'
+import { checkExclusions, checkTiming, timetableOf } from '../time/timetable.ts'
 import type { Scheduler } from './scheduler.ts'
 
 /** A declaration that is not in force. */
@@ -257,7 +257,7 @@ export class Catalog {
       name,
       applyEdits(JSON.parse(declared || '{}') as Definition, edits),
     )
-    if (isTimed(timing)) timetableOf(timing)
+    checkTiming(timing)
     this.checkRoom(name)
     if (stepsFrom(policy.next, (one) => drafts?.get(one) ?? state.jobs.get(one)).has(name)) {
       throw badOption(

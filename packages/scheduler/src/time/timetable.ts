@@ -2,9 +2,11 @@
  * When jobs fire; docs/schedules.md has the rules. A timetable is made in microseconds, so nobody
  * needs to keep one: only zones and exclusions, which many jobs share, are cached.
  */
+import { isTimed } from '../core/options.ts'
 import { OpenTimes, parseExclusions, type Exclusions } from '../core/time/exclusions.ts'
 import { createTimetable } from '../core/time/next-times.ts'
 import type { Timetable, Timing } from '../core/timing.ts'
+import { badOption } from '../errors.ts'
 import { remember } from './remember.ts'
 import { zoneOf } from './zones.ts'
 
@@ -48,4 +50,13 @@ function openTimesOf(
     byExcept.get(key) ??
     remember(byExcept, maxExceptLists, key, new OpenTimes([parseExclusions(except), exclusions]))
   )
+}
+
+/** Throws SETTEE_JOB_BAD_OPTION for what {@link timetableOf} refuses, and when all times are excluded. */
+export function checkTiming(timing: Timing): void {
+  if (!isTimed(timing)) return
+  const timetable = timetableOf(timing)
+  if (timing.except.length > 0 && timetable.next(0) === Infinity) {
+    throw badOption('except excludes each of its times, so it would never fire')
+  }
 }
