@@ -124,6 +124,38 @@ export function countUpTo(most: number, preset: number) {
   )
 }
 
+const text = (summary: string, maxLength = 200) =>
+  v.pipe(v.string(), v.maxLength(maxLength), v.description(summary))
+const whole = (summary: string) =>
+  v.pipe(v.number(), v.integer(), v.minValue(0), v.description(summary))
+const flag = (summary: string) => v.optional(v.pipe(v.boolean(), v.description(summary)), false)
+
+/** What requests are made of; a summary is the help of its flag. */
+export const requestFields = {
+  text,
+  whole,
+  flag,
+  dryRun: flag('Checks it and shows the difference, but changes nothing.'),
+  ifVersion: v.optional(whole('Only if this version still holds; 0 is none.')),
+}
+
+const side = v.nullable(v.string())
+
+/** The answer of a method that `applies` files. */
+export const Applied = v.object({
+  version: v.number(),
+  changes: v.array(v.object({ key: v.string(), before: side, after: side })),
+})
+/** null is not there. */
+export type KeyChange = ShownBy<typeof Applied>['changes'][number]
+
+/** For the record of changes. */
+export function differenceOf(changes: readonly KeyChange[]): Record<'before' | 'after', string> {
+  const write = (name: 'before' | 'after'): string =>
+    changes.flatMap((one) => (one[name] === null ? [] : `${one.key} = ${one[name]}`)).join('\n')
+  return { before: write('before'), after: write('after') }
+}
+
 /** Served by every process that has an HTTP port, below `/api/v1/system`. */
 export const systemApi = defineContract('settee.System', {
   overview: method({

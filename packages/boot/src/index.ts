@@ -23,6 +23,7 @@ export { bootError, bootErrors } from './errors.ts'
 export { http, type HttpModuleOptions } from './http-module.ts'
 export { JsonCommands } from './json-commands.ts'
 export { jsonSchemaOf, readTexts, type JsonSchema } from './json-schema.ts'
+export { lazyHandlers, type PeopleHandlers } from './lazy-handlers.ts'
 export {
   applicationHouse,
   defineModule,

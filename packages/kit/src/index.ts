@@ -115,7 +115,7 @@ export {
 } from './meter.ts'
 export { PendingWork, trackWork } from './pending-work.ts'
 export { Queue } from './queue.ts'
-export { describeWords, fillLines, helpWidth, wrapText } from './wrap-text.ts'
+export { describeWords, fillLines, helpWidth, oneLine, several, wrapText } from './wrap-text.ts'
 export { Secret } from './secret.ts'
 export { isInShare } from './share.ts'
 export { createSeededRandom, systemRandom, type Random } from './random.ts'

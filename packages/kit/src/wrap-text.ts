@@ -34,3 +34,13 @@ export function describeWords(
   })
   return lines.join('\n')
 }
+
+/** What another process has said goes to terminals, which obey control characters. */
+export function oneLine(text: string): string {
+  return text.replaceAll(/[\s\p{Cc}]+/gu, ' ').trim()
+}
+
+/** `1 job`, `2 jobs`. */
+export function several(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`
+}

@@ -1,5 +1,5 @@
 /** What mq shows to people and lets them change, on the console and the command line. */
-import { countUpTo, type ShownBy } from '@settee/boot/api'
+import { Applied, countUpTo, requestFields, type ShownBy } from '@settee/boot/api'
 import { defineContract, method } from '@settee/kit/contract'
 import * as v from 'valibot'
 
@@ -131,11 +131,7 @@ export type DeadLetter = ShownBy<typeof DeadLetter>
 export const Move = v.object({ offset: number, count: number })
 export type Move = ShownBy<typeof Move>
 
-const text = (summary: string, maxLength = 200) =>
-  v.pipe(string, v.maxLength(maxLength), v.description(summary))
-const whole = (summary: string) =>
-  v.pipe(number, v.integer(), v.minValue(0), v.description(summary))
-const flag = (summary: string) => v.optional(v.pipe(boolean, v.description(summary)), false)
+const { text, whole, flag, dryRun, ifVersion } = requestFields
 /** A list, or a text with commas, as a flag has it. */
 const listOf = <Item>(item: v.GenericSchema<Item>, read: (text: string) => Item, summary: string) =>
   v.pipe(
@@ -151,7 +147,6 @@ const listOf = <Item>(item: v.GenericSchema<Item>, read: (text: string) => Item,
 const ofTopic = { topic: text('Name of the topic.') }
 const ofGroup = { ...ofTopic, group: text('Name of the group.') }
 const position = text('10m (ago), 2027-01-04T08:00+08:00, @OFFSET, start or end.')
-const dryRun = flag('Checks it and shows the difference, but changes nothing.')
 const limit = countUpTo(500, 20)
 const bodyBytes = (preset: number) =>
   v.optional(v.pipe(whole('Where bodies are cut.'), v.maxValue(4 * 2 ** 20)), preset)
@@ -277,13 +272,10 @@ export const mqApi = defineContract('settee.Mq', {
     request: v.object({
       ...ofTopic,
       values: v.strictObject({ groups: v.optional(groups, {}) }),
-      ifVersion: v.optional(whole('Only if this version still holds; 0 is none.')),
+      ifVersion,
       dryRun,
     }),
-    response: v.object({
-      version: number,
-      changes: v.array(v.object({ key: string, before: v.nullable(string), after: string })),
-    }),
+    response: Applied,
   }),
   remove: method({
     http: 'POST /topics/:topic/remove',

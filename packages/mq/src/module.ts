@@ -1,14 +1,13 @@
 /** The embedded queue as a part of the control plane. */
 import { readdir, statfs } from 'node:fs/promises'
 import path from 'node:path'
-import { bootError, defineModule } from '@settee/boot'
-import type { ApiCall, House, Module, Part } from '@settee/boot'
+import { bootError, defineModule, lazyHandlers } from '@settee/boot'
+import type { House, Module, Part } from '@settee/boot'
 import { createRetainingJournal, createRetainingMemoryJournal } from '@settee/journal'
-import { assert, isSetteeError, type Config, type ConfigSchema, type Timer } from '@settee/kit'
+import { assert, type Config, type ConfigSchema, type Timer } from '@settee/kit'
 import * as v from 'valibot'
 import { mqApi } from './api.ts'
 import { measureQueue } from './metrics.ts'
-import type { Handlers } from './people/handlers.ts'
 import { showTarget, Watch } from './people/watch.ts'
 import { Broker, tickMs } from './server/broker.ts'
 import { createDoor } from './server/door.ts'
@@ -197,23 +196,10 @@ function lookEachSecond(
   }
 }
 
-/** The handlers are loaded when the first is called: the control plane starts sooner. */
 function servePeople(broker: Broker, watch: Watch): Part<typeof mqApi.methods> {
-  let loading: Promise<Handlers> | undefined
-  const load = (): Promise<Handlers> =>
-    (loading ??= import('./people/handlers.ts').then((file) => file.createHandlers(broker, watch)))
-  const handlerOf = (name: string) => async (request: never, call: ApiCall) => {
-    try {
-      return await (await load())[name as keyof Handlers](request, call)
-    } catch (error) {
-      if (!isSetteeError(error, 'SETTEE_MQ_NOT_FOUND')) throw error
-      throw bootError('SETTEE_HTTP_NOT_FOUND', error.message)
-    }
-  }
-  const handlers = Object.keys(mqApi.methods).map((name) => [name, handlerOf(name)])
+  const create = async () => (await import('./people/handlers.ts')).createHandlers(broker, watch)
   return {
-    handlers: Object.fromEntries(handlers) as Handlers,
-    story: async (key) => (await load()).story(key),
+    ...lazyHandlers(mqApi, 'SETTEE_MQ_NOT_FOUND', create),
     needs: () => watch.needs(),
     recordOf({ body: _body, values: _values, dryRun, target, ...rest }) {
       if (dryRun === true) return null

@@ -1,8 +1,10 @@
 /** The scheduler as a part of the control plane. */
-import { defineModule, type House, type Module } from '@settee/boot'
+import { defineModule, lazyHandlers, type House, type Module } from '@settee/boot'
 import { assert, type Config, type ConfigSchema } from '@settee/kit'
 import * as v from 'valibot'
+import { jobApi } from './api.ts'
 import { defaultLimits } from './core/limits.ts'
+import { Watch } from './people/watch.ts'
 import { createDoor } from './server/door.ts'
 import { Scheduler, type SchedulerLimits } from './server/scheduler.ts'
 
@@ -42,18 +44,27 @@ export const scheduler: Module = defineModule({
   name: 'job',
   summary: 'Fires jobs at their times or by call, and has workers run them.',
   settings,
+  api: jobApi,
   create(house, config) {
     const limits = limitsOf(config)
     config.onChange(() => Object.assign(limits, limitsOf(config)))
     const engine = new Scheduler(house, limits)
     const door = createDoor(engine, house, config.host, config.port)
+    const watch = new Watch(engine)
+    const serve = async () => (await import('./people/handlers.ts')).createHandlers(engine, watch)
     return {
       engine,
+      ...lazyHandlers(jobApi, 'SETTEE_JOB_NOT_FOUND', serve),
+      needs: () => watch.needs(),
+      recordOf: ({ payload: _payload, values: _values, except: _except, dryRun, ...rest }) =>
+        dryRun === true ? null : rest,
       async start() {
         await door.start()
         engine.start()
+        watch.start()
       },
       async stop() {
+        watch.stop()
         await engine.stop()
         await door.stop()
       },

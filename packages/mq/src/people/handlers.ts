@@ -1,6 +1,7 @@
 /** What serves the API and tells stories. Loaded when the first person asks. */
 import { randomBytes } from 'node:crypto'
-import type { ApiHandlers, Part } from '@settee/boot'
+import type { PeopleHandlers } from '@settee/boot'
+import { oneLine, several } from '@settee/kit'
 import type { mqApi, TopicView } from '../api.ts'
 import { checkRange } from '../core/subscription.ts'
 import type { Topic } from '../core/topic.ts'
@@ -11,9 +12,9 @@ import { lifeOf, listMessages, offsetOf, readAt } from './messages.ts'
 import { Search } from './search.ts'
 import { storyOf } from './story.ts'
 import { subscribing } from './subscribing.ts'
-import { oneLine, several, type Watch } from './watch.ts'
+import type { Watch } from './watch.ts'
 
-export type Handlers = ApiHandlers<typeof mqApi.methods> & Required<Pick<Part, 'story'>>
+type Handlers = PeopleHandlers<typeof mqApi.methods>
 
 const maxListedHalves = 100
 

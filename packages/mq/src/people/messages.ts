@@ -1,7 +1,7 @@
 /** Messages as people read them. Nothing here consumes, or takes the place of a consumer's page. */
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { createGunzip } from 'node:zlib'
-import { hash53, messageOf, parseDuration, readTrace } from '@settee/kit'
+import { hash53, messageOf, parseDuration, readTrace, oneLine } from '@settee/kit'
 import type { Fate, Life, MessageList, MessageView } from '../api.ts'
 import type { Entry } from '../core/entry.ts'
 import type { Step } from '../core/history.ts'
@@ -10,7 +10,6 @@ import { entryAt, type Page, type Topic } from '../core/topic.ts'
 import { badOption } from '../errors.ts'
 import { blankEnvelope, type Envelope } from '../protocol/message.ts'
 import type { Store } from '../server/store.ts'
-import { oneLine } from './watch.ts'
 
 /** Where a message is. */
 export type Spot = Pick<MessageView, 'topic' | 'state' | 'offset' | 'at'>

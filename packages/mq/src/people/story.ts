@@ -1,10 +1,11 @@
 /** What the queue knows of a key, an xid, an id, a topic or a group. */
 import type { StoryLine } from '@settee/boot'
+import { several } from '@settee/kit'
 import type { Fate, Life } from '../api.ts'
 import type { Store } from '../server/store.ts'
 import { lifeOf } from './messages.ts'
 import type { Search } from './search.ts'
-import { pageOf, several } from './watch.ts'
+import { pageOf } from './watch.ts'
 
 /** A story has room for 500, and other services have theirs. */
 const maxLines = 200

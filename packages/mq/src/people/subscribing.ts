@@ -1,23 +1,19 @@
 /** Groups as people and files want them: all is checked before the first is changed. */
-import type { ApiHandlers, Difference } from '@settee/boot'
+import type { ApiHandlers } from '@settee/boot'
+import { differenceOf, type KeyChange } from '@settee/boot/api'
+import { several } from '@settee/kit'
 import type { mqApi, Terms } from '../api.ts'
 import { checkPolicy, defaultPolicy, type Policy } from '../core/subscription.ts'
 import { mqError } from '../errors.ts'
 import { checkText } from '../protocol/message.ts'
 import type { Broker } from '../server/broker.ts'
-import { several, showTarget, type Watch } from './watch.ts'
+import { showTarget, type Watch } from './watch.ts'
 
 type Handlers = ApiHandlers<typeof mqApi.methods>
 
-interface Change {
-  readonly key: string
-  readonly before: string | null
-  readonly after: string
-}
-
 interface Plan {
   readonly before: Policy | undefined
-  readonly changes: readonly Change[]
+  readonly changes: readonly KeyChange[]
   carryOut(): Promise<void>
 }
 
@@ -109,12 +105,6 @@ function planOf(broker: Broker, topic: string, group: string, terms: Terms): Pla
 /** No tag has a `|` in it. */
 function write(value: Policy[keyof Policy]): string {
   return typeof value === 'object' ? value.toSorted().join(' | ') || '*' : String(value)
-}
-
-function differenceOf(changes: readonly Change[]): Difference {
-  const side = (name: 'before' | 'after'): string =>
-    changes.flatMap((one) => (one[name] === null ? [] : `${one.key} = ${one[name]}`)).join('\n')
-  return { before: side('before'), after: side('after') }
 }
 
 function refused(message: string): Error {

@@ -3,7 +3,7 @@
  * takes time or the disk to know is noted by a look each second.
  */
 import type { Need } from '@settee/boot'
-import type { Task } from '@settee/kit'
+import { oneLine, several, type Task } from '@settee/kit'
 import type { GroupView } from '../api.ts'
 import { rpcTarget, type Subscription } from '../core/subscription.ts'
 import { entryAt } from '../core/topic.ts'
@@ -223,13 +223,4 @@ export function showTarget(target: string): string {
   const url = URL.parse(target)
   if (url === null || url.origin === 'null') return '…'
   return url.href === `${url.origin}/` ? url.origin : `${url.origin}/…`
-}
-
-/** What a consumer has said goes to terminals, which obey control characters. */
-export function oneLine(text: string): string {
-  return text.replaceAll(/[\s\p{Cc}]+/gu, ' ').trim()
-}
-
-export function several(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`
 }

@@ -42,6 +42,12 @@ export function historyOf({ history }: State, job: Job): readonly Firing[] {
   return history.get(job.name) ?? history.get(sharedShelf)?.filter((one) => one.job === job) ?? []
 }
 
+/** Whether firings of it may have been pushed out. */
+export function mayLackHistory({ history }: State, job: Job): boolean {
+  const shelf = history.get(job.name) ?? history.get(sharedShelf) ?? []
+  return shelf.length >= leastLength
+}
+
 export function forget({ history }: State, job: Job): void {
   history.delete(job.name)
   const others = history.get(sharedShelf)?.filter((one) => one.job !== job)

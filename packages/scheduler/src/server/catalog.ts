@@ -68,13 +68,13 @@ export class Catalog {
   }
 
   /** What {@link edit} would write; `reset` goes back to what the code declares. */
-  draft(name: string, edits: Edits | 'reset'): Content<'define'> {
+  draft(name: string, edits: Edits | 'reset', isWhole = false): Content<'define'> {
     const job = this.#scheduler.state.jobs.get(name)
     if (job !== undefined && job.declared !== '') {
       return this.#draft(
         name,
         job.declared,
-        edits === 'reset' ? {} : mergeEdits(editsOf(job), edits),
+        edits === 'reset' ? {} : mergeEdits(isWhole ? {} : editsOf(job), edits),
       )
     }
     if (edits === 'reset')
@@ -85,13 +85,13 @@ export class Catalog {
     return this.#draft(
       name,
       '',
-      mergeEdits(job === undefined || job.version === 0 ? {} : definitionOf(job), edits),
+      mergeEdits(isWhole || job === undefined || job.version === 0 ? {} : definitionOf(job), edits),
     )
   }
 
-  /** Makes a job, or changes the options that are named. */
-  async edit(name: string, edits: Edits | 'reset'): Promise<void> {
-    await this.#define(this.draft(name, edits))
+  /** Makes a job, or changes the options that are named; `isWhole` drops what people have said before. */
+  async edit(name: string, edits: Edits | 'reset', isWhole = false): Promise<void> {
+    await this.#define(this.draft(name, edits, isWhole))
     this.#reconciledVersion = 0
   }
 

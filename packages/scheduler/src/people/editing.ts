@@ -1,0 +1,171 @@
+/** Jobs and calendars as people and files want them. */
+import type { ApiCall, Difference } from '@settee/boot'
+import { differenceOf } from '@settee/boot/api'
+import { checkOptionNames, hash32 } from '@settee/kit'
+import type { Edited } from '../api.ts'
+import {
+  checkName,
+  defaultPolicy,
+  defaultTiming,
+  definitionOf,
+  type Edits,
+} from '../core/options.ts'
+import type { Job } from '../core/state.ts'
+import { badOption, jobError } from '../errors.ts'
+import { editsOf } from '../server/catalog.ts'
+import type { Scheduler } from '../server/scheduler.ts'
+import { checkExclusions } from '../time/timetable.ts'
+import { calendarOf, type Handlers } from './looking.ts'
+import { changesOf, readList, readOptions, writeOptions } from './option-texts.ts'
+import { timesOf } from './views.ts'
+
+interface Wish {
+  readonly job: string
+  readonly edits: Edits | 'reset'
+  readonly isWhole?: boolean
+  readonly ifVersion?: number | undefined
+  readonly dryRun: boolean
+}
+
+const blank = { timing: defaultTiming, policy: defaultPolicy, payload: '' }
+
+export function editingJobs(
+  scheduler: Scheduler,
+): Pick<Handlers, 'add' | 'edit' | 'reset' | 'declare' | 'remove'> {
+  const { state, catalog } = scheduler
+  return {
+    add({ job, dryRun, ...given }, call) {
+      if (state.jobs.get(job)?.version)
+        throw badOption(`there is a job ${job}; change it with settee job edit`)
+      return define(scheduler, { job, edits: readOptions(given), dryRun }, call)
+    },
+    edit({ job, unset = '', ifVersion, dryRun, ...given }, call) {
+      const names = readList(
+        unset.replaceAll(/-(\w)/g, (_whole, letter: string) => letter.toUpperCase()),
+      )
+      const edits = {
+        ...Object.fromEntries(names.map((name) => [name, null])),
+        ...readOptions(given),
+      }
+      checkOptionNames('a job', edits, writeOptions(catalog.jobOf(job)), badOption)
+      return define(scheduler, { job, edits, ifVersion, dryRun }, call)
+    },
+    reset: ({ job, dryRun }, call) =>
+      define(scheduler, { job: catalog.jobOf(job).name, edits: 'reset', dryRun }, call),
+    declare({ values, ...wish }, call) {
+      const { payload } = saidOf(state.jobs.get(wish.job))
+      const edits = { ...(payload !== undefined && { payload }), ...readOptions(values) }
+      return define(scheduler, { ...wish, edits, isWhole: true }, call)
+    },
+    async remove({ job }, { describe }) {
+      const old = catalog.jobOf(job)
+      // A job that comes back without its payload or its pause would do what nobody wants.
+      const mayUndo = old.version > 0 && old.declared === '' && old.payload === '' && !old.isPaused
+      await catalog.remove(job)
+      describe({
+        sentence: `removed the job ${job}`,
+        before: differenceOf(changesOf(old, blank)).before,
+        ...(mayUndo && { undo: { method: 'add', request: { job, ...definitionOf(old) } } }),
+      })
+      return { job }
+    },
+  }
+}
+
+/** What people have said of it. */
+function saidOf(job: Job | undefined): Edits {
+  if (job === undefined || job.version === 0) return {}
+  return job.declared === '' ? definitionOf(job) : editsOf(job)
+}
+
+async function define(scheduler: Scheduler, wish: Wish, { describe }: ApiCall): Promise<Edited> {
+  const { state, catalog, now } = scheduler
+  const { job, edits, isWhole } = wish
+  const old = state.jobs.get(job)
+  checkVersion(job, old?.version ?? 0, wish.ifVersion)
+  const draft = catalog.draft(job, edits, isWhole)
+  const { version, timing } = draft
+  const changes = changesOf(old ?? blank, draft).map((one) =>
+    version === 0 ? { ...one, before: null } : one,
+  )
+  // A single time that is past fires at once, which must not come as a surprise.
+  const after = Math.max(timing.at > 0 ? 0 : now, old?.firedAt ?? 0)
+  const answer = {
+    version,
+    changes,
+    timeZone: timing.timeZone,
+    times: timesOf(state, timing, after),
+  }
+  if (wish.dryRun) return answer
+  const { payload: _payload, ...values } = saidOf(old)
+  await catalog.edit(job, edits, isWhole)
+  const undo: Difference['undo'] =
+    version === 0
+      ? { method: 'remove', request: { job } }
+      : { method: 'declare', request: { job, values, ifVersion: version + 1 } }
+  describe({
+    sentence: `${version === 0 ? 'added' : edits === 'reset' ? edits : 'edited'} the job ${job}`,
+    ...differenceOf(changes),
+    // A former payload is not recorded, so it cannot be brought back.
+    ...((version === 0 || changes.every(({ key }) => key !== 'payload')) && { undo }),
+  })
+  return { ...answer, version: version + 1 }
+}
+
+export function editingCalendars({
+  state,
+  catalog,
+}: Scheduler): Pick<Handlers, 'setCalendar' | 'removeCalendar'> {
+  /** A calendar has no counter, so its content stands for one. */
+  const versionOf = (except?: readonly string[]) =>
+    except ? hash32(except.join(), 0) >>> 0 || 1 : 0
+  const undoOf = (calendar: string, except?: readonly string[]) =>
+    except
+      ? { method: 'setCalendar', request: { calendar, values: { except } } }
+      : { method: 'removeCalendar', request: { calendar } }
+  return {
+    async setCalendar({ calendar, values, ifVersion, dryRun }, { describe }) {
+      const except = typeof values.except === 'string' ? readList(values.except) : values.except
+      const old = state.calendars.get(calendar)
+      checkName('the name of a calendar', calendar)
+      checkExclusions(except)
+      checkVersion(calendar, versionOf(old), ifVersion)
+      const [was, is] = [new Set(old), new Set(except)]
+      const [before, after] = [was.difference(is), is.difference(was)].map((only) =>
+        [...only].join(', '),
+      )
+      const changes = [
+        ...(old ? [] : [{ key: 'calendar', before: null, after: calendar }]),
+        ...(before || after
+          ? [{ key: 'except', before: before || null, after: after || null }]
+          : []),
+      ]
+      if (dryRun) return { version: versionOf(old), changes }
+      await catalog.setCalendar(calendar, except)
+      describe({
+        sentence: `set the calendar ${calendar}`,
+        ...differenceOf(changes),
+        undo: undoOf(calendar, old),
+      })
+      return { version: versionOf(except), changes }
+    },
+    async removeCalendar({ calendar }, { describe }) {
+      const old = calendarOf(state, calendar)
+      await catalog.setCalendar(calendar, undefined)
+      describe({
+        sentence: `removed the calendar ${calendar}`,
+        before: old.join(', '),
+        undo: undoOf(calendar, old),
+      })
+      return { calendar }
+    },
+  }
+}
+
+function checkVersion(name: string, version: number, wanted = version): void {
+  if (wanted === version) return
+  throw jobError(
+    'SETTEE_JOB_REFUSED',
+    `${name} has version ${version} by now, not ${wanted}; look again`,
+  )
+}

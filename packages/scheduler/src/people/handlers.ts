@@ -1,0 +1,138 @@
+/** What serves the API and tells stories. Loaded when the first person asks. */
+import { randomBytes } from 'node:crypto'
+import { parseDuration, several } from '@settee/kit'
+import { catchUp, maxMissedCount } from '../core/catch-up.ts'
+import { instantOf, isTimed } from '../core/options.ts'
+import { badOption, jobError } from '../errors.ts'
+import type { Scheduler } from '../server/scheduler.ts'
+import { editingCalendars, editingJobs } from './editing.ts'
+import {
+  firingOf,
+  lookingAround,
+  lookingAtFirings,
+  lookingAtJobs,
+  type Handlers,
+} from './looking.ts'
+import { storyOf } from './story.ts'
+import { Views } from './views.ts'
+import type { Watch } from './watch.ts'
+
+/** The times of a replay are counted up to here. */
+const maxCountedTimes = 1000
+
+export function createHandlers(scheduler: Scheduler, watch: Watch): Handlers {
+  return {
+    ...lookingAtJobs(scheduler, watch),
+    ...lookingAtFirings(scheduler, watch),
+    ...lookingAround(scheduler),
+    ...editingJobs(scheduler),
+    ...editingCalendars(scheduler),
+    ...steeringJobs(scheduler),
+    ...steeringFirings(scheduler),
+    story: (key) => storyOf(scheduler.state, new Views(scheduler, watch), key),
+  }
+}
+
+function steeringJobs(scheduler: Scheduler): Pick<Handlers, 'pause' | 'resume' | 'replay'> {
+  const { catalog } = scheduler
+  const wordOf = (job: string) => (catalog.jobOf(job).isPaused ? 'paused' : 'active')
+  const switched = (job: string, before: string, after: string, method: string) => ({
+    before,
+    after,
+    ...(before !== after && { undo: { method, request: { job } } }),
+  })
+  return {
+    async pause({ job }, { describe }) {
+      const before = wordOf(job)
+      await catalog.pause(job)
+      describe({ sentence: `paused the job ${job}`, ...switched(job, before, 'paused', 'resume') })
+      return { job }
+    },
+    async resume({ job, ...request }, { describe }) {
+      const before = wordOf(job)
+      await catalog.resume(job, request.catchUp)
+      describe({ sentence: `resumed the job ${job}`, ...switched(job, before, 'active', 'pause') })
+      return { job }
+    },
+    async replay({ dryRun, ...request }, { describe }) {
+      const { now } = scheduler
+      const job = catalog.jobOf(request.job)
+      const from = pastOf(request.from, now)
+      const timetable = isTimed(job.timing) && catalog.timetableOf(job)
+      if (!timetable) throw refused(`${job.name} has no times that could fire again`)
+      // Its resume would drop them without a word.
+      if (job.isPaused) throw refused(`${job.name} is paused; resume it first`)
+      const dueAt = timetable.next(from - 1)
+      const { times = [], missedCount = 0 } =
+        dueAt > now ? {} : catchUp({ ...job, dueAt }, timetable, now, maxCountedTimes)
+      const [before, after] = [new Date(job.cursor).toISOString(), new Date(from).toISOString()]
+      if (job.dueAt < from)
+        throw refused(`${job.name} still owes its times since ${before}, which this would drop`)
+      if (!dryRun) await catalog.replay(job.name, from)
+      describe({ sentence: `replayed the times of ${job.name}`, before, after })
+      const isCapped = times.length === maxCountedTimes || missedCount === maxMissedCount
+      return { count: times.length, missedCount, isCapped, catchUp: job.policy.catchUp }
+    },
+  }
+}
+
+function pastOf(text: string, now: number): number {
+  if (text === 'now') return now
+  const at = /^\d+[smhd]$/.test(text) ? now - parseDuration('from', text) : instantOf('from', text)
+  if (at > 0 && at <= now) return at
+  throw badOption(`from must be between 1970 and now, not ${text}`)
+}
+
+function steeringFirings(
+  scheduler: Scheduler,
+): Pick<Handlers, 'run' | 'cancel' | 'retry' | 'promote'> {
+  const { state, catalog, rounds, roster } = scheduler
+  /** Only names and numbers that the state has reach the journal; 0 is all. */
+  async function ask(kind: 'cancel' | 'retry' | 'due', name: string, id = 0, isDeadOnly = false) {
+    const job = catalog.jobOf(name)
+    const firing = id === 0 ? undefined : firingOf(state, job, id)
+    const count = await rounds.ask(kind, { job: name, firing: id, isDeadOnly })
+    if (firing && count === 0)
+      throw refused(`nothing was done, for the firing ${id} of ${name} is ${firing.phase}`)
+    return { count, what: `${firing ? `the firing ${id}` : several(count, 'firing')} of ${name}` }
+  }
+  return {
+    async run({ job, payload, id = `by-hand-${randomBytes(6).toString('hex')}` }, { describe }) {
+      const { policy } = catalog.jobOf(job)
+      const call = {
+        job,
+        id,
+        payload: payload.toWellFormed(),
+        trace: '',
+        at: 0,
+        delayMs: 0,
+        priority: 0,
+      }
+      const firing = await scheduler.enqueue(call, 'person')
+      describe({ sentence: `ran the job ${job}`, after: `#${firing}` })
+      return { firing, workerCount: roster.poolOf(policy).members.length }
+    },
+    async cancel({ job, firing, dead, all }, { describe }) {
+      if ([firing, dead, all].filter(Boolean).length !== 1) {
+        throw badOption('say which firings are cancelled: one of --firing, --dead and --all')
+      }
+      const { count, what } = await ask('cancel', job, firing, dead)
+      describe({ sentence: `cancelled ${what}` })
+      return { count }
+    },
+    async retry({ job, firing }, { describe }) {
+      const { count, what } = await ask('retry', job, firing)
+      describe({ sentence: `retried ${what}` })
+      return { count }
+    },
+    async promote({ job, firing }, { describe }) {
+      const { count, what } = await ask('due', job, firing)
+      describe({ sentence: `fired ${what} before its time` })
+      return { count }
+    },
+  }
+}
+
+function refused(message: string): Error {
+  return jobError('SETTEE_JOB_REFUSED', message)
+}

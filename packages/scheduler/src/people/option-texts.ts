@@ -1,0 +1,67 @@
+/** Options as people write them in a flag or a field, and back. */
+import type { KeyChange } from '@settee/boot/api'
+import { parseDuration } from '@settee/kit'
+import { defaultPolicy, type Edits, type Spec } from '../core/options.ts'
+import { badOption } from '../errors.ts'
+
+const units = Object.entries({ d: 86_400_000, h: 3_600_000, m: 60_000, s: 1000, ms: 1 })
+
+/** What is no text stays as it is; the catalog checks all. */
+export function readOptions(given: Readonly<Record<string, unknown>>): Edits {
+  return Object.fromEntries(
+    Object.entries(given).map(([name, one]) => [
+      name,
+      typeof one === 'string' ? readOption(name, one) : one,
+    ]),
+  )
+}
+
+export function readList(text: string): string[] {
+  return text
+    .split(',')
+    .map((one) => one.trim())
+    .filter((one) => one !== '')
+}
+
+function readOption(name: string, text: string): unknown {
+  if (name.endsWith('Ms')) return parseDuration(name, text)
+  if (name === 'except' || name === 'next') return readList(text)
+  if (name === 'labels' || name === 'backoff') {
+    const pairs = readList(text).map((pair) => pair.split(/=(.*)/s, 2))
+    if (pairs.some(({ length }) => length < 2))
+      throw badOption(`${name} must be as NAME=VALUE,NAME=VALUE`)
+    return name === 'labels' ? Object.fromEntries(pairs) : readOptions(Object.fromEntries(pairs))
+  }
+  const usual: Record<string, unknown> = { ...defaultPolicy, ...defaultPolicy.backoff }
+  return typeof usual[name] === 'number' && /^[\d.]+$/.test(text) ? Number(text) : text
+}
+
+/** Empty for what is not set. */
+export function writeOption(name: string, value: unknown): string {
+  if (typeof value === 'string') return value
+  if (Array.isArray(value)) return value.join(', ')
+  if (typeof value !== 'number') {
+    return Object.entries(value as object)
+      .map(([key, one]) => `${key}=${writeOption(key, one) || 0}`)
+      .join(', ')
+  }
+  if (value === 0) return ''
+  if (name === 'at') return new Date(value).toISOString()
+  const unit = name.endsWith('Ms') ? units.find(([, ms]) => value % ms === 0) : undefined
+  return unit === undefined ? String(value) : `${value / unit[1]}${unit[0]}`
+}
+
+export function writeOptions({ timing, policy, payload }: Spec): Readonly<Record<string, string>> {
+  const all = Object.entries({ ...timing, ...policy, payload })
+  return Object.fromEntries(all.map(([name, value]) => [name, writeOption(name, value)]))
+}
+
+/** Of a payload, which may be secret, it tells the length. */
+export function changesOf(before: Spec, after: Spec): KeyChange[] {
+  const [old, fresh] = [writeOptions(before), writeOptions(after)]
+  const show = (key: string, text = '') =>
+    (text && key === 'payload' ? `(${text.length} characters)` : text) || null
+  return Object.keys(fresh)
+    .filter((key) => old[key] !== fresh[key])
+    .map((key) => ({ key, before: show(key, old[key]), after: show(key, fresh[key]) }))
+}

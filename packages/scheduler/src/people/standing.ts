@@ -1,0 +1,138 @@
+/** How a firing or a job stands, and what holds it up. Asked for each of them again and again. */
+import { oneLine } from '@settee/kit'
+import type { Why } from '../api.ts'
+import { lateMs } from '../core/catch-up.ts'
+import {
+  hasSucceeded,
+  type Attempt,
+  type Firing,
+  type Job,
+  type Run,
+  type State,
+} from '../core/state.ts'
+import type { Scheduler } from '../server/scheduler.ts'
+import { isWorse, whys, type Standing, type WhyKind } from './vocabulary.ts'
+
+/** So long a job may have no worker, or the clock be behind its cursor: longer than a restart. */
+export const patienceMs = 60_000
+/** A run is long from so many times the median of the last successes, if there are enough. */
+const longFactor = 3
+const [leastSamples, mostSamples] = [3, 20]
+const usual = new WeakMap<Firing, number>()
+
+export function standingOf(state: State, firing: Firing, now: number): Standing {
+  const { phase } = firing
+  if (phase === 'queued') return waitingOf(firing, now)
+  if (phase !== 'active' && phase !== 'succeeded') return phase
+  let worst: Standing = 'succeeded'
+  for (const run of firing.runs) {
+    if (phase === 'active' && run.phase === 'done') continue
+    const standing = standingOfRun(state, run, now)
+    if (isWorse(standing, worst)) worst = standing
+  }
+  // It dies only when its other shards have ended.
+  return worst === 'dead' ? 'retrying' : worst
+}
+
+export function standingOfRun(state: State, run: Run, now: number): Standing {
+  const { phase, firing, attempts } = run
+  const last = attempts.at(-1)
+  if (phase === 'dead') return phase
+  if (phase === 'leased') {
+    if (run.stop !== '') return 'stopping'
+    return isLong(state, firing.job, now - last!.startedAt) ? 'long' : 'running'
+  }
+  if (phase !== 'done') return attempts.some(hasFailed) ? 'retrying' : waitingOf(firing, now)
+  if (!hasSucceeded(run)) return 'cancelled'
+  if (attempts.some(hasFailed)) return 'recovered'
+  if (isLong(state, firing.job, last!.endedAt - last!.startedAt)) return 'wasLong'
+  return isLate(firing, last!.startedAt) ? 'wasLate' : 'succeeded'
+}
+
+/** By its times alone, without its firings. */
+export function standingOfPlan({ catalog }: Scheduler, job: Job, now: number): Standing {
+  if (job.isPaused) return 'paused'
+  if (job.cursor > now + patienceMs) return 'blocked'
+  if (job.plan === 'none')
+    return job.version === 0 || catalog.unplanned.has(job) ? 'blocked' : 'idle'
+  return job.dueAt < now - lateMs ? 'late' : 'idle'
+}
+
+export function hasFailed({ ending }: Attempt): boolean {
+  return ending !== 'running' && ending !== 'succeeded' && ending !== 'released'
+}
+
+function waitingOf(firing: Firing, now: number): Standing {
+  return !firing.job.isPaused && isLate(firing, now) ? 'late' : 'waiting'
+}
+
+/** A step has the time of the firing that it follows, which says nothing of its own wait. */
+function isLate({ cause, scheduledAt }: Firing, at: number): boolean {
+  return cause !== 'step' && at > scheduledAt + lateMs
+}
+
+function isLong(state: State, job: Job, ms: number): boolean {
+  return ms > lateMs && (2 * ms > job.policy.timeoutMs || ms > longFactor * usualMsOf(state, job))
+}
+
+/** Infinity when too little is known. */
+export function usualMsOf({ history }: State, job: Job): number {
+  const shelf = history.get(job.name)
+  const newest = shelf?.at(-1)
+  if (newest === undefined) return Infinity
+  if (!usual.has(newest)) {
+    const lengthOf = ({ attempts }: Run) => attempts.at(-1)!.endedAt - attempts.at(-1)!.startedAt
+    const lengths = shelf!
+      .filter(({ phase }) => phase === 'succeeded')
+      .slice(-mostSamples)
+      .map(({ runs }) => Math.max(...runs.map(lengthOf)))
+      .sort((one, other) => one - other)
+    usual.set(newest, lengths.length < leastSamples ? Infinity : lengths[lengths.length >> 1]!)
+  }
+  return usual.get(newest)!
+}
+
+/** What a firing waits for; without one, the time of the job that is due. */
+export function holdupOf(scheduler: Scheduler, job: Job, firing?: Firing): WhyKind {
+  if (job.version === 0) return 'undeclared'
+  if (scheduler.rounds.refusal !== undefined) return 'journal'
+  if (job.isPaused && firing?.cause !== 'person') return 'paused'
+  if (scheduler.roster.poolOf(job.policy).members.length === 0) return absenceOf(scheduler, job)
+  if (firing === undefined) return job.plan === 'crowded' ? 'crowded' : 'behind'
+  if (firing.phase === 'queued') return 'overlap'
+  const run = firing.runs.find(({ phase }) => phase === 'ready')
+  return run === undefined ? 'busyWorkers' : scheduler.dispatcher.obstacleOf(run)
+}
+
+/** Of a job that no worker may run. */
+export function absenceOf({ roster }: Scheduler, { policy }: Job): WhyKind {
+  let kind: WhyKind = 'noWorker'
+  for (const member of roster.members.values()) {
+    if (member.profile?.app !== policy.app || !member.isConnected || member.isDraining) continue
+    if (member.offerOf(policy.handler) !== undefined) return 'noMatch'
+    kind = 'noHandler'
+  }
+  return kind
+}
+
+/** @param more what the options of the job do not tell. */
+export function whyOf(kind: WhyKind, { policy, cursor }: Job, more: Why['values'] = {}): Why {
+  const { app, handler, group, zone, labels } = policy
+  const wanted = Object.entries({ ...(zone && { zone }), ...labels })
+    .map((pair) => pair.join('='))
+    .join(', ')
+  const limit = kind === 'group' ? policy.groupConcurrency : policy.concurrency
+  const until = new Date(cursor).toISOString()
+  const known: Why['values'] = { app, handler, group, wanted, limit, until, ...more }
+  const values: Record<string, string> = {}
+  const sentence = whys[kind].replaceAll(
+    /\{(\w+)\}/g,
+    (_whole, name: string) => (values[name] = oneLine(String(known[name]))),
+  )
+  return { kind, values, sentence }
+}
+
+/** In the console. */
+export function pageOf(job: string, firing?: number): string {
+  return `/jobs/${encodeURIComponent(job)}${firing === undefined ? '' : `/firings/${firing}`}`
+}

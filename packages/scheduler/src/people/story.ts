@@ -1,0 +1,80 @@
+/** What the scheduler knows of the name of a job, the id of a call, or the business key of an open firing. */
+import { setImmediate as turn } from 'node:timers/promises'
+import type { StoryLine } from '@settee/boot'
+import { businessKeyName, several } from '@settee/kit'
+import { historyOf } from '../core/history.ts'
+import type { Firing, State } from '../core/state.ts'
+import { sliceLength } from './census.ts'
+import { pageOf } from './standing.ts'
+import type { Views } from './views.ts'
+
+/** Of those that have ended, and of the others. */
+const maxTold = 20
+
+const sentences: Readonly<Record<Firing['phase'], string>> = {
+  deferred: 'will fire',
+  queued: 'has fired, and waits',
+  active: 'has fired, and has not ended',
+  dead: 'has failed for good',
+  succeeded: 'has run',
+  cancelled: 'was cancelled',
+  replaced: 'was replaced',
+  skipped: 'was skipped',
+  missed: 'was missed',
+}
+
+export async function storyOf(state: State, views: Views, key: string): Promise<StoryLine[]> {
+  const job = state.jobs.get(key)
+  const firings = job
+    ? [
+        ...historyOf(state, job).slice(-maxTold),
+        ...(job.backlog?.firings.values().take(maxTold) ?? []),
+      ]
+    : await search(state, key)
+  const lines = firings.map((firing): StoryLine => {
+    const { id, job: name, scheduledAt, endedAt, why } = views.firing(firing)
+    const kind = firing.phase
+    return {
+      at: endedAt ?? scheduledAt,
+      kind,
+      sentence: sentences[kind],
+      subject: `${name} #${id}`,
+      why: why?.sentence ?? '',
+      values: {},
+      page: pageOf(name, id),
+    }
+  })
+  if (job === undefined) return lines
+  const count = job.backlog?.firings.size ?? 0
+  const sentence = `a job with ${several(count, 'open firing')}`
+  return [
+    ...lines,
+    {
+      at: views.now,
+      kind: 'job',
+      sentence,
+      subject: key,
+      why: '',
+      values: { count },
+      page: pageOf(key),
+    },
+  ]
+}
+
+async function search({ firings, history, lastFiringId }: State, key: string): Promise<Firing[]> {
+  const member = `${businessKeyName}=${encodeURIComponent(key.toWellFormed())}`
+  const [amid, atEnd] = [`${member},`, `${member}"`]
+  const found = new Set<Firing>()
+  let count = 0
+  const look = (one: Firing): void => {
+    if (found.size >= 2 * maxTold) return
+    if (one.key === key || one.trace.includes(amid) || one.trace.includes(atEnd)) found.add(one)
+  }
+  for (const firing of firings.values()) {
+    if (firing.id > lastFiringId) break
+    look(firing)
+    if (++count % sliceLength === 0) await turn()
+  }
+  for (const shelf of history.values()) shelf.forEach(look)
+  return [...found]
+}

@@ -1,0 +1,229 @@
+/** Jobs and firings as the API shows them, at one instant. */
+import { oneLine } from '@settee/kit'
+import type { FiringView, JobView, Mark, ShardView, Why } from '../api.ts'
+import { lateMs, maxMissedCount } from '../core/catch-up.ts'
+import { historyOf, mayLackHistory } from '../core/history.ts'
+import { isTimed, whenNames } from '../core/options.ts'
+import { keyOf, type Firing, type Job, type Run, type State } from '../core/state.ts'
+import type { Timing } from '../core/timing.ts'
+import type { Scheduler } from '../server/scheduler.ts'
+import { timetableOf } from '../time/timetable.ts'
+import type { Row } from './census.ts'
+import { writeOption } from './option-texts.ts'
+import {
+  hasFailed,
+  holdupOf,
+  standingOf,
+  standingOfPlan,
+  standingOfRun,
+  usualMsOf,
+  whyOf,
+} from './standing.ts'
+import { isAmiss, isWorse, type Standing } from './vocabulary.ts'
+import type { Watch } from './watch.ts'
+
+const slotCount = 60
+const maxOpenMarks = 20
+
+export class Views {
+  readonly now: number
+  readonly #scheduler: Scheduler
+  readonly #state: State
+  readonly #watch: Watch
+
+  constructor(scheduler: Scheduler, watch: Watch) {
+    this.now = scheduler.now
+    this.#scheduler = scheduler
+    this.#state = scheduler.state
+    this.#watch = watch
+  }
+
+  job(row: Row, spanMs: number): JobView {
+    const { job } = row
+    const { timing, backlog, dueAt } = job
+    const history = historyOf(this.#state, job)
+    const whenKind = whenNames.find((name) => timing[name])
+    const after = Math.max(job.cursor, this.now)
+    const isComing = dueAt > this.now && dueAt < Infinity
+    return {
+      job: job.name,
+      app: job.policy.app,
+      whenKind: whenKind ?? 'call',
+      when: whenKind ? writeOption(whenKind, timing[whenKind]) : '',
+      timeZone: timing.timeZone,
+      ...this.#verdictOf(row),
+      isPaused: job.isPaused,
+      isEdited: job.edits !== '',
+      nextAt: dueAt === Infinity ? null : dueAt,
+      openCount: backlog?.firings.size ?? 0,
+      deadCount: backlog?.deadCount ?? 0,
+      last: history.length === 0 ? null : this.#mark(history.at(-1)!),
+      ...this.#timelineOf(row, history, spanMs),
+      keptSince: this.keptSince(job, history),
+      times: job.plan === 'none' ? [] : timesOf(this.#state, timing, isComing ? job.cursor : after),
+    }
+  }
+
+  keptSince(job: Job, history: readonly Firing[]): number | null {
+    return mayLackHistory(this.#state, job) ? (history[0]?.scheduledAt ?? this.now) : null
+  }
+
+  standing(firing: Firing): Standing {
+    return standingOf(this.#state, firing, this.now)
+  }
+
+  firing(firing: Firing): FiringView {
+    const { id, job, cause, count, phase, scheduledAt } = firing
+    const mark = this.#mark(firing)
+    const isOpen = this.#state.firings.has(id)
+    const waitedUntil = mark.startedAt ?? (isOpen ? this.now : scheduledAt)
+    return {
+      ...mark,
+      job: job.name,
+      key: oneLine(keyOf(firing)),
+      cause,
+      isOpen,
+      why: this.#whyOf(firing, mark.standing),
+      delayMs: cause === 'step' ? 0 : Math.max(waitedUntil - scheduledAt, 0),
+      durationMs: Math.max((mark.endedAt ?? this.now) - (mark.startedAt ?? Infinity), 0),
+      count,
+      isCapped: phase === 'missed' && count >= maxMissedCount,
+    }
+  }
+
+  shard(run: Run): ShardView {
+    const { notebook, steadyMs } = this.#scheduler
+    const standing = standingOfRun(this.#state, run, this.now)
+    const { done = 0, total = 0 } = notebook.pageOf(run.attempts.at(-1)?.token ?? 0) ?? {}
+    return {
+      shard: run.shard,
+      standing,
+      why: this.#whyOfRun(run, standing),
+      retryAt: run.phase === 'waiting' ? this.now + run.dueMs - steadyMs : null,
+      done,
+      total,
+      attempts: run.attempts.map((one) => ({
+        ...one,
+        worker: oneLine(one.worker),
+        endedAt: one.endedAt || null,
+        reason: oneLine(one.reason),
+        traceId: oneLine(one.traceId || (notebook.pageOf(one.token)?.traceId ?? '')),
+      })),
+    }
+  }
+
+  #mark(firing: Firing): Mark {
+    const { id, scheduledAt, runs, endedAt, phase } = firing
+    const first = Math.min(...runs.map(({ attempts }) => attempts[0]?.startedAt ?? Infinity))
+    const startedAt = first === Infinity ? null : first
+    return {
+      id,
+      standing: this.standing(firing),
+      scheduledAt,
+      startedAt,
+      endedAt: phase === 'queued' ? null : endedAt || null,
+    }
+  }
+
+  #verdictOf({ job, firing }: Row): Pick<JobView, 'standing' | 'why' | 'since' | 'firing'> {
+    const standing = standingOfPlan(this.#scheduler, job, this.now)
+    // The one that the census has found may have ended since.
+    const open =
+      firing && job.backlog?.firings.has(firing)
+        ? firing
+        : job.backlog?.firings.values().next().value
+    const view = open && this.firing(open)
+    if (view !== undefined && !isWorse(standing, view.standing)) {
+      const since =
+        view.standing === 'deferred' ? null : (view.endedAt ?? view.startedAt ?? view.scheduledAt)
+      return { standing: view.standing, why: view.why, since, firing: view.id }
+    }
+    return {
+      standing,
+      why: this.#whyOfPlan(job, standing),
+      since: standing === 'late' ? job.dueAt : null,
+      firing: null,
+    }
+  }
+
+  #timelineOf(
+    { job, firing }: Row,
+    history: readonly Firing[],
+    spanMs: number,
+  ): Pick<JobView, 'marks' | 'incident'> {
+    if (spanMs === 0) return { marks: [], incident: null }
+    const from = this.now - spanMs
+    const slots = new Map<number, Firing>()
+    const worseOf = (known: Firing | undefined, one: Firing) =>
+      known && isWorse(this.standing(known), this.standing(one)) ? known : one
+    const place = (one: Firing): void => {
+      const slot = Math.floor((Math.max(one.scheduledAt, from) * slotCount) / spanMs)
+      slots.set(slot, worseOf(slots.get(slot), one))
+    }
+    for (const one of history) if (one.endedAt >= from) place(one)
+    const worst = slots.values().reduce<Firing | undefined>(worseOf, undefined)
+    const open = job.backlog?.firings.values().take(maxOpenMarks) ?? []
+    const shown = new Set([...slots.values(), ...open, ...(firing ? [firing] : [])])
+    return {
+      marks: [...shown].map((one) => this.#mark(one)),
+      incident: worst && isAmiss(this.standing(worst)) ? this.firing(worst) : null,
+    }
+  }
+
+  #whyOfPlan(job: Job, standing: Standing): Why | null {
+    if (standing === 'late' || job.version === 0) return whyOf(holdupOf(this.#scheduler, job), job)
+    if (standing !== 'blocked') return null
+    const problem = this.#scheduler.catalog.unplanned.get(job)
+    return problem === undefined ? whyOf('ahead', job) : whyOf('unplanned', job, { problem })
+  }
+
+  #whyOf(firing: Firing, standing: Standing): Why | null {
+    const { job, phase, runs, stop, scheduledAt, endedAt } = firing
+    if (phase === 'skipped') return whyOf('overlap', job)
+    if (phase === 'missed')
+      return whyOf(this.#watch.causeOf(job, scheduledAt, endedAt + lateMs), job)
+    if (phase === 'queued') return whyOf(holdupOf(this.#scheduler, job, firing), job)
+    if (stop !== '' && phase !== 'succeeded') return whyOf(stop, job)
+    const run = runs.find(
+      (one) => one.phase === 'dead' || standingOfRun(this.#state, one, this.now) === standing,
+    )
+    return run === undefined ? null : this.#whyOfRun(run, standing)
+  }
+
+  #whyOfRun({ firing, phase, attempt, attempts, stop }: Run, standing: Standing): Why | null {
+    const { job } = firing
+    const { maxAttempts: limit, timeoutMs } = job.policy
+    const reason = attempts.findLast(hasFailed)?.reason
+    if (stop !== '') return whyOf(stop, job)
+    if (phase === 'ready') return whyOf(holdupOf(this.#scheduler, job, firing), job)
+    if (standing === 'long' || standing === 'wasLong') {
+      const { startedAt, endedAt } = attempts.at(-1)!
+      return 2 * ((endedAt || this.now) - startedAt) > timeoutMs
+        ? whyOf('nearTimeout', job, { seconds: timeoutMs / 1000 })
+        : whyOf('unusual', job, {
+            seconds: Number((usualMsOf(this.#state, job) / 1000).toPrecision(2)),
+          })
+    }
+    if (standing === 'wasLate')
+      return whyOf(this.#watch.causeOf(job, firing.scheduledAt, attempts.at(-1)!.startedAt), job)
+    if (reason === undefined || standing === 'cancelled') return null
+    return whyOf(phase === 'dead' || phase === 'waiting' ? 'failed' : 'recovered', job, {
+      attempt,
+      limit,
+      reason,
+    })
+  }
+}
+
+/** None while its calendar is missing. Of a fixed delay only the first can be known. */
+export function timesOf({ calendars }: State, timing: Timing, after: number, count = 10): number[] {
+  if (!isTimed(timing) || (timing.calendar !== '' && !calendars.has(timing.calendar))) return []
+  const timetable = timetableOf(timing, calendars.get(timing.calendar))
+  const times: number[] = []
+  while (times.length < (timing.fixedDelayMs > 0 ? 1 : count)) {
+    const at = timetable.next(times.at(-1) ?? after)
+    if (at === Infinity) break
+    times.push(at)
+  }
+  return times
+}

@@ -1,0 +1,45 @@
+/** How jobs and firings stand, and why, in the words that API, command line and console share. */
+
+/** The worst first. `blocked`, `paused` and `idle` are of jobs alone. */
+// prettier-ignore
+export const standings = [
+  'dead', 'blocked', 'late', 'retrying', 'long', 'missed', 'recovered', 'wasLong', 'wasLate', 'skipped',
+  'stopping', 'running', 'paused', 'waiting', 'replaced', 'cancelled', 'succeeded', 'deferred', 'idle',
+] as const
+export type Standing = (typeof standings)[number]
+
+export function isWorse(one: Standing, other: Standing): boolean {
+  return one !== other && standings.indexOf(one) < standings.indexOf(other)
+}
+
+/** Whether something is or was not as planned. */
+export function isAmiss(standing: Standing): boolean {
+  return isWorse(standing, 'stopping')
+}
+
+export const whys = {
+  undeclared: 'it was called, but no application declares it',
+  noWorker: 'no worker of {app} is connected',
+  noHandler: 'no worker of {app} has the handler {handler}',
+  noMatch: 'no worker of {app} has {wanted}',
+  busyWorkers: 'all workers of {app} are busy',
+  concurrency: 'its limit of {limit} at once is reached',
+  group: 'its group {group} is at its limit of {limit} at once',
+  overlap: 'an earlier firing has not ended',
+  paused: 'the job is paused',
+  crowded: 'too many firings have not ended',
+  journal: 'the journal takes nothing',
+  behind: 'the scheduler is catching up',
+  away: 'the scheduler was not running',
+  forgotten: 'the cause is not kept',
+  unplanned: 'its times cannot be told: {problem}',
+  ahead: 'the clock was set back, and all times up to {until} count as fired',
+  failed: 'attempt {attempt} of {limit} failed: {reason}',
+  recovered: 'an earlier attempt failed: {reason}',
+  unusual: 'it usually takes {seconds} s',
+  nearTimeout: 'over half of its timeout of {seconds} s',
+  timeout: 'its timeout is over',
+  cancelled: 'a person has stopped it',
+  replaced: 'a later firing takes its place',
+} as const
+export type WhyKind = keyof typeof whys
