@@ -24,6 +24,18 @@ export interface BenchOptions {
   readonly cases?: readonly string[]
 }
 
+/** The cases that were asked for, or else the `usual`. Throws for one that is not among `all`. */
+export function casesOf(
+  { cases = [] }: BenchOptions,
+  all: readonly string[],
+  usual: readonly string[] = all,
+): readonly string[] {
+  const unknown = cases.find((name) => !all.includes(name))
+  if (unknown !== undefined)
+    throw new Error(`There is no case "${unknown}"; choose of: ${all.join(', ')}.`)
+  return cases.length > 0 ? cases : usual
+}
+
 /** A metric's unit, and whether a higher value is the better one. */
 const metrics = {
   opsPerSecond: { unit: 'op/s', higherIsBetter: true },
@@ -143,9 +155,13 @@ function runLoop(
   })
 }
 
-async function cpuUs(workload: Workload): Promise<number> {
+function ownCpuUs(): number {
   const { user, system } = process.cpuUsage()
-  let sumUs = workload.ownCpu === false ? 0 : user + system
+  return user + system
+}
+
+async function cpuUs(workload: Workload): Promise<number> {
+  let sumUs = workload.ownCpu === false ? 0 : ownCpuUs()
   for (const child of workload.processes ?? []) sumUs += await child.cpuUs()
   return sumUs
 }
@@ -174,6 +190,25 @@ function createHistogram(): Histogram {
   }
 }
 
+export function quantilesOf(timesMs: Float64Array): Figures {
+  const sorted = timesMs.toSorted()
+  const at = (share: number): number => sorted[Math.ceil(share * sorted.length) - 1]!
+  return { p50Ms: at(0.5), p99Ms: at(0.99), maxMs: at(1) }
+}
+
+/** Keeps `inFlight` of `work` going; both functions get the count of those that were begun. */
+export async function inLanes(
+  inFlight: number,
+  goesOn: (count: number) => boolean,
+  work: (count: number) => Promise<unknown>,
+): Promise<void> {
+  let count = 0
+  const lane = async (): Promise<void> => {
+    while (goesOn(count)) await work(count++)
+  }
+  await Promise.all(Array.from({ length: inFlight }, lane))
+}
+
 /** A child process of a bench. */
 export interface BenchProcess {
   /** What the child said when it was ready, such as its port. */
@@ -183,19 +218,27 @@ export interface BenchProcess {
   stop(): Promise<void>
 }
 
+/** One that {@link startProcess} has started. */
+export interface NodeProcess extends BenchProcess {
+  /** Calls one of the `answers` that it gave to {@link reportReady}; one question at a time. */
+  ask<Answer>(name: string, ...args: unknown[]): Promise<Answer>
+}
+
 /** Starts `module` as a child process and waits until it calls {@link reportReady}. */
 export async function startProcess(
   module: URL,
   args: readonly string[] = [],
-): Promise<BenchProcess> {
+): Promise<NodeProcess> {
   const child = fork(module, args, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] })
   const ready = await answerOf(child)
+  function ask<Answer>(...question: unknown[]): Promise<Answer> {
+    child.send(question)
+    return answerOf(child) as Promise<Answer>
+  }
   return {
     ready,
-    async cpuUs() {
-      child.send('cpu')
-      return (await answerOf(child)) as number
-    },
+    ask,
+    cpuUs: () => ask('cpuUs'),
     async stop() {
       const exited = once(child, 'exit')
       child.disconnect()
@@ -221,10 +264,13 @@ function answerOf(child: ChildProcess): Promise<unknown> {
 }
 
 /** In the child: says that it is ready, answers for its CPU time, ends with its parent. */
-export function reportReady(ready: unknown): void {
-  process.on('message', () => {
-    const { user, system } = process.cpuUsage()
-    process.send!(user + system)
+export function reportReady(
+  ready: unknown,
+  answers: Readonly<Record<string, (...args: never[]) => unknown>> = {},
+): void {
+  const all: typeof answers = { ...answers, cpuUs: ownCpuUs }
+  process.on('message', ([name, ...args]: [string, ...never[]]) => {
+    void Promise.resolve(all[name]!(...args)).then((answer) => process.send!(answer ?? null))
   })
   process.on('disconnect', () => process.exit(0))
   process.send!(ready)

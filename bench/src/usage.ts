@@ -1,20 +1,35 @@
 /** What any process has used, as Linux tells it. */
 import { execFileSync } from 'node:child_process'
-import { readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 
 const usPerTick = 1e6 / Number(execFileSync('getconf', ['CLK_TCK'], { encoding: 'utf8' }))
 
 /** CPU time of a process with all its threads, in us. */
 export function cpuUsOf(pid: number): number {
-  return ticksOf(pid) * usPerTick
+  const fields = statOf(pid)
+  return (fields[14]! + fields[15]!) * usPerTick
 }
 
-/** User and system time of a process in clock ticks: fields 14 and 15 of `/proc/PID/stat`. */
-function ticksOf(pid: number): number {
+/** The same with that of its children, those that have ended too. */
+export function familyCpuUsOf(pid: number): number {
+  let ticks = 0
+  for (const one of readdirSync('/proc').map(Number).filter(Number.isInteger)) {
+    try {
+      const fields = statOf(one)
+      if (one === pid || fields[4] === pid) ticks += fields.slice(14, 18).reduce((a, b) => a + b)
+    } catch (error) {
+      // Any other may have ended since the list was read.
+      if (one === pid) throw error
+    }
+  }
+  return ticks * usPerTick
+}
+
+/** By their numbers in proc_pid_stat(5): 4 is the parent, 14 to 17 are times in clock ticks. */
+function statOf(pid: number): number[] {
   const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
   // The name, field 2, is in parentheses and may contain anything.
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
-  return Number(fields[11]) + Number(fields[12])
+  return [NaN, pid, ...stat.slice(stat.lastIndexOf(')')).split(' ').map(Number)]
 }
 
 /** The most that a process has had in memory (RSS), in MiB. */

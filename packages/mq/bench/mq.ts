@@ -11,7 +11,14 @@
  *
  * Without a case the first two run, and with `--quick` all.
  */
-import { createReport, versionOf, type BenchOptions, type Figures, type Row } from '@settee/bench'
+import {
+  casesOf,
+  createReport,
+  versionOf,
+  type BenchOptions,
+  type Figures,
+  type Row,
+} from '@settee/bench'
 import { rocketMqVersion } from '../interop/rocketmq/server.ts'
 import { measureDelayed, measureRecovery, measureWaiting } from './mq/masses.ts'
 import { startOriginal, startSettee, type Server } from './mq/servers.ts'
@@ -22,7 +29,8 @@ const alone = { delayed: measureDelayed, waiting: measureWaiting, recovery: meas
 const ways = ['gRPC', 'frames'] as const
 
 export async function run(options: BenchOptions): Promise<Row[]> {
-  const wanted = casesOf(options)
+  const all = Object.keys({ ...compared, ...alone })
+  const wanted = casesOf(options, all, options.quick ? all : Object.keys(compared))
   const report = createReport('mq', options)
   const ours = { system: 'settee', version: await versionOf('@settee/mq'), ours: true }
   const theirs = { system: 'RocketMQ', version: rocketMqVersion, ours: false }
@@ -52,13 +60,4 @@ export async function run(options: BenchOptions): Promise<Row[]> {
     report.add({ ...ours, case: name, figures })
   }
   return [...Map.groupBy(report.rows(), (row) => row.case).values()].flat()
-}
-
-function casesOf({ cases = [], quick }: BenchOptions): readonly string[] {
-  const all = Object.keys({ ...compared, ...alone })
-  const unknown = cases.find((name) => !all.includes(name))
-  if (unknown !== undefined)
-    throw new Error(`There is no case "${unknown}"; choose of: ${all.join(', ')}.`)
-  if (cases.length > 0) return cases
-  return quick ? all : Object.keys(compared)
 }

@@ -2,11 +2,10 @@
 import assert from 'node:assert/strict'
 import { statfs } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
-import type { BenchOptions, Figures } from '@settee/bench'
+import { inLanes, quantilesOf, type BenchOptions, type Figures } from '@settee/bench'
 import { peakMiBOf } from '@settee/bench/usage'
 import { eventually } from '@settee/interop/report'
 import { bodyBytes, startClient, type Settee } from './servers.ts'
-import { inLanes, quantilesOf } from './traffic.ts'
 
 export async function measureDelayed(
   server: Settee,

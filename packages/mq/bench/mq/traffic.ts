@@ -1,5 +1,12 @@
 /** The cases that RocketMQ runs too. */
-import { fromAsync, measure, type BenchOptions, type Figures } from '@settee/bench'
+import {
+  fromAsync,
+  inLanes,
+  measure,
+  quantilesOf,
+  type BenchOptions,
+  type Figures,
+} from '@settee/bench'
 import { cpuUsOf } from '@settee/bench/usage'
 import { eventually } from '@settee/interop/report'
 import { sleep } from '@settee/kit'
@@ -56,23 +63,4 @@ export async function* measureLatency(
   await flow(quick ? 300 : 10_000)
   const cpuUsPerOp = (cpuUsOf(server.pid) - beforeUs) / tookMs.length
   yield ['end to end at 1,000/s', { cpuUsPerOp, ...quantilesOf(Float64Array.from(tookMs)) }]
-}
-
-export function quantilesOf(timesMs: Float64Array): Figures {
-  const sorted = timesMs.toSorted()
-  const at = (share: number): number => sorted[Math.ceil(share * sorted.length) - 1]!
-  return { p50Ms: at(0.5), p99Ms: at(0.99), maxMs: at(1) }
-}
-
-/** Keeps `inFlight` of `work` going; both functions get the count of those that were begun. */
-export async function inLanes(
-  inFlight: number,
-  goesOn: (count: number) => boolean,
-  work: (count: number) => Promise<unknown>,
-): Promise<void> {
-  let count = 0
-  const lane = async (): Promise<void> => {
-    while (goesOn(count)) await work(count++)
-  }
-  await Promise.all(Array.from({ length: inFlight }, lane))
 }

@@ -1,0 +1,64 @@
+/** The whole control plane of the scheduler's bench, loaded as the command loads it. */
+import { once } from 'node:events'
+import type { Worker } from 'node:worker_threads'
+import { inLanes, reportReady } from '@settee/bench'
+import { importQuickly } from '@settee/kit/import-quickly'
+import type { Definition } from '../../src/core/options.ts'
+
+const { createControlPlane } = await importQuickly(import.meta.url, () => import('@settee/server'))
+const { schedulerOf } = await import('../../src/module.ts')
+const ports = ['http', 'tx', 'registry', 'observe'].map((name) => `--${name}.port=0`)
+const { doors, house } = await createControlPlane().start({
+  argv: [...ports, '--log.level=error', ...process.argv.slice(2)],
+})
+const { catalog, state } = schedulerOf(house)
+const zones = Intl.supportedValuesOf('timeZone').filter((_, i) => i % 10 === 0)
+const days = ['* * *', '? * MON-FRI', '1,15 * ?', 'L * ?', '? * SUN', '1 */3 ?', '10-20 * ?']
+let snapshotEnded: Promise<unknown> | undefined
+
+/** Of 100,000, 48,000 fire each minute and 36,000 each third: 1,000 a second. The others at most daily. */
+function cronOf(i: number, count: number): Definition {
+  const row = Math.floor(i / 60)
+  let rest = `${row % 60} ${(i + row) % 24} ${days[i % days.length]}`
+  if (i < 0.84 * count) rest = `${i < 0.48 * count ? '*' : `${row % 3}/3`} * * * ?`
+  return { cron: `${i % 60} ${rest}`, timeZone: zones[Math.floor(row / 3) % zones.length]! }
+}
+
+function addAll(count: number, whenOf: typeof cronOf): Promise<void> {
+  return inLanes(
+    64,
+    (i) => i < count,
+    (i) =>
+      catalog.edit(`statement.${i}`, {
+        app: 'bench',
+        handler: 'mass',
+        payload: `{"tenant":${i}}`,
+        ...whenOf(i, count),
+      }),
+  )
+}
+
+reportReady(
+  { pid: process.pid, url: doors.find(({ name }) => name === 'http')!.address },
+  {
+    jobCount: () => state.jobs.size,
+    openCount: () => state.firings.size,
+    addCron: (count: number) => addAll(count, cronOf),
+    async addBurst(count: number, at: string) {
+      await catalog.edit('beside', { fixedRateMs: 100, overlap: 'beside', catchUp: 'all' })
+      await addAll(count, () => ({ at }))
+    },
+    /** Fills the journal in half a minute with the firings of ten, until a snapshot begins. */
+    async beginSnapshot() {
+      const names = Array.from({ length: 200 }, (_, i) => `filler.${i}`)
+      const filler = { app: 'bench', handler: 'call', fixedRateMs: 10 }
+      await Promise.all(names.map((name) => catalog.edit(name, filler)))
+      while (snapshotEnded === undefined) {
+        const [thread] = (await once(process, 'worker')) as [Worker]
+        if (thread.threadName === 'settee-snapshot') snapshotEnded = once(thread, 'exit')
+      }
+      await Promise.all(names.map((name) => catalog.pause(name)))
+    },
+    endSnapshot: () => snapshotEnded,
+  },
+)

@@ -1,0 +1,28 @@
+/** What the bench needs of Settee and of each peer. */
+import { startProcess, type NodeProcess, type Finding } from '@settee/bench'
+
+export interface System {
+  readonly label: Pick<Finding, 'system' | 'version' | 'ours'>
+  readonly storePid: number
+  /** Answers `count`: how many jobs it has run. */
+  readonly worker: NodeProcess
+  /** Both resolve when it is on the disk. */
+  enqueue(payload: object): Promise<unknown>
+  enqueueAll(payloads: readonly object[]): Promise<unknown>
+  /** Jobs whose end is not on the disk. */
+  openCount(): Promise<number>
+}
+
+/** For work that was begun to end. */
+export const patienceMs = 120_000
+
+/** @param file in this folder. */
+export async function startChild(
+  stack: AsyncDisposableStack,
+  file: string,
+  args: readonly string[],
+): Promise<NodeProcess> {
+  return stack.adopt(await startProcess(new URL(file, import.meta.url), args), (child) =>
+    child.stop(),
+  )
+}

@@ -1,0 +1,21 @@
+/** Our worker. It has room for the 1,000 runs of a second at once, which the defaults have not. */
+import { quantilesOf, reportReady } from '@settee/bench'
+import { createApp, schedule } from 'settee'
+
+let count = 0
+const delaysMs = { mass: [] as number[], beside: [] as number[] }
+const options = { workerConcurrency: 1024 }
+const app = createApp({ name: 'bench' }).use(schedule('call', options, () => void count++))
+for (const [name, delays] of Object.entries(delaysMs)) {
+  // The clock cuts off what is less than a ms, so this rounds up.
+  app.use(
+    schedule(name, options, (run) => void delays.push(Date.now() + 1 - run.scheduledAt.getTime())),
+  )
+}
+await app.start({ argv: [...process.argv.slice(2), '--job.concurrency=1024'] })
+reportReady(null, {
+  count: () => count,
+  countOf: (name: keyof typeof delaysMs) => delaysMs[name].length,
+  takeDelays: (name: keyof typeof delaysMs) =>
+    quantilesOf(Float64Array.from(delaysMs[name].splice(0))),
+})
