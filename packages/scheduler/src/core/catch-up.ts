@@ -22,6 +22,8 @@ export function catchUp(
   }
   // It has one time only, and no further one before that has run.
   if (job.timing.fixedDelayMs > 0) return { ...fire, times: [dueAt] }
+  // Cron has whole seconds, so no further time can be due.
+  if (job.timing.cron !== '' && now < dueAt + 1000) return { ...fire, times: [dueAt] }
   const isLate = dueAt < now - lateMs
   const oldest = isLate ? oldestToFire(job, timetable, now) : dueAt
   let at = dueAt

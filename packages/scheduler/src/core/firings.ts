@@ -1,5 +1,5 @@
 /** The life of a firing and its runs; the diagram is in state.ts. */
-import { hash53 } from '@settee/kit'
+import { hash53, MinHeap } from '@settee/kit'
 import { remember } from './history.ts'
 import { Backlog, hasSucceeded, keyOf } from './state.ts'
 import type { Firing, FiringPhase, Job, Run, State } from './state.ts'
@@ -58,21 +58,30 @@ export function fire(state: State, firing: Firing, mustQueue = false): void {
     const others = [...backlog!.firings].filter(isLive)
     cancelAll(state, others, 'replaced')
   }
+  if (backlog!.queued === undefined && mayBegin(firing.job)) return begin(state, firing)
   enter(firing, 'queued')
   advance(state, firing.job)
 }
 
 /** Begins what may. */
-export function advance(state: State, { backlog, policy, version }: Job): void {
-  if (backlog === undefined || version === 0) return
-  while (policy.overlap === 'beside' || backlog.activeCount === 0) {
-    const firing = backlog.queued.pop()
-    if (firing === undefined) return
-    if (firing.phase !== 'queued') continue
-    enter(firing, 'active')
-    if (firing.runs.length > 0) revive(state, firing)
-    else makeRuns(state, firing, policy.shards === 'all' ? 0 : policy.shards, none)
+export function advance(state: State, job: Job): void {
+  const queued = job.backlog?.queued
+  if (queued === undefined) return
+  while (queued.length > 0 && mayBegin(job)) {
+    const firing = queued.pop()!
+    if (firing.phase === 'queued') begin(state, firing)
   }
+}
+
+function mayBegin({ version, policy, backlog }: Job): boolean {
+  return version > 0 && (policy.overlap === 'beside' || backlog!.activeCount === 0)
+}
+
+function begin(state: State, firing: Firing): void {
+  const { shards } = firing.job.policy
+  enter(firing, 'active')
+  if (firing.runs.length > 0) revive(state, firing)
+  else makeRuns(state, firing, shards === 'all' ? 0 : shards, none)
 }
 
 export function makeRuns(
@@ -186,7 +195,8 @@ function enter(firing: Firing, phase: FiringPhase): void {
 
 function tally(firing: Firing, sign: 1 | -1): void {
   const backlog = firing.job.backlog!
-  if (firing.phase === 'queued' && sign === 1) backlog.queued.push(firing.id, firing)
+  if (firing.phase === 'queued' && sign === 1)
+    (backlog.queued ??= new MinHeap()).push(firing.id, firing)
   if (firing.phase === 'active') backlog.activeCount += sign
   if (firing.phase === 'dead') backlog.deadCount += sign
   if (firing.cause === 'time' && isLive(firing)) backlog.timedCount += sign

@@ -6,7 +6,7 @@
  *                   ▲         └► dead: a run has used up its attempts
  *                   └── a person ──┘            skipped, missed: times that were left out, for the record
  */
-import { Leases, MinHeap, RecentIds, type Task } from '@settee/kit'
+import { Leases, RecentIds, type MinHeap, type Task } from '@settee/kit'
 import { outcomeKinds } from '../protocol/desk.ts'
 import { defaultPolicy, defaultTiming, type Policy } from './options.ts'
 import type { Timing } from './timing.ts'
@@ -48,8 +48,8 @@ export interface Job {
 
 export class Backlog {
   readonly firings = new Set<Firing>()
-  /** By id; may hold what is queued no more. */
-  readonly queued = new MinHeap<Firing>()
+  /** By id; may hold what is queued no more. Made for the first that has to wait. */
+  queued: MinHeap<Firing> | undefined
   activeCount = 0
   deadCount = 0
   /** Firings by time that are queued or active. */
@@ -154,9 +154,15 @@ export class State {
   }
 }
 
+/** Many jobs fire at the same time, and writing it takes a microsecond. */
+let lastTime = { at: NaN, text: '' }
+
 /** Names a firing within its job. */
 export function keyOf({ key, scheduledAt }: Firing): string {
-  return key === '' ? new Date(scheduledAt).toISOString() : key
+  if (key !== '') return key
+  if (lastTime.at !== scheduledAt)
+    lastTime = { at: scheduledAt, text: new Date(scheduledAt).toISOString() }
+  return lastTime.text
 }
 
 export function hasSucceeded(run: Run): boolean {

@@ -1,10 +1,12 @@
 /**
  * When jobs fire; docs/schedules.md has the rules. A timetable is made in microseconds, so nobody
- * needs to keep one: only zones and exclusions, which many jobs share, are cached.
+ * needs to keep one: only expressions, zones and exclusions, which many jobs share, are cached.
  */
 import { isTimed } from '../core/options.ts'
+import type { Cron } from '../core/time/cron.ts'
 import { OpenTimes, parseExclusions, type Exclusions } from '../core/time/exclusions.ts'
 import { createTimetable } from '../core/time/next-times.ts'
+import { parseCron } from '../core/time/parse-cron.ts'
 import type { Timetable, Timing } from '../core/timing.ts'
 import { badOption } from '../errors.ts'
 import { remember } from './remember.ts'
@@ -12,12 +14,15 @@ import { zoneOf } from './zones.ts'
 
 /** Different lists `except` that are kept for each calendar. */
 const maxExceptLists = 128
+/** Expressions that fire often are few: a minute has only 60 seconds to choose from. */
+const maxCrons = 1024
 
 interface ReadCalendar {
   readonly exclusions: Exclusions
   readonly byExcept: Map<string, OpenTimes>
 }
 
+const crons = new Map<string, Cron>()
 const noCalendar: readonly string[] = []
 const calendars = new WeakMap<readonly string[], ReadCalendar>()
 
@@ -28,12 +33,17 @@ const calendars = new WeakMap<readonly string[], ReadCalendar>()
  */
 export function timetableOf(timing: Timing, calendar: readonly string[] = noCalendar): Timetable {
   const open = openTimesOf(timing.except, calendar.length === 0 ? noCalendar : calendar)
-  return createTimetable(timing, zoneOf(timing.timeZone), open)
+  return createTimetable(timing, cronOf(timing), zoneOf(timing.timeZone), open)
 }
 
 /** @throws SETTEE_JOB_BAD_OPTION for the first entry that is wrong. */
 export function checkExclusions(entries: readonly string[]): void {
   parseExclusions(entries)
+}
+
+function cronOf({ cron }: Timing): Cron | undefined {
+  if (cron === '') return undefined
+  return crons.get(cron) ?? remember(crons, maxCrons, cron, parseCron(cron))
 }
 
 function openTimesOf(

@@ -3,28 +3,27 @@ import type { Timetable, Timing } from '../timing.ts'
 import { firstMatch, type Cron } from './cron.ts'
 import type { OpenTimes } from './exclusions.ts'
 import { intersect, minuteMs, type Times } from './local-time.ts'
-import { parseCron } from './parse-cron.ts'
 import { whenReached, whenShown, type Zone } from './zone.ts'
 
 const never: Times = () => Infinity
 const always: Times = (from) => from
 
-/**
- * Without `open`, nothing is excluded.
- * @throws SETTEE_JOB_BAD_OPTION for a wrong cron expression.
- */
-export function createTimetable(timing: Timing, zone: Zone, open?: OpenTimes): Timetable {
+/** `cron` is the expression of the timing, if it has one. Without `open`, nothing is excluded. */
+export function createTimetable(
+  timing: Timing,
+  cron: Cron | undefined,
+  zone: Zone,
+  open?: OpenTimes,
+): Timetable {
   const times = intersect(
-    instantsOf(timing, zone, open),
+    cron === undefined ? instantsOf(timing) : instantsOfCron(cron, zone, open),
     open === undefined ? always : whenShown(zone, open.first),
   )
   const leadMs = Math.max(timing.fixedDelayMs, 1)
   return { next: (after) => (after === Infinity ? after : times(Math.floor(after) + leadMs)) }
 }
 
-function instantsOf(timing: Timing, zone: Zone, open: OpenTimes | undefined): Times {
-  const { cron, fixedRateMs, fixedDelayMs, at } = timing
-  if (cron !== '') return instantsOfCron(parseCron(cron), zone, open)
+function instantsOf({ fixedRateMs, fixedDelayMs, at }: Timing): Times {
   if (fixedRateMs !== 0) return (from) => Math.ceil(from / fixedRateMs) * fixedRateMs
   if (fixedDelayMs !== 0) return always
   return at === 0 ? never : (from) => (from <= at ? at : Infinity)

@@ -9,7 +9,7 @@ import { badOption } from '../../errors.ts'
 import { firstMatch, type Cron, type DayRule } from './cron.ts'
 import { firstYear, lastYear, weekdayNames } from './local-time.ts'
 
-/** In characters; an expression is read again for each firing. */
+/** In characters; an expression may be read again for each firing. */
 const maxCronLength = 1000
 
 interface Field {
