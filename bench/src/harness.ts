@@ -228,8 +228,12 @@ export interface NodeProcess extends BenchProcess {
 export async function startProcess(
   module: URL,
   args: readonly string[] = [],
+  nodeFlags: readonly string[] = [],
 ): Promise<NodeProcess> {
-  const child = fork(module, args, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] })
+  const child = fork(module, args, {
+    execArgv: [...process.execArgv, ...nodeFlags],
+    stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
+  })
   const ready = await answerOf(child)
   function ask<Answer>(...question: unknown[]): Promise<Answer> {
     child.send(question)
@@ -251,7 +255,7 @@ function answerOf(child: ChildProcess): Promise<unknown> {
   return new Promise((resolve, reject) => {
     function onExit(code: number | null): void {
       child.off('message', onMessage)
-      const module = child.spawnargs.at(1) ?? child.spawnfile
+      const module = child.spawnargs.slice(1).find((one) => !one.startsWith('-')) ?? child.spawnfile
       reject(new Error(`the bench process ${module} ended with code ${String(code)}`))
     }
     function onMessage(answer: unknown): void {

@@ -41,6 +41,8 @@ function addAll(count: number, whenOf: typeof cronOf): Promise<void> {
 reportReady(
   { pid: process.pid, url: doors.find(({ name }) => name === 'http')!.address },
   {
+    /** Their thread, as the first metrics of any application do. */
+    startTraces: () => Promise.all(house.parts.map(async ({ part }) => part.story?.('order-42'))),
     jobCount: () => state.jobs.size,
     openCount: () => state.firings.size,
     addCron: (count: number) => addAll(count, cronOf),

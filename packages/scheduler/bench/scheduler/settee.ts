@@ -17,19 +17,28 @@ export interface Server extends NodeProcess {
   readonly url: string
 }
 
-/** As the command does: else each control plane holds the 50 MB of what reads TypeScript. */
-export async function keepCompiledCode(): Promise<void> {
+/**
+ * As the command does: else each thread holds the 30 MB of what reads TypeScript. Node keeps compiled
+ * code for each set of its flags.
+ */
+export async function keepCompiledCode(nodeFlags?: readonly string[]): Promise<void> {
   process.env['NODE_COMPILE_CACHE'] ??= join(tmpdir(), 'node-compile-cache')
   await using stack = new AsyncDisposableStack()
-  await startWorker(stack, await startServer(stack, await makeDataDir(stack)))
+  const server = await startServer(stack, await makeDataDir(stack), nodeFlags)
+  await startWorker(stack, server)
+  await server.ask('startTraces')
 }
 
 export async function makeDataDir(stack: AsyncDisposableStack): Promise<string> {
   return stack.use(await mkdtempDisposable(join(tmpdir(), 'settee-bench-scheduler-'))).path
 }
 
-export async function startServer(stack: AsyncDisposableStack, dataDir: string): Promise<Server> {
-  const child = await startChild(stack, 'server-process.ts', [`--data=${dataDir}`])
+export async function startServer(
+  stack: AsyncDisposableStack,
+  dataDir: string,
+  nodeFlags?: readonly string[],
+): Promise<Server> {
+  const child = await startChild(stack, 'server-process.ts', [`--data=${dataDir}`], nodeFlags)
   return { ...child, ...(child.ready as Pick<Server, 'pid' | 'url'>) }
 }
 

@@ -21,8 +21,9 @@ export async function startChild(
   stack: AsyncDisposableStack,
   file: string,
   args: readonly string[],
+  nodeFlags?: readonly string[],
 ): Promise<NodeProcess> {
-  return stack.adopt(await startProcess(new URL(file, import.meta.url), args), (child) =>
+  return stack.adopt(await startProcess(new URL(file, import.meta.url), args, nodeFlags), (child) =>
     child.stop(),
   )
 }
