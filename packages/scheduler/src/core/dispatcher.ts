@@ -30,6 +30,8 @@ interface Ticket {
 
 interface Gate {
   passedCount: number
+  /** Those that have passed, and not started. */
+  readonly lined: Set<Ticket>
   readonly waiting: MinHeap<Ticket>
 }
 
@@ -73,6 +75,12 @@ export class Dispatcher {
       this.#place(ticket, roster.memberOf(run.consumer, run.graceMs), run.token)
       this.#count(ticket)
     }
+  }
+
+  /** How many things it keeps: none once all runs have ended. */
+  get size(): number {
+    const kept = [this.#tickets, this.#gates, this.#lanes, this.#served, this.#groups]
+    return kept.reduce((sum, { size }) => sum + size, 0)
   }
 
   /** Starts what can. */
@@ -153,14 +161,24 @@ export class Dispatcher {
     // It stays where it is until the review of its job.
     if (job.isPaused && cause !== 'person') return
     const gate = this.#gates.get(job)
-    if (gate === undefined || gate.passedCount < job.policy.concurrency) this.#line(ticket)
-    else gate.waiting.push(rankOf(run), ticket)
+    if (gate === undefined || gate.passedCount < job.policy.concurrency) return this.#line(ticket)
+    gate.waiting.push(rankOf(run), ticket)
+    // A lower one that has not started gives up its place: it might wait behind all other jobs.
+    let last = ticket
+    for (const one of gate.lined) if (rankOf(one.run) > rankOf(last.run)) last = one
+    if (last === ticket) return
+    this.#free(last)
+    this.#admit(last.run)
   }
 
   #count(ticket: Ticket): void {
     const { job } = ticket.run.firing
     if (job.policy.concurrency === 0) return
-    ticket.gate = this.#gates.get(job) ?? { passedCount: 0, waiting: new MinHeap() }
+    ticket.gate = this.#gates.get(job) ?? {
+      passedCount: 0,
+      lined: new Set(),
+      waiting: new MinHeap(),
+    }
     ticket.gate.passedCount++
     this.#gates.set(job, ticket.gate)
   }
@@ -168,6 +186,7 @@ export class Dispatcher {
   #line(ticket: Ticket): void {
     const lane = (this.#lastLane = this.#laneOf(ticket))
     this.#count(ticket)
+    ticket.gate?.lined.add(ticket)
     ticket.stage = 'lined'
     ticket.lane = lane
     lane.count++
@@ -231,6 +250,7 @@ export class Dispatcher {
   }
 
   #place(ticket: Ticket, member: Member, token: number): void {
+    ticket.gate?.lined.delete(ticket)
     ticket.stage = 'placed'
     ticket.member = member
     ticket.token = token
@@ -259,6 +279,7 @@ export class Dispatcher {
       this.#weigh(ticket, -1)
     }
     if (gate === undefined) return
+    gate.lined.delete(ticket)
     const { job } = run.firing
     const next = --gate.passedCount < job.policy.concurrency ? takeFirst(gate.waiting) : undefined
     if (next !== undefined) this.#line(next)
