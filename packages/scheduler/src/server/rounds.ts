@@ -39,6 +39,8 @@ export class Rounds {
   refusal: SetteeError | undefined
   readonly #options: RoundsOptions
   #batches: Batch[] = []
+  /** By the journal, and not applied yet. */
+  readonly #taken = new Set<Batch>()
   #pendingWeight = 0
 
   constructor(options: RoundsOptions) {
@@ -65,20 +67,25 @@ export class Rounds {
     })
   }
 
+  /** Whether such a command may still be applied, even if the journal takes no more. */
+  isTaken<One extends Kind>(kind: One, isMeant: (content: Content<One>) => boolean): boolean {
+    const matches = (one: Command) => one.kind === kind && isMeant(one.content as Content<One>)
+    return this.#taken.values().some(({ commands }) => commands.some(matches))
+  }
+
   /** Also tries a journal again that has refused. */
   flush(): void {
     const { replica, stamp } = this.#options
     while (this.#batches.length > 0) {
       const batch = this.#batches[0]!
-      let isTaken = false
       this.refusal = undefined
       replica.propose({ ...stamp(), commands: batch.commands }, (error, results) => {
         if (error === undefined) return this.#answer(batch, results!)
         this.refusal = refusalOf(error)
-        if (isTaken) reject(batch, jobError('SETTEE_JOB_UNCONFIRMED', error.message))
+        if (this.#taken.has(batch)) reject(batch, jobError('SETTEE_JOB_UNCONFIRMED', error.message))
       })
       if (this.refusal !== undefined) return this.#refuseAsked(this.refusal)
-      isTaken = true
+      this.#taken.add(batch)
       this.#batches.shift()
     }
   }
@@ -103,6 +110,7 @@ export class Rounds {
 
   #answer(batch: Batch, results: readonly number[]): void {
     this.#drop(batch)
+    this.#taken.delete(batch)
     for (let i = 0; i < results.length; i++) batch.askers[i]?.resolve(results[i]!)
     for (const { resolve } of batch.watchers) resolve(0)
     this.#options.wake()

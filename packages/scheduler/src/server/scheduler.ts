@@ -7,7 +7,14 @@
  *                  ▲─────────────────── ready runs ──────────┴ ends ──┘
  */
 import type { House } from '@settee/boot'
-import { runRequest, type Clock, type Logger, type Random, type Timer } from '@settee/kit'
+import {
+  isSetteeError,
+  runRequest,
+  type Clock,
+  type Logger,
+  type Random,
+  type Timer,
+} from '@settee/kit'
 import { callName } from '../core/apply.ts'
 import { Dispatcher } from '../core/dispatcher.ts'
 import { shortageOf, type Limits } from '../core/limits.ts'
@@ -133,21 +140,38 @@ export class Scheduler {
     const { state, limits } = this
     const { job: name, id: key, payload, trace, delayMs, priority } = call
     checkCall(call)
-    const job = state.jobs.get(name)
-    if (job === undefined) this.catalog.checkRoom(name)
-    const shortage = job === undefined ? '' : shortageOf(state, limits, job)
-    if (shortage !== '') {
-      // "Nothing was stored" must be true, also for a call that is repeated.
-      if (this.rounds.pendingCount > 0) await this.rounds.durable()
-      const known = state.recentCalls.get(callName(name, key))
-      if (known !== undefined) return known
-      throw jobError(
-        'SETTEE_JOB_FULL',
-        `${shortage}; add workers, cancel firings, or raise --job.max-open and --job.max-open-size`,
-      )
+    try {
+      const job = state.jobs.get(name)
+      if (job === undefined) this.catalog.checkRoom(name)
+      const shortage = job === undefined ? '' : shortageOf(state, limits, job)
+      if (shortage !== '') {
+        throw jobError(
+          'SETTEE_JOB_FULL',
+          `${shortage}; add workers, cancel firings, or raise --job.max-open and --job.max-open-size`,
+        )
+      }
+      const at = Math.max(call.at, delayMs === 0 ? 0 : this.now + delayMs)
+      return await this.rounds.ask('call', { job: name, cause, key, payload, trace, at, priority })
+    } catch (error) {
+      if (!isSetteeError(error, 'SETTEE_JOB_FULL')) throw error
+      return await this.#refuse(call, error)
     }
-    const at = Math.max(call.at, delayMs === 0 ? 0 : this.now + delayMs)
-    return await this.rounds.ask('call', { job: name, cause, key, payload, trace, at, priority })
+  }
+
+  /** "Nothing was stored" must be true, also for a call that is repeated. */
+  async #refuse({ job, id }: Call, refusal: Error): Promise<number> {
+    const { state, rounds } = this
+    const isSettled =
+      rounds.pendingCount === 0 ||
+      (await rounds.durable().then(
+        () => true,
+        () => false,
+      ))
+    const known = state.recentCalls.get(callName(job, id))
+    if (known !== undefined) return known
+    const isInDoubt =
+      !isSettled && rounds.isTaken('call', (one) => one.key === id && one.job === job)
+    throw isInDoubt ? jobError('SETTEE_JOB_UNCONFIRMED', refusal.message) : refusal
   }
 
   /** Has it look for what is to do, once for all that happens in this turn, and in nobody's request. */
