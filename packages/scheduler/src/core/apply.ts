@@ -50,9 +50,9 @@ const steps: { readonly [One in Kind]: (state: State, content: Content<One>) => 
     return change(state, job)
   },
 
-  move(state, { job: name, cursor, mayRewind }) {
+  move(state, { job: name, version, cursor, mayRewind }) {
     const job = state.jobs.get(name)
-    if (job === undefined || job.version === 0) return 0
+    if (job?.version !== version) return 0
     job.cursor = mayRewind ? cursor : Math.max(cursor, job.cursor)
     job.firedAt = Math.min(job.firedAt, job.cursor)
     return change(state, job)

@@ -44,7 +44,7 @@ const fields = {
   define: struct({ job: text, version: uint, ...specFields, cursor: uint }),
   remove: struct({ job: text }),
   pause: struct({ job: text, isPaused: flag }),
-  move: struct({ job: text, cursor: uint, mayRewind: flag }),
+  move: struct({ job: text, version: uint, cursor: uint, mayRewind: flag }),
   calendar: struct({ name: text, isRemoved: flag, except: list(text) }),
   fire: struct({
     job: text,

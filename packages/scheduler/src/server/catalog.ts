@@ -104,8 +104,7 @@ export class Catalog {
   async resume(name: string, catchesUp = false): Promise<void> {
     const { rounds, now } = this.#scheduler
     const { isPaused, timing } = this.#definedOf(name)
-    if (isPaused && !catchesUp && timing.at === 0)
-      await rounds.ask('move', { job: name, cursor: now, mayRewind: false })
+    if (isPaused && !catchesUp && timing.at === 0) await this.#move(name, now, false)
     await rounds.ask('pause', { job: name, isPaused: false })
   }
 
@@ -113,11 +112,7 @@ export class Catalog {
   async replay(name: string, from: number): Promise<void> {
     const cursor = Math.max(Math.floor(from) - 1, 0)
     if (!Number.isSafeInteger(cursor)) throw badOption(`${from} is no time`)
-    await this.#scheduler.rounds.ask('move', {
-      job: this.#definedOf(name).name,
-      cursor,
-      mayRewind: true,
-    })
+    await this.#move(name, cursor, true)
   }
 
   async remove(name: string): Promise<void> {
@@ -164,11 +159,15 @@ export class Catalog {
       throw jobError('SETTEE_JOB_CONFLICT', `the job ${users[0]!.name} uses the calendar ${name}`)
     }
     // Yesterday's holiday must not fire because it is in the calendar no more.
+    const cursors = new Map<Job, number>()
     for (const job of users) {
       if (job.timing.fixedDelayMs > 0 || rounds.refusal !== undefined) continue
-      rounds.decide('move', { job: job.name, cursor: this.#settledOf(job), mayRewind: false })
+      const cursor = this.#settledOf(job)
+      cursors.set(job, cursor)
+      rounds.decide('move', { job: job.name, version: job.version, cursor, mayRewind: false })
     }
     await rounds.durable()
+    for (const [job, cursor] of cursors) if (job.cursor < cursor) throw overtaken(job.name)
     await rounds.ask('calendar', { name, isRemoved: except === undefined, except: except ?? [] })
   }
 
@@ -290,8 +289,13 @@ export class Catalog {
     const result = await this.#scheduler.rounds
       .ask('define', draft)
       .finally(() => (this.#addingCount -= added))
-    if (result === 0)
-      throw jobError('SETTEE_JOB_CONFLICT', `${draft.job} was changed meanwhile; look at it again`)
+    if (result === 0) throw overtaken(draft.job)
+  }
+
+  async #move(job: string, cursor: number, mayRewind: boolean): Promise<void> {
+    const { version } = this.#definedOf(job)
+    const result = await this.#scheduler.rounds.ask('move', { job, version, cursor, mayRewind })
+    if (result === 0) throw overtaken(job)
   }
 
   #definedOf(name: string): Job {
@@ -302,6 +306,10 @@ export class Catalog {
       `${name} was called, but no application has declared it yet`,
     )
   }
+}
+
+function overtaken(name: string): Error {
+  return jobError('SETTEE_JOB_CONFLICT', `${name} was changed meanwhile; look at it again`)
 }
 
 export function editsOf({ edits }: Job): Edits {
