@@ -68,12 +68,12 @@ export class Crew {
   poll(id: string, { running, ending, isDraining }: Holding): Promise<Orders> {
     const { roster, steadyMs } = this.#scheduler
     const member = roster.members.get(id)
+    if (member !== undefined) member.leftMs = member.silenceMs
     if (member?.profile === undefined) return Promise.resolve({ ...noOrders, isUnknown: true })
     this.#answer(member, noOrders)
     if (!member.isConnected || member.isDraining !== isDraining) roster.version++
     member.isConnected = true
     member.isDraining = isDraining
-    member.leftMs = member.silenceMs
     const stops = running
       .filter((token) => !member.runs.has(token))
       .map((token): Stop => ({ token, why: 'lost' }))

@@ -135,6 +135,46 @@ it('while the disk is full calls are refused and nothing starts; afterwards noth
   )
 })
 
+it('a full disk does not refuse a call that it has stored, or may still', async () => {
+  const rig = await Rig.start()
+  const first = await rig.call('pay', { id: 'first' })
+  const flush = rig.journal.flush.bind(rig.journal)
+  rig.journal.flush = nothing
+  const second = rig.call('pay', { id: 'second' })
+  await rig.pass(0)
+  rig.journal.setFull(true)
+  assert.equal(await rig.call('pay', { id: 'first' }), first)
+  await assert.rejects(rig.call('pay', { id: 'second' }), { code: 'SETTEE_JOB_UNCONFIRMED' })
+  await assert.rejects(rig.call('mail', { id: 'second' }), { code: 'SETTEE_JOB_FULL' })
+  flush()
+  assert.equal(await rig.call('pay', { id: 'second' }), await second)
+})
+
+it('a change of a calendar does not undo a replay that is on its way to the disk', async () => {
+  const rig = await Rig.start()
+  const { catalog, now } = rig.scheduler
+  await catalog.setCalendar('bank', [])
+  await rig.addWorker('a', { bill: [{ cron: '0 23 * * *', calendar: 'bank' }, nothing] })
+  await Promise.all([
+    catalog.replay('bill', now - 2 * hourMs),
+    assert.rejects(catalog.setCalendar('bank', ['sat']), { code: 'SETTEE_JOB_CONFLICT' }),
+  ])
+  await rig.pass(0)
+  assert.deepEqual(hoursOf(rig, 'bill'), [-1])
+})
+
+it('a worker that polls after a restart is not silent, though it has not joined again', async () => {
+  const rig = await Rig.start({ silenceMs: 3000 })
+  await rig.addWorker('a', { pay: [{}, () => sleep(hourMs, rig.clock)] })
+  await rig.call('pay')
+  rig.cut.add('a')
+  await rig.restart()
+  await rig.pass(2000)
+  await rig.scheduler.deskOf('a').poll({ running: [], ending: [], isDraining: false })
+  await rig.pass(2000)
+  assert.deepEqual(rig.storyOf('pay'), ['active: running'])
+})
+
 it('a job that is full refuses new calls, knows a repeated one, and holds up no other', async () => {
   const rig = await Rig.start({ maxOpen: 8 })
   const first = await rig.call('pay', { id: 'first' })
