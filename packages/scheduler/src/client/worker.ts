@@ -41,6 +41,7 @@ const backoff = { minMs: 50, maxMs: 1000 }
 const noteEveryMs = 250
 /** For the first join, and for handlers to end after the application has aborted their signals. */
 const briefMs = 2000
+const maxAgeErrorMs = 1000
 /** Notes, and likewise outcomes, of one report. */
 const maxReported = 1024
 
@@ -58,6 +59,8 @@ export class Worker {
   /** A loop that polls ends when this has grown. */
   #generation = 0
   #hasJoined = false
+  /** A join that has waited has made it seem younger than it is, and its code newer. */
+  #isAgeStale = false
   #isReporting = false
   #noteTimer: Timer | undefined
   #problem: string | undefined
@@ -134,7 +137,7 @@ export class Worker {
   readonly #pollAll = async (generation: number): Promise<void> => {
     for (let failures = 0; generation === this.#generation;) {
       try {
-        if (!this.#hasJoined) await this.#join()
+        if (!this.#hasJoined || this.#isAgeStale) await this.#join()
         if (generation !== this.#generation) return
         const orders = await this.#desk.poll(this.#holding())
         // The newer poll does not know of these orders, and gets them again.
@@ -151,11 +154,12 @@ export class Worker {
 
   async #join(): Promise<void> {
     const { identity, clock, log } = this.#house
+    const sentMs = clock.monotonic()
     const refusals = await this.#desk.join({
       app: identity.name,
       zone: identity.zone,
       labels: Object.entries(identity.labels).map(([name, value]) => ({ name, value })),
-      ageMs: Math.floor(clock.monotonic() - this.#bornMs),
+      ageMs: Math.floor(sentMs - this.#bornMs),
       concurrency: this.#concurrency,
       handlers: Array.from(this.#skills.values(), ({ offer }) => offer),
     })
@@ -163,6 +167,7 @@ export class Worker {
     // A scheduler that has restarted knows no progress.
     for (const attempt of this.#attempts.values()) attempt.hasNews = true
     this.#hasJoined = true
+    this.#isAgeStale = clock.monotonic() - sentMs > maxAgeErrorMs
     this.#wake()
   }
 
