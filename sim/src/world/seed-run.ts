@@ -68,7 +68,9 @@ class SeedRun {
       clearInterval(progress)
     }
     this.#print(true)
-    const totals = [...this.#totals].map(([name, count]) => `${count} ${name}`)
+    const totals = [...this.#totals.keys()]
+      .sort()
+      .map((name) => `${this.#totals.get(name)} ${name}`)
     console.log(totals.join(', '))
     return this.#failed.toSorted((left, right) => left - right)
   }

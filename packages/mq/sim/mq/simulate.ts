@@ -7,7 +7,7 @@
  *            ─► billing    takes some tags ─ dead letters ─► %DLQ%billing ─► repair
  *     mails  ─► post       shares the log with them
  */
-import type { SeedOutcome } from '@settee/sim/seed-run'
+import type { SeedResult } from '@settee/sim/seeded-world'
 import type { Delivery } from '../../src/protocol/engine.ts'
 import { deadLetterTopicOf } from '../../src/protocol/message.ts'
 import type { Broker } from '../../src/server/broker.ts'
@@ -19,35 +19,14 @@ import { Producer } from './producer.ts'
 import { TopicModel } from './topic-model.ts'
 import { World } from './world.ts'
 
-export interface SeedResult extends SeedOutcome {
-  readonly counts: Readonly<Record<string, number>>
-  /** The violation and the last events that concern it; empty without one. */
-  readonly story: string
-}
-
-const endWithinMs = 240_000
-/** Ends a run that is busy while no time passes. */
-const maxEventCount = 200_000
-const traceLines = 40
-
-export async function simulateSeed(seed: number): Promise<SeedResult> {
+export function simulateSeed(seed: number): Promise<SeedResult> {
   const world = new World(seed)
-  const { queue, trace } = world
   const estate = new Estate(world)
   world.spawn(estate.live())
-  await queue.run(() => {
+  return world.run(() => {
     estate.listDead()
-    return !estate.goal || world.violation !== undefined || queue.eventCount > maxEventCount
-  }, endWithinMs)
-  world.check(estate.goal === '', estate.goal, `not after ${Math.round(queue.nowMs)} ms`)
-  const { violation } = world
-  const lines = violation && [
-    `${violation.invariant}: ${violation.text}`,
-    `faults: ${[...world.faults].join(', ') || 'none'}; the last events:`,
-    ...trace.about(new Set([violation.text]), traceLines),
-  ]
-  const counts = { events: queue.eventCount, ...world.counts }
-  return { seed, violation, counts, story: lines?.join('\n') ?? '' }
+    return estate.goal
+  })
 }
 
 class Estate {

@@ -2,13 +2,7 @@
  * A deliberate bug: a patch of the real source. The simulation must catch every one of them, or its
  * silence about the real code would prove nothing.
  */
-export interface Patch {
-  /** From the root of the repository. */
-  readonly path: string
-  /** Must be there exactly once. */
-  readonly from: string
-  readonly to: string
-}
+import type { Patch } from '@settee/sim/planted-bug'
 
 export interface Mutant {
   readonly name: string

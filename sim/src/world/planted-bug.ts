@@ -1,0 +1,92 @@
+/**
+ * The code under simulation, as it is or with one deliberate bug. A bug is a patch of the real
+ * source: one snippet, which must be there exactly once, is replaced while the module loads.
+ * Modules with a bug are loaded under an address of their own, so many of them live in one process.
+ */
+import { readFileSync } from 'node:fs'
+import { registerHooks } from 'node:module'
+import { fileURLToPath } from 'node:url'
+import { assert } from '@settee/kit'
+
+export interface Patch {
+  /** From the root of the repository. */
+  readonly path: string
+  /** Must be there exactly once. */
+  readonly from: string
+  readonly to: string
+}
+
+export interface PlantedBug {
+  readonly name: string
+  readonly patches: readonly Patch[]
+  /** What is loaded anew for it, from the root of the repository. */
+  readonly folders: readonly string[]
+}
+
+const key = 'mutant'
+const root = new URL('../../../', import.meta.url).href
+
+const loaded = new Map<string, PlantedBug>()
+/** Snippets that were replaced, by mutant. */
+const patchCounts = new Map<string, number>()
+let isHooked = false
+
+/** The modules at `urls`; without a bug, as they are. */
+export async function importWith(
+  bug: PlantedBug | undefined,
+  urls: readonly string[],
+): Promise<unknown[]> {
+  if (bug === undefined) return Promise.all(urls.map((url) => import(url)))
+  const { name, patches } = bug
+  hook()
+  loaded.set(name, bug)
+  const modules = await Promise.all(urls.map((url) => import(`${url}?${key}=${name}`)))
+  const count = patchCounts.get(name) ?? 0
+  assert(
+    count === patches.length,
+    `${count} of ${patches.length} patches of ${name} found their file`,
+  )
+  return modules
+}
+
+function hook(): void {
+  if (isHooked) return
+  isHooked = true
+  registerHooks({
+    resolve(specifier, context, nextResolve) {
+      const resolved = nextResolve(specifier, context)
+      const name = mutantOf(context.parentURL)
+      if (name === null || !isMutable(resolved.url, name) || resolved.url.includes('?'))
+        return resolved
+      return { ...resolved, url: `${resolved.url}?${key}=${name}` }
+    },
+    load(url, context, nextLoad) {
+      const name = mutantOf(url)
+      if (name === null) return nextLoad(url, context)
+      const source = patch(url, loaded.get(name)!)
+      return { format: 'module-typescript', source, shortCircuit: true }
+    },
+  })
+}
+
+function isMutable(url: string, name: string): boolean {
+  return loaded.get(name)!.folders.some((folder) => url.startsWith(root + folder))
+}
+
+function mutantOf(url: string | undefined): string | null {
+  return url?.includes(`?${key}=`) === true ? new URL(url).searchParams.get(key) : null
+}
+
+function patch(url: string, { name, patches }: PlantedBug): string {
+  const file = new URL(url)
+  file.search = ''
+  let source = readFileSync(fileURLToPath(file), 'utf8')
+  for (const { path, from, to } of patches) {
+    if (file.href !== root + path) continue
+    const count = source.split(from).length - 1
+    assert(count === 1, `mutant ${name}: its snippet is ${count} times in ${path}:\n${from}`)
+    source = source.replace(from, () => to)
+    patchCounts.set(name, (patchCounts.get(name) ?? 0) + 1)
+  }
+  return source
+}

@@ -1,0 +1,91 @@
+/** What all parts of one seed share: time, chance, its faults, and what was met. */
+import { createChance, type Chance } from './chance.ts'
+import { EventQueue } from './event-queue.ts'
+import type { SeedOutcome } from './seed-run.ts'
+import { Trace } from './trace.ts'
+
+interface Violation {
+  readonly invariant: string
+  readonly text: string
+}
+
+export interface SeedResult extends SeedOutcome {
+  readonly counts: Readonly<Record<string, number>>
+  /** The violation and the last events that concern it; empty without one. */
+  readonly story: string
+}
+
+const endWithinMs = 240_000
+/** Ends a run that is busy while no time passes. */
+const maxEventCount = 200_000
+const traceLines = 40
+
+export class SeededWorld<Fault extends string> {
+  readonly queue = new EventQueue({ hasImmediates: true })
+  readonly trace = new Trace(this.queue)
+  readonly chance: Chance
+  readonly faults: ReadonlySet<Fault>
+  readonly counts: Record<string, number> = {}
+  violation: Violation | undefined
+  readonly #seed: number
+  readonly #stormMs: number
+
+  /** Each of the faults is in half of the seeds; after `stormMs` none begins any more. */
+  constructor(seed: number, name: string, faults: readonly Fault[], stormMs: number) {
+    this.#seed = seed
+    this.#stormMs = stormMs
+    this.chance = createChance(seed, name)
+    this.faults = new Set(faults.filter(() => this.chance.happens(0.5)))
+  }
+
+  get nowMs(): number {
+    return this.queue.nowMs
+  }
+
+  get isCalm(): boolean {
+    return this.nowMs >= this.#stormMs
+  }
+
+  /** Whether it happens now: in a `share` of the cases, if this seed has it. */
+  strikes(fault: Fault, share: number): boolean {
+    if (this.isCalm || !this.faults.has(fault) || !this.chance.happens(share)) return false
+    this.count(fault)
+    return true
+  }
+
+  count(what: string): void {
+    this.counts[what] = (this.counts[what] ?? 0) + 1
+  }
+
+  /** @param subject what it is about, and the text of the violation; the first one counts. */
+  check(holds: boolean, invariant: string, subject: string): void {
+    if (!holds) this.violation ??= { invariant, text: subject }
+  }
+
+  /** For any time up to `maxMs`. */
+  pause(maxMs: number): Promise<void> {
+    return new Promise((resolve) => this.queue.after(this.chance.between(0, maxMs), resolve))
+  }
+
+  /** Lets `work` go on beside the caller. */
+  spawn(work: Promise<unknown>): void {
+    work.catch((error: Error) => this.check(false, 'no error is unexpected', String(error.stack)))
+  }
+
+  /** @param goalOf asked after each event: what has to happen next; empty at the end. */
+  async run(goalOf: () => string): Promise<SeedResult> {
+    const { queue, trace } = this
+    const isOver = () =>
+      !goalOf() || this.violation !== undefined || queue.eventCount > maxEventCount
+    await queue.run(isOver, endWithinMs)
+    this.check(goalOf() === '', goalOf(), `not after ${Math.round(queue.nowMs)} ms`)
+    const { violation } = this
+    const lines = violation && [
+      `${violation.invariant}: ${violation.text}`,
+      `faults: ${[...this.faults].join(', ') || 'none'}; the last events:`,
+      ...trace.about(new Set([violation.text]), traceLines),
+    ]
+    const counts = { events: queue.eventCount, ...this.counts }
+    return { seed: this.#seed, violation, counts, story: lines?.join('\n') ?? '' }
+  }
+}
