@@ -1,0 +1,94 @@
+/** One process of the application: the real worker, with handlers that tell the model what they do. */
+import { openGuard, silentMeter, silentTracer, type SetteeError } from '@settee/kit'
+import type { Run } from '../../src/client/run.ts'
+import { Worker, type WorkerHouse } from '../../src/client/worker.ts'
+import type { Auditor } from './auditor.ts'
+import type { Machine } from './machine.ts'
+import type { Release } from './release.ts'
+import { SimulatedLink } from './simulated-link.ts'
+import type { World } from './world.ts'
+
+/** Whatever a job asks for, one of them has it. */
+export const hosts = [
+  { zone: 'east', labels: { disk: 'ssd' } },
+  { zone: 'west', labels: { disk: 'ssd' } },
+  { zone: 'east', labels: { disk: 'tape' } },
+]
+
+export class Application {
+  readonly link: SimulatedLink
+  readonly #world: World
+  readonly #auditor: Auditor
+  readonly #worker: Worker
+  /** Handlers that have not ended, and were not told to. */
+  runningCount = 0
+
+  constructor(world: World, machine: Machine, host: number, release: Release) {
+    const { chance, log } = world
+    world.count('workers')
+    this.#world = world
+    this.#auditor = machine.auditor
+    this.link = new SimulatedLink(world, machine, `worker-${world.counts['workers']}`)
+    const identity = { name: 'bank', ...hosts[host] } as unknown as WorkerHouse['identity']
+    const ports = {
+      clock: this.link.clock,
+      random: chance.random,
+      tracer: silentTracer,
+      guard: openGuard,
+      meter: silentMeter,
+    }
+    this.#worker = new Worker({ identity, log, ...ports }, this.link, chance.pick([1, 2, 5]))
+    for (const [name, options] of Object.entries(release)) {
+      const offer = {
+        name,
+        concurrency: chance.pick([1, 2, 16]),
+        options: JSON.stringify(options),
+        payload: '',
+      }
+      this.#worker.add(offer, { name }, this.#handle)
+    }
+    world.spawn(this.#worker.start())
+  }
+
+  async stop(): Promise<void> {
+    await this.#worker.stop(this.#world.chance.pick([100, 3000]))
+    await this.link.close()
+  }
+
+  readonly #handle = (run: Run<unknown>): Promise<unknown> => {
+    const world = this.#world
+    const { chance } = world
+    const { attempts } = this.#auditor
+    const attempt = attempts.onBegun(run)
+    const { promise, resolve, reject } = Promise.withResolvers()
+    const isEndless = world.strikes('endless handlers', 0.02)
+    let why = ''
+    const end = (): void => {
+      if (isEndless || attempt.truth !== 'running') return
+      if (why !== '') attempt.truth = why === 'closed' ? 'lost' : 'failed'
+      else if (!world.strikes('throwing handlers', 0.3)) attempt.truth = 'succeeded'
+      else attempt.truth = chance.happens(0.1) ? 'hopeless' : 'failed'
+      if (why === '') this.runningCount--
+      world.trace.add(run.job, `the handler of ${run.fencingToken} ends: ${attempt.truth}`)
+      if (attempt.truth === 'failed' && why === '') reject('the bank is closed')
+      // A function is no result.
+      else resolve(attempt.truth === 'hopeless' ? end : run.fencingToken)
+    }
+    this.#auditor.checkGiven(run)
+    this.runningCount++
+    run.signal.addEventListener('abort', () => {
+      why = String((run.signal.reason as SetteeError).details['why'])
+      attempts.onAborted(run, why)
+      if (attempt.truth === 'running') this.runningCount--
+      // In the turn in which it has returned, before the worker has seen that.
+      else attempt.truth = why === 'closed' ? 'lost' : 'failed'
+      if (chance.happens(0.7)) end()
+    })
+    const usualMs = world.isCalm ? 30 : 500
+    this.link.clock.after(
+      chance.between(0, world.strikes('slow handlers', 0.2) ? 7000 : usualMs),
+      end,
+    )
+    return promise
+  }
+}

@@ -1,0 +1,147 @@
+/** What the journal says of attempts is what handlers have seen and done. */
+import type { Run as Handled } from '../../src/client/run.ts'
+import type { Content } from '../../src/core/commands.ts'
+import type { Ending, Firing, Run } from '../../src/core/state.ts'
+import type { Outcome } from '../../src/protocol/desk.ts'
+import type { World } from './world.ts'
+
+/** Of all attempts of a run. */
+interface Course {
+  fate: 'open' | 'running' | 'succeeded' | 'dead'
+  count: number
+  lastToken: number
+}
+
+interface Attempt {
+  readonly run: Run
+  readonly worker: string
+  readonly number: number
+  /** Virtual ms before which it must not be told to stop for its time, given up, and followed. */
+  readonly timeoutMs: number
+  abandonMs: number
+  againMs: number
+  /** By its handler; `released` while that has not begun. */
+  truth: Ending
+  /** By the journal. */
+  ending: Ending
+}
+
+const stopLimitMs = 30_000
+
+export class AttemptModel {
+  lastToken = 0
+  readonly attempts = new Map<number, Attempt>()
+  readonly #world: World
+  readonly #courses = new Map<Run, Course>()
+  /** Tokens of workers that were rightly declared dead. */
+  readonly orphans = new Set<number>()
+
+  constructor(world: World) {
+    this.#world = world
+  }
+
+  courseOf(run: Run): Course {
+    if (!this.#courses.has(run)) this.#courses.set(run, { fate: 'open', count: 0, lastToken: 0 })
+    return this.#courses.get(run)!
+  }
+
+  /** @param atMs when its record was written, as in the next two. */
+  onStarted(run: Run, { token, worker }: Content<'start'>, atMs: number): void {
+    const world = this.#world
+    const { name, policy } = run.firing.job
+    const course = this.courseOf(run)
+    world.check(token > this.lastToken, 'tokens only grow', name)
+    world.check(course.fate === 'open', 'a run starts again only after a failure', name)
+    world.check(
+      atMs >= (this.attempts.get(course.lastToken)?.againMs ?? 0),
+      'backoff is kept',
+      name,
+    )
+    world.count(course.count === 0 ? 'first attempts' : 'further attempts')
+    course.fate = 'running'
+    this.lastToken = course.lastToken = token
+    // The scheduler counts whole ms.
+    // prettier-ignore
+    this.attempts.set(token, {
+      run, worker, number: ++course.count, timeoutMs: atMs + policy.timeoutMs - 2, abandonMs: Infinity,
+      againMs: 0, truth: 'released', ending: 'running',
+    })
+  }
+
+  onStopped(run: Run, why: string, atMs: number): void {
+    const attempt = this.attempts.get(this.courseOf(run).lastToken)
+    if (attempt?.ending !== 'running') return
+    this.#world.check(
+      why !== 'timeout' || atMs >= attempt.timeoutMs,
+      'an attempt has its time',
+      run.firing.job.name,
+    )
+    attempt.abandonMs = Math.min(attempt.abandonMs, atMs + stopLimitMs - 2)
+  }
+
+  onEnded({ token, ending, pauseMs }: Content<'end'>, atMs: number): void {
+    const world = this.#world
+    const attempt = this.attempts.get(token)!
+    const { name, policy } = attempt.run.firing.job
+    const course = this.courseOf(attempt.run)
+    const isFenced =
+      ending === 'abandoned'
+        ? atMs >= attempt.abandonMs
+        : ending === 'lost' && this.orphans.has(token)
+    world.check(attempt.ending === 'running', 'an attempt ends once', name)
+    world.check(isFenced || ending === attempt.truth, 'only its worker speaks for an attempt', name)
+    world.count(`attempts ${ending}`)
+    attempt.ending = ending
+    if (ending === 'released') course.count--
+    const mayGoOn = (ending === 'failed' || ending === 'lost') && course.count < policy.maxAttempts
+    if (ending === 'succeeded') course.fate = ending
+    else course.fate = ending === 'released' || mayGoOn ? 'open' : 'dead'
+    if (course.fate === 'open') attempt.againMs = atMs + pauseMs - 2
+  }
+
+  onRetried({ runs }: Firing): void {
+    for (const course of runs.map((run) => this.courseOf(run))) {
+      if (course.fate === 'dead') Object.assign(course, { fate: 'open', count: 0 })
+    }
+  }
+
+  /** Whether the journal has this attempt running on this worker. */
+  isHeld(worker: string, token: number): boolean {
+    const attempt = this.attempts.get(token)
+    return attempt?.worker === worker && attempt.ending === 'running'
+  }
+
+  /** A handler begins. */
+  onBegun({ fencingToken, job, attempt: number }: Handled<unknown>): Attempt {
+    const attempt = this.attempts.get(fencingToken)!
+    const isFirst = attempt.truth === 'released' && attempt.ending !== 'released'
+    this.#world.check(isFirst, 'an attempt begins once', job)
+    this.#world.check(attempt.number === number, 'attempts are counted', job)
+    attempt.truth = 'running'
+    return attempt
+  }
+
+  onAborted({ fencingToken, job }: Handled<unknown>, why: string): void {
+    const isStopped = this.attempts.get(fencingToken)!.abandonMs < Infinity
+    const isRight =
+      isStopped || why === 'closed' || (why === 'lost' && this.orphans.has(fencingToken))
+    this.#world.check(isRight, 'a signal aborts for a reason', job)
+    this.#world.count(`signals ${why}`)
+  }
+
+  /** The scheduler answers a report. */
+  onReported(outcomes: readonly Outcome[], late: readonly number[]): void {
+    for (const { token } of outcomes) {
+      const { ending, run } = this.attempts.get(token)!
+      const { name } = run.firing.job
+      this.#world.check(ending !== 'running', 'an answered report is durable', name)
+      if (!late.includes(token)) continue
+      this.#world.check(
+        ending === 'lost' || ending === 'abandoned',
+        'what is refused has not counted',
+        name,
+      )
+      this.#world.count('late answers')
+    }
+  }
+}

@@ -1,0 +1,256 @@
+/**
+ * Reads each durable record once, into books that never crash and never come from a snapshot, and asks
+ * after each command whether firings have done what they must, and nothing else.
+ */
+import type { Run as Handled } from '../../src/client/run.ts'
+import { applyRound } from '../../src/core/apply.ts'
+import type { Command, Kind, Round } from '../../src/core/commands.ts'
+import { State, type Firing, type Job } from '../../src/core/state.ts'
+import type { Call } from '../../src/protocol/desk.ts'
+import { AttemptModel } from './attempt-model.ts'
+import { isLive, TimeModel } from './time-model.ts'
+import type { World } from './world.ts'
+
+export type AnyCommand = { [One in Kind]: Command<One> }[Kind]
+
+/** What its handlers must be given. */
+interface Given {
+  readonly key: string
+  readonly scheduledAt: number
+  readonly payload: string
+  /** Handlers return their tokens. */
+  readonly results: readonly number[]
+}
+
+interface Entry extends Given {
+  /** Before the command at hand. */
+  phase: Firing['phase']
+  stop: string
+  shardCount: number
+}
+
+export const rememberedCalls = 256
+
+export class Auditor {
+  readonly books = new State(rememberedCalls)
+  readonly times: TimeModel
+  readonly attempts: AttemptModel
+  /** By id. */
+  readonly calls = new Map<string, { readonly call: Call; isRefused: boolean; hasFired: boolean }>()
+  readonly #world: World
+  readonly #entries = new Map<Firing, Entry>()
+  readonly #open = new Set<Firing>()
+  /** By job and key. */
+  readonly #owedSteps = new Map<string, Given>()
+  readonly #told = new Map<number, Firing>()
+  #atMs = 0
+
+  constructor(world: World) {
+    this.#world = world
+    this.times = new TimeModel(world)
+    this.attempts = new AttemptModel(world)
+    this.books.observer = {
+      onJob() {},
+      onCursor() {},
+      onRun() {},
+      onFiring: (one) => this.#told.set(one.id, one),
+    }
+  }
+
+  /** @param atMs when it was written. */
+  read({ at, steadyMs, commands }: Round, atMs: number): void {
+    this.#atMs = atMs
+    applyRound(this.books, { at, steadyMs, commands: [] })
+    for (const command of commands) this.#apply(command as AnyCommand)
+  }
+
+  checkGiven(handled: Handled<unknown>): void {
+    const { firing, shard } = this.attempts.attempts.get(handled.fencingToken)!.run
+    const { key, scheduledAt, payload, results, shardCount } = this.#entries.get(firing)!
+    const wanted = [
+      `job ${firing.job.name}/${key}/${shard}`,
+      scheduledAt,
+      payload,
+      results,
+      shardCount,
+    ]
+    const given = [
+      handled.idempotencyKey,
+      +handled.scheduledAt,
+      JSON.stringify(handled.payload),
+      handled.results,
+      handled.shardCount,
+    ]
+    this.#world.check(
+      given.join('|') === wanted.join('|'),
+      'a handler gets what was meant',
+      handled.job,
+    )
+  }
+
+  #apply(command: AnyCommand): void {
+    const { books } = this
+    const { kind, content } = command
+    const { at, steadyMs, lastFiringId } = books
+    const run = 'run' in content ? books.leases.open.get(content.run) : undefined
+    const firing = kind === 'due' ? books.firings.get(content.firing) : run?.firing
+    const [result] = applyRound(books, { at, steadyMs, commands: [command] })
+    const job = 'job' in content ? books.jobs.get(content.job) : firing?.job
+    const told = kind === 'define' ? content.declared + content.edits : JSON.stringify(content)
+    this.#world.trace.add(job?.name ?? '', `at ${at} ${kind} ${told} gives ${result}`)
+    if (kind === 'cancel' || kind === 'retry') this.#onAsked(command)
+    else if (result === 0) this.#world.count(`${kind} in vain`)
+    else if (kind === 'start') {
+      const { phase, stop } = this.#entries.get(firing!)!
+      this.#world.check(phase === 'active' && stop === '', 'only active firings start', job!.name)
+      this.attempts.onStarted(run!, content, this.#atMs)
+    } else if (kind === 'timeout') this.attempts.onStopped(run!, kind, this.#atMs)
+    else this.#onDone(command, job!, firing!)
+    this.#lookAround(command, job, lastFiringId)
+  }
+
+  #onDone({ kind, content }: AnyCommand, job: Job, firing: Firing): void {
+    if (kind === 'define') this.times.onDefined(job, this.books.at)
+    else if (kind === 'move') this.times.onMoved(job, content)
+    else if (kind === 'calendar') this.times.calendars.set(content.name, content.except)
+    else if (kind === 'due') this.#onFired(firing, false)
+    else if (kind === 'split') this.#entries.get(firing)!.shardCount = content.homes.length
+    else if (kind === 'end') this.attempts.onEnded(content, this.#atMs)
+  }
+
+  #onAsked({ content }: Command<'cancel' | 'retry'>): void {
+    for (const firing of this.#open) {
+      if (firing.job.name !== content.job || ![0, firing.id].includes(content.firing)) continue
+      const entry = this.#entries.get(firing)!
+      if ('isDeadOnly' in content) {
+        if (entry.phase === 'dead' || !content.isDeadOnly) this.#stop(firing, 'cancelled')
+      } else if (entry.phase === 'dead') {
+        entry.phase = 'queued'
+        this.attempts.onRetried(firing)
+        this.#world.count('firings retried')
+      }
+    }
+  }
+
+  #lookAround({ kind, content }: AnyCommand, job: Job | undefined, lastId: number): void {
+    const { books } = this
+    const born: Firing[] = []
+    for (let id = lastId + 1; id <= books.lastFiringId; id++)
+      born.push(books.firings.get(id) ?? this.#told.get(id)!)
+    for (const firing of born) {
+      if (kind === 'fire') this.#onTime(firing, content.mustQueue)
+      else if (kind === 'call') this.#onCall(firing)
+    }
+    this.#compare(job)
+    for (const firing of born) if (kind !== 'fire' && kind !== 'call') this.#onStep(firing)
+    this.#world.check(this.#owedSteps.size === 0, 'a step follows once', job?.name ?? '')
+  }
+
+  #onTime(firing: Firing, mustQueue: boolean): void {
+    const { job, phase, scheduledAt } = firing
+    this.times.onFired(firing)
+    if (phase === 'missed') return this.#world.count('firings missed')
+    const isSkipped = job.policy.overlap === 'skip' && !mustQueue && this.#liveOf(job).length > 0
+    this.#world.check(isSkipped === (phase === 'skipped'), 'overlap is kept', job.name)
+    if (isSkipped) return this.#world.count('firings skipped')
+    this.#enter(firing, {
+      key: new Date(scheduledAt).toISOString(),
+      scheduledAt,
+      payload: '',
+      results: [],
+    })
+    this.#onFired(firing, mustQueue)
+  }
+
+  #onCall(firing: Firing): void {
+    const { key, job, scheduledAt, priority } = firing
+    const made = this.calls.get(key)!
+    const { call } = made
+    this.#world.check(!made.hasFired, 'a call fires once', job.name)
+    this.#world.check(!made.isRefused, 'a refused call never fires', job.name)
+    this.#world.check(
+      scheduledAt >= call.at && priority === call.priority,
+      'a call is intact',
+      job.name,
+    )
+    made.hasFired = true
+    this.#enter(firing, { key, scheduledAt, payload: call.payload, results: [] })
+    if (scheduledAt <= this.books.at) this.#onFired(firing, false)
+    else this.#world.count('firings deferred')
+  }
+
+  #onStep(firing: Firing): void {
+    const name = `${firing.job.name} ${firing.key}`
+    this.#enter(firing, this.#owedSteps.get(name)!)
+    this.#world.check(this.#owedSteps.delete(name), 'a step follows once', firing.job.name)
+    this.#world.count('steps')
+    this.#onFired(firing, true)
+    this.#compare(firing.job)
+  }
+
+  #enter(firing: Firing, given: Given): void {
+    this.#entries.set(firing, { phase: 'deferred', stop: '', shardCount: -1, ...given })
+    this.#open.add(firing)
+  }
+
+  #onFired(firing: Firing, mustQueue: boolean): void {
+    const { overlap } = firing.job.policy
+    const others = this.#liveOf(firing.job)
+    if (others.length > 0) this.#world.count(`overlaps with ${overlap}`)
+    if (overlap === 'replace' && !mustQueue)
+      for (const other of others) this.#stop(other, 'replaced')
+    this.#entries.get(firing)!.phase = 'queued'
+  }
+
+  #stop(firing: Firing, why: string): void {
+    this.#entries.get(firing)!.stop ||= why
+    for (const run of firing.runs) this.attempts.onStopped(run, why, this.#atMs)
+  }
+
+  #liveOf(job: Job): Firing[] {
+    return [...this.#open].filter((one) => one.job === job && isLive(this.#entries.get(one)!.phase))
+  }
+
+  /** Works out the phase of each firing of the job, from its attempts alone. */
+  #compare(job: Job | undefined): void {
+    const firings = [...this.#open].filter((one) => one.job === job)
+    for (const firing of firings) this.#conclude(firing)
+    let isBusy = firings.some((one) => this.#entries.get(one)!.phase === 'active')
+    for (const firing of firings) {
+      const { name, version, policy } = firing.job
+      const entry = this.#entries.get(firing)!
+      if (entry.phase === 'queued' && version > 0 && (!isBusy || policy.overlap === 'beside')) {
+        entry.phase = 'active'
+        if (entry.shardCount < 0) entry.shardCount = policy.shards === 'all' ? 0 : policy.shards
+        isBusy = true
+      }
+      const invariant =
+        isLive(entry.phase) && isLive(firing.phase)
+          ? 'overlap is kept'
+          : 'a firing ends as its runs do'
+      this.#world.check(entry.phase === firing.phase, invariant, name)
+    }
+  }
+
+  #conclude(firing: Firing): void {
+    const { job, runs } = firing
+    const entry = this.#entries.get(firing)!
+    if (entry.stop === '' && entry.phase !== 'active') return
+    const courses = runs.map((run) => this.attempts.courseOf(run))
+    if (courses.some(({ fate }) => fate === 'running' || (fate === 'open' && entry.stop === '')))
+      return
+    if (isLive(entry.phase)) this.times.onOver(firing, this.books.at)
+    const hasSucceeded = runs.length > 0 && courses.every(({ fate }) => fate === 'succeeded')
+    entry.phase = hasSucceeded ? 'succeeded' : ((entry.stop || 'dead') as Firing['phase'])
+    this.#world.count(`firings ${entry.phase}`)
+    if (entry.phase !== 'dead') this.#open.delete(firing)
+    if (!hasSucceeded) return
+    const isWhole = runs.length === entry.shardCount && runs.every(({ shard }, i) => shard === i)
+    this.#world.check(isWhole, 'each shard runs', job.name)
+    const { scheduledAt, payload } = entry
+    const key = `${job.name}/${entry.key}`
+    const results = courses.map(({ lastToken }) => lastToken)
+    for (const next of job.policy.next)
+      this.#owedSteps.set(`${next} ${key}`, { key, scheduledAt, payload, results })
+  }
+}

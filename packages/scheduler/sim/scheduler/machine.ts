@@ -1,0 +1,228 @@
+/** The machine of the scheduler: the real one with replica and journal, life after life, on a disk that fails. */
+import { createFileJournal, createReplica, type Replica } from '@settee/journal'
+import {
+  createSimulatedFiles,
+  type DiskOperation,
+  type SimulatedFiles,
+} from '@settee/journal/testing'
+import { causesOf, silentMeter, sleep } from '@settee/kit'
+import { SimulatedProcess } from '@settee/sim/simulated-process'
+import type { Round } from '../../src/core/commands.ts'
+import { contentOf } from '../../src/core/test-content.ts'
+import type { Machine as StateMachine } from '../../src/server/machine.ts'
+import { Scheduler, type SchedulerHouse, type SchedulerLimits } from '../../src/server/scheduler.ts'
+import { Auditor, rememberedCalls, type AnyCommand } from './auditor.ts'
+import { hourMs } from './naive-times.ts'
+import { PlaceModel } from './place-model.ts'
+import type { World } from './world.ts'
+
+export interface Life {
+  readonly scheduler: Scheduler
+  readonly places: PlaceModel
+  /** Resolves when it is over. */
+  readonly end: PromiseWithResolvers<void>
+}
+
+const diskErrors = ['EIO', 'ENOSPC'].map((code) => Object.assign(new Error(code), { code }))
+
+export class Machine {
+  readonly process: SimulatedProcess
+  readonly auditor: Auditor
+  /** Undefined while it is down. */
+  life: Life | undefined
+  readonly #world: World
+  readonly #files: SimulatedFiles
+  readonly #limits: SchedulerLimits
+  /** When each record was written, by its index. */
+  readonly #writtenMs: number[] = []
+  #auditedIndex = 0
+  #fullUntilMs = 0
+
+  constructor(world: World) {
+    const { chance, queue, night } = world
+    this.#world = world
+    this.auditor = new Auditor(world)
+    this.#limits = {
+      silenceMs: chance.pick([3000, 8000]),
+      maxJobs: 6,
+      maxOpen: chance.pick([12, 40, 1000]),
+      maxOpenBytes: chance.pick([150, 100_000, 100_000]),
+      rememberedCalls,
+    }
+    this.process = new SimulatedProcess('scheduler', queue)
+    const { clock } = this.process
+    this.process.jumpWall(night.at - chance.integer(2000, 15_000) - clock.now())
+    this.#files = createSimulatedFiles(chance.random)
+    this.#files.fault = (operation, file) => this.#faultOf(operation, file)
+    const usualMs = chance.pick([2, 15, 50])
+    this.#files.wait = () =>
+      sleep(chance.between(0, world.strikes('slow disks', 0.03) ? 1500 : usualMs), clock)
+    world.spawn(this.#start())
+    world.spawn(this.#suffer())
+  }
+
+  /** Ends this life and begins the next. After a `kill` the disk still has what was not flushed. */
+  crash(kill?: 'kill'): void {
+    const world = this.#world
+    if (!this.process.isAlive) return
+    world.trace.add('', kill ? 'the scheduler ends' : 'the power fails')
+    if (this.life !== undefined) this.#compare(this.life.scheduler, 'replay gives the live state')
+    this.life?.end.resolve()
+    this.life = undefined
+    this.process.kill()
+    world.network.processDied(this.process)
+    world.spawn(this.#restart(kill))
+  }
+
+  async #restart(kill?: 'kill'): Promise<void> {
+    const world = this.#world
+    // Several turns, in which the immediates of the last life find their disk dead.
+    for (const maxMs of [50, 50, world.chance.pick([200, 200, 8000])]) await world.pause(maxMs)
+    this.#files.restart(kill)
+    this.process.restart()
+    await this.#start()
+  }
+
+  async #start(): Promise<void> {
+    const world = this.#world
+    const recovered: [Round, number][] = []
+    let replica!: Replica<Round, readonly number[]>
+    const replicate = (machine: StateMachine) => (replica = this.#replicate(machine, recovered))
+    const house = {
+      clock: this.process.clock,
+      random: world.chance.random,
+      log: world.log,
+      meter: silentMeter,
+      replicate,
+    }
+    const scheduler = new Scheduler(house as unknown as SchedulerHouse, this.#limits)
+    try {
+      await replica.start()
+    } catch (error) {
+      return this.#fail(error)
+    }
+    // Only now: what a recovery has read may be lost again until it has ended.
+    for (const [round, index] of recovered) this.#audit(round, index)
+    this.#compare(scheduler, 'recovery gives the live state')
+    const places = new PlaceModel(world, scheduler.state, this.#limits.silenceMs)
+    const life = (this.life = { scheduler, places, end: Promise.withResolvers<void>() })
+    const { decide } = scheduler.rounds
+    const judged: typeof decide = (kind, content) => {
+      this.#judge(life, { kind, content } as AnyCommand)
+      decide(kind, content)
+    }
+    Object.assign(scheduler.rounds, { decide: judged })
+    world.trace.add('', 'the scheduler starts')
+    scheduler.start()
+  }
+
+  /** Without `source` snapshots need no thread. */
+  #replicate(whole: StateMachine, recovered: [Round, number][]) {
+    const { source: _, ...machine } = whole
+    const { chance } = this.#world
+    const ports = { clock: this.process.clock, random: chance.random, onWarning() {} }
+    const sizes = { segmentBytes: 16_384, maxRecordBytes: 10_000 }
+    const journal = createFileJournal({ dir: '/job', files: this.#files, ...sizes, ...ports })
+    const append = journal.append.bind(journal)
+    journal.append = (record, options) => {
+      const index = append(record, options)
+      this.#writtenMs[index] = this.#world.nowMs
+      return index
+    }
+    const apply = (round: Round, index: number) => {
+      if (this.life === undefined) recovered.push([round, index])
+      else this.#audit(round, index)
+      return machine.apply(round, index)
+    }
+    return createReplica({
+      ...ports,
+      journal,
+      machine: { ...machine, apply },
+      snapshotEveryBytes: chance.pick([2000, 6000]),
+      maxPending: chance.pick([4, 1000, 1000]),
+      verifyCodec: true,
+      onFailed: (error) => this.#fail(error),
+    })
+  }
+
+  #audit(round: Round, index: number): void {
+    if (index <= this.#auditedIndex) return
+    this.#auditedIndex = index
+    this.auditor.read(round, this.#writtenMs[index]!)
+  }
+
+  #judge({ scheduler: { state, now }, places }: Life, { kind, content }: AnyCommand): void {
+    const { books, times, attempts } = this.auditor
+    if (kind === 'fire') times.onPlanned(books.jobs.get(content.job)!, content, now)
+    else if (kind === 'start') places.onStart(content)
+    else if (kind === 'split') places.onSplit(content)
+    else if (kind === 'end' && places.onEnd(content)) attempts.orphans.add(content.token)
+    else if (kind === 'due' && state.firings.has(content.firing)) {
+      const { scheduledAt, job } = state.firings.get(content.firing)!
+      this.#world.check(scheduledAt <= now, 'never early', job.name)
+    }
+  }
+
+  #compare({ state }: Scheduler, invariant: string): void {
+    this.#world.check(
+      contentOf(state) === contentOf(this.auditor.books),
+      invariant,
+      'it is another',
+    )
+  }
+
+  #fail(error: unknown): void {
+    const causes = [error, ...causesOf(error)]
+    const isOfDisk = diskErrors.some((one) => causes.includes(one))
+    this.#world.check(
+      isOfDisk,
+      'only its disk brings it down',
+      String((causes.at(-1) as Error).stack),
+    )
+    this.process.clock.after(this.#world.chance.between(0, 700), () => this.crash('kill'))
+  }
+
+  #faultOf(operation: DiskOperation, file: string): Error | undefined {
+    const world = this.#world
+    if (operation === 'sync' && world.strikes('failed flushes', 0.003)) return diskErrors[0]
+    if (operation === 'rename' && file.includes('snapshot')) world.count('snapshots')
+    if (operation !== 'write' || !file.endsWith('.tmp')) return undefined
+    // The journal notices it when it makes its next segment.
+    if (this.life !== undefined && !file.includes('snapshot') && world.strikes('full disks', 0.4)) {
+      this.#fullUntilMs = world.nowMs + world.chance.between(0, 5000)
+    }
+    return world.nowMs < this.#fullUntilMs ? diskErrors[1] : undefined
+  }
+
+  async #suffer(): Promise<void> {
+    const world = this.#world
+    const { chance } = world
+    let hasLeapt = false
+    while (!world.isCalm) {
+      await world.pause(2000)
+      const kill = world.strikes('kills', 0.05) ? 'kill' : undefined
+      if (kill || world.strikes('power losses', 0.06)) {
+        this.#files.cutPowerAfter(chance.integer(0, 12))
+        void this.#files.powerCut.then(() => this.crash(kill))
+      }
+      if (world.strikes('stops', 0.03))
+        void this.life?.scheduler.stop().then(() => this.crash('kill'))
+      if (world.strikes('jumps forward', 0.08)) this.#jump(chance.integer(1, 12_000))
+      if (world.strikes('jumps back', 0.08)) this.#jump(-chance.integer(1, 8000))
+      if (!hasLeapt && world.strikes('jumps of an hour', 0.03)) {
+        hasLeapt = true
+        this.#jump(chance.pick([hourMs, hourMs, -hourMs]))
+      }
+    }
+    // Or the end would have to wait for calls that are an hour away.
+    this.#jump(Math.max(this.auditor.times.latestAt - this.process.clock.now(), 0))
+    world.network.faults = { isHarsh: false, isSlow: false }
+  }
+
+  #jump(byMs: number): void {
+    const { times } = this.auditor
+    times.latestAt = Math.max(times.latestAt, this.process.clock.now())
+    this.process.jumpWall(byMs)
+    this.#world.trace.add('', `the clock jumps by ${byMs} ms`)
+  }
+}

@@ -1,0 +1,43 @@
+/** Deliberate bugs. The simulation must catch each, or its silence about the real code would prove nothing. */
+import { importWith } from '@settee/sim/planted-bug'
+import type { simulateSeed } from './simulate.ts'
+
+// prettier-ignore
+export const mutants: Readonly<Record<string, readonly [file: string, from: string, to: string]>> = {
+  'sent-before-durable': ['server/crew', 'if (run.token !== token) continue', 'if (run.attempts.length === 0) continue'],
+  'answered-before-durable': ['server/crew', 'if (outcomes.length > 0) await rounds.durable()', ''],
+  'foreign-answers-count': ['server/crew', 'const run = runs?.get(token)', 'const run = [...this.#scheduler.state.leases.leased].find((one) => one.token === token)'],
+  'dead-too-soon': ['server/crew', 'member.leftMs -= passedMs', 'member.leftMs -= 1.2 * passedMs'],
+  'no-backoff': ['server/crew', 'backoffMs(run.attempt,', 'backoffMs(1,'],
+  'full-disk-drops-decisions': ['server/rounds', 'batch.askers[i] === undefined', 'false'],
+  'oldest-code-holds': ['server/catalog', 'other.bornMs - one.bornMs', 'one.bornMs - other.bornMs'],
+  'edit-forgets-owed-times': ['server/catalog', 'Math.min(now, timetable.next(job.cursor) - 1)', 'now'],
+  'edit-fires-again': ['core/apply', 'Math.max(cursor, job.firedAt)', 'cursor'],
+  'repeated-call-fires': ['core/apply', 'if (known !== undefined) return known', ''],
+  'release-counts': ['core/apply', "released: 'release'", "released: 'retry'"],
+  'all-catches-up-last': ['core/catch-up', "policy.catchUp === 'all' ? dueAt", 'false ? dueAt'],
+  'queue-overlaps': ['core/firings', 'backlog.activeCount === 0', 'backlog.activeCount <= 1'],
+  'step-after-one-shard': ['core/firings', 'runs.every(hasSucceeded)', 'runs.some(hasSucceeded)'],
+  'delay-from-start': ['core/firings', 'job.cursor = Math.max(job.cursor, state.at)', ''],
+  'group-one-more': ['core/dispatcher', '>= groupConcurrency', '> groupConcurrency'],
+  'lowest-first': ['core/dispatcher', 'other.priority - one.priority', 'one.priority - other.priority'],
+  'any-zone': ['core/roster', 'zone === profile.zone', 'true'],
+  'snapshot-forgets-token': ['core/snapshot', 'state.leases.lastToken = body.lastToken', ''],
+  'no-daylight-saving': ['core/time/next-times', '? whenShown : whenReached', '? whenShown : whenShown'],
+}
+
+/** @param name undefined: the code as it is. */
+export async function loadSimulation(name?: string): Promise<typeof simulateSeed> {
+  const bug = name === undefined ? undefined : bugOf(name)
+  const [module] = await importWith(bug, [new URL('./simulate.ts', import.meta.url).href])
+  return (module as { simulateSeed: typeof simulateSeed }).simulateSeed
+}
+
+function bugOf(name: string) {
+  if (!Object.hasOwn(mutants, name)) {
+    throw new Error(`no mutant is called ${name}; there are ${Object.keys(mutants).join(', ')}`)
+  }
+  const [file, from, to] = mutants[name]!
+  const patches = [{ path: `packages/scheduler/src/${file}.ts`, from, to }]
+  return { name, patches, folders: ['packages/scheduler/'] }
+}

@@ -1,0 +1,125 @@
+/** Callers and a person: what they ask for, and what the answers promise. */
+import { isSetteeError } from '@settee/kit'
+import type { Call } from '../../src/protocol/desk.ts'
+import type { Scheduler } from '../../src/server/scheduler.ts'
+import type { Machine } from './machine.ts'
+import { drawExclusions, drawPolicy, drawTiming, jobNames } from './release.ts'
+import { SimulatedLink } from './simulated-link.ts'
+import type { World } from './world.ts'
+
+export class Operator {
+  readonly #world: World
+  readonly #machine: Machine
+
+  constructor(world: World, machine: Machine) {
+    this.#world = world
+    this.#machine = machine
+  }
+
+  /** Until it is calm, and all calls are answered. */
+  async call(): Promise<void> {
+    const world = this.#world
+    const link = new SimulatedLink(world, this.#machine, 'caller')
+    const calls: Promise<void>[] = []
+    while (!world.isCalm) {
+      const job = world.chance.pick(jobNames)
+      for (let i = world.chance.pick([1, 1, 4]); i > 0; i--)
+        calls.push(this.#enqueue(job, (call) => link.enqueue(call)))
+      await world.pause(5000)
+    }
+    await Promise.all(calls)
+  }
+
+  /** Until it is calm. A deed does not wait for the one before it. */
+  async meddle(): Promise<void> {
+    const world = this.#world
+    const deeds: Promise<void>[] = []
+    const maxPauseMs = world.chance.pick([1500, 5000])
+    while (!world.isCalm) {
+      const job = world.chance.pick([...jobNames, 'settle', 'sweep', 'extra', 'extra'])
+      do {
+        const [name, deed] = world.chance.pick(Object.entries(this.#deedsFor(job)))
+        deeds.push(this.ask((scheduler) => deed(scheduler).then(() => world.count(name))))
+        await world.pause(30)
+      } while (world.chance.happens(0.4))
+      await world.pause(maxPauseMs)
+    }
+    await Promise.all(deeds)
+  }
+
+  /** Resolves when it is done or refused, or the scheduler is gone. */
+  async ask(deed: (scheduler: Scheduler) => Promise<unknown>): Promise<void> {
+    const { life } = this.#machine
+    try {
+      if (life !== undefined) await Promise.race([deed(life.scheduler), life.end.promise])
+    } catch (error) {
+      const isRefusal = isSetteeError(error) && /_JOB_(?!BAD_OPTION)/.test(error.code)
+      this.#world.check(isRefusal, 'no error is unexpected', String(error))
+    }
+  }
+
+  #deedsFor(job: string): Record<string, (scheduler: Scheduler) => Promise<unknown>> {
+    const world = this.#world
+    const { chance } = world
+    const { books } = this.#machine.auditor
+    const firing = chance.pick([
+      0,
+      ...Array.from(books.jobs.get(job)?.backlog?.firings ?? [], ({ id }) => id),
+    ])
+    const timed = ['settle', 'sweep'].includes(job) ? job : 'extra'
+    const edit = async ({ catalog }: Scheduler, name: string, edits: object) => {
+      if (name === 'extra')
+        await catalog.edit(name, { app: 'bank', handler: 'sweep', timeoutMs: 9000, ...edits })
+      else if (catalog.jobOf(name).version > 0) await catalog.edit(name, edits)
+    }
+    return {
+      pauses: ({ catalog }) => catalog.pause(job),
+      resumes: ({ catalog }) =>
+        catalog.resume(
+          books.jobs.values().find(({ isPaused }) => isPaused)?.name ?? job,
+          chance.happens(0.5),
+        ),
+      'edits of policies': (scheduler) => edit(scheduler, job, drawPolicy(world)),
+      'edits of times': (scheduler) =>
+        edit(scheduler, timed, { calendar: null, ...drawTiming(world) }),
+      resets: ({ catalog }) => catalog.edit(job, 'reset'),
+      replays: ({ catalog, now }) => catalog.replay(job, now - chance.integer(0, 8000)),
+      removals: ({ catalog }) => catalog.remove('extra'),
+      calendars: ({ catalog }) => catalog.setCalendar('bank', drawExclusions(world)),
+      cancels: ({ rounds }) =>
+        rounds.ask('cancel', { job, firing, isDeadOnly: chance.happens(0.3) }),
+      retries: ({ rounds }) => rounds.ask('retry', { job, firing }),
+      'runs by hand': (scheduler) =>
+        this.#enqueue(job === 'extra' ? 'mail' : job, (call) => scheduler.enqueue(call, 'person')),
+    }
+  }
+
+  async #enqueue(job: string, send: (call: Call) => Promise<unknown>): Promise<void> {
+    const world = this.#world
+    const { chance } = world
+    const { auditor, process } = this.#machine
+    const id = `call-${auditor.calls.size}`
+    const call = {
+      job,
+      id,
+      payload: `"of ${id}"`,
+      trace: '',
+      at: chance.happens(0.15) ? process.clock.now() + chance.integer(-2000, 5000) : 0,
+      delayMs: chance.happens(0.15) ? chance.integer(1, 4000) : 0,
+      priority: chance.pick([0, 0, 1, 9]),
+    }
+    const made = { call, isRefused: false, hasFired: false }
+    auditor.calls.set(id, made)
+    try {
+      await send(call)
+      world.check(made.hasFired, 'an acknowledged call is durable', job)
+      world.count('calls acknowledged')
+    } catch (error) {
+      if (!isSetteeError(error)) throw error
+      made.isRefused = error.code !== 'SETTEE_JOB_UNCONFIRMED'
+      world.trace.add(job, `${id} gets ${error.code}: ${error.message}`)
+      world.check(!made.isRefused || !made.hasFired, 'a refused call never fires', job)
+      world.count(made.isRefused ? 'calls refused' : 'calls unconfirmed')
+    }
+  }
+}

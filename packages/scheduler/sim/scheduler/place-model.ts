@@ -1,0 +1,175 @@
+/** Judges where runs start and who is declared dead, at the moment of the decision and by what workers have said. */
+import type { Content } from '../../src/core/commands.ts'
+import type { Policy } from '../../src/core/options.ts'
+import type { Run, State } from '../../src/core/state.ts'
+import type { Profile } from '../../src/protocol/desk.ts'
+import type { World } from './world.ts'
+
+interface Seen {
+  profile?: Profile
+  heardMs: number
+  leftMs: number
+  takesRuns: boolean
+}
+
+interface Place {
+  readonly run: Run
+  readonly worker: string
+  readonly group: string
+}
+
+const graceMs = 5000
+
+/** For one life of the scheduler. */
+export class PlaceModel {
+  readonly #world: World
+  readonly #state: State
+  readonly #silenceMs: number
+  readonly #bornMs: number
+  readonly #workers = new Map<string, Seen>()
+  /** By token. */
+  readonly #places = new Map<number, Place>()
+  readonly #lastTokens = new Map<Run, number>()
+
+  constructor(world: World, state: State, silenceMs: number) {
+    this.#world = world
+    this.#state = state
+    this.#silenceMs = silenceMs
+    this.#bornMs = world.nowMs
+    for (const run of state.leases.leased) this.#place(run, run.token, run.consumer)
+  }
+
+  onHeard(worker: string, news: Partial<Seen>): void {
+    Object.assign(this.#seen(worker), news, { heardMs: this.#world.nowMs, leftMs: Infinity })
+  }
+
+  onLeft(worker: string): void {
+    const seen = this.#seen(worker)
+    seen.leftMs = Math.min(seen.leftMs, this.#world.nowMs)
+    seen.takesRuns = false
+  }
+
+  onStart({ run: id, token, worker }: Content<'start'>): void {
+    const world = this.#world
+    const { open } = this.#state.leases
+    const run = open.get(id)!
+    const { name } = run.firing.job
+    // A cancel has overtaken their start.
+    for (const [one, place] of this.#places)
+      if (place.run.phase === 'done') this.#places.delete(one)
+    const obstacle = this.#obstacleOf(run, worker)
+    world.check(obstacle === '', `${obstacle} is kept`, name)
+    const isAway = run.home === '' || !this.#isSurelyThere(run.home, run.firing.job.policy)
+    world.check(isAway || run.home === worker, 'a shard runs on its worker', name)
+    this.#lastTokens.set(run, token)
+    const met = new Set<string>()
+    for (const other of open.values()) {
+      if (!this.#waits(other)) continue
+      const why = this.#obstacleOf(other, worker)
+      world.check(
+        why !== '' || priorityOf(other) <= priorityOf(run),
+        'priority is kept',
+        other.firing.job.name,
+      )
+      if (why !== '' || priorityOf(other) < priorityOf(run)) met.add(why || 'priority')
+    }
+    this.#place(run, token, worker)
+    if (this.#isFull(worker)) world.count('full workers')
+    for (const why of met) world.count(`waits for ${why}`)
+  }
+
+  onSplit({ run, homes }: Content<'split'>): void {
+    const { name, policy } = this.#state.leases.open.get(run)!.firing.job
+    const isRight = this.#workers
+      .keys()
+      .every((one) =>
+        homes.includes(one) ? this.#mayRun(one, policy) : !this.#isSurelyThere(one, policy),
+      )
+    this.#world.check(isRight, 'all workers get a shard', name)
+    this.#world.count('splits')
+  }
+
+  /** Gives whether its worker may be declared dead. */
+  onEnd({ token, ending, pauseMs }: Content<'end'>): boolean {
+    const { run, worker } = this.#places.get(token)!
+    const { name, policy } = run.firing.job
+    const fullMs = Math.min(policy.backoff.minMs * 2 ** (run.attempt - 1), policy.backoff.maxMs)
+    this.#world.check(
+      ending !== 'failed' || (pauseMs >= 0.8 * fullMs && pauseMs <= fullMs),
+      'backoff is kept',
+      name,
+    )
+    this.#places.delete(token)
+    return this.#isSilent(worker)
+  }
+
+  #place(run: Run, token: number, worker: string): void {
+    this.#places.set(token, { run, worker, group: run.firing.job.policy.group })
+  }
+
+  #seen(worker: string): Seen {
+    if (!this.#workers.has(worker))
+      this.#workers.set(worker, { heardMs: this.#bornMs, leftMs: Infinity, takesRuns: false })
+    return this.#workers.get(worker)!
+  }
+
+  #isSilent(worker: string): boolean {
+    const { heardMs, leftMs } = this.#seen(worker)
+    return this.#world.nowMs >= Math.min(heardMs + this.#silenceMs, leftMs + graceMs)
+  }
+
+  #isSurelyThere(worker: string, policy: Policy): boolean {
+    return this.#mayRun(worker, policy) && !this.#isSilent(worker)
+  }
+
+  #mayRun(worker: string, { handler, zone, labels }: Policy): boolean {
+    const { profile, takesRuns } = this.#seen(worker)
+    if (!takesRuns || !profile?.handlers.some(({ name }) => name === handler)) return false
+    return (
+      ['', profile.zone].includes(zone) &&
+      [undefined, profile.labels[0]!.value].includes(labels['disk'])
+    )
+  }
+
+  /** For any worker. A shard that waits for its own may hold a place of its job, and so hold up the rest. */
+  #waits(run: Run): boolean {
+    const isDecided = (this.#lastTokens.get(run) ?? 0) > this.#state.leases.lastToken
+    if (run.phase !== 'ready' || isDecided) return false
+    for (const {
+      runs: [first],
+    } of run.firing.job.backlog!.firings) {
+      if (first !== undefined && (first.home !== '' || first.shardCount === 0)) return false
+    }
+    return true
+  }
+
+  #count(isMeant: (place: Place) => boolean): number {
+    let count = 0
+    for (const place of this.#places.values()) if (isMeant(place)) count++
+    return count
+  }
+
+  #isFull(worker: string): boolean {
+    return this.#count((one) => one.worker === worker) >= this.#seen(worker).profile!.concurrency
+  }
+
+  #obstacleOf({ firing: { job, cause } }: Run, worker: string): string {
+    const { handler, concurrency, group, groupConcurrency } = job.policy
+    if (job.isPaused && cause !== 'person') return 'a pause'
+    if (!this.#mayRun(worker, job.policy)) return 'routing'
+    if (this.#count(({ run }) => run.firing.job === job) >= (concurrency || Infinity))
+      return 'the limit of a job'
+    if (group !== '' && this.#count((one) => one.group === group) >= groupConcurrency)
+      return 'the limit of a group'
+    const offer = this.#seen(worker).profile!.handlers.find(({ name }) => name === handler)!
+    const count = this.#count(
+      (one) => one.worker === worker && one.run.firing.job.policy.handler === handler,
+    )
+    if (count >= offer.concurrency) return 'the limit of a handler'
+    return this.#isFull(worker) ? 'the limit of a worker' : ''
+  }
+}
+
+function priorityOf({ firing }: Run): number {
+  return firing.priority || firing.job.policy.priority
+}

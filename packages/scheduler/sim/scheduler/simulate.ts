@@ -1,0 +1,161 @@
+/**
+ * One world from one seed: jobs and faults; then calm, in which all jobs have to catch up; then their
+ * times are taken away, and nothing must be left.
+ *
+ *     Operator, Application ─ SimulatedLink ─► Machine ─ decisions ─► PlaceModel, TimeModel
+ *         └ answers, handlers ─► Auditor ◄─ durable records ┘
+ */
+import { isDeepStrictEqual } from 'node:util'
+import type { SeedResult } from '@settee/sim/seeded-world'
+import { isTimed } from '../../src/core/options.ts'
+import type { Job } from '../../src/core/state.ts'
+import type { Scheduler } from '../../src/server/scheduler.ts'
+import { Application, hosts } from './application.ts'
+import { Machine } from './machine.ts'
+import { Operator } from './operator.ts'
+import { drawRelease, type Release } from './release.ts'
+import { hasLiveTime } from './time-model.ts'
+import { World } from './world.ts'
+
+const noTimes = { cron: null, fixedRateMs: null, fixedDelayMs: null, at: null }
+
+export function simulateSeed(seed: number): Promise<SeedResult> {
+  const world = new World(seed)
+  const estate = new Estate(world)
+  world.spawn(estate.live())
+  return world.run(() => estate.goal)
+}
+
+class Estate {
+  /** What has to happen next; empty at the end. */
+  goal = 'every call is answered'
+  readonly #world: World
+  readonly #machine: Machine
+  readonly #operator: Operator
+  /** By host. */
+  readonly #applications: Application[]
+  #release: Release
+
+  constructor(world: World) {
+    this.#world = world
+    this.#machine = new Machine(world)
+    this.#operator = new Operator(world, this.#machine)
+    this.#release = drawRelease(world)
+    this.#applications = hosts.map((_, host) => this.#launch(host))
+  }
+
+  async live(): Promise<void> {
+    const operator = this.#operator
+    const { books } = this.#machine.auditor
+    await Promise.all([operator.call(), operator.meddle(), this.#suffer(), this.#deploy()])
+    await this.#reach(
+      'the dead are forgotten',
+      ({ roster }) =>
+        roster.members.size === hosts.length &&
+        this.#applications.every(({ link }) => roster.members.get(link.process.name)?.isConnected),
+    )
+    if (this.#world.faults.has('deploys')) {
+      // A rollout that stops half way. Ages are known to a second.
+      await new Promise<void>((resolve) => this.#world.queue.after(1100, resolve))
+      await this.#roll([0])
+    }
+    await this.#reach('the youngest code holds', () =>
+      Object.entries(this.#release).every(([name, options]) =>
+        isDeepStrictEqual(JSON.parse(books.jobs.get(name)?.declared || '{}'), {
+          ...options,
+          app: 'bank',
+          handler: name,
+          payload: '',
+        }),
+      ),
+    )
+    await this.#reach('every job catches up', ({ now }) => {
+      for (const job of books.jobs.values()) this.#retire(job, now)
+      return books.jobs.values().every(({ timing }) => !isTimed(timing))
+    })
+    await this.#reach('everything drains', () => books.firings.size === 0)
+    await this.#reach('nothing leaks', (scheduler) => this.#isClean(scheduler))
+    this.#machine.crash()
+    await this.#reach('everything stays drained', (scheduler) => this.#isClean(scheduler))
+    this.goal = ''
+  }
+
+  #launch(host: number): Application {
+    return new Application(this.#world, this.#machine, host, this.#release)
+  }
+
+  async #suffer(): Promise<void> {
+    const world = this.#world
+    const { chance } = world
+    while (!world.isCalm) {
+      await world.pause(1500)
+      const host = chance.integer(0, hosts.length - 1)
+      const { link } = this.#applications[host]!
+      if (world.strikes('broken connections', 0.2)) link.cut(0)
+      if (world.strikes('partitions', 0.08)) link.cut(chance.integer(1000, 10_000))
+      if (world.strikes('frozen workers', 0.08)) link.freeze(chance.integer(1000, 10_000))
+      if (!world.strikes('killed workers', 0.08)) continue
+      this.#applications[host] = this.#launch(host)
+      await link.close()
+    }
+  }
+
+  async #deploy(): Promise<void> {
+    while (!this.#world.isCalm) {
+      await this.#world.pause(2000)
+      if (this.#world.strikes('deploys', 0.1)) await this.#roll(hosts.keys())
+    }
+  }
+
+  async #roll(where: Iterable<number>): Promise<void> {
+    this.#release = drawRelease(this.#world, this.#release)
+    for (const host of where) {
+      const old = this.#applications[host]!
+      this.#applications[host] = this.#launch(host)
+      await this.#world.pause(1500)
+      this.#world.spawn(old.stop())
+    }
+  }
+
+  /** Takes its times away once it owes none. */
+  #retire(job: Job, now: number): void {
+    const isWaiting = job.timing.fixedDelayMs > 0 && hasLiveTime(job)
+    const isBehind = !isWaiting && this.#machine.auditor.times.owedBy(job, now).length > 0
+    if (isTimed(job.timing) && !isBehind)
+      void this.#operator.ask(({ catalog }) => catalog.edit(job.name, noTimes))
+  }
+
+  /** Meanwhile a person does what only a person can. */
+  async #reach(goal: string, isReached: (scheduler: Scheduler) => boolean): Promise<void> {
+    this.goal = goal
+    for (;;) {
+      const { life } = this.#machine
+      if (life !== undefined && isReached(life.scheduler)) return
+      await this.#operator.ask(async ({ state, catalog, rounds }) => {
+        if (state.calendars.size === 0) await catalog.setCalendar('bank', [])
+        for (const { name, isPaused, backlog } of state.jobs.values()) {
+          if (isPaused) await catalog.resume(name, true)
+          if (backlog?.deadCount) await rounds.ask('retry', { job: name, firing: 0 })
+        }
+      })
+      await this.#world.pause(1500)
+    }
+  }
+
+  #isClean({ state, roster, rounds, dispatcher }: Scheduler): boolean {
+    const { firings, leases, sizeBytes, jobs } = state
+    return (
+      [
+        firings.size,
+        leases.size,
+        leases.leased.size,
+        sizeBytes,
+        rounds.pendingCount,
+        dispatcher.size,
+      ].every((count) => count === 0) &&
+      jobs.values().every(({ backlog }) => backlog === undefined) &&
+      roster.members.values().every(({ runs, counts }) => runs.size + counts.size === 0) &&
+      this.#applications.every(({ runningCount }) => runningCount === 0)
+    )
+  }
+}

@@ -1,0 +1,250 @@
+/**
+ * Caller and door without bytes: frames keep their order within a connection, a call outlives its
+ * connection and a poll does not, and the scheduler hears `leave` before it serves the next one.
+ */
+import { isSetteeError, type Clock, type SetteeError } from '@settee/kit'
+import type { SimulatedConnection } from '@settee/sim/network'
+import { SimulatedProcess } from '@settee/sim/simulated-process'
+import { jobError } from '../../src/errors.ts'
+import { outcomeKinds } from '../../src/protocol/desk.ts'
+import type {
+  Call,
+  Holding,
+  Link,
+  Orders,
+  Outcome,
+  Profile,
+  Report,
+} from '../../src/protocol/desk.ts'
+import type { Life, Machine } from './machine.ts'
+import type { World } from './world.ts'
+
+interface Errand {
+  readonly serve: (life: Life) => Promise<unknown>
+  readonly end: (error: Error | undefined, answer?: unknown) => void
+  readonly isPoll: boolean
+  isSent: boolean
+  isInDoubt: boolean
+}
+
+interface Line {
+  readonly connection: SimulatedConnection
+  readonly life: Life
+  /** What each side has sent. */
+  readonly frames: readonly [(() => void)[], (() => void)[]]
+}
+
+const timeoutMs = 6000
+const unconfirmed = jobError('SETTEE_JOB_UNCONFIRMED', 'no answer has come')
+const unreachable = jobError('SETTEE_JOB_UNREACHABLE', 'it was not taken')
+
+export class SimulatedLink implements Link {
+  readonly process: SimulatedProcess
+  /** Its timers wait while the process is frozen. */
+  readonly clock: Clock
+  readonly #world: World
+  readonly #machine: Machine
+  readonly #id: string
+  readonly #errands = new Set<Errand>()
+  /** As the application and as the scheduler believe. */
+  #line: Line | undefined
+  #served: Line | undefined
+  #cutUntilMs = 0
+  #frozen: (() => void)[] | undefined
+
+  constructor(world: World, machine: Machine, id: string) {
+    this.#world = world
+    this.#machine = machine
+    this.#id = id
+    this.process = new SimulatedProcess(id, world.queue)
+    const { clock } = this.process
+    this.clock = {
+      ...clock,
+      after: (delayMs, run) => clock.after(delayMs, () => this.#whenAwake(run)),
+    }
+    this.#connect()
+  }
+
+  join(profile: Profile): Promise<readonly string[]> {
+    return this.#call(({ scheduler, places }) => {
+      const isNew = !scheduler.roster.members.has(this.#id)
+      places.onHeard(this.#id, { profile, ...(isNew && { takesRuns: false }) })
+      return scheduler.deskOf(this.#id).join(profile)
+    })
+  }
+
+  poll(holding: Holding): Promise<Orders> {
+    return this.#call(async ({ scheduler, places }) => {
+      const isKnown = scheduler.roster.members.get(this.#id)?.profile !== undefined
+      places.onHeard(this.#id, { takesRuns: isKnown && !holding.isDraining })
+      const orders = await scheduler.deskOf(this.#id).poll(holding)
+      for (const { token, job } of orders.starts) {
+        this.#world.check(
+          this.#machine.auditor.attempts.isHeld(this.#id, token),
+          'durable before sent',
+          job,
+        )
+      }
+      return orders
+    }, true)
+  }
+
+  report({ notes, outcomes }: Report): Promise<readonly number[]> {
+    return this.#call(async ({ scheduler }) => {
+      const late = await scheduler
+        .deskOf(this.#id)
+        .report({ notes, outcomes: [...outcomes, ...this.#lie(outcomes)] })
+      this.#machine.auditor.attempts.onReported(outcomes, late)
+      return late
+    })
+  }
+
+  async enqueue(call: Call): Promise<void> {
+    await this.#call(({ scheduler }) => {
+      if (this.#world.strikes('broken connections', 0.1)) this.cut(0)
+      return scheduler.enqueue(call)
+    })
+  }
+
+  /** Its process ends. */
+  async close(): Promise<void> {
+    this.process.kill()
+    this.cut(0)
+  }
+
+  cut(forMs: number): void {
+    this.#world.trace.add('', `${this.#id} loses its connection`)
+    this.#cutUntilMs = this.#world.nowMs + forMs
+    this.#line?.connection.break()
+  }
+
+  freeze(forMs: number): void {
+    if (this.#frozen !== undefined) return
+    const waiting: (() => void)[] = (this.#frozen = [])
+    this.#world.trace.add('', `${this.#id} freezes for ${forMs} ms`)
+    this.process.clock.after(forMs, () => {
+      this.#frozen = undefined
+      for (const run of waiting) run()
+    })
+  }
+
+  /** About any attempt but one of its own that runs: for that it would be believed. */
+  #lie(truths: readonly Outcome[]): Outcome[] {
+    const world = this.#world
+    const { attempts } = this.#machine.auditor
+    if (!world.strikes('lies', 0.3)) return []
+    const recent = [...attempts.attempts].slice(-12)
+    const decided = this.#served?.life.scheduler.roster.members.get(this.#id)?.runs.keys() ?? []
+    const [how, tokens] = world.chance.pick(
+      Object.entries({
+        repeated: truths.map(({ token }) => token),
+        stale: recent.filter(([, one]) => one.ending !== 'running').map(([token]) => token),
+        foreign: recent.filter(([, one]) => one.worker !== this.#id).map(([token]) => token),
+        invented: [
+          0,
+          attempts.lastToken + 1,
+          ...[...decided].filter((token) => token > attempts.lastToken),
+        ],
+      }),
+    )
+    if (tokens.length > 0) world.count(`${how} tokens`)
+    return tokens.map((token) => ({
+      token,
+      kind: world.chance.pick(outcomeKinds),
+      text: '0',
+      traceId: '',
+    }))
+  }
+
+  #whenAwake(run: () => void): void {
+    if (this.#frozen === undefined) run()
+    else this.#frozen.push(run)
+  }
+
+  readonly #connect = (): void => {
+    const { network, nowMs, chance } = this.#world
+    const { life, process } = this.#machine
+    if (life === undefined || nowMs < this.#cutUntilMs) {
+      return void this.clock.after(chance.between(50, 1000), this.#connect)
+    }
+    this.#leave(this.#served)
+    const connection = network.connect(
+      {
+        process: this.process,
+        life: this.process.life,
+        onClose: () => this.#whenAwake(this.#onClose),
+      },
+      { process, life: process.life, onClose: () => this.#leave(line) },
+    )
+    const line: Line = { connection, life, frames: [[], []] }
+    this.#line = this.#served = line
+    for (const errand of this.#errands) this.#attempt(errand)
+  }
+
+  #leave(line: Line | undefined): void {
+    if (line === undefined || line !== this.#served || line.life !== this.#machine.life) return
+    this.#served = undefined
+    line.life.places.onLeft(this.#id)
+    line.life.scheduler.leave(this.#id)
+  }
+
+  readonly #onClose = (): void => {
+    this.#line = undefined
+    for (const errand of this.#errands) {
+      errand.isInDoubt ||= errand.isSent
+      errand.isSent = false
+      if (errand.isPoll) errand.end(unconfirmed)
+    }
+    this.clock.after(this.#world.chance.between(0, 300), this.#connect)
+  }
+
+  #call<Answer>(serve: (life: Life) => Promise<Answer>, isPoll = false): Promise<Answer> {
+    return new Promise((resolve, reject) => {
+      const end: Errand['end'] = (error, answer) => {
+        timer.cancel()
+        this.#errands.delete(errand)
+        if (error === undefined) resolve(answer as Answer)
+        else reject(error)
+      }
+      const errand: Errand = { serve, end, isPoll, isSent: false, isInDoubt: false }
+      const timer = this.clock.after(timeoutMs, () =>
+        end(errand.isSent || errand.isInDoubt ? unconfirmed : unreachable),
+      )
+      this.#errands.add(errand)
+      this.#attempt(errand)
+    })
+  }
+
+  #attempt(errand: Errand): void {
+    const line = this.#line
+    if (line === undefined || errand.isSent || !this.#errands.has(errand)) return
+    errand.isSent = true
+    const reply = (run: () => void) => send(line, 1, () => this.#whenAwake(run))
+    const refuse = (error: unknown): void => {
+      if (!isSetteeError(error) || !/_JOB_(FULL|BUSY|CLOSED|UNCONFIRMED)$/.test(error.code))
+        throw error
+      reply(() => this.#onRefused(errand, error))
+    }
+    send(line, 0, () =>
+      this.#world.spawn(
+        errand
+          .serve(line.life)
+          .then((answer) => reply(() => errand.end(undefined, answer)), refuse),
+      ),
+    )
+  }
+
+  #onRefused(errand: Errand, error: SetteeError): void {
+    this.#world.count(error.code)
+    if (error.code === 'SETTEE_JOB_FULL') return errand.end(error)
+    errand.isSent = false
+    errand.isInDoubt ||= error.code === unconfirmed.code
+    this.clock.after(300, () => this.#attempt(errand))
+  }
+}
+
+/** Frames that arrive at the same time keep their order too. */
+function send({ connection, frames }: Line, side: 0 | 1, deliver: () => void): void {
+  frames[side].push(deliver)
+  connection.send(side, () => frames[side].shift()!())
+}

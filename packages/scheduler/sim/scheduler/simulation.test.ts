@@ -1,0 +1,28 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { simulateSeed } from './simulate.ts'
+
+const seedCount = 12
+
+it(`the scheduler keeps its word under faults, from ${seedCount} seeds`, async () => {
+  // Where nothing goes wrong nothing is proven.
+  const unmet = new Set([
+    'snapshots',
+    'lies',
+    'attempts lost',
+    'firings missed',
+    'firings replaced',
+    'splits',
+    'steps',
+  ])
+  for (let seed = 1; seed <= seedCount; seed++) {
+    const { story, counts } = await simulateSeed(seed)
+    assert.ok(story === '', `npm run sim -- scheduler --seed ${seed}: ${story}`)
+    for (const name in counts) unmet.delete(name)
+  }
+  assert.deepEqual([...unmet], [])
+})
+
+it('the same seed gives the same run', async () => {
+  assert.deepEqual(await simulateSeed(7), await simulateSeed(7))
+})

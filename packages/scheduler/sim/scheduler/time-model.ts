@@ -1,0 +1,117 @@
+/** Each time of the naive timetable fires once, or is left out as the policy of its job allows. */
+import type { Content } from '../../src/core/commands.ts'
+import type { Firing, Job } from '../../src/core/state.ts'
+import type { Timing } from '../../src/core/timing.ts'
+import { timesOf } from './naive-times.ts'
+import type { World } from './world.ts'
+
+interface Account {
+  timing: Timing
+  /** It owes the times after this. */
+  settledAt: number
+  lastAt: number
+}
+
+const lateMs = 5000
+
+export class TimeModel {
+  /** The latest that the clock of the scheduler has shown before a jump. */
+  latestAt = 0
+  readonly calendars = new Map<string, readonly string[]>()
+  readonly #world: World
+  readonly #accounts = new Map<Job, Account>()
+
+  constructor(world: World) {
+    this.#world = world
+  }
+
+  owedBy(job: Job, until: number): number[] {
+    const account = this.#accounts.get(job)
+    if (account === undefined) return []
+    const { timing, settledAt } = account
+    if (timing.fixedDelayMs > 0)
+      return [settledAt + timing.fixedDelayMs].filter((at) => at <= until)
+    const except = [...timing.except, ...(this.calendars.get(timing.calendar) ?? [])]
+    return timesOf(this.#world.night, { ...timing, except }, settledAt, until)
+  }
+
+  onDefined(job: Job, now: number): void {
+    const { timing, cursor, name } = job
+    const account = this.#accounts.get(job)
+    if (JSON.stringify(account?.timing) === JSON.stringify(timing)) return
+    this.#checkNoneDropped(job)
+    this.#world.check(cursor <= Math.max(now, this.latestAt), 'new times count at once', name)
+    this.#accounts.set(job, { timing, settledAt: cursor, lastAt: account?.lastAt ?? 0 })
+  }
+
+  onMoved(job: Job, { cursor, mayRewind }: Content<'move'>): void {
+    const account = this.#accounts.get(job)!
+    if (!mayRewind && !job.isPaused) this.#checkNoneDropped(job)
+    account.settledAt = mayRewind ? cursor : Math.max(cursor, account.settledAt)
+    if (mayRewind) account.lastAt = Math.min(account.lastAt, cursor)
+  }
+
+  /** What the planner decides, when it does. */
+  onPlanned(job: Job, { times, missedTo, mustQueue }: Content<'fire'>, now: number): void {
+    const world = this.#world
+    const { name, timing, policy, isPaused } = job
+    const hasCalendar = timing.calendar === '' || this.calendars.has(timing.calendar)
+    world.check(!isPaused && hasCalendar, 'a job that rests does not fire', name)
+    world.check(Math.max(missedTo, ...times) <= now, 'never early', name)
+    if (timing.fixedDelayMs > 0)
+      return world.check(!hasLiveTime(job), 'a delay begins at the end', name)
+    const owed = this.owedBy(job, now)
+    const isLate = now - owed[0]! > lateMs
+    const isWanted = (at: number): boolean => {
+      if (isLate && policy.catchUp === 'last' && at !== owed.at(-1)) return false
+      if (now - at <= lateMs) return true
+      return policy.catchUp !== 'none' && now - at <= (policy.catchUpWindowMs || Infinity)
+    }
+    const isKept = owed.every((at) => isWanted(at) === at > missedTo)
+    const isQueued = policy.catchUp === 'all' && (isLate || times.length > 1)
+    world.check(isKept && mustQueue === isQueued, 'catch-up is kept', name)
+    if (isLate)
+      world.count(`late with ${policy.catchUp}${policy.catchUpWindowMs > 0 ? ' in a window' : ''}`)
+  }
+
+  /** A firing by time, or the record of times that were left out. */
+  onFired({ job, phase, scheduledAt, endedAt, count }: Firing): void {
+    const world = this.#world
+    const account = this.#accounts.get(job)!
+    const lastAt = phase === 'missed' ? endedAt : scheduledAt
+    const owed = this.owedBy(job, lastAt)
+    // The record of one that is skipped also counts those that follow.
+    const isCounted = Math.min(owed.length, 100) === (phase === 'missed' ? count : 1)
+    world.check(scheduledAt > account.lastAt, 'a time fires once', job.name)
+    world.check(
+      owed[0] === scheduledAt && owed.at(-1) === lastAt && isCounted,
+      'times are those of the timetable',
+      job.name,
+    )
+    account.settledAt = account.lastAt = lastAt
+    const { cron, fixedRateMs, at } = job.timing
+    if (cron !== '') world.count(`times by cron in ${world.night.name}`)
+    else if (at > 0) world.count('single times')
+    else world.count(fixedRateMs > 0 ? 'times by rate' : 'times by delay')
+  }
+
+  /** A firing is queued or active no more. */
+  onOver({ job, cause }: Firing, now: number): void {
+    if (cause !== 'time' || job.timing.fixedDelayMs === 0) return
+    const account = this.#accounts.get(job)!
+    account.settledAt = Math.max(account.settledAt, now)
+  }
+
+  #checkNoneDropped(job: Job): void {
+    if (this.#accounts.get(job)?.timing.fixedDelayMs !== 0) return
+    this.#world.check(this.owedBy(job, job.cursor).length === 0, 'no time is lost', job.name)
+  }
+}
+
+export function isLive(phase: Firing['phase']): boolean {
+  return phase === 'queued' || phase === 'active'
+}
+
+export function hasLiveTime({ backlog }: Job): boolean {
+  return [...(backlog?.firings ?? [])].some(({ cause, phase }) => cause === 'time' && isLive(phase))
+}

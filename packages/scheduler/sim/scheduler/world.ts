@@ -1,0 +1,27 @@
+/** The faults of the scheduler, its network, and the night in which a seed plays. */
+import { processLogger, type Logger } from '@settee/kit'
+import { Network } from '@settee/sim/network'
+import { SeededWorld } from '@settee/sim/seeded-world'
+import { nights } from './naive-times.ts'
+
+// prettier-ignore
+const faults = [
+  'power losses', 'kills', 'stops', 'failed flushes', 'slow disks', 'full disks',
+  'jumps forward', 'jumps back', 'jumps of an hour', 'slow networks', 'broken connections', 'partitions',
+  'killed workers', 'frozen workers', 'lies', 'deploys', 'throwing handlers', 'slow handlers', 'endless handlers',
+] as const
+
+const stormMs = 20_000
+
+export class World extends SeededWorld<(typeof faults)[number]> {
+  readonly night = this.chance.pick(nights)
+  readonly network = new Network(this.queue, this.chance, {
+    isHarsh: false,
+    isSlow: this.strikes('slow networks', 1),
+  })
+  readonly log: Logger = { ...processLogger, info() {}, warn() {}, error() {} }
+
+  constructor(seed: number) {
+    super(seed, 'scheduler', faults, stormMs)
+  }
+}
