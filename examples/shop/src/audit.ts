@@ -1,9 +1,10 @@
 /**
  * The audit: reads the four databases with plain SQL and compares. An order, its movement of stock
  * and its account entry must be all there or all absent, and nothing may be lost in sum. Each
- * order has one shipment, and nothing else has any.
+ * order has one shipment and one payout, and nothing else has any.
  */
 import { sleep } from '@settee/kit'
+import { sellerOf } from './contracts.ts'
 import type { Databases } from './databases.ts'
 import { serviceNames } from './databases.ts'
 import { startTotals } from './purchases.ts'
@@ -50,9 +51,36 @@ export async function auditShop(databases: Databases): Promise<Audit> {
       sum(orders, 'amount') === paid &&
       sum(orders, 'quantity') === moved,
     shippedCount: sum(shipments, 'times'),
-    wronglyShipped: [...wronglyShipped(orders, shipments)].slice(0, 10),
+    wronglyShipped: [...notOnce(orders, shipments)].slice(0, 10),
     undoRowCount,
     defenceRowCount,
+  }
+}
+
+export interface SettlementAudit {
+  readonly settledCount: number
+  /** Orders settled twice, never or unpaid, and sellers with a wrong balance; at most five of each. */
+  readonly wronglySettled: readonly string[]
+}
+
+/** For when the last settlement has ended. What is owed comes from the orders, which the job never reads. */
+export async function auditSettlement(databases: Databases): Promise<SettlementAudit> {
+  const orders = await read(databases, 'order', 'SELECT order_id, product_id, amount FROM orders')
+  const payouts = await read(
+    databases,
+    'shipping',
+    'SELECT order_id, COUNT(*) AS times FROM payouts GROUP BY order_id',
+  )
+  const sellers = await databases.query('shipping', 'SELECT seller_id, balance FROM sellers')
+  const sold = Map.groupBy(orders, ([, order]) => sellerOf(String(order['product_id'])))
+  const wrongBalances = sellers.flatMap((seller) => {
+    const [id, balance] = [Number(seller['seller_id']), Number(seller['balance'])]
+    const owed = sum(new Map(sold.get(id)), 'amount')
+    return balance === owed ? [] : `seller ${id} has ${balance} for ${owed}`
+  })
+  return {
+    settledCount: sum(payouts, 'times'),
+    wronglySettled: [...notOnce(orders, payouts).take(5), ...wrongBalances.slice(0, 5)],
   }
 }
 
@@ -112,10 +140,9 @@ function* halfDone(...tables: readonly Rows[]): Generator<string> {
   for (const orderId of all) if (!tables.every((table) => table.has(orderId))) yield orderId
 }
 
-function* wronglyShipped(orders: Rows, shipments: Rows): Generator<string> {
-  for (const id of halfDone(orders, shipments)) yield `${id} ${orders.has(id) ? 'never' : 'unpaid'}`
-  for (const [id, { times }] of shipments)
-    if (Number(times) > 1) yield `${id} ${Number(times)} times`
+function* notOnce(orders: Rows, done: Rows): Generator<string> {
+  for (const id of halfDone(orders, done)) yield `${id} ${orders.has(id) ? 'never' : 'unpaid'}`
+  for (const [id, { times }] of done) if (Number(times) > 1) yield `${id} ${Number(times)} times`
 }
 
 function sum(rows: Rows, column: string): number {

@@ -6,8 +6,17 @@ export type ServiceName = 'order' | 'stock' | 'account'
 export type DatabaseName = ServiceName | 'shipping'
 
 /** What was bought, and who hears of it. */
-export const orders = topic<{ orderId: string; userId: string }>('orders')
+export const orders = topic<{ orderId: string; userId: string; sellerId: number; amount: number }>(
+  'orders',
+)
 export const consumerNames = ['shipping', 'mail'] as const
+
+export const sellerCount = 20
+
+/** Who gets the money for a product, from 0: the number in its name tells. */
+export function sellerOf(productId: string): number {
+  return Number(productId.split('-')[1]) % sellerCount
+}
 
 export interface Purchase {
   /** Chosen by the buyer, so that asking twice buys once. */

@@ -28,12 +28,18 @@ export interface Database extends Queries {
 
 /** Connections of one service. */
 const connectionLimit = 20
+const databaseKey = Symbol('database')
 
 /**
  * The database of this process: DATABASE_URL is `sqlite:/path/of/file`, `postgres://…` or
  * `mysql://…`. What it changes inside of a global transaction is undone with it.
  */
 export function openDatabase(house: House): Database {
+  // One pool for all modules of a service.
+  return house.share(databaseKey, () => ({ value: connect(house), part: {} }))
+}
+
+function connect(house: House): Database {
   const tx = transactions(house)
   const url = process.env['DATABASE_URL'] ?? ''
   if (url.startsWith('sqlite:')) return atSqlite(tx, new DatabaseSync(url.slice('sqlite:'.length)))

@@ -17,6 +17,7 @@ import { openSqlite } from './databases/sqlite.ts'
 import { shopError } from './errors.ts'
 import { accountSchema } from './services/account.ts'
 import { orderSchema } from './services/order.ts'
+import { settlementSchema } from './services/settlement.ts'
 import { shippingSchema } from './services/shipping.ts'
 import { stockSchema } from './services/stock.ts'
 
@@ -40,7 +41,7 @@ const schemas: Readonly<Record<DatabaseName, string>> = {
   order: orderSchema,
   stock: stockSchema,
   account: accountSchema,
-  shipping: shippingSchema,
+  shipping: `${shippingSchema};${settlementSchema}`,
 }
 
 /** @param seed SQL that fills the tables of a service. */

@@ -1,6 +1,7 @@
 /**
  * The main job: a shop of three services, each with its own database, that buys things under one
- * global transaction, and of two that ship and mail through the queue, while processes are killed.
+ * global transaction, and of two that ship and mail through the queue; a sharded job settles the
+ * orders. Meanwhile processes are killed.
  *
  *     npm start                              purchases until Ctrl-C, and a console to watch
  *     npm start -- --once                    a bounded run, an audit, a JSON line
@@ -60,7 +61,10 @@ async function main(argv: readonly string[]): Promise<number> {
           registry: config['registry.port'],
           observe: config['observe.port'],
         },
-    unansweredCarrierCalls: isOnce ? 4 : 0,
+    // The one is killed at the worst moment; the other settles slowly enough to be watched.
+    ...(isOnce
+      ? { isShippingStuck: true }
+      : { settlementCron: '*/10 * * * * ?', bankAnswerMs: 1200 }),
     onProgress: (sentence) => progress.log(`  ${sentence}`),
   }
   const signal = whenStopRequested(() => progress.log('  Stopping everything'))

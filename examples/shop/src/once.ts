@@ -4,13 +4,14 @@
  */
 import { runWithContext, sleep, traceWork } from '@settee/kit'
 import { formatTable } from 'settee/table'
-import { auditWhenQuiet, type Audit } from './audit.ts'
+import { auditSettlement, auditWhenQuiet, type Audit, type SettlementAudit } from './audit.ts'
 import { serviceNames } from './databases.ts'
 import { codeOf } from './errors.ts'
 import { makePurchase, salePriceOf } from './purchases.ts'
 import { refused, Sale, type Check } from './sale.ts'
-import { readDoubt, waitUntilSettled, type Doubt } from './settle.ts'
+import { readDoubt, waitOutDoubt, type Doubt } from './doubt.ts'
 import type { Shop, Victim } from './shop.ts'
+import { checkTakeover, settleAll, whenMidRun, type MidRun } from './takeover.ts'
 import { bar, type ProgressLine } from './terminal.ts'
 import { auditTraces, type Bought, type TraceAudit } from './trace-audit.ts'
 
@@ -33,7 +34,7 @@ const kills: readonly { readonly victim: Victim; readonly share: number }[] = [
 const saleShare = 0.2
 const wrongPrice = 'a wrong price'
 
-const settleLimitMs = 120_000
+const doubtLimitMs = 120_000
 
 /** @returns whether everything held. */
 export async function runOnce(
@@ -43,7 +44,7 @@ export async function runOnce(
 ): Promise<boolean> {
   const startedMs = performance.now()
   const sale = new Sale(shop, options.signal)
-  const { outcomes, killed, bought, inFlight, ...changed } = await buy(
+  const { outcomes, killed, bought, inFlight, midRun, ...changed } = await buy(
     shop,
     sale,
     options,
@@ -54,14 +55,17 @@ export async function runOnce(
   const settings = { ...changed, rollout, appliedCount: await sale.countApplied() }
   const tell = (what: string): void => {
     options.signal.throwIfAborted()
-    progress.update(`settling: ${what}`)
+    progress.update(`waiting: ${what}`)
   }
-  const doubt = await waitUntilSettled(
-    shop.httpUrl,
-    settleLimitMs,
-    ({ openCount, lockCount, lag }) =>
-      tell(`${openCount} transactions open, ${lockCount} rows locked, ${lag} messages wait`),
+  const doubt = await waitOutDoubt(shop.httpUrl, doubtLimitMs, ({ openCount, lockCount, lag }) =>
+    tell(`${openCount} transactions open, ${lockCount} rows locked, ${lag} messages wait`),
   )
+  tell('the last orders are being settled')
+  await settleAll(shop, options.signal)
+  const settlement = {
+    ...(await auditSettlement(shop.databases)),
+    takeover: await checkTakeover(shop, midRun),
+  }
   const audit = await auditWhenQuiet(shop.databases, ({ undoRowCount }) =>
     tell(`${undoRowCount} undo rows are being deleted`),
   )
@@ -69,25 +73,39 @@ export async function runOnce(
     tell(`${count} traces are on their way`),
   )
   progress.end()
-  return report({ options, outcomes, killed, inFlight, doubt, audit, traces, settings, startedMs })
+  return report({
+    options,
+    outcomes,
+    killed,
+    inFlight,
+    doubt,
+    audit,
+    settlement,
+    traces,
+    settings,
+    startedMs,
+  })
 }
 
 /** Number of purchases by what their caller was told: `ok` or an error code. */
 type Outcomes = Map<string, number>
+
+interface Buying {
+  readonly outcomes: Outcomes
+  readonly killed: readonly Victim[]
+  readonly bought: readonly Bought[]
+  readonly inFlight: Check
+  readonly midRun: MidRun
+  readonly price: Check
+  readonly burst: Check
+}
 
 async function buy(
   shop: Shop,
   sale: Sale,
   options: OnceOptions,
   progress: ProgressLine,
-): Promise<{
-  outcomes: Outcomes
-  killed: readonly Victim[]
-  bought: readonly Bought[]
-  inFlight: Check
-  price: Check
-  burst: Check
-}> {
+): Promise<Buying> {
   const { purchases, concurrency, seed, signal } = options
   const outcomes: Outcomes = new Map()
   const killed: Victim[] = []
@@ -96,11 +114,15 @@ async function buy(
   let nextNumber = 0
   let doneCount = 0
   let inFlight: Promise<Check> | undefined
+  let midRun: Promise<MidRun> | undefined
   let price: Promise<Check> | undefined
   let burst: Promise<Check> | undefined
 
   async function kill(victim: Victim): Promise<void> {
-    if (victim !== 'account') await (inFlight ??= whenInFlight(shop, signal))
+    // The settlement begins at the first kill, so that the later ones need not wait for it.
+    midRun ??= whenInFlight(shop, signal).then(() => whenMidRun(shop, signal))
+    midRun.catch(() => {})
+    if (victim !== 'account') await (inFlight ??= midRun.then(() => whenInFlight(shop, signal)))
     progress.log(`  ✗ SIGKILL to ${victim} after ${doneCount} purchases`)
     await shop.killAndRestart(victim)
     killed.push(victim)
@@ -145,6 +167,7 @@ async function buy(
     killed,
     bought,
     inFlight: await inFlight!,
+    midRun: await midRun!,
     price: await price!,
     burst: await burst!,
   }
@@ -153,7 +176,7 @@ async function buy(
 /** The carrier leaves the first shipments unanswered: once there is one, its message must come again. */
 async function whenInFlight(shop: Shop, signal: AbortSignal): Promise<Check> {
   const name = 'messages in flight at the kill'
-  const endMs = performance.now() + settleLimitMs
+  const endMs = performance.now() + doubtLimitMs
   while ((await shop.databases.query('shipping', 'SELECT 1 FROM shipments LIMIT 1')).length === 0) {
     signal.throwIfAborted()
     if (performance.now() > endMs) return [name, 'nothing was shipped', false]
@@ -170,6 +193,7 @@ interface Findings {
   readonly inFlight: Check
   readonly doubt: Doubt
   readonly audit: Audit
+  readonly settlement: SettlementAudit & { readonly takeover: readonly Check[] }
   readonly traces: TraceAudit
   readonly settings: { price: Check; burst: Check; rollout: Check; appliedCount: number }
   readonly startedMs: number
@@ -195,6 +219,7 @@ function report(findings: Findings): boolean {
     ['undo rows left', String(audit.undoRowCount), audit.undoRowCount === 0],
     ['global locks left', String(doubt.lockCount), doubt.lockCount === 0],
     ...checkMessages(findings),
+    ...checkSettlement(findings),
     ['complete traces', describeTraces(traces), traces.completeCount === purchases],
     ['killed and restarted', killed.join(', '), killed.length === kills.length],
     price,
@@ -225,6 +250,7 @@ function report(findings: Findings): boolean {
       undoRows: audit.undoRowCount,
       locks: doubt.lockCount,
       shipped: audit.shippedCount,
+      settled: findings.settlement.settledCount,
       traces: traces.completeCount,
       settingsApplied: appliedCount,
       rolloutTakenBack: rollout[2],
@@ -243,6 +269,14 @@ function checkMessages({ audit, doubt, inFlight }: Findings): readonly Check[] {
     ['shipped, once for each order', [shippedCount, ...wrong].join(', '), wrong.length === 0],
     inFlight,
     ['messages left or dead', String(leftCount), leftCount === 0],
+  ]
+}
+
+function checkSettlement({ settlement }: Findings): readonly Check[] {
+  const { settledCount, wronglySettled: wrong, takeover } = settlement
+  return [
+    ['settled, once for each order', [settledCount, ...wrong].join(', '), wrong.length === 0],
+    ...takeover,
   ]
 }
 

@@ -3,8 +3,7 @@
  * must refuse or that take too long. The same seed gives the same purchases.
  */
 import { createSeededRandom } from '@settee/kit'
-import type { Purchase } from './contracts.ts'
-import type { DatabaseName } from './contracts.ts'
+import { sellerCount, type DatabaseName, type Purchase } from './contracts.ts'
 
 const productCount = 40
 const userCount = 60
@@ -40,7 +39,10 @@ export function makePurchase(number: number, seed: number): Purchase {
 /** SQL that fills the shop. */
 export const seedSql: Readonly<Record<DatabaseName, string>> = {
   order: '',
-  shipping: '',
+  shipping: insertAll(
+    'sellers',
+    Array.from({ length: sellerCount }, (_, i) => `(${i}, 0)`),
+  ),
   stock: insertAll('stock', [
     ...rowsOf('product', productCount, (i) => `${listPriceOf(i)}, ${startQuantity}`),
     ...rowsOf('hot', 1, () => `100, ${startQuantity}`),

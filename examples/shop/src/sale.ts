@@ -5,7 +5,7 @@
 import type { ApplicationView } from '@settee/config/api'
 import { sleep } from '@settee/kit'
 import released from '../deploy/settings/stock.json' with { type: 'json' }
-import { changeSettings, showSettings } from './call-config.ts'
+import { changeSettings, showSettings } from './call-api.ts'
 import type { ServiceName } from './contracts.ts'
 import { serviceNames } from './databases.ts'
 import { codeOf } from './errors.ts'

@@ -7,11 +7,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { createApp, type RunningApp } from '@settee/boot'
-import type { Tracer } from '@settee/kit'
+import { longestTimerMs, type Tracer } from '@settee/kit'
 import { observe } from '@settee/observe/module'
 import { client, type ClientOf } from '@settee/rpc'
 import released from '../deploy/settings/stock.json' with { type: 'json' }
-import { changeSettings } from './call-config.ts'
+import { changeSettings } from './call-api.ts'
 import { consumerNames, orderContract, stockContract, type ServiceName } from './contracts.ts'
 import { createDatabases, serviceNames, type Databases, type ServerName } from './databases.ts'
 import { startProcess, type RunningProcess } from './processes.ts'
@@ -26,8 +26,12 @@ export interface ShopOptions {
   readonly hasSecondStock?: boolean
   /** A purchase that is not through by then is rolled back, in ms. Default 4000. */
   readonly purchaseTimeoutMs?: number
-  /** So many messages stay shipped and unacknowledged until shipping is killed. Default 0. */
-  readonly unansweredCarrierCalls?: number
+  /** Until shipping is killed, the carrier leaves some calls unanswered and the bank all. Default false. */
+  readonly isShippingStuck?: boolean
+  /** When orders are settled. Default: each night. */
+  readonly settlementCron?: string
+  /** How long the bank takes for each seller, in ms. Default 0. */
+  readonly bankAnswerMs?: number
   /** Told what is being done. */
   readonly onProgress: (sentence: string) => void
   /** Gives up the start when it aborts; later {@link Shop.stop} is for that. */
@@ -181,6 +185,8 @@ class RunningShop implements Shop {
         `--observe.port=${portOf('observe')}`,
         // Every order is to be found, however fast the machine buys.
         '--observe.traces-per-second=100000',
+        // A scheduler that dies with a worker sees no connection break, and would wait 30 s for it.
+        '--job.worker-timeout=5s',
       ],
     })
     this.#processes.set('server', server)
@@ -188,7 +194,8 @@ class RunningShop implements Shop {
 
   async #startService(instance: Instance): Promise<void> {
     const name = instance === 'stock-2' ? 'stock' : instance
-    const { unansweredCarrierCalls = 0 } = this.#options
+    const { isShippingStuck = false, settlementCron = '', bankAnswerMs = 0 } = this.#options
+    const isStuck = isShippingStuck && !this.#processes.has(instance)
     const service = await startProcess({
       name: `${instance} service`,
       onTrouble: this.#options.onProgress,
@@ -198,11 +205,12 @@ class RunningShop implements Shop {
         SETTEE_CONFIG_COPY_DIR: join(this.#folder, 'copies', instance),
         DATABASE_URL: name === 'mail' ? '' : this.#databases!.urlOf(name),
         PURCHASE_TIMEOUT_MS: String(this.#options.purchaseTimeoutMs ?? 4000),
-        UNANSWERED_CARRIER_CALLS: String(
-          this.#processes.has(instance) ? 0 : unansweredCarrierCalls,
-        ),
-        // Nobody waits for a carrier when the shop closes.
+        UNANSWERED_CARRIER_CALLS: isStuck ? '4' : '0',
+        BANK_ANSWER_MS: String(isStuck ? longestTimerMs : bankAnswerMs),
+        SETTLEMENT_CRON: settlementCron,
+        // Nobody waits for carrier or bank when the shop closes.
         SETTEE_MQ_DRAIN_LIMIT: '500ms',
+        SETTEE_JOB_DRAIN_LIMIT: '500ms',
       },
     })
     this.#processes.set(instance, service)

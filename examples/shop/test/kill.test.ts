@@ -5,14 +5,15 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { createSeededRandom, isSetteeError, sleep } from '@settee/kit'
-import { auditShop } from '../src/audit.ts'
+import { auditSettlement, auditShop } from '../src/audit.ts'
 import { makePurchase } from '../src/purchases.ts'
-import { waitUntilSettled } from '../src/settle.ts'
+import { waitOutDoubt } from '../src/doubt.ts'
 import { startShop, type Shop, type Victim } from '../src/shop.ts'
+import { settleAll } from '../src/takeover.ts'
 
 const victims: readonly Victim[] = ['server', 'order', 'stock', 'account', 'shipping']
 const buyerCount = 12
-const settleLimitMs = 60_000
+const doubtLimitMs = 60_000
 
 interface Run {
   readonly db: string
@@ -35,6 +36,9 @@ describe('nothing is half done after', () => {
       const shop = await startShop({
         db,
         ports: { http: 0, tx: 0, registry: 0, observe: 0 },
+        // So that kills meet runs.
+        settlementCron: '* * * * * ?',
+        bankAnswerMs: 200,
         onProgress: () => {},
       })
       t.after(() => shop.stop())
@@ -45,8 +49,10 @@ describe('nothing is half done after', () => {
       killing.abort()
       await buying
 
-      const doubt = await waitUntilSettled(shop.httpUrl, settleLimitMs, () => {})
+      const doubt = await waitOutDoubt(shop.httpUrl, doubtLimitMs, () => {})
       assert.deepEqual(doubt, { openCount: 0, lockCount: 0, failedCount: 0, lag: 0, deadCount: 0 })
+      await settleAll(shop, t.signal)
+      assert.deepEqual((await auditSettlement(shop.databases)).wronglySettled, [])
       const audit = await auditShop(shop.databases)
       assert.deepEqual(audit.halfDone, [])
       assert.deepEqual(audit.wronglyShipped, [])

@@ -9,7 +9,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { freePort } from '@settee/databases/free-port'
+import { auditSettlement } from '../src/audit.ts'
 import { startShop, type Victim } from '../src/shop.ts'
+import { settleAll } from '../src/takeover.ts'
 import { runRounds } from './test-kill-rounds.ts'
 
 const victims: readonly Victim[] = [
@@ -34,6 +36,9 @@ test('nothing is half done on PostgreSQL and MariaDB together, whoever is killed
     hasSecondStock: true,
     // Whoever waits for a dead process waits this long: short, so that there are many rounds.
     purchaseTimeoutMs: 1500,
+    // So that kills meet runs.
+    settlementCron: '* * * * * ?',
+    bankAnswerMs: 200,
     // The runner shows it when the test fails.
     onProgress: (sentence) => console.log(sentence),
   })
@@ -66,6 +71,9 @@ test('nothing is half done on PostgreSQL and MariaDB together, whoever is killed
     [],
   )
   assert.ok(reports.length > 0)
+  // Once for all rounds: what was paid wrongly stays so.
+  await settleAll(shop, t.signal)
+  assert.deepEqual((await auditSettlement(shop.databases)).wronglySettled, [])
 })
 
 function numberOf(variable: string, otherwise: number): number {

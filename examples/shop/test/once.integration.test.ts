@@ -21,6 +21,7 @@ describe('a bounded run', () => {
       const { code, output, errors } = await runOnce(db)
       assert.equal(code, 0, output + errors)
       assert.match(output, description)
+      assert.match(output, /✓ +taken over +attempt \d+, fencing token \d+/)
       const last = JSON.parse(output.trim().split('\n').at(-1)!) as Record<string, unknown>
       const { committed, rolledBack, killed, seconds: _seconds, ...others } = last
       // Who comes first is a matter of milliseconds.
@@ -34,6 +35,7 @@ describe('a bounded run', () => {
         undoRows: 0,
         locks: 0,
         shipped: committed,
+        settled: committed,
         traces: 60,
         settingsApplied: 3,
         rolloutTakenBack: true,

@@ -13,7 +13,7 @@
 import { createSeededRandom, isSetteeError, sleep, systemClock, type Random } from '@settee/kit'
 import { auditWhenQuiet, type Audit } from '../src/audit.ts'
 import { makePurchase } from '../src/purchases.ts'
-import { waitUntilSettled } from '../src/settle.ts'
+import { waitOutDoubt } from '../src/doubt.ts'
 import type { Shop, Victim } from '../src/shop.ts'
 
 export interface RoundsOptions {
@@ -44,7 +44,7 @@ const mostPauseMs = 60
 /** Purchases that go through after the last restart: the shop has recovered. */
 const boughtAfterRestart = 4
 const recoveryLimitMs = 60_000
-const settleLimitMs = 60_000
+const doubtLimitMs = 60_000
 
 /** Stops after the first round with a violation: what follows would say nothing more. */
 export async function runRounds(options: RoundsOptions): Promise<readonly RoundReport[]> {
@@ -190,10 +190,10 @@ function within(limitMs: number, event: Promise<void>): Promise<boolean> {
 }
 
 async function findDoubt(shop: Shop): Promise<readonly string[]> {
-  const doubt = await waitUntilSettled(shop.httpUrl, settleLimitMs, () => {})
+  const doubt = await waitOutDoubt(shop.httpUrl, doubtLimitMs, () => {})
   return Object.entries(doubt)
     .filter(([, count]) => count > 0)
-    .map(([what, count]) => `${what} is ${count} after ${settleLimitMs} ms without purchases`)
+    .map(([what, count]) => `${what} is ${count} after ${doubtLimitMs} ms without purchases`)
 }
 
 function findHalfDone(audit: Audit, bought: readonly string[]): readonly string[] {

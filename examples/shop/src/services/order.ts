@@ -4,6 +4,7 @@ import {
   accountContract,
   orderContract,
   orders,
+  sellerOf,
   stockContract,
   type Purchase,
 } from '../contracts.ts'
@@ -44,7 +45,7 @@ export const order = createApp({ name: 'order' }).use(
         tx.currentXid(),
       ])
       // It goes out only if the transaction commits, so not when the payment fails.
-      await send(orders, { orderId, userId })
+      await send(orders, { orderId, userId, sellerId: sellerOf(productId), amount })
       await account.debit({ orderId, userId, amount, delayMs: paymentDelayMs })
       house.log.info(`${userId} has paid ${amount} cents`, { userId, amount })
       return { amount }

@@ -3,26 +3,37 @@ import { barrier, consume, createApp } from 'settee'
 import { callCarrier } from '../carrier.ts'
 import { orders } from '../contracts.ts'
 import { openDatabase } from '../database.ts'
+import { settlement } from './settlement.ts'
 
-/** Without a key, so that the audit would see a second shipment. */
+/** Without a key, so that the audit would see a second shipment. `batch` is the run that settles it. */
 export const shippingSchema = `
   CREATE TABLE shipments (
     order_id VARCHAR(64) NOT NULL,
-    user_id VARCHAR(64) NOT NULL
+    user_id VARCHAR(64) NOT NULL,
+    seller_id INTEGER NOT NULL,
+    amount INTEGER NOT NULL,
+    batch VARCHAR(255)
   )`
 
-export const shipping = createApp({ name: 'shipping' }).use(
-  consume(orders, {
-    create(house) {
-      const once = barrier(openDatabase(house))
-      return async ({ orderId, userId }, message) => {
-        await once(message, (local) =>
-          local.query('INSERT INTO shipments VALUES ($1, $2)', [orderId, userId]),
-        )
-        await callCarrier(message.signal)
-      }
-    },
-  }),
-)
+export const shipping = createApp({ name: 'shipping' })
+  .use(settlement)
+  .use(
+    consume(orders, {
+      create(house) {
+        const once = barrier(openDatabase(house))
+        return async ({ orderId, userId, sellerId, amount }, message) => {
+          await once(message, (local) =>
+            local.query('INSERT INTO shipments VALUES ($1, $2, $3, $4, NULL)', [
+              orderId,
+              userId,
+              sellerId,
+              amount,
+            ]),
+          )
+          await callCarrier(message.signal)
+        }
+      },
+    }),
+  )
 
 if (import.meta.main) await shipping.run()

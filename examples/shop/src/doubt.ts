@@ -17,7 +17,7 @@ export interface Doubt {
 const pollMs = 200
 
 /** @param onLook told the current doubt at each look. Returns what is left after `limitMs`. */
-export async function waitUntilSettled(
+export async function waitOutDoubt(
   httpUrl: string,
   limitMs: number,
   onLook: (doubt: Doubt) => void,
@@ -26,8 +26,8 @@ export async function waitUntilSettled(
   for (;;) {
     const doubt = await readDoubt(httpUrl)
     onLook(doubt)
-    const isSettled = doubt.openCount === 0 && doubt.lockCount === 0 && doubt.lag === 0
-    if (isSettled || performance.now() > endMs) return doubt
+    const isClear = doubt.openCount === 0 && doubt.lockCount === 0 && doubt.lag === 0
+    if (isClear || performance.now() > endMs) return doubt
     await sleep(pollMs)
   }
 }

@@ -1,0 +1,88 @@
+/**
+ * The settlement as the scheduler tells it: the proof that a run had booked money and not ended when
+ * its worker was killed, and that another process has finished it.
+ */
+import { sleep } from '@settee/kit'
+import type { FiringDetail, FiringView, ShardView } from '@settee/scheduler/api'
+import { callApi } from './call-api.ts'
+import { shopError } from './errors.ts'
+import type { Check } from './sale.ts'
+import type { Shop } from './shop.ts'
+
+/** A run as it was just before the kill. */
+export interface MidRun extends ShardView {
+  readonly firing: number
+}
+
+const jobPath = 'job/jobs/settle'
+const waitLimitMs = 120_000
+const pollMs = 50
+
+/** Fires the job and waits until a run has paid a seller. While the bank is silent it gets no further. */
+export function whenMidRun(shop: Shop, signal: AbortSignal): Promise<MidRun> {
+  return fireUntil(shop, signal, async () => {
+    // At two in the night ours waits behind another.
+    const { items } = await callApi<{ items: FiringView[] }>(shop.httpUrl, `${jobPath}/firings`)
+    for (const { id } of items) {
+      const { shards } = await readFiring(shop, id)
+      const begun = shards.filter(
+        ({ done, attempts }) => done > 0 && attempts.at(-1)?.ending === 'running',
+      )
+      const run = begun.find(({ done, total }) => done < total) ?? begun[0]
+      if (run !== undefined) return { ...run, firing: id }
+    }
+    return undefined
+  })
+}
+
+/** Fires the job and waits for its end, which comes after that of all earlier firings. */
+export async function settleAll(shop: Shop, signal: AbortSignal): Promise<void> {
+  await fireUntil(shop, signal, ({ isOpen }) => (isOpen ? undefined : true))
+}
+
+/** For after {@link settleAll}. */
+export async function checkTakeover(shop: Shop, before: MidRun): Promise<readonly Check[]> {
+  const { shards, shardCount } = await readFiring(shop, before.firing)
+  const { attempts } = shards.find(({ shard }) => shard === before.shard)!
+  const [killed, last] = [attempts[before.attempts.length - 1]!, attempts.at(-1)!]
+  return [
+    [
+      'settlement killed midway',
+      `shard ${before.shard} of ${shardCount} had paid ${before.done} of ${before.total} orders`,
+      killed.ending === 'lost',
+    ],
+    [
+      'taken over',
+      `attempt ${attempts.length}, fencing token ${last.token} after ${killed.token}: ${last.ending}`,
+      last.ending === 'succeeded' && last.token > killed.token && last.worker !== killed.worker,
+    ],
+  ]
+}
+
+/** As `settee job run settle`; then looks until there is an answer. Throws SHOP_NOT_SETTLED. */
+async function fireUntil<Found>(
+  shop: Shop,
+  signal: AbortSignal,
+  look: (firing: FiringDetail) => Found | undefined | Promise<Found | undefined>,
+): Promise<Found> {
+  const { firing: id } = await callApi<{ firing: number }>(shop.httpUrl, `${jobPath}/run`, {})
+  const endMs = performance.now() + waitLimitMs
+  for (;;) {
+    signal.throwIfAborted()
+    const firing = await readFiring(shop, id)
+    const found = await look(firing)
+    if (found !== undefined) return found
+    if (performance.now() > endMs) {
+      const why = firing.why?.sentence ?? firing.standing
+      throw shopError(
+        'SHOP_NOT_SETTLED',
+        `the settlement has not got on in ${waitLimitMs / 1000} s: ${why}`,
+      )
+    }
+    await sleep(pollMs)
+  }
+}
+
+function readFiring({ httpUrl }: Shop, id: number): Promise<FiringDetail> {
+  return callApi(httpUrl, `${jobPath}/firings/${id}`)
+}

@@ -1,0 +1,63 @@
+/** The settlement on real files, cut off where it hurts, and an audit that has to notice. */
+import assert from 'node:assert/strict'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test, type TestContext } from 'node:test'
+import { createApp, type Run } from 'settee'
+import { testApp } from 'settee/testing'
+import { auditSettlement } from '../src/audit.ts'
+import { openDatabase } from '../src/database.ts'
+import { createDatabases } from '../src/databases.ts'
+import { seedSql } from '../src/purchases.ts'
+import { settle } from '../src/services/settlement.ts'
+
+const shipLate = "INSERT INTO shipments VALUES ('late', 'ada', 1, 7, NULL)"
+
+test('a second attempt pays the rest, and the next firing what was shipped meanwhile', async (t) => {
+  assert.deepEqual(await settleTwice(t, shipLate), { settledCount: 3, wronglySettled: [] })
+})
+
+test('without the barrier the audit finds money that was paid twice', async (t) => {
+  assert.deepEqual(await settleTwice(t, `${shipLate}; DELETE FROM settee_barrier`), {
+    settledCount: 4,
+    wronglySettled: ['first 2 times', 'seller 1 has 207 for 107'],
+  })
+})
+
+test('the audit finds an order without a payout, and a payout without an order', async (t) => {
+  assert.deepEqual(await settleTwice(t, shipLate.replace('late', 'undone')), {
+    settledCount: 3,
+    wronglySettled: ['late never', 'undone unpaid'],
+  })
+})
+
+/** Two firings. The first attempt ends after its first seller, and then `sql` runs. */
+async function settleTwice(t: TestContext, sql: string) {
+  const folder = await mkdtemp(join(tmpdir(), 'settee-settlement-'))
+  t.after(() => rm(folder, { recursive: true }))
+  const databases = await createDatabases('sqlite', folder, {
+    ...seedSql,
+    order: `INSERT INTO orders VALUES ('first', 'ada', 'product-1', 1, 100, ''),
+      ('second', 'ada', 'product-2', 1, 30, ''), ('late', 'ada', 'product-1', 1, 7, '')`,
+    shipping: `${seedSql.shipping};
+      INSERT INTO shipments VALUES ('first', 'ada', 1, 100, NULL), ('second', 'ada', 2, 30, NULL)`,
+  })
+  process.env['DATABASE_URL'] = databases.urlOf('shipping')
+  await using tested = await testApp(createApp({ name: 'shipping' }))
+  const database = openDatabase(tested.app.house)
+  const attempt = (idempotencyKey: string, signal = t.signal) =>
+    settle(database, {
+      idempotencyKey,
+      signal,
+      shard: 0,
+      shardCount: 1,
+      log() {},
+      progress() {},
+    } as unknown as Run)
+  await assert.rejects(attempt('monday', AbortSignal.abort()), { name: 'AbortError' })
+  await databases.query('shipping', sql)
+  await attempt('monday')
+  await attempt('tuesday')
+  return await auditSettlement(databases)
+}
