@@ -2,6 +2,7 @@
 import { createApp, http, type App, type Module } from '@settee/boot'
 import { config } from '@settee/config/module'
 import { scheduler } from '@settee/scheduler/module'
+import { xxl } from '@settee/scheduler/xxl'
 import { nacos } from '@settee/config/nacos'
 import { consoleDir } from '@settee/console'
 import { mq } from '@settee/mq/module'
@@ -26,6 +27,7 @@ export const services: readonly Module[] = [
   mq,
   rocketmq,
   scheduler,
+  xxl,
   alerts,
 ]
 

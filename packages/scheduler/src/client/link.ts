@@ -4,6 +4,8 @@ import { defineModule, type House, type Module } from '@settee/boot'
 import { countRange, numberOption, type Config, type ConfigSchema } from '@settee/kit'
 import { badOption } from '../errors.ts'
 import { maxConcurrency, type Link } from '../protocol/desk.ts'
+import { executorDeskOf } from '../xxl/executor/part.ts'
+import { executorSettings } from '../xxl/executor/settings.ts'
 import { FrameLink } from './frame-link.ts'
 import { Worker } from './worker.ts'
 
@@ -23,6 +25,7 @@ export const settings = {
     default: 10_000,
     summary: 'Longest wait for running jobs when stopping; then their signals abort.',
   },
+  ...executorSettings,
 } as const satisfies ConfigSchema
 
 /** The settings `--job.…` of an application. `createApp` of the package `settee` uses them by itself. */
@@ -70,7 +73,7 @@ export function workerOf(house: House): Worker {
     const range = { ...countRange, max: maxConcurrency }
     const value = new Worker(
       house,
-      linkOf(house),
+      config['xxl-admin'] === '' ? linkOf(house) : executorDeskOf(house, config),
       numberOption('--job.concurrency', config.concurrency, 0, range, badOption),
     )
     return {

@@ -1,0 +1,15 @@
+/** The scheduler alone in its process, so that it can be killed. Takes the flags of the control plane. */
+import { answerLines } from '@settee/interop/lines'
+import type { Definition } from '../../src/core/options.ts'
+import { startAdmin } from '../../src/xxl/test-peers.ts'
+
+const admin = await startAdmin({ argv: process.argv.slice(2) })
+
+await answerLines<{ job: string; definition: Definition }>({
+  define: ({ job, definition }) => admin.define(job, definition),
+  fire: ({ job, definition }) => admin.fire(job, definition),
+  pause: ({ job }) => admin.engine.catalog.pause(job),
+  cancel: ({ job }) => admin.cancel(job),
+  see: ({ job }) => admin.see(job),
+  workers: admin.workers,
+})

@@ -1,0 +1,59 @@
+/** All peers side by side: each waits most of the time. */
+import { join } from 'node:path'
+import { installPip } from '@settee/interop/install'
+import { buildJava, startJava, startProgram, type JavaBuild } from '@settee/interop/java'
+import type { Report } from '@settee/interop/report'
+import { scenes as workerScenes, startWorker, type Client } from '../../src/xxl/executor/test-scenes.ts'
+import type { Reply } from '../../src/xxl/test-peers.ts'
+import { scenes } from './scenes.ts'
+import { Stage, target, type Peer } from './stage.ts'
+
+const javaVersions = ['2.3.1', '2.4.2', '3.3.2']
+const pyxxlVersion = '0.4.8'
+
+export async function runPart(report: Report): Promise<void> {
+  const installing = installPip(target, `pyxxl==${pyxxlVersion}`)
+  const project = join(import.meta.dirname, '..', 'java', 'xxl-job-core')
+  const builds = javaVersions.map((version) => ({ version, build: buildJava(project, version) }))
+  const python = ['-X', 'utf8', join(import.meta.dirname, 'pyxxl-peer.py'), await installing]
+  const peers = builds.map(({ version, build }): Peer => ({
+    name: 'xxl-job-core',
+    version,
+    contextPath: version.startsWith('2') ? '/xxl-job-admin' : '',
+    start: (words, logFile) => startJava({ build, mainClass: 'settee.interop.XxlExecutor', arguments: words, logFile }),
+  }))
+  peers.push({
+    name: 'pyxxl',
+    version: pyxxlVersion,
+    contextPath: '/xxl-job-admin',
+    start: (words, logFile) => startProgram('python3', [...python, ...words], logFile),
+  })
+  const driveAll = async (): Promise<void> => {
+    for (const { version, build } of builds) await driveWorker(report, version, build)
+  }
+  await Promise.all([...peers.map((peer) => driveExecutor(report, peer)), driveAll()])
+}
+
+async function driveExecutor(report: Report, peer: Peer): Promise<void> {
+  report.peer(peer.name, peer.version)
+  const group = report.group(`${peer.name} ${peer.version}`)
+  await using stage = new Stage(peer)
+  await stage.startAdmin()
+  await stage.startExecutor()
+  for (const [name, play] of Object.entries(scenes)) await group.check(name, () => play(stage), 120_000)
+}
+
+async function driveWorker(report: Report, version: string, build: JavaBuild): Promise<void> {
+  const logFile = join(target, `client-${version}.log`)
+  const java = await startJava({ build, mainClass: 'settee.interop.XxlAdminClient', logFile })
+  const client: Client = async (address, word, body, token) =>
+    (await java.request(word, { address, token, body: body as never })) as Reply
+  const group = report.group(`our worker, called by ${version}`)
+  for (const [name, play] of Object.entries(workerScenes)) {
+    await group.check(name, async () => {
+      await using stage = await startWorker(client)
+      await play(stage)
+    })
+  }
+  await java.stop()
+}

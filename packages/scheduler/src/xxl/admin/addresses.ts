@@ -1,0 +1,33 @@
+/** What is registered gets calls with the token and with payloads, so nobody may name just any host. */
+import { BlockList, isIP } from 'node:net'
+import { networkInterfaces } from 'node:os'
+import { isLoopback } from '@settee/wire'
+import { badOption } from '../../errors.ts'
+
+/** @param peers networks, addresses and names, with commas between. Throws SETTEE_JOB_BAD_OPTION. */
+export function createAddressRule(peers: string): (address: string, callerIp: string) => boolean {
+  const named = peers.toLowerCase().split(/[,\s]+/)
+  const networks = new BlockList()
+  for (const one of named.filter((peer) => peer.includes('/'))) {
+    const [, ip = '', bits] = /^(.+)\/(\d+)$/.exec(one) ?? []
+    try {
+      networks.addSubnet(ip, Number(bits), familyOf(ip))
+    } catch {
+      throw badOption(`--xxl.peers has "${one}"; write 10.1.0.0/16, an address or a host name`)
+    }
+  }
+  return (address, callerIp) => {
+    const host = new URL(address).hostname.replaceAll(/[[\]]/g, '')
+    if (host === callerIp || named.includes(host) || networks.check(host, familyOf(host))) return true
+    // One on this machine calls over loopback, and names the address of its network card.
+    return isLoopback(callerIp) && (isLoopback(host) || isOwn(host))
+  }
+}
+
+function isOwn(ip: string): boolean {
+  return Object.values(networkInterfaces()).some((card) => card?.some(({ address }) => address === ip))
+}
+
+function familyOf(ip: string): 'ipv4' | 'ipv6' {
+  return isIP(ip) === 6 ? 'ipv6' : 'ipv4'
+}

@@ -1,0 +1,34 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { createApp } from '@settee/boot'
+import { schedule } from '../../client/schedule.ts'
+import { tell, until } from '../test-peers.ts'
+import { scenes, startWorker, type Client } from './test-scenes.ts'
+
+const client: Client = (address, word, body, token) => tell(address, `/${word}`, body, { 'xxl-job-access-token': token })
+
+for (const [name, play] of Object.entries(scenes)) {
+  it(`as an executor: ${name}`, async () => {
+    await using stage = await startWorker(client)
+    await play(stage)
+  })
+}
+
+it('an admin that triggers as 3.5 does is called back in its dialect', async () => {
+  await using stage = await startWorker(client)
+  await stage.run(1, '', {}, 'trigger')
+  await until(() => stage.heard('callback').length)
+  assert.partialDeepStrictEqual(stage.heard('callback'), [{ callbackList: [{ logId: 1, logDateTime: 5, handleCode: 200 }] }])
+})
+
+it('an executor that would be open to all, or could not be found, does not start', async () => {
+  const open = '--job.xxl-admin=http://admin --job.xxl-host=0.0.0.0 --allow-remote'
+  for (const [flags, sentence] of [
+    ['--job.xxl-admin=admin:8080', /must be like/],
+    [open, /--job.xxl-token/],
+    [`${open} --job.xxl-token=x`, /--job.xxl-address/],
+  ] as const) {
+    const app = createApp({ name: 'billing' }).use(schedule('work', {}, () => {}))
+    await assert.rejects(app.start({ argv: flags.split(' ') }), sentence)
+  }
+})

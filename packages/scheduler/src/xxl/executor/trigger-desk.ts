@@ -1,0 +1,205 @@
+/**
+ * The desk of a worker whose scheduler is an admin of XXL-Job. That admin leaves order, overlap and
+ * timeouts to its executors, so they are kept here.
+ *
+ *     trigger ─► line of its jobId ─► its first, when there is room ─► worker ─► callbacks
+ */
+import type { House } from '@settee/boot'
+import { longestTimerMs, RecentIds, type Timer } from '@settee/kit'
+import { stopLimitMs } from '../../core/firings.ts'
+import { checkPayload } from '../../protocol/call.ts'
+import type { Desk, Holding, Orders, Profile, Report, Start, Stop } from '../../protocol/desk.ts'
+import { Notebook } from '../../server/notebook.ts'
+import { codes, payloadOf, refusal, whyNoScripts, writeCallback, type Trigger } from '../messages.ts'
+
+interface Turn {
+  readonly trigger: Trigger
+  stop?: Stop['why']
+  timer?: Timer
+}
+
+/** Triggers that wait or run, with outcomes that the admin has not taken; a quarter may be of one job. */
+const maxOpen = 4000
+const rememberedTriggers = 10_000
+const noOrders: Orders = { isUnknown: false, starts: [], stops: [] }
+
+export class TriggerDesk implements Desk {
+  /** For the admin, oldest first; who has delivered them takes them out. */
+  readonly callbacks: object[] = []
+  isOpen = false
+  readonly #house: Pick<House, 'clock' | 'log'>
+  readonly #onNews: () => void
+  /** By jobId; none is empty. */
+  readonly #lines = new Map<number, Turn[]>()
+  /** Both by logId. */
+  readonly #open = new Set<number>()
+  readonly #running = new Map<number, Turn>()
+  readonly #seen = new RecentIds(rememberedTriggers)
+  readonly #notebook = new Notebook()
+  /** How many more runs each handler may have. */
+  #room = new Map<string, number>()
+  #concurrency = 0
+  #poll: { readonly holding: Holding; readonly resolve: (orders: Orders) => void } | undefined
+
+  /** @param onNews there are callbacks, or {@link isOpen} has changed. */
+  constructor(house: Pick<House, 'clock' | 'log'>, onNews: () => void) {
+    this.#house = house
+    this.#onNews = onNews
+  }
+
+  async join({ handlers, concurrency }: Profile): Promise<readonly string[]> {
+    this.#room = new Map(handlers.map((offer) => [offer.name, offer.concurrency]))
+    this.#concurrency = concurrency
+    const jobs = handlers.filter(({ options, payload }) => options !== '{}' || payload !== '').map(({ name }) => name)
+    if (jobs.length > 0) {
+      this.#house.log.warn('the admin of XXL-Job says when and how jobs run; their times and options in the code are not used', { jobs })
+    }
+    return []
+  }
+
+  poll(holding: Holding): Promise<Orders> {
+    this.#poll?.resolve(noOrders)
+    if (this.isOpen === holding.isDraining) this.#onNews()
+    this.isOpen = !holding.isDraining
+    if (!this.isOpen) for (const jobId of this.#lines.keys()) this.#dropWaiting(jobId, 'its application is stopping')
+    return new Promise((resolve) => {
+      this.#poll = { holding, resolve }
+      this.#deliver()
+    })
+  }
+
+  /** Does not wait for the admin: the next of a line starts while that is away. */
+  async report({ notes, outcomes }: Report): Promise<readonly number[]> {
+    for (const note of notes) this.#notebook.take(this.#running.get(note.token)?.trigger.executorHandler ?? '', note)
+    const late: number[] = []
+    for (const { token, kind, text } of outcomes) {
+      const turn = this.#running.get(token)
+      if (turn === undefined) late.push(token)
+      else this.#end(turn, text, kind === 'succeeded')
+    }
+    this.#deliver()
+    return late
+  }
+
+  /** Throws why not, as the next two do. */
+  checkOpen(): void {
+    if (!this.isOpen) throw refusal('the application is starting or stopping')
+  }
+
+  checkIdle(jobId: number): void {
+    this.checkOpen()
+    if (this.#lines.has(jobId)) throw refusal('the job is running or has triggers that wait')
+  }
+
+  take(trigger: Trigger): void {
+    const { jobId, logId, logDateTime, executorHandler: handler, executorBlockStrategy: strategy } = trigger
+    const name = `${logId}/${logDateTime}`
+    // Java repeats a POST by itself. A refusal would make the admin try again under a new logId.
+    if (this.#seen.get(name) !== undefined || this.#open.has(logId)) return
+    this.checkOpen()
+    if (trigger.glueType !== 'BEAN') throw refusal(whyNoScripts)
+    if (!this.#room.has(handler)) throw refusal(`job handler [${escapeTags(handler.slice(0, 255))}] not found`)
+    checkPayload(handler, trigger.executorParams)
+    if (this.#open.size + this.callbacks.length >= maxOpen || (this.#lines.get(jobId)?.length ?? 0) >= maxOpen / 4) {
+      throw refusal(`too much waits here: the limit is ${maxOpen} triggers and callbacks, ${maxOpen / 4} of one job`)
+    }
+    if (strategy === 'DISCARD_LATER') this.checkIdle(jobId)
+    if (strategy === 'COVER_EARLY') this.kill(jobId, 'replaced')
+    this.#seen.set(name, 1)
+    this.#open.add(logId)
+    this.#lines.set(jobId, [...(this.#lines.get(jobId) ?? []), { trigger }])
+    this.#deliver()
+  }
+
+  kill(jobId: number, why: 'cancelled' | 'replaced'): void {
+    this.#dropWaiting(jobId, `it was ${why}`)
+    for (const turn of this.#lines.get(jobId) ?? []) this.#stop(turn, why)
+  }
+
+  logOf({ logId, fromLineNum }: { logId: number; fromLineNum: number }): object {
+    const { lines = [], lineCount = 0 } = this.#notebook.pageOf(logId) ?? {}
+    const wanted = lines.slice(Math.max(fromLineNum - 1 - (lineCount - lines.length), 0))
+    const logContent = wanted.map(({ at, text }) => `${new Date(at).toISOString()} ${escapeTags(text)}\n`).join('')
+    return { fromLineNum, toLineNum: lineCount, logContent, isEnd: wanted.length === 0 && !this.#open.has(logId) }
+  }
+
+  /** When its worker has stopped. */
+  close(): void {
+    this.isOpen = false
+    for (const turn of [...this.#lines.values()].flat()) this.#end(turn, 'its application has stopped')
+    this.#poll?.resolve(noOrders)
+  }
+
+  #dropWaiting(jobId: number, why: string): void {
+    for (const turn of this.#lines.get(jobId) ?? []) {
+      if (!this.#running.has(turn.trigger.logId)) this.#end(turn, `it has not begun: ${why}`)
+    }
+  }
+
+  #stop(turn: Turn, why: Stop['why']): void {
+    if (turn.stop !== undefined) return
+    turn.stop = why
+    turn.timer?.cancel()
+    turn.timer = this.#house.clock.after(stopLimitMs, () => {
+      this.#end(turn, `its handler has not heeded its signal (${why}) in ${stopLimitMs / 1000} s, and may still run`)
+      this.#deliver()
+    })
+    this.#deliver()
+  }
+
+  #end(turn: Turn, text: string, hasSucceeded = false): void {
+    const { jobId, logId, executorHandler: handler } = turn.trigger
+    const rest = this.#lines.get(jobId)!.filter((other) => other !== turn)
+    turn.timer?.cancel()
+    // To the back, so that jobs take turns.
+    this.#lines.delete(jobId)
+    if (rest.length > 0) this.#lines.set(jobId, rest)
+    this.#open.delete(logId)
+    if (this.#running.delete(logId)) this.#room.set(handler, this.#room.get(handler)! + 1)
+    const failure = turn.stop === 'timeout' ? codes.timeout : codes.failed
+    this.callbacks.push(writeCallback(turn.trigger, hasSucceeded ? codes.ok : failure, escapeTags(text)))
+    this.#onNews()
+  }
+
+  #begin(turn: Turn): void {
+    const { logId, executorHandler: handler, executorTimeout: seconds } = turn.trigger
+    const room = this.#room.get(handler)!
+    if (room === 0 || this.#running.size >= this.#concurrency || this.#running.has(logId)) return
+    this.#room.set(handler, room - 1)
+    this.#running.set(logId, turn)
+    if (seconds > 0) turn.timer = this.#house.clock.after(Math.min(1000 * seconds, longestTimerMs), () => this.#stop(turn, 'timeout'))
+  }
+
+  #deliver(): void {
+    if (this.#poll === undefined) return
+    for (const [first] of this.#lines.values()) this.#begin(first!)
+    const { holding, resolve } = this.#poll
+    const [running, ending] = [new Set(holding.running), new Set(holding.ending)]
+    const starts: Start[] = []
+    const stops: Stop[] = []
+    for (const [token, { trigger, stop }] of this.#running) {
+      if (ending.has(token)) continue
+      if (stop !== undefined) stops.push({ token, why: stop })
+      else if (!running.has(token)) starts.push(startFor(trigger))
+    }
+    if (starts.length + stops.length === 0) return
+    this.#poll = undefined
+    resolve({ ...noOrders, starts, stops })
+  }
+}
+
+/** The admin tells neither the time that it has fired for, nor that a trigger repeats a failed one. */
+function startFor(trigger: Trigger): Start {
+  const { jobId, logId, logDateTime: at, executorHandler: handler } = trigger
+  // prettier-ignore
+  return {
+    token: logId, job: handler, jobId, handler, key: `xxl-${logId}-${at}`, scheduledAt: at, startedAt: at,
+    shard: trigger.broadcastIndex, shardCount: Math.max(trigger.broadcastTotal, 1), attempt: 1,
+    payload: payloadOf(trigger.executorParams), results: [], wantsResult: false, trace: '',
+  }
+}
+
+/** Pages of the admin show what they are told as HTML. */
+function escapeTags(text: string): string {
+  return text.replaceAll('<', '&lt;')
+}

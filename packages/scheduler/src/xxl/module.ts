@@ -1,0 +1,29 @@
+/** The scheduler as an admin of XXL-Job. Nothing of its protocol is loaded while it is off. */
+import { defineModule, type Module } from '@settee/boot'
+import { schedulerOf } from '../module.ts'
+import { Ledger } from './admin/ledger.ts'
+import { settings } from './admin/settings.ts'
+import type { Port } from './http.ts'
+
+/** Stands behind `job`, whose policies, console and commands hold for these workers too. */
+export const xxl: Module = defineModule({
+  name: 'xxl',
+  summary: 'Has executors of XXL-Job run jobs.',
+  settings,
+  create(house, config) {
+    // Also while it is off: a process does not start on state that nobody claims.
+    const ledger = new Ledger(house)
+    if (!config.enabled) return {}
+    let port: Port | undefined
+    return {
+      async start() {
+        const { openAdmin } = await import('./admin/admin.ts')
+        port = await openAdmin(house, { scheduler: schedulerOf(house), ledger, config })
+      },
+      stop: async () => port?.stop(),
+      get doors() {
+        return port === undefined ? [] : [port.door]
+      },
+    }
+  },
+})
