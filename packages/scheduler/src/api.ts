@@ -210,6 +210,17 @@ const only = v.optional(v.pipe(standing, v.description('Only what stands so.')))
 const counted = v.object({ count: number })
 const named = v.object({ job: string })
 
+/** Of `settee job import`, which is no method: the password of a database stays with the command. */
+export const ImportRequest = v.object({
+  database: text('As mysql://USER@HOST:3306/xxl_job; the password may be in MYSQL_PWD.'),
+  timeZone: v.optional(text("That of the admin's JVM, as Asia/Shanghai. Needed.")),
+  app: v.optional(text('Only the jobs of this appname.')),
+  prefix: v.optional(text('Of the names of the jobs; another for each admin.'), 'xxl'),
+  start: flag('Resumes all that are not stopped there. The admin must fire them no more.'),
+  overwrite: flag('Replaces jobs of an earlier import that differ.'),
+  dryRun,
+})
+
 export const jobApi = defineContract('settee.Job', {
   list: method({
     http: 'GET /jobs',
@@ -274,7 +285,12 @@ export const jobApi = defineContract('settee.Job', {
   add: method({
     http: 'POST /jobs/:job/add',
     summary: 'Makes a job for a handler of the application --app.',
-    request: v.strictObject({ ...ofJob, ...options, dryRun }),
+    request: v.strictObject({
+      ...ofJob,
+      ...options,
+      paused: flag('It is paused from its first moment.'),
+      dryRun,
+    }),
     response: Edited,
   }),
   edit: method({

@@ -69,7 +69,7 @@ function describeCommand(call: Call): string {
   return `${wrapText(call.summary, helpWidth).join('\n')}
 
 Usage: settee ${call.usage} [OPTIONS]
-${isChange(call) ? several : ''}
+${isChange(call) && call.words !== 'job import' ? several : ''}
 Options:
 ${describeConfig(optionsOf(call))}`
 }

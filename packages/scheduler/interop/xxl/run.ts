@@ -3,7 +3,11 @@ import { join } from 'node:path'
 import { installPip } from '@settee/interop/install'
 import { buildJava, startJava, startProgram, type JavaBuild } from '@settee/interop/java'
 import type { Report } from '@settee/interop/report'
-import { scenes as workerScenes, startWorker, type Client } from '../../src/xxl/executor/test-scenes.ts'
+import {
+  scenes as workerScenes,
+  startWorker,
+  type Client,
+} from '../../src/xxl/executor/test-scenes.ts'
 import type { Reply } from '../../src/xxl/test-peers.ts'
 import { scenes } from './scenes.ts'
 import { Stage, target, type Peer } from './stage.ts'
@@ -20,7 +24,8 @@ export async function runPart(report: Report): Promise<void> {
     name: 'xxl-job-core',
     version,
     contextPath: version.startsWith('2') ? '/xxl-job-admin' : '',
-    start: (words, logFile) => startJava({ build, mainClass: 'settee.interop.XxlExecutor', arguments: words, logFile }),
+    start: (words, logFile) =>
+      startJava({ build, mainClass: 'settee.interop.XxlExecutor', arguments: words, logFile }),
   }))
   peers.push({
     name: 'pyxxl',
@@ -40,7 +45,8 @@ async function driveExecutor(report: Report, peer: Peer): Promise<void> {
   await using stage = new Stage(peer)
   await stage.startAdmin()
   await stage.startExecutor()
-  for (const [name, play] of Object.entries(scenes)) await group.check(name, () => play(stage), 120_000)
+  for (const [name, play] of Object.entries(scenes))
+    await group.check(name, () => play(stage), 120_000)
 }
 
 async function driveWorker(report: Report, version: string, build: JavaBuild): Promise<void> {

@@ -13,7 +13,9 @@ async function hold(stage: Stage, job: string): Promise<void> {
 
 export const scenes: Readonly<Record<string, (stage: Stage) => Promise<void>>> = {
   async registers(stage) {
-    await until(async () => /^billing@http:\/\/127.0.0.1:\d+\/$/.test(String(await stage.ask('workers'))))
+    await until(async () =>
+      /^billing@http:\/\/127.0.0.1:\d+\/$/.test(String(await stage.ask('workers'))),
+    )
   },
 
   async 'runs by cron'(stage) {
@@ -27,7 +29,8 @@ export const scenes: Readonly<Record<string, (stage: Stage) => Promise<void>>> =
     await stage.ask('fire', 'text', { payload: JSON.stringify('city="上海"') })
     await stage.ask('fire', 'json', { payload: '{"id":9007199254740993}' })
     for (const job of ['text', 'json']) await stage.see(job, 'succeeded')
-    for (const params of ['city="上海"', '{"id":9007199254740993}']) assert.deepEqual(stage.startsOf(params), ['0/1'])
+    for (const params of ['city="上海"', '{"id":9007199254740993}'])
+      assert.deepEqual(stage.startsOf(params), ['0/1'])
   },
 
   async 'a failure is tried again, and then waits for a person'(stage) {
@@ -60,7 +63,10 @@ export const scenes: Readonly<Record<string, (stage: Stage) => Promise<void>>> =
   async 'a person stops it'(stage) {
     await hold(stage, 'hold-stop')
     await stage.ask('cancel', 'hold-stop')
-    assert.match((await stage.see('hold-stop', 'cancelled')).reasons, /^stopped \(cancelled\): .*(killed|Cancelled)/)
+    assert.match(
+      (await stage.see('hold-stop', 'cancelled')).reasons,
+      /^stopped \(cancelled\): .*(killed|Cancelled)/,
+    )
   },
 
   async 'its timeout stops it'(stage) {
@@ -68,21 +74,30 @@ export const scenes: Readonly<Record<string, (stage: Stage) => Promise<void>>> =
     assert.match((await stage.see('hold-long', 'dead')).reasons, /stopped \(timeout\)/)
   },
 
-  async 'kill -9 of the scheduler: a run that goes on and one that ends meanwhile succeed, each started once'(stage) {
+  async 'kill -9 of the scheduler: a run that goes on and one that ends meanwhile succeed, each started once'(
+    stage,
+  ) {
     const jobs = ['hold-on', 'hold-meanwhile']
     await Promise.all(jobs.map((job) => hold(stage, job)))
     await stage.admin!.stop()
     stage.touch('hold-meanwhile')
-    await until(() => /callback (fail|error)|Connection error after/.test(stage.read('logs/**/*.log')))
+    await until(() =>
+      /callback (fail|error)|Connection error after/.test(stage.read('logs/**/*.log')),
+    )
     await stage.startAdmin()
     await stage.see('hold-on', /first words/)
     stage.touch('hold-on')
     for (const job of jobs) {
-      assert.deepEqual([(await stage.see(job, 'succeeded')).endings, stage.startsOf(job)], [['succeeded'], ['0/1']])
+      assert.deepEqual(
+        [(await stage.see(job, 'succeeded')).endings, stage.startsOf(job)],
+        [['succeeded'], ['0/1']],
+      )
     }
   },
 
-  async 'kill -9 of the executor: back at its address, its attempt counts as lost and the next succeeds'(stage) {
+  async 'kill -9 of the executor: back at its address, its attempt counts as lost and the next succeeds'(
+    stage,
+  ) {
     await hold(stage, 'hold-lost')
     await stage.executor!.stop()
     stage.touch('hold-lost')
@@ -93,7 +108,9 @@ export const scenes: Readonly<Record<string, (stage: Stage) => Promise<void>>> =
 
   async 'one with a wrong token is refused, which is said'(stage) {
     const stranger = await stage.startStranger()
-    await until(() => stage.read('admin.log').includes('access token is wrong')).finally(() => stranger.stop())
+    await until(() => stage.read('admin.log').includes('access token is wrong')).finally(() =>
+      stranger.stop(),
+    )
     assert.equal((await stage.ask<string[]>('workers')).length, 1)
   },
 }

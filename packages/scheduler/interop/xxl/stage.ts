@@ -33,8 +33,16 @@ export class Stage {
   }
 
   async startAdmin(): Promise<void> {
-    const flags = ['--xxl.enabled', `--xxl.port=${(this.#adminPort ||= await freePort())}`, `--xxl.token=${token}`]
-    const words = [join(import.meta.dirname, 'admin-process.ts'), `--data=${join(this.#dir, 'data')}`, ...flags]
+    const flags = [
+      '--xxl.enabled',
+      `--xxl.port=${(this.#adminPort ||= await freePort())}`,
+      `--xxl.token=${token}`,
+    ]
+    const words = [
+      join(import.meta.dirname, 'admin-process.ts'),
+      `--data=${join(this.#dir, 'data')}`,
+      ...flags,
+    ]
     this.admin = await startProgram(process.execPath, words, join(this.#dir, 'admin.log'))
   }
 
@@ -66,11 +74,15 @@ export class Stage {
   /** The shard of each start of the handler with these params, as the executor has written it down. */
   startsOf(params: string): string[] {
     const lines = this.read('starts').split('\n')
-    return lines.flatMap((line) => (line.startsWith(`${params} `) ? line.slice(params.length + 1) : [])).toSorted()
+    return lines
+      .flatMap((line) => (line.startsWith(`${params} `) ? line.slice(params.length + 1) : []))
+      .toSorted()
   }
 
   read(pattern: string): string {
-    return globSync(pattern, { cwd: this.#dir }).map((file) => readFileSync(join(this.#dir, file), 'utf8')).join('')
+    return globSync(pattern, { cwd: this.#dir })
+      .map((file) => readFileSync(join(this.#dir, file), 'utf8'))
+      .join('')
   }
 
   touch(file: string): void {

@@ -27,9 +27,10 @@ export function applyRound(state: State, { at, steadyMs, commands }: Round): num
 }
 
 const steps: { readonly [One in Kind]: (state: State, content: Content<One>) => number } = {
-  define(state, { job: name, version, cursor, ...spec }) {
+  define(state, { job: name, version, cursor, pauses, ...spec }) {
     if ((state.jobs.get(name)?.version ?? 0) !== version) return 0
     const job = Object.assign(state.jobOf(name), spec)
+    if (pauses) job.isPaused = true
     if (cursor > 0) job.cursor = Math.max(cursor, job.firedAt)
     return change(state, job)
   },

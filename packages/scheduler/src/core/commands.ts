@@ -41,7 +41,7 @@ const firings = { job: text, firing: uint }
 /** New kinds are added at the end. */
 const fields = {
   /** Each `version` is the one that the job must have. */
-  define: struct({ job: text, version: uint, ...specFields, cursor: uint }),
+  define: struct({ job: text, version: uint, ...specFields, cursor: uint, pauses: flag }),
   remove: struct({ job: text }),
   pause: struct({ job: text, isPaused: flag }),
   move: struct({ job: text, version: uint, cursor: uint, mayRewind: flag }),

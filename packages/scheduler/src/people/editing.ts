@@ -23,6 +23,7 @@ interface Wish {
   readonly job: string
   readonly edits: Edits | 'reset'
   readonly isWhole?: boolean
+  readonly paused?: boolean
   readonly ifVersion?: number | undefined
   readonly dryRun: boolean
 }
@@ -34,10 +35,10 @@ export function editingJobs(
 ): Pick<Handlers, 'add' | 'edit' | 'reset' | 'declare' | 'remove'> {
   const { state, catalog } = scheduler
   return {
-    add({ job, dryRun, ...given }, call) {
+    add({ job, paused, dryRun, ...given }, call) {
       if (state.jobs.get(job)?.version)
         throw badOption(`there is a job ${job}; change it with settee job edit`)
-      return define(scheduler, { job, edits: readOptions(given), dryRun }, call)
+      return define(scheduler, { job, edits: readOptions(given), paused, dryRun }, call)
     },
     edit({ job, unset = '', ifVersion, dryRun, ...given }, call) {
       const names = readList(
@@ -98,7 +99,7 @@ async function define(scheduler: Scheduler, wish: Wish, { describe }: ApiCall): 
   }
   if (wish.dryRun) return answer
   const { payload: _payload, ...values } = saidOf(old)
-  await catalog.edit(job, edits, isWhole)
+  await catalog.edit(job, edits, isWhole, wish.paused)
   const undo: Difference['undo'] =
     version === 0
       ? { method: 'remove', request: { job } }

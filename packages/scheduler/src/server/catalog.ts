@@ -90,8 +90,8 @@ export class Catalog {
   }
 
   /** Makes a job, or changes the options that are named; `isWhole` drops what people have said before. */
-  async edit(name: string, edits: Edits | 'reset', isWhole = false): Promise<void> {
-    await this.#define(this.draft(name, edits, isWhole))
+  async edit(name: string, edits: Edits | 'reset', isWhole = false, pauses = false): Promise<void> {
+    await this.#define({ ...this.draft(name, edits, isWhole), pauses })
     this.#reconciledVersion = 0
   }
 
@@ -272,7 +272,15 @@ export class Catalog {
     }
     const isSame = JSON.stringify(spec.timing) === JSON.stringify(job?.timing)
     const cursor = isSame ? 0 : Math.min(this.#settledOf(job), (timing.at || Infinity) - 1)
-    return { job: name, version: job?.version ?? 0, ...spec, declared, edits: edited, cursor }
+    return {
+      job: name,
+      version: job?.version ?? 0,
+      ...spec,
+      declared,
+      edits: edited,
+      cursor,
+      pauses: false,
+    }
   }
 
   /** Up to when it owes nothing. New times count from there: 02:00 moved to 03:00 at noon does not fire today. */

@@ -33,7 +33,7 @@ export interface Port {
 
 /** Codes of a call without an answer: it has had no connection, or may have been carried out. */
 export const unsent = -1
-export const unanswered = -2
+const unanswered = -2
 export const callTimeoutMs = 5000
 /** As in XXL-Job. */
 const maxBodyBytes = 5 * 2 ** 20
@@ -48,7 +48,8 @@ const jsonType = { 'content-type': 'application/json;charset=UTF-8' }
 /** With a slash at its end; undefined unless it is HTTP, and no more than host, port and path. */
 export function baseOf(address: string): string | undefined {
   const url = URL.parse(address)
-  if (url === null || !/^https?:$/.test(url.protocol) || url.href !== url.origin + url.pathname) return undefined
+  if (url === null || !/^https?:$/.test(url.protocol) || url.href !== url.origin + url.pathname)
+    return undefined
   return url.href.replace(/\/?$/, '/')
 }
 
@@ -56,7 +57,11 @@ export function baseOf(address: string): string | undefined {
  * Never rejects, never repeats, and follows no redirect. Each call has a connection of its own: on
  * one that was kept, nobody could tell {@link unsent} from {@link unanswered}.
  */
-export async function post({ address, app, token, signal }: Peer, path: string, body: unknown): Promise<Answer> {
+export async function post(
+  { address, app, token, signal }: Peer,
+  path: string,
+  body: unknown,
+): Promise<Answer> {
   let code: number = unsent
   let timer: NodeJS.Timeout | undefined
   try {
@@ -67,7 +72,10 @@ export async function post({ address, app, token, signal }: Peer, path: string, 
       signal: AbortSignal.any([signal]),
       headers: { ...jsonType, [tokenHeader]: token.reveal(), 'xxl-job-appname': encodeURI(app) },
     })
-    timer = setTimeout(() => request.destroy(refusal(`no answer in ${callTimeoutMs} ms`)), callTimeoutMs)
+    timer = setTimeout(
+      () => request.destroy(refusal(`no answer in ${callTimeoutMs} ms`)),
+      callTimeoutMs,
+    )
     request.on('socket', (socket) => socket.once('connect', () => (code = unanswered)))
     request.on('error', () => {}).end(JSON.stringify(body))
     const [response] = (await once(request, 'response')) as [IncomingMessage]
@@ -88,7 +96,8 @@ export async function openPort({ host, port, token, log, routes }: PortOptions):
   const serve = async (request: IncomingMessage): Promise<unknown> => {
     const { headers, method, socket, url = '' } = request
     const ip = (socket.remoteAddress ?? '').replace(/^::ffff:/, '')
-    if (method !== 'POST' || headers.origin !== undefined) throw refusal('this port is for XXL-Job, not for browsers')
+    if (method !== 'POST' || headers.origin !== undefined)
+      throw refusal('this port is for XXL-Job, not for browsers')
     if (!token.isEmpty && !token.matches(String(headers[tokenHeader] ?? ''))) {
       if (!strangers.has(ip) && strangers.size < maxStrangers) {
         strangers.add(ip)

@@ -70,10 +70,16 @@ export const readAnswer: Read<Answer> = reader(
     v.transform(({ code, msg, content, data }) => ({ code, msg, value: content ?? data })),
   ),
 )
-export const readRegistration: Read<Registration> = reader(v.object({ registryKey: name, registryValue: name }))
+export const readRegistration: Read<Registration> = reader(
+  v.object({ registryKey: name, registryValue: name }),
+)
 export const readJobId: Read<{ jobId: number }> = reader(v.object({ jobId: id }))
-export const readLogRequest: Read<{ logId: number; fromLineNum: number }> = reader(v.object({ logId: id, fromLineNum: count }))
-export const readLogPage: Read<{ toLineNum: number; logContent: string }> = reader(v.object({ toLineNum: count, logContent: text }))
+export const readLogRequest: Read<{ logId: number; fromLineNum: number }> = reader(
+  v.object({ logId: id, fromLineNum: count }),
+)
+export const readLogPage: Read<{ toLineNum: number; logContent: string }> = reader(
+  v.object({ toLineNum: count, logContent: text }),
+)
 // prettier-ignore
 export const readTrigger: Read<Trigger> = reader(v.object({
   jobId: id, executorHandler: text, executorParams: text, executorBlockStrategy: text,
@@ -95,7 +101,12 @@ const readResults = reader(
 
 export function readCallbacks(json: unknown): Callback[] {
   return readResults((json as { callbackList?: unknown } | null)?.callbackList ?? json).map(
-    ({ logId, handleCode: code, handleMsg: msg, executeResult }) => ({ logId, code, msg, ...executeResult }),
+    ({ logId, handleCode: code, handleMsg: msg, executeResult }) => ({
+      logId,
+      code,
+      msg,
+      ...executeResult,
+    }),
   )
 }
 

@@ -22,7 +22,12 @@ export async function startAdmin(options: StartOptions) {
   const app = await createApp({ name: 'settee' }).use(scheduler).use(xxl).start(options)
   const engine = schedulerOf(app.house)
   const define = (job: string, definition: Definition) =>
-    engine.catalog.edit(job, { app: 'billing', handler: 'work', backoff: { minMs: 100 }, ...definition })
+    engine.catalog.edit(job, {
+      app: 'billing',
+      handler: 'work',
+      backoff: { minMs: 100 },
+      ...definition,
+    })
   return {
     app,
     engine,
@@ -31,15 +36,28 @@ export async function startAdmin(options: StartOptions) {
     /** Makes the job, and calls it with its name as payload. */
     async fire(job: string, definition: Definition = {}): Promise<void> {
       await define(job, { payload: JSON.stringify(job), ...definition })
-      await engine.enqueue({ job, id: randomUUID(), payload: '', trace: '', at: 0, delayMs: 0, priority: 0 })
+      await engine.enqueue({
+        job,
+        id: randomUUID(),
+        payload: '',
+        trace: '',
+        at: 0,
+        delayMs: 0,
+        priority: 0,
+      })
     },
     cancel: (job: string) => engine.rounds.ask('cancel', { job, firing: 0, isDeadOnly: false }),
     /** Those that take runs. */
-    workers: () => [...engine.roster.members.values()].filter((one) => one.isConnected && !one.isDraining).map(({ id }) => id),
+    workers: () =>
+      [...engine.roster.members.values()]
+        .filter((one) => one.isConnected && !one.isDraining)
+        .map(({ id }) => id),
     /** Its first firing that has had runs. */
     see(name: string): Seen {
       const job = engine.catalog.jobOf(name)
-      const firing = [...historyOf(engine.state, job), ...(job.backlog?.firings ?? [])].find(({ runs }) => runs.length > 0)
+      const firing = [...historyOf(engine.state, job), ...(job.backlog?.firings ?? [])].find(
+        ({ runs }) => runs.length > 0,
+      )
       const attempts = firing?.runs.flatMap((run) => run.attempts) ?? []
       const lines = attempts.flatMap((one) => engine.notebook.pageOf(one.token)?.lines ?? [])
       return {
@@ -95,7 +113,7 @@ export async function tell(url: string, path: string, body: unknown, more = {}):
 
 /** Gives sockets their turn, and moves the clock if there is one, until it holds. */
 export async function until(isDone: () => unknown, clock?: ManualClock): Promise<void> {
-  for (const endMs = performance.now() + 50_000; !(await isDone()); ) {
+  for (const endMs = performance.now() + 50_000; !(await isDone());) {
     if (performance.now() > endMs) throw new Error(`never: ${String(isDone)}`)
     clock?.advance(250)
     await pause(clock === undefined ? 20 : 1)

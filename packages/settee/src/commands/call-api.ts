@@ -30,6 +30,7 @@ import {
 } from '@settee/kit'
 import { mqApi } from '@settee/mq/api'
 import { observeApi, type Trace } from '@settee/observe/api'
+import { ImportRequest, jobApi } from '@settee/scheduler/api'
 import { createControlPlane } from '@settee/server'
 import { cliError } from '../errors.ts'
 import { renderAnswer } from '../render-answer.ts'
@@ -58,11 +59,23 @@ export function listCalls(): readonly Call[] {
     Object.entries(module.api?.methods ?? {})
       .filter(([, { http }]) => http !== undefined)
       .map(([name, method]) => describeCall(module, name, method))
-      .flatMap((call) => (call.method === mqApi.methods.messages ? [call, tailOf(call)] : call)),
+      .flatMap((call) => (call.method === mqApi.methods.messages ? [call, tailOf(call)] : call))
+      .flatMap((call) => (call.method === jobApi.methods.add ? [call, importOf(call)] : call)),
   )
 }
 
-/** The one command that is no method: it asks for messages again and again. */
+/** No method: it reads a database, and adds what it finds. */
+function importOf({ module, method }: Call): Call {
+  const summary = 'Takes over the jobs of an admin of XXL-Job from its MySQL database, paused.'
+  return describeCall(module, 'import', {
+    ...method,
+    http: 'POST /',
+    summary,
+    requestSchema: ImportRequest,
+  })
+}
+
+/** No method either: it asks for messages again and again. */
 function tailOf({ schema, ...call }: Call): Call {
   const bodyBytes = { ...schema.properties!['bodyBytes'], default: 65_536 }
   return {
@@ -164,6 +177,14 @@ export async function callApi(argv: readonly string[]): Promise<boolean> {
     return true
   }
   const reason = isChange(call) && { by, why }
+  if (call.words === 'job import') {
+    const ask = (verb: string, fields: object) => {
+      const other = findCall(calls, ['job', verb])!
+      return send(target, other, { ...fields, ...(isChange(other) && reason) })
+    }
+    await (await import('./import-jobs.ts')).runImport(requests, ask, json === true)
+    return true
+  }
   const answer = await sendAll(target, call, requests, reason)
   print(
     json === true

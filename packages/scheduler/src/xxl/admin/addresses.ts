@@ -18,14 +18,17 @@ export function createAddressRule(peers: string): (address: string, callerIp: st
   }
   return (address, callerIp) => {
     const host = new URL(address).hostname.replaceAll(/[[\]]/g, '')
-    if (host === callerIp || named.includes(host) || networks.check(host, familyOf(host))) return true
+    if (host === callerIp || named.includes(host) || networks.check(host, familyOf(host)))
+      return true
     // One on this machine calls over loopback, and names the address of its network card.
     return isLoopback(callerIp) && (isLoopback(host) || isOwn(host))
   }
 }
 
 function isOwn(ip: string): boolean {
-  return Object.values(networkInterfaces()).some((card) => card?.some(({ address }) => address === ip))
+  return Object.values(networkInterfaces()).some((card) =>
+    card?.some(({ address }) => address === ip),
+  )
 }
 
 function familyOf(ip: string): 'ipv4' | 'ipv6' {

@@ -15,11 +15,22 @@ const on = ['--xxl.enabled', '--xxl.port=0', `--xxl.token=${token}`]
 async function setUp(...flags: string[]) {
   const clock = createManualClock(Date.UTC(2027, 0))
   const executor = await new StandIn().listen()
-  const replies: Record<string, Reply | undefined> = { beat: ok, run: ok, kill: ok, idleBeat: { code: 500 } }
+  const replies: Record<string, Reply | undefined> = {
+    beat: ok,
+    run: ok,
+    kill: ok,
+    idleBeat: { code: 500 },
+  }
   const log: string[] = []
   executor.answer = (word, { fromLineNum }) =>
     word === 'log'
-      ? { ...ok, data: { toLineNum: log.length, logContent: log.slice(Number(fromLineNum) - 1).join('\n') } }
+      ? {
+          ...ok,
+          data: {
+            toLineNum: log.length,
+            logContent: log.slice(Number(fromLineNum) - 1).join('\n'),
+          },
+        }
       : replies[word]
   const start = (argv = on) => startAdmin({ argv: [...argv, ...flags], clock })
   const stage = {
@@ -30,9 +41,15 @@ async function setUp(...flags: string[]) {
     log,
     runs: () => executor.bodiesOf('/run'),
     register: (more = {}, word = 'registry') =>
-      tell(stage.admin.url, `/api/${word}`, { registryKey: 'billing', registryValue: executor.url, ...more }),
+      tell(stage.admin.url, `/api/${word}`, {
+        registryKey: 'billing',
+        registryValue: executor.url,
+        ...more,
+      }),
     callBack: (index: number, result: object = { handleCode: 200 }) =>
-      tell(stage.admin.url, '/xxl-job-admin/api/callback', [{ logId: stage.runs()[index]!['logId'], ...result }]),
+      tell(stage.admin.url, '/xxl-job-admin/api/callback', [
+        { logId: stage.runs()[index]!['logId'], ...result },
+      ]),
     until: (isDone: () => unknown) => until(isDone, clock),
     endings: () => stage.admin.see('pay').endings,
     async begin(definition = {}): Promise<void> {
@@ -67,12 +84,18 @@ it('runs at once have jobIds of their own, and a callback of any dialect ends th
   stage.log.push('last words')
   const callbackList = stage.runs().map(({ logId }) => ({ logId, handleCode: 200 }))
   assert.equal((await tell(stage.admin.url, '/api/callback', { callbackList })).code, 200)
-  assert.partialDeepStrictEqual(stage.admin.see('pay'), { phase: 'succeeded', log: 'last words\nlast words' })
+  assert.partialDeepStrictEqual(stage.admin.see('pay'), {
+    phase: 'succeeded',
+    log: 'last words\nlast words',
+  })
 })
 
 it('an executor of 3.5 is triggered by its own word', async () => {
   await using stage = await setUp()
-  Object.assign(stage.replies, { run: { code: 500, msg: 'invalid request, uri-mapping(/run) not found.' }, trigger: ok })
+  Object.assign(stage.replies, {
+    run: { code: 500, msg: 'invalid request, uri-mapping(/run) not found.' },
+    trigger: ok,
+  })
   await stage.begin()
   await stage.until(() => stage.executor.bodiesOf('/trigger').length)
   await stage.callBack(0)
@@ -90,7 +113,11 @@ it('a /run whose answer is lost is not sent again while the executor is busy wit
 
 for (const [what, log, isPatient] of [
   ['no log', [], true],
-  ['a log with an end', ['xxl-job job execute start', 'xxl-job job execute end(finish) handleCode=200'], true],
+  [
+    'a log with an end',
+    ['xxl-job job execute start', 'xxl-job job execute end(finish) handleCode=200'],
+    true,
+  ],
   ['a log that breaks off', ['xxl-job job execute start'], false],
 ] as const) {
   it(`idle with ${what}, an attempt is lost ${isPatient ? 'after' : 'without'} two rounds for its callback`, async () => {
@@ -149,7 +176,10 @@ it('an executor that does not listen costs no attempt', async () => {
   await stage.executor.listen()
   await stage.until(() => stage.runs().length)
   await stage.callBack(0)
-  assert.deepEqual(stage.endings().filter((ending) => ending !== 'released'), ['succeeded'])
+  assert.deepEqual(
+    stage.endings().filter((ending) => ending !== 'released'),
+    ['succeeded'],
+  )
 })
 
 it('a restart, also one with the module off, keeps executors and what they were sent', async () => {
@@ -172,7 +202,12 @@ it('a restart, also one with the module off, keeps executors and what they were 
 it('an executor leaves when it says so, when its address is that of another, or when it registers no more', async () => {
   await using stage = await setUp()
   const are = (...apps: string[]) =>
-    stage.until(() => String([...stage.admin.engine.roster.members.values()].map(({ profile }) => profile?.app)) === String(apps))
+    stage.until(
+      () =>
+        String(
+          [...stage.admin.engine.roster.members.values()].map(({ profile }) => profile?.app),
+        ) === String(apps),
+    )
   await stage.register({ registryKey: 'stock' })
   await are('stock')
   await stage.register({ registryKey: 'stock' }, 'registryRemove')
@@ -197,7 +232,10 @@ it('strangers, browsers, foreign addresses and one executor too many are refused
   ] as const) {
     assert.match((await reply).msg!, sentence)
   }
-  for (const flags of [['--xxl.host=0.0.0.0', '--allow-remote'], ['--token=long-enough-to-be-one']]) {
+  for (const flags of [
+    ['--xxl.host=0.0.0.0', '--allow-remote'],
+    ['--token=long-enough-to-be-one'],
+  ]) {
     await assert.rejects(startAdmin({ argv: ['--xxl.enabled', ...flags] }), /set --xxl.token/)
   }
 })
@@ -206,6 +244,9 @@ it('an executor on another machine may name itself, and what is listed', () => {
   const mayName = createAddressRule('10.1.0.0/16, Jobs.example,fd00::/8')
   const allowed = ['10.0.0.7', '10.1.2.3', 'jobs.example', '[fd00::1]']
   const hosts = [...allowed, '10.0.0.8', '127.0.0.1', 'localhost', '0x7f.1', 'other.example']
-  assert.deepEqual(hosts.filter((host) => mayName(`http://${host}:9999/`, '10.0.0.7')), allowed)
+  assert.deepEqual(
+    hosts.filter((host) => mayName(`http://${host}:9999/`, '10.0.0.7')),
+    allowed,
+  )
   assert.throws(() => createAddressRule('10.1.0.0/'), /write 10.1.0.0\/16/)
 })

@@ -14,12 +14,21 @@ export async function openAdmin(house: House, parts: Omit<Office, 'log'>): Promi
   const { log } = house
   const { host, token, concurrency } = parts.config
   assertMayBind('xxl', host, house.allowRemote)
-  numberOption('--xxl.concurrency', concurrency, 0, { ...countRange, max: maxConcurrency }, badOption)
+  numberOption(
+    '--xxl.concurrency',
+    concurrency,
+    0,
+    { ...countRange, max: maxConcurrency },
+    badOption,
+  )
   // `--token` does not stand in: it would be sent to each executor.
   if (token.isEmpty && !(isLoopback(host) && house.token.isEmpty)) {
-    throw badOption('anybody could register as an executor, and take runs with their payloads; set --xxl.token')
+    throw badOption(
+      'anybody could register as an executor, and take runs with their payloads; set --xxl.token',
+    )
   }
-  if (token.matches('default_token') && !isLoopback(host)) log.warn('--xxl.token is the one that XXL-Job comes with, which everybody knows')
+  if (token.matches('default_token') && !isLoopback(host))
+    log.warn('--xxl.token is the one that XXL-Job comes with, which everybody knows')
   const admin = new Admin({ ...parts, log })
   const port = await openPort({ host, port: parts.config.port, token, log, routes: admin.routes })
   // In the turn in which the port opens: the first callback finds its run.
@@ -52,7 +61,8 @@ class Admin {
         throw this.#refuse(`there are ${limit} executors; raise --xxl.max-executors`, ip)
       }
       // An address passes from one application to the next, as that of a container does.
-      for (const other of this.#deputies.values()) if (other !== known && other.peer.address === address) other.withdraw()
+      for (const other of this.#deputies.values())
+        if (other !== known && other.peer.address === address) other.withdraw()
       await (known ?? this.#appoint(app, address)).register()
     },
 
@@ -75,7 +85,10 @@ class Admin {
       // No refusal: it would be repeated for ever.
       if (late !== undefined) {
         const fields = { ip, logId: late.logId, handleCode: late.code, count: callbacks.size }
-        this.#office.log.warn('a callback changes nothing: it is repeated, or its attempt was over', fields)
+        this.#office.log.warn(
+          'a callback changes nothing: it is repeated, or its attempt was over',
+          fields,
+        )
       }
       await Promise.all(taking)
     },
@@ -99,7 +112,8 @@ class Admin {
   #read(json: unknown, ip: string): { app: string; address: string } {
     const { registryKey, registryValue } = readRegistration(json)
     const address = baseOf(registryValue)
-    if (address === undefined) throw this.#refuse('its address must be like http://10.0.0.7:9999/', ip)
+    if (address === undefined)
+      throw this.#refuse('its address must be like http://10.0.0.7:9999/', ip)
     if (this.#mayName(address, ip)) return { app: registryKey.toWellFormed(), address }
     throw this.#refuse(`${address} is not where it calls from; allow that with --xxl.peers`, ip)
   }

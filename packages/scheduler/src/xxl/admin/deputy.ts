@@ -3,7 +3,13 @@
  * while the executor is registered and answers `/beat`.
  */
 import { messageOf, type Logger } from '@settee/kit'
-import { anyHandler, maxReasonLength, type Desk, type Orders, type Start } from '../../protocol/desk.ts'
+import {
+  anyHandler,
+  maxReasonLength,
+  type Desk,
+  type Orders,
+  type Start,
+} from '../../protocol/desk.ts'
 import { startOf } from '../../server/crew.ts'
 import type { Scheduler } from '../../server/scheduler.ts'
 import { callTimeoutMs, post, type Peer } from '../http.ts'
@@ -56,7 +62,10 @@ export class Deputy implements Base {
     this.#onGone = onGone
     this.#naps = { beat: new Nap(scheduler.clock), join: new Nap(scheduler.clock) }
     this.peer = { app, address, token: config.token, signal: this.#ending.signal }
-    this.desk = scheduler.deskOf(this.#name, Math.max(Math.ceil(config['executor-timeout']), beatEveryMs))
+    this.desk = scheduler.deskOf(
+      this.#name,
+      Math.max(Math.ceil(config['executor-timeout']), beatEveryMs),
+    )
     for (const [token, jobId] of ledger.entries.get(this.#name)?.sent ?? []) {
       const run = scheduler.roster.members.get(this.#name)?.runs.get(token)
       if (run !== undefined) void this.#follow(this.#add(startOf(run), jobId))
@@ -112,12 +121,20 @@ export class Deputy implements Base {
       if (this.isAnswering) {
         this.#silentMs = 0
         isSaid = false
-      } else if (!isSaid && this.#silentMs >= beatEveryMs && this.#unregisteredMs < registrationMs) {
+      } else if (
+        !isSaid &&
+        this.#silentMs >= beatEveryMs &&
+        this.#unregisteredMs < registrationMs
+      ) {
         isSaid = true
-        log.warn(`an executor gets no runs until it answers: ${msg.slice(0, maxReasonLength)}`, { worker: this.#name })
+        log.warn(`an executor gets no runs until it answers: ${msg.slice(0, maxReasonLength)}`, {
+          worker: this.#name,
+        })
       }
       const tookMs = Math.min(scheduler.steadyMs - fromMs, callTimeoutMs)
-      const passedMs = tookMs + (await this.#naps.beat.take(this.isAnswering || isSaid ? beatEveryMs : retryMs))
+      // One that has just registered may be about to listen.
+      const isAwaited = !this.isAnswering && this.#silentMs < beatEveryMs
+      const passedMs = tookMs + (await this.#naps.beat.take(isAwaited ? retryMs : beatEveryMs))
       this.#unregisteredMs += passedMs
       if (code !== codes.ok) this.#silentMs += passedMs
       if (!this.#isStopping && this.#isGone()) {
@@ -143,7 +160,9 @@ export class Deputy implements Base {
         const orders = await this.desk.poll({ running, ending, isDraining: !this.isReady })
         if (!this.#isStopping) await this.#obey(orders)
       } catch (error) {
-        this.#office.log.warn(`an executor has to wait: ${messageOf(error)}`, { worker: this.#name })
+        this.#office.log.warn(`an executor has to wait: ${messageOf(error)}`, {
+          worker: this.#name,
+        })
         await this.#naps.join.take(beatEveryMs)
       }
     }
@@ -154,12 +173,25 @@ export class Deputy implements Base {
       const { concurrency } = this.#office.config
       const handlers = [{ name: anyHandler, concurrency, options: '', payload: '' }]
       const labels = [{ name: 'address', value: this.peer.address }]
-      await this.desk.join({ app: this.peer.app, zone: '', labels, ageMs: 0, concurrency, handlers })
+      await this.desk.join({
+        app: this.peer.app,
+        zone: '',
+        labels,
+        ageMs: 0,
+        concurrency,
+        handlers,
+      })
     }
     if (starts.length > 0) this.#begin(starts)
     for (const { token, why } of stops) this.flights.get(token)?.stop(why)
-    const released = { kind: 'released', text: 'it was stopped before it began', traceId: '' } as const
-    const outcomes = stops.flatMap(({ token }) => (this.flights.has(token) ? [] : { ...released, token }))
+    const released = {
+      kind: 'released',
+      text: 'it was stopped before it began',
+      traceId: '',
+    } as const
+    const outcomes = stops.flatMap(({ token }) =>
+      this.flights.has(token) ? [] : { ...released, token },
+    )
     await this.desk.report({ notes: [], outcomes })
   }
 

@@ -10,7 +10,13 @@
  *     the executor is dead                  lost, and killed should it come back
  */
 import type { Clock } from '@settee/kit'
-import { maxReasonLength, type Desk, type Outcome, type Start, type Stop } from '../../protocol/desk.ts'
+import {
+  maxReasonLength,
+  type Desk,
+  type Outcome,
+  type Start,
+  type Stop,
+} from '../../protocol/desk.ts'
 import { post, unsent, type Peer } from '../http.ts'
 import { codes, paramsOf, registerEveryMs, type Callback, type Trigger } from '../messages.ts'
 import { Nap } from '../nap.ts'
@@ -84,8 +90,13 @@ export class Flight {
     const text = (code === codes.ok ? msg : withoutFrames(msg)).slice(0, maxReasonLength)
     // pyxxl reports a failure when its report of a success has failed.
     if (this.#log.story === 'succeeded' && code !== codes.ok) this.#decide('succeeded', '')
-    else if (code === codes.ok) this.#decide('succeeded', this.start.wantsResult && text !== '' ? JSON.stringify(text) : '')
-    else this.#decide('failed', (this.#stop ? `stopped (${this.#stop}): ` : '') + (text || `code ${code}`))
+    else if (code === codes.ok)
+      this.#decide('succeeded', this.start.wantsResult && text !== '' ? JSON.stringify(text) : '')
+    else
+      this.#decide(
+        'failed',
+        (this.#stop ? `stopped (${this.#stop}): ` : '') + (text || `code ${code}`),
+      )
     await this.#report()
   }
 
@@ -93,8 +104,10 @@ export class Flight {
   async follow(): Promise<void> {
     const { peer } = this.#base
     await this.sending
-    for (let ageMs = 0; !this.isReported || this.#mustKill(); ) {
-      const passedMs = await this.nap.take(Math.min(Math.max(ageMs / 10, lookEvery.minMs), lookEvery.maxMs))
+    for (let ageMs = 0; !this.isReported || this.#mustKill();) {
+      const passedMs = await this.nap.take(
+        Math.min(Math.max(ageMs / 10, lookEvery.minMs), lookEvery.maxMs),
+      )
       if (peer.signal.aborted) return
       ageMs += passedMs
       if (this.#mustKill() && this.#base.isAnswering) {
@@ -108,7 +121,9 @@ export class Flight {
   }
 
   #mustKill(): boolean {
-    return !this.#isKilled && (this.isLost || (this.#stop !== undefined && this.#outcome === undefined))
+    return (
+      !this.#isKilled && (this.isLost || (this.#stop !== undefined && this.#outcome === undefined))
+    )
   }
 
   async #trigger(): Promise<void> {
@@ -127,7 +142,8 @@ export class Flight {
       base.runPath = path === 'run' ? 'trigger' : 'run'
       answer = await post(base.peer, base.runPath, body)
     }
-    if (answer.code === codes.failed) this.#decide('failed', `its executor has refused it: ${answer.msg}`)
+    if (answer.code === codes.failed)
+      this.#decide('failed', `its executor has refused it: ${answer.msg}`)
     if (answer.code !== unsent) return
     base.isAnswering = false
     this.#decide('released', `its executor was not reached: ${answer.msg}`)
@@ -135,7 +151,8 @@ export class Flight {
 
   async #look(passedMs: number): Promise<void> {
     const base = this.#base
-    if (base.isDead || !base.holds(this.start.token)) return this.#decide('lost', 'its executor has not answered within --xxl.executor-timeout')
+    if (base.isDead || !base.holds(this.start.token))
+      return this.#decide('lost', 'its executor has not answered within --xxl.executor-timeout')
     if (!base.isAnswering) return
     // In this order: once it is idle, its log is whole.
     const isIdle = (await post(base.peer, 'idleBeat', { jobId: this.jobId })).code === codes.ok
@@ -146,9 +163,15 @@ export class Flight {
     // Java calls a job idle as soon as it is killed, though its thread may go on.
     if (this.#stop !== undefined) return
     if (story === 'begun' && this.#idleMs >= brokenOffMs) {
-      this.#decide('lost', 'its executor runs it no more and has told no end; it may have restarted')
+      this.#decide(
+        'lost',
+        'its executor runs it no more and has told no end; it may have restarted',
+      )
     } else if (this.#idleMs >= callbackWaitMs) {
-      this.#decide('lost', `its executor does not run it, and has not called back in ${callbackWaitMs / 1000} s; it may have run`)
+      this.#decide(
+        'lost',
+        `its executor does not run it, and has not called back in ${callbackWaitMs / 1000} s; it may have run`,
+      )
     }
   }
 

@@ -22,7 +22,9 @@ export class Ledger extends JsonCommands<Command> {
 
   /** null forgets it. Resolves with whether that is durable; why not, the journal says itself. */
   write(worker: string, entry: Entry | null): Promise<boolean> {
-    return new Promise((resolve) => this.#replica.propose([worker, entry], (error) => resolve(error === undefined)))
+    return new Promise((resolve) =>
+      this.#replica.propose([worker, entry], (error) => resolve(error === undefined)),
+    )
   }
 
   apply([worker, entry]: Command): void {

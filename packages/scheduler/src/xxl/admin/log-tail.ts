@@ -39,7 +39,9 @@ export class LogTail {
     for (let page = 0; page < maxPages; page++) {
       const fromLineNum = this.#readCount + 1
       const request = { logId, logDateTim: startedAt, logDateTime: startedAt, fromLineNum }
-      const { toLineNum, logContent } = readLogPage((await post(this.#ends.peer, 'log', request)).value)
+      const { toLineNum, logContent } = readLogPage(
+        (await post(this.#ends.peer, 'log', request)).value,
+      )
       if (logContent === '') return true
       // How Java and pyxxl say that there is no such file.
       if (toLineNum < fromLineNum || logContent === 'No such logid logs.') return false
@@ -52,10 +54,13 @@ export class LogTail {
   }
 
   #learn(content: string): void {
-    const says = (words: string) => new RegExp(`${words} jobId=\\d+ logId=${this.#start.token}\\b`).test(content)
+    const says = (words: string) =>
+      new RegExp(`${words} jobId=\\d+ logId=${this.#start.token}\\b`).test(content)
     if (this.story === 'succeeded' || says('Job finished')) this.story = 'succeeded'
-    else if (this.story === 'ended' || content.includes('xxl-job job execute end')) this.story = 'ended'
-    else if (content.includes('xxl-job job execute start') || says('Start job')) this.story = 'begun'
+    else if (this.story === 'ended' || content.includes('xxl-job job execute end'))
+      this.story = 'ended'
+    else if (content.includes('xxl-job job execute start') || says('Start job'))
+      this.story = 'begun'
   }
 
   async #note(content: string): Promise<void> {

@@ -5,7 +5,8 @@ import { schedule } from '../../client/schedule.ts'
 import { tell, until } from '../test-peers.ts'
 import { scenes, startWorker, type Client } from './test-scenes.ts'
 
-const client: Client = (address, word, body, token) => tell(address, `/${word}`, body, { 'xxl-job-access-token': token })
+const client: Client = (address, word, body, token) =>
+  tell(address, `/${word}`, body, { 'xxl-job-access-token': token })
 
 for (const [name, play] of Object.entries(scenes)) {
   it(`as an executor: ${name}`, async () => {
@@ -18,7 +19,9 @@ it('an admin that triggers as 3.5 does is called back in its dialect', async () 
   await using stage = await startWorker(client)
   await stage.run(1, '', {}, 'trigger')
   await until(() => stage.heard('callback').length)
-  assert.partialDeepStrictEqual(stage.heard('callback'), [{ callbackList: [{ logId: 1, logDateTime: 5, handleCode: 200 }] }])
+  assert.partialDeepStrictEqual(stage.heard('callback'), [
+    { callbackList: [{ logId: 1, logDateTime: 5, handleCode: 200 }] },
+  ])
 })
 
 it('an executor that would be open to all, or could not be found, does not start', async () => {

@@ -34,15 +34,25 @@ export class Executor {
   constructor(house: House, config: ExecutorConfig) {
     const { 'xxl-host': host, 'xxl-token': token, 'xxl-address': address } = config
     if (!isLoopback(host) && (!house.allowRemote || token.isEmpty)) {
-      throw badOption(`on ${host} other machines can start jobs; that needs --allow-remote and --job.xxl-token`)
+      throw badOption(
+        `on ${host} other machines can start jobs; that needs --allow-remote and --job.xxl-token`,
+      )
     }
     if (address === '' ? host === '0.0.0.0' || host === '::' : baseOf(address) === undefined) {
-      throw badOption('say where the admin reaches this process: --job.xxl-address http://10.0.0.7:9999/')
+      throw badOption(
+        'say where the admin reaches this process: --job.xxl-address http://10.0.0.7:9999/',
+      )
     }
     this.#admins = config['xxl-admin'].split(',').map((url) => {
       const base = baseOf(url)
-      if (base === undefined) throw badOption('--job.xxl-admin must be like http://10.0.0.5:8080/xxl-job-admin')
-      return { address: base.replace(/(?<!\/)\/api\/$/, '/'), app: house.identity.name, token, signal: this.#ending.signal }
+      if (base === undefined)
+        throw badOption('--job.xxl-admin must be like http://10.0.0.5:8080/xxl-job-admin')
+      return {
+        address: base.replace(/(?<!\/)\/api\/$/, '/'),
+        app: house.identity.name,
+        token,
+        signal: this.#ending.signal,
+      }
     })
     this.#house = house
     this.#config = config
@@ -60,7 +70,12 @@ export class Executor {
   }
 
   async start(): Promise<void> {
-    const { 'xxl-host': host, 'xxl-port': port, 'xxl-token': token, 'xxl-address': address } = this.#config
+    const {
+      'xxl-host': host,
+      'xxl-port': port,
+      'xxl-token': token,
+      'xxl-address': address,
+    } = this.#config
     const { log } = this.#house
     const desk = this.#desk
     const take = (wantsList: boolean) => (json: unknown) => {
@@ -78,7 +93,11 @@ export class Executor {
     this.#port = await openPort({ host, port, token, log, routes }).catch((error: unknown) => {
       throw badOption(messageOf(error).replace(/`(host|port)`/, '--job.xxl-$1'))
     })
-    if (address === '' && isLoopback(host) && !isLoopback(new URL(this.#admins[0]!.address).hostname)) {
+    if (
+      address === '' &&
+      isLoopback(host) &&
+      !isLoopback(new URL(this.#admins[0]!.address).hostname)
+    ) {
       log.warn(`an admin on another machine cannot call ${host}; set --job.xxl-host`)
     }
     this.#telling = this.#tellAll()
@@ -94,14 +113,17 @@ export class Executor {
     clearTimeout(timer)
     await this.#port.stop()
     const { length: runCount } = this.#desk.callbacks
-    if (runCount > 0) this.#house.log.warn('the admin of XXL-Job has not heard how runs have ended', { runCount })
+    if (runCount > 0)
+      this.#house.log.warn('the admin of XXL-Job has not heard how runs have ended', { runCount })
   }
 
   async #tellAll(): Promise<void> {
     const { clock, random } = this.#house
-    for (let failures = 0; !this.#isStopping; ) {
+    for (let failures = 0; !this.#isStopping;) {
       failures = (await this.#tell()) ? 0 : failures + 1
-      const restMs = this.#isRegistered ? Math.max(this.#registerAtMs - clock.monotonic(), 0) : registerEveryMs
+      const restMs = this.#isRegistered
+        ? Math.max(this.#registerAtMs - clock.monotonic(), 0)
+        : registerEveryMs
       await this.#nap.take(failures > 0 ? backoffMs(failures, backoff, random) : restMs)
     }
     await this.#tell()
@@ -114,7 +136,8 @@ export class Executor {
       const isKnown = await this.#register()
       const callbackList = callbacks.slice(0, callbacksAtOnce)
       if (callbackList.length === 0) return isKnown
-      if (!(await this.#ask('callback', this.#wantsList ? { callbackList } : callbackList))) return false
+      if (!(await this.#ask('callback', this.#wantsList ? { callbackList } : callbackList)))
+        return false
       callbacks.splice(0, callbackList.length)
     }
   }
@@ -122,7 +145,8 @@ export class Executor {
   async #register(): Promise<boolean> {
     const { clock, identity } = this.#house
     const { isOpen } = this.#desk
-    if (isOpen === this.#isRegistered && !(isOpen && clock.monotonic() >= this.#registerAtMs)) return true
+    if (isOpen === this.#isRegistered && !(isOpen && clock.monotonic() >= this.#registerAtMs))
+      return true
     const registryValue = baseOf(this.#config['xxl-address'] || `http://${this.door.address}`)
     const registration = { registryGroup: 'EXECUTOR', registryKey: identity.name, registryValue }
     if (!(await this.#ask(isOpen ? 'registry' : 'registryRemove', registration))) return false

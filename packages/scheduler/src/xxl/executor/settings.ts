@@ -5,12 +5,21 @@ export const executorSettings = {
   'xxl-admin': {
     type: 'string',
     default: '',
-    summary: 'URLs of an admin of XXL-Job, with commas between: it then fires the jobs of this process.',
+    summary:
+      'URLs of an admin of XXL-Job, with commas between: it then fires the jobs of this process.',
   },
   'xxl-token': { type: 'secret', default: '', summary: 'Its access token.' },
-  'xxl-host': { type: 'string', default: '127.0.0.1', summary: 'Address at which it calls this process.' },
+  'xxl-host': {
+    type: 'string',
+    default: '127.0.0.1',
+    summary: 'Address at which it calls this process.',
+  },
   'xxl-port': { type: 'port', default: 0, summary: 'Its port (HTTP); the admin finds any.' },
-  'xxl-address': { type: 'string', default: '', summary: 'URL that it is told, if not host and port.' },
+  'xxl-address': {
+    type: 'string',
+    default: '',
+    summary: 'URL that it is told, if not host and port.',
+  },
 } as const satisfies ConfigSchema
 
 export type ExecutorConfig = Config<typeof executorSettings>

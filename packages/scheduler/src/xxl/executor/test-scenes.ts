@@ -10,7 +10,11 @@ export type Client = (address: string, word: string, body: Body, token: string) 
 
 const say = (): void => {}
 const log: Logger = { debug: say, info: say, warn: say, error: console.error, component: () => log }
-const quiet = defineModule({ name: 'log', summary: 'Handlers fail on purpose.', create: () => ({ log }) })
+const quiet = defineModule({
+  name: 'log',
+  summary: 'Handlers fail on purpose.',
+  create: () => ({ log }),
+})
 
 export async function startWorker(client: Client) {
   const clock = createManualClock(Date.UTC(2027, 0))
@@ -22,23 +26,40 @@ export async function startWorker(client: Client) {
     run.log('<b>你好')
     if (run.payload === 'fail') throw new Error('no money')
     if (run.payload === 'deaf') await gate.promise
-    if (run.payload === 'hold') await Promise.race([gate.promise, new Promise((resolve) => run.signal.addEventListener('abort', resolve))])
+    if (run.payload === 'hold')
+      await Promise.race([
+        gate.promise,
+        new Promise((resolve) => run.signal.addEventListener('abort', resolve)),
+      ])
   }
   // The first admin is away.
-  const argv = [`--job.xxl-admin=http://127.0.0.1:1,${admin.url}xxl-job-admin`, `--job.xxl-token=${token}`]
-  const app = await createApp({ name: 'billing' }).use(quiet).use(schedule('work', { workerConcurrency: 2 }, work)).start({ argv, clock })
+  const argv = [
+    `--job.xxl-admin=http://127.0.0.1:1,${admin.url}xxl-job-admin`,
+    `--job.xxl-token=${token}`,
+  ]
+  const app = await createApp({ name: 'billing' })
+    .use(quiet)
+    .use(schedule('work', { workerConcurrency: 2 }, work))
+    .start({ argv, clock })
   const heard = (word: string) => admin.bodiesOf(`/xxl-job-admin/api/${word}`)
   await until(() => heard('registry').length)
-  const call = (word: string, body: Body = {}, given = token) => client(String(heard('registry')[0]!['registryValue']), word, body, given)
-  const usual = { jobId: 1, executorHandler: 'work', glueType: 'BEAN', logDateTime: 5, broadcastTotal: 1 }
+  const call = (word: string, body: Body = {}, given = token) =>
+    client(String(heard('registry')[0]!['registryValue']), word, body, given)
+  const usual = {
+    jobId: 1,
+    executorHandler: 'work',
+    glueType: 'BEAN',
+    logDateTime: 5,
+    broadcastTotal: 1,
+  }
   // prettier-ignore
   return {
     app, admin, clock, runs, heard, call, release: gate.resolve,
     run: (logId: number, executorParams: string, more: Body = {}, word = 'run') =>
       call(word, { ...usual, logId, executorParams, ...more }),
     /** Code and message of the callback that the admin has taken. */
-    async endOf(logId: number): Promise<string> {
-      const taken = () => admin.calls.flatMap(({ code, body }) => (code === 200 ? body : []))
+    async endOf(this: void, logId: number): Promise<string> {
+      const taken = () => admin.calls.flatMap<Body>(({ code, body }) => (code === 200 ? body : []))
       const find = () => taken().find((one) => one['logId'] === logId)
       await until(find)
       return [find()!['handleCode'], find()!['handleMsg']].join(' ').trim()
@@ -55,19 +76,32 @@ type Stage = Awaited<ReturnType<typeof startWorker>>
 
 export const scenes: Readonly<Record<string, (stage: Stage) => Promise<void>>> = {
   async 'it registers again and again, and answers only the right token'({ heard, call, clock }) {
-    assert.partialDeepStrictEqual(heard('registry')[0], { registryGroup: 'EXECUTOR', registryKey: 'billing' })
-    assert.deepEqual([(await call('beat')).code, (await call('beat', {}, 'guess')).code], [200, 500])
+    assert.partialDeepStrictEqual(heard('registry')[0], {
+      registryGroup: 'EXECUTOR',
+      registryKey: 'billing',
+    })
+    assert.deepEqual(
+      [(await call('beat')).code, (await call('beat', {}, 'guess')).code],
+      [200, 500],
+    )
     await until(() => heard('registry').length > 1, clock)
   },
 
-  async 'params and shard reach the handler, once for each logId, and its end the admin'({ run, runs, endOf }) {
+  async 'params and shard reach the handler, once for each logId, and its end the admin'({
+    run,
+    runs,
+    endOf,
+  }) {
     await run(1, '{"city":"上海"}', { broadcastIndex: 2, broadcastTotal: 3 })
     assert.equal(await endOf(1), '200')
     assert.equal((await run(1, 'again')).code, 200)
     await run(2, '1e3')
     await run(3, 'fail')
     assert.equal(await endOf(3), '500 no money')
-    assert.deepEqual(runs.map(({ payload }) => payload), [{ city: '上海' }, '1e3', 'fail'])
+    assert.deepEqual(
+      runs.map(({ payload }) => payload),
+      [{ city: '上海' }, '1e3', 'fail'],
+    )
     assert.deepEqual([runs[0]!.shard, runs[0]!.shardCount, runs[0]!.fencingToken], [2, 3, 1])
   },
 
@@ -76,7 +110,12 @@ export const scenes: Readonly<Record<string, (stage: Stage) => Promise<void>>> =
     assert.match((await run(2, '', { executorHandler: 'other' })).msg!, /\[other\] not found/)
   },
 
-  async 'a job that runs is busy, and later triggers wait, are discarded or cover it'({ run, runs, call, endOf }) {
+  async 'a job that runs is busy, and later triggers wait, are discarded or cover it'({
+    run,
+    runs,
+    call,
+    endOf,
+  }) {
     await run(1, 'hold')
     await run(2, 'waits', { executorBlockStrategy: 'SERIAL_EXECUTION' })
     assert.equal((await call('idleBeat', { jobId: 1 })).code, 500)
@@ -85,12 +124,22 @@ export const scenes: Readonly<Record<string, (stage: Stage) => Promise<void>>> =
     assert.match(await endOf(1), /^500 .*replaced/)
     assert.match(await endOf(2), /^500 it has not begun/)
     assert.equal(await endOf(4), '200')
-    assert.deepEqual(runs.map(({ payload }) => payload), ['hold', 'covers'])
+    assert.deepEqual(
+      runs.map(({ payload }) => payload),
+      ['hold', 'covers'],
+    )
     assert.equal((await call('idleBeat', { jobId: 1 })).code, 200)
   },
 
-  async 'kill and timeout abort the signal, and make room for the next'({ run, runs, call, endOf, clock }) {
-    for (const jobId of [1, 2, 3]) await run(jobId, jobId === 3 ? 'deaf' : 'hold', { jobId, executorTimeout: 9 })
+  async 'kill and timeout abort the signal, and make room for the next'({
+    run,
+    runs,
+    call,
+    endOf,
+    clock,
+  }) {
+    for (const jobId of [1, 2, 3])
+      await run(jobId, jobId === 3 ? 'deaf' : 'hold', { jobId, executorTimeout: 9 })
     await call('beat')
     assert.equal(runs.length, 2)
     await call('kill', { jobId: 1 })
@@ -116,16 +165,32 @@ export const scenes: Readonly<Record<string, (stage: Stage) => Promise<void>>> =
     assert.equal((await read(2))['isEnd'], true)
   },
 
-  async 'work goes on while the admin is away, and callbacks wait for it'({ run, runs, admin, heard, clock, endOf }) {
+  async 'work goes on while the admin is away, and callbacks wait for it'({
+    run,
+    runs,
+    admin,
+    heard,
+    clock,
+    endOf,
+  }) {
     admin.answer = () => undefined
     for (const logId of [1, 2]) await run(logId, '')
     await until(() => runs.length === 2 && heard('callback').length > 2, clock)
     admin.answer = () => ({ code: 200 })
-    await until(() => admin.calls.some(({ path, code }) => path.endsWith('callback') && code), clock)
+    await until(
+      () => admin.calls.some(({ path, code }) => path.endsWith('callback') && code),
+      clock,
+    )
     assert.deepEqual([await endOf(1), await endOf(2)], ['200', '200'])
   },
 
-  async 'when it stops it withdraws, ends what runs and gives back what waits'({ app, run, heard, release, endOf }) {
+  async 'when it stops it withdraws, ends what runs and gives back what waits'({
+    app,
+    run,
+    heard,
+    release,
+    endOf,
+  }) {
     await run(1, 'hold')
     await run(2, 'waits')
     const stopping = app.stop()

@@ -10,7 +10,14 @@ import { stopLimitMs } from '../../core/firings.ts'
 import { checkPayload } from '../../protocol/call.ts'
 import type { Desk, Holding, Orders, Profile, Report, Start, Stop } from '../../protocol/desk.ts'
 import { Notebook } from '../../server/notebook.ts'
-import { codes, payloadOf, refusal, whyNoScripts, writeCallback, type Trigger } from '../messages.ts'
+import {
+  codes,
+  payloadOf,
+  refusal,
+  whyNoScripts,
+  writeCallback,
+  type Trigger,
+} from '../messages.ts'
 
 interface Turn {
   readonly trigger: Trigger
@@ -50,9 +57,14 @@ export class TriggerDesk implements Desk {
   async join({ handlers, concurrency }: Profile): Promise<readonly string[]> {
     this.#room = new Map(handlers.map((offer) => [offer.name, offer.concurrency]))
     this.#concurrency = concurrency
-    const jobs = handlers.filter(({ options, payload }) => options !== '{}' || payload !== '').map(({ name }) => name)
+    const jobs = handlers
+      .filter(({ options, payload }) => options !== '{}' || payload !== '')
+      .map(({ name }) => name)
     if (jobs.length > 0) {
-      this.#house.log.warn('the admin of XXL-Job says when and how jobs run; their times and options in the code are not used', { jobs })
+      this.#house.log.warn(
+        'the admin of XXL-Job says when and how jobs run; their times and options in the code are not used',
+        { jobs },
+      )
     }
     return []
   }
@@ -61,7 +73,9 @@ export class TriggerDesk implements Desk {
     this.#poll?.resolve(noOrders)
     if (this.isOpen === holding.isDraining) this.#onNews()
     this.isOpen = !holding.isDraining
-    if (!this.isOpen) for (const jobId of this.#lines.keys()) this.#dropWaiting(jobId, 'its application is stopping')
+    if (!this.isOpen)
+      for (const jobId of this.#lines.keys())
+        this.#dropWaiting(jobId, 'its application is stopping')
     return new Promise((resolve) => {
       this.#poll = { holding, resolve }
       this.#deliver()
@@ -70,7 +84,8 @@ export class TriggerDesk implements Desk {
 
   /** Does not wait for the admin: the next of a line starts while that is away. */
   async report({ notes, outcomes }: Report): Promise<readonly number[]> {
-    for (const note of notes) this.#notebook.take(this.#running.get(note.token)?.trigger.executorHandler ?? '', note)
+    for (const note of notes)
+      this.#notebook.take(this.#running.get(note.token)?.trigger.executorHandler ?? '', note)
     const late: number[] = []
     for (const { token, kind, text } of outcomes) {
       const turn = this.#running.get(token)
@@ -92,16 +107,28 @@ export class TriggerDesk implements Desk {
   }
 
   take(trigger: Trigger): void {
-    const { jobId, logId, logDateTime, executorHandler: handler, executorBlockStrategy: strategy } = trigger
+    const {
+      jobId,
+      logId,
+      logDateTime,
+      executorHandler: handler,
+      executorBlockStrategy: strategy,
+    } = trigger
     const name = `${logId}/${logDateTime}`
     // Java repeats a POST by itself. A refusal would make the admin try again under a new logId.
     if (this.#seen.get(name) !== undefined || this.#open.has(logId)) return
     this.checkOpen()
     if (trigger.glueType !== 'BEAN') throw refusal(whyNoScripts)
-    if (!this.#room.has(handler)) throw refusal(`job handler [${escapeTags(handler.slice(0, 255))}] not found`)
+    if (!this.#room.has(handler))
+      throw refusal(`job handler [${escapeTags(handler.slice(0, 255))}] not found`)
     checkPayload(handler, trigger.executorParams)
-    if (this.#open.size + this.callbacks.length >= maxOpen || (this.#lines.get(jobId)?.length ?? 0) >= maxOpen / 4) {
-      throw refusal(`too much waits here: the limit is ${maxOpen} triggers and callbacks, ${maxOpen / 4} of one job`)
+    if (
+      this.#open.size + this.callbacks.length >= maxOpen ||
+      (this.#lines.get(jobId)?.length ?? 0) >= maxOpen / 4
+    ) {
+      throw refusal(
+        `too much waits here: the limit is ${maxOpen} triggers and callbacks, ${maxOpen / 4} of one job`,
+      )
     }
     if (strategy === 'DISCARD_LATER') this.checkIdle(jobId)
     if (strategy === 'COVER_EARLY') this.kill(jobId, 'replaced')
@@ -119,14 +146,22 @@ export class TriggerDesk implements Desk {
   logOf({ logId, fromLineNum }: { logId: number; fromLineNum: number }): object {
     const { lines = [], lineCount = 0 } = this.#notebook.pageOf(logId) ?? {}
     const wanted = lines.slice(Math.max(fromLineNum - 1 - (lineCount - lines.length), 0))
-    const logContent = wanted.map(({ at, text }) => `${new Date(at).toISOString()} ${escapeTags(text)}\n`).join('')
-    return { fromLineNum, toLineNum: lineCount, logContent, isEnd: wanted.length === 0 && !this.#open.has(logId) }
+    const logContent = wanted
+      .map(({ at, text }) => `${new Date(at).toISOString()} ${escapeTags(text)}\n`)
+      .join('')
+    return {
+      fromLineNum,
+      toLineNum: lineCount,
+      logContent,
+      isEnd: wanted.length === 0 && !this.#open.has(logId),
+    }
   }
 
   /** When its worker has stopped. */
   close(): void {
     this.isOpen = false
-    for (const turn of [...this.#lines.values()].flat()) this.#end(turn, 'its application has stopped')
+    for (const turn of [...this.#lines.values()].flat())
+      this.#end(turn, 'its application has stopped')
     this.#poll?.resolve(noOrders)
   }
 
@@ -141,7 +176,10 @@ export class TriggerDesk implements Desk {
     turn.stop = why
     turn.timer?.cancel()
     turn.timer = this.#house.clock.after(stopLimitMs, () => {
-      this.#end(turn, `its handler has not heeded its signal (${why}) in ${stopLimitMs / 1000} s, and may still run`)
+      this.#end(
+        turn,
+        `its handler has not heeded its signal (${why}) in ${stopLimitMs / 1000} s, and may still run`,
+      )
       this.#deliver()
     })
     this.#deliver()
@@ -157,7 +195,9 @@ export class TriggerDesk implements Desk {
     this.#open.delete(logId)
     if (this.#running.delete(logId)) this.#room.set(handler, this.#room.get(handler)! + 1)
     const failure = turn.stop === 'timeout' ? codes.timeout : codes.failed
-    this.callbacks.push(writeCallback(turn.trigger, hasSucceeded ? codes.ok : failure, escapeTags(text)))
+    this.callbacks.push(
+      writeCallback(turn.trigger, hasSucceeded ? codes.ok : failure, escapeTags(text)),
+    )
     this.#onNews()
   }
 
@@ -167,7 +207,10 @@ export class TriggerDesk implements Desk {
     if (room === 0 || this.#running.size >= this.#concurrency || this.#running.has(logId)) return
     this.#room.set(handler, room - 1)
     this.#running.set(logId, turn)
-    if (seconds > 0) turn.timer = this.#house.clock.after(Math.min(1000 * seconds, longestTimerMs), () => this.#stop(turn, 'timeout'))
+    if (seconds > 0)
+      turn.timer = this.#house.clock.after(Math.min(1000 * seconds, longestTimerMs), () =>
+        this.#stop(turn, 'timeout'),
+      )
   }
 
   #deliver(): void {
