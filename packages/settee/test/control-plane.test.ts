@@ -30,7 +30,7 @@ function startDev(t: TestContext, args: readonly string[] = [], withChannel = fa
 
 async function assertAllPortsFree(stdout: string): Promise<void> {
   const ports = new Set([...stdout.matchAll(/127\.0\.0\.1:(\d+)/g)].map(([, port]) => Number(port)))
-  assert.equal(ports.size, 6)
+  assert.equal(ports.size, 7)
   for (const port of ports) {
     const probe = createServer().listen(port, '127.0.0.1')
     await once(probe, 'listening')
@@ -68,7 +68,10 @@ test('it tells its parent its addresses, and stops when the channel to it closes
     dev.child.on('message', (message: Ready) => message.kind === 'ready' && resolve(message))
   })
   const addresses = new Map(ready.doors.map(({ name, address }) => [name, address]))
-  assert.deepEqual([...addresses.keys()], ['observe', 'config', 'registry', 'tx', 'mq', 'http'])
+  assert.deepEqual(
+    [...addresses.keys()],
+    ['observe', 'config', 'registry', 'tx', 'mq', 'job', 'http'],
+  )
   // Ctrl-C reaches the whole group, and the parent decides who stops when.
   dev.child.kill('SIGINT')
   const health = await fetch(`${addresses.get('http')}/health`)
