@@ -22,12 +22,15 @@ export interface SnapshotJob {
 /** The repository runs the sources, a published package the compiled files. */
 const worker = new URL(`./snapshot-worker${extname(import.meta.url)}`, import.meta.url)
 
+/** Nobody waits for it, and V8 would give it some 60 MiB for young garbage. */
+const resourceLimits = { maxYoungGenerationSizeMb: 12 }
+
 /** Resolves with the size of the state in bytes when the thread has gone, and its memory too. */
 export function buildSnapshot(job: SnapshotJob, signal: AbortSignal): Promise<number> {
   return new Promise((resolve, reject) => {
     signal.throwIfAborted()
     checkMemory()
-    const thread = new Worker(worker, { name: 'settee-snapshot', workerData: job })
+    const thread = new Worker(worker, { name: 'settee-snapshot', workerData: job, resourceLimits })
     const stop = (): void => void thread.terminate()
     signal.addEventListener('abort', stop)
     let stateBytes: number | undefined
