@@ -8,23 +8,42 @@ import type { BenchOptions, NodeProcess, Figures, Finding } from '@settee/bench'
 import { peakMiBOf } from '@settee/bench/usage'
 import { eventually } from '@settee/interop/report'
 import { sleep } from '@settee/kit'
-import { label, makeDataDir, startServer, startWorker, type Server } from './settee.ts'
+import {
+  keepCompiledCode,
+  label,
+  makeDataDir,
+  startServer,
+  startWorker,
+  type Server,
+} from './settee.ts'
 import { patienceMs } from './system.ts'
+
+/** On a large machine V8 lets garbage grow to several times what lives, unless it is told so. */
+const smallHeap = ['--max-semi-space-size=4', '--heap-growing-percent=20']
 
 export async function* measureCron({ quick }: BenchOptions): AsyncGenerator<Finding> {
   const count = quick ? 5000 : 100_000
+  const name = `${count.toLocaleString('en')} cron jobs`
+  async function measureSteady(server: Server, worker: NodeProcess): Promise<Figures> {
+    await server.ask('addCron', count)
+    await server.ask('startTraces')
+    // Begins and ends between two seconds.
+    await sleep((quick ? 1500 : 10_500) - (Date.now() % 1000))
+    return watch(server, worker, () => sleep(quick ? 1000 : 45_000))
+  }
+
+  if (!quick) {
+    await keepCompiledCode(smallHeap)
+    await using small = new AsyncDisposableStack()
+    const one = await startServer(small, await makeDataDir(small), smallHeap)
+    yield findingOf(`${name}, small heap`, await measureSteady(one, await startWorker(small, one)))
+  }
   await using stack = new AsyncDisposableStack()
   const dataDir = await makeDataDir(stack)
   const firstLife = stack.use(new AsyncDisposableStack())
   const server = await startServer(firstLife, dataDir)
   const worker = await startWorker(firstLife, server)
-  await server.ask('addCron', count)
-  // Begins and ends between two seconds.
-  await sleep((quick ? 1500 : 10_500) - (Date.now() % 1000))
-  yield findingOf(
-    `${count.toLocaleString('en')} cron jobs`,
-    await watch(server, worker, () => sleep(quick ? 1000 : 60_000)),
-  )
+  yield findingOf(name, await measureSteady(server, worker))
   if (!quick) {
     await server.ask('beginSnapshot')
     const [startMs, startUs] = [performance.now(), await server.cpuUs()]

@@ -12,7 +12,7 @@ for (const [name, delays] of Object.entries(delaysMs)) {
     schedule(name, options, (run) => void delays.push(Date.now() + 1 - run.scheduledAt.getTime())),
   )
 }
-await app.start({ argv: [...process.argv.slice(2), '--job.concurrency=1024'] })
+await app.start({ argv: [...process.argv.slice(2), '--job.concurrency=2048'] })
 reportReady(null, {
   count: () => count,
   countOf: (name: keyof typeof delaysMs) => delaysMs[name].length,
