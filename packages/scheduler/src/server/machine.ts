@@ -1,5 +1,6 @@
 /** The state behind the journal. */
 import type { StateMachine } from '@settee/journal'
+import { sizeRange } from '@settee/kit'
 import { ByteReader, ByteWriter } from '@settee/wire'
 import { applyRound } from '../core/apply.ts'
 import { round, type Round } from '../core/commands.ts'
@@ -19,7 +20,7 @@ export function createMachine(rememberedCalls?: number): Machine {
     decode: (reader) => round.read(reader),
     apply: (one) => applyRound(state, one),
     snapshot() {
-      const writer = new ByteWriter()
+      const writer = new ByteWriter(undefined, sizeRange.max)
       writeSnapshot(writer, state)
       return writer.bytes()
     },

@@ -1,0 +1,23 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { defaultLimits } from '../core/limits.ts'
+import { maxPayloadBytes } from '../protocol/desk.ts'
+import { createMachine } from './machine.ts'
+
+it('a snapshot holds as many payloads as may wait', () => {
+  const machine = createMachine()
+  const payload = 'x'.repeat(maxPayloadBytes)
+  for (let i = 0; machine.state.sizeBytes < defaultLimits.maxOpenBytes; i++) {
+    const content = {
+      job: 'mail',
+      cause: 'call',
+      key: `${i}`,
+      payload,
+      trace: '',
+      at: 0,
+      priority: 0,
+    } as const
+    machine.apply({ at: 1, steadyMs: 1, commands: [{ kind: 'call', content }] }, i)
+  }
+  assert.ok(machine.snapshot().length > defaultLimits.maxOpenBytes)
+})
