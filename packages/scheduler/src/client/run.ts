@@ -19,7 +19,7 @@ export interface Run<Payload = void> {
   readonly attempt: number
   /** Job, time (or id of the call) and shard, the same in each attempt: what a barrier remembers it by. */
   readonly idempotencyKey: string
-  /** Greater in each later attempt of any job: store it with what you write, and refuse a smaller one. */
+  /** Greater in each later attempt of any job: store it (a BIGINT) with what you write, and refuse a smaller one. */
   readonly fencingToken: number
   /** In a step: what the job before it has returned, by shard. */
   readonly results: readonly unknown[]
@@ -41,10 +41,10 @@ export type AttemptHouse = Pick<House, 'clock' | 'log' | 'tracer'>
 
 const stopSentences = {
   timeout: 'the handler has not ended within the timeoutMs of its job',
-  replaced: 'a newer firing has replaced it',
-  cancelled: 'a person has cancelled it',
+  replaced: 'a newer firing has replaced the run',
+  cancelled: 'a person has cancelled the run',
   lost: "the run is this worker's no more, and may be with another",
-  closed: 'its application is stopping',
+  closed: 'the run is stopped, for its application is stopping',
 }
 
 /** Lines that wait for the scheduler; older ones are in the log of the application alone. */

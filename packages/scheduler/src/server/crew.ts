@@ -155,7 +155,8 @@ export class Crew {
         ? `its worker was silent for ${member.silenceMs / 1000} s; a handler may block its event loop, or the network is cut`
         : 'its worker is gone'
       const { id: worker, runs } = member
-      if (runs.size > 0) log.warn(`a run is lost: ${text}`, { worker, runCount: runs.size })
+      const jobs = [...new Set(runs.values().map(({ firing }) => firing.job.name))]
+      if (runs.size > 0) log.warn(`a run is lost: ${text}`, { worker, runCount: runs.size, jobs })
       for (const [token, run] of runs) this.#fence(run, token, 'lost', text)
       this.#answer(member, noOrders)
       roster.members.delete(worker)
