@@ -1,5 +1,6 @@
 /** What is measured. The scheduler names no job, of which there may be 200,000; workers name their handlers. */
 import type { Histogram, Meter } from '@settee/kit'
+import { dueAtOf } from './core/memory.ts'
 import type { Roster } from './core/roster.ts'
 import type { Firing, Run, State } from './core/state.ts'
 
@@ -38,7 +39,7 @@ export function measureScheduler(
     countRun({ phase, stop, attempts, firing }) {
       if (phase !== 'leased' || stop !== '' || attempts.length > 1 || firing.cause === 'step')
         return
-      delay.record(Math.max(attempts[0]!.startedAt - firing.scheduledAt, 0) / 1000)
+      delay.record(Math.max(attempts[0]!.startedAt - dueAtOf(firing), 0) / 1000)
     },
   }
 }

@@ -2,6 +2,7 @@
 import { createApp, http, type App, type Module } from '@settee/boot'
 import { config } from '@settee/config/module'
 import { scheduler } from '@settee/scheduler/module'
+import { saga } from '@settee/saga/module'
 import { xxl } from '@settee/scheduler/xxl'
 import { nacos } from '@settee/config/nacos'
 import { consoleDir } from '@settee/console'
@@ -28,6 +29,7 @@ export const services: readonly Module[] = [
   rocketmq,
   scheduler,
   xxl,
+  saga,
   alerts,
 ]
 

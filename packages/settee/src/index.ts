@@ -17,5 +17,15 @@ export { createApp } from './create-app.ts'
 export { currentContext, defineErrors, isSetteeError, withBusinessKey } from '@settee/kit'
 export { consume, producer, topic, type Message, type Producer, type Topic } from '@settee/mq'
 export { client, defineContract, method, oneway, serve } from '@settee/rpc'
+export {
+  defineSaga,
+  orchestrate,
+  refuse,
+  sagaEvent,
+  sagas,
+  type Saga,
+  type Sagas,
+  type Step,
+} from '@settee/saga'
 export { job, jobs, schedule, type Job, type Jobs, type Run } from '@settee/scheduler'
 export { barrier, mysqlBarrierDdl, postgresBarrierDdl, transactions } from '@settee/tx'

@@ -135,3 +135,14 @@ export function struct<Value extends object>(fields: {
     },
   }
 }
+
+/** A flag, and the value if that is set. */
+export function optional<Value>(field: Field<Value>): Field<Value | undefined> {
+  return {
+    write(writer, value) {
+      flag.write(writer, value !== undefined)
+      if (value !== undefined) field.write(writer, value)
+    },
+    read: (reader) => (flag.read(reader) ? field.read(reader) : undefined),
+  }
+}

@@ -38,7 +38,7 @@ const timeoutMs = 6000
 const unconfirmed = jobError('SETTEE_JOB_UNCONFIRMED', 'no answer has come')
 const unreachable = jobError('SETTEE_JOB_UNREACHABLE', 'it was not taken')
 
-export class SimulatedLink implements Link {
+export class SimulatedLink implements Omit<Link, 'save' | 'signal' | 'watch'> {
   readonly process: SimulatedProcess
   /** Its timers wait while the process is frozen. */
   readonly clock: Clock

@@ -38,6 +38,7 @@ async function openDoor(t: TestContext, own: Partial<Desk & Served> = {}) {
       return answer
     }
   const served: Served = {
+    durables: undefined as never,
     deskOf: (worker) => ({
       join: noting([worker]),
       poll: noting(orders),

@@ -2,6 +2,13 @@
 import { Caller, type CallerOptions } from '@settee/bolt'
 import { pollWaitMs } from '../protocol/desk.ts'
 import type { Call, Holding, Link, Orders, Profile, Report } from '../protocol/desk.ts'
+import {
+  watchWaitMs,
+  type Checkpoint,
+  type Letter,
+  type SignalCall,
+  type Watched,
+} from '../protocol/durable.ts'
 import { exchanges, protocol } from '../protocol/frames.ts'
 
 /** A call whose time is over rejects with SETTEE_JOB_UNREACHABLE or SETTEE_JOB_UNCONFIRMED. */
@@ -28,6 +35,18 @@ export class FrameLink implements Link {
   async enqueue(call: Call): Promise<void> {
     // Characters are near enough to bytes for a window.
     await this.#caller.bulk(exchanges.enqueue, call, call.payload.length + call.trace.length)
+  }
+
+  save(token: number, checkpoint: Checkpoint): Promise<readonly Letter[] | undefined> {
+    return this.#caller.call(exchanges.save, { token, checkpoint })
+  }
+
+  async signal(signal: SignalCall): Promise<void> {
+    await this.#caller.bulk(exchanges.signal, signal, signal.text.length)
+  }
+
+  watch(job: string, id: string): Promise<Watched> {
+    return this.#caller.poll(exchanges.watch, { job, id }, watchWaitMs)
   }
 
   async close(): Promise<void> {

@@ -4,6 +4,7 @@ import { currentBusinessKey, describeEntry, readTrace, runRequest } from '@sette
 import type { LogFields, RequestContext, SetteeError } from '@settee/kit'
 import { jobError } from '../errors.ts'
 import { maxLineLength, type Line, type Note, type Start, type Stop } from '../protocol/desk.ts'
+import type { Checkpoint } from '../protocol/durable.ts'
 import { decodePayload } from './job.ts'
 
 /** What a handler is given. Its functions can be handed on alone. */
@@ -55,6 +56,8 @@ export class Attempt {
   readonly context: RequestContext
   readonly startMs: number
   stopReason: SetteeError | undefined
+  /** Of a durable firing: what goes with its outcome. */
+  checkpoint: Checkpoint | undefined
   hasBegun = false
   /** Whether the scheduler lacks something for people. */
   hasNews = false
@@ -136,6 +139,10 @@ export class HandledRun<Payload> implements Run<Payload> {
   readonly fencingToken: number
   readonly results: readonly unknown[]
   readonly #attempt: Attempt
+
+  static attemptOf(run: Run<unknown>): Attempt {
+    return (run as HandledRun<unknown>).#attempt
+  }
 
   constructor(attempt: Attempt, payload: Payload) {
     const { start } = (this.#attempt = attempt)

@@ -73,6 +73,10 @@ export class Worker {
     this.#bornMs = clock.monotonic()
   }
 
+  get isDraining(): boolean {
+    return this.#phase !== 'running'
+  }
+
   get handlerNames(): readonly string[] {
     return [...this.#skills.keys()]
   }
@@ -233,7 +237,13 @@ export class Worker {
     if (attempt.hasBegun)
       seconds[kind === 'succeeded' ? 'ok' : 'failed'].record(tookMs / 1000, context.span)
     context.span?.end(error)
-    this.#outcomes.set(start.token, { token: start.token, kind, text, traceId })
+    this.#outcomes.set(start.token, {
+      token: start.token,
+      kind,
+      text,
+      traceId,
+      checkpoint: attempt.checkpoint,
+    })
     this.#report()
   }
 
@@ -299,6 +309,7 @@ export class Worker {
       if (length >= batchLength || outcomes.length >= maxReported) break
       outcomes.push(outcome)
       length += outcome.text.length
+      for (const entry of outcome.checkpoint?.entries ?? []) length += entry.length
       note(this.#attempts.get(outcome.token))
     }
     for (const attempt of this.#attempts.values())

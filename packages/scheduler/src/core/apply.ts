@@ -3,6 +3,7 @@
  * a call gives the id of its firing, the others how much they have changed.
  */
 import type { TaskOutcome } from '@settee/kit'
+import { maxEntriesLength } from '../protocol/durable.ts'
 import type { Content, Kind, Round } from './commands.ts'
 import {
   advance,
@@ -12,13 +13,17 @@ import {
   fire,
   makeFiring,
   makeRuns,
+  memorize,
   open,
   stopRun,
 } from './firings.ts'
 import { forget, remember } from './history.ts'
+import { callName } from './memory.ts'
 import type { Ending, Firing, Job, Run, State } from './state.ts'
 
 const keptAttempts = 10
+/** What a signal counts beside its characters. */
+const signalWeight = 100
 
 export function applyRound(state: State, { at, steadyMs, commands }: Round): number[] {
   state.at = at
@@ -87,7 +92,7 @@ const steps: { readonly [One in Kind]: (state: State, content: Content<One>) => 
   call(state, content) {
     const { job, key, cause, at } = content
     const name = callName(job, key)
-    const known = state.recentCalls.get(name)
+    const known = state.recentCalls.get(name) ?? state.durables.get(name)?.id
     if (known !== undefined) return known
     const firing = makeFiring(
       ++state.lastFiringId,
@@ -177,6 +182,39 @@ const steps: { readonly [One in Kind]: (state: State, content: Content<One>) => 
     conclude(state, firing)
     return 1
   },
+
+  save(state, content) {
+    const { from, entries, seen, wakeAt, trouble } = content.checkpoint
+    const firing = heldRun(state, content)?.firing
+    const memory = firing?.memory
+    if (memory === undefined || from > memory.entries.length) return 0
+    const added = entries.slice(memory.entries.length - from)
+    const entriesLength = added.reduce((sum, { length }) => sum + length + 1, memory.entriesLength)
+    if (entriesLength > maxEntriesLength) return 0
+    memorize(state, firing!, {
+      entries: memory.entries.concat(added),
+      entriesLength,
+      seen,
+      wakeAt,
+      trouble,
+    })
+    return 1
+  },
+
+  signal(state, { firing: id, signalId, text, maxLength }) {
+    const name = `/${id}/${signalId}`
+    if (state.recentCalls.get(name) !== undefined) return 1
+    const firing = state.firings.get(id)
+    if (firing?.memory === undefined || firing.memory.signalsLength >= maxLength) return 0
+    const { signals, signalsLength, wakeAt } = firing.memory
+    state.recentCalls.set(name, id)
+    memorize(state, firing, {
+      signals: signals.concat([{ at: state.at, text }]),
+      signalsLength: signalsLength + text.length + signalWeight,
+    })
+    if (firing.phase === 'dead' || (firing.phase === 'deferred' && wakeAt > 0)) fire(state, firing)
+    return 1
+  },
 }
 
 const leaseOutcomes: Readonly<Record<Ending, TaskOutcome['kind']>> = {
@@ -188,10 +226,6 @@ const leaseOutcomes: Readonly<Record<Ending, TaskOutcome['kind']>> = {
   hopeless: 'dead',
   // Another attempt could run beside it.
   abandoned: 'dead',
-}
-
-export function callName(job: string, key: string): string {
-  return `${job}/${key}`
 }
 
 function change(state: State, job: Job): number {

@@ -5,6 +5,7 @@
  *     round    | at | steady ms | count | kind, its fields | kind, its fields | …
  */
 import { flag, list, oneOf, struct, text, uint, type Field, type ValueOf } from '@settee/kit/fields'
+import { checkpoint } from '../protocol/durable.ts'
 import { defaultPolicy, defaultTiming, differenceOf } from './options.ts'
 import { causes, endings } from './state.ts'
 
@@ -72,6 +73,8 @@ const fields = {
   start: struct({ ...attempt, worker: text, silenceMs: uint }),
   timeout: struct(attempt),
   end: struct({ ...attempt, ending: oneOf(endings), pauseMs: uint, text, traceId: text }),
+  save: struct({ ...attempt, checkpoint }),
+  signal: struct({ firing: uint, signalId: text, text, maxLength: uint }),
 }
 
 export type Kind = keyof typeof fields

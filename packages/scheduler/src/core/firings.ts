@@ -1,6 +1,7 @@
 /** The life of a firing and its runs; the diagram is in state.ts. */
 import { hash53, MinHeap } from '@settee/kit'
 import { remember } from './history.ts'
+import { index, lengthOf, memoryFor, type Memory } from './memory.ts'
 import { Backlog, hasSucceeded, keyOf } from './state.ts'
 import type { Firing, FiringPhase, Job, Run, State } from './state.ts'
 
@@ -23,7 +24,7 @@ export function makeFiring(
   // prettier-ignore
   return {
     id, job, cause, key, scheduledAt, priority, payload, results, trace, phase: 'deferred', stop: '',
-    endedAt: 0, count: 1, runs: none,
+    endedAt: 0, count: 1, runs: none, memory: memoryFor(job.name),
   }
 }
 
@@ -46,6 +47,7 @@ export function open(state: State, firing: Firing): Firing {
   const backlog = (firing.job.backlog ??= new Backlog())
   state.firings.set(firing.id, firing)
   backlog.firings.add(firing)
+  index(state, firing)
   weigh(state, firing, 1)
   tally(firing, 1)
   return firing
@@ -148,8 +150,11 @@ export function conclude(state: State, firing: Firing): void {
   const { job, runs, stop } = firing
   if (runs.some(({ phase }) => phase !== 'done' && phase !== 'dead')) return
   const startsDelay = firing.cause === 'time' && isLive(firing) && job.timing.fixedDelayMs > 0
+  const isDone = runs.length > 0 && runs.every(hasSucceeded)
+  const hasMore = (firing.memory?.wakeAt ?? 0) > 0
+  if (isDone && hasMore && stop === '') return rest(state, firing)
   firing.endedAt = state.at
-  if (runs.length > 0 && runs.every(hasSucceeded)) {
+  if (isDone && !hasMore) {
     for (const name of job.policy.next) follow(state, firing, state.jobOf(name))
     close(state, firing, 'succeeded')
   } else if (stop === '') enter(firing, 'dead')
@@ -159,6 +164,21 @@ export function conclude(state: State, firing: Firing): void {
   if (!startsDelay) return
   job.cursor = Math.max(job.cursor, state.at)
   state.observer?.onCursor(job)
+}
+
+function rest(state: State, firing: Firing): void {
+  const { signals, seen } = firing.memory!
+  firing.runs = none
+  enter(firing, 'deferred')
+  if (signals.length > seen) fire(state, firing)
+  else state.observer?.onFiring(firing)
+}
+
+/** Changes the memory of one that has not ended. */
+export function memorize(state: State, firing: Firing, change: Partial<Memory>): void {
+  weigh(state, firing, -1)
+  Object.assign(firing.memory!, change)
+  weigh(state, firing, 1)
 }
 
 function follow(state: State, before: Firing, job: Job): void {
@@ -203,8 +223,11 @@ function tally(firing: Firing, sign: 1 | -1): void {
 }
 
 /** A character counts as a byte. */
-function weigh(state: State, { job, payload, trace, results }: Firing, sign: 1 | -1): void {
-  let sizeBytes = payload.length + trace.length
+function weigh(state: State, firing: Firing, sign: 1 | -1): void {
+  const { job, payload, trace, results, memory } = firing
+  if (memory !== undefined && memory.trouble !== '')
+    state.troubled[sign === 1 ? 'add' : 'delete'](firing)
+  let sizeBytes = payload.length + trace.length + lengthOf(firing)
   for (const result of results) sizeBytes += result.length
   state.sizeBytes += sign * sizeBytes
   job.backlog!.sizeBytes += sign * sizeBytes

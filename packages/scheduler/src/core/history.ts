@@ -2,6 +2,7 @@
  * Firings that have ended. Each job has a shelf of its own, so that one which fires each second does
  * not push out the one that fires each night; beyond a thousand jobs, those without code share one.
  */
+import { lengthOf, unindex } from './memory.ts'
 import type { Firing, Job, State } from './state.ts'
 
 const maxShelves = 1000
@@ -11,6 +12,9 @@ const sharedLength = 2000
 const runBudget = 10_000
 const leastLength = 10
 const mostLength = 500
+/** Characters of the durable firings of one job, roughly, and what each counts beside its own. */
+const durableBudget = 2 ** 23
+const durableWeight = 2000
 const keptPayloadLength = 500
 
 export function remember(state: State, firing: Firing): void {
@@ -26,15 +30,18 @@ export function remember(state: State, firing: Firing): void {
     last.endedAt = firing.endedAt
     return
   }
-  if (firing.payload.length > keptPayloadLength)
+  if (firing.payload.length > keptPayloadLength && firing.memory === undefined)
     firing.payload = `(${firing.payload.length} characters)`
   if (firing.results.length > 0) firing.results = []
   firing.trace = ''
   for (const run of runs) run.result = ''
   shelf.push(firing)
   const room = isOwn ? Math.min(runBudget / history.size, mostLength) : sharedLength
-  const length = Math.max(room / Math.max(runs.length, 1), leastLength)
-  while (shelf.length > length) shelf.shift()
+  const length =
+    firing.memory === undefined
+      ? room / Math.max(runs.length, 1)
+      : durableBudget / (durableWeight + firing.payload.length + lengthOf(firing))
+  while (shelf.length > Math.max(length, leastLength)) unindex(state, shelf.shift()!)
 }
 
 /** In the order of their ends. */
@@ -48,7 +55,9 @@ export function mayLackHistory({ history }: State, job: Job): boolean {
   return shelf.length >= leastLength
 }
 
-export function forget({ history }: State, job: Job): void {
+export function forget(state: State, job: Job): void {
+  const { history } = state
+  for (const firing of historyOf(state, job)) unindex(state, firing)
   history.delete(job.name)
   const others = history.get(sharedShelf)?.filter((one) => one.job !== job)
   if (others !== undefined) history.set(sharedShelf, others)

@@ -147,6 +147,7 @@ export function specOf(name: string, given: Definition): Spec {
   }
   textsOf('labels', Object.values(labels))
   for (const one of next) checkName('a name in next', one)
+  checkDurable(name, timing, policy)
   if (next.length > maxNext) throw badOption(`next may name ${maxNext} jobs, not ${next.length}`)
   if (given.groupConcurrency !== undefined && policy.group === '') {
     throw badOption('groupConcurrency needs a group; for one job alone there is concurrency')
@@ -157,6 +158,14 @@ export function specOf(name: string, given: Definition): Spec {
     )
   }
   return { timing, policy, payload }
+}
+
+function checkDurable(name: string, timing: Timing, { shards, overlap, next }: Policy): void {
+  if (next.some((one) => one.includes('@')))
+    throw badOption('next names jobs; start a saga in the handler')
+  if (name.includes('@') && (isTimed(timing) || shards !== 1 || overlap !== 'beside')) {
+    throw badOption(`${name} is a saga, and has no times, shards or overlap; let a job start it`)
+  }
 }
 
 /** Throws SETTEE_JOB_BAD_OPTION. */
@@ -224,7 +233,11 @@ export function differenceOf<Value extends object>(value: Value, defaults: Value
 }
 
 export function checkName(what: string, name: string): void {
-  if (typeof name === 'string' && /^[\p{L}\p{N}][\p{L}\p{N}_.:-]{0,127}$/u.test(name)) return
+  if (
+    typeof name === 'string' &&
+    /^[\p{L}\p{N}][\p{L}\p{N}_.:-]{0,127}(?:@[\w.-]{1,32})?$/u.test(name)
+  )
+    return
   throw badOption(
     `${what} must be 1 to 128 letters, digits or _ . : -, not ${JSON.stringify(name)?.slice(0, 200)}`,
   )

@@ -8,9 +8,11 @@
  * caught up by its policy, as if the scheduler had been away.
  */
 import { MinHeap, Queue } from '@settee/kit'
+import { never } from '../protocol/durable.ts'
 import { catchUp } from './catch-up.ts'
 import type { Decide } from './commands.ts'
 import { shortageOf, type Limits } from './limits.ts'
+import { dueAtOf } from './memory.ts'
 import { isTimed, type Policy } from './options.ts'
 import type { Roster } from './roster.ts'
 import type { Firing, Job, State } from './state.ts'
@@ -67,8 +69,9 @@ export class Planner {
     if (job.plan === 'timed') this.#timed.push(dueAt, job)
   }
 
-  defer({ phase, scheduledAt, id }: Firing): void {
-    if (phase === 'deferred') this.#deferred.push(scheduledAt, id)
+  defer(firing: Firing): void {
+    if (firing.phase === 'deferred' && dueAtOf(firing) < never)
+      this.#deferred.push(dueAtOf(firing), firing.id)
   }
 
   /** Lets the crowded try again. */
@@ -82,7 +85,9 @@ export class Planner {
   step(now: number, budget: number): void {
     const { roster, decide } = this.#ports
     for (let left = budget; left > 0 && this.#deferred.minKey <= now; left--) {
-      decide('due', { firing: this.#deferred.pop()! })
+      const firing = this.#ports.state.firings.get(this.#deferred.pop()!)
+      // A signal may have woken it since.
+      if (firing !== undefined && dueAtOf(firing) <= now) decide('due', { firing: firing.id })
     }
     this.#lineUp(now)
     for (let left = budget; left > 0 && this.#turns.length > 0;) {

@@ -2,8 +2,10 @@
 import { taskPhases } from '@settee/kit'
 import { bytes, flag, list, oneOf, struct, text, uint, type Field } from '@settee/kit/fields'
 import type { ByteReader, ByteWriter } from '@settee/wire'
+import { letters } from '../protocol/durable.ts'
 import { specFields } from './commands.ts'
 import { makeFiring, makeRun, open } from './firings.ts'
+import { index, type Memory } from './memory.ts'
 import { causes, endings, firingPhases, stops, type Firing, type Job, type State } from './state.ts'
 
 const format = oneOf(['first'])
@@ -35,6 +37,10 @@ const firingFields = struct({
   id: uint, cause: oneOf(causes), key: text, scheduledAt: uint, priority: uint, payload: text, results: list(text),
   trace: text, phase: oneOf(firingPhases), stop, endedAt: uint, count: uint, runs: list(run),
 })
+// prettier-ignore
+const memory = struct<Memory>({
+  entries: list(text), signals: letters, entriesLength: uint, signalsLength: uint, seen: uint, wakeAt: uint, trouble: text,
+})
 
 export function writeSnapshot(writer: ByteWriter, state: State): void {
   format.write(writer, 'first')
@@ -57,6 +63,7 @@ export function readSnapshot(reader: ByteReader, state: State): void {
   state.leases.lastToken = body.lastToken
   for (const { name, except } of body.calendars) state.calendars.set(name, except)
   for (const { name, shelf } of body.history) state.history.set(name, [...shelf])
+  for (const firing of body.history.flatMap(({ shelf }) => shelf)) index(state, firing)
   for (const firing of body.firings) {
     for (const one of open(state, firing).runs) if (one.phase !== 'done') state.leases.restore(one)
   }
@@ -76,6 +83,7 @@ function bodyOf(state: State) {
     write(writer, one) {
       text.write(writer, one.job.name)
       firingFields.write(writer, one)
+      if (one.memory !== undefined) memory.write(writer, one.memory)
     },
     read(reader) {
       const job = state.jobs.get(text.read(reader))!
@@ -84,6 +92,7 @@ function bodyOf(state: State) {
       const runs = read.runs.map((it) =>
         Object.assign(makeRun(it.offset, one, it.shard, it.shardCount, it.home), it),
       )
+      if (one.memory !== undefined) Object.assign(one.memory, memory.read(reader))
       return Object.assign(one, read, { runs })
     },
   }

@@ -8,6 +8,7 @@
  */
 import { Leases, RecentIds, type MinHeap, type Task } from '@settee/kit'
 import { outcomeKinds } from '../protocol/desk.ts'
+import type { Memory } from './memory.ts'
 import { defaultPolicy, defaultTiming, type Policy } from './options.ts'
 import type { Timing } from './timing.ts'
 
@@ -76,6 +77,7 @@ export interface Firing {
   /** How many times were left out. */
   count: number
   runs: readonly Run[]
+  readonly memory: Memory | undefined
 }
 
 /** Its `offset` is its id, its `consumer` its last worker, and `graceMs` how long that may be silent. */
@@ -125,6 +127,10 @@ export class State {
   readonly recentCalls: RecentIds
   /** Those that have, by the name of their job; see history.ts. */
   readonly history = new Map<string, Firing[]>()
+  /** Those of both that have a memory, by `callName`. */
+  readonly durables = new Map<string, Firing>()
+  /** Those that have not ended, and whose last checkpoint has told of trouble. */
+  readonly troubled = new Set<Firing>()
   lastJobId = 0
   lastFiringId = 0
   lastRunId = 0

@@ -9,15 +9,19 @@ const atRange = { min: 0, max: Date.UTC(10_000), unit: 'ms' }
 /** Throws SETTEE_JOB_BAD_OPTION or _TOO_LARGE. */
 export function checkCall({ job, id, payload, trace, at, delayMs, priority }: Call): void {
   checkName('the name of a job', job)
-  if (typeof id !== 'string' || id === '' || id.length > 200 || !id.isWellFormed()) {
-    throw badOption('id must be a text of 1 to 200 characters')
-  }
+  checkId(id)
   checkPayload(job, payload)
   if (trace.length > maxTraceLength)
     throw jobError('SETTEE_JOB_TOO_LARGE', `the baggage has over ${maxTraceLength} characters`)
   numberOption('at', at, 0, atRange, badOption)
   numberOption('delayMs', delayMs, 0, spanRange, badOption)
   if (priority !== 0) numberOption('priority', priority, 0, priorityRange, badOption)
+}
+
+export function checkId(id: string): void {
+  if (typeof id !== 'string' || id === '' || id.length > 200 || !id.isWellFormed()) {
+    throw badOption('id must be a text of 1 to 200 characters')
+  }
 }
 
 export function checkPayload(job: string, payload: string): void {

@@ -8,6 +8,7 @@
  * Nothing is sent just once. A poll says what the worker has, and its answer is the difference from
  * what it should have; so each call may be lost or repeated.
  */
+import type { Checkpoint, DurableDesk, Recollection } from './durable.ts'
 
 export interface Desk {
   /** Resolves with a sentence for each declaration that is refused. */
@@ -19,7 +20,7 @@ export interface Desk {
 }
 
 /** What an application needs of our scheduler. */
-export interface Link extends Desk {
+export interface Link extends Desk, DurableDesk {
   /** Resolves when it is durable. Tries again within its time, with the same id. */
   enqueue(call: Call): Promise<void>
   close(): Promise<void>
@@ -93,6 +94,8 @@ export interface Start {
   readonly wantsResult: boolean
   /** Headers of trace and baggage, as JSON; empty is none. */
   readonly trace: string
+  /** Of a durable firing. */
+  readonly memory?: Recollection | undefined
 }
 
 /** `lost`: the run is this worker's no more. */
@@ -118,6 +121,8 @@ export interface Outcome {
   readonly text: string
   /** Empty when there is none. */
   readonly traceId: string
+  /** The last of a durable firing. */
+  readonly checkpoint?: Checkpoint | undefined
 }
 
 /** News of a run, for people. */

@@ -1,6 +1,6 @@
 /** The calls of desk.ts as exchanges on Bolt. Each may be made again when its answer is lost. */
 import { defineProtocol, exchange } from '@settee/bolt'
-import { flag, list, oneOf, struct, text, uint, type Field } from '@settee/kit/fields'
+import { flag, list, oneOf, optional, struct, text, uint, type Field } from '@settee/kit/fields'
 import { jobErrors } from '../errors.ts'
 import { maxHandlers, maxHeld, maxShards, outcomeKinds, stopReasons } from './desk.ts'
 import type {
@@ -15,6 +15,7 @@ import type {
   Start,
   Stop,
 } from './desk.ts'
+import { checkpoint, letters } from './durable.ts'
 
 const maxLabels = 1000
 const maxNoteLines = 1000
@@ -53,6 +54,7 @@ const start = struct<Start>({
   results: list(text, maxShards),
   wantsResult: flag,
   trace: text,
+  memory: optional(struct({ entries: list(text), signals: letters })),
 })
 const orders = struct<Orders>({
   isUnknown: flag,
@@ -68,7 +70,13 @@ const note = struct<Note>({
   linesBefore: uint,
   lines: list(struct({ at: measure, text }), maxNoteLines),
 })
-const outcome = struct<Outcome>({ token: uint, kind: oneOf(outcomeKinds), text, traceId: text })
+const outcome = struct<Outcome>({
+  token: uint,
+  kind: oneOf(outcomeKinds),
+  text,
+  traceId: text,
+  checkpoint: optional(checkpoint),
+})
 const report = struct<Report>({ notes: list(note, maxHeld), outcomes: list(outcome, maxHeld) })
 
 const call = struct<Call>({
@@ -86,6 +94,13 @@ export const exchanges = {
   poll: exchange('poll', holding, orders),
   report: exchange('report', report, tokens),
   enqueue: exchange('enqueue', call, struct({})),
+  save: exchange('save', struct({ token: uint, checkpoint }), optional(letters)),
+  signal: exchange('signal', struct({ job: text, id: text, signalId: text, text }), struct({})),
+  watch: exchange(
+    'watch',
+    struct({ job: text, id: text }),
+    struct({ hasEnded: flag, entries: list(text) }),
+  ),
 }
 
 export const protocol = defineProtocol({

@@ -1,6 +1,7 @@
 /** The scheduler's side of protocol/desk.ts, and the verdict on who is dead. */
 import { backoffMs } from '@settee/kit'
 import { stopLimitMs } from '../core/firings.ts'
+import { lengthOf } from '../core/memory.ts'
 import type { Member } from '../core/roster.ts'
 import { keyOf, type Run } from '../core/state.ts'
 import { badOption, jobError } from '../errors.ts'
@@ -12,6 +13,7 @@ import {
   pollWaitMs,
 } from '../protocol/desk.ts'
 import type { Holding, Orders, Outcome, Profile, Report, Start, Stop } from '../protocol/desk.ts'
+import { fits } from './durables.ts'
 import type { Scheduler } from './scheduler.ts'
 
 interface Poll {
@@ -177,8 +179,10 @@ export class Crew {
     for (const member of this.#polls.keys()) this.#answer(member, noOrders)
   }
 
-  #end(run: Run, { kind: ending, text, traceId }: Outcome): void {
-    const { dispatcher, random } = this.#scheduler
+  #end(run: Run, { token, kind: ending, text, traceId, checkpoint }: Outcome): void {
+    const { dispatcher, random, rounds } = this.#scheduler
+    if (checkpoint !== undefined && fits(checkpoint))
+      rounds.decide('save', { run: run.offset, token, checkpoint })
     let pauseMs = ending === 'released' ? releasePauseMs : 0
     if (ending === 'failed')
       pauseMs = Math.ceil(backoffMs(run.attempt, run.firing.job.policy.backoff, random))
@@ -223,6 +227,7 @@ function ordersOf({ runs }: Member, { held }: Poll): Orders {
       starts.push(start)
       length +=
         start.key.length +
+        lengthOf(run.firing) +
         start.payload.length +
         start.trace.length +
         start.results.length * maxResultBytes
@@ -238,6 +243,6 @@ export function startOf({ token, firing, shard, shardCount, attempt, attempts }:
   return {
     token, job: job.name, jobId: job.id, handler: job.policy.handler, key: keyOf(firing), scheduledAt,
     startedAt: attempts.at(-1)!.startedAt, shard, shardCount, attempt, payload: firing.payload || job.payload,
-    results, wantsResult: job.policy.next.length > 0, trace,
+    results, wantsResult: job.policy.next.length > 0, trace, memory: firing.memory,
   }
 }

@@ -3,11 +3,13 @@ import { createExchangeDoor, type DoorHouse } from '@settee/bolt'
 import type { Listener } from '@settee/wire'
 import type { Call, Desk } from '../protocol/desk.ts'
 import { protocol } from '../protocol/frames.ts'
+import type { Durables } from './durables.ts'
 
 /** `worker` is the id that a client has said in its hello. */
 export interface Served {
   /** Asked for each call, and never for a client that only enqueues. */
   deskOf(worker: string): Desk
+  readonly durables: Pick<Durables, 'save' | 'signal' | 'watch'>
   enqueue(call: Call): Promise<unknown>
   /**
    * Its connection is lost or replaced; never told once a newer one is served. It may never have
@@ -35,6 +37,9 @@ export function createDoor(
         join: (profile) => scheduler.deskOf(worker).join(profile),
         poll: (holding) => scheduler.deskOf(worker).poll(holding),
         report: (report) => scheduler.deskOf(worker).report(report),
+        save: ({ token, checkpoint }) => scheduler.durables.save(worker, token, checkpoint),
+        signal: (signal) => scheduler.durables.signal(signal),
+        watch: ({ job, id }) => scheduler.durables.watch(job, id),
         enqueue: (call) => scheduler.enqueue(call) as Promise<void>,
       },
       leave: () => scheduler.leave(worker),

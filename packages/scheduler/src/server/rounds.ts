@@ -149,6 +149,10 @@ function refusalOf({ code, message }: SetteeError): SetteeError {
 function weightOf({ kind, content }: Command): number {
   if (kind === 'define' || kind === 'calendar' || kind === 'split')
     return JSON.stringify(content).length
+  if (kind === 'save') {
+    const { entries, trouble } = (content as Content<'save'>).checkpoint
+    return entries.reduce((sum, { length }) => sum + length + 1, 128 + trouble.length)
+  }
   const {
     payload = '',
     trace = '',

@@ -15,9 +15,9 @@ import {
   type Random,
   type Timer,
 } from '@settee/kit'
-import { callName } from '../core/apply.ts'
 import { Dispatcher } from '../core/dispatcher.ts'
 import { shortageOf, type Limits } from '../core/limits.ts'
+import { callName } from '../core/memory.ts'
 import { Planner } from '../core/planner.ts'
 import { Roster } from '../core/roster.ts'
 import { keyOf, type Firing, type Observer, type State } from '../core/state.ts'
@@ -27,6 +27,7 @@ import { checkCall } from '../protocol/call.ts'
 import type { Call, Desk } from '../protocol/desk.ts'
 import { Catalog } from './catalog.ts'
 import { Crew } from './crew.ts'
+import { Durables } from './durables.ts'
 import { createMachine } from './machine.ts'
 import { Notebook } from './notebook.ts'
 import { Rounds } from './rounds.ts'
@@ -59,6 +60,7 @@ export class Scheduler {
   readonly roster = new Roster()
   readonly notebook = new Notebook()
   readonly catalog = new Catalog(this)
+  readonly durables = new Durables(this)
   dispatcher!: Dispatcher
   #planner!: Planner
   readonly #crew = new Crew(this)
@@ -119,6 +121,7 @@ export class Scheduler {
     this.rounds.flush()
     this.rounds.refusal = jobError('SETTEE_JOB_CLOSED', 'the scheduler is stopping')
     this.#crew.close()
+    this.durables.sweep(Infinity)
     await durable?.catch(() => {})
   }
 
@@ -236,6 +239,7 @@ export class Scheduler {
     if (rounds.refusal !== undefined) rounds.flush()
     this.#crew.sweep(sweepMs)
     this.#planner.sweep()
+    this.durables.sweep(this.steadyMs)
     void this.catalog.reconcile()
     if (state.leases.open.size > 0 && this.steadyMs >= state.steadyMs + markEveryMs)
       rounds.durable().catch(() => {})
@@ -251,6 +255,7 @@ export class Scheduler {
     onCursor: (job) => this.#planner.plan(job),
     onFiring: (firing) => {
       this.#planner.defer(firing)
+      if (firing.memory !== undefined) this.durables.tell(firing)
       this.#measures.countFiring(firing)
       this.#say(firing)
     },

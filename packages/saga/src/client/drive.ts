@@ -1,0 +1,294 @@
+/**
+ * The shell of the engine: one stretch of a saga, as one run of the scheduler, up to its end or its next rest.
+ *
+ *     decide ─► save the ledger ─► call ─► an outcome ─► decide ─► …
+ *
+ * No call is made before its `begin` is durable, and only the newest run can save: so a process that
+ * was taken for dead begins no further step.
+ */
+import { readValue, writeValue } from '@settee/bolt'
+import type { House } from '@settee/boot'
+import {
+  backoffMs,
+  currentContext,
+  describeEntry,
+  isSetteeError,
+  messageOf,
+  runWithContext,
+  sleep,
+} from '@settee/kit'
+import { maxEntriesLength, maxEntryBytes, never } from '@settee/scheduler/durable'
+import type { Attempt, Checkpoint, DurableDesk, Letter } from '@settee/scheduler/durable'
+import { decide, shapeOf } from '../core/engine.ts'
+import type { Ending, Graph, Outcome, Variables } from '../core/graph.ts'
+import { Ledger, undoMark, type Entry, type Signal } from '../core/ledger.ts'
+import type { Call, Trouble } from '../core/pass.ts'
+import { sagaError } from '../errors.ts'
+import type { Step } from './step.ts'
+
+export interface Stage extends Pick<House, 'clock' | 'random' | 'tracer'> {
+  readonly graph: Graph
+  readonly uses: unknown
+  readonly desk: Pick<DurableDesk, 'save'>
+  readonly isDraining: () => boolean
+}
+
+const saveBackoff = { minMs: 100, maxMs: 2000 }
+/** While calls run, signals are asked for so often. */
+const listenMs = 1000
+/** During a rollout the next process may have the right definition. */
+const misfitPauseMs = 10_000
+const maxErrorLength = 500
+
+export class Drive {
+  readonly #stage: Stage
+  readonly #attempt: Attempt
+  readonly #input: unknown
+  readonly #ledger: Ledger
+  readonly #signals: Signal[] = []
+  readonly #running = new Set<string>()
+  /** The calls that are under way. */
+  readonly #steps = new Set<RunningStep>()
+  #savedCount: number
+  #savedLength: number
+  #onOutcome: (() => void) | undefined
+
+  constructor(stage: Stage, attempt: Attempt, input: unknown) {
+    const { entries, signals } = attempt.start.memory!
+    this.#stage = stage
+    this.#attempt = attempt
+    this.#input = input
+    this.#ledger = new Ledger(entries.map((text) => readValue(text) as Entry))
+    this.#savedCount = entries.length
+    this.#savedLength = lengthOf(entries)
+    this.#hear(signals)
+  }
+
+  /** By the clock of the control plane, which wakes it. */
+  get #now(): number {
+    const { start, startMs } = this.#attempt
+    return Math.floor(start.startedAt + this.#stage.clock.monotonic() - startMs)
+  }
+
+  async run(): Promise<void> {
+    try {
+      this.#attempt.checkpoint = this.#misfit() ?? (await this.#stretch())
+    } catch (error) {
+      for (const step of this.#steps) step.abort(error)
+      throw error
+    }
+  }
+
+  #misfit(): Checkpoint | undefined {
+    const { graph } = this.#stage
+    const [first] = this.#ledger.entries
+    if (first?.is !== 'start' || first.shape === shapeOf(graph)) return undefined
+    const sentence = `the steps of version ${graph.version} have changed since it began; orchestrate them as they were, and give the new ones a new version`
+    return this.#checkpoint(this.#now + misfitPauseMs, { key: '', sentence })
+  }
+
+  async #stretch(): Promise<Checkpoint> {
+    const { graph, isDraining } = this.#stage
+    const [ledger, signals, running] = [this.#ledger, this.#signals, this.#running]
+    for (;;) {
+      const now = this.#now
+      const { calls, wakeAt, trouble, isFinished } = isDraining()
+        ? {
+            calls: [],
+            wakeAt: running.size === 0 ? now : Infinity,
+            trouble: undefined,
+            isFinished: false,
+          }
+        : decide({ graph, input: this.#input, ledger, signals, running, now })
+      if (running.size === 0)
+        return this.#checkpoint(isFinished ? 0 : Math.min(Math.ceil(wakeAt), never), trouble)
+      const letters = await this.#save(this.#checkpoint(0, trouble))
+      this.#hear(letters)
+      for (const call of calls) void this.#call(call)
+      if (letters.length === 0 && ledger.entries.length === this.#savedCount)
+        await this.#wait(wakeAt)
+    }
+  }
+
+  /** For an outcome or a time; one timer serves the limits of all calls. */
+  async #wait(wakeAt: number): Promise<void> {
+    let at = Math.min(wakeAt, this.#now + listenMs)
+    for (const { dueAt } of this.#steps) at = Math.min(at, dueAt)
+    const { promise, resolve } = Promise.withResolvers<void>()
+    const timer = this.#stage.clock.after(at - this.#now, resolve)
+    this.#onOutcome = resolve
+    await promise
+    timer.cancel()
+    for (const step of this.#steps) {
+      if (step.dueAt > this.#now) continue
+      const error = sagaError(
+        'SETTEE_SAGA_TIMEOUT',
+        `it has not ended within ${step.call.action.timeoutMs} ms`,
+      )
+      this.#end(step, { error })
+      step.abort(error)
+    }
+  }
+
+  #checkpoint(wakeAt: number, trouble: Trouble | undefined): Checkpoint {
+    const entries = this.#ledger.entries.slice(this.#savedCount).map((entry) => writeValue(entry)!)
+    if (entries.some(isTooLarge) || this.#savedLength + lengthOf(entries) > maxEntriesLength) {
+      throw sagaError(
+        'SETTEE_SAGA_BAD_OPTION',
+        `what has happened in this saga has over ${maxEntriesLength} characters, or ${maxEntryBytes} bytes at once`,
+      )
+    }
+    return {
+      from: this.#savedCount,
+      entries,
+      seen: this.#signals.length,
+      wakeAt,
+      trouble: trouble === undefined ? '' : JSON.stringify(trouble),
+    }
+  }
+
+  /** For as long as it takes: what a step has done is not given up because the control plane is away. */
+  async #save(checkpoint: Checkpoint): Promise<readonly Letter[]> {
+    const { desk, clock, random } = this.#stage
+    const attempt = this.#attempt
+    for (let failures = 1; attempt.stopReason === undefined; failures++) {
+      try {
+        const letters = await desk.save(attempt.start.token, checkpoint)
+        if (letters === undefined) attempt.stop('lost')
+        if (attempt.stopReason !== undefined) break
+        this.#savedCount += checkpoint.entries.length
+        this.#savedLength += lengthOf(checkpoint.entries)
+        return letters!
+      } catch (error) {
+        if (!isSetteeError(error) || !(error.retryable || error.code === 'SETTEE_JOB_CLOSED'))
+          throw error
+        await sleep(backoffMs(failures, saveBackoff, random), clock)
+      }
+    }
+    throw attempt.stopReason
+  }
+
+  #hear(letters: readonly Letter[]): void {
+    for (const { at, text } of letters) this.#signals.push({ ...(readValue(text) as Signal), at })
+  }
+
+  async #call(call: Call): Promise<void> {
+    const { action, variables, key } = call
+    const step = new RunningStep(
+      this.#stage,
+      this.#attempt,
+      call,
+      this.#ledger.slots.get(key)!.attempts,
+      this.#now,
+    )
+    const context = currentContext()
+    const span = this.#stage.tracer.open('internal', action.name, context.span)
+    this.#steps.add(step)
+    try {
+      const run = () => action.run(copyOf(variables), step as never)
+      this.#end(step, {
+        result: await (span === undefined ? run() : runWithContext({ ...context, span }, run)),
+      })
+      span?.end()
+    } catch (error) {
+      this.#end(step, { error })
+      span?.end(error)
+    }
+  }
+
+  #end(step: RunningStep, outcome: Outcome): void {
+    if (!this.#steps.delete(step)) return
+    const { key } = step.call
+    const ending = this.#judge(step.call, outcome)
+    if (ending.error !== undefined) {
+      const said = 'error' in outcome ? outcome.error : ending.error
+      this.#attempt.say(ending.status === 'failed' ? 'info' : 'warn', said, {
+        id: step.id,
+        step: key,
+        attempt: step.attempt,
+      })
+    }
+    this.#ledger.add({ is: 'end', key, ...ending, at: this.#now })
+    this.#running.delete(key)
+    this.#onOutcome?.()
+  }
+
+  #judge({ key, action, variables }: Call, outcome: Outcome): Ending {
+    try {
+      const ending = action.judge(outcome, variables, this.#ledger.slots.get(key)!.earlier)
+      const error =
+        ending.error && describeEntry(ending.error, undefined).message.slice(0, maxErrorLength)
+      const text = writeValue(error === undefined ? ending : { ...ending, error })!
+      if (isTooLarge(text + key + ' '.repeat(100)))
+        throw new Error(`it has over ${maxEntryBytes} bytes`)
+      // Half is left for compensations.
+      if (
+        ending.writes !== undefined &&
+        text.length > 1000 &&
+        2 * this.#savedLength > maxEntriesLength
+      )
+        throw new Error('the saga is full')
+      // As it will be after a restart.
+      return readValue(text) as Ending
+    } catch (error) {
+      return {
+        status: 'unknown',
+        error: `its result cannot be kept: ${messageOf(error).slice(0, maxErrorLength)}`,
+      }
+    }
+  }
+}
+
+class RunningStep implements Step<unknown> {
+  readonly id: string
+  readonly uses: unknown
+  readonly attempt: number
+  readonly idempotencyKey: string
+  readonly undoes: string | undefined
+  readonly fencingToken: number
+  readonly log: Step['log']
+  readonly dueAt: number
+  readonly #call: Call
+  #controller: AbortController | undefined
+
+  constructor({ graph, uses }: Stage, run: Attempt, call: Call, attempt: number, now: number) {
+    const { key: id, token } = run.start
+    this.id = id
+    this.uses = uses
+    this.attempt = attempt
+    this.idempotencyKey = `saga ${graph.name}/${encodeURIComponent(id)}/${call.key}`
+    this.undoes = call.key.endsWith(undoMark)
+      ? this.idempotencyKey.slice(0, -undoMark.length)
+      : undefined
+    this.fencingToken = token
+    this.log = (said, fields) => run.say('info', said, { id, step: call.key, attempt, ...fields })
+    this.dueAt = now + call.action.timeoutMs
+    this.#call = call
+  }
+
+  get call(): Call {
+    return this.#call
+  }
+
+  get signal(): AbortSignal {
+    return (this.#controller ??= new AbortController()).signal
+  }
+
+  abort(reason: unknown): void {
+    this.#controller ??= new AbortController()
+    this.#controller.abort(reason)
+  }
+}
+
+/** What a step changes in it would be seen by the next, but not after a restart. */
+function copyOf(variables: Variables): Variables {
+  return readValue(writeValue(variables)!) as Variables
+}
+
+function isTooLarge(text: string): boolean {
+  return 3 * text.length > maxEntryBytes && Buffer.byteLength(text) > maxEntryBytes
+}
+
+function lengthOf(entries: readonly string[]): number {
+  return entries.reduce((sum, { length }) => sum + length + 1, 0)
+}

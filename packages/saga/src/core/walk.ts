@@ -1,0 +1,302 @@
+/**
+ * Goes through a flow from its start, along what the ledger has, up to where it has nothing: there it
+ * begins what is next. So to go on after a crash, after a week or after a millisecond is one and the same.
+ */
+import type {
+  Branch,
+  Choice,
+  Ending,
+  Flow,
+  Scope,
+  Sleep,
+  State,
+  Status,
+  Task,
+  Variables,
+  Wait,
+} from './graph.ts'
+import { isGood, undoMark } from './ledger.ts'
+import type { Call, Pass } from './pass.ts'
+
+/** A step or scope that has begun, and does not run now. */
+export interface Footprint {
+  readonly key: string
+  readonly state: Task | Scope
+  readonly status: Status
+  readonly branches: readonly Walk[]
+}
+
+/** `waiting` has more to come; `halted` has not, for the saga compensates. */
+type Stop = 'waiting' | 'halted'
+
+/** States of one flow, so that a circle of choices ends. */
+const maxVisits = 2000
+
+export class Walk implements Branch {
+  readonly variables: Variables
+  readonly trail: Footprint[] = []
+  stop: Stop | undefined
+  error: string | undefined
+  /** How much of the trail a state of the flow has compensated; -1 when none was reached. */
+  undoneCount = -1
+  readonly #pass: Pass
+
+  constructor(pass: Pass, flow: Flow, prefix: string, variables: Variables) {
+    this.#pass = pass
+    this.variables = Object.assign(Object.create(null) as Variables, variables)
+    const visits = new Map<string, number>()
+    for (let name = flow.start, count = 0; name !== ''; count++) {
+      const state = flow.states.find((one) => one.name === name)!
+      const visit = (visits.get(name) ?? 0) + 1
+      visits.set(name, visit)
+      const ending: Ending | Stop =
+        count < maxVisits
+          ? this.#visit(state, visit === 1 ? prefix + name : `${prefix}${name}#${visit}`)
+          : {
+              status: 'failed',
+              error: `it has passed ${maxVisits} states, and goes round at ${name}`,
+            }
+      if (typeof ending === 'string') {
+        this.stop = ending
+        return
+      }
+      Object.assign(this.variables, ending.writes)
+      if (ending.next === undefined) this.error = ending.error
+      name = this.error === undefined ? (ending.next ?? state.next) : ''
+    }
+  }
+
+  /** As Seata's DefaultStatusDecisionStrategy has it: a failure after a change is unknown. */
+  get status(): Status {
+    if (this.error === undefined && this.trail.every(isGood)) return 'succeeded'
+    return this.trail.some((one) => one.status === 'unknown' || mayHaveChanged(one))
+      ? 'unknown'
+      : 'failed'
+  }
+
+  /** Undoes the trail, the last first and one at a time; true when that is done. */
+  compensate(): boolean {
+    return this.trail.toReversed().every((footprint) => this.#undo(footprint))
+  }
+
+  /** The steps at which it has come to its end, if they have not succeeded. */
+  lastFailures(): Call[] {
+    const last = this.trail.at(-1)
+    if (last === undefined || isGood(last) || this.undoneCount === this.trail.length) return []
+    return last.state.type === 'task'
+      ? [this.#callOf(last.state, last.key)]
+      : last.branches.flatMap((one) => one.lastFailures())
+  }
+
+  #visit(state: State, key: string): Ending | Stop {
+    switch (state.type) {
+      case 'task':
+        return this.#task(state, key)
+      case 'choice':
+      case 'sleep':
+      case 'wait':
+        return this.#decision(state, key)
+      case 'parallel':
+      case 'loop':
+      case 'sub':
+        return this.#scope(state, key)
+      case 'compensate':
+        this.undoneCount = this.trail.length
+        return this.compensate() ? { status: 'succeeded' } : 'waiting'
+      case 'succeed':
+        return { status: 'succeeded', next: '' }
+      case 'fail':
+        return { status: 'failed', error: state.message ?? state.name }
+    }
+  }
+
+  #task(state: Task, key: string): Ending | Stop {
+    const pass = this.#pass
+    const { ledger, running } = pass.situation
+    if (running.has(key)) return 'waiting'
+    const slot = ledger.slots.get(key)
+    const ending = slot?.ending
+    if (ending === undefined || ending.retryMs !== undefined) {
+      if (!pass.isCompensating) return this.#attempt(this.#callOf(state, key), 'forward')
+      if (slot !== undefined) this.trail.push({ key, state, status: 'unknown', branches: [] })
+      return 'halted'
+    }
+    if (this.#mustSucceed(key, ending)) {
+      if (!pass.skips(key) && pass.repeats(key, 'forward', ending.status === 'failed'))
+        pass.begin(this.#callOf(state, key))
+      return 'waiting'
+    }
+    this.trail.push({ key, state, status: ending.status, branches: [] })
+    return ending
+  }
+
+  /** Its first, the one after a crash, or the next that it has asked for. */
+  #attempt(call: Call, order: 'forward' | 'compensate'): Stop {
+    const pass = this.#pass
+    const ending = pass.situation.ledger.slots.get(call.key)?.ending
+    if (ending !== undefined && pass.skips(call.key)) return 'waiting'
+    if (
+      ending === undefined ||
+      pass.follows(order, call.key) ||
+      pass.hasCome(ending.at + ending.retryMs!)
+    )
+      pass.begin(call)
+    return 'waiting'
+  }
+
+  /** A failure turns the saga round, unless it is too late for that. */
+  #mustSucceed(key: string, { error }: Ending): boolean {
+    const pass = this.#pass
+    const { graph, ledger } = pass.situation
+    if (error === undefined || !graph.compensatesFailures || pass.isCompensating) return false
+    if (ledger.finalKey(true) !== undefined) return true
+    pass.add({ is: 'turn', to: 'compensate', why: `${key}: ${error}` })
+    return false
+  }
+
+  #decision(state: Choice | Sleep | Wait, key: string): Ending | Stop {
+    const pass = this.#pass
+    const { slots } = pass.situation.ledger
+    if (slots.get(key)?.ending === undefined) {
+      if (pass.isCompensating) return 'halted'
+      if (slots.get(key)?.entered === undefined) this.#enter(state, key)
+      if (slots.get(key)!.ending === undefined) this.#await(state as Sleep | Wait, key)
+    }
+    const { ending } = slots.get(key)!
+    if (ending === undefined || !this.#mustSucceed(key, ending)) return ending ?? 'waiting'
+    if (!pass.skips(key) && pass.repeats(key, 'forward', true)) this.#enter(state, key)
+    return 'waiting'
+  }
+
+  #enter(state: Choice | Sleep | Wait, key: string): void {
+    const { now } = this.#pass.situation
+    this.#pass.ask(key, () => {
+      if (state.type === 'choice')
+        return { is: 'end', key, status: 'succeeded', next: state.choose(this.variables) }
+      if (state.type === 'sleep')
+        return { is: 'enter', key, until: Math.max(state.until(this.variables, now), now) }
+      return { is: 'enter', key, until: state.timeoutMs === 0 ? 0 : now + state.timeoutMs }
+    })
+  }
+
+  #await(state: Sleep | Wait, key: string): void {
+    const pass = this.#pass
+    const { ledger, signals } = pass.situation
+    const until = ledger.slots.get(key)!.entered!.until || Infinity
+    // By when it has come, and not by when a worker looks.
+    const index =
+      state.type === 'sleep'
+        ? -1
+        : signals.findIndex(
+            ({ event, at }, i) => event === state.event && at <= until && !ledger.heard.has(i),
+          )
+    if (index >= 0) {
+      pass.add({ is: 'heard', index })
+      pass.end(key, { status: 'succeeded', writes: { [state.name]: signals[index]!.value } })
+    } else if (!pass.skips(key) && pass.hasCome(until)) {
+      const isLate = state.type === 'wait' && !state.isOptional
+      pass.end(
+        key,
+        isLate
+          ? { status: 'failed', error: `${state.event} has not come within ${state.timeoutMs} ms` }
+          : { status: 'succeeded' },
+      )
+    }
+  }
+
+  #scope(state: Scope, key: string): Ending | Stop {
+    const pass = this.#pass
+    const { slots } = pass.situation.ledger
+    const { enter, leave } = state
+    if (!slots.has(key)) {
+      if (pass.isCompensating) return 'halted'
+      pass.ask(key, () => ({ is: 'enter', key, ...(enter && { branches: enter(this.variables) }) }))
+    }
+    const slot = slots.get(key)!
+    if (slot.entered === undefined) return slot.ending ?? 'halted'
+    const branches = this.#branches(
+      state,
+      key,
+      slot.entered.branches ?? state.flows.map(() => ({})),
+    )
+    if (branches.some(({ stop }) => stop === 'waiting')) return 'waiting'
+    if (leave === undefined)
+      Object.assign(this.variables, ...branches.map(({ variables }) => variables))
+    if (slot.ending === undefined && !pass.isCompensating) {
+      pass.ask(key, () => ({
+        is: 'end',
+        key,
+        status: 'succeeded',
+        ...leave?.(branches, this.variables),
+      }))
+    }
+    this.trail.push({ key, state, status: slot.ending?.status ?? 'unknown', branches })
+    return slot.ending ?? 'halted'
+  }
+
+  /** Those that have begun. No further one does after one has failed. */
+  #branches(state: Scope, key: string, starts: readonly Variables[]): Walk[] {
+    const { slots } = this.#pass.situation.ledger
+    const counts = { all: starts.length, active: 0, completed: 0 }
+    const branches: Walk[] = []
+    for (const [i, own] of starts.entries()) {
+      const flow = state.flows[state.enter === undefined ? i : 0]!
+      const prefix = `${key}[${i}]/`
+      if (i > 0 && !slots.has(prefix + flow.start)) {
+        const hasFailed = counts.active + counts.completed < i
+        if (
+          hasFailed ||
+          counts.active >= state.concurrency ||
+          state.isComplete?.(this.variables, counts) === true
+        )
+          break
+      }
+      const branch = new Walk(
+        this.#pass,
+        flow,
+        prefix,
+        state.type === 'sub' ? own : { ...this.variables, ...own },
+      )
+      if (branch.stop === 'waiting') counts.active++
+      else if (branch.status === 'succeeded') counts.completed++
+      branches.push(branch)
+    }
+    return branches
+  }
+
+  #undo(footprint: Footprint): boolean {
+    const pass = this.#pass
+    const { state, branches } = footprint
+    const key = footprint.key + undoMark
+    const ending = pass.situation.ledger.slots.get(key)?.ending
+    if (!mayHaveChanged(footprint) || (ending !== undefined && isGood(ending))) return true
+    if (state.undo === undefined) {
+      if (state.type !== 'task') return branches.toReversed().every((branch) => branch.compensate())
+      if (pass.skips(key)) return true
+      pass.trouble ??= {
+        key,
+        sentence: `${footprint.key} may have changed something and has no compensation; undo it by hand, then skip it`,
+      }
+    } else if (!pass.situation.running.has(key)) {
+      const call = { key, action: state.undo, variables: this.variables, isFinal: false }
+      if (ending === undefined || ending.retryMs !== undefined) this.#attempt(call, 'compensate')
+      else if (!pass.skips(key) && pass.repeats(key, 'compensate')) pass.begin(call)
+    }
+    return false
+  }
+
+  #callOf(action: Task, key: string): Call {
+    return {
+      key,
+      action,
+      variables: this.variables,
+      isFinal: action.kind === 'pivot' || action.kind === 'retriable',
+    }
+  }
+}
+
+/** One that was skipped may have too: nobody knew how its attempts had ended. */
+export function mayHaveChanged({ state, status, branches }: Footprint): boolean {
+  if (state.type === 'task') return state.kind !== 'query' && status !== 'failed'
+  return branches.some(({ trail }) => trail.some(mayHaveChanged))
+}

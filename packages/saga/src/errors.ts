@@ -1,0 +1,29 @@
+/** The closed error table of `saga`. Of the scheduler, which keeps sagas, SETTEE_JOB_… come through. */
+import { defineErrors, type ErrorFactory, type SetteeError } from '@settee/kit'
+
+export const sagaErrors = {
+  SETTEE_SAGA_BAD_OPTION: {
+    retryable: false,
+    summary: 'A definition or an option cannot work; the message says where, and why.',
+  },
+  SETTEE_SAGA_REFUSED: {
+    retryable: false,
+    summary: 'Thrown by a step: it has certainly done nothing, and another attempt would not help.',
+  },
+  SETTEE_SAGA_TIMEOUT: {
+    retryable: true,
+    summary: 'A step has taken longer than its `timeoutMs`; whether it has happened is unknown.',
+  },
+  SETTEE_SAGA_FAILED: {
+    retryable: false,
+    summary: 'The saga has ended without success; `details.verdict` says how.',
+  },
+} as const
+
+export type SagaErrorCode = keyof typeof sagaErrors
+
+export const sagaError: ErrorFactory<SagaErrorCode> = defineErrors(sagaErrors)
+
+export function badOption(message: string): SetteeError {
+  return sagaError('SETTEE_SAGA_BAD_OPTION', message)
+}

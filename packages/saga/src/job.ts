@@ -1,0 +1,23 @@
+/** A saga as the scheduler has it: a durable job for each version, whose own payload is the outline. */
+import type { Graph, Outline } from './core/graph.ts'
+
+export const jobPrefix = 'saga:'
+
+export function jobNameOf({ name, version }: Pick<Graph, 'name' | 'version'>): string {
+  return `${jobPrefix}${name}@${version}`
+}
+
+/** Small, and without the folders of this machine. */
+export function packOutline(graph: Graph): string {
+  const json = JSON.stringify(graph, (key, value: unknown) =>
+    key === 'position' ? String(value).replace(/^.*[/\\]/, '') : value,
+  )
+  return process.getBuiltinModule('node:zlib').deflateRawSync(json).toString('base64')
+}
+
+export function unpackOutline(packed: string): Outline {
+  const json = process
+    .getBuiltinModule('node:zlib')
+    .inflateRawSync(Buffer.from(packed, 'base64'), { maxOutputLength: 2 ** 21 })
+  return JSON.parse(json.toString()) as Outline
+}

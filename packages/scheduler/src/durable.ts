@@ -1,0 +1,5 @@
+/** What `@settee/saga` needs in an application; no promise to anybody else. */
+export { linkOf, workerOf } from './client/link.ts'
+export { HandledRun, type Attempt } from './client/run.ts'
+export { maxEntriesLength, maxEntryBytes, never } from './protocol/durable.ts'
+export type { Checkpoint, DurableDesk, Letter } from './protocol/durable.ts'

@@ -1,0 +1,71 @@
+/**
+ * Durable firings, on which sagas stand. A job whose name has a version, `NAME@VERSION`, gives each of its
+ * firings a memory: entries, which only the newest attempt can add, and signals, which anybody can. Both
+ * are texts that the scheduler does not read. Such a firing may rest, for days and without a worker.
+ * The versions of a job share their ids.
+ */
+import { list, struct, text, uint } from '@settee/kit/fields'
+
+export interface DurableDesk {
+  /** Resolves when the entries are durable; with none when the run is this attempt's no more. */
+  save(token: number, checkpoint: Checkpoint): Promise<readonly Letter[] | undefined>
+  /** Wakes it. Throws SETTEE_JOB_NOT_FOUND, _CONFLICT when it has ended, and _FULL. */
+  signal(signal: SignalCall): Promise<void>
+  /** Waits up to {@link watchWaitMs} for its end. Throws SETTEE_JOB_NOT_FOUND. */
+  watch(job: string, id: string): Promise<Watched>
+}
+
+/** A signal, and when the scheduler got it. */
+export interface Letter {
+  readonly at: number
+  readonly text: string
+}
+
+export interface Recollection {
+  readonly entries: readonly string[]
+  readonly signals: readonly Letter[]
+}
+
+export interface Checkpoint {
+  /** Entries before these: by it one that is repeated adds nothing. */
+  readonly from: number
+  readonly entries: readonly string[]
+  /** Signals that the attempt knows. A save answers with the others, and they end a rest at once. */
+  readonly seen: number
+  /** With an outcome that has succeeded: it rests until then, or a signal. 0 ends it. */
+  readonly wakeAt: number
+  /** Why a person should look at it; empty when not. */
+  readonly trouble: string
+}
+
+export interface SignalCall {
+  readonly job: string
+  readonly id: string
+  /** It arrives once for it. */
+  readonly signalId: string
+  readonly text: string
+}
+
+export interface Watched {
+  readonly hasEnded: boolean
+  /** Only then. */
+  readonly entries: readonly string[]
+}
+
+/** As `wakeAt`: until a signal. */
+export const never = Date.UTC(10_000)
+export const watchWaitMs = 5000
+/** Characters of all entries of a firing, and of all its signals; a frame has room for both. */
+export const maxEntriesLength = 2 ** 20
+export const maxSignalsLength = 2 ** 18
+/** Of one entry. */
+export const maxEntryBytes = 60_000
+
+export const letters = list(struct<Letter>({ at: uint, text }))
+export const checkpoint = struct<Checkpoint>({
+  from: uint,
+  entries: list(text),
+  seen: uint,
+  wakeAt: uint,
+  trouble: text,
+})

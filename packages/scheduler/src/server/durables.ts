@@ -1,0 +1,94 @@
+/** The scheduler's side of protocol/durable.ts. */
+import { callName } from '../core/memory.ts'
+import type { Firing } from '../core/state.ts'
+import { jobError } from '../errors.ts'
+import { checkId, checkPayload } from '../protocol/call.ts'
+import { maxEntriesLength, maxSignalsLength, watchWaitMs } from '../protocol/durable.ts'
+import type { Checkpoint, Letter, SignalCall, Watched } from '../protocol/durable.ts'
+import type { Scheduler } from './scheduler.ts'
+
+interface Watch extends PromiseWithResolvers<void> {
+  readonly untilMs: number
+}
+
+export class Durables {
+  readonly #scheduler: Scheduler
+  readonly #watches = new Map<Firing, Watch>()
+
+  constructor(scheduler: Scheduler) {
+    this.#scheduler = scheduler
+  }
+
+  /** Open, or in the history; `job` may have any version. Throws SETTEE_JOB_NOT_FOUND. */
+  firingOf(job: string, id: string): Firing {
+    const { durables, recentCalls } = this.#scheduler.state
+    const name = callName(job, id)
+    const firing = durables.get(name)
+    if (firing !== undefined) return firing
+    const what =
+      recentCalls.get(name) === undefined
+        ? 'was not started, or has ended long ago'
+        : 'has ended, and is kept no more'
+    throw jobError('SETTEE_JOB_NOT_FOUND', `${id} of ${job.split('@')[0]} ${what}`)
+  }
+
+  async save(
+    worker: string,
+    token: number,
+    checkpoint: Checkpoint,
+  ): Promise<readonly Letter[] | undefined> {
+    const { roster, rounds } = this.#scheduler
+    const run = roster.members.get(worker)?.runs.get(token)
+    if (!fits(checkpoint))
+      throw jobError('SETTEE_JOB_TOO_LARGE', `a checkpoint has over ${maxEntriesLength} characters`)
+    if (
+      run === undefined ||
+      (await rounds.ask('save', { run: run.offset, token, checkpoint })) === 0
+    )
+      return undefined
+    return run.firing.memory!.signals.slice(checkpoint.seen)
+  }
+
+  /** @param isOrder of a person, which is taken also when signals have filled it. */
+  async signal({ job, id, signalId, text }: SignalCall, isOrder = false): Promise<void> {
+    const { state, rounds } = this.#scheduler
+    checkId(signalId)
+    checkPayload(job, text)
+    const firing = this.firingOf(job, id)
+    const maxLength = (isOrder ? 2 : 1) * maxSignalsLength
+    if ((await rounds.ask('signal', { firing: firing.id, signalId, text, maxLength })) > 0) return
+    throw state.firings.has(firing.id)
+      ? jobError(
+          'SETTEE_JOB_FULL',
+          `${id} has signals of ${maxLength} characters, which is the limit`,
+        )
+      : jobError('SETTEE_JOB_CONFLICT', `${id} of ${firing.job.name} has ended`)
+  }
+
+  async watch(job: string, id: string): Promise<Watched> {
+    const { state, steadyMs } = this.#scheduler
+    const firing = this.firingOf(job, id)
+    if (state.firings.has(firing.id)) {
+      if (!this.#watches.has(firing))
+        this.#watches.set(firing, { ...Promise.withResolvers(), untilMs: steadyMs + watchWaitMs })
+      await this.#watches.get(firing)!.promise
+    }
+    const hasEnded = !state.firings.has(firing.id)
+    return { hasEnded, entries: hasEnded ? firing.memory!.entries : [] }
+  }
+
+  /** Answers those who watch it. */
+  tell(firing: Firing): void {
+    this.#watches.get(firing)?.resolve()
+    this.#watches.delete(firing)
+  }
+
+  sweep(nowMs: number): void {
+    for (const [firing, { untilMs }] of this.#watches) if (untilMs <= nowMs) this.tell(firing)
+  }
+}
+
+/** Into a record of the journal. */
+export function fits({ entries }: Checkpoint): boolean {
+  return entries.reduce((sum, { length }) => sum + length + 1, 0) <= maxEntriesLength
+}

@@ -1,0 +1,151 @@
+/** Sagas as an application has them: through the words of `settee`, a control plane and its sockets. */
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import {
+  createApp,
+  defineSaga,
+  orchestrate,
+  refuse,
+  sagaEvent,
+  sagas,
+  schedule,
+  transactions,
+  type Saga,
+} from './index.ts'
+import { testApp } from './testing.ts'
+
+const dayMs = 86_400_000
+const pickedUp = sagaEvent<{ by: string }>('pickedUp')
+const appOf = (...all: Saga[]) =>
+  all.reduce((app, saga) => app.use(orchestrate(saga)), createApp({ name: 'shipping' }))
+
+async function stageOf(saga: Saga) {
+  const test = await testApp(appOf(saga), ['--log.level=error'])
+  return { ...test, ...sagas((await test.add(createApp({ name: 'order' }))).house) }
+}
+
+function deliveryOf(did: string[], version = 1) {
+  return defineSaga<{ cents: bigint }>('deliver', { version })
+    .using((house) => house.identity.name)
+    .step('paid', {
+      run: ({ input }) => input.cents + 1n,
+      compensate: ({ result }) => did.push(`refund ${result}`),
+    })
+    .parallel(
+      'both',
+      (one) =>
+        one.sleep('ripen', dayMs).step('parcel', {
+          run: (_, { uses }) => `by ${uses}`,
+          compensate: () => did.push('unpack'),
+        }),
+      (one) => one.waitFor('courier', pickedUp, { timeoutMs: 3 * dayMs }),
+    )
+    .step('mail', {
+      kind: 'retriable',
+      run: ({ paid, parcel, courier }) =>
+        did.push(`${paid * 2n} ${parcel.toUpperCase()} ${courier.by}`),
+    })
+}
+
+it('results flow through parallel steps, a sleep of a day and an event', async () => {
+  const did: string[] = []
+  const deliver = deliveryOf(did)
+  await using test = await stageOf(deliver)
+  for (let i = 0; i < 2; i++) await test.start(deliver, { cents: 4n }, { id: 'order-1' })
+  await test.signal(deliver, 'order-1', pickedUp, { by: 'Ada' })
+  await test.advance(1000)
+  await test.jump(dayMs - 5000)
+  assert.deepEqual(did, [])
+  await test.jump(5000)
+  const results: { paid: bigint; courier: { by: string } } = await test.result(deliver, 'order-1')
+  assert.deepEqual(results, { paid: 5n, parcel: 'by shipping', courier: { by: 'Ada' }, mail: 1 })
+  assert.deepEqual(did, ['10 BY SHIPPING Ada'])
+  await assert.rejects(test.signal(deliver, 'order-1', pickedUp, { by: 'Bob' }), /has ended/)
+  await assert.rejects(test.result(deliver, 'order-2'), /was not started/)
+})
+
+it('without its event it is compensated, the last step first', async () => {
+  const did: string[] = []
+  const deliver = deliveryOf(did)
+  await using test = await stageOf(deliver)
+  const { id } = await test.start(deliver, { cents: 4n })
+  await assert.rejects(test.result(deliver, id, { signal: AbortSignal.timeout(20) }), {
+    name: 'TimeoutError',
+  })
+  for (let i = 0; i < 5; i++) await test.jump(dayMs)
+  await assert.rejects(
+    test.result(deliver, id),
+    /compensated: both\[1\]\/courier: pickedUp has not come/,
+  )
+  assert.deepEqual(did, ['unpack', 'refund 5'])
+})
+
+it('a saga ends in its own version, and waits for it when steps have changed under it', async () => {
+  const did: string[] = []
+  const newStep = { kind: 'retriable', run: () => did.push('new') } as const
+  const [first, second] = [deliveryOf(did), deliveryOf(did, 2).step('new', newStep)]
+  await using test = await stageOf(first)
+  await test.start(first, { cents: 0n }, { id: 'old' })
+  await test.advance(1000)
+  await Promise.all([test.app.stop(), test.advance(2000)])
+  const wrong = await test.add(appOf(first.step('new', newStep)))
+  await test.start(second, { cents: 9n }, { id: 'old' })
+  await test.signal(second, 'old', pickedUp, { by: 'Ada' })
+  await test.jump(dayMs)
+  assert.deepEqual(did, [])
+  await Promise.all([wrong.stop(), test.advance(2000)])
+  await test.add(appOf(first, second))
+  await test.jump(dayMs)
+  assert.deepEqual(did, ['2 BY SHIPPING Ada'])
+})
+
+it('a refused pivot compensates; one whose outcome is unknown is repeated, also past the timeout', async () => {
+  const did: string[] = []
+  const pay = defineSaga<boolean>('pay', { timeoutMs: 2000 })
+    .step('hold', {
+      run: () => {},
+      compensate: (_, { attempt, undoes }) => did.push(undoes!) && assert.ok(attempt > 1),
+    })
+    .step('wire', {
+      kind: 'pivot',
+      maxAttempts: 1,
+      timeoutMs: 500,
+      run({ input: isCovered }, { attempt }) {
+        if (!isCovered) throw refuse('not enough money')
+        return attempt < 4 ? new Promise<number>(() => {}) : attempt
+      },
+    })
+  await using test = await stageOf(pay)
+  await test.start(pay, false, { id: 'no' })
+  await test.start(pay, true, { id: 'yes' })
+  await test.advance(15_000)
+  await assert.rejects(test.result(pay, 'no'), /wire: not enough money/)
+  assert.equal((await test.result(pay, 'yes')).wire, 4)
+  assert.deepEqual(did, ['saga pay/no/hold', 'saga pay/no/hold'])
+})
+
+it('a job starts a saga, and so does a transaction if it commits', async () => {
+  const did: string[] = []
+  const note = defineSaga<string>('note').step('it', {
+    kind: 'retriable',
+    run: ({ input }) => did.push(input),
+  })
+  const byJob = schedule(
+    'once',
+    { at: new Date(1000) },
+    {
+      create(house) {
+        const { start } = sagas(house)
+        return (run) => start(note, 'job', { id: run.idempotencyKey })
+      },
+    },
+  )
+  await using test = await testApp(appOf(note).use(byJob))
+  const [tx, { start }] = [transactions(test.app.house), sagas(test.app.house)]
+  await assert.rejects(
+    tx.run({ name: 'no' }, () => start(note, 'rollback').then(() => assert.fail())),
+  )
+  await tx.run({ name: 'yes' }, () => start(note, 'commit'))
+  await test.advance(1000)
+  assert.deepEqual(did.toSorted(), ['commit', 'job'])
+})
