@@ -17,12 +17,12 @@ const line = { at: 5, text: 'half' }
 const note = { token: 1, traceId: 'f', done: 0, total: 2, linesBefore: 3, lines: [line] }
 const report: Report = {
   notes: [note],
-  outcomes: [{ token: 2, kind: 'hopeless', text: 'why', traceId: '' }],
+  outcomes: [{ token: 2, kind: 'hopeless', text: 'why', traceId: '', checkpoint: undefined }],
 }
 // prettier-ignore
 const largest = {
   token: 3, job: 'pay', jobId: 1, handler: 'h', key: 'a', scheduledAt: 8, startedAt: 9, shard: 0,
-  shardCount: 2, attempt: 1, payload: 'p'.repeat(maxPayloadBytes), wantsResult: true, trace: '',
+  shardCount: 2, attempt: 1, payload: 'p'.repeat(maxPayloadBytes), wantsResult: true, memory: undefined, trace: '',
   results: Array.from({ length: maxShards }, () => 'r'.repeat(maxResultBytes)),
 }
 const orders: Orders = { isUnknown: false, starts: [largest], stops: [{ token: 1, why: 'lost' }] }
