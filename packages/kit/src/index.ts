@@ -89,7 +89,7 @@ export {
   type LogWriter,
   type Say,
 } from './logger.ts'
-export { nearestOf } from './nearest.ts'
+export { editDistance, nearestOf } from './nearest.ts'
 export {
   countOrZeroRange,
   countRange,

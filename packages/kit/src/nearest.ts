@@ -11,7 +11,7 @@ export function nearestOf(given: string, known: readonly string[]): string | und
  * Levenshtein distance in which two letters that changed places are one mistake, as in `dve`; names
  * are short, so three rows of the table are enough.
  */
-function editDistance(from: string, to: string): number {
+export function editDistance(from: string, to: string): number {
   let beforePrevious: readonly number[] = []
   let previous = Array.from({ length: to.length + 1 }, (_, i) => i)
   for (let i = 1; i <= from.length; i++) {

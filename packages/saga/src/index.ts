@@ -3,4 +3,5 @@ export type { Saga, SagaEvent, SagaOptions, StepOptions, Steps } from './client/
 export { orchestrate, type OrchestrateOptions } from './client/orchestrate.ts'
 export { sagas, type Sagas } from './client/sagas.ts'
 export { refuse, type Step } from './client/step.ts'
+export { checkSaga, type Finding } from './core/check.ts'
 export { sagaErrors, type SagaErrorCode } from './errors.ts'

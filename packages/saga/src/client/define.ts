@@ -12,6 +12,7 @@ import {
 import { numberOption, numberOptions, systemRandom, type BackoffOptions } from '@settee/kit'
 import type { Action, Flow, Graph, State, Task } from '../core/graph.ts'
 import { badOption } from '../errors.ts'
+import { readsOf } from './reads.ts'
 import type { Step } from './step.ts'
 
 /** Made by {@link defineSaga}, or from Seata's state language. */
@@ -114,7 +115,7 @@ export function defineSaga<Input = void>(
   const variablesOf = (input: unknown) => ({ input })
   // prettier-ignore
   const graph: Graph = {
-    name, version, timeoutMs, recover: 'compensate', compensatesFailures: true, variablesOf, start: '', states: [],
+    name, version, timeoutMs, recover: 'compensate', compensatesFailures: true, inputs: ['input'], variablesOf, start: '', states: [],
   }
   return new Steps(graph, () => undefined)
 }
@@ -147,7 +148,8 @@ export class Steps<Input, Results, Uses> implements Saga<Input, Results> {
     name: Name,
     options: StepOptions<Seen<Input, Results>, Uses, Result>,
   ): Steps<Input, With<Results, Name, Awaited<Result>>, Uses> {
-    return this.#add(taskOf(name, options as unknown as AnyStep))
+    const task = taskOf(name, options as unknown as AnyStep)
+    return this.#add({ ...task, reads: readsOf(task.run, namesOf(this.graph)), writes: [name] })
   }
 
   /** Rests for so many ms, or until a time; it needs no process meanwhile. A function is asked once. */
@@ -163,7 +165,8 @@ export class Steps<Input, Results, Uses> implements Saga<Input, Results> {
       if (at <= now + longRange.max) return at
       throw badOption(`a sleep takes ms or a Date within ten years, not ${String(given)}`)
     }
-    return this.#add({ type: 'sleep', name, next: '', until })
+    const reads = readsOf(length, namesOf(this.graph))
+    return this.#add({ type: 'sleep', name, next: '', until, reads })
   }
 
   /**
@@ -184,6 +187,7 @@ export class Steps<Input, Results, Uses> implements Saga<Input, Results> {
       name,
       next: '',
       event: event.name,
+      writes: [name],
       timeoutMs,
       isOptional: options.isOptional === true,
     })

@@ -3,6 +3,7 @@ import type { House, Module } from '@settee/boot'
 import { checkOptionNames, longestTimerMs } from '@settee/kit'
 import { schedule, type Handler, type ScheduleOptions } from '@settee/scheduler'
 import { HandledRun, linkOf, workerOf } from '@settee/scheduler/durable'
+import { checkSaga } from '../core/check.ts'
 import { badOption } from '../errors.ts'
 import { jobNameOf, packOutline } from '../job.ts'
 import type { Saga } from './define.ts'
@@ -35,6 +36,8 @@ export function orchestrate({ graph, usesOf }: Saga, options: OrchestrateOptions
     throw badOption(`the saga ${graph.name} has no steps; use what step() gives`)
   const create = (house: House): Handler<unknown> => {
     const { clock, random, tracer } = house
+    for (const { sentence, rule, position } of checkSaga(graph))
+      house.log.warn(sentence, { saga: graph.name, rule, position })
     const worker = workerOf(house)
     const stage: Stage = {
       clock,

@@ -26,6 +26,8 @@ export interface Graph extends Flow {
   readonly recover: 'compensate' | 'forward'
   /** Whether a failure compensates by itself. In Seata's language only a CompensationTrigger does. */
   readonly compensatesFailures: boolean
+  /** The variables that it starts with, where they are known. */
+  readonly inputs?: readonly string[]
   readonly variablesOf: (input: unknown) => Variables
 }
 
@@ -45,6 +47,8 @@ interface Named {
   /** Variables, where they are known. */
   readonly reads?: readonly string[]
   readonly writes?: readonly string[]
+  /** Of `reads`, those whose absence it reckons with. */
+  readonly mayLack?: readonly string[]
 }
 
 /** What stands in the ledger of an attempt. */
@@ -67,6 +71,7 @@ export type Outcome = { readonly result: unknown } | { readonly error: unknown }
 export interface Action {
   readonly name: string
   readonly timeoutMs: number
+  readonly reads?: readonly string[]
   /** @param step the `Step` that the application sees. */
   readonly run: (variables: Variables, step: never) => unknown
   /** @param earlier one for each attempt before this one. */

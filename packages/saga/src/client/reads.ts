@@ -1,0 +1,24 @@
+/** What a step reads, as far as the text of its function shows it: for the checker, never for running. */
+
+const head = /^(?:async\b\s*)?(?:[\w$\s]*\(\s*)?/
+const word = String.raw`[\p{L}_$][\p{L}\p{N}_$]*`
+
+/** Of `({ input, parcel: { id } }) => …`; and of `(seen) => seen.parcel`, if that is among `known`. */
+export function readsOf(run: unknown, known: readonly string[]): string[] {
+  const text = String(run).replace(head, '')
+  if (!text.startsWith('{')) {
+    const parameter = new RegExp(`^${word}`, 'u').exec(text)?.[0]
+    const uses = [...text.matchAll(new RegExp(`(${word})\\.(${word})`, 'gu'))]
+    return known.filter((name) => uses.some((use) => use[1] === parameter && use[2] === name))
+  }
+  const names: string[] = []
+  let depth = 0
+  for (const [, mark, name] of text.matchAll(new RegExp(`([^\\w\\s])\\s*(${word})?`, 'gu'))) {
+    if ('{[('.includes(mark!)) depth++
+    if ('}])'.includes(mark!)) depth--
+    // Behind a string or a comment nothing is sure.
+    if (depth === 0 || '\'"`/'.includes(mark!)) break
+    if (depth === 1 && '{,'.includes(mark!) && name !== undefined) names.push(name)
+  }
+  return names
+}
