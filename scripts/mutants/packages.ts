@@ -18,6 +18,7 @@ export const defaultPackages: readonly string[] = [
 const widerCores: Readonly<Record<string, RegExp>> = {
   kit: /\/src\//,
   mq: /\/(core|sim)\/|\/server\/(broker|dispatcher|store|retention|upkeep)\.(test\.)?ts$/,
+  scheduler: /\/(core|sim)\/|\/(time\/.*|server\/scheduler)\.test\.ts$/,
 }
 
 /** Tests of a package that stand on a higher floor, because they need what is there. */

@@ -1,0 +1,50 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { catchUp } from './catch-up.ts'
+import type { Definition } from './options.ts'
+import { Core, every } from './test-core.ts'
+
+/** For a job that has a time each second, and owes those from the first on. */
+function decide(given: Definition, now: number, room = 100): string {
+  const job = { ...new Core().define('pay', given), dueAt: 1000 }
+  let lookCount = 0
+  const next = (after: number): number => {
+    assert.ok(++lookCount < 300, 'it looks at too many times')
+    return every(1000).next(after)
+  }
+  const { times, mustQueue, missedCount, missedFrom, missedTo } = catchUp(job, { next }, now, room)
+  const missed =
+    missedFrom + missedTo > 0
+      ? [`${missedCount} missed ${missedFrom / 1000}-${missedTo / 1000}`]
+      : []
+  return [...missed, ...times.map((at) => at / 1000), ...(mustQueue ? ['queue'] : [])].join(' ')
+}
+
+it('which times fire follows from the policy, and from how late they are', () => {
+  const cases: [Definition, now: number, wanted: string][] = [
+    [{ catchUp: 'all' }, 1000, '1'],
+    [{ catchUp: 'all' }, 2000, '1 2 queue'],
+    [{ catchUp: 'all' }, 8000, '1 2 3 4 5 6 7 8 queue'],
+    [{ catchUp: 'all', catchUpWindowMs: 6000 }, 9000, '2 missed 1-2 3 4 5 6 7 8 9 queue'],
+    [{ catchUp: 'all', catchUpWindowMs: 1 }, 9000, '3 missed 1-3 4 5 6 7 8 9 queue'],
+    [{ catchUp: 'last' }, 6000, '1 2 3 4 5 6'],
+    [{ catchUp: 'last' }, 6001, '5 missed 1-5 6'],
+    [{ catchUp: 'last', catchUpWindowMs: 6000 }, 9000, '8 missed 1-8 9'],
+    [{ catchUp: 'last' }, 1e12, '100 missed 1-999999999 1000000000'],
+    [{ catchUp: 'none' }, 7000, '1 missed 1-1 2 3 4 5 6 7'],
+    [{ catchUp: 'none' }, 7001, '2 missed 1-2 3 4 5 6 7'],
+    [{ catchUp: 'none', fixedDelayMs: 1000 }, 9000, '1'],
+    [{ cron: '* * * * * *' }, 1999, '1'],
+    [{ cron: '* * * * * *' }, 2000, '1 2'],
+  ]
+  for (const [given, now, wanted] of cases) assert.equal(decide(given, now), wanted)
+})
+
+it('what has no room stays due', () => {
+  assert.equal(decide({ catchUp: 'all' }, 9000, 1), '1 queue')
+})
+
+it('a rate may have several times within a second', () => {
+  const job = new Core().define('pay', { fixedRateMs: 10 })
+  assert.deepEqual(catchUp(job, every(10), 20, 9).times, [10, 20])
+})

@@ -1,0 +1,71 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { ByteReader, ByteWriter } from '@settee/wire'
+import { applyRound } from './apply.ts'
+import { round, timing } from './commands.ts'
+import { defaultTiming } from './options.ts'
+import { causes, endings, firingPhases, State, stops } from './state.ts'
+import { contentOf } from './test-content.ts'
+import { liveFully } from './test-core.ts'
+import { goldenRounds } from './test-golden.ts'
+
+const read = (hex: string) => round.read(new ByteReader(Buffer.from(hex, 'hex')))
+
+it('each kind of command is written and read as it stands in files', () => {
+  const last = new Map<string, ReturnType<typeof read>>(
+    liveFully().rounds.map((one) => [one.commands[0]!.kind, one]),
+  )
+  for (const [kind, hex] of Object.entries(goldenRounds)) {
+    const writer = new ByteWriter()
+    round.write(writer, last.get(kind)!)
+    assert.deepEqual(
+      [Buffer.from(writer.bytes()).toString('hex'), read(hex)],
+      [hex, last.get(kind)],
+    )
+  }
+  const newer = Object.keys(goldenRounds).length.toString(16).padStart(2, '0')
+  assert.throws(() => read(`000001${newer}`), { code: 'SETTEE_FIELD_FORMAT' })
+})
+
+it('words that files hold as numbers keep their places', () => {
+  assert.deepEqual([causes, stops, endings, firingPhases].map(String), [
+    'time,call,person,step',
+    ',cancelled,replaced,timeout',
+    'running,abandoned,succeeded,failed,hopeless,released,lost',
+    'deferred,queued,active,dead,succeeded,cancelled,replaced,skipped,missed',
+  ])
+})
+
+it('a replay, which nobody observes, gives the same state', () => {
+  const { state, rounds } = liveFully()
+  const replayed = new State(4)
+  const idle = rounds.filter((one) => !(applyRound(replayed, one)[0]! > 0))
+  assert.deepEqual(idle, [read(goldenRounds.retry)])
+  assert.equal(contentOf(replayed), contentOf(state))
+})
+
+it('a command for what is gone, or has another version, does nothing', () => {
+  const { define, calendar: _calendar, call: _call, ...others } = goldenRounds
+  const cases = [
+    [new State(4), Object.values(others)],
+    [liveFully().state, [define, others.move, others.fire]],
+  ] as const
+  for (const [state, rounds] of cases) {
+    const before = contentOf(Object.assign(state, { at: 1000, steadyMs: 50 }))
+    for (const hex of rounds) assert.deepEqual(applyRound(state, read(hex)), [0])
+    assert.equal(contentOf(state), before)
+  }
+})
+
+it('equal timings are one object, of which 4,096 are kept', () => {
+  const share = (at: number) => timing.share({ ...defaultTiming, at })
+  let at = 1
+  const countUntilForgotten = (): number => {
+    const [first, from] = [share(1), at]
+    while (share(1) === first && at < 10_000) share(++at)
+    return at - from
+  }
+  countUntilForgotten()
+  // Two are there already: the one that has emptied it, and the first.
+  assert.equal(countUntilForgotten(), 4095)
+})

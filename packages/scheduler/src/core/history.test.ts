@@ -1,0 +1,75 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { makeFiring, makeRun } from './firings.ts'
+import { forget, historyOf, mayLackHistory, remember } from './history.ts'
+import { State, type Firing } from './state.ts'
+
+function end(state: State, name: string, more: Partial<Firing> = {}, runCount = 0): Firing {
+  const firing = makeFiring(++state.lastFiringId, state.jobOf(name), 'time', 0)
+  const runs = Array.from({ length: runCount }, (_, i) => ({
+    ...makeRun(i, firing, i, runCount, ''),
+    result: 'r',
+  }))
+  remember(state, Object.assign(firing, { phase: 'succeeded', runs }, more))
+  return firing
+}
+
+function withShelves(count: number): State {
+  const state = new State(1)
+  for (let i = 0; i < count; i++) end(state, `other-${i}`)
+  return state
+}
+
+it('a shelf keeps the newest, and fewer with more jobs and more shards', () => {
+  const cases = [
+    [0, 0, 500],
+    [0, 5, 100],
+    [0, 60, 10],
+    [99, 1, 100],
+    [999, 1, 10],
+    [1000, 1, 2000],
+  ] as const
+  for (const [others, runCount, length] of cases) {
+    const state = withShelves(others)
+    for (let i = 0; i < length + 2; i++) end(state, 'pay', {}, runCount)
+    const kept = historyOf(state, state.jobOf('pay'))
+    assert.deepEqual([kept.length, kept[0]!.id], [length, others + 3])
+    assert.equal(mayLackHistory(state, state.jobOf('pay')), true)
+    assert.equal(mayLackHistory(state, state.jobOf('other-0')), false)
+  }
+})
+
+it('beyond a thousand jobs only those of code get a shelf, and the others are still told apart', () => {
+  const state = withShelves(1000)
+  assert.deepEqual(historyOf(state, state.jobOf('coded')), [])
+  state.jobOf('coded').declared = '{}'
+  const firings = ['coded', 'a', 'b'].map((name) => end(state, name, { phase: 'skipped' }))
+  assert.deepEqual([...state.history.keys()].slice(1000), ['coded', ''])
+  for (const firing of firings) {
+    assert.deepEqual(historyOf(state, firing.job), [firing])
+    forget(state, firing.job)
+    assert.deepEqual(historyOf(state, firing.job), [])
+  }
+})
+
+it('times that are skipped in a row are one entry', () => {
+  const state = new State(1)
+  const phases = ['skipped', 'skipped', 'missed', 'missed', 'skipped'] as const
+  for (const [endedAt, phase] of phases.entries()) end(state, 'pay', { phase, endedAt })
+  assert.deepEqual(
+    historyOf(state, state.jobOf('pay')).map(({ count, endedAt }) => `${count} until ${endedAt}`),
+    ['2 until 1', '1 until 2', '1 until 3', '1 until 4'],
+  )
+})
+
+it('what is large is not kept', () => {
+  const state = new State(1)
+  const { payload, results, trace, runs } = end(
+    state,
+    'pay',
+    { payload: 'x'.repeat(501), results: ['r'], trace: 't' },
+    1,
+  )
+  assert.deepEqual([payload, results, trace, runs[0]!.result], ['(501 characters)', [], '', ''])
+  assert.equal(end(state, 'pay', { payload: 'x'.repeat(500) }).payload.length, 500)
+})

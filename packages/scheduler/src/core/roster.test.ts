@@ -1,0 +1,47 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import type { Definition } from './options.ts'
+import { Core } from './test-core.ts'
+
+it('a pool has the workers with the application, handler, zone and all labels of its job', () => {
+  const core = new Core()
+  const ssd = { name: 'disk', value: 'ssd' }
+  core.join('ann', { zone: 'east', labels: [ssd, { name: 'os', value: 'bsd' }] }, { pay: 1 })
+  core.join('bob', { labels: [ssd, { name: 'os', value: 'aix' }, { name: 'was', value: 'bsd' }] })
+  core.join('foreign', { app: 'other' })
+  core.join('draining').isDraining = true
+  core.join('gone').isConnected = false
+  core.roster.memberOf('unknown', 1)
+  const cases: [Definition, string][] = [
+    [{}, 'ann,bob'],
+    [{ app: 'other' }, 'foreign'],
+    [{ handler: 'mail' }, 'bob'],
+    [{ zone: 'east' }, 'ann'],
+    [{ labels: { disk: 'ssd' } }, 'ann,bob'],
+    [{ labels: { disk: 'ssd', os: 'bsd' } }, 'ann'],
+  ]
+  const keys = cases.map(([given, wanted]) => {
+    const { key, members } = core.roster.poolOf(core.define('pay', given).policy)
+    assert.equal(members.map(({ id }) => id).join(), wanted)
+    return key
+  })
+  assert.equal(new Set(keys).size, cases.length)
+})
+
+it('a pool is worked out once for each version of the roster', () => {
+  const core = new Core()
+  const { policy } = core.define('pay')
+  assert.equal(core.roster.poolOf(policy).members, core.roster.poolOf(policy).members)
+  const member = core.join('ann')
+  assert.deepEqual(core.roster.poolOf(policy).members, [member])
+})
+
+it('a member is made once, with all its silence left, and takes nothing before it polls', () => {
+  const { roster } = new Core()
+  const member = roster.memberOf('ann', 30)
+  assert.equal(roster.memberOf('ann', 5), member)
+  assert.partialDeepStrictEqual(
+    { ...member },
+    { silenceMs: 30, leftMs: 30, isPolling: false, isConnected: false },
+  )
+})

@@ -1,0 +1,26 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { ByteReader, ByteWriter } from '@settee/wire'
+import { readSnapshot, writeSnapshot } from './snapshot.ts'
+import { State } from './state.ts'
+import { contentOf } from './test-content.ts'
+import { liveFully } from './test-core.ts'
+import { goldenSnapshot } from './test-golden.ts'
+
+function restore(hex: string): State {
+  const state = new State(4)
+  readSnapshot(new ByteReader(Buffer.from(hex, 'hex')), state)
+  return state
+}
+
+it('a snapshot is written as it stands in files, and brings all of the state back', () => {
+  const { state } = liveFully()
+  const writer = new ByteWriter()
+  writeSnapshot(writer, state)
+  assert.equal(Buffer.from(writer.bytes()).toString('hex'), goldenSnapshot)
+  assert.equal(contentOf(restore(goldenSnapshot)), contentOf(state))
+})
+
+it('one of a newer release is refused', () => {
+  assert.throws(() => restore(`01${goldenSnapshot.slice(2)}`), { code: 'SETTEE_FIELD_FORMAT' })
+})
