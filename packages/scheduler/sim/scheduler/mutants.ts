@@ -20,6 +20,8 @@ export const mutants: Readonly<Record<string, readonly [file: string, from: stri
   'step-after-one-shard': ['core/firings', 'runs.every(hasSucceeded)', 'runs.some(hasSucceeded)'],
   'delay-from-start': ['core/firings', 'job.cursor = Math.max(job.cursor, state.at)', ''],
   'group-one-more': ['core/dispatcher', '>= groupConcurrency', '> groupConcurrency'],
+  'job-one-more': ['core/dispatcher', '|| gate.passedCount < job', '|| gate.passedCount <= job'],
+  'gates-leak': ['core/dispatcher', 'gate.passedCount === 0', 'false'],
   'lowest-first': ['core/dispatcher', 'other.priority - one.priority', 'one.priority - other.priority'],
   'any-zone': ['core/roster', 'zone === profile.zone', 'true'],
   'snapshot-forgets-token': ['core/snapshot', 'state.leases.lastToken = body.lastToken', ''],

@@ -175,6 +175,21 @@ it('a worker that polls after a restart is not silent, though it has not joined 
   assert.deepEqual(rig.storyOf('pay'), ['active: running'])
 })
 
+it('a worker whose join was long on its way does not stay the youngest', async () => {
+  const rig = await Rig.start()
+  const { scheduler, clock } = rig
+  const deskOf = scheduler.deskOf.bind(scheduler)
+  const connected = sleep(5000, clock)
+  scheduler.deskOf = (id) => ({
+    ...deskOf(id),
+    ...(id === 'old' && { join: (profile) => connected.then(() => deskOf(id).join(profile)) }),
+  })
+  await Promise.all([rig.addWorker('old', { pay: [{ priority: 1 }, nothing] }), rig.pass(3000)])
+  await rig.addWorker('new', { pay: [{ priority: 2 }, nothing] })
+  await rig.pass(5000)
+  assert.equal(scheduler.catalog.jobOf('pay').policy.priority, 2)
+})
+
 it('a job that is full refuses new calls, knows a repeated one, and holds up no other', async () => {
   const rig = await Rig.start({ maxOpen: 8 })
   const first = await rig.call('pay', { id: 'first' })
