@@ -16,7 +16,7 @@ export const mutants: Readonly<Record<string, readonly [file: string, from: stri
   'repeated-call-fires': ['core/apply', 'if (known !== undefined) return known', ''],
   'release-counts': ['core/apply', "released: 'release'", "released: 'retry'"],
   'all-catches-up-last': ['core/catch-up', "policy.catchUp === 'all' ? dueAt", 'false ? dueAt'],
-  'queue-overlaps': ['core/firings', 'backlog.activeCount === 0', 'backlog.activeCount <= 1'],
+  'queue-overlaps': ['core/firings', 'activeCount === 0', 'activeCount <= 1'],
   'step-after-one-shard': ['core/firings', 'runs.every(hasSucceeded)', 'runs.some(hasSucceeded)'],
   'delay-from-start': ['core/firings', 'job.cursor = Math.max(job.cursor, state.at)', ''],
   'group-one-more': ['core/dispatcher', '>= groupConcurrency', '> groupConcurrency'],

@@ -16,6 +16,12 @@ it('a job that is only called keeps its firings until it is defined', () => {
   assert.equal(core.define('mail').id, 2)
 })
 
+it('a definition may pause its job, and never resumes it', () => {
+  const core = new Core()
+  const paused = [false, true, false].map((pauses) => core.define('pay', {}, { pauses }).isPaused)
+  assert.deepEqual(paused, [false, true, true])
+})
+
 it('the cursor goes back before a time that has fired only when that is asked for', () => {
   const core = new Core()
   const job = core.define('pay', {}, { cursor: 50 })

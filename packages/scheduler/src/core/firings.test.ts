@@ -16,7 +16,7 @@ it('firings queue in their order, and one that is cancelled or dead holds up non
     [phasesOf(...firings), core.told],
     ['dead cancelled active queued', ['run dead', 'dead']],
   )
-  assert.partialDeepStrictEqual({ ...job.backlog }, { activeCount: 1, deadCount: 1, timedCount: 2 })
+  assert.partialDeepStrictEqual(job.backlog, { activeCount: 1, deadCount: 1, timedCount: 2 })
   assert.equal(job.backlog!.queued!.length, 1)
   core.apply('cancel', { job: 'pay', firing: 0, isDeadOnly: false })
   assert.deepEqual(

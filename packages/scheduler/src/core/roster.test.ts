@@ -40,8 +40,10 @@ it('a member is made once, with all its silence left, and takes nothing before i
   const { roster } = new Core()
   const member = roster.memberOf('ann', 30)
   assert.equal(roster.memberOf('ann', 5), member)
-  assert.partialDeepStrictEqual(
-    { ...member },
-    { silenceMs: 30, leftMs: 30, isPolling: false, isConnected: false },
-  )
+  assert.partialDeepStrictEqual(member, {
+    silenceMs: 30,
+    leftMs: 30,
+    isPolling: false,
+    isConnected: false,
+  })
 })

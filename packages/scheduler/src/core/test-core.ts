@@ -10,7 +10,7 @@ import { State, type Ending, type Firing, type Job, type Run } from './state.ts'
 import type { Timetable } from './timing.ts'
 import type { Profile } from '../protocol/desk.ts'
 
-export const noMiss = { mustQueue: false, missedCount: 0, missedFrom: 0, missedTo: 0 }
+const noMiss = { mustQueue: false, missedCount: 0, missedFrom: 0, missedTo: 0 }
 
 export function every(ms: number): Timetable {
   return { next: (after) => after - (after % ms) + ms }
@@ -76,7 +76,7 @@ export class Core implements Ports {
   define(job: string, given: Definition = {}, more: Partial<Content<'define'>> = {}): Job {
     const version = this.state.jobs.get(job)?.version ?? 0
     const checked = specOf(job, { app: 'app', ...given })
-    const spec = { ...checked, policy: policy.share(checked.policy) }
+    const spec = { ...checked, policy: policy.share(checked.policy), pauses: false }
     this.apply('define', { job, version, ...spec, declared: '', edits: '', cursor: 0, ...more })
     return this.state.jobs.get(job)!
   }
