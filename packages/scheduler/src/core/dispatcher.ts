@@ -32,6 +32,8 @@ interface Gate {
   passedCount: number
   /** Those that have passed, and not started. */
   readonly lined: Set<Ticket>
+  /** None of them has a greater one. */
+  lastRank: number
   readonly waiting: MinHeap<Ticket>
 }
 
@@ -163,9 +165,11 @@ export class Dispatcher {
     const gate = this.#gates.get(job)
     if (gate === undefined || gate.passedCount < job.policy.concurrency) return this.#line(ticket)
     gate.waiting.push(rankOf(run), ticket)
+    if (rankOf(run) >= gate.lastRank) return
     // A lower one that has not started gives up its place: it might wait behind all other jobs.
     let last = ticket
     for (const one of gate.lined) if (rankOf(one.run) > rankOf(last.run)) last = one
+    gate.lastRank = rankOf(last.run)
     if (last === ticket) return
     this.#free(last)
     this.#admit(last.run)
@@ -177,6 +181,7 @@ export class Dispatcher {
     ticket.gate = this.#gates.get(job) ?? {
       passedCount: 0,
       lined: new Set(),
+      lastRank: -Infinity,
       waiting: new MinHeap(),
     }
     ticket.gate.passedCount++
@@ -186,7 +191,9 @@ export class Dispatcher {
   #line(ticket: Ticket): void {
     const lane = (this.#lastLane = this.#laneOf(ticket))
     this.#count(ticket)
-    ticket.gate?.lined.add(ticket)
+    const { gate, run } = ticket
+    gate?.lined.add(ticket)
+    if (gate !== undefined) gate.lastRank = Math.max(gate.lastRank, rankOf(run))
     ticket.stage = 'lined'
     ticket.lane = lane
     lane.count++

@@ -1,5 +1,6 @@
 /** The life of a firing and its runs; the diagram is in state.ts. */
 import { hash53, MinHeap } from '@settee/kit'
+import { maxShards } from '../protocol/desk.ts'
 import { remember } from './history.ts'
 import { Backlog, hasSucceeded, keyOf } from './state.ts'
 import type { Firing, FiringPhase, Job, Run, State } from './state.ts'
@@ -8,6 +9,8 @@ import type { Firing, FiringPhase, Job, Run, State } from './state.ts'
 export const stopLimitMs = 30_000
 /** A longer key of a step is hashed. */
 const maxKeyLength = 1000
+/** Of one job; further firings stay queued. Calls are taken before it is known how many runs they make. */
+const maxActiveShards = 100_000
 const none = [] as const
 
 type Content = Partial<Pick<Firing, 'key' | 'priority' | 'payload' | 'results' | 'trace'>>
@@ -55,7 +58,8 @@ export function open(state: State, firing: Firing): Firing {
 export function fire(state: State, firing: Firing, mustQueue = false): void {
   const { policy, backlog } = firing.job
   if (policy.overlap === 'replace' && !mustQueue) {
-    const others = [...backlog!.firings].filter(isLive)
+    backlog!.live ??= new Set(backlog!.firings.values().filter(isLive))
+    const others = [...backlog!.live].sort((one, other) => one.id - other.id)
     cancelAll(state, others, 'replaced')
   }
   if (backlog!.queued === undefined && mayBegin(firing.job)) return begin(state, firing)
@@ -74,6 +78,8 @@ export function advance(state: State, job: Job): void {
 }
 
 function mayBegin({ version, policy, backlog }: Job): boolean {
+  const width = policy.shards === 'all' ? maxShards : policy.shards
+  if (width > 1 && width * backlog!.activeCount >= maxActiveShards) return false
   return version > 0 && (policy.overlap === 'beside' || backlog!.activeCount === 0)
 }
 
@@ -199,6 +205,7 @@ function tally(firing: Firing, sign: 1 | -1): void {
     (backlog.queued ??= new MinHeap()).push(firing.id, firing)
   if (firing.phase === 'active') backlog.activeCount += sign
   if (firing.phase === 'dead') backlog.deadCount += sign
+  if (isLive(firing)) backlog.live?.[sign === 1 ? 'add' : 'delete'](firing)
   if (firing.cause === 'time' && isLive(firing)) backlog.timedCount += sign
 }
 

@@ -16,7 +16,8 @@ export const defaultLimits: Limits = {
 }
 
 /** Why the job takes no further firing; empty when it does. */
-export function shortageOf(state: State, { maxOpen, maxOpenBytes }: Limits, job: Job): string {
+export function shortageOf(state: State, limits: Limits, job: Job): string {
+  const { maxOpen, maxOpenBytes } = limits
   const find = (name: string) => state.jobs.get(name)
   // A step is never refused, so the jobs before it are.
   const steps =
@@ -31,14 +32,17 @@ export function shortageOf(state: State, { maxOpen, maxOpenBytes }: Limits, job:
     if (4 * runCount >= maxOpen || 4 * backlog.sizeBytes >= maxOpenBytes) {
       return `${count} firings of ${name} with ${backlog.sizeBytes} bytes have not ended, which is the limit for one job`
     }
-    if (
-      Math.max(state.firings.size, state.leases.size) >= maxOpen ||
-      state.sizeBytes >= maxOpenBytes
-    ) {
-      return `${state.firings.size} firings with ${state.sizeBytes} bytes have not ended, which is the limit`
-    }
+    const shortage = commonShortageOf(state, limits)
+    if (shortage !== '') return shortage
   }
   return ''
+}
+
+/** The same for all jobs together. */
+export function commonShortageOf({ firings, leases, sizeBytes }: State, limits: Limits): string {
+  if (Math.max(firings.size, leases.size) < limits.maxOpen && sizeBytes < limits.maxOpenBytes)
+    return ''
+  return `${firings.size} firings with ${sizeBytes} bytes have not ended, which is the limit`
 }
 
 /** These names, and those of all jobs that follow them. */

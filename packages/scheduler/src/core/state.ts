@@ -50,6 +50,8 @@ export class Backlog {
   readonly firings = new Set<Firing>()
   /** By id; may hold what is queued no more. Made for the first that has to wait. */
   queued: MinHeap<Firing> | undefined
+  /** Queued or active. Made for the first that replaces them, which must not search all deferred ones. */
+  live: Set<Firing> | undefined
   activeCount = 0
   deadCount = 0
   /** Firings by time that are queued or active. */

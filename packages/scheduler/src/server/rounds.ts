@@ -153,6 +153,7 @@ function weightOf({ kind, content }: Command): number {
     payload = '',
     trace = '',
     text = '',
-  } = content as Partial<Content<'call'> & Content<'end'>>
-  return 128 + payload.length + trace.length + text.length
+    worker = '',
+  } = content as Partial<Content<'call'> & Content<'start'> & Content<'end'>>
+  return 128 + payload.length + trace.length + text.length + worker.length
 }

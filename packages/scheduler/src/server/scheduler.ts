@@ -17,7 +17,7 @@ import {
 } from '@settee/kit'
 import { callName } from '../core/apply.ts'
 import { Dispatcher } from '../core/dispatcher.ts'
-import { shortageOf, type Limits } from '../core/limits.ts'
+import { commonShortageOf, shortageOf, type Limits } from '../core/limits.ts'
 import { Planner } from '../core/planner.ts'
 import { Roster } from '../core/roster.ts'
 import { keyOf, type Firing, type Observer, type State } from '../core/state.ts'
@@ -143,7 +143,8 @@ export class Scheduler {
     try {
       const job = state.jobs.get(name)
       if (job === undefined) this.catalog.checkRoom(name)
-      const shortage = job === undefined ? '' : shortageOf(state, limits, job)
+      const shortage =
+        job === undefined ? commonShortageOf(state, limits) : shortageOf(state, limits, job)
       if (shortage !== '') {
         throw jobError(
           'SETTEE_JOB_FULL',
@@ -220,9 +221,12 @@ export class Scheduler {
     this.#alarm = { atMs, timer: this.clock.after(waitMs, this.#ring) }
   }
 
+  /** A journal in memory answers within the turn, and times may come as fast as they are decided on. */
   readonly #planOn = (): void => {
-    this.#isPlanning = false
-    this.wake()
+    setImmediate(() => {
+      this.#isPlanning = false
+      this.wake()
+    })
   }
 
   readonly #ring = (): void => {

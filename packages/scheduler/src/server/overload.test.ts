@@ -1,0 +1,76 @@
+/** Masses and sizes that must not take the control plane with them. */
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { setImmediate as turn } from 'node:timers/promises'
+import type { Call } from '../protocol/desk.ts'
+import { Rig } from './test-rig.ts'
+
+const nothing = (): void => {}
+const callMany = (rig: Rig, count: number, more?: Partial<Call>) =>
+  Promise.all(Array.from({ length: count }, () => rig.call('pay', more)))
+
+/** Work is counted, not timed. */
+function countReads<Value extends object>(value: Value, name: keyof Value): () => number {
+  const kept = value[name]
+  let count = 0
+  Object.defineProperty(value, name, { get: () => ++count && kept })
+  return () => count
+}
+
+it('times that come as fast as they are decided on leave the event loop its turns', async () => {
+  const rig = await Rig.start()
+  await rig.addWorker('a', { tick: [{ fixedRateMs: 10 }, nothing] })
+  const from = rig.clock.now()
+  let lookCount = 0
+  rig.clock.now = () => from + 10 * Math.min(++lookCount, 1000)
+  rig.scheduler.wake()
+  await turn()
+  assert.ok(lookCount < 1000)
+})
+
+it('calls that were taken before their shards were known get their runs by and by', async () => {
+  const rig = await Rig.start()
+  const { catalog, state, rounds } = rig.scheduler
+  const [first] = await callMany(rig, 102)
+  await catalog.edit('pay', { app: 'app', shards: 1000 })
+  assert.equal(state.leases.size, 100_000)
+  await rounds.ask('cancel', { job: 'pay', firing: first!, isDeadOnly: false })
+  assert.deepEqual(rig.storyOf('pay').slice(-2), ['active:', 'queued:'])
+})
+
+it('calls under ever new names end at the limit of all jobs', async () => {
+  const rig = await Rig.start({ maxOpenBytes: 1000 })
+  await rig.call('invoice-1', { payload: '1'.repeat(1000) })
+  await assert.rejects(rig.call('invoice-2'), { code: 'SETTEE_JOB_FULL' })
+})
+
+it('a call that replaces does not search those that are deferred', async () => {
+  const rig = await Rig.start()
+  await rig.scheduler.catalog.edit('pay', { app: 'app', overlap: 'replace' })
+  await rig.call('pay', { delayMs: 1000 })
+  const readCount = countReads(rig.firingsOf('pay')[0]!, 'phase')
+  await callMany(rig, 50)
+  assert.deepEqual([readCount(), rig.scheduler.state.firings.size], [1, 2])
+})
+
+it('a run that waits for the concurrency of its job does not search those before it', async () => {
+  const rig = await Rig.start()
+  await rig.scheduler.catalog.edit('pay', { app: 'app', concurrency: 1 })
+  await rig.call('pay')
+  const readCount = countReads(rig.firingsOf('pay')[0]!, 'priority')
+  await callMany(rig, 50)
+  assert.equal(readCount(), 0)
+})
+
+it('many starts on an executor with a long address make no record that the journal refuses for ever', async () => {
+  const rig = await Rig.start()
+  const { catalog, rounds, state } = rig.scheduler
+  await catalog.edit('pay', { app: 'app', shards: 1000 })
+  await callMany(rig, 4)
+  const desk = rig.scheduler.deskOf(encodeURI(`app@http://10.0.0.7/${'付'.repeat(235)}`))
+  const handlers = [{ name: 'pay', concurrency: 4000, options: '', payload: '' }]
+  await desk.join({ app: 'app', zone: '', labels: [], ageMs: 0, concurrency: 4000, handlers })
+  void desk.poll({ running: [], ending: [], isDraining: false })
+  await rig.pass(0)
+  assert.deepEqual([rounds.refusal?.message, state.leases.leased.size], [undefined, 4000])
+})
