@@ -22,6 +22,7 @@ const sources = [
   'packages/*/web/**/*.*',
   'packages/*/src/**/api.ts',
   'packages/observe/src/core/readings.ts',
+  'packages/scheduler/src/people/vocabulary.ts',
   'packages/kit/src/*.ts',
 ]
 

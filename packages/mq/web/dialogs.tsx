@@ -64,7 +64,7 @@ export function MoveDialog(props: MoveProps): ReactNode {
     >
       <p>{t(`${method}Hint`)}</p>
       <Position {...props} onMove={setMove} />
-      <p className="mq-notice" data-tone="waiting" role="status">
+      <p className="toned-notice" data-tone="waiting" role="status">
         {move === undefined ? '…' : t(`${method}Count`, move)}
       </p>
     </ReasonDialog>

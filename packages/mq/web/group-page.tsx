@@ -1,5 +1,6 @@
 /** One group in one topic: how it stands, its dead letters, and all that a person can do for it. */
 import { BackLink, Counts, EmptyState, Facts, follow, Loaded, Panel } from '@settee/console/web'
+import { Found } from '@settee/console/web'
 import { ReasonDialog, RecordTable, useAnswer, useTitle, useWords } from '@settee/console/web'
 import type { Column, PageProps } from '@settee/console/web'
 import { Button } from 'antd'
@@ -9,7 +10,7 @@ import { messageLink, mq, topicLink } from './api.ts'
 import { DeadDialogs, MoveDialog } from './dialogs.tsx'
 import { Notices } from './notices.tsx'
 import { pageWords } from './page-words.ts'
-import { Found, useMessageColumns } from './pieces.tsx'
+import { useMessageColumns } from './pieces.tsx'
 import { GroupLabel } from './queue-card.tsx'
 
 /** The most that the API gives at once. */
@@ -51,10 +52,10 @@ function Head({ view }: GroupProps): ReactNode {
   const note = t('oldest', { duration: format.duration(view.lagMs) })
   return (
     <div className="panel stack">
-      <div className="mq-row">
+      <div className="head-row">
         <h1>{view.group}</h1>
         <GroupLabel group={view} />
-        <div className="mq-row mq-end">
+        <div className="head-row head-row-end">
           <MoveDialog view={view} method="replay" />
           <MoveDialog view={view} method="skip" />
         </div>
@@ -105,9 +106,9 @@ function DeadLetters({ view: { topic, group, deadCount } }: GroupProps): ReactNo
   ]
   return (
     <section className="panel stack mq-dead">
-      <div className="mq-row">
+      <div className="head-row">
         <h2>{t('deadCount')}</h2>
-        <div className="mq-row mq-end">
+        <div className="head-row head-row-end">
           <DeadDialogs
             topic={topic}
             group={group}
@@ -167,7 +168,7 @@ function Subscription({ view }: GroupProps): ReactNode {
     )
   return (
     <Panel title={t('subscription')}>
-      <div className="mq-row">
+      <div className="head-row">
         <Facts
           facts={[
             [t('tag'), chips(tags, t('allTags'))],
@@ -176,7 +177,7 @@ function Subscription({ view }: GroupProps): ReactNode {
             [t(target ? 'target' : 'consumerCount'), chips(target ? [target] : names, t('none'))],
           ]}
         />
-        <div className="mq-end">
+        <div className="head-row-end">
           <ReasonDialog
             api={mq}
             method="unsubscribe"

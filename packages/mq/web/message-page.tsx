@@ -1,5 +1,6 @@
 /** The life of one message: who has sent it in which transaction, and what each group has done. */
 import { BackLink, CopyButton, Facts, follow, Label, linkTo, Panel } from '@settee/console/web'
+import { Found } from '@settee/console/web'
 import { ReasonDialog, Timeline, useAnswer, useServerNow, useTitle } from '@settee/console/web'
 import { useWords, type Happening, type PageProps, type Tone } from '@settee/console/web'
 import type { ReactNode } from 'react'
@@ -8,7 +9,7 @@ import { groupLink, mq, topicLink } from './api.ts'
 import { layOut } from './body-text.ts'
 import { DeadDialogs } from './dialogs.tsx'
 import { pageWords } from './page-words.ts'
-import { Found } from './pieces.tsx'
+import './section.css'
 
 interface LifeProps {
   readonly life: Life
@@ -68,10 +69,10 @@ function Head({ life }: LifeProps): ReactNode {
   const keys = [...new Set(life.keys)].map((key) => link(key, linkTo('/find', { key })))
   return (
     <div className="panel stack mq-name">
-      <div className="mq-row">
+      <div className="head-row">
         <h1>{offset === null ? topic : `${topic} @${offset}`}</h1>
         {state === 'stored' ? null : <Label tone="waiting">{t(`is.${state}`)}</Label>}
-        <span className="xid mq-end">
+        <span className="xid head-row-end">
           <code>{id}</code>
           <CopyButton what="id" text={id} />
         </span>
@@ -83,7 +84,7 @@ function Head({ life }: LifeProps): ReactNode {
           [
             t('keys'),
             keys.length === 0 ? null : (
-              <span key="keys" className="mq-row">
+              <span key="keys" className="head-row">
                 {keys}
               </span>
             ),
@@ -113,13 +114,13 @@ function FatePanel({ life, fate }: LifeProps & { readonly fate: Fate }): ReactNo
   const hint = t.orElse('', `why.${standing}`, { duration: format.countdown(fate.leftMs) })
   return (
     <section className="panel stack mq-name" aria-label={group}>
-      <div className="mq-row">
+      <div className="head-row">
         <h2>
           <a href={groupLink({ topic, group })}>{group}</a>
         </h2>
         <Label tone={tones[standing] ?? 'calm'}>{t(`is.${standing}`)}</Label>
         {standing === 'dead' ? (
-          <div className="mq-row mq-end">
+          <div className="head-row head-row-end">
             <DeadDialogs topic={topic} group={group} which={[life.offset!]} />
           </div>
         ) : null}
@@ -146,7 +147,7 @@ function Remark({ life }: LifeProps): ReactNode {
   return (
     <div className="panel stack">
       <p>{t('why.half')}</p>
-      <div className="mq-row">
+      <div className="head-row">
         {(['commit', 'rollback'] as const).map((outcome) => (
           <ReasonDialog
             key={outcome}

@@ -1,21 +1,13 @@
 /** What several pages of the queue have. */
-import { ApiError, Breakable, EmptyState, Loaded, RecordTable } from '@settee/console/web'
+import { Breakable, RecordTable } from '@settee/console/web'
 import { useServerNow, useWords, type Column } from '@settee/console/web'
-import type { ComponentProps, ReactNode } from 'react'
+import type { ReactNode } from 'react'
 import type { GroupView, MessageView } from '../src/api.ts'
 import { groupLink, messageLink } from './api.ts'
 import { showInvisible } from './body-text.ts'
 import { pageWords } from './page-words.ts'
 import { GroupLabel } from './queue-card.tsx'
 import './section.css'
-
-/** As `Loaded`, for what may not exist. */
-export function Found<Value>(props: ComponentProps<typeof Loaded<Value>>): ReactNode {
-  const { t } = useWords(pageWords)
-  const { error } = props.query
-  if (!(error instanceof ApiError && error.status === 404)) return <Loaded {...props} />
-  return <EmptyState title={t('gone')} hint={t.said(error.message)} />
-}
 
 export function GroupTable(props: {
   readonly groups: readonly GroupView[]

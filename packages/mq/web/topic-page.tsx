@@ -1,5 +1,6 @@
 /** One topic: its groups, its half messages, and a look at what goes through it. */
 import { BackLink, Facts, follow, linkTo, Loaded, Panel, ReasonDialog } from '@settee/console/web'
+import { Found } from '@settee/console/web'
 import { RecordTable, StillList, useAnswer, useServerNow, useTitle } from '@settee/console/web'
 import { useWords, type Column, type PageProps } from '@settee/console/web'
 import { Button, Input } from 'antd'
@@ -8,7 +9,7 @@ import type { MessageView, TopicDetail } from '../src/api.ts'
 import { messageLink, mq } from './api.ts'
 import { Notices } from './notices.tsx'
 import { pageWords } from './page-words.ts'
-import { Found, GroupTable, Preview, TimeField, useMessageColumns } from './pieces.tsx'
+import { GroupTable, Preview, TimeField, useMessageColumns } from './pieces.tsx'
 
 const pageLength = 20
 
@@ -44,9 +45,9 @@ function Head({ detail }: { readonly detail: TopicDetail }): ReactNode {
   const { topic, groupCount, delayedCount, halfCount } = detail
   return (
     <div className="panel stack">
-      <div className="mq-row">
+      <div className="head-row">
         <h1>{topic}</h1>
-        <div className="mq-row mq-end">
+        <div className="head-row head-row-end">
           <SendDialog topic={topic} />
           {groupCount + delayedCount + halfCount > 0 ? null : (
             <ReasonDialog
@@ -145,13 +146,13 @@ function Messages({ topic, from }: { readonly topic: string; readonly from: stri
   const older = Math.max(first - (items.length || pageLength), 0)
   return (
     <>
-      <div className="mq-row">
+      <div className="head-row">
         <h2>{t(from === '' ? 'newestMessages' : 'earlierMessages')}</h2>
-        <label className="mq-row mq-end quiet">
+        <label className="head-row head-row-end quiet">
           {t('from')}
           <TimeField label={t('from')} onChange={go} />
         </label>
-        <div className="mq-row">
+        <div className="head-row">
           <Button disabled={first === 0 || goneCount > 0} onClick={() => go(`@${older}`)}>
             {t('older')}
           </Button>

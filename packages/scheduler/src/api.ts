@@ -4,6 +4,8 @@ import { defineContract, method } from '@settee/kit/contract'
 import * as v from 'valibot'
 import { standings, whys, type WhyKind } from './people/vocabulary.ts'
 
+export { standingWords } from './people/vocabulary.ts'
+
 const [number, string, boolean] = [v.number(), v.string(), v.boolean()]
 const [numbers, strings, instant] = [v.array(number), v.array(string), v.nullable(number)]
 const standing = v.picklist(standings)
@@ -137,6 +139,7 @@ export const Log = v.object({
   firing: number,
   /** Fencing token of the attempt; 0 while there is none. */
   attempt: number,
+  nextAttempt: v.nullable(number),
   /** Whether this attempt or a later one may still say something. */
   isLive: boolean,
   /** False when it has said nothing, or that is kept no more: logs are in memory only. */

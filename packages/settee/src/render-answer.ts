@@ -9,11 +9,20 @@
  *     857696312999936   1       AT
  *         resourceId jdbc:postgresql://10.0.0.7:5432/stock   status PhaseTwo_Committed
  */
-import { fillLines, wrapText } from '@settee/kit'
+import type { KeyChange, Shown } from '@settee/boot/api'
+import { fillLines, wrapText, type Methods, type RequestOf, type ResponseOf } from '@settee/kit'
 import { formatTable, widthOf } from './table.ts'
 import { lineWidth } from './terminal.ts'
 
 type Fields = Readonly<Record<string, unknown>>
+
+/** For the methods of an API that have words of their own. */
+export type Renderers<Offered extends Methods> = {
+  readonly [Name in keyof Offered]?: (
+    answer: Shown<ResponseOf<Offered[Name]>>,
+    request: RequestOf<Offered[Name]>,
+  ) => string
+}
 
 /** Longest part that is shown of an object in a list, in UTF-16 units; --json has the whole. */
 const maxObjectLength = 72
@@ -112,6 +121,11 @@ export function formatInstant(at: number): string {
   return local.toISOString().slice(0, 19).replace('T', ' ')
 }
 
+export function formatAge(ms: number): string {
+  if (ms < 120_000) return `${(ms / 1000).toFixed(1)} s`
+  return ms < 7_200_000 ? `${Math.round(ms / 60_000)} min` : `${Math.round(ms / 3_600_000)} h`
+}
+
 function isFields(value: unknown): value is Fields {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
@@ -120,4 +134,19 @@ function isEmpty(value: unknown): boolean {
   if (Array.isArray(value)) return value.length === 0
   if (isFields(value)) return Object.keys(value).length === 0
   return value === null || value === undefined || value === ''
+}
+
+/** What {@link formatInstant} has written, for a server in any zone; all else stays as it is. */
+export function readInstant(value: unknown): unknown {
+  const isLocal = /^\d{4}-\d\d-\d\d[ T]\d\d:\d\d(:\d\d)?$/.test(String(value))
+  const date = new Date(String(value).replace(' ', 'T'))
+  // 30 February is for the server to refuse.
+  return isLocal && date.getDate() === Number(String(value).slice(8, 10)) ? date.toJSON() : value
+}
+
+export function renderKeyChanges(changes: readonly KeyChange[]): readonly string[] {
+  return changes.flatMap(({ key, before, after }) => [
+    ...(before === null ? [] : [`  - ${key} = ${before}`]),
+    ...(after === null ? [] : [`  + ${key} = ${after}`]),
+  ])
 }

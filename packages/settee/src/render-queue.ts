@@ -3,22 +3,13 @@
  *
  *     2027-01-04 08:00:00  @12  [paid]  order-42  {"amount":5}
  */
-import type { Shown } from '@settee/boot'
-import type { AnyMethod, RequestOf, ResponseOf } from '@settee/kit'
-import { mqApi, type Fate, type GroupView, type Life, type MessageView } from '@settee/mq/api'
-import { formatInstant, renderAnswer } from './render-answer.ts'
+import { several } from '@settee/kit'
+import type { Fate, GroupView, Life, MessageView, mqApi } from '@settee/mq/api'
+import { formatAge, formatInstant, renderAnswer, type Renderers } from './render-answer.ts'
 import { formatTable } from './table.ts'
 import { lineWidth } from './terminal.ts'
 
-type Methods = typeof mqApi.methods
-type Renderers = {
-  readonly [Name in keyof Methods]?: (
-    answer: Shown<ResponseOf<Methods[Name]>>,
-    request: RequestOf<Methods[Name]>,
-  ) => string
-}
-
-const renderers: Renderers = {
+export const renderers: Renderers<typeof mqApi.methods> = {
   lag: renderGroups,
   topics: (topics) =>
     renderAnswer(
@@ -51,9 +42,9 @@ const renderers: Renderers = {
     `Sent ${id} to ${topic}, ${offset === null ? 'for later' : `at @${offset}`}.` +
     (groupCount === 0 ? ' No group takes this topic yet.' : ''),
   replay: ({ offset, count }, { group, dryRun }) =>
-    `${group} ${dryRun ? 'would get' : 'gets'} up to ${several(count)} again, from @${offset} on.`,
+    `${group} ${dryRun ? 'would get' : 'gets'} up to ${several(count, 'message')} again, from @${offset} on.`,
   skip: ({ offset, count }, { group, dryRun }) =>
-    `${group} ${dryRun ? 'would skip' : 'skips'} up to ${several(count)}, all before @${offset}.`,
+    `${group} ${dryRun ? 'would skip' : 'skips'} up to ${several(count, 'message')}, all before @${offset}.`,
   revive: ({ count }, { group }) => `Sent ${several(count, 'dead letter')} back to ${group}.`,
   discard: ({ count }, { group }) => `Discarded ${several(count, 'dead letter')} of ${group}.`,
   subscribe: ({ topic, group, tags, maxAttempts, minBackoffMs, maxBackoffMs, target }) => {
@@ -61,18 +52,8 @@ const renderers: Renderers = {
     return renderAnswer({ topic, group, tags: tags.join(', ') || '*', ...policy })
   },
   unsubscribe: ({ count }, { group }) =>
-    `Removed ${group}, with ${several(count)} unfinished or dead.`,
+    `Removed ${group}, with ${several(count, 'message')} unfinished or dead.`,
   remove: ({ topic }) => `Removed ${topic}.`,
-}
-
-/** Undefined for a method that has no words of its own here. */
-export function renderQueue(
-  method: AnyMethod,
-  request: unknown,
-  answer: unknown,
-): string | undefined {
-  const [name] = Object.entries(mqApi.methods).find(([, one]) => one === method) ?? []
-  return renderers[name as keyof Methods]?.(answer as never, request as never)
 }
 
 /** A terminal gets as much of the body as one of its lines holds, a pipe all. */
@@ -133,13 +114,4 @@ function renderFate({ group, standing, reason, leftMs, steps, mayLackSteps }: Fa
       `  ${formatInstant(one.at)}  ${one.kind.padEnd(14)}${one.note}`.trimEnd(),
     ),
   ].join('\n')
-}
-
-function formatAge(ms: number): string {
-  if (ms < 120_000) return `${(ms / 1000).toFixed(1)} s`
-  return ms < 7_200_000 ? `${Math.round(ms / 60_000)} min` : `${Math.round(ms / 3_600_000)} h`
-}
-
-function several(count: number, noun = 'message'): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`
 }

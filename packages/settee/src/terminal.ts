@@ -11,3 +11,12 @@ export function print(text: string): void {
 export function fail(sentence: string): void {
   process.stderr.write(`settee: ${sentence}\n`)
 }
+
+/** Waits for a slow reader; false when there is none. */
+export function write(text: string): Promise<boolean> {
+  return new Promise((resolve, reject) => {
+    process.stdout.write(text, (error?: NodeJS.ErrnoException | null) =>
+      error && error.code !== 'EPIPE' ? reject(error) : resolve(!error),
+    )
+  })
+}

@@ -1,8 +1,9 @@
 /** What stands where something is not there yet, or could not be loaded. */
 import type { UseQueryResult } from '@tanstack/react-query'
 import { Button, Skeleton } from 'antd'
-import type { ReactNode } from 'react'
+import type { ComponentProps, ReactNode } from 'react'
 import { useWords } from '../words/language.tsx'
+import { ApiError } from '../live/api.ts'
 import { useLive } from '../live/live.tsx'
 
 export function PageSkeleton(): ReactNode {
@@ -32,6 +33,14 @@ export function Loaded<Value>(props: {
       <Button onClick={() => void refetch()}>{t('common.retry')}</Button>
     </EmptyState>
   )
+}
+
+/** As `Loaded`, for what may not exist. */
+export function Found<Value>(props: ComponentProps<typeof Loaded<Value>>): ReactNode {
+  const { t } = useWords()
+  const { error } = props.query
+  if (!(error instanceof ApiError && error.status === 404)) return <Loaded {...props} />
+  return <EmptyState title={t('common.gone')} hint={t.said(error.message)} />
 }
 
 export function EmptyState(props: {

@@ -2,7 +2,7 @@
 import type { Need } from '@settee/boot/api'
 import { Button } from 'antd'
 import type { ReactNode } from 'react'
-import { useServerNow } from '../live/answers.ts'
+import { system, useAnswer, useServerNow } from '../live/answers.ts'
 import { useTell } from '../use-sections.ts'
 import { useWords } from '../words/language.tsx'
 
@@ -26,4 +26,14 @@ export function NeedList({ needs }: { readonly needs: readonly Need[] }): ReactN
       ))}
     </ul>
   )
+}
+
+/** Says needs again on the page where they are settled. */
+export function NeedNotices({ fits }: { readonly fits: (need: Need) => boolean }): ReactNode {
+  const tell = useTell()
+  return (useAnswer(system, 'needs').data ?? []).filter(fits).map((need) => (
+    <p key={need.id} className="toned-notice" data-tone="bad">
+      {tell(need, `need.${need.kind}`, need.values)}
+    </p>
+  ))
 }

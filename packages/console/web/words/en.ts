@@ -37,6 +37,7 @@ export const en = {
   'common.copy': 'Copy {what}',
   'common.copied': 'Copied',
   'common.loadFailed': 'This could not be loaded',
+  'common.gone': 'Not found',
   'common.retry': 'Try again',
   'common.newRows': '{count} new',
   'common.update': 'Update the list',

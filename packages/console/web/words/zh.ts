@@ -37,6 +37,7 @@ export const zh: Readonly<Record<keyof typeof en, string>> = {
   'common.copy': '复制 {what}',
   'common.copied': '已复制',
   'common.loadFailed': '加载失败',
+  'common.gone': '未找到',
   'common.retry': '重试',
   'common.newRows': '{count} 条新记录',
   'common.update': '更新列表',

@@ -22,6 +22,8 @@ export type Handlers = PeopleHandlers<typeof jobApi.methods>
 /** A census is used again for so long for each of its slices but the first. */
 const keepPerSliceMs = 100
 const maxKeptCensuses = 32
+/** The time of a line is a worker's word, and may be no date. */
+const latestAt = Date.UTC(9999)
 const rowsPerTurn = 5
 const maxShownShards = 100
 const maxNamedHandlers = 20
@@ -168,11 +170,14 @@ export function lookingAtFirings(
       return {
         firing: id,
         attempt,
+        nextAttempt: tokens.find((token) => token > attempt) ?? null,
         isLive: state.firings.has(id) && phase !== 'dead' && run?.phase !== 'done',
         isKept: page !== undefined,
         goneCount: Math.max(first - from, 0),
         next: lineCount,
-        lines: lines.slice(Math.max(from - first, 0)),
+        lines: lines
+          .slice(Math.max(from - first, 0))
+          .map(({ at, text }) => ({ at: Math.min(at, latestAt), text })),
       }
     },
   }

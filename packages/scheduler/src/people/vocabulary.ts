@@ -1,12 +1,29 @@
 /** How jobs and firings stand, and why, in the words that API, command line and console share. */
 
 /** The worst first. `blocked`, `paused` and `idle` are of jobs alone. */
-// prettier-ignore
-export const standings = [
-  'dead', 'blocked', 'late', 'retrying', 'long', 'missed', 'recovered', 'wasLong', 'wasLate', 'skipped',
-  'stopping', 'running', 'paused', 'waiting', 'replaced', 'cancelled', 'succeeded', 'deferred', 'idle',
-] as const
-export type Standing = (typeof standings)[number]
+export const standingWords = {
+  dead: 'Dead',
+  blocked: 'Blocked',
+  late: 'Late',
+  retrying: 'Retrying',
+  long: 'Runs long',
+  missed: 'Missed',
+  recovered: 'Done after retry',
+  wasLong: 'Ran long',
+  wasLate: 'Ran late',
+  skipped: 'Skipped',
+  stopping: 'Stopping',
+  running: 'Running',
+  paused: 'Paused',
+  waiting: 'Waiting',
+  replaced: 'Replaced',
+  cancelled: 'Cancelled',
+  succeeded: 'Done',
+  deferred: 'Deferred',
+  idle: 'Idle',
+} as const
+export type Standing = keyof typeof standingWords
+export const standings = Object.keys(standingWords) as readonly Standing[]
 
 export function isWorse(one: Standing, other: Standing): boolean {
   return one !== other && standings.indexOf(one) < standings.indexOf(other)

@@ -236,7 +236,7 @@ export class Watch {
     }
     const kind = trouble === 'unserved' ? absenceOf(this.#scheduler, job) : trouble
     const why = whyOf(kind, job, { problem: cause })
-    const sentence = `${subject} cannot go on: ${why.sentence}; ${remedies[kind]}`
+    const sentence = `${subject} cannot go on: ${why.sentence}; ${remedies[kind]!.replace('NAME', job.name)}`
     return { id, kind, values: { jobs, ...why.values }, sentence, since: this.#scheduler.now, page }
   }
 }

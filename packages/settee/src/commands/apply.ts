@@ -7,8 +7,10 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { createInterface } from 'node:readline'
+import type { KeyChange } from '@settee/boot/api'
 import { isSetteeError, messageOf, type ConfigSchema } from '@settee/kit'
 import { cliError } from '../errors.ts'
+import { renderKeyChanges } from '../render-answer.ts'
 import { print } from '../terminal.ts'
 import { listCalls, optionsOf, readOptions, readRequests, send, toWords } from './call-api.ts'
 import type { Call } from './call-api.ts'
@@ -22,7 +24,7 @@ interface Wanted {
 /** What a method that `applies` answers. */
 interface Answer {
   readonly version: number
-  readonly changes: readonly { key: string; before: string | null; after: string | null }[]
+  readonly changes: readonly KeyChange[]
   /** Where others have to follow: how many, how many have, and why some will not. */
   readonly instanceCount?: number
   readonly appliedCount?: number
@@ -124,10 +126,7 @@ async function checkAll(files: readonly Wanted[], ask: Ask): Promise<readonly Pl
 
 function renderDifference(planned: Planned): string {
   const { path, changes } = planned
-  const lines = changes.flatMap(({ key, before, after }) => [
-    ...(before === null ? [] : [`  - ${key} = ${before}`]),
-    ...(after === null ? [] : [`  + ${key} = ${after}`]),
-  ])
+  const lines = renderKeyChanges(changes)
   const verb = lines.length === 0 ? 'is the same as' : 'differs from'
   return [`${path} ${verb} ${renderVersion(planned)}`, ...lines].join('\n')
 }

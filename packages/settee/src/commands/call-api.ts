@@ -37,10 +37,13 @@ import { renderAnswer } from '../render-answer.ts'
 import { renderChanges, renderNeeds, renderStory } from '../render-story.ts'
 import { renderTrace } from '../render-trace.ts'
 import { print } from '../terminal.ts'
+import type * as queue from './queue.ts'
 
 export interface Call {
   readonly module: Module
   readonly method: AnyMethod
+  /** Of the method. */
+  readonly name: string
   /** Such as `tx transaction`; those of `system` need no noun. */
   readonly words: string
   /** Its words and the names of its arguments. */
@@ -51,6 +54,17 @@ export interface Call {
   /** A list, or an object of KEY=VALUE, that takes all arguments behind those. */
   readonly rest: string | undefined
   readonly schema: JsonSchema
+}
+
+/** What the commands of a service have beyond their API. */
+interface OwnCommands extends Omit<typeof queue, 'renderers'> {
+  readonly renderers: Readonly<Record<string, (answer: never, request: never) => string>>
+}
+
+/** Late, for `settee dev` starts through this file too. */
+const ownCommands: Readonly<Record<string, () => Promise<OwnCommands>>> = {
+  mq: () => import('./queue.ts'),
+  job: () => import('./jobs.ts'),
 }
 
 /** What can be asked or changed from the command line. */
@@ -99,7 +113,7 @@ function describeCall(module: Module, name: string, method: AnyMethod): Call {
   const names = positions.map(toWords)
   if (rest !== undefined) names.push(typeOf(rest) === 'object' ? 'key=value…' : `${toWords(rest)}…`)
   const usage = [words, ...names.map((one) => one.toUpperCase())].join(' ')
-  return { module, method, words, usage, summary: method.summary, positions, rest, schema }
+  return { module, method, name, words, usage, summary: method.summary, positions, rest, schema }
 }
 
 /** `repairBranch` to `repair-branch`. */
@@ -137,7 +151,17 @@ export function optionsOf(call: Call): ConfigSchema {
   const fields = Object.entries(call.schema.properties ?? {})
     .filter(([field]) => field !== call.rest)
     .map(([field, schema]) => [toWords(field), describeField(field, schema)] as const)
-  return { ...Object.fromEntries(fields), ...(isChange(call) && accountable), ...connection }
+  const follow = {
+    type: 'boolean',
+    default: false,
+    summary: 'Goes on until the run has ended.',
+  } as const
+  return {
+    ...Object.fromEntries(fields),
+    ...(call.words === 'job log' && { follow }),
+    ...(isChange(call) && accountable),
+    ...connection,
+  }
 }
 
 function describeField(
@@ -167,13 +191,12 @@ export async function callApi(argv: readonly string[]): Promise<boolean> {
   const { config, positional, target } = readOptions(optionsOf(call), argv)
   const { by, why, url, json } = config
   const given = positional.slice(call.words.split(' ').length)
-  // Late, for `settee dev` starts through this file too.
-  const queue = call.module.api === mqApi ? await import('./queue.ts') : undefined
+  const own = await ownCommands[call.module.name]?.()
   const written = readRequests(call, config, given)
-  const requests = (await queue?.completeRequests(written)) ?? written
+  const requests = (await own?.completeRequests(written)) ?? written
   for (const fields of requests) await refuseMisfits(call, fields)
-  if (call.words === 'mq tail') {
-    await queue!.tail((fields) => send(target, call, { ...fields }), requests[0]!, json === true)
+  if (call.words === 'mq tail' || config['follow'] === true) {
+    await own!.tail((fields) => send(target, call, { ...fields }), requests[0]!, json === true)
     return true
   }
   const reason = isChange(call) && { by, why }
@@ -189,7 +212,7 @@ export async function callApi(argv: readonly string[]): Promise<boolean> {
   print(
     json === true
       ? JSON.stringify(answer, undefined, 2)
-      : (queue?.renderQueue(call.method, requests.at(-1), answer) ??
+      : (own?.renderers[call.name]?.(answer as never, requests.at(-1) as never) ??
           render(call, requests[0]!, String(url), answer)),
   )
   return true
@@ -198,7 +221,9 @@ export async function callApi(argv: readonly string[]): Promise<boolean> {
 /** @param options with those of {@link optionsOf} that say who asks, and where. */
 export function readOptions(options: ConfigSchema, argv: readonly string[]) {
   const otherKeys = Object.keys(createControlPlane().settings)
-  const parsed = parseConfig(options, { argv, env: process.env, otherKeys })
+  // They say where this machine is, and must not become the --zone and --labels of a job.
+  const { SETTEE_ZONE: _zone, SETTEE_LABELS: _labels, ...env } = process.env
+  const parsed = parseConfig(options, { argv, env, otherKeys })
   const config: Readonly<Record<string, unknown>> = parsed.config
   const { by, url, token, timeout } = config
   if ('why' in options && by === '')

@@ -5,17 +5,17 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { isSetteeError, messageOf } from '@settee/kit'
 import type { MessageList } from '@settee/mq/api'
 import { cliError } from '../errors.ts'
+import { readInstant } from '../render-answer.ts'
 import { renderMessage } from '../render-queue.ts'
-import { fail } from '../terminal.ts'
+import { fail, write } from '../terminal.ts'
 
-export { renderQueue } from '../render-queue.ts'
+export { renderers } from '../render-queue.ts'
 
 type Fields = Readonly<Record<string, unknown>>
 
 /** Between two questions of `tail`, when there is nothing new. */
 const pauseMs = 250
 const batchLength = 500
-const localTime = /^\d{4}-\d\d-\d\d[ T]\d\d:\d\d(:\d\d)?$/
 
 /** A time may be written as it is printed, in the zone of the terminal; the body `-` is the input. */
 export async function completeRequests(requests: readonly Fields[]): Promise<readonly Fields[]> {
@@ -29,8 +29,7 @@ export async function completeRequests(requests: readonly Fields[]): Promise<rea
   }
   const complete = async ([name, value]: [string, unknown]) => {
     if (name === 'body' && value === '-') return [name, await readInput()]
-    const isLocal = (name === 'from' || name === 'to') && localTime.test(String(value))
-    return [name, (isLocal && new Date(String(value).replace(' ', 'T')).toJSON()) || value]
+    return [name, name === 'from' || name === 'to' ? readInstant(value) : value]
   }
   return Promise.all(
     requests.map(async (one) =>
@@ -86,13 +85,4 @@ export async function tail(
     goOn(list.next)
     if (list.next === list.end) await pause(pauseMs)
   }
-}
-
-/** Waits for a slow reader; false when there is none. */
-function write(text: string): Promise<boolean> {
-  return new Promise((resolve, reject) => {
-    process.stdout.write(text, (error?: NodeJS.ErrnoException | null) =>
-      error && error.code !== 'EPIPE' ? reject(error) : resolve(!error),
-    )
-  })
 }

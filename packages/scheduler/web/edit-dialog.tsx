@@ -1,0 +1,134 @@
+/** Edits a job. While somebody types, the scheduler checks it and tells the next ten times. */
+import { change, Choice, ReasonDialog, useWords } from '@settee/console/web'
+import { Input } from 'antd'
+import { useEffect, useState, type ReactNode } from 'react'
+import type { Edited, JobDetail } from '../src/api.ts'
+import { jobs } from './api.ts'
+import { pageWords } from './page-words.ts'
+import { NextTimes } from './pieces.tsx'
+
+type Texts = Readonly<Record<string, string>>
+
+/** Pause in typing after which it is checked. */
+const pauseMs = 150
+const kinds = ['cron', 'fixedRateMs', 'fixedDelayMs', 'at', 'call'] as const
+const ofTimes = ['timeZone', 'except', 'calendar']
+const examples: Texts = {
+  cron: '0 2 * * *',
+  fixedRateMs: '30s',
+  fixedDelayMs: '5m',
+  at: '2027-01-04T08:00+08:00',
+  except: 'sat, 2027-01-01, 23:50-00:10',
+}
+
+export function EditDialog({ view }: { readonly view: JobDetail }): ReactNode {
+  const { t } = useWords(pageWords)
+  // As it was when the dialog was opened: a change by somebody else is then refused, not overwritten.
+  const [{ base, kind, typed }, setForm] = useState({
+    base: view,
+    kind: view.whenKind as string,
+    typed: {} as Texts,
+  })
+  const [checked, setChecked] = useState('')
+  const isWhen = (name: string) => kinds.some((one) => one === name)
+  const texts: Texts = Object.fromEntries(
+    base.options.map(({ name, value }) => [
+      name,
+      isWhen(name) && name !== kind ? '' : (typed[name] ?? value),
+    ]),
+  )
+  const edits = base.options
+    .filter(({ name, value }) => texts[name] !== value)
+    .map(({ name }) => [name, texts[name]!.trim() || null] as const)
+  const request = { job: base.job, ifVersion: base.version, ...Object.fromEntries(edits) }
+  const json = JSON.stringify(request)
+  const field = (name: string) => (
+    <label key={name}>
+      {name}
+      <Input
+        value={texts[name]}
+        placeholder={examples[name]}
+        spellCheck={false}
+        onChange={({ target }) =>
+          setForm({ base, kind, typed: { ...typed, [name]: target.value } })
+        }
+      />
+    </label>
+  )
+  return (
+    <ReasonDialog
+      api={jobs}
+      method="edit"
+      request={request}
+      action={t('edit')}
+      title={view.job}
+      isReady={edits.length > 0 && checked === json && texts[kind] !== ''}
+      onOpen={() => setForm({ base: view, kind: view.whenKind, typed: {} })}
+    >
+      {view.isDeclared ? <p>{t('editHint')}</p> : null}
+      <div className="job-form">
+        <div className="stack">
+          <label>
+            {t('whenKind')}
+            <Choice
+              label={t('whenKind')}
+              value={kind}
+              options={kinds.map((one) => [one, t(`kind.${one}`)])}
+              onChange={(next) => setForm({ base, kind: next, typed })}
+            />
+          </label>
+          {kind === 'call' ? null : [kind, ...ofTimes].map(field)}
+        </div>
+        <Preview json={json} onChecked={setChecked} />
+      </div>
+      <details>
+        <summary>{t('otherOptions')}</summary>
+        <div className="job-form job-others">
+          {Object.keys(texts)
+            .filter((name) => !isWhen(name) && !ofTimes.includes(name))
+            .map(field)}
+        </div>
+      </details>
+    </ReasonDialog>
+  )
+}
+
+function Preview({
+  json,
+  onChecked,
+}: {
+  readonly json: string
+  readonly onChecked: (json: string) => void
+}): ReactNode {
+  const { t } = useWords(pageWords)
+  const [answer, setAnswer] = useState<Edited | Error>()
+  useEffect(() => {
+    let isCurrent = true
+    const check = async (): Promise<void> => {
+      const request = { ...(JSON.parse(json) as object), dryRun: true }
+      const told = await change(jobs, 'edit', request, { by: '', why: '' }).catch(
+        (error: Error) => error,
+      )
+      if (!isCurrent) return
+      setAnswer(told as Edited | Error)
+      onChecked(told instanceof Error ? '' : json)
+    }
+    const timer = setTimeout(() => void check(), pauseMs)
+    return () => {
+      isCurrent = false
+      clearTimeout(timer)
+    }
+  }, [json, onChecked])
+  return (
+    <div className="stacked">
+      <b>{t('upcoming')}</b>
+      {answer instanceof Error ? (
+        <p className="toned-notice" data-tone="bad" role="alert">
+          {t.said(answer.message)}
+        </p>
+      ) : (
+        answer && <NextTimes {...answer} />
+      )}
+    </div>
+  )
+}

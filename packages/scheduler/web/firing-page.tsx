@@ -1,0 +1,243 @@
+/** One firing: its shards, their attempts, and what an attempt says while it runs. */
+import { BackLink, Facts, Found, Label, linkTo, Panel, RecordTable } from '@settee/console/web'
+import { useAnswer, useServerNow, useTitle, useWords } from '@settee/console/web'
+import type { Column, PageProps } from '@settee/console/web'
+import { useState, type ReactNode } from 'react'
+import type { FiringDetail, ShardView } from '../src/api.ts'
+import { isWorse } from '../src/people/vocabulary.ts'
+import { firingLink, jobLink, jobs } from './api.ts'
+import { toneOf } from './jobs-card.tsx'
+import { pageWords } from './page-words.ts'
+import { Action, Reason, StandingLabel } from './pieces.tsx'
+
+interface FiringProps {
+  readonly firing: FiringDetail
+}
+interface ShardProps extends FiringProps {
+  readonly shard: ShardView
+}
+type Attempt = ShardView['attempts'][number]
+
+export function FiringPage({ fields }: PageProps): ReactNode {
+  const { job = '', id = '' } = fields
+  useTitle(`${job} #${id}`)
+  return (
+    <>
+      <BackLink to={jobLink({ job })}>
+        <span className="job-text">{job}</span>
+      </BackLink>
+      <Found key={id} query={useAnswer(jobs, 'firing', { job, firing: Number(id) })}>
+        {(firing) => (
+          <>
+            <Head firing={firing} />
+            {firing.shards.length === 0 ? null : <Runs firing={firing} fields={fields} />}
+          </>
+        )}
+      </Found>
+    </>
+  )
+}
+
+function Head({ firing }: FiringProps): ReactNode {
+  const { t, format } = useWords(pageWords)
+  const now = useServerNow()
+  const { job, id, standing, why } = firing
+  const action = { request: { job, firing: id }, title: `${job} #${id}` }
+  const code = (text: string) => (text === '' ? null : <code className="job-text">{text}</code>)
+  return (
+    <div className="panel stack">
+      <div className="head-row">
+        <h1>{action.title}</h1>
+        <StandingLabel of={firing} />
+        <div className="head-row head-row-end">
+          {standing === 'dead' ? <Action method="retry" {...action} isPrimary /> : null}
+          {standing === 'deferred' ? <Action method="promote" {...action} /> : null}
+          {firing.isOpen ? (
+            <Action
+              method="cancel"
+              {...action}
+              action={t(standing === 'dead' ? 'giveUp' : 'cancel')}
+            />
+          ) : null}
+        </div>
+      </div>
+      {why && (
+        <p className="toned-notice" data-tone={toneOf(standing)}>
+          <Reason why={why} />
+        </p>
+      )}
+      <Facts
+        facts={[
+          [t('scheduledAt'), format.time(firing.scheduledAt, now)],
+          [t('lastTime'), firing.count > 1 ? format.time(firing.endedAt!, now) : null],
+          [t('cause'), t(`cause.${firing.cause}`)],
+          [t('delayMs'), format.duration(firing.delayMs)],
+          [t('durationMs'), firing.startedAt && format.duration(firing.durationMs)],
+          [t('key'), code(firing.key)],
+          [t('payload'), code(firing.payload)],
+        ]}
+      />
+    </div>
+  )
+}
+
+function Runs({ firing, fields }: FiringProps & PageProps): ReactNode {
+  const { shards } = firing
+  // The worst when the page was opened: a log must not change under its reader.
+  const [first] = useState(
+    () =>
+      shards.reduce((one, other) => (isWorse(other.standing, one.standing) ? other : one)).shard,
+  )
+  const shard = shards.find((one) => one.shard === Number(fields['shard'] ?? first)) ?? shards[0]!
+  const attempt =
+    shard.attempts.find(({ token }) => String(token) === fields['attempt']) ?? shard.attempts.at(-1)
+  return (
+    <>
+      {shards.length > 1 ? <Shards firing={firing} shard={shard} /> : null}
+      <Attempts firing={firing} shard={shard} />
+      {attempt && <LogPanel firing={firing} shard={shard} attempt={attempt} />}
+    </>
+  )
+}
+
+function Shards({ firing, shard }: ShardProps): ReactNode {
+  const { t } = useWords(pageWords)
+  const count = firing.shardCount - firing.shards.length
+  return (
+    <Panel title={t('shards')} aside={count > 0 ? t('more', { count }) : undefined}>
+      <div className="job-shards">
+        {firing.shards.map((one) => (
+          <a
+            key={one.shard}
+            href={`${firingLink(firing)}?shard=${one.shard}`}
+            aria-current={one === shard || undefined}
+          >
+            {t('shard', { shard: one.shard })} <StandingLabel of={one} />
+            <Progress {...one} />
+          </a>
+        ))}
+      </div>
+    </Panel>
+  )
+}
+
+function Progress({ done, total }: ShardView): ReactNode {
+  const { t, format } = useWords(pageWords)
+  return total === 0 ? null : (
+    <span className="job-progress quiet digits">
+      <progress aria-label={t('progress')} value={done} max={total} />
+      {format.count(done)} / {format.count(total)}
+    </span>
+  )
+}
+
+function Attempts({ firing, shard }: ShardProps): ReactNode {
+  const { t, format } = useWords(pageWords)
+  const now = useServerNow()
+  const { attempts, retryAt } = shard
+  const columns: readonly Column<Attempt>[] = [
+    {
+      key: 'token',
+      title: t('token'),
+      place: 'lead',
+      render: ({ token }) => (
+        <a className="digits" href={`${firingLink(firing)}?shard=${shard.shard}&attempt=${token}`}>
+          {token}
+        </a>
+      ),
+    },
+    {
+      key: 'state',
+      title: t('state'),
+      place: 'mark',
+      render: ({ ending }) =>
+        ending === 'running' || ending === 'succeeded' ? (
+          <StandingLabel of={{ standing: ending }} />
+        ) : (
+          <Label tone={ending === 'released' ? 'calm' : 'bad'}>{t(`ending.${ending}`)}</Label>
+        ),
+    },
+    { key: 'at', title: t('startedAt'), render: ({ startedAt }) => format.time(startedAt, now) },
+    {
+      key: 'ran',
+      title: t('durationMs'),
+      align: 'end',
+      render: ({ startedAt, endedAt }) => format.duration((endedAt ?? now) - startedAt),
+    },
+    {
+      key: 'worker',
+      title: t('worker'),
+      render: ({ worker }) => <span className="job-text">{worker}</span>,
+    },
+    {
+      key: 'trace',
+      title: t('trace'),
+      isObvious: true,
+      render: ({ traceId }) =>
+        traceId === '' ? null : <a href={linkTo('/traces/:traceId', { traceId })}>{t('trace')}</a>,
+    },
+    {
+      key: 'why',
+      title: t('why'),
+      place: 'wide',
+      render: ({ reason }) => (reason === '' ? null : <span className="job-text">{reason}</span>),
+    },
+  ]
+  return (
+    <Panel
+      title={t('attempts')}
+      aside={firing.shardCount > 1 ? t('shard', { shard: shard.shard }) : <Progress {...shard} />}
+    >
+      <div className="stack">
+        {attempts.length === 0 ? (
+          <p className="quiet">{t('notStarted')}</p>
+        ) : (
+          <RecordTable
+            label={t('attempts')}
+            columns={columns}
+            rows={attempts}
+            rowKey={({ token }) => String(token)}
+          />
+        )}
+        {retryAt === null ? null : <p>{t('retryAt', { time: format.time(retryAt, now) })}</p>}
+      </div>
+    </Panel>
+  )
+}
+
+function LogPanel({
+  firing: { job, id },
+  shard: { shard },
+  attempt,
+}: ShardProps & { readonly attempt: Attempt }): ReactNode {
+  const { t, format } = useWords(pageWords)
+  return (
+    <Panel title={t('log')} aside={`${t('token')} ${attempt.token}`}>
+      <Found query={useAnswer(jobs, 'log', { job, firing: id, shard, attempt: attempt.token })}>
+        {({ lines, goneCount, isKept }) => (
+          <>
+            {goneCount === 0 ? null : (
+              <p className="quiet">{t('goneLines', { count: goneCount })}</p>
+            )}
+            {lines.length + goneCount === 0 ? (
+              <p className="quiet">
+                {t(isKept && attempt.endedAt === null ? 'noLogYet' : 'noLog')}
+              </p>
+            ) : (
+              <div className="job-log" role="log" tabIndex={0} translate="no">
+                <pre>
+                  {lines.map(({ at, text }, index) => (
+                    <span key={goneCount + index}>
+                      <span className="quiet">{format.instant(at, attempt.startedAt)}</span>
+                      {`  ${text}\n`}
+                    </span>
+                  ))}
+                </pre>
+              </div>
+            )}
+          </>
+        )}
+      </Found>
+    </Panel>
+  )
+}

@@ -1,0 +1,241 @@
+/** One job: how it stands, its firings, its options, and all that a person can do for it. */
+import { BackLink, Choice, Facts, follow, Found, linkTo, Loaded } from '@settee/console/web'
+import { NeedNotices, Panel, RecordTable, useAnswer, useTitle, useWords } from '@settee/console/web'
+import type { Column, PageProps } from '@settee/console/web'
+import { Button, Input } from 'antd'
+import { useState, type ReactNode } from 'react'
+import type { FiringView, JobDetail } from '../src/api.ts'
+import { standings } from '../src/people/vocabulary.ts'
+import { firingLink, jobLink, jobs } from './api.ts'
+import { EditDialog } from './edit-dialog.tsx'
+import { pageWords } from './page-words.ts'
+import { Action, NextTimes, Reason, StandingLabel, Workers } from './pieces.tsx'
+import { JobTimeline, readSpanMs } from './timeline.tsx'
+
+/** The most that the API gives at once. */
+const maxShown = 500
+const ofFirings = standings.filter((one) => !['blocked', 'paused', 'idle'].includes(one))
+
+interface JobProps {
+  readonly view: JobDetail
+}
+
+export function JobPage({ fields: { job = '', span } }: PageProps): ReactNode {
+  const { t } = useWords(pageWords)
+  const spanMs = readSpanMs(span)
+  useTitle(job)
+  return (
+    <>
+      <BackLink to={linkTo('/jobs')}>{t('nav')}</BackLink>
+      <Found key={job} query={useAnswer(jobs, 'show', { job, spanMs })}>
+        {(view) => (
+          <>
+            <div className="head-row">
+              <h1>{job}</h1>
+              <Actions view={view} />
+            </div>
+            <NeedNotices fits={({ page }) => page === `/jobs/${encodeURIComponent(job)}`} />
+            <div className="panel">
+              <JobTimeline
+                items={[view]}
+                now={view.now}
+                spanMs={spanMs}
+                onSpan={(next) => follow(`${jobLink(view)}?span=${next}`, { replace: true })}
+              />
+            </div>
+            <Firings view={view} />
+            {view.version === 0 ? null : (
+              <>
+                <div className="columns job-columns">
+                  <Options view={view} />
+                  <Panel title={t('upcoming')}>
+                    <NextTimes {...view} />
+                  </Panel>
+                </div>
+                <Workers app={view.app} />
+              </>
+            )}
+          </>
+        )}
+      </Found>
+    </>
+  )
+}
+
+function Actions({ view }: JobProps): ReactNode {
+  const { t } = useWords(pageWords)
+  const { job } = view
+  const [run, setRun] = useState({ id: '', payload: '' })
+  const [times, setTimes] = useState('dropTimes')
+  // One id for each dialog: sent again after a lost answer, it fires once.
+  const begin = () =>
+    setRun({ id: `by-hand-${crypto.getRandomValues(new Uint32Array(2)).join('')}`, payload: '' })
+  const mayGo = view.openCount === 0 && (!view.isDeclared || view.workerCount === 0)
+  const remove = mayGo && (
+    <Action method="remove" request={{ job }} onDone={() => follow(linkTo('/jobs'))} />
+  )
+  if (view.version === 0) return remove
+  return (
+    <div className="head-row head-row-end">
+      {view.why?.kind === 'ahead' ? (
+        <Action method="replay" request={{ job, from: 'now' }} isPrimary />
+      ) : null}
+      <Action method="run" request={{ job, ...run }} onOpen={begin}>
+        <label>
+          {t('payload')}
+          <Input
+            value={run.payload}
+            onChange={({ target }) => setRun({ ...run, payload: target.value })}
+          />
+        </label>
+      </Action>
+      {view.isPaused ? (
+        <Action
+          key="resume"
+          method="resume"
+          request={{ job, catchUp: times === 'catchUpTimes' }}
+          isPrimary
+        >
+          <label>
+            {t('pauseTimes')}
+            <Choice
+              label={t('pauseTimes')}
+              value={times}
+              options={(['dropTimes', 'catchUpTimes'] as const).map((one) => [one, t(one)])}
+              onChange={setTimes}
+            />
+          </label>
+        </Action>
+      ) : (
+        <Action key="pause" method="pause" request={{ job }} />
+      )}
+      <EditDialog view={view} />
+      {view.isEdited ? <Action method="reset" request={{ job }} /> : null}
+      {remove}
+    </div>
+  )
+}
+
+function Firings({ view: { job, now, deadCount, openCount } }: JobProps): ReactNode {
+  const { t, format } = useWords(pageWords)
+  const columns = useColumns(now)
+  const [limit, setLimit] = useState(10)
+  const [only, setOnly] = useState<FiringView['standing']>()
+  return (
+    <Panel title={t('firings')}>
+      <div className="stack">
+        <div className="head-row">
+          <Choice
+            label={t('state')}
+            value={only ?? 'all'}
+            options={(['all', ...ofFirings] as const).map((one) => [one, t(one)])}
+            onChange={(next) => setOnly(ofFirings.find((one) => one === next))}
+          />
+          {deadCount === 0 ? null : (
+            <>
+              <Action
+                method="retry"
+                request={{ job }}
+                action={t('retryAll', { count: deadCount })}
+                isPrimary
+              />
+              <Action
+                method="cancel"
+                request={{ job, dead: true }}
+                action={t('cancelDead', { count: deadCount })}
+              />
+            </>
+          )}
+          {openCount === deadCount ? null : (
+            <Action
+              method="cancel"
+              request={{ job, all: true }}
+              action={t('cancelAll', { count: openCount })}
+            />
+          )}
+        </div>
+        <Loaded query={useAnswer(jobs, 'firings', { job, only, limit }, true)}>
+          {({ items, count, keptSince }) => (
+            <>
+              {items.length === 0 ? (
+                <p className="quiet">{t('noFirings')}</p>
+              ) : (
+                <RecordTable
+                  label={t('firings')}
+                  columns={columns}
+                  rows={items}
+                  rowKey={firingLink}
+                />
+              )}
+              {count > limit ? (
+                <div className="pager">
+                  <span className="quiet">{t('more', { count: format.count(count - limit) })}</span>
+                  {limit < maxShown ? (
+                    <Button onClick={() => setLimit(Math.min(5 * limit, maxShown))}>
+                      {t('showMore')}
+                    </Button>
+                  ) : null}
+                </div>
+              ) : (
+                keptSince !== null && (
+                  <p className="quiet">{t('keptSince', { time: format.time(keptSince, now) })}</p>
+                )
+              )}
+            </>
+          )}
+        </Loaded>
+      </div>
+    </Panel>
+  )
+}
+
+function useColumns(now: number): readonly Column<FiringView>[] {
+  const { t, format } = useWords(pageWords)
+  return [
+    {
+      key: 'id',
+      title: t('firing'),
+      place: 'lead',
+      render: (one) => (
+        <a className="row-link digits" href={firingLink(one)}>
+          #{one.id}
+        </a>
+      ),
+    },
+    { key: 'state', title: t('state'), place: 'mark', render: (one) => <StandingLabel of={one} /> },
+    { key: 'at', title: t('scheduledAt'), render: (one) => format.time(one.scheduledAt, now) },
+    { key: 'cause', title: t('cause'), render: ({ cause }) => t(`cause.${cause}`) },
+    ...(['delayMs', 'durationMs'] as const).map((key): Column<FiringView> => ({
+      key,
+      title: t(key),
+      align: 'end',
+      render: (one) => (one[key] === 0 ? null : format.duration(one[key])),
+    })),
+    {
+      key: 'why',
+      title: t('why'),
+      place: 'wide',
+      render: ({ why }) => why && <Reason why={why} />,
+    },
+  ]
+}
+
+function Options({ view }: JobProps): ReactNode {
+  const { t } = useWords(pageWords)
+  const shown = view.options.filter(({ value, inCode }) => value !== '' || inCode !== null)
+  return (
+    <Panel title={t('options')}>
+      <Facts
+        facts={shown.map(({ name, value, isDefault, inCode }) => [
+          name,
+          <span key={name} className="stacked job-text">
+            <code className={isDefault ? 'quiet' : ''}>{value || '–'}</code>
+            {inCode === null ? null : (
+              <small className="job-edited">{t('inCode', { value: inCode || '–' })}</small>
+            )}
+          </span>,
+        ])}
+      />
+    </Panel>
+  )
+}

@@ -1,0 +1,66 @@
+/** The scheduler on the overview: the jobs that are worst off. */
+import { Card, Counts, Label, linkTo, Loaded, useAnswer, useWords } from '@settee/console/web'
+import { addressOf, type Speaker, type Tone } from '@settee/console/web'
+import type { ReactNode } from 'react'
+import type { JobList } from '../src/api.ts'
+import { isAmiss, type Standing } from '../src/people/vocabulary.ts'
+import { jobLink, jobs } from './api.ts'
+import { jobWords } from './words.ts'
+
+const worst = { limit: 4, spanMs: 0 }
+/** From this delay on the overview is not green. */
+const lateMs = 60_000
+
+export const delays = {
+  address: addressOf(jobs, 'list', { ...worst, only: 'late' }),
+  tell: ({ items, now }: JobList, { t, format }: Speaker<'isLate'>): readonly string[] =>
+    items
+      .filter(({ since }) => now - (since ?? now) >= lateMs)
+      .map(({ job, since }) => t('isLate', { job, duration: format.duration(now - since!) })),
+}
+
+export function JobsCard(): ReactNode {
+  const { t } = useWords(jobWords)
+  const show = ({ count, counts, workerCount, items }: JobList) => {
+    const amiss = counts.reduce((sum, one) => sum + (isAmiss(one.standing) ? one.count : 0), 0)
+    return (
+      <>
+        <Counts
+          counts={[
+            { name: t('nav'), value: count },
+            { name: t('workers'), value: workerCount },
+            { name: t('amiss'), value: amiss, tone: 'bad' },
+          ]}
+        />
+        <ul className="lines">
+          {items.map((one) => (
+            <li key={one.job}>
+              <a style={{ overflowWrap: 'anywhere' }} href={jobLink(one)}>
+                {one.job}
+              </a>
+              <Label tone={toneOf(one.standing)}>{t(one.standing)}</Label>
+            </li>
+          ))}
+        </ul>
+      </>
+    )
+  }
+  return (
+    <Card title={t('nav')} to={linkTo('/jobs')}>
+      <Loaded query={useAnswer(jobs, 'list', worst)}>{show}</Loaded>
+    </Card>
+  )
+}
+
+const tones: Partial<Record<Standing, Tone>> = {
+  dead: 'bad',
+  blocked: 'bad',
+  missed: 'bad',
+  running: 'active',
+  stopping: 'active',
+  succeeded: 'good',
+}
+
+export function toneOf(standing: Standing): Tone {
+  return tones[standing] ?? (isAmiss(standing) ? 'waiting' : 'calm')
+}

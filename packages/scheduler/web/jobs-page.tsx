@@ -1,0 +1,97 @@
+/** All jobs on one timeline, the worst off first; the next runs; the workers. */
+import { CodeSnippet, EmptyState, FilterLinks, follow, linkTo, Loaded } from '@settee/console/web'
+import { NeedNotices, PageHead, Panel, SearchField, useAnswer } from '@settee/console/web'
+import { useWords, type PageProps } from '@settee/console/web'
+import type { ReactNode } from 'react'
+import type { JobList } from '../src/api.ts'
+import { standings } from '../src/people/vocabulary.ts'
+import { jobLink, jobs } from './api.ts'
+import { pageWords } from './page-words.ts'
+import { Workers } from './pieces.tsx'
+import { JobTimeline, readSpanMs } from './timeline.tsx'
+
+const snippet = `const nightly = { cron: '0 2 * * *', timeZone: 'Asia/Shanghai' }
+app.use(schedule('settle', nightly, settle))`
+/** Counts that are older say so. */
+const freshMs = 2000
+
+export function JobsPage({ fields }: PageProps): ReactNode {
+  const { t } = useWords(pageWords)
+  const { match = '', span } = fields
+  const only = standings.find((one) => one === fields['only'])
+  const query = useAnswer(
+    jobs,
+    'list',
+    { match: match.trim().slice(0, 200), only, spanMs: readSpanMs(span) },
+    true,
+  )
+  return (
+    <>
+      <PageHead title={t('nav')} hint={t('hint')} />
+      <NeedNotices fits={({ page }) => page === '/jobs'} />
+      <Loaded query={query}>
+        {(list) =>
+          list.counts.length === 0 && match === '' && !query.isPlaceholderData ? (
+            <EmptyState title={t('emptyTitle')} hint={t('emptyHint')}>
+              <CodeSnippet code={snippet} />
+            </EmptyState>
+          ) : (
+            <Lists list={list} fields={{ match, only, span }} />
+          )
+        }
+      </Loaded>
+      {query.data?.workerCount || query.data?.count ? <Workers /> : null}
+    </>
+  )
+}
+
+function Lists({ list, fields }: PageProps & { readonly list: JobList }): ReactNode {
+  const { t, format } = useWords(pageWords)
+  const { now, items, counts, upcoming, countedAt } = list
+  const linkWith = (more: PageProps['fields']) => linkTo('/jobs', { ...fields, ...more })
+  const total = counts.reduce((sum, { count }) => sum + count, 0)
+  const links = [{ standing: undefined, count: total }, ...counts].map(({ standing, count }) => ({
+    to: linkWith({ only: standing }),
+    name: `${t(standing ?? 'all')} ${format.count(count)}`,
+    isCurrent: standing === fields['only'],
+  }))
+  const remarks = [
+    items.length === 0 && t('noJobs'),
+    list.count > items.length && t('more', { count: format.count(list.count - items.length) }),
+    now - countedAt > freshMs && t('counted', { time: format.time(countedAt, now) }),
+  ]
+  return (
+    <>
+      <div className="toolbar">
+        <FilterLinks label={t('state')} links={links} />
+        <SearchField
+          label={t('search')}
+          value={fields['match']!}
+          onChange={(match) => follow(linkWith({ match }), { replace: true })}
+        />
+      </div>
+      {upcoming.length === 0 ? null : (
+        <Panel title={t('upcoming')}>
+          <ol className="job-upcoming">
+            {upcoming.map(({ job, at }) => (
+              <li key={job} title={`${job} ${format.time(at, now)}`}>
+                <a href={jobLink({ job })}>{job}</a>
+                <small className="quiet digits">
+                  {at > now ? t('inTime', { duration: format.countdown(at - now) }) : t('now')}
+                </small>
+              </li>
+            ))}
+          </ol>
+        </Panel>
+      )}
+      <Panel title={t('timeline')} aside={remarks.filter(Boolean).join(' · ')}>
+        <JobTimeline
+          items={items}
+          now={now}
+          spanMs={readSpanMs(fields['span'])}
+          onSpan={(span) => follow(linkWith({ span }), { replace: true })}
+        />
+      </Panel>
+    </>
+  )
+}

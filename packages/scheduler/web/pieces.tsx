@@ -1,0 +1,139 @@
+/** What several pages of the scheduler have. */
+import {
+  Label,
+  Loaded,
+  Panel,
+  ReasonDialog,
+  RecordTable,
+  useAnswer,
+  useWords,
+  type Column,
+} from '@settee/console/web'
+import type { ComponentProps, ReactNode } from 'react'
+import type { Edited, FiringView, Why, WorkerView } from '../src/api.ts'
+import { jobs } from './api.ts'
+import { toneOf } from './jobs-card.tsx'
+import { pageWords, whyWords } from './page-words.ts'
+import './section.css'
+
+export function StandingLabel({
+  of,
+  forMs,
+}: {
+  readonly of: Pick<FiringView, 'standing'> & Partial<Pick<FiringView, 'count' | 'isCapped'>>
+  readonly forMs?: number | null
+}): ReactNode {
+  const { t, format } = useWords(pageWords)
+  const { standing, count = 1, isCapped } = of
+  const parts = [
+    t(standing),
+    count > 1 && t(isCapped ? 'timesOrMore' : 'times', { count }),
+    forMs && format.countdown(forMs),
+  ]
+  return <Label tone={toneOf(standing)}>{parts.filter(Boolean).join(' · ')}</Label>
+}
+
+export function Reason({ why }: { readonly why: Why | null }): ReactNode {
+  const { t } = useWords(whyWords)
+  return why && <span className="job-text">{t.orElse(why.sentence, why.kind, why.values)}</span>
+}
+
+type ActionProps = Partial<ComponentProps<typeof ReasonDialog>> & {
+  readonly method:
+    | 'run'
+    | 'pause'
+    | 'resume'
+    | 'reset'
+    | 'remove'
+    | 'replay'
+    | 'retry'
+    | 'cancel'
+    | 'promote'
+  readonly request: { readonly job: string; readonly [field: string]: unknown }
+}
+
+/** A button for a change, which says what will happen. */
+export function Action({ children, ...props }: ActionProps): ReactNode {
+  const { t } = useWords(pageWords)
+  return (
+    <ReasonDialog api={jobs} action={t(props.method)} title={props.request.job} {...props}>
+      <p>{t(`${props.method}Hint`)}</p>
+      {children}
+    </ReasonDialog>
+  )
+}
+
+/** In the zone of the job, and in that of the viewer where it differs. */
+export function NextTimes({ timeZone, times }: Pick<Edited, 'timeZone' | 'times'>): ReactNode {
+  const { t } = useWords(pageWords)
+  if (times.length === 0) return <p className="quiet">{t('noTimes')}</p>
+  // Swedish writes dates as ISO 8601 does.
+  const write = (at: number, zone = {}) => new Date(at).toLocaleString('sv', zone)
+  const differs = times.some((at) => write(at) !== write(at, { timeZone }))
+  const day = new Intl.DateTimeFormat(t('locale'), { timeZone, weekday: 'short' })
+  return (
+    <table className="job-times digits" aria-label={t('upcoming')}>
+      <thead className="quiet">
+        <tr>
+          <th colSpan={2}>{timeZone}</th>
+          {differs ? <th>{t('yourZone')}</th> : null}
+        </tr>
+      </thead>
+      <tbody>
+        {times.map((at) => (
+          <tr key={at}>
+            <td>{day.format(at)}</td>
+            <td>{write(at, { timeZone })}</td>
+            {differs ? <td className="quiet">{write(at).slice(5)}</td> : null}
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  )
+}
+
+export function Workers({ app }: { readonly app?: string }): ReactNode {
+  const { t } = useWords(pageWords)
+  const query = useAnswer(jobs, 'workers', { app, limit: 50 })
+  const text = (said: string) => (said === '' ? null : <span className="job-text">{said}</span>)
+  const columns: readonly Column<WorkerView>[] = [
+    { key: 'worker', title: t('worker'), place: 'lead', render: ({ worker }) => text(worker) },
+    {
+      key: 'state',
+      title: t('state'),
+      place: 'mark',
+      render: ({ state }) => (
+        <Label tone={state === 'ready' ? 'good' : 'waiting'}>{t(`worker.${state}`)}</Label>
+      ),
+    },
+    { key: 'app', title: t('app'), render: (one) => text(one.app) },
+    { key: 'runs', title: t('runs'), render: (one) => `${one.runCount} / ${one.concurrency}` },
+    { key: 'place', title: t('place'), render: (one) => text(`${one.zone} ${one.labels}`.trim()) },
+    {
+      key: 'handlers',
+      title: t('handlers'),
+      place: 'wide',
+      render: ({ handlers, handlerCount }) =>
+        text(handlers.join(', ') + (handlerCount > handlers.length ? ', …' : '')),
+    },
+  ]
+  const count = query.data ? query.data.count - query.data.items.length : 0
+  return (
+    <Panel title={t('workers')} aside={count > 0 ? t('more', { count }) : undefined}>
+      <Loaded query={query}>
+        {({ items }) =>
+          items.length === 0 ? (
+            <p className="quiet">{t('noWorkers')}</p>
+          ) : (
+            <RecordTable
+              label={t('workers')}
+              columns={columns}
+              rows={items}
+              rowKey={({ worker }) => worker}
+            />
+          )
+        }
+      </Loaded>
+    </Panel>
+  )
+}

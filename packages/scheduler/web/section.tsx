@@ -1,0 +1,20 @@
+/** The scheduler in the console: what ran, what is late, and why. */
+import { ScheduleOutlined } from '@ant-design/icons'
+import { latePage, type Section } from '@settee/console/web'
+import { jobs } from './api.ts'
+import { delays, JobsCard } from './jobs-card.tsx'
+import { jobWords } from './words.ts'
+
+export const section: Section = {
+  api: jobs,
+  words: jobWords,
+  icon: <ScheduleOutlined />,
+  order: 23,
+  pages: {
+    '/jobs': latePage(async () => (await import('./jobs-page.tsx')).JobsPage),
+    '/jobs/:job': latePage(async () => (await import('./job-page.tsx')).JobPage),
+    '/jobs/:job/firings/:id': latePage(async () => (await import('./firing-page.tsx')).FiringPage),
+  },
+  Card: JobsCard,
+  delays,
+}

@@ -1,0 +1,186 @@
+/**
+ * A line for each job: how it stands in words, and its firings in time. What is amiss has a sign, so
+ * that nothing is told by colour alone.
+ *
+ *     settle   Late · 4 min  no worker…    ▍  ▍  ×  ▍  !┄┄┄┄│ ○  ○
+ */
+import { Choice, Label, useWords } from '@settee/console/web'
+import type { CSSProperties, ReactNode } from 'react'
+import type { JobView, Mark } from '../src/api.ts'
+import type { Standing } from '../src/people/vocabulary.ts'
+import { firingLink, jobLink } from './api.ts'
+import { toneOf } from './jobs-card.tsx'
+import { pageWords } from './page-words.ts'
+import { Reason, StandingLabel } from './pieces.tsx'
+
+const spansMs = [600_000, 3_600_000, 21_600_000, 86_400_000, 604_800_000]
+/** Where now is, in percent of the width; section.css has it too. */
+const nowPercent = 80
+// prettier-ignore
+const signs: Partial<Record<Standing, string>> = {
+  dead: '×', late: '!', wasLate: '!', long: '↔', wasLong: '↔', retrying: '↻', recovered: '↻',
+  missed: 'ø', skipped: '»', cancelled: '–', replaced: '–',
+}
+const explained = ['dead', 'late', 'long', 'retrying', 'missed', 'skipped', 'cancelled'] as const
+
+interface Frame {
+  readonly now: number
+  readonly spanMs: number
+}
+
+/** Of the field of an address. */
+export function readSpanMs(field: string | undefined): number {
+  return spansMs.find((ms) => String(ms) === field) ?? spansMs[1]!
+}
+
+export function JobTimeline({
+  items,
+  onSpan,
+  ...frame
+}: Frame & {
+  readonly items: readonly JobView[]
+  readonly onSpan: (span: string) => void
+}): ReactNode {
+  const { t, format } = useWords(pageWords)
+  const { now, spanMs } = frame
+  return (
+    <>
+      <div className="job-line job-axis">
+        <Choice
+          label={t('timeline')}
+          value={String(spanMs)}
+          options={spansMs.map((ms) => [String(ms), t('span', { duration: format.duration(ms) })])}
+          onChange={onSpan}
+        />
+        <div className="quiet digits" aria-hidden="true">
+          <span>{format.time(now - spanMs, now).slice(0, -3)}</span>
+          <span>{format.time(now - spanMs / 2, now).slice(0, -3)}</span>
+          <b>{t('now')}</b>
+        </div>
+      </div>
+      <ul aria-label={t('timeline')}>
+        {items.map((view) => (
+          <li key={view.job} className="job-line">
+            <div className="stacked job-text">
+              <a className="job-name" href={jobLink(view)}>
+                {view.job}
+              </a>
+              <small className="quiet">
+                {[
+                  view.app,
+                  t(`when.${view.whenKind}`, { when: view.when, timeZone: view.timeZone }),
+                ]
+                  .filter(Boolean)
+                  .join(' · ')}
+              </small>
+            </div>
+            <Verdict view={view} now={now} />
+            <Track view={view} {...frame} />
+          </li>
+        ))}
+      </ul>
+      <p className="job-legend quiet" aria-hidden="true">
+        <span data-tone="good">
+          <i className="job-run" /> {t('succeeded')}
+        </span>
+        <span data-tone="waiting">
+          <i className="job-wait" /> {t('waiting')}
+        </span>
+        {explained.map((one) => (
+          <span key={one} data-tone={toneOf(one)}>
+            <i className="job-sign">{signs[one]}</i> {t(one)}
+          </span>
+        ))}
+        <span>
+          <i className="job-planned" /> {t('planned')}
+        </span>
+        <span>
+          <i className="job-unkept" /> {t('notKept')}
+        </span>
+      </p>
+    </>
+  )
+}
+
+function Verdict({ view, now }: { readonly view: JobView; readonly now: number }): ReactNode {
+  const { t, format } = useWords(pageWords)
+  const { job, since, why, firing, incident, last, nextAt, openCount: count } = view
+  const facts = [
+    count > 1 && t('openCount', { count: format.count(count) }),
+    !why && last && t('lastRun', { time: format.time(last.scheduledAt, now) }),
+    !why && nextAt && t('nextRun', { time: format.time(nextAt, now) }),
+  ]
+  return (
+    <div className="stacked job-verdict">
+      <a href={firing === null ? jobLink(view) : firingLink({ job, id: firing })}>
+        <StandingLabel of={view} forMs={since && now - since} />{' '}
+        {view.isPaused && view.standing !== 'paused' ? (
+          <Label tone="calm">{t('paused')}</Label>
+        ) : null}{' '}
+        {view.isEdited ? <Label tone="active">{t('edited')}</Label> : null} <Reason why={why} />{' '}
+        <small className="quiet digits">{facts.filter(Boolean).join(' · ')}</small>
+      </a>
+      {incident && (
+        <a href={firingLink(incident)}>
+          <small>
+            <span className="quiet digits">{format.time(incident.scheduledAt, now)}</span>{' '}
+            <StandingLabel of={incident} /> <Reason why={incident.why} />
+          </small>
+        </a>
+      )}
+    </div>
+  )
+}
+
+/** For the eye and the pointer; the list of firings has the same in words. */
+function Track({ view, now, spanMs }: Frame & { readonly view: JobView }): ReactNode {
+  const { t, format } = useWords(pageWords)
+  const { job, nextAt, keptSince } = view
+  const percentOf = (at: number) => Math.max(nowPercent * (1 + (at - now) / spanMs), 0)
+  const isSeen = (at: number) => percentOf(at) < 99
+  const place = (from: number, to?: number): CSSProperties => ({
+    left: `${percentOf(from)}%`,
+    ...(to !== undefined && { width: `${Math.min(percentOf(to), 100) - percentOf(from)}%` }),
+  })
+  // A time that is overdue has no firing yet.
+  const isOverdue = view.standing === 'late' && view.firing === null
+  const marks: readonly Mark[] = isOverdue
+    ? [
+        ...view.marks,
+        { id: 0, standing: 'late', scheduledAt: nextAt!, startedAt: null, endedAt: null },
+      ]
+    : view.marks
+  return (
+    <div className="job-track" aria-hidden="true">
+      {keptSince === null ? null : <i className="job-unkept" style={place(0, keptSince)} />}
+      {view.times.filter(isSeen).map((at) => (
+        <i key={at} className="job-planned" style={place(at)} title={format.time(at, now)} />
+      ))}
+      {marks
+        .filter(({ scheduledAt }) => isSeen(scheduledAt))
+        .map(({ id, standing, scheduledAt, startedAt, endedAt }) => (
+          <a
+            key={id}
+            href={id === 0 ? jobLink(view) : firingLink({ job, id })}
+            tabIndex={-1}
+            data-tone={toneOf(standing)}
+            title={`${format.time(scheduledAt, now)} ${t(standing)}`}
+          >
+            {scheduledAt > now ? (
+              <i className="job-planned" style={place(scheduledAt)} />
+            ) : (
+              <i className="job-wait" style={place(scheduledAt, startedAt ?? endedAt ?? now)} />
+            )}
+            {startedAt === null ? null : (
+              <i className="job-run" style={place(startedAt, endedAt ?? now)} />
+            )}
+            {standing in signs ? (
+              <i className="job-sign" style={place(scheduledAt)}>
+                {signs[standing]}
+              </i>
+            ) : null}
+          </a>
+        ))}
+    </div>
+  )
+}
