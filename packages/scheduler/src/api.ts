@@ -14,6 +14,7 @@ const standing = v.picklist(standings)
 export const Why = v.object({
   kind: v.picklist(Object.keys(whys) as WhyKind[]),
   values: v.record(string, v.union([string, number])),
+  isPast: boolean,
   sentence: string,
 })
 export type Why = ShownBy<typeof Why>
@@ -99,7 +100,7 @@ export const JobView = v.object({
   openCount: number,
   deadCount: number,
   last: v.nullable(Mark),
-  /** Of `spanMs`: the worst firing in each sixtieth, and the worst of all that have ended, if it was amiss. */
+  /** Of `spanMs`: the worst firing in each sixtieth, and the worst of all that have ended, or else the last, if it was amiss. */
   marks: v.array(Mark),
   incident: v.nullable(FiringView),
   /** What has ended before this is not kept; null when all is. */

@@ -47,7 +47,7 @@ export function EditDialog({ view }: { readonly view: JobDetail }): ReactNode {
       {name}
       <Input
         value={texts[name]}
-        placeholder={examples[name]}
+        placeholder={examples[name] && t('example', { text: examples[name] })}
         spellCheck={false}
         onChange={({ target }) =>
           setForm({ base, kind, typed: { ...typed, [name]: target.value } })

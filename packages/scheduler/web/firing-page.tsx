@@ -135,7 +135,32 @@ function Attempts({ firing, shard }: ShardProps): ReactNode {
   const { t, format } = useWords(pageWords)
   const now = useServerNow()
   const { attempts, retryAt } = shard
-  const columns: readonly Column<Attempt>[] = [
+  const columns = useColumns({ firing, shard }, now)
+  return (
+    <Panel
+      title={t('attempts')}
+      aside={firing.shardCount > 1 ? t('shard', { shard: shard.shard }) : <Progress {...shard} />}
+    >
+      <div className="stack">
+        {attempts.length === 0 ? (
+          <p className="quiet">{t('notStarted')}</p>
+        ) : (
+          <RecordTable
+            label={t('attempts')}
+            columns={columns}
+            rows={attempts}
+            rowKey={({ token }) => String(token)}
+          />
+        )}
+        {retryAt === null ? null : <p>{t('retryAt', { time: format.time(retryAt, now) })}</p>}
+      </div>
+    </Panel>
+  )
+}
+
+function useColumns({ firing, shard }: ShardProps, now: number): readonly Column<Attempt>[] {
+  const { t, format } = useWords(pageWords)
+  return [
     {
       key: 'token',
       title: t('token'),
@@ -183,26 +208,6 @@ function Attempts({ firing, shard }: ShardProps): ReactNode {
       render: ({ reason }) => (reason === '' ? null : <span className="job-text">{reason}</span>),
     },
   ]
-  return (
-    <Panel
-      title={t('attempts')}
-      aside={firing.shardCount > 1 ? t('shard', { shard: shard.shard }) : <Progress {...shard} />}
-    >
-      <div className="stack">
-        {attempts.length === 0 ? (
-          <p className="quiet">{t('notStarted')}</p>
-        ) : (
-          <RecordTable
-            label={t('attempts')}
-            columns={columns}
-            rows={attempts}
-            rowKey={({ token }) => String(token)}
-          />
-        )}
-        {retryAt === null ? null : <p>{t('retryAt', { time: format.time(retryAt, now) })}</p>}
-      </div>
-    </Panel>
-  )
 }
 
 function LogPanel({

@@ -116,7 +116,8 @@ function Actions({ view }: JobProps): ReactNode {
   )
 }
 
-function Firings({ view: { job, now, deadCount, openCount } }: JobProps): ReactNode {
+function Firings({ view }: JobProps): ReactNode {
+  const { job, now } = view
   const { t, format } = useWords(pageWords)
   const columns = useColumns(now)
   const [limit, setLimit] = useState(10)
@@ -131,28 +132,7 @@ function Firings({ view: { job, now, deadCount, openCount } }: JobProps): ReactN
             options={(['all', ...ofFirings] as const).map((one) => [one, t(one)])}
             onChange={(next) => setOnly(ofFirings.find((one) => one === next))}
           />
-          {deadCount === 0 ? null : (
-            <>
-              <Action
-                method="retry"
-                request={{ job }}
-                action={t('retryAll', { count: deadCount })}
-                isPrimary
-              />
-              <Action
-                method="cancel"
-                request={{ job, dead: true }}
-                action={t('cancelDead', { count: deadCount })}
-              />
-            </>
-          )}
-          {openCount === deadCount ? null : (
-            <Action
-              method="cancel"
-              request={{ job, all: true }}
-              action={t('cancelAll', { count: openCount })}
-            />
-          )}
+          <MassActions view={view} />
         </div>
         <Loaded query={useAnswer(jobs, 'firings', { job, only, limit }, true)}>
           {({ items, count, keptSince }) => (
@@ -189,6 +169,37 @@ function Firings({ view: { job, now, deadCount, openCount } }: JobProps): ReactN
   )
 }
 
+function MassActions({ view: { job, deadCount, openCount } }: JobProps): ReactNode {
+  const { t } = useWords(pageWords)
+  return (
+    <>
+      {' '}
+      {deadCount === 0 ? null : (
+        <>
+          <Action
+            method="retry"
+            request={{ job }}
+            action={t('retryAll', { count: deadCount })}
+            isPrimary
+          />
+          <Action
+            method="cancel"
+            request={{ job, dead: true }}
+            action={t('cancelDead', { count: deadCount })}
+          />
+        </>
+      )}
+      {openCount === deadCount ? null : (
+        <Action
+          method="cancel"
+          request={{ job, all: true }}
+          action={t('cancelAll', { count: openCount })}
+        />
+      )}
+    </>
+  )
+}
+
 function useColumns(now: number): readonly Column<FiringView>[] {
   const { t, format } = useWords(pageWords)
   return [
@@ -204,7 +215,12 @@ function useColumns(now: number): readonly Column<FiringView>[] {
     },
     { key: 'state', title: t('state'), place: 'mark', render: (one) => <StandingLabel of={one} /> },
     { key: 'at', title: t('scheduledAt'), render: (one) => format.time(one.scheduledAt, now) },
-    { key: 'cause', title: t('cause'), render: ({ cause }) => t(`cause.${cause}`) },
+    {
+      key: 'cause',
+      title: t('cause'),
+      render: ({ cause, key }) =>
+        cause === 'call' ? <code className="job-text">{key}</code> : t(`cause.${cause}`),
+    },
     ...(['delayMs', 'durationMs'] as const).map((key): Column<FiringView> => ({
       key,
       title: t(key),

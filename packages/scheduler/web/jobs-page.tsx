@@ -12,17 +12,23 @@ import { JobTimeline, readSpanMs } from './timeline.tsx'
 
 const snippet = `const nightly = { cron: '0 2 * * *', timeZone: 'Asia/Shanghai' }
 app.use(schedule('settle', nightly, settle))`
+const maxRows = 200
 /** Counts that are older say so. */
 const freshMs = 2000
 
 export function JobsPage({ fields }: PageProps): ReactNode {
   const { t } = useWords(pageWords)
-  const { match = '', span } = fields
+  const { match = '', span, more } = fields
   const only = standings.find((one) => one === fields['only'])
   const query = useAnswer(
     jobs,
     'list',
-    { match: match.trim().slice(0, 200), only, spanMs: readSpanMs(span) },
+    {
+      match: match.trim().slice(0, 200),
+      only,
+      limit: more ? maxRows : undefined,
+      spanMs: readSpanMs(span),
+    },
     true,
   )
   return (
@@ -36,7 +42,7 @@ export function JobsPage({ fields }: PageProps): ReactNode {
               <CodeSnippet code={snippet} />
             </EmptyState>
           ) : (
-            <Lists list={list} fields={{ match, only, span }} />
+            <Lists list={list} fields={{ match, only, span, more }} />
           )
         }
       </Loaded>
@@ -91,6 +97,9 @@ function Lists({ list, fields }: PageProps & { readonly list: JobList }): ReactN
           spanMs={readSpanMs(fields['span'])}
           onSpan={(span) => follow(linkWith({ span }), { replace: true })}
         />
+        {list.count > items.length && !fields['more'] ? (
+          <a href={linkWith({ more: 'yes' })}>{t('showMore')}</a>
+        ) : null}
       </Panel>
     </>
   )

@@ -7,6 +7,8 @@ export const pageWords = extendWords(
   jobWords,
   {
     locale: 'en-GB',
+    past: '{sentence}',
+    example: 'e.g. {text}',
     hint: 'What ran, what is late, and why.',
     emptyTitle: 'There is no job yet',
     emptyHint: 'A job appears when its application starts:',
@@ -123,6 +125,8 @@ export const pageWords = extendWords(
   },
   {
     locale: 'zh-CN',
+    past: '当时：{sentence}',
+    example: '例如 {text}',
     hint: '哪些已运行，哪些在延误，原因是什么。',
     emptyTitle: '还没有任务',
     emptyHint: '应用启动后，它的任务就会出现：',
@@ -249,7 +253,7 @@ export const whyWords = defineWords(whys, {
   crowded: '未结束的触发过多',
   journal: '日志无法写入',
   behind: '调度器正在追赶',
-  away: '调度器当时未运行',
+  away: '调度器未运行',
   forgotten: '原因未保留',
   unplanned: '无法计算时间：“{problem}”',
   ahead: '时钟曾回拨，{until} 之前的时间点都视为已触发',

@@ -34,8 +34,13 @@ export function StandingLabel({
 }
 
 export function Reason({ why }: { readonly why: Why | null }): ReactNode {
-  const { t } = useWords(whyWords)
-  return why && <span className="job-text">{t.orElse(why.sentence, why.kind, why.values)}</span>
+  const [{ t }, { t: tell }] = [useWords(pageWords), useWords(whyWords)]
+  if (why === null) return null
+  // The English of the server has its tense already.
+  const sentence = t('locale').startsWith('en')
+    ? why.sentence
+    : tell.orElse(why.sentence, why.kind, why.values)
+  return <span className="job-text">{why.isPast ? t('past', { sentence }) : sentence}</span>
 }
 
 type ActionProps = Partial<ComponentProps<typeof ReasonDialog>> & {

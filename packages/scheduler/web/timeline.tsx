@@ -14,6 +14,7 @@ import { pageWords } from './page-words.ts'
 import { Reason, StandingLabel } from './pieces.tsx'
 
 const spansMs = [600_000, 3_600_000, 21_600_000, 86_400_000, 604_800_000]
+const lateMs = 5000
 /** Where now is, in percent of the width; section.css has it too. */
 const nowPercent = 80
 // prettier-ignore
@@ -143,11 +144,11 @@ function Track({ view, now, spanMs }: Frame & { readonly view: JobView }): React
     ...(to !== undefined && { width: `${Math.min(percentOf(to), 100) - percentOf(from)}%` }),
   })
   // A time that is overdue has no firing yet.
-  const isOverdue = view.standing === 'late' && view.firing === null
+  const isOverdue = nextAt !== null && nextAt < now - lateMs
   const marks: readonly Mark[] = isOverdue
     ? [
         ...view.marks,
-        { id: 0, standing: 'late', scheduledAt: nextAt!, startedAt: null, endedAt: null },
+        { id: 0, standing: 'late', scheduledAt: nextAt, startedAt: null, endedAt: null },
       ]
     : view.marks
   return (
@@ -169,7 +170,9 @@ function Track({ view, now, spanMs }: Frame & { readonly view: JobView }): React
             {scheduledAt > now ? (
               <i className="job-planned" style={place(scheduledAt)} />
             ) : (
-              <i className="job-wait" style={place(scheduledAt, startedAt ?? endedAt ?? now)} />
+              (startedAt ?? Infinity) > scheduledAt + lateMs && (
+                <i className="job-wait" style={place(scheduledAt, startedAt ?? endedAt ?? now)} />
+              )
             )}
             {startedAt === null ? null : (
               <i className="job-run" style={place(startedAt, endedAt ?? now)} />

@@ -2,7 +2,7 @@
 import { setImmediate as turn } from 'node:timers/promises'
 import type { PeopleHandlers } from '@settee/boot'
 import { oneLine } from '@settee/kit'
-import type { jobApi, JobDetail, WorkerView } from '../api.ts'
+import type { jobApi, JobDetail, JobView, WorkerView } from '../api.ts'
 import { historyOf } from '../core/history.ts'
 import { defaultPolicy, defaultTiming, specOf, timingOf, type Definition } from '../core/options.ts'
 import type { Member } from '../core/roster.ts'
@@ -10,7 +10,7 @@ import type { Firing, Job, State } from '../core/state.ts'
 import { jobError } from '../errors.ts'
 import { editsOf } from '../server/catalog.ts'
 import type { Scheduler } from '../server/scheduler.ts'
-import { Census } from './census.ts'
+import { Census, type Row } from './census.ts'
 import { readOptions, writeOptions } from './option-texts.ts'
 import { standingOfRun } from './standing.ts'
 import { timesOf, Views } from './views.ts'
@@ -56,17 +56,16 @@ export function lookingAtJobs(
   const survey = createSurvey(scheduler)
   return {
     async list({ match, only, limit, spanMs }) {
-      const { jobs, upcoming, at } = (match === '' && watch.census) || (await survey(match))
-      const { count, items: rows } = jobs.of(only)
+      const census = (match === '' && watch.census) || (await survey(match))
+      const { jobs, upcoming, at } = census
+      const { count, items: found } = jobs.of(only)
       const views = new Views(scheduler, watch)
+      const rows = match === '' && !only ? withIncidents(state, views, census) : found
       const items = []
       for (const row of rows.slice(0, limit)) {
         if (state.jobs.get(row.job.name) !== row.job) continue
         if (items.push(views.job(row, spanMs)) % rowsPerTurn === 0) await turn()
       }
-      // A job must not change its place each time that it runs.
-      const rankOf = ({ standing }: Pick<JobDetail, 'standing'>) =>
-        isAmiss(standing) ? standings.indexOf(standing) : standings.length
       items.sort((one, other) => rankOf(one) - rankOf(other) || (one.job < other.job ? -1 : 1))
       const counts = standings
         .map((standing) => ({ standing, count: jobs.of(standing).count }))
@@ -107,6 +106,24 @@ export function lookingAtJobs(
       return { count: open.count + ended.length, keptSince: views.keptSince(job, history), items }
     },
   }
+}
+
+/** A job must not change its place each time that it runs. */
+function rankOf({ standing, incident }: JobView): number {
+  return isAmiss(standing) ? standings.indexOf(standing) : standings.length + Number(!incident)
+}
+
+/** Behind those that are amiss, the jobs at rest whose last firing was: hundreds of others must not hide them. */
+function withIncidents({ history }: State, views: Views, { jobs }: Census): Row[] {
+  const amiss = standings.filter(isAmiss).flatMap((standing) => jobs.of(standing).items)
+  const lately = history
+    .values()
+    .flatMap((shelf) => shelf.slice(-1))
+    .filter((last) => last.job.backlog === undefined && isAmiss(views.standing(last)))
+    .map(({ job }) => ({ job, firing: undefined }))
+  return [
+    ...new Map([...amiss, ...lately, ...jobs.of().items].map((row) => [row.job, row])).values(),
+  ]
 }
 
 function optionsOf(job: Job): JobDetail['options'] {

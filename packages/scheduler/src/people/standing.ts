@@ -18,6 +18,10 @@ export const patienceMs = 60_000
 /** A run is long from so many times the median of the last successes, if there are enough. */
 const longFactor = 3
 const [leastSamples, mostSamples] = [3, 20]
+// prettier-ignore
+const pastTense: Readonly<Record<string, string>> = {
+  is: 'was', are: 'were', has: 'had', have: 'had', takes: 'took', declares: 'declared',
+}
 const usual = new WeakMap<Firing, number>()
 
 export function standingOf(state: State, firing: Firing, now: number): Standing {
@@ -46,7 +50,7 @@ export function standingOfRun(state: State, run: Run, now: number): Standing {
   if (!hasSucceeded(run)) return 'cancelled'
   if (attempts.some(hasFailed)) return 'recovered'
   if (isLong(state, firing.job, last!.endedAt - last!.startedAt)) return 'wasLong'
-  return isLate(firing, last!.startedAt) ? 'wasLate' : 'succeeded'
+  return isLate(firing, now) ? 'wasLate' : 'succeeded'
 }
 
 /** By its times alone, without its firings. */
@@ -66,9 +70,12 @@ function waitingOf(firing: Firing, now: number): Standing {
   return !firing.job.isPaused && isLate(firing, now) ? 'late' : 'waiting'
 }
 
-/** A step has the time of the firing that it follows, which says nothing of its own wait. */
-function isLate({ cause, scheduledAt }: Firing, at: number): boolean {
-  return cause !== 'step' && at > scheduledAt + lateMs
+/**
+ * Shards that take turns are not late once the first has started. A step has the time of the firing
+ * that it follows, which says nothing of its own wait.
+ */
+function isLate({ cause, scheduledAt, runs }: Firing, now: number): boolean {
+  return cause !== 'step' && (runs[0]?.attempts[0]?.startedAt ?? now) > scheduledAt + lateMs
 }
 
 function isLong(state: State, job: Job, ms: number): boolean {
@@ -116,7 +123,12 @@ export function absenceOf({ roster }: Scheduler, { policy }: Job): WhyKind {
 }
 
 /** @param more what the options of the job do not tell. */
-export function whyOf(kind: WhyKind, { policy, cursor }: Job, more: Why['values'] = {}): Why {
+export function whyOf(
+  kind: WhyKind,
+  { policy, cursor }: Job,
+  more: Why['values'] = {},
+  isPast = false,
+): Why {
   const { app, handler, group, zone, labels } = policy
   const wanted = Object.entries({ ...(zone && { zone }), ...labels })
     .map((pair) => pair.join('='))
@@ -125,11 +137,14 @@ export function whyOf(kind: WhyKind, { policy, cursor }: Job, more: Why['values'
   const until = new Date(cursor).toISOString()
   const known: Why['values'] = { app, handler, group, wanted, limit, until, ...more }
   const values: Record<string, string> = {}
-  const sentence = whys[kind].replaceAll(
+  const words = isPast
+    ? whys[kind].replaceAll(/\w+/g, (word) => pastTense[word] ?? word)
+    : whys[kind]
+  const sentence = words.replaceAll(
     /\{(\w+)\}/g,
     (_whole, name: string) => (values[name] = oneLine(String(known[name]))),
   )
-  return { kind, values, sentence }
+  return { kind, values, isPast, sentence }
 }
 
 /** In the console. */

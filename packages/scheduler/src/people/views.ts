@@ -157,11 +157,11 @@ export class Views {
     const worseOf = (known: Firing | undefined, one: Firing) =>
       known && isWorse(this.standing(known), this.standing(one)) ? known : one
     const place = (one: Firing): void => {
-      const slot = Math.floor((Math.max(one.scheduledAt, from) * slotCount) / spanMs)
+      const slot = Math.floor((one.endedAt * slotCount) / spanMs)
       slots.set(slot, worseOf(slots.get(slot), one))
     }
     for (const one of history) if (one.endedAt >= from) place(one)
-    const worst = slots.values().reduce<Firing | undefined>(worseOf, undefined)
+    const worst = slots.values().reduce<Firing | undefined>(worseOf, history.at(-1))
     const open = job.backlog?.firings.values().take(maxOpenMarks) ?? []
     const shown = new Set([...slots.values(), ...open, ...(firing ? [firing] : [])])
     return {
@@ -179,9 +179,9 @@ export class Views {
 
   #whyOf(firing: Firing, standing: Standing): Why | null {
     const { job, phase, runs, stop, scheduledAt, endedAt } = firing
-    if (phase === 'skipped') return whyOf('overlap', job)
+    if (phase === 'skipped') return whyOf('overlap', job, {}, true)
     if (phase === 'missed')
-      return whyOf(this.#watch.causeOf(job, scheduledAt, endedAt + lateMs), job)
+      return whyOf(this.#watch.causeOf(job, scheduledAt, endedAt + lateMs), job, {}, true)
     if (phase === 'queued') return whyOf(holdupOf(this.#scheduler, job, firing), job)
     if (stop !== '' && phase !== 'succeeded') return whyOf(stop, job)
     const run = runs.find(
@@ -205,7 +205,12 @@ export class Views {
           })
     }
     if (standing === 'wasLate')
-      return whyOf(this.#watch.causeOf(job, firing.scheduledAt, attempts.at(-1)!.startedAt), job)
+      return whyOf(
+        this.#watch.causeOf(job, firing.scheduledAt, attempts.at(-1)!.startedAt),
+        job,
+        {},
+        true,
+      )
     if (reason === undefined || standing === 'cancelled') return null
     return whyOf(phase === 'dead' || phase === 'waiting' ? 'failed' : 'recovered', job, {
       attempt,

@@ -1,6 +1,7 @@
 /** What the commands of the scheduler have beyond their API: local times, and `log --follow`. */
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Log } from '@settee/scheduler/api'
+import { cliError } from '../errors.ts'
 import { readInstant } from '../render-answer.ts'
 import { noLog, renderLine } from '../render-jobs.ts'
 import { fail, write } from '../terminal.ts'
@@ -14,6 +15,10 @@ const pauseMs = 250
 
 /** Not `at`, which beside --time-zone could mean either zone. */
 export async function completeRequests(requests: readonly Fields[]): Promise<readonly Fields[]> {
+  // Else `retry payout 26` would retry all of payout, and then look for a job 26.
+  if (requests.slice(1).some(({ job }) => /^#?\d+$/.test(String(job)))) {
+    throw cliError('SETTEE_CLI_USAGE', 'name one firing with --firing')
+  }
   return requests.map((one) => ('from' in one ? { ...one, from: readInstant(one['from']) } : one))
 }
 

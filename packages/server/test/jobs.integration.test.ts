@@ -1,0 +1,81 @@
+/** A job is run, watched, retried, stopped, edited and paused in a real Chromium, before a real worker. */
+import assert from 'node:assert/strict'
+import { EventEmitter, once } from 'node:events'
+import { test } from 'node:test'
+import { createApp } from '@settee/boot'
+import { schedule, type Run } from '@settee/scheduler'
+import { createControlPlane } from '../src/index.ts'
+import { assertNoHorizontalScrolling, narrow, openTestBrowser } from './test-browser.ts'
+
+const hostile = `<img src=x onerror=alert(1)>${'x'.repeat(200)}`
+
+test('a run is seen live, its failure on the timeline, and the next times while typing', async () => {
+  await using stack = new AsyncDisposableStack()
+  const bank = new EventEmitter()
+  async function settle({ log, progress, signal }: Run): Promise<void> {
+    progress(3, 4)
+    log('asking the bank')
+    await once(bank, 'refusal', { signal })
+    log(hostile)
+    throw new Error(hostile)
+  }
+  const ports = ['http', 'tx', 'registry', 'observe'].map((one) => `--${one}.port=0`)
+  const plane = await createControlPlane().start({ argv: [...ports, '--log.level=error'] })
+  stack.defer(() => plane.stop())
+  const url = plane.doors.find(({ name }) => name === 'http')!.address
+  const browser = await openTestBrowser()
+  stack.defer(() => browser.close())
+  const page = await browser.openPage({ viewport: narrow, timezoneId: 'UTC' })
+  async function see(text: string | RegExp): Promise<void> {
+    await page.getByText(text).filter({ visible: true }).first().waitFor()
+    await assertNoHorizontalScrolling(page, page.url())
+  }
+  async function act(name: string, fill?: () => Promise<void>): Promise<void> {
+    await page.getByRole('button', { name, exact: true }).click()
+    await fill?.()
+    await page.getByLabel('Your name').fill('Ada')
+    await page.locator('dialog textarea').fill('the bank has called')
+    await page.click('dialog [type=submit]')
+    await page.locator('dialog').waitFor({ state: 'detached' })
+  }
+
+  await page.goto(`${url}/#/jobs`)
+  await see('There is no job yet')
+  const options = { cron: '0 0 2 1 1 ? 2099', timeZone: 'Asia/Shanghai', maxAttempts: 1 }
+  const app = await createApp({ name: 'billing' })
+    .use(schedule('settle', options, settle))
+    .start({ argv: ['--url', url] })
+  stack.defer(() => app.stop())
+  await page.click('.job-name')
+  await act('Run now')
+  await page.getByRole('link', { name: '#1' }).click()
+  await see('3 / 4')
+  await see('asking the bank')
+  bank.emit('refusal')
+  await page.getByRole('log').getByText(hostile).first().waitFor()
+  await page.goto(`${url}/#/jobs`)
+  await page.locator('.job-verdict', { hasText: hostile }).waitFor()
+  await see('attempt 1 of 1 failed')
+  await page.locator('.job-track').getByText('×').click()
+  await act('Retry')
+  await act('Stop')
+  await see('a person has stopped it')
+
+  await page.goto(`${url}/#/jobs/settle`)
+  browser.expectFailures = true
+  await act('Edit', async () => {
+    await page.getByLabel('cron', { exact: true }).fill('61 3 * * *')
+    await page.getByRole('alert').getByText('61').waitFor()
+    await page.getByLabel('cron', { exact: true }).fill('30 3 * * *')
+    await page
+      .locator('dialog tr', { hasText: /03:30:00.*19:30:00/ })
+      .nth(9)
+      .waitFor()
+  })
+  await see(`Edited; its code says ${options.cron}`)
+  await act('Pause')
+  await act('Resume')
+  await act('Reset to code')
+  await see('2099-01-01 02:00:00')
+  assert.deepEqual(browser.complaints, [])
+})

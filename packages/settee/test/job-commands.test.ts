@@ -1,0 +1,62 @@
+/** The commands of the scheduler as real processes, before a control plane in this one. */
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { mkdirSync, mkdtempDisposableSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, test } from 'node:test'
+import { createControlPlane } from '@settee/server'
+import { createApp, schedule } from '../src/index.ts'
+import { anyPorts, startSettee } from './process.ts'
+
+const plane = await createControlPlane().start({ argv: [...anyPorts, '--log.level=error'] })
+const url = `--url=${plane.doors.find(({ name }) => name === 'http')!.address}`
+after(() => plane.stop())
+
+const start = (line: string) =>
+  startSettee([...line.split(' '), url], { stdio: 'pipe', env: { TZ: 'UTC', SETTEE_ZONE: 'here' } })
+const run = (line: string) => start(line).ended.then(({ stdout, stderr }) => stdout + stderr)
+
+test('a job and its calendar come from files; an edit takes no zone from the machine, and records no payload', async () => {
+  using dir = mkdtempDisposableSync(join(tmpdir(), 'settee-jobs-'))
+  const files = {
+    calendars: { except: ['sat', 'sun'] },
+    jobs: { app: 'bank', cron: '0 2 * * *', calendar: 'bank', payload: '"secret"' },
+  }
+  for (const [kind, values] of Object.entries(files)) {
+    mkdirSync(join(dir.path, kind))
+    writeFileSync(join(dir.path, kind, 'bank.json'), JSON.stringify(values))
+  }
+  assert.match(
+    await run(`apply ${dir.path} --yes --by=ada`),
+    /\+ except = sat, sun.*\+ cron = 0 2/s,
+  )
+  const edited = await run('job edit bank --time-zone Asia/Shanghai --payload "secrets" --by=ada')
+  assert.match(edited, /Mon \S+ 02:00:00 +\S+ 18:00:00/)
+  assert.doesNotMatch(edited, /Sat|\+ zone/)
+  const changes = await run('changes --json')
+  assert.match(changes, /9 characters/)
+  assert.doesNotMatch(changes, /secret/)
+  assert.match(await run('job retry bank 26 --by=ada'), /--firing/)
+})
+
+test('a log is followed through the attempts of a run, to its end', async (t) => {
+  const seen = Promise.withResolvers<unknown>()
+  const settle = schedule('settle', { backoff: { minMs: 1 } }, async ({ log, attempt }) => {
+    log(`try ${attempt}`)
+    await seen.promise
+    if (attempt === 1) throw new Error('deadlock')
+  })
+  const app = await createApp({ name: 'billing' })
+    .use(settle)
+    .start({ argv: [url, '--log.level=error'] })
+  t.after(() => app.stop())
+  const [, advice] = /settee (.*)/.exec(await run('job run settle --by=ada'))!
+  const { child, ended } = start(advice!)
+  seen.resolve(once(child.stdout!, 'data'))
+  assert.match((await ended).stdout, /^.{21}try 1\n.*try 2\n$/s)
+  assert.match(
+    await run('job list'),
+    /settle +billing +by call +idle.*\n +└ .*done after retry: .*deadlock/,
+  )
+})
