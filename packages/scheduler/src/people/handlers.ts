@@ -91,7 +91,9 @@ function steeringFirings(
   async function ask(kind: 'cancel' | 'retry' | 'due', name: string, id = 0, isDeadOnly = false) {
     const job = catalog.jobOf(name)
     const firing = id === 0 ? undefined : firingOf(state, job, id)
-    const count = await rounds.ask(kind, { job: name, firing: id, isDeadOnly })
+    const retry = { job: name, firing: id }
+    const contents = { retry, cancel: { ...retry, isDeadOnly }, due: { firing: id } }
+    const count = await rounds.ask(kind, contents[kind])
     if (firing && count === 0)
       throw refused(`nothing was done, for the firing ${id} of ${name} is ${firing.phase}`)
     return { count, what: `${firing ? `the firing ${id}` : several(count, 'firing')} of ${name}` }

@@ -221,7 +221,7 @@ it('limits, a refused declaration and a journal that takes nothing need a person
   await rig.addWorker('a', { one: [{}, hang] })
   await rig.addWorker('b', { one: [{}, rest] }, { name: 'other' })
   await rig.call('one')
-  rig.journal.crash()
+  rig.journal.setFull(true)
   await assert.rejects(rig.scheduler.catalog.pause('one'))
   assert.deepEqual(needs(), ['crowded one', 'full', 'journal', 'refused'])
 })
