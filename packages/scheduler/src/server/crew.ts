@@ -7,11 +7,14 @@ import { badOption, jobError } from '../errors.ts'
 import {
   batchLength,
   maxConcurrency,
+  maxHandlers,
+  maxLineLength,
   maxReasonLength,
   maxResultBytes,
   pollWaitMs,
 } from '../protocol/desk.ts'
 import type { Holding, Orders, Outcome, Profile, Report, Start, Stop } from '../protocol/desk.ts'
+import { headOf } from './notebook.ts'
 import type { Scheduler } from './scheduler.ts'
 
 interface Poll {
@@ -62,7 +65,10 @@ export class Crew {
     member.leftMs = member.silenceMs
     roster.version++
     await catalog.reconcile()
-    return catalog.refusals.filter(({ app }) => app === profile.app).map(({ sentence }) => sentence)
+    return catalog.refusals
+      .filter(({ app }) => app === profile.app)
+      .slice(0, maxHandlers)
+      .map(({ sentence }) => sentence.slice(0, maxLineLength))
   }
 
   poll(id: string, { running, ending, isDraining }: Holding): Promise<Orders> {
@@ -185,8 +191,8 @@ export class Crew {
     dispatcher.end(run, {
       ending,
       pauseMs,
-      text: text.slice(0, ending === 'succeeded' ? maxResultBytes : maxReasonLength).toWellFormed(),
-      traceId: traceId.slice(0, maxTraceIdLength).toWellFormed(),
+      text: headOf(text, ending === 'succeeded' ? maxResultBytes : maxReasonLength),
+      traceId: headOf(traceId, maxTraceIdLength),
     })
   }
 

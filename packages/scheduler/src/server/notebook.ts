@@ -24,6 +24,11 @@ const maxWeight = 16 * maxChapterWeight
 const itemWeight = 100
 const maxLines = 1000
 
+/** A copy, for a slice would keep the whole text in memory; and `text` may be a slice itself. */
+export function headOf(text: string, maxLength: number): string {
+  return text === '' ? text : Buffer.from(text.slice(0, maxLength)).toString()
+}
+
 export class Notebook {
   readonly #chapters = new Map<string, Chapter>()
   readonly #pages = new Map<number, Page>()
@@ -46,12 +51,12 @@ export class Notebook {
     chapter.pages.delete(token)
     chapter.pages.set(
       token,
-      Object.assign(page, { traceId: traceId.slice(0, itemWeight), done, total }),
+      Object.assign(page, { traceId: headOf(traceId, itemWeight), done, total }),
     )
     // After a gap the older lines would get wrong numbers.
     if (linesBefore > page.lineCount) this.#cut(chapter, page, Infinity)
     for (const { at, text } of lines.slice(Math.max(page.lineCount - linesBefore, 0))) {
-      page.lines.push({ at, text: text.slice(0, maxLineLength) })
+      page.lines.push({ at, text: headOf(text, maxLineLength) })
       this.#weigh(chapter, itemWeight + page.lines.at(-1)!.text.length)
     }
     page.lineCount = Math.max(page.lineCount, linesBefore + lines.length)

@@ -2,10 +2,13 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
 import type { Call } from '../protocol/desk.ts'
 import { Rig } from './test-rig.ts'
 
 const nothing = (): void => {}
+const profile = { app: 'app', zone: '', labels: [], ageMs: 0, concurrency: 4000 }
 const callMany = (rig: Rig, count: number, more?: Partial<Call>) =>
   Promise.all(Array.from({ length: count }, () => rig.call('pay', more)))
 
@@ -69,8 +72,63 @@ it('many starts on an executor with a long address make no record that the journ
   await callMany(rig, 4)
   const desk = rig.scheduler.deskOf(encodeURI(`app@http://10.0.0.7/${'付'.repeat(235)}`))
   const handlers = [{ name: 'pay', concurrency: 4000, options: '', payload: '' }]
-  await desk.join({ app: 'app', zone: '', labels: [], ageMs: 0, concurrency: 4000, handlers })
+  await desk.join({ ...profile, handlers })
   void desk.poll({ running: [], ending: [], isDraining: false })
   await rig.pass(0)
   assert.deepEqual([rounds.refusal?.message, state.leases.leased.size], [undefined, 4000])
+})
+
+it('an exclusion that is longer than a text of the journal is refused', async () => {
+  const { catalog } = (await Rig.start()).scheduler
+  await assert.rejects(catalog.setCalendar('bank', ['sat'.padEnd(2 ** 16)]), {
+    code: 'SETTEE_JOB_BAD_OPTION',
+  })
+})
+
+it('what one worker is refused fits into the answer to the others of its application', async () => {
+  const { scheduler } = await Rig.start()
+  const join = (worker: string, names: string[]) => {
+    const handlers = names.map((name) => ({ name, concurrency: 1, options: '{}', payload: '' }))
+    return scheduler.deskOf(worker).join({ ...profile, handlers })
+  }
+  await join('long', ['x'.repeat(65_500)])
+  await join(
+    'many',
+    Array.from({ length: 1000 }, (_, i) => `?${i}`),
+  )
+  const sentences = await join('good', ['pay'])
+  assert.deepEqual([sentences.length, sentences[0]!.length], [1000, 4000])
+})
+
+it('jobs of which a calendar excludes all times share one search to the end of time', async (t) => {
+  const { catalog } = (await Rig.start()).scheduler
+  const daily = { app: 'app', fixedRateMs: 86_400_000, calendar: 'bank' }
+  await catalog.setCalendar('bank', ['23:50-00:10'])
+  await catalog.edit('first', daily)
+  const steps = t.mock.method(Math, 'ceil', { times: 100 })
+  await catalog.edit('second', daily)
+  assert.ok(steps.mock.callCount() < 100)
+  await catalog.setCalendar('bank', [])
+  assert.notEqual(catalog.jobOf('second').dueAt, Infinity)
+})
+
+it('a line or a reason that is cut does not keep the rest in memory', async () => {
+  setFlagsFromString('--expose-gc')
+  const collectGarbage = runInNewContext('gc') as () => undefined
+  const heapBytes = () => collectGarbage() ?? process.memoryUsage().heapUsed
+  const rig = await Rig.start()
+  await rig.addWorker('a', { pay: [{}, () => new Promise(nothing)] })
+  await callMany(rig, 20)
+  const before = heapBytes()
+  for (const { runs } of rig.firingsOf('pay')) {
+    const text = 'x'.repeat(5e6)
+    const about = { token: runs[0]!.token, traceId: text }
+    await rig.scheduler.deskOf('a').report({
+      notes: [{ ...about, done: 0, total: 0, linesBefore: 0, lines: [{ at: 0, text }] }],
+      outcomes: [{ ...about, kind: 'hopeless', text }],
+    })
+    await rig.pass(0)
+  }
+  assert.ok(heapBytes() - before < 40e6)
+  assert.equal(rig.scheduler.state.leases.dead.size, 20)
 })

@@ -23,6 +23,8 @@ interface ReadCalendar {
 }
 
 const crons = new Map<string, Cron>()
+/** From when all times are excluded: finding that out takes up to 100 ms, and many jobs share a timing. */
+const ends = new WeakMap<Timing, { readonly open: OpenTimes; readonly after: number }>()
 const noCalendar: readonly string[] = []
 const calendars = new WeakMap<readonly string[], ReadCalendar>()
 
@@ -33,7 +35,17 @@ const calendars = new WeakMap<readonly string[], ReadCalendar>()
  */
 export function timetableOf(timing: Timing, calendar: readonly string[] = noCalendar): Timetable {
   const open = openTimesOf(timing.except, calendar.length === 0 ? noCalendar : calendar)
-  return createTimetable(timing, cronOf(timing), zoneOf(timing.timeZone), open)
+  const timetable = createTimetable(timing, cronOf(timing), zoneOf(timing.timeZone), open)
+  if (open === undefined) return timetable
+  return {
+    next(after) {
+      const end = ends.get(timing)
+      if (end?.open === open && after >= end.after) return Infinity
+      const at = timetable.next(after)
+      if (at === Infinity) ends.set(timing, { open, after })
+      return at
+    },
+  }
 }
 
 /** @throws SETTEE_JOB_BAD_OPTION for the first entry that is wrong. */

@@ -17,6 +17,8 @@ import {
 
 /** Ranges of hours in one list. A search may have to leap over each of them on every day. */
 const maxHourRanges = 8
+/** With the blanks around it, which are stored too. */
+const maxEntryLength = 100
 const leapYear = 2000
 
 /** Whole numbers, both ends included. */
@@ -61,6 +63,8 @@ export function parseExclusions(entries: readonly string[]): Exclusions {
   const days: Range[] = []
   const hours: Range[][] = []
   for (const entry of entries) {
+    if (entry.length > maxEntryLength)
+      refuse(entry.slice(0, maxEntryLength), `it has over ${maxEntryLength} characters`)
     const text = entry.trim().toLowerCase()
     if (weekdayNames.includes(text)) weekdays.add(weekdayNames.indexOf(text))
     else if (text.startsWith('!')) kept.add(readDay(text.slice(1), entry))

@@ -90,6 +90,18 @@ it('runs at once have jobIds of their own, and a callback of any dialect ends th
   })
 })
 
+it('secrets in what an executor says reach neither journal nor console', async () => {
+  await using stage = await setUp()
+  const msg = 'no driver for jdbc:mysql://db/bank?password=hush'
+  await stage.begin({ maxAttempts: 2 })
+  stage.log.push(msg)
+  stage.replies['run'] = { code: 500, msg }
+  await stage.callBack(0, { handleCode: 500, handleMsg: msg })
+  await stage.until(() => stage.admin.see('pay').phase === 'dead')
+  const { reasons, log } = stage.admin.see('pay')
+  assert.deepEqual(new Set(`${reasons}\n${log}`.match(/password=.*/g)), new Set(['password=***']))
+})
+
 it('an executor of 3.5 is triggered by its own word', async () => {
   await using stage = await setUp()
   Object.assign(stage.replies, {

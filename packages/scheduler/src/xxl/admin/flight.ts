@@ -9,7 +9,7 @@
  *     idle, and no callback in two rounds   lost: the /run or the callback has never arrived
  *     the executor is dead                  lost, and killed should it come back
  */
-import type { Clock } from '@settee/kit'
+import { describeEntry, type Clock } from '@settee/kit'
 import {
   maxReasonLength,
   type Desk,
@@ -87,7 +87,7 @@ export class Flight {
   async onCallback({ code, msg }: Callback): Promise<void> {
     this.#isCalledBack = true
     await this.#log.read()
-    const text = (code === codes.ok ? msg : withoutFrames(msg)).slice(0, maxReasonLength)
+    const text = code === codes.ok ? msg.slice(0, maxReasonLength) : withoutFrames(msg)
     // pyxxl reports a failure when its report of a success has failed.
     if (this.#log.story === 'succeeded' && code !== codes.ok) this.#decide('succeeded', '')
     else if (code === codes.ok)
@@ -175,7 +175,9 @@ export class Flight {
     }
   }
 
-  #decide(kind: Outcome['kind'], text: string): void {
+  #decide(kind: Outcome['kind'], said: string): void {
+    // Our own workers hide secrets themselves.
+    const text = kind === 'succeeded' ? said : describeEntry(said, undefined).message
     this.#outcome ??= { token: this.start.token, kind, text, traceId: '' }
   }
 

@@ -1,5 +1,5 @@
 /** Follows the log of an attempt on its executor: for people, and for what it tells of the attempt. */
-import type { Clock } from '@settee/kit'
+import { describeEntry, type Clock } from '@settee/kit'
 import type { Desk, Start } from '../../protocol/desk.ts'
 import { post, type Peer } from '../http.ts'
 import { readLogPage } from '../messages.ts'
@@ -66,8 +66,9 @@ export class LogTail {
   async #note(content: string): Promise<void> {
     const at = Math.floor(this.#clock.now())
     const texts = content.trimEnd().replaceAll('<br>', ' ').split(/\r?\n/)
-    // Copies, for a slice would keep the whole answer in memory.
-    const lines = structuredClone(texts.slice(-pageLength)).map((text) => ({ at, text }))
+    const lines = texts
+      .slice(-pageLength)
+      .map((text) => ({ at, text: describeEntry(text, undefined).message }))
     const linesBefore = (this.#notedCount += texts.length) - lines.length
     const note = { token: this.#start.token, traceId: '', done: 0, total: 0, linesBefore, lines }
     await this.#ends.desk.report({ notes: [note], outcomes: [] })
