@@ -32,14 +32,14 @@ export function shortageOf(state: State, limits: Limits, job: Job): string {
     if (4 * runCount >= maxOpen || 4 * backlog.sizeBytes >= maxOpenBytes) {
       return `${count} firings of ${name} with ${backlog.sizeBytes} bytes have not ended, which is the limit for one job`
     }
-    const shortage = commonShortageOf(state, limits)
+    const shortage = totalShortageOf(state, limits)
     if (shortage !== '') return shortage
   }
   return ''
 }
 
 /** The same for all jobs together. */
-export function commonShortageOf({ firings, leases, sizeBytes }: State, limits: Limits): string {
+export function totalShortageOf({ firings, leases, sizeBytes }: State, limits: Limits): string {
   if (Math.max(firings.size, leases.size) < limits.maxOpen && sizeBytes < limits.maxOpenBytes)
     return ''
   return `${firings.size} firings with ${sizeBytes} bytes have not ended, which is the limit`

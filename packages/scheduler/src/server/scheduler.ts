@@ -17,7 +17,7 @@ import {
 } from '@settee/kit'
 import { callName } from '../core/apply.ts'
 import { Dispatcher } from '../core/dispatcher.ts'
-import { commonShortageOf, shortageOf, type Limits } from '../core/limits.ts'
+import { totalShortageOf, shortageOf, type Limits } from '../core/limits.ts'
 import { Planner } from '../core/planner.ts'
 import { Roster } from '../core/roster.ts'
 import { keyOf, type Firing, type Observer, type State } from '../core/state.ts'
@@ -144,7 +144,7 @@ export class Scheduler {
       const job = state.jobs.get(name)
       if (job === undefined) this.catalog.checkRoom(name)
       const shortage =
-        job === undefined ? commonShortageOf(state, limits) : shortageOf(state, limits, job)
+        job === undefined ? totalShortageOf(state, limits) : shortageOf(state, limits, job)
       if (shortage !== '') {
         throw jobError(
           'SETTEE_JOB_FULL',
