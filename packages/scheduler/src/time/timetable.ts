@@ -22,7 +22,7 @@ interface ReadCalendar {
   readonly byExcept: Map<string, OpenTimes>
 }
 
-const crons = new Map<string, Cron>()
+const crons = new Map<string, Cron | undefined>()
 /** From when all times are excluded: finding that out takes up to 100 ms, and many jobs share a timing. */
 const ends = new WeakMap<Timing, { readonly open: OpenTimes; readonly after: number }>()
 const noCalendar: readonly string[] = []
@@ -55,7 +55,11 @@ export function checkExclusions(entries: readonly string[]): void {
 
 function cronOf({ cron }: Timing): Cron | undefined {
   if (cron === '') return undefined
-  return crons.get(cron) ?? remember(crons, maxCrons, cron, parseCron(cron))
+  if (crons.has(cron)) return crons.get(cron) ?? remember(crons, maxCrons, cron, parseCron(cron))
+  // Kept from its second use on: keeping each would cost the collector more than it saves.
+  const parsed = parseCron(cron)
+  remember(crons, maxCrons, cron, undefined)
+  return parsed
 }
 
 function openTimesOf(
