@@ -4,6 +4,8 @@ import { defineContract, method } from '@settee/kit/contract'
 import * as v from 'valibot'
 import { standings, whys, type WhyKind } from './people/vocabulary.ts'
 
+export { standingWords } from './people/vocabulary.ts'
+
 const [number, string, boolean] = [v.number(), v.string(), v.boolean()]
 const [numbers, strings, instant] = [v.array(number), v.array(string), v.nullable(number)]
 const standing = v.picklist(standings)
@@ -12,6 +14,7 @@ const standing = v.picklist(standings)
 export const Why = v.object({
   kind: v.picklist(Object.keys(whys) as WhyKind[]),
   values: v.record(string, v.union([string, number])),
+  isPast: boolean,
   sentence: string,
 })
 export type Why = ShownBy<typeof Why>
@@ -97,7 +100,7 @@ export const JobView = v.object({
   openCount: number,
   deadCount: number,
   last: v.nullable(Mark),
-  /** Of `spanMs`: the worst firing in each sixtieth, and the worst of all that have ended, if it was amiss. */
+  /** Of `spanMs`: the worst firing in each sixtieth, and the worst of all that have ended, or else the last, if it was amiss. */
   marks: v.array(Mark),
   incident: v.nullable(FiringView),
   /** What has ended before this is not kept; null when all is. */
@@ -137,6 +140,7 @@ export const Log = v.object({
   firing: number,
   /** Fencing token of the attempt; 0 while there is none. */
   attempt: number,
+  nextAttempt: v.nullable(number),
   /** Whether this attempt or a later one may still say something. */
   isLive: boolean,
   /** False when it has said nothing, or that is kept no more: logs are in memory only. */

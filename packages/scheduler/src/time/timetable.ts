@@ -22,7 +22,9 @@ interface ReadCalendar {
   readonly byExcept: Map<string, OpenTimes>
 }
 
-const crons = new Map<string, Cron>()
+const crons = new Map<string, Cron | undefined>()
+/** From when all times are excluded: finding that out takes up to 100 ms, and many jobs share a timing. */
+const ends = new WeakMap<Timing, { readonly open: OpenTimes; readonly after: number }>()
 const noCalendar: readonly string[] = []
 const calendars = new WeakMap<readonly string[], ReadCalendar>()
 
@@ -33,7 +35,17 @@ const calendars = new WeakMap<readonly string[], ReadCalendar>()
  */
 export function timetableOf(timing: Timing, calendar: readonly string[] = noCalendar): Timetable {
   const open = openTimesOf(timing.except, calendar.length === 0 ? noCalendar : calendar)
-  return createTimetable(timing, cronOf(timing), zoneOf(timing.timeZone), open)
+  const timetable = createTimetable(timing, cronOf(timing), zoneOf(timing.timeZone), open)
+  if (open === undefined) return timetable
+  return {
+    next(after) {
+      const end = ends.get(timing)
+      if (end?.open === open && after >= end.after) return Infinity
+      const at = timetable.next(after)
+      if (at === Infinity) ends.set(timing, { open, after })
+      return at
+    },
+  }
 }
 
 /** @throws SETTEE_JOB_BAD_OPTION for the first entry that is wrong. */
@@ -43,7 +55,11 @@ export function checkExclusions(entries: readonly string[]): void {
 
 function cronOf({ cron }: Timing): Cron | undefined {
   if (cron === '') return undefined
-  return crons.get(cron) ?? remember(crons, maxCrons, cron, parseCron(cron))
+  if (crons.has(cron)) return crons.get(cron) ?? remember(crons, maxCrons, cron, parseCron(cron))
+  // Kept from its second use on: keeping each would cost the collector more than it saves.
+  const parsed = parseCron(cron)
+  remember(crons, maxCrons, cron, undefined)
+  return parsed
 }
 
 function openTimesOf(
