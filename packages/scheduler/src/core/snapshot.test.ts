@@ -4,8 +4,8 @@ import { ByteReader, ByteWriter } from '@settee/wire'
 import { readSnapshot, writeSnapshot } from './snapshot.ts'
 import { State } from './state.ts'
 import { contentOf } from './test-content.ts'
-import { liveFully } from './test-core.ts'
-import { goldenSnapshot } from './test-golden.ts'
+import { liveDurably, liveFully } from './test-core.ts'
+import { goldenDurableSnapshot, goldenSnapshot } from './test-golden.ts'
 
 function restore(hex: string): State {
   const state = new State(4)
@@ -14,11 +14,15 @@ function restore(hex: string): State {
 }
 
 it('a snapshot is written as it stands in files, and brings all of the state back', () => {
-  const { state } = liveFully()
-  const writer = new ByteWriter()
-  writeSnapshot(writer, state)
-  assert.equal(Buffer.from(writer.bytes()).toString('hex'), goldenSnapshot)
-  assert.equal(contentOf(restore(goldenSnapshot)), contentOf(state))
+  for (const [{ state }, hex] of [
+    [liveFully(), goldenSnapshot],
+    [liveDurably(), goldenDurableSnapshot],
+  ] as const) {
+    const writer = new ByteWriter()
+    writeSnapshot(writer, state)
+    assert.equal(Buffer.from(writer.bytes()).toString('hex'), hex)
+    assert.equal(contentOf(restore(hex)), contentOf(state))
+  }
 })
 
 it('one of a newer release is refused', () => {

@@ -13,6 +13,8 @@ export function contentOf(state: State): string {
     [leases.open, leases.dead, leases.leased].map((runs) =>
       Array.from(runs.values(), ({ offset }) => offset).sort((one, other) => one - other),
     ),
+    Array.from(state.durables, ([name, { id }]) => `${name} ${id}`).sort(),
+    Array.from(state.troubled, ({ id }) => String(id)).sort(),
     leases.lastToken,
     Buffer.concat(recentCalls.save()).toString('hex'),
   ])

@@ -9,7 +9,9 @@ import { Roster, type Member } from './roster.ts'
 import { State, type Ending, type Firing, type Job, type Run } from './state.ts'
 import type { Timetable } from './timing.ts'
 import type { Profile } from '../protocol/desk.ts'
+import type { Checkpoint } from '../protocol/durable.ts'
 
+export const emptyCheckpoint: Checkpoint = { from: 0, entries: [], seen: 0, wakeAt: 0, trouble: '' }
 const noMiss = { mustQueue: false, missedCount: 0, missedFrom: 0, missedTo: 0 }
 
 export function every(ms: number): Timetable {
@@ -116,6 +118,22 @@ export class Core implements Ports {
     return this.apply('end', { run: offset, token, ending, pauseMs: 20, text, traceId: 't' })
   }
 
+  save({ offset: run, token }: Run, more: Partial<Checkpoint> = {}): number {
+    return this.apply('save', { run, token, checkpoint: { ...emptyCheckpoint, ...more } })
+  }
+
+  signal({ id }: Firing, signalId: string, maxLength = 1000): number {
+    return this.apply('signal', { firing: id, signalId, text: `${signalId}!`, maxLength })
+  }
+
+  /** A whole run of a durable firing. */
+  stretch(firing: Firing, more: Partial<Checkpoint> = {}): Firing {
+    const run = this.start(firing)
+    this.save(run, more)
+    this.end(run)
+    return firing
+  }
+
   /** A worker that waits for orders. */
   join(
     id: string,
@@ -168,5 +186,18 @@ export function liveFully(): Core {
   core.apply('retry', { job: 'pay', firing: called.id })
   core.apply('move', { job: 'pay', version: 1, cursor: 60, mayRewind: true })
   core.apply('pause', { job: 'pay', isPaused: true })
+  return core
+}
+
+/** A durable firing that has ended, and one that rests in trouble. */
+export function liveDurably(): Core {
+  const core = new Core()
+  core.define('ship@1')
+  core.stretch(core.call('ship@1'), { entries: ['done'] })
+  const run = core.start(core.call('ship@1'))
+  core.signal(run.firing, 's')
+  core.save(run, { entries: ['a', 'b'] })
+  core.save(run, { from: 2, entries: ['é'], seen: 1, wakeAt: 5000, trouble: 'why' })
+  core.end(run)
   return core
 }

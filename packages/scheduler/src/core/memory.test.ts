@@ -1,0 +1,100 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { maxEntriesLength, never } from '../protocol/durable.ts'
+import { Core } from './test-core.ts'
+
+function begin() {
+  const core = new Core()
+  core.define('ship@1')
+  const firing = core.call('ship@1', { key: 'one' })
+  return { core, state: core.state, firing, memory: firing.memory! }
+}
+
+it('entries are added once, without a gap, within their limit, and by the newest attempt alone', () => {
+  const { core, state, firing, memory } = begin()
+  const old = { ...core.start(firing) }
+  core.save(old, { entries: ['a'] })
+  core.end(old, 'lost')
+  const run = core.start(firing)
+  const answers = [
+    core.save(old, { from: 1, entries: ['stale'] }),
+    core.save(run, { from: 2, entries: ['gap'] }),
+    core.save(run, { entries: ['a', 'b'] }),
+    core.save(run, { from: 2, entries: ['x'.repeat(maxEntriesLength - 4)] }),
+  ]
+  assert.deepEqual([answers, memory.entries, state.sizeBytes], [[0, 0, 1, 0], ['a', 'b'], 4])
+  assert.equal(core.save(run, { from: 2, entries: ['x'.repeat(maxEntriesLength - 5)] }), 1)
+})
+
+it('a plain firing has no memory', () => {
+  const { core } = begin()
+  core.define('plain')
+  const run = core.start(core.call('plain'))
+  assert.deepEqual([core.save(run), core.signal(run.firing, 's')], [0, 0])
+})
+
+it('it rests until the time of its last checkpoint, and is in trouble for as long as that says', () => {
+  const { core, state, firing } = begin()
+  core.stretch(firing, { wakeAt: 2000 })
+  core.signal(firing, 's')
+  core.stretch(firing, { wakeAt: 3000, seen: 1, trouble: 'why' })
+  core.planner.step(2999, 10)
+  assert.deepEqual([core.flush('due'), firing.phase, state.troubled.size], [[], 'deferred', 1])
+  core.planner.step(3000, 10)
+  core.flush('due')
+  core.stretch(firing)
+  assert.deepEqual([firing.phase, state.troubled.size, state.sizeBytes], ['succeeded', 0, 0])
+})
+
+it('a signal that it has not seen ends its rest and its death, but not the delay of its start', () => {
+  const { core, firing } = begin()
+  core.signal(firing, 'a')
+  assert.equal(core.stretch(firing, { wakeAt: never }).phase, 'active')
+  core.end(core.start(firing), 'hopeless')
+  core.signal(firing, 'b')
+  const later = core.call('ship@1', { at: 9000 })
+  core.signal(later, 'b')
+  assert.deepEqual(
+    [firing.phase, later.phase, later.memory!.signals.length],
+    ['active', 'deferred', 1],
+  )
+})
+
+it('a signal arrives once and within the limit; its repetition is confirmed even after the end', () => {
+  const { core, state, firing, memory } = begin()
+  const send = (ids: string[], max: number) => ids.map((id) => core.signal(firing, id, max))
+  assert.deepEqual(send(['a', 'a', 'b'], 102), [1, 1, 0])
+  assert.deepEqual(
+    [memory.signals.map(({ at, text }) => [at, text]), state.sizeBytes],
+    [[[1000, 'a!']], 102],
+  )
+  core.stretch(firing)
+  assert.deepEqual(send(['a', 'b'], 1000), [1, 0])
+})
+
+it('one that is cancelled on its way to a rest has not succeeded', () => {
+  const { core, state, firing } = begin()
+  const run = core.start(firing)
+  core.cancel(firing)
+  core.save(run, { wakeAt: 2000, trouble: 'why' })
+  core.end(run)
+  assert.deepEqual([firing.phase, state.troubled.size], ['cancelled', 0])
+})
+
+it('its id holds for all versions, however many calls have come since', () => {
+  const { core, firing } = begin()
+  for (let i = 0; i < 20; i++) core.call('other')
+  assert.equal(core.call('ship@2', { key: 'one' }), firing)
+})
+
+it('those that have ended are kept whole, by their size, until their job is removed', () => {
+  const { core, state, firing } = begin()
+  const payload = 'p'.repeat(2 ** 18)
+  core.stretch(firing)
+  for (let i = 0; i < 20; i++)
+    core.stretch(core.call('ship@1', { payload }), { entries: [payload] })
+  assert.equal(state.durables.size, 15)
+  assert.ok(state.durables.values().every((one) => one.payload === payload))
+  core.apply('remove', { job: 'ship@1' })
+  assert.equal(state.durables.size, 0)
+})

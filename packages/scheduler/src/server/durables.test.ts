@@ -1,0 +1,68 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { HandledRun, type Attempt, type Run } from '../client/run.ts'
+import { emptyCheckpoint } from '../core/test-core.ts'
+import { maxEntriesLength, watchWaitMs, type Checkpoint } from '../protocol/durable.ts'
+import { Rig } from './test-rig.ts'
+
+const job = 'ship@1'
+
+/** A durable firing whose handler runs until `end`. */
+async function begin() {
+  const rig = await Rig.start()
+  const { promise, resolve } = Promise.withResolvers<void>()
+  let attempt!: Attempt
+  const handler = (run: Run<unknown>) => {
+    attempt = HandledRun.attemptOf(run)
+    return promise
+  }
+  await rig.addWorker('ann', { [job]: [{}, handler] })
+  await rig.call(job, { id: 'one' })
+  return {
+    rig,
+    save: (worker: string, more: Partial<Checkpoint>) =>
+      rig.scheduler.durables.save(worker, attempt.start.token, { ...emptyCheckpoint, ...more }),
+    signal: (signalId: string, text = signalId, isOrder = false) =>
+      rig.scheduler.durables.signal({ job: 'ship@2', id: 'one', signalId, text }, isOrder),
+    end(more: Partial<Checkpoint>) {
+      attempt.checkpoint = { ...emptyCheckpoint, ...more }
+      resolve()
+      return rig.pass(0)
+    },
+  }
+}
+
+it('a save answers its own worker with the signals that are new, also after a restart', async () => {
+  const { rig, save, signal } = await begin()
+  await Promise.all([signal('a'), signal('b')])
+  await rig.restart()
+  assert.deepEqual(
+    (await save('ann', { seen: 1 }))!.map(({ text }) => text),
+    ['b'],
+  )
+  assert.equal(await save('bob', {}), undefined)
+  assert.equal(await save('ann', { from: 1 }), undefined)
+  await assert.rejects(save('ann', { entries: ['x'.repeat(maxEntriesLength)] }), {
+    code: 'SETTEE_JOB_TOO_LARGE',
+  })
+})
+
+it('signals fill it, but not for a person; none is taken after its end', async () => {
+  const { signal, end } = await begin()
+  for (let i = 0; i < 9; i++) await signal(`s${i}`, 'x'.repeat(30_000))
+  await assert.rejects(signal('more'), { code: 'SETTEE_JOB_FULL' })
+  await signal('order', '', true)
+  await end({})
+  await assert.rejects(signal('late'), { code: 'SETTEE_JOB_CONFLICT' })
+})
+
+it('a watch is answered after its time, and at the end with the entries', async () => {
+  const { rig, end } = await begin()
+  const watch = (id: string) => rig.scheduler.durables.watch(job, id)
+  const [early] = await Promise.all([watch('one'), rig.pass(watchWaitMs)])
+  assert.deepEqual(early, { hasEnded: false, entries: [] })
+  const [late] = await Promise.all([watch('one'), end({ entries: ['a'] })])
+  assert.deepEqual(late, { hasEnded: true, entries: ['a'] })
+  assert.deepEqual(await watch('one'), late)
+  await assert.rejects(watch('two'), /two of ship was not started/)
+})
