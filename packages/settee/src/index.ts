@@ -28,4 +28,11 @@ export {
   type Step,
 } from '@settee/saga'
 export { job, jobs, schedule, type Job, type Jobs, type Run } from '@settee/scheduler'
-export { barrier, mysqlBarrierDdl, postgresBarrierDdl, transactions } from '@settee/tx'
+export {
+  barrier,
+  mysqlBarrierDdl,
+  postgresBarrierDdl,
+  tcc,
+  transactions,
+  type TccStep,
+} from '@settee/tx'

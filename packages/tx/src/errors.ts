@@ -91,7 +91,15 @@ export const txErrors = {
   // The barrier.
   SETTEE_TX_BARRIER_MISSING: {
     retryable: false,
-    summary: 'The database has no table settee_barrier; the message has its DDL.',
+    summary: 'The database has no table for the barrier; the message has its DDL.',
+  },
+  SETTEE_TX_BARRIER_REFUSED: {
+    retryable: false,
+    summary: 'Work that comes after its cancel, or a confirm without its try.',
+  },
+  SETTEE_TX_BARRIER_TORN: {
+    retryable: false,
+    summary: 'A script in Redis has failed after it had written; a person must take that back.',
   },
   SETTEE_TX_BARRIER_ROLLED_BACK: {
     retryable: true,

@@ -4,6 +4,12 @@
  */
 export type { ChangedRow, ChangedRows, DirtyRow, DirtyRows, RepairChoice } from './api.ts'
 export { branchXid, lockOnlyXid } from './client/branch-context.ts'
+export {
+  defineBranch,
+  type BranchDefinition,
+  type BranchKey,
+  type JoinOptions,
+} from './client/function-branch.ts'
 export type {
   BranchPort,
   BranchRegistration,

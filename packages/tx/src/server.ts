@@ -268,6 +268,7 @@ class SeataTxServer implements TxServer {
       xid,
       branchId: Number(orphan.branchId),
       resourceId,
+      marks: {},
       direction: choice === 'undo' ? 'rollback' : 'commit',
       branchType: BranchType.AT,
       clientId: '',

@@ -5,7 +5,8 @@ import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { after, test, type TestContext } from 'node:test'
-import { createTx, defineBranch, type BranchKey } from '../src/index.ts'
+import { createTx } from '../src/index.ts'
+import { defineBranch, type BranchKey } from '../src/resource.ts'
 
 const start = (script: string, ...args: string[]) =>
   fork(new URL(script, import.meta.url), args, { execArgv: ['--conditions=@settee/source'] })

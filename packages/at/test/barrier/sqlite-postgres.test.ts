@@ -50,12 +50,6 @@ suite('node:sqlite', () => {
     for (const given of [undefined, {}, postgres()])
       assert.throws(() => barrier(given as never), badOption)
   })
-
-  test('a try that nobody awaits fails its transaction', async () => {
-    const { promise, resolve } = Promise.withResolvers<void>()
-    const running = tx.run({ name: 'hasty' }, () => void once.try('k', () => promise))
-    await assert.rejects(running.finally(resolve), { code: 'SETTEE_TX_NOT_AWAITED' })
-  })
 })
 
 suite('node:sqlite under at', () => {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { createMemoryJournal } from '@settee/journal'
-import { createTx, defineBranch, type Barrier, type Tx } from '@settee/tx'
+import { createTx, tcc, type Barrier, type Tx } from '@settee/tx'
 import { createTxServer } from '@settee/tx/server'
 
 export const schema =
@@ -106,26 +106,23 @@ function testBranches<Connection>(tx: Tx, scene: Scene<Connection>): void {
   const add = (db: Connection) => run(db, addOne)
   const take = (db: Connection) => run(db, addOne.replace('+', '-'))
 
-  counts('a cancel undoes its try once, or keeps it out, in every order', 0, async () => {
-    for (const order of ['ttcc', 'tctc', 'tcct', 'cttc', 'ctct', 'cctt']) {
-      const step = (letter: string, branchId: number) =>
-        letter === 't'
-          ? once.try({ xid: order, branchId }, add)
-          : once.cancel({ xid: order, branchId }, take)
-      let done = ''
-      for (const letter of order) if (await step(letter, 1)) done += letter
-      assert.equal(done, order.startsWith('t') ? 'tc' : '')
-      await Promise.all(Array.from(order, (letter) => step(letter, 2)))
+  counts('a compensation undoes what was done, once, and keeps its step out', 0, async () => {
+    await once({ idempotencyKey: 'done', undoes: undefined }, add)
+    for (const undoes of ['done', 'late']) {
+      const undo = () => once({ idempotencyKey: `${undoes} back`, undoes }, take)
+      assert.deepEqual([await undo(), await undo()], [undoes === 'done', false])
+      await assert.rejects(once(undoes, add), { code: 'SETTEE_TX_BARRIER_REFUSED' })
     }
   })
 
   counts('in tx.run only a try is allowed, and its branch ends it', 2, async () => {
-    const join = defineBranch(tx, {
+    const action = tcc(tx, {
       name: crypto.randomUUID(),
-      confirm: (_, branch) => Promise.all([once(branch, add), once(branch, add)]),
-      cancel: (_, branch) => once.cancel(branch, take),
+      try: (_, step) => once(step, add),
+      confirm: (_, step) => once(step, add),
+      cancel: (_, step) => once(step, take),
     })
-    const reserve = async () => once.try(await join({}), add)
+    const reserve = () => action({})
     await tx.run({ name: 'commits' }, reserve)
     const refused = tx.run({ name: 'fails' }, () => reserve().then(() => once('k', add)))
     await assert.rejects(refused, { code: 'SETTEE_TX_PROPAGATION' })

@@ -10,7 +10,8 @@ import {
   writeTrace,
 } from '@settee/kit'
 import type { OptionNames, RequestContext } from '@settee/kit'
-import { defineBranch, transactions } from '@settee/tx'
+import { transactions } from '@settee/tx'
+import { defineBranch } from '@settee/tx/resource'
 import { instantOf, priorityRange } from '../core/options.ts'
 import { badOption, jobError } from '../errors.ts'
 import { checkCall } from '../protocol/call.ts'

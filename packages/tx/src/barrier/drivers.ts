@@ -80,6 +80,7 @@ export function databaseOf(given: object): BarrierDatabase<unknown> {
   }
   throw badOption(
     'barrier() takes a pool of pg, mysql2/promise or mariadb, a database of node:sqlite, ' +
+      'a client of redis or ioredis, ' +
       'or { dialect, transaction, rowsOf } with the dialect postgres, mysql or sqlite',
   )
 }

@@ -1,35 +1,49 @@
 /**
  * The table `settee_barrier` and the statements on it.
  *
- *     id          SHA-256 of key and step: no length, character set or collation makes two keys one
- *     name        both once more, cut and plain, for people
+ *     id          SHA-256 of the key: no length, character set or collation makes two keys one
+ *     name        a word for its state; then the key, cut and plain, for people
  *     attempt     who has written the row; counts of changed rows depend on driver and flags
  *     created_at  by the clock of the database
  *
  * No value has a character that means something to SQL or to an ORM, so statements need no
  * parameters, which each of them spells differently.
  */
-import { createHash } from 'node:crypto'
+import { hash, randomUUID } from 'node:crypto'
 import { causesOf, messageOf } from '@settee/kit'
+import { badOption } from '../errors.ts'
+import { moves, type Phase, type State } from './rule.ts'
 
 /** `mysql` is MariaDB too. */
 export type Dialect = 'postgres' | 'mysql' | 'sqlite'
 
+/** Within one local transaction. */
+export interface Statements {
+  readonly dialect: Dialect
+  run(sql: string): Promise<unknown>
+  /** Columns by position, however the driver was told to name them. */
+  select(sql: string): Promise<string[][]>
+}
+
+/** The record of one passage. */
 export interface Row {
-  readonly id: string
-  readonly name: string
+  /** Before the work: locks it if it is to move. @returns the state that it had. */
+  take(): Promise<State>
+  /** After the work. @returns false when the transaction that took it is no more. */
+  finish(): Promise<boolean>
 }
 
 const maxNameLength = 512
+const wordOf = (state: State): string => (state === 'done' ? 'do' : state)
+const states = ['done', 'confirmed', 'cancelled', 'barred'] as const
 
-/** Rows outlive versions: with another id, all work that is done would be done again. */
-export function rowOf(key: readonly string[], step: 'do' | 'try' | 'cancel'): Row {
-  const parts = [step, ...key]
-  const name = parts.join(' ').slice(0, maxNameLength)
-  return {
-    id: createHash('sha256').update(JSON.stringify(parts)).digest('hex'),
-    name: name.replaceAll(/[^\w ./-]/g, '_'),
-  }
+/** Records outlive versions: with another id, all work that is done would be done again. */
+export function idOf(key: string): string {
+  return hash('sha256', JSON.stringify(['do', key]))
+}
+
+export function plainNameOf(text: string): string {
+  return text.slice(0, maxNameLength).replaceAll(/[^\w ./-]/g, '_')
 }
 
 const createTable = (timeType: string): string => `CREATE TABLE IF NOT EXISTS settee_barrier (
@@ -52,7 +66,10 @@ export function mysqlBarrierDdl(): string {
 ) ENGINE = InnoDB DEFAULT CHARSET = ascii`
 }
 
-export const sqliteDdl = [`${createTable('TEXT')}\n)`, createIndex]
+export function barrierDdl(dialect: Dialect): string {
+  if (dialect === 'sqlite') return `${createTable('TEXT')}\n);\n${createIndex}`
+  return dialect === 'mysql' ? mysqlBarrierDdl() : postgresBarrierDdl()
+}
 
 export const dialects = {
   postgres: {
@@ -74,19 +91,58 @@ export const dialects = {
   },
 }
 
-export function statementsOf(dialect: Dialect) {
-  const { ago, unlessThere, newest } = dialects[dialect]
-  const old = (seconds: number): string => `settee_barrier WHERE created_at < ${ago(seconds)}`
+export function barrierRow(sql: Statements, key: string, phase: Phase): Row {
+  const { ago, unlessThere, newest } = dialects[sql.dialect]
+  const { from, to, first } = moves[phase]
+  const id = idOf(key)
+  const attempt = randomUUID()
+  const nameIn = (state: State): string => plainNameOf(`${wordOf(state)} ${key}`)
+  const read = async () =>
+    (await sql.select(`SELECT attempt, name FROM settee_barrier WHERE id = '${id}'${newest}`))[0]
   return {
-    insert: ({ id, name }: Row, attempt: string) =>
-      'INSERT INTO settee_barrier (id, name, attempt, created_at) ' +
-      `VALUES ('${id}', '${name}', '${attempt}', ${ago(0)}) ${unlessThere}`,
-    selectAttempt: ({ id }: Row) =>
-      `SELECT attempt FROM settee_barrier WHERE id = '${id}'${newest}`,
-    selectOld: (seconds: number, limit: number) => `SELECT id FROM ${old(seconds)} LIMIT ${limit}`,
-    deleteOld: (seconds: number, ids: readonly string[]) =>
-      `DELETE FROM ${old(seconds)} AND id IN ('${ids.join("', '")}')`,
+    async take() {
+      if (first !== 'none') {
+        await sql.run(
+          'INSERT INTO settee_barrier (id, name, attempt, created_at) ' +
+            `VALUES ('${id}', '${nameIn(first)}', '${attempt}', ${ago(0)}) ${unlessThere}`,
+        )
+      }
+      if (from !== 'none') {
+        await sql.run(
+          `UPDATE settee_barrier SET name = '${nameIn(to)}', attempt = '${attempt}' ` +
+            `WHERE id = '${id}' AND name = '${nameIn(from)}'`,
+        )
+      }
+      const row = await read()
+      if (row === undefined && first === 'none') return first
+      const [holder = '', name] = row ?? []
+      const state = states.find((one) => name === nameIn(one))
+      // What cannot be read must not pass for another attempt: the work would be left out.
+      if (state === undefined || !/^[\da-f-]{36}$/.test(holder)) throw unreadable('settee_barrier')
+      if (holder === attempt) return state === to ? from : 'none'
+      if (state !== from) return state
+      // A confirm that came before its try, which has committed between the two statements.
+      if (first === 'none') return first
+      throw unreadable('settee_barrier')
+    },
+    finish: async () => (await read())?.[0] === attempt,
   }
+}
+
+/** @returns how many it has found, at most `limit`. */
+export async function deleteOld(sql: Statements, seconds: number, limit: number): Promise<number> {
+  const old = `settee_barrier WHERE created_at < ${dialects[sql.dialect].ago(seconds)}`
+  const ids = (await sql.select(`SELECT id FROM ${old} LIMIT ${limit}`)).map(([id = '']) => id)
+  if (!ids.every((id) => /^[\da-f]{64}$/.test(id))) throw unreadable('settee_barrier')
+  if (ids.length > 0) await sql.run(`DELETE FROM ${old} AND id IN ('${ids.join("', '")}')`)
+  return ids.length
+}
+
+export function unreadable(table: string): Error {
+  return badOption(
+    `a barrier cannot read its row: ${table} must be as its DDL says, and a SELECT (rowsOf) ` +
+      'must give an array of flat rows',
+  )
 }
 
 /** Whether the driver has said one of `codes`, also from within the error of an ORM. */
@@ -94,9 +150,9 @@ export function hasCode(error: unknown, ...codes: readonly unknown[]): boolean {
   return causesOf(error).some((one) => codes.includes((one as { code?: unknown } | null)?.code))
 }
 
-export function isTableMissing(error: unknown): boolean {
+export function isTableMissing(error: unknown, table: string): boolean {
   return (
     hasCode(error, '42P01', 'ER_NO_SUCH_TABLE') ||
-    causesOf(error).some((one) => messageOf(one).includes('no such table: settee_barrier'))
+    causesOf(error).some((one) => messageOf(one).includes(`no such table: ${table}`))
   )
 }

@@ -38,9 +38,12 @@ export interface JoinOptions {
    * its own breaker, and refuses new branches while 25,000 committed ones wait. Also only ours.
    */
   readonly lane?: string
+  /** No commit passes it until it has reported PhaseOne_Done. Also only ours. Default false. */
+  readonly reportsPhaseOne?: boolean
 }
 
 const definitionNames = { name: true, confirm: true, cancel: true }
+const joinNames = { summary: true, orderKey: true, lane: true, reportsPhaseOne: true }
 
 /**
  * Work that follows the outcome of global transactions, whichever process dies: the coordinator keeps
@@ -70,7 +73,7 @@ export function defineBranch<Context extends object>(
   const hasCancel = cancel !== undefined
   const branchType = BranchType.TCC
   const contextOf = (applicationData = ''): Context =>
-    (JSON.parse(applicationData) as { actionContext: Context }).actionContext
+    (parseExactly(applicationData) as { actionContext: Context }).actionContext
   resources.add({
     resourceId,
     branchType,
@@ -86,8 +89,8 @@ export function defineBranch<Context extends object>(
     async close() {},
   })
   const join = async (actionContext: Context, options: JoinOptions): Promise<BranchKey> => {
-    checkOptionNames(resourceId, options, { summary: true, orderKey: true, lane: true }, badOption)
-    const { summary: statement = '', orderKey, lane } = options
+    checkOptionNames(resourceId, options, joinNames, badOption)
+    const { summary: statement = '', ...marks } = options
     const { xid } = currentContext()
     if (xid === undefined) {
       throw txError('SETTEE_TX_PROPAGATION', `${resourceId} is a branch; call it inside of tx.run`)
@@ -98,13 +101,22 @@ export function defineBranch<Context extends object>(
       resourceId,
       actionContext,
       statement,
-      orderKey,
-      lane,
+      ...marks,
       hasCancel,
     }
     return { xid, branchId: await resources.port.registerBranch({ ...branch, ...noLocks }) }
   }
   return (context, options = {}) => trackWork(`the branch ${resourceId}`, join(context, options))
+}
+
+/** A long or a BigDecimal of Java that a number would round becomes its text. */
+function parseExactly(json: string): unknown {
+  if (!/[:,[]\s*-?[\d.]{16}/.test(json)) return JSON.parse(json)
+  const digitsOf = (text: string): string =>
+    text.replaceAll(/e.*|\D/gi, '').replaceAll(/^0+|0+$/g, '')
+  return JSON.parse(json, (_, value: unknown, { source = '' }: { source?: string } = {}) =>
+    typeof value === 'number' && digitsOf(source) !== digitsOf(`${value}`) ? source : value,
+  )
 }
 
 const noLocks = { lockKeys: '', lockWaitMs: 0, holdsRowLocks: false }

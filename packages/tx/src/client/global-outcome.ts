@@ -12,6 +12,7 @@
  *     RollbackFailed, RollbackRetryTimeout,             ROLLED_BACK           ROLLBACK_FAILED
  *       TimeoutRollbackFailed
  *     Finished, Deleting                                OUTCOME_UNKNOWN       done
+ *     result Failed with TimeoutRollbacking: a veto     ROLLED_BACK
  *     UnKnown, Begin, or result Failed                  ask again             ask again
  *
  * Once phase two has begun its outcome is decided, and the coordinator goes on until it is reached.
@@ -34,6 +35,7 @@ type Ending =
   | 'commitFailed'
   | 'rolledBack'
   | 'timedOut'
+  | 'vetoed'
   | 'rollbackFailed'
   | 'gone'
 
@@ -82,6 +84,8 @@ export function failureOfCommit(
   const status = nameOf(GlobalStatus, answer.globalStatus)
   const details = { details: { xid, status } }
   switch (endingOf(answer)) {
+    case 'vetoed':
+      return txError('SETTEE_TX_ROLLED_BACK', answer.msg, { details: { xid } })
     case 'timedOut':
       return txError(
         'SETTEE_TX_ROLLED_BACK',
@@ -142,5 +146,6 @@ export function failureOfRollback(
 
 function endingOf(answer: EndResponse): Ending {
   if (answer.resultCode === ResultCode.Success) return endings[answer.globalStatus]
+  if (answer.globalStatus === GlobalStatus.TimeoutRollbacking) return 'vetoed'
   return answer.exceptionCode === ExceptionCode.GlobalTransactionNotExist ? 'gone' : 'undecided'
 }

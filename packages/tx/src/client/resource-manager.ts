@@ -253,7 +253,6 @@ export class ResourceManager implements BranchPort {
   ): Promise<BranchRegisterResponse> {
     const { xid, branchType, resourceId, lockKeys, holdsRowLocks, statement } = registration
     const applicationData = JSON.stringify({
-      // First, where the coordinator looks for them.
       orderKey: registration.orderKey,
       lane: registration.lane,
       autoCommit: !holdsRowLocks,
@@ -262,7 +261,7 @@ export class ResourceManager implements BranchPort {
       statement,
       actionContext: registration.actionContext,
       trace: placeOfPhaseTwo(),
-      // Last, for the same reason.
+      reportsPhaseOne: registration.reportsPhaseOne,
       hasCancel: registration.hasCancel,
     })
     const request: BranchRegisterRequest = {

@@ -33,6 +33,11 @@ export interface BranchRegistration {
   readonly lane?: string | undefined
   /** False when its rollback has nothing to do, and needs no call. Default true. */
   readonly hasCancel?: boolean
+  /**
+   * True when it registers before its work and reports PhaseOne_Done after it: a commit that comes
+   * without that report rolls the transaction back. Default false.
+   */
+  readonly reportsPhaseOne?: boolean
 }
 
 export interface BranchPort {
@@ -113,6 +118,12 @@ export interface ResourceHost {
    * @throws SETTEE_TX_BAD_OPTION when its id is in use in this process.
    */
   add(resource: Resource): void
+  /**
+   * Spares `reportsPhaseOne` where this process has begun the transaction: `tx.run` rolls back instead
+   * of committing, and names `work`, unless the returned function was called.
+   * @returns undefined when somebody else is going to commit.
+   */
+  holdCommit?(xid: string | undefined, work: string): (() => void) | undefined
 }
 
 /** A `Tx`, as far as resources need it. */

@@ -151,6 +151,8 @@ class SeataTx implements Tx {
   readonly #resources: ResourceManager
   readonly resources: ResourceHost
   readonly #running = new Set<Promise<unknown>>()
+  /** By the xids whose work runs here: what has to succeed before they may commit. */
+  readonly #holds = new Map<string | undefined, Set<{ readonly work: string }>>()
   #closed: Promise<void> | undefined
 
   constructor(options: TxOptions) {
@@ -204,6 +206,11 @@ class SeataTx implements Tx {
       tracer: this.#tracer,
       meter: options.meter ?? silentMeter,
       add: (resource) => this.#resources.add(resource),
+      holdCommit: (xid, work) => {
+        const hold = { work }
+        const holds = this.#holds.get(xid)?.add(hold)
+        return holds && (() => void holds.delete(hold))
+      },
     }
     this.#managerLink.register()
   }
@@ -307,14 +314,19 @@ class SeataTx implements Tx {
     const deadlineMs = Math.min(outer.deadlineMs ?? Infinity, timesOutAtMs)
     const context = { ...outer, xid, deadlineMs }
     const pending = new PendingWork(context)
+    this.#holds.set(xid, new Set())
     let result: Result
     try {
       const running = runWithContext(context, work)
       result = await pending.finish(running, (sentence) => notAwaited(name, sentence))
       if (this.#clock.monotonic() > timesOutAtMs) throw timedOut(xid, timeoutMs)
+      const [hold] = this.#holds.get(xid)!
+      if (hold !== undefined) throw held(xid, hold.work)
     } catch (error) {
       await this.#rollBack(xid, error, span)
       throw error
+    } finally {
+      this.#holds.delete(xid)
     }
     await this.#manager.commit(xid)
     span?.set('tx.outcome', 'committed')
@@ -366,6 +378,11 @@ function withoutXid({ xid: _left, ...context }: RequestContext): RequestContext 
 function notAwaited(name: string, sentence: string): SetteeError {
   const message = `the global transaction "${name}" was rolled back: ${sentence}`
   return txError('SETTEE_TX_NOT_AWAITED', message)
+}
+
+function held(xid: string, work: string): SetteeError {
+  const message = `${xid} was rolled back: ${work} has not succeeded; let its error through`
+  return txError('SETTEE_TX_ROLLED_BACK', message, { details: { xid } })
 }
 
 function timedOut(xid: string, timeoutMs: number): SetteeError {

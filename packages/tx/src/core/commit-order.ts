@@ -1,15 +1,13 @@
 /**
  * Branches with the same order key are confirmed in the order in which their transactions have
  * committed, however long an earlier one has to be tried: "paid" is not overtaken by "refunded".
- * Settee's own; the key stands first in applicationData: `{"orderKey":"mq:orders/ada",…}`.
+ * Settee's own; the key stands in applicationData: `{"orderKey":"mq:orders/ada",…}`.
  *
  * A transaction joins all its lines at its commit, so no two wait for each other. Ephemeral, as
  * phase two is.
  */
 import { GlobalStatus } from '../protocol/status.ts'
 import { isCommitting, type Branch, type Transaction } from './transaction.ts'
-
-const keyPattern = /^\{"orderKey":"((?:[^"\\]|\\.)+)"/
 
 export class CommitOrder {
   /** By key, the earliest commit first. */
@@ -30,7 +28,7 @@ export class CommitOrder {
     if (this.#members.has(transaction.xid) || !isDecided(transaction)) return
     let last: Map<string, Branch> | undefined
     for (const branch of transaction.branches) {
-      const key = keyOf(branch)
+      const key = branch.marks.orderKey
       if (key === undefined || branch.isEnded) continue
       last = (last ?? new Map<string, Branch>()).set(key, branch)
       this.#lines.set(key, (this.#lines.get(key) ?? new Set()).add(transaction))
@@ -55,7 +53,7 @@ export class CommitOrder {
 
   /** The first in the line in which `branch` has to wait; undefined when it need not. */
   findAhead(xid: string, branch: Branch): Transaction | undefined {
-    const key = this.#members.has(xid) ? keyOf(branch) : undefined
+    const key = this.#members.has(xid) ? branch.marks.orderKey : undefined
     const first = key === undefined ? undefined : this.#firstOf(key)
     return first?.xid === xid ? undefined : first
   }
@@ -76,8 +74,4 @@ export class CommitOrder {
 /** One that has failed keeps its place until a person has seen to it. */
 function isDecided({ status }: Transaction): boolean {
   return isCommitting(status) || status === GlobalStatus.CommitFailed
-}
-
-function keyOf({ applicationData }: Branch): string | undefined {
-  return keyPattern.exec(applicationData)?.[1]
 }

@@ -52,7 +52,7 @@ describe('commit', () => {
   it('does not drive a branch that failed in phase one or was only read', () => {
     const scenario = new Scenario()
     const xid = scenario.begin()
-    const failed = scenario.register(xid, { type: BranchType.TCC })
+    const failed = scenario.register(xid, { type: BranchType.AT })
     const readOnly = scenario.register(xid, { type: BranchType.XA })
     scenario.report(xid, failed, BranchStatus.PhaseOne_Failed)
     scenario.report(xid, readOnly, BranchStatus.PhaseOne_RDONLY)

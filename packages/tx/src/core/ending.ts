@@ -9,7 +9,8 @@
  *
  * Original: DefaultCore and DefaultCoordinator. Differences: the first failure of an asynchronous
  * commit shows as CommitRetrying; a commit that comes after the timeout starts the rollback itself
- * instead of leaving it to the next scan; and what has finished is answered from the history.
+ * instead of leaving it to the next scan; so does one that a branch vetoes, whose phase one has not
+ * succeeded; and what has finished is answered from the history.
  */
 import {
   BranchStatus,
@@ -18,6 +19,7 @@ import {
   GlobalStatus,
   nameOf,
 } from '../protocol/status.ts'
+import { noMarks } from './application-data.ts'
 import type {
   CommitCommand,
   ForgetCommand,
@@ -43,6 +45,7 @@ import {
   isTimedOut,
   isTimeoutRollback,
   sagaBranchId,
+  vetoesCommit,
   type Branch,
   type EndedBy,
   type RowLock,
@@ -52,6 +55,8 @@ import {
 export function commit(state: CoordinatorState, command: CommitCommand): CommandResult {
   const { xid, now } = command
   const transaction = state.transactions.get(xid)
+  const ending = (transaction ?? state.endOf(xid))?.ending
+  if (ending?.by === 'veto') return vetoed(xid, ending.reason, [])
   if (transaction === undefined) return answered(finishedCommitAnswer(state, xid))
   if (transaction.status !== GlobalStatus.Begin) return answered(commitAnswer(transaction))
   if (isTimedOut(transaction, now)) {
@@ -60,6 +65,8 @@ export function commit(state: CoordinatorState, command: CommitCommand): Command
     return answered(GlobalStatus.TimeoutRollbacking, effects)
   }
   const step: Step = { now, effects: [] }
+  const unready = transaction.branches.find(vetoesCommit)
+  if (unready !== undefined) return veto(state, transaction, unready, step)
   close(transaction, 'commit', step, '')
   if (isSaga(transaction)) transaction.sagaCall = sagaCallOf(transaction)
   setDirection(state, transaction, step, GlobalStatus.Committing)
@@ -69,6 +76,32 @@ export function commit(state: CoordinatorState, command: CommitCommand): Command
   state.note(transaction, 'commitRequested', { at: now, status })
   advance(state, transaction, step)
   return answered(commitAnswer(transaction), step.effects)
+}
+
+function veto(
+  state: CoordinatorState,
+  transaction: Transaction,
+  { branchId, resourceId }: Branch,
+  step: Step,
+): CommandResult {
+  const reason = state.clip(`phase one of branch ${branchId} of ${resourceId} has not succeeded`)
+  close(transaction, 'veto', step, reason)
+  startRollback(state, transaction, step, {
+    status: GlobalStatus.Rollbacking,
+    kind: 'rollbackRequested',
+    reason,
+  })
+  return vetoed(transaction.xid, reason, step.effects)
+}
+
+/** Seata's clients read only the status, and would take Rollbacking for success; ours read why. */
+function vetoed(xid: string, reason: string, effects: readonly Effect[]): CommandResult {
+  const refusal = refuse(
+    ExceptionCode.GlobalTransactionStatusInvalid,
+    `Global transaction[${xid}] was rolled back`,
+    `${reason}; let its error through`,
+  )
+  return { ...answered(GlobalStatus.TimeoutRollbacking, effects), veto: refusal }
 }
 
 export function rollback(state: CoordinatorState, command: RollbackCommand): CommandResult {
@@ -221,6 +254,7 @@ export function sagaCallOf(transaction: Transaction): Branch {
     failingSince: null,
     lastError: null,
     statement: '',
+    marks: noMarks,
     dirty: '',
     repair: null,
   }

@@ -1,22 +1,22 @@
 /**
  * A lane is a part of a resource that can fail alone, as a topic of the queue. Settee's own; it stands
- * first in applicationData, or behind the order key: `{"lane":"orders",…}`.
+ * in applicationData: `{"lane":"orders",…}`.
  *
  * Its branches hold no rows, so nothing slows their transactions down while it fails. Without a
  * limit they would fill the coordinator, and no transaction of anybody could begin. Ephemeral.
  */
+import { readBranch } from './application-data.ts'
 import { isCommitting, type Branch, type Transaction } from './transaction.ts'
 
-type Placed = Pick<Branch, 'resourceId' | 'applicationData'>
-
-const lanePattern = /^\{(?:"orderKey":"(?:[^"\\]|\\.)*",)?"lane":"((?:[^"\\]|\\.){1,200})"/
 /** A branch counts once for each so many characters of its applicationData. */
 const lengthPerCount = 4096
 
 /** With its resource, as people read it; undefined for a branch without one. */
-export function laneOf({ resourceId, applicationData }: Placed): string | undefined {
-  const lane = lanePattern.exec(applicationData)?.[1]
-  return lane && `${resourceId} for ${lane}`
+export function laneOf({
+  resourceId,
+  marks,
+}: Pick<Branch, 'resourceId' | 'marks'>): string | undefined {
+  return marks.lane && `${resourceId} for ${marks.lane}`
 }
 
 /** Counts what is committed and not yet confirmed. */
@@ -59,8 +59,12 @@ export class LaneBacklog {
   }
 
   /** Why a new branch is refused; undefined when there is room. */
-  shortageOf(branch: Placed): string | undefined {
-    const lane = laneOf(branch)
+  shortageOf({
+    resourceId,
+    applicationData,
+  }: Pick<Branch, 'resourceId' | 'applicationData'>): string | undefined {
+    if (this.#counts.size === 0 || !applicationData.includes('"lane"')) return undefined
+    const lane = laneOf({ resourceId, marks: readBranch(applicationData).marks })
     if (lane === undefined || (this.#counts.get(lane) ?? 0) < this.#maxCount) return undefined
     return (
       `too much of ${lane} is committed and not confirmed, the limit maxUnconfirmedPerLane; ` +

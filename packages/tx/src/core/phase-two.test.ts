@@ -225,6 +225,7 @@ describe('phase two', () => {
         direction: 'commit',
         branchType: BranchType.AT,
         resourceId: 'db',
+        marks: {},
         clientId: 'shop:127.0.0.1:5000',
         applicationData: '',
       },

@@ -24,6 +24,7 @@ import {
 import { badOption } from '../errors.ts'
 import { encodeRepair } from '../protocol/repair.ts'
 import { BranchStatus, BranchType, GlobalStatus, nameOf } from '../protocol/status.ts'
+import type { BranchMarks } from './application-data.ts'
 import type { BranchOutcome } from './commands.ts'
 import { CommitBatch } from './commit-batch.ts'
 import { CommitOrder } from './commit-order.ts'
@@ -58,6 +59,7 @@ export interface BranchCall {
   readonly resourceId: string
   readonly clientId: string
   readonly applicationData: string
+  readonly marks: BranchMarks
 }
 
 export interface PhaseTwoOptions extends ResourceGateOptions {
@@ -332,6 +334,7 @@ function callOf(transaction: Transaction, branch: Branch): BranchCall {
     resourceId: branch.resourceId,
     clientId: branch.clientId,
     applicationData: applicationDataFor(transaction, branch),
+    marks: branch.marks,
   }
 }
 
@@ -341,12 +344,12 @@ function applicationDataFor(transaction: Transaction, branch: Branch): string {
 }
 
 /**
- * The outcome of a call that need not be made: the rollback of a branch whose applicationData ends
- * with `"hasCancel":false`. Else the rows of earlier branches stay locked while its process is away.
+ * The outcome of a call that need not be made: the rollback of a branch that has said that it
+ * has no cancel. Else the rows of earlier branches stay locked while its process is away.
  */
 export function foregoneOutcome(call: BranchCall): BranchOutcome | undefined {
-  const { xid, branchId, direction, applicationData } = call
-  if (direction === 'commit' || !applicationData.endsWith(',"hasCancel":false}')) return undefined
+  const { xid, branchId, direction, marks } = call
+  if (direction === 'commit' || marks.hasCancel !== false) return undefined
   return { xid, branchId, status: BranchStatus.PhaseTwo_Rollbacked, error: '' }
 }
 

@@ -192,6 +192,8 @@ function whoEnded({ applicationId, timeoutMs }: EndRecord, { by }: Ending): stri
       return `the transaction manager ${applicationId} rolled it back`
     case 'timeout':
       return `the coordinator rolled it back because of its timeout of ${timeoutMs} ms`
+    case 'veto':
+      return `the coordinator refused the commit of ${applicationId} and rolled it back`
     case 'report':
       return `the saga engine of ${applicationId} reported its end`
     default:

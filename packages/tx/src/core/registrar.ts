@@ -16,7 +16,7 @@ import { parseLockKeys } from '../protocol/lock-key.ts'
 import type { RegisterBranchCommand } from './commands.ts'
 import { refusalOf } from './coordinator.ts'
 import { findWaitCycle, youngestOf, type WaitCycle, type WaitEdge } from './deadlock.ts'
-import { readLockOptions, type LockOptions } from './lock-options.ts'
+import { readLockOptions, type LockOptions } from './application-data.ts'
 import {
   eachRow,
   LockQueue,

@@ -9,7 +9,7 @@ import { messageOf } from '@settee/kit'
 import { parseLockKeys, type TableLocks } from '../protocol/lock-key.ts'
 import { BranchStatus, BranchType, GlobalStatus } from '../protocol/status.ts'
 import type { RegisterBranchCommand } from './commands.ts'
-import { readLockOptions, readStatement } from './lock-options.ts'
+import { readBranch, readLockOptions } from './application-data.ts'
 import {
   branchNotStored,
   lateBranch,
@@ -44,6 +44,7 @@ export function registerBranch(
   }
   const { branchId, resourceId, clientId, now } = command
   const locks = state.locks.acquire(transaction.xid, command, checked, now)
+  const { statement, marks } = readBranch(command.applicationData)
   transaction.branches.push({
     branchId,
     order: transaction.branches.length + 1,
@@ -57,7 +58,8 @@ export function registerBranch(
     failureCount: 0,
     failingSince: null,
     lastError: null,
-    statement: state.clip(readStatement(command.applicationData)),
+    statement: state.clip(statement),
+    marks,
     dirty: '',
     repair: null,
   })

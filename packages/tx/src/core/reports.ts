@@ -1,6 +1,6 @@
 /**
- * What resource managers and saga engines report. A branch that failed in phase one has rolled back
- * by itself, so it is not driven in phase two: this is why branches report at all. Originals:
+ * What resource managers and saga engines report. How phase one of a branch has ended decides whether
+ * it is driven in phase two, and whether a commit may pass it (transaction.ts). Originals:
  * AbstractCore.branchReport and SagaCore.doGlobalReport.
  */
 import { BranchStatus, ExceptionCode, GlobalStatus, nameOf } from '../protocol/status.ts'

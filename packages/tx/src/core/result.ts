@@ -31,6 +31,8 @@ export type Effect =
 export interface CommandResult {
   /** Why nothing was done; null when it was. */
   readonly refusal: Refusal | null
+  /** Why a commit has become a rollback. */
+  readonly veto?: Refusal
   /** Status of the transaction to answer with. */
   readonly status: GlobalStatus
   readonly effects: readonly Effect[]

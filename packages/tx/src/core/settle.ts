@@ -4,6 +4,7 @@
  * failed, waits for a person.
  */
 import { BranchType, GlobalStatus, type BranchStatus } from '../protocol/status.ts'
+import { noMarks } from './application-data.ts'
 import { noLocks } from './lock-table.ts'
 import type { Effect } from './result.ts'
 import type { CoordinatorState } from './state.ts'
@@ -144,6 +145,7 @@ export function finish(
   for (const branch of transaction.branches) {
     branch.isEnded = true
     branch.applicationData = ''
+    branch.marks = noMarks
     branch.dirty = ''
   }
   transaction.openCount = 0

@@ -13,6 +13,7 @@
  */
 import { messageOf } from '@settee/kit'
 import { txError } from '../errors.ts'
+import { readBranch, type BranchMarks } from './application-data.ts'
 import type { CoordinatorState } from './state.ts'
 import type { Branch, EndRecord, Transaction } from './transaction.ts'
 
@@ -31,7 +32,9 @@ interface HeadLine {
 
 type TransactionLine = Omit<Transaction, 'branches'> & { readonly branches: number }
 
-type BranchLine = Omit<Branch, 'locks'> & {
+type BranchLine = Omit<Branch, 'locks' | 'marks'> & {
+  /** Earlier releases have not written them. */
+  readonly marks?: BranchMarks
   readonly locks: readonly (readonly [table: string, key: string, since: number])[]
 }
 
@@ -115,11 +118,11 @@ function readTransaction(line: TransactionLine, lines: Iterator<unknown>): Trans
   const branches: Branch[] = []
   for (let i = 0; i < line.branches; i++) {
     const branch = nextLine<BranchLine>(lines)
-    const { branchId, resourceId } = branch
+    const { branchId, resourceId, marks = readBranch(branch.applicationData).marks } = branch
     const locks = branch.locks.map(([table, key, since]) => {
       return { resourceId, table, key, xid: line.xid, branchId, since }
     })
-    branches.push({ ...branch, locks })
+    branches.push({ ...branch, marks, locks })
   }
   return { ...line, branches }
 }

@@ -5,6 +5,7 @@
  */
 import type { RepairChoice } from '../api.ts'
 import { BranchStatus, BranchType, GlobalStatus } from '../protocol/status.ts'
+import type { BranchMarks } from './application-data.ts'
 import type { TimelineEntry } from './timeline.ts'
 
 /** One row of one database. */
@@ -32,6 +33,8 @@ export interface Branch {
   readonly clientId: string
   /** What the registrant wants back in phase two; emptied when the transaction has finished. */
   applicationData: string
+  /** A report does not change them; emptied with applicationData. */
+  marks: BranchMarks
   status: BranchStatus
   /** Phase two needs nothing more of it. */
   isEnded: boolean
@@ -57,7 +60,7 @@ export interface Repair {
 }
 
 /** Who decided that a transaction ends. */
-export type EndedBy = 'commit' | 'rollback' | 'timeout' | 'report'
+export type EndedBy = 'commit' | 'rollback' | 'timeout' | 'report' | 'veto'
 
 export interface Ending {
   readonly by: EndedBy
@@ -162,11 +165,26 @@ export function isFailed(status: GlobalStatus): boolean {
 
 /**
  * Whether phase two has a call to make for the branch. A branch that failed in phase one has
- * already rolled back in its own database, and a read-only XA branch has nothing to end.
+ * already rolled back in its own database, and a read-only XA branch has nothing to end. But a
+ * try that failed may have done a part of its work.
  */
 export function needsPhaseTwo(branch: Branch): boolean {
+  if (branch.type === BranchType.TCC) return !branch.isEnded
   if (branch.isEnded || branch.status === BranchStatus.PhaseOne_Failed) return false
   return !(branch.status === BranchStatus.PhaseOne_RDONLY && branch.type === BranchType.XA)
+}
+
+/**
+ * Whether a commit past this branch would be a partial one. Java reports no success, so silence counts
+ * only where a report was promised. AT registers when its work is done: one that fails then has left
+ * nothing, as one that fails a moment earlier, and its application may well have run it again.
+ */
+export function vetoesCommit({ type, status, marks }: Branch): boolean {
+  if (type !== BranchType.TCC && type !== BranchType.XA) return false
+  if (status === BranchStatus.PhaseOne_Done || status === BranchStatus.PhaseOne_RDONLY) return false
+  const hasFailed =
+    status === BranchStatus.PhaseOne_Failed || status === BranchStatus.PhaseOne_Timeout
+  return hasFailed || marks.reportsPhaseOne === true
 }
 
 /** The application in a client id, which is `application:ip:port`; '' of the call of a saga. */

@@ -22,6 +22,7 @@ const call: BranchCall = {
   xid: '127.0.0.1:8091:7',
   branchId: 8,
   resourceId: 'orders',
+  marks: {},
   direction: 'rollback',
   branchType: BranchType.AT,
   clientId: 'order:127.0.0.1:5',

@@ -330,7 +330,7 @@ export class Session implements Channel {
     return (error, result) =>
       answer({
         type,
-        ...this.#outcome(error, result?.refusal ?? null),
+        ...this.#outcome(error, result?.refusal ?? result?.veto ?? null),
         globalStatus: result?.status ?? GlobalStatus.UnKnown,
       })
   }

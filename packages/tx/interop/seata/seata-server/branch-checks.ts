@@ -1,7 +1,8 @@
 /** Branches of `defineBranch`, which the server takes for those of TCC. */
 import assert from 'node:assert/strict'
 import { eventually, type CheckGroup } from '@settee/interop/report'
-import { defineBranch, type Tx } from '@settee/tx'
+import type { Tx } from '@settee/tx'
+import { defineBranch } from '@settee/tx/resource'
 import { rollBackAfter } from './scene.ts'
 
 export async function checkFunctionBranches(group: CheckGroup, tx: Tx): Promise<void> {

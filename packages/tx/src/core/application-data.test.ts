@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { readLockOptions, readStatement } from './lock-options.ts'
+import { readBranch, readLockOptions } from './application-data.ts'
 
 const none = { holdsRowLocks: false, lockWaitMs: 0 }
 
@@ -29,6 +29,6 @@ for (const [text, statement] of [
   ['{"statement":"DELETE FROM t"}', 'DELETE FROM t'],
 ] as const) {
   it(`the statement of ${JSON.stringify(text)} is read`, () => {
-    assert.equal(readStatement(text), statement)
+    assert.equal(readBranch(text).statement, statement)
   })
 }

@@ -1,0 +1,110 @@
+/**
+ * The barrier in Redis: record and business are one script, which nothing interrupts. Records are
+ * fields of the hash `settee_barrier`: `done 1767225600 name`, with the server's time in seconds.
+ *
+ * Redis has no rollback. A script that fails after it has written must be neither repeated nor taken
+ * for done, so its record becomes `torn`, and stays so until a person has looked.
+ */
+import { badOption, txError } from '../errors.ts'
+import { moves, type State, type Store } from './rule.ts'
+import { idOf, plainNameOf } from './table.ts'
+
+/** Work in Redis. */
+export interface RedisScript {
+  /**
+   * Lua, as for EVAL. It checks first and writes then; `return redis.error_reply('why')` refuses.
+   * Redis keeps each text, so values belong into `args`.
+   */
+  readonly script: string
+  /** Its KEYS. Default none. */
+  readonly keys?: readonly string[]
+  /** Its ARGV. Default none. */
+  readonly args?: readonly (string | number)[]
+}
+
+/** A client of `ioredis` or of `redis`. */
+export type RedisDriver = { readonly evalsha: unknown } | { readonly evalSha: unknown }
+
+const hash = 'settee_barrier'
+
+// The work begins on the first line, so that Redis names its lines rightly.
+const passScript = (work: string): string => `local function work(redis, server) ${work}
+end
+local hash, move = table.remove(KEYS), cjson.decode(table.remove(ARGV))
+local record = redis.call('HGET', hash, move.id)
+local found = record and string.match(record, '^%S*') or 'none'
+local rest = ' ' .. redis.call('TIME')[1] .. ' ' .. move.name
+if found ~= move.from then
+  if not record and move.first ~= 'none' then redis.call('HSET', hash, move.id, move.first .. rest) end
+  return found
+end
+redis.call('HSET', hash, move.id, 'torn' .. rest)
+local commands = {}
+local function watch(call)
+  return function(command, ...)
+    local answer = call(command, ...)
+    if type(answer) ~= 'table' or not answer.err then commands[command] = true end
+    return answer
+  end
+end
+local watched = setmetatable({ call = watch(redis.call), pcall = watch(redis.pcall) }, { __index = redis })
+local isOk, answer = pcall(work, watched, watched)
+local failure = type(answer) == 'table' and answer.err or not isOk and tostring(answer)
+if not failure then
+  redis.call('HSET', hash, move.id, move.to .. rest)
+  return found
+end
+for command in pairs(commands) do
+  for _, flag in ipairs(redis.call('COMMAND', 'INFO', command)[1][3]) do
+    if flag.ok == 'write' then return 'torn (' .. failure .. ')' end
+  end
+end
+if record then redis.call('HSET', hash, move.id, record) else redis.call('HDEL', hash, move.id) end
+return redis.error_reply(failure)`
+
+const forgetScript = `local page = redis.call('HSCAN', KEYS[1], ARGV[1], 'COUNT', ARGV[3])
+local before, count = redis.call('TIME')[1] - ARGV[2], 0
+for i = 1, #page[2], 2 do
+  local state, at = string.match(page[2][i + 1], '^(%a+) (%d+)')
+  if at and state ~= 'torn' and tonumber(at) < before then
+    count = count + redis.call('HDEL', KEYS[1], page[2][i])
+  end
+end
+return page[1] .. ' ' .. count`
+
+/** Undefined for what is no client of Redis. */
+export function redisStore(given: object): Store<RedisScript> | undefined {
+  const isIoredis = 'evalsha' in Object(given)
+  if (!isIoredis && !('evalSha' in Object(given))) return undefined
+  const client = given as { eval(...parts: unknown[]): Promise<unknown> }
+  async function evaluate(script: string, keys: string[], values: unknown[]): Promise<string> {
+    const args = values.map(String)
+    const parts = isIoredis ? [keys.length, ...keys, ...args] : [{ keys, arguments: args }]
+    return String(await client.eval(script, ...parts))
+  }
+
+  return {
+    canFence: false,
+    async pass({ key, phase }, { script, keys = [], args = [] }) {
+      if (typeof script !== 'string') throw badOption('work in Redis is { script, keys, args }')
+      const id = idOf(key)
+      const move = JSON.stringify({ ...moves[phase], id, name: plainNameOf(key) })
+      const found = await evaluate(passScript(script), [...keys, hash], [...args, move])
+      if (/^(?:none|done|confirmed|cancelled|barred)$/.test(found)) return found as State
+      throw txError(
+        'SETTEE_TX_BARRIER_TORN',
+        `the record of ${key} is ${found}: a script has failed after it had written. Take its ` +
+          `writes back; then, after a confirm or cancel: HSET ${hash} ${id} done, else HDEL that field`,
+      )
+    },
+    async *forget(seconds, batchCount) {
+      let cursor = '0'
+      do {
+        const answer = await evaluate(forgetScript, [hash], [cursor, seconds, batchCount])
+        const [next = '0', count] = answer.split(' ')
+        cursor = next
+        yield Number(count)
+      } while (cursor !== '0')
+    },
+  }
+}

@@ -1,0 +1,92 @@
+/**
+ * The barrier in a database of SQL. Of two attempts at once the second waits at the primary key for the
+ * outcome of the first.
+ *
+ *     BEGIN ─► take the row ─► in the right state: work ─► still ours? ─► COMMIT
+ */
+import { badOption, txError } from '../errors.ts'
+import { rolledBack, type BarrierDatabase } from './drivers.ts'
+import { fenceDdl, fenceRow } from './fence.ts'
+import { moves, type Store } from './rule.ts'
+import {
+  barrierDdl,
+  barrierRow,
+  deleteOld,
+  hasCode,
+  isTableMissing,
+  unreadable,
+  type Statements,
+} from './table.ts'
+
+/** SQLSTATE of PostgreSQL. */
+const inFailedTransaction = '25P02'
+const ddls = { settee_barrier: barrierDdl, tcc_fence_log: fenceDdl }
+
+export function sqlStore(
+  database: BarrierDatabase<unknown>,
+): Store<(connection: unknown) => unknown> {
+  async function transact<Result>(run: (connection: unknown) => Promise<Result>): Promise<Result> {
+    let outcome: { readonly result: Result } | undefined
+    await database.transaction(async (connection) => {
+      outcome = { result: await run(connection) }
+    })
+    if (outcome !== undefined) return outcome.result
+    throw badOption('transaction of a barrier must wait for its function, and fail when that does')
+  }
+
+  return {
+    canFence: true,
+    pass: ({ key, phase, fence }, work) =>
+      transact(async (connection) => {
+        const row = fence
+          ? fenceRow(statementsOn(database, connection, 'tcc_fence_log'), fence, phase)
+          : barrierRow(statementsOn(database, connection, 'settee_barrier'), key, phase)
+        const found = await row.take()
+        if (found !== moves[phase].from) return found
+        await work(connection)
+        // After an error that the work has caught, a COMMIT may commit nothing and still not fail.
+        const isHeld = await row.finish().catch((error: unknown) => {
+          throw hasCode(error, inFailedTransaction) ? rolledBack(error) : error
+        })
+        if (!isHeld) throw rolledBack()
+        return found
+      }),
+    async *forget(seconds, batchCount) {
+      for (let count = batchCount; count === batchCount;) {
+        count = await transact((connection) =>
+          deleteOld(statementsOn(database, connection, 'settee_barrier'), seconds, batchCount),
+        )
+        yield count
+        // SQLite would let nothing else run meanwhile.
+        await new Promise(setImmediate)
+      }
+    },
+  }
+}
+
+function statementsOn(
+  database: BarrierDatabase<unknown>,
+  connection: unknown,
+  table: keyof typeof ddls,
+): Statements {
+  const { dialect } = database
+  async function run(sql: string): Promise<unknown> {
+    try {
+      return await database.rowsOf(connection, sql)
+    } catch (cause) {
+      if (!isTableMissing(cause, table)) throw cause
+      if (dialect !== 'sqlite') {
+        const sentence = `the table ${table} does not exist; create it with:\n${ddls[table](dialect)}`
+        throw txError('SETTEE_TX_BARRIER_MISSING', sentence, { cause })
+      }
+    }
+    for (const ddl of ddls[table](dialect).split(';\n')) await database.rowsOf(connection, ddl)
+    return database.rowsOf(connection, sql)
+  }
+  async function select(sql: string): Promise<string[][]> {
+    const rows = await run(sql)
+    if (!Array.isArray(rows)) throw unreadable(table)
+    return Array.from(rows, (row: object) => Object.values(row).map(String))
+  }
+  return { dialect, run, select }
+}
