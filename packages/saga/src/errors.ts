@@ -18,6 +18,14 @@ export const sagaErrors = {
     retryable: false,
     summary: 'The saga has ended without success; `details.verdict` says how.',
   },
+  SETTEE_SAGA_NOT_FOUND: {
+    retryable: false,
+    summary: 'A person has asked for a saga that there is not, or not any more.',
+  },
+  SETTEE_SAGA_CONFLICT: {
+    retryable: false,
+    summary: 'The order of a person cannot be followed where the saga stands; nothing was done.',
+  },
 } as const
 
 export type SagaErrorCode = keyof typeof sagaErrors

@@ -1,46 +1,23 @@
-/** Saga as a part of the control plane. */
-import { defineModule, type Module } from '@settee/boot'
+/** Sagas as a part of the control plane. It has no state: the scheduler keeps them. */
+import { defineModule, lazyHandlers, type Module } from '@settee/boot'
+import { schedulerOf } from '@settee/scheduler/module'
 import { sagaApi } from './api.ts'
+import { Watch } from './people/watch.ts'
 
-/** How many names are remembered. */
-const maxNames = 10_000
-
-/** Greets, and remembers whom. */
+/** Shows sagas to people and takes their orders; it stands behind the scheduler. */
 export const saga: Module = defineModule({
   name: 'saga',
-  summary: 'Greets, and remembers whom.',
-  settings: { word: { type: 'string', default: 'Hello', summary: 'How it greets.' } },
+  summary: 'Shows sagas, and takes the orders of people.',
   api: sagaApi,
-  create({ replicate }, { word }) {
-    const counts = new Map<string, number>()
-    const replica = replicate<string, number>({
-      encode: (name, writer) => void writer.utf8(name),
-      decode: (reader) => reader.utf8(reader.remaining),
-      apply(name) {
-        const count = (counts.get(name) ?? 0) + 1
-        counts.set(name, count)
-        if (counts.size > maxNames) counts.delete(counts.keys().next().value!)
-        return count
-      },
-      snapshot: () => Buffer.from(JSON.stringify([...counts])),
-      restore(bytes) {
-        const saved = JSON.parse(Buffer.from(bytes).toString()) as [string, number][]
-        counts.clear()
-        for (const [name, count] of saved) counts.set(name, count)
-      },
-    })
+  create(house) {
+    const watch = new Watch(schedulerOf(house), house.meter)
+    const serve = async () => (await import('./people/handlers.ts')).createHandlers(watch)
     return {
-      get version() {
-        return replica.stats().appliedIndex
-      },
-      handlers: {
-        greetings: () => [...counts].map(([name, count]) => ({ name, count })),
-        async greet({ name }, { describe }) {
-          const count = await replica.proposeAsync(name)
-          describe({ before: `${count - 1}`, after: `${count}` })
-          return `${word}, ${name}`
-        },
-      },
+      ...lazyHandlers(sagaApi, 'SETTEE_SAGA_NOT_FOUND', serve),
+      needs: () => watch.needs(),
+      recordOf: ({ input: _input, value: _value, result: _result, ...rest }) => rest,
+      start: async () => watch.start(),
+      stop: async () => watch.stop(),
     }
   },
 })

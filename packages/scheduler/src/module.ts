@@ -8,6 +8,14 @@ import { Watch } from './people/watch.ts'
 import { createDoor } from './server/door.ts'
 import { Scheduler, type SchedulerLimits } from './server/scheduler.ts'
 
+// For `@settee/saga`, which reads the state of the scheduler; no promise to anybody else.
+export { historyOf } from './core/history.ts'
+export { shortageOf } from './core/limits.ts'
+export { callName, isSaga } from './core/memory.ts'
+export type { Firing, Job } from './core/state.ts'
+export { patienceMs } from './people/standing.ts'
+export type { Scheduler }
+
 const settings = {
   host: { type: 'string', default: '127.0.0.1', summary: 'Address of the scheduler.' },
   port: { type: 'port', default: 0, summary: 'Its port (Bolt); applications find any.' },

@@ -178,7 +178,7 @@ function renderFiring(firing: FiringDetail): string {
   )
 }
 
-function tableOf(
+export function tableOf(
   header: readonly string[],
   rows: readonly { cells: string[]; note: string }[],
 ): string {
@@ -234,10 +234,10 @@ function harmless(text: string): string {
   return text.replaceAll(/[^\P{Cc}\n\t]/gu, ' ')
 }
 
-function more(count: number, flags: string): string | false {
+export function more(count: number, flags: string): string | false {
   return count > 0 && `And ${count} more; see ${flags} and --limit.`
 }
 
-function paragraphs(...texts: readonly (string | false)[]): string {
+export function paragraphs(...texts: readonly (string | false)[]): string {
   return texts.filter(Boolean).join('\n\n')
 }

@@ -27,6 +27,11 @@ export function memoryFor(job: string): Memory | undefined {
   }
 }
 
+/** People see and steer these through `@settee/saga`, and not as jobs. */
+export function isSaga(job: string): boolean {
+  return job.startsWith('saga:') && job.includes('@')
+}
+
 /** Names a call among all; without the version of its job. */
 export function callName(job: string, key: string): string {
   const end = job.indexOf('@')

@@ -2,6 +2,7 @@
  * One look at jobs and their open firings, in slices, between which the scheduler goes on. It sorts
  * nothing, and keeps only the first few of each standing.
  */
+import { isSaga } from '../core/memory.ts'
 import type { Firing, Job } from '../core/state.ts'
 import type { Scheduler } from '../server/scheduler.ts'
 import { standingOf, standingOfPlan } from './standing.ts'
@@ -59,6 +60,8 @@ export class Census {
     let [now, left] = [this.at, sliceLength]
     const goOn = () => ([now, left] = [scheduler.now, sliceLength])
     for (const job of jobs) {
+      // Only for who asks for it by its name.
+      if (isSaga(job.name) && !Array.isArray(jobs)) continue
       let standing: Standing = 'idle'
       let worst: Firing | undefined
       if (job.backlog !== undefined) {

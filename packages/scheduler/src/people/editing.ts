@@ -3,6 +3,7 @@ import type { ApiCall, Difference } from '@settee/boot'
 import { differenceOf } from '@settee/boot/api'
 import { checkOptionNames, hash32 } from '@settee/kit'
 import type { Edited } from '../api.ts'
+import { isSaga } from '../core/memory.ts'
 import {
   checkName,
   defaultPolicy,
@@ -28,6 +29,8 @@ interface Wish {
   readonly dryRun: boolean
 }
 
+/** Where and how fast it runs. Its payload is its outline, and another handler would end it undone. */
+const sagaOptions = ['app', 'zone', 'labels', 'priority', 'concurrency']
 const blank = { timing: defaultTiming, policy: defaultPolicy, payload: '' }
 
 export function editingJobs(
@@ -89,6 +92,10 @@ async function define(scheduler: Scheduler, wish: Wish, { describe }: ApiCall): 
   const changes = changesOf(old ?? blank, draft).map((one) =>
     version === 0 ? { ...one, before: null } : one,
   )
+  if (isSaga(job) && (version === 0 || changes.some(({ key }) => !sagaOptions.includes(key))))
+    throw badOption(
+      `${job} is a saga: code declares it, and people edit only ${sagaOptions.join(', ')}`,
+    )
   // A single time that is past fires at once, which must not come as a surprise.
   const after = Math.max(timing.at > 0 ? 0 : now, old?.firedAt ?? 0)
   const answer = {

@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { parseDuration, several } from '@settee/kit'
 import { catchUp, maxMissedCount } from '../core/catch-up.ts'
+import { isSaga } from '../core/memory.ts'
 import { instantOf, isTimed } from '../core/options.ts'
 import { badOption, jobError } from '../errors.ts'
 import type { Scheduler } from '../server/scheduler.ts'
@@ -100,6 +101,7 @@ function steeringFirings(
   }
   return {
     async run({ job, payload, id = `by-hand-${randomBytes(6).toString('hex')}` }, { describe }) {
+      if (isSaga(job)) throw refused(`${job} is a saga; use settee saga start`)
       const { policy } = catalog.jobOf(job)
       const call = {
         job,
@@ -115,6 +117,10 @@ function steeringFirings(
       return { firing, workerCount: roster.poolOf(policy).members.length }
     },
     async cancel({ job, firing, dead, all }, { describe }) {
+      if (isSaga(job))
+        throw refused(
+          `${job} is a saga, and would stay half done; use settee saga compensate or abandon`,
+        )
       if ([firing, dead, all].filter(Boolean).length !== 1) {
         throw badOption('say which firings are cancelled: one of --firing, --dead and --all')
       }

@@ -119,6 +119,7 @@ function withIncidents({ history }: State, views: Views, { jobs }: Census): Row[
   const lately = history
     .values()
     .flatMap((shelf) => shelf.slice(-1))
+    .filter(({ memory }) => memory === undefined)
     .filter((last) => last.job.backlog === undefined && isAmiss(views.standing(last)))
     .map(({ job }) => ({ job, firing: undefined }))
   return [

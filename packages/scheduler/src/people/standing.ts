@@ -72,9 +72,10 @@ function waitingOf(firing: Firing, now: number): Standing {
 
 /**
  * Shards that take turns are not late once the first has started. A step has the time of the firing
- * that it follows, which says nothing of its own wait.
+ * that it follows, which says nothing of its own wait; nor does the start of one that has rested.
  */
-function isLate({ cause, scheduledAt, runs }: Firing, now: number): boolean {
+function isLate({ cause, scheduledAt, runs, memory }: Firing, now: number): boolean {
+  if (memory !== undefined) return false
   return cause !== 'step' && (runs[0]?.attempts[0]?.startedAt ?? now) > scheduledAt + lateMs
 }
 

@@ -3,6 +3,7 @@ import { setImmediate as turn } from 'node:timers/promises'
 import type { StoryLine } from '@settee/boot'
 import { businessKeyName, several } from '@settee/kit'
 import { historyOf } from '../core/history.ts'
+import { isSaga } from '../core/memory.ts'
 import type { Firing, State } from '../core/state.ts'
 import { sliceLength } from './census.ts'
 import { pageOf } from './standing.ts'
@@ -67,7 +68,7 @@ async function search({ firings, history, lastFiringId }: State, key: string): P
   const found = new Set<Firing>()
   let count = 0
   const look = (one: Firing): void => {
-    if (found.size >= 2 * maxTold) return
+    if (found.size >= 2 * maxTold || isSaga(one.job.name)) return
     if (one.key === key || one.trace.includes(amid) || one.trace.includes(atEnd)) found.add(one)
   }
   for (const firing of firings.values()) {

@@ -57,7 +57,7 @@ export interface Call {
 }
 
 /** What the commands of a service have beyond their API. */
-interface OwnCommands extends Omit<typeof queue, 'renderers'> {
+interface OwnCommands extends Partial<Omit<typeof queue, 'renderers'>> {
   readonly renderers: Readonly<Record<string, (answer: never, request: never) => string>>
 }
 
@@ -65,6 +65,7 @@ interface OwnCommands extends Omit<typeof queue, 'renderers'> {
 const ownCommands: Readonly<Record<string, () => Promise<OwnCommands>>> = {
   mq: () => import('./queue.ts'),
   job: () => import('./jobs.ts'),
+  saga: () => import('../render-sagas.ts'),
 }
 
 /** What can be asked or changed from the command line. */
@@ -193,10 +194,10 @@ export async function callApi(argv: readonly string[]): Promise<boolean> {
   const given = positional.slice(call.words.split(' ').length)
   const own = await ownCommands[call.module.name]?.()
   const written = readRequests(call, config, given)
-  const requests = (await own?.completeRequests(written)) ?? written
+  const requests = (await own?.completeRequests?.(written)) ?? written
   for (const fields of requests) await refuseMisfits(call, fields)
   if (call.words === 'mq tail' || config['follow'] === true) {
-    await own!.tail((fields) => send(target, call, { ...fields }), requests[0]!, json === true)
+    await own!.tail!((fields) => send(target, call, { ...fields }), requests[0]!, json === true)
     return true
   }
   const reason = isChange(call) && { by, why }

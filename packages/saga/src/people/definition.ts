@@ -1,0 +1,90 @@
+/** The outline that a worker has declared, read once. It may be missing or unreadable. */
+import type { Job } from '@settee/scheduler/module'
+import * as v from 'valibot'
+import { Drawing, type StateView } from '../api.ts'
+import { checkSaga } from '../core/check.ts'
+import type { Flow, Outline, State } from '../core/graph.ts'
+import { unpackOutline } from '../job.ts'
+
+const known = new WeakMap<Job, Definition>()
+
+export function definitionOf(job: Job): Definition {
+  if (known.get(job)?.payload !== job.payload) known.set(job, new Definition(job.payload))
+  return known.get(job)!
+}
+
+export class Definition {
+  readonly payload: string
+  readonly outline: Outline | undefined
+  /** By `flow + name`. */
+  readonly states = new Map<string, StateView>()
+  #drawing: Drawing | undefined
+
+  constructor(payload: string) {
+    this.payload = payload
+    try {
+      const outline = unpackOutline(JSON.parse(payload) as string)
+      for (const state of v.parse(Drawing.entries.states, statesOf(outline, '')))
+        this.states.set(state.flow + state.name, state)
+      this.outline = outline
+    } catch {
+      // Its sagas are shown all the same, and it says that it has no states.
+    }
+  }
+
+  get drawing(): Drawing {
+    return (this.#drawing ??= {
+      states: [...this.states.values()],
+      findings: this.outline === undefined ? [] : checkSaga(this.outline),
+    })
+  }
+
+  /** Of a key of the ledger. All rounds of a loop have the same flow. */
+  stateAt(key: string): StateView | undefined {
+    let flow = ''
+    for (const [, name, branch] of key.matchAll(/(.+?)(?:#\d+)?(?:\[(\d+)\]\/|(?:!undo)?$)/gs)) {
+      const state = this.states.get(flow + name!)
+      if (branch === undefined) return state
+      flow += `${name}[${state?.type === 'parallel' ? branch : 0}]/`
+    }
+    return undefined
+  }
+}
+
+function statesOf({ start, states }: Outline<Flow>, flow: string): StateView[] {
+  return states
+    .toSorted((one, other) => Number(other.name === start) - Number(one.name === start))
+    .flatMap((state) => [
+      viewOf(state, flow),
+      ...('flows' in state ? state.flows : []).flatMap((one, i) =>
+        statesOf(one, `${flow}${state.name}[${i}]/`),
+      ),
+    ])
+}
+
+function viewOf(state: Outline<State>, flow: string): StateView {
+  const { name, type, next, writes = [] } = state
+  const ways = [
+    ...('choices' in state ? state.choices : []).map(({ next: to, label }) => ({
+      to,
+      label,
+      isCatch: false,
+    })),
+    { to: next, label: '', isCatch: false },
+    ...[...new Set('catches' in state ? state.catches : [])].map((to) => ({
+      to,
+      label: '',
+      isCatch: true,
+    })),
+  ]
+  return {
+    flow,
+    name,
+    type,
+    marks: type === 'task' ? [state.kind, state.money ?? []].flat() : [],
+    event: type === 'wait' ? state.event : '',
+    undo: 'undo' in state ? state.undo.name : '',
+    writes,
+    ways: ways.filter(({ to }) => to !== ''),
+  }
+}

@@ -1,0 +1,138 @@
+/** What people ask. Only the ledgers of the sagas that are shown are read. */
+import { setImmediate as turn } from 'node:timers/promises'
+import type { PeopleHandlers, StoryLine } from '@settee/boot'
+import { messageOf } from '@settee/kit'
+import { callName, historyOf, type Firing, type Job } from '@settee/scheduler/module'
+import { groups, type DefinitionView, type sagaApi } from '../api.ts'
+import { sagaError } from '../errors.ts'
+import { jobPrefix } from '../job.ts'
+import { definitionOf } from './definition.ts'
+import { entryViewsOf } from './reading.ts'
+import { detailOf, outcomeOf, viewOf } from './views.ts'
+import { pageOf, titleOf, type Watch } from './watch.ts'
+
+export type Handlers = PeopleHandlers<typeof sagaApi.methods>
+
+/** Entries of one saga that its story is made of, and that a list reads without a break. */
+const maxTold = 60
+const byName = new Intl.Collator('en', { numeric: true })
+
+export function looking(
+  watch: Watch,
+): Pick<Handlers, 'list' | 'definitions' | 'definition' | 'show' | 'story'> {
+  const { state } = watch.scheduler
+  return {
+    async list({ saga, only, limit }) {
+      const jobs = saga === '' ? watch.jobs() : versionsOf(watch, saga)
+      const allStuck = watch.stuck()
+      const openJobs = only === undefined || only === 'open' ? jobs : []
+      const stuck = (only === 'stuck' ? jobs : openJobs).map((job) => allStuck.get(job) ?? [])
+      const open = openJobs.map(({ backlog }) => backlog?.firings ?? new Set<Firing>())
+      const ended = jobs.map((job) =>
+        historyOf(state, job).filter(
+          (one) => only === undefined || outcomeOf(one).standing === only,
+        ),
+      )
+      const counts = [
+        ...(only === 'stuck' ? stuck : ended).map(({ length }) => length),
+        ...open.map(({ size }) => size),
+      ]
+      const oldest = (lists: readonly Iterable<Firing>[]) =>
+        lists
+          .flatMap((list) => [...Iterator.from(list).take(limit)])
+          .sort((one, other) => one.id - other.id)
+      const last = ended
+        .flatMap((list) => list.slice(-limit))
+        .sort((one, other) => other.endedAt - one.endedAt)
+      const items = []
+      for (const firing of new Set([...oldest(stuck), ...oldest(open), ...last])
+        .values()
+        .take(limit)) {
+        items.push(viewOf(firing))
+        if (firing.memory!.entries.length > maxTold) await turn()
+      }
+      return { count: counts.reduce((sum, count) => sum + count, 0), items }
+    },
+    definitions() {
+      const stuck = watch.stuck()
+      return sorted(watch.jobs()).map((job) =>
+        definitionViewOf(watch, job, stuck.get(job)?.length ?? 0),
+      )
+    },
+    definition: ({ saga }) => definitionOf(jobOf(watch, saga)).drawing,
+    show: (request) => detailOf(watch, firingOf(watch, request)),
+    story(key) {
+      const found = watch
+        .jobs()
+        .flatMap(({ name }) => state.durables.get(callName(name, key)) ?? [])
+      return [...new Set(found)].flatMap(storyOf)
+    },
+  }
+}
+
+export function firingOf(
+  { scheduler }: Watch,
+  { saga, id }: Record<'saga' | 'id', string>,
+): Firing {
+  try {
+    return scheduler.durables.firingOf(`${jobPrefix}${saga}@`, id)
+  } catch (error) {
+    throw sagaError('SETTEE_SAGA_NOT_FOUND', messageOf(error))
+  }
+}
+
+/** Without a version, the highest that has workers; else the highest. */
+export function jobOf(watch: Watch, saga: string): Job {
+  const jobs = versionsOf(watch, saga)
+  return jobs.findLast((job) => watch.workerCountOf(job) > 0) ?? jobs.at(-1)!
+}
+
+function versionsOf(watch: Watch, saga: string): Job[] {
+  const jobs = watch.jobs(saga)
+  if (saga !== '' && jobs.length > 0) return sorted(jobs)
+  throw sagaError('SETTEE_SAGA_NOT_FOUND', `there is no saga ${saga}`)
+}
+
+function sorted(jobs: Job[]): Job[] {
+  return jobs.sort((one, other) => byName.compare(one.name, other.name))
+}
+
+function definitionViewOf(watch: Watch, job: Job, stuck: number): DefinitionView {
+  const ended = Map.groupBy(
+    historyOf(watch.scheduler.state, job),
+    (one): string => outcomeOf(one).standing,
+  )
+  const counts = Object.fromEntries(groups.map((group) => [group, ended.get(group)?.length ?? 0]))
+  return {
+    ...titleOf(job),
+    app: job.policy.app,
+    workerCount: watch.workerCountOf(job),
+    isPaused: job.isPaused,
+    counts: { ...counts, stuck, open: job.backlog?.firings.size ?? 0 },
+  }
+}
+
+function storyOf(firing: Firing): StoryLine[] {
+  const { saga, id, standing, why, startedAt, endedAt } = viewOf(firing)
+  const entries = entryViewsOf(firing, -maxTold)
+  const line = { subject: `${saga} ${id}`, page: pageOf(firing), why: '', values: {} }
+  const steps = entries
+    .filter(({ kind }) => kind.startsWith('end.'))
+    .map((one) => {
+      const values = { step: one.step, status: one.kind.slice('end.'.length) }
+      return {
+        ...line,
+        at: one.at,
+        kind: 'step',
+        sentence: `step ${one.step}: ${values.status}`,
+        why: one.why,
+        values,
+      }
+    })
+  const at = Math.max(endedAt ?? startedAt, entries.at(-1)?.at ?? 0)
+  return [
+    { ...line, at: startedAt, kind: 'start', sentence: 'saga started' },
+    ...steps,
+    { ...line, at, kind: 'saga', sentence: `saga ${standing}`, why, values: { status: standing } },
+  ]
+}

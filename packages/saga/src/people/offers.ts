@@ -1,0 +1,60 @@
+/**
+ * Which orders can work. The engine itself is asked, on a copy of the ledger and at the time of its last
+ * entry, so that its rules exist once. It needs no function of the application to get to where it stands.
+ */
+import type { Offer } from '../api.ts'
+import { decide, shapeOf } from '../core/engine.ts'
+import type { Flow, Graph, Outline } from '../core/graph.ts'
+import { Ledger, undoMark, type Signal } from '../core/ledger.ts'
+import type { Definition } from './definition.ts'
+
+/** @param steps those that it may stand at. Throws when outline and ledger do not fit. */
+export function offersOf(
+  definition: Definition,
+  ledger: Ledger,
+  steps: readonly string[],
+): Offer[] {
+  const { outline } = definition
+  const [first] = ledger.entries
+  if (outline === undefined || (first?.is === 'start' && first.shape !== shapeOf(outline)))
+    return []
+  const graph = { ...outline, ...standIn(outline), variablesOf: () => ({}) }
+  const wishes = steps.flatMap((step): Offer[] => {
+    const isUndo = step.endsWith(undoMark)
+    return [
+      { order: isUndo ? 'compensate' : 'forward', step, writes: [] },
+      { order: 'skip', step, writes: isUndo ? [] : (definition.stateAt(step)?.writes ?? []) },
+    ]
+  })
+  if (ledger.turn?.to !== 'compensate' && !steps.some((step) => step.endsWith(undoMark)))
+    wishes.push({ order: 'compensate', step: '', writes: [] })
+  return wishes.filter((wish) => wouldFollow(graph, ledger, wish))
+}
+
+function wouldFollow(graph: Graph, { entries, slots }: Ledger, { order, step }: Offer): boolean {
+  const ledger = new Ledger(entries.filter(({ is }) => is !== 'heard'))
+  const now = entries.at(-1)?.at ?? 0
+  const signals: Signal[] = [{ at: now, order, key: step }]
+  const calls = [...slots].filter(
+    ([, { attempts, ending }]) => attempts > 0 && ending === undefined,
+  )
+  decide({
+    graph,
+    input: undefined,
+    ledger,
+    signals,
+    running: new Set(calls.map(([key]) => key)),
+    now,
+  })
+  return ledger.entries.some((one) => one.is === 'heard' && one.refusal === undefined)
+}
+
+function standIn({ start, states }: Outline<Flow>): Flow {
+  const ofOneFlow = { enter: () => [], isComplete: () => true }
+  const filled = states.map((state) =>
+    'flows' in state
+      ? { ...state, flows: state.flows.map(standIn), ...(state.type !== 'parallel' && ofOneFlow) }
+      : state,
+  )
+  return { start, states: filled as Flow['states'] }
+}

@@ -1,0 +1,116 @@
+/** Ledgers and signals as people read them. Workers have written them, so each may be anything. */
+import { inspect } from 'node:util'
+import { readValue } from '@settee/bolt'
+import { never, type Letter } from '@settee/scheduler/durable'
+import type { Firing } from '@settee/scheduler/module'
+import * as v from 'valibot'
+import type { EntryView } from '../api.ts'
+import { orders, type Entry } from '../core/ledger.ts'
+import { definitionOf } from './definition.ts'
+import { tame, unreadable } from './watch.ts'
+
+const [key, why, note] = [v.string(), v.string(), v.optional(v.string())]
+const at = v.pipe(v.number(), v.minValue(0), v.maxValue(never))
+const fact = <Fields extends v.ObjectEntries>(is: Entry['is'], fields: Fields) =>
+  v.object({ is: v.literal(is), at, ...fields })
+const entrySchema = v.variant('is', [
+  fact('start', {}),
+  fact('begin', { key }),
+  fact('enter', { key, until: v.optional(at) }),
+  fact('end', {
+    key,
+    status: v.picklist(['succeeded', 'failed', 'unknown', 'skipped']),
+    error: note,
+    next: note,
+    retryMs: v.optional(at),
+  }),
+  fact('again', { key }),
+  fact('turn', { to: v.picklist(['forward', 'compensate']), why }),
+  fact('heard', { index: v.number(), refusal: note }),
+  fact('finish', { verdict: v.picklist(['succeeded', 'compensated', 'failed']), why }),
+])
+const signalSchema = v.object({
+  event: note,
+  order: v.optional(v.picklist(orders)),
+  key: note,
+  by: note,
+})
+const blank = { kind: 'unreadable', step: '', state: '', name: '', why: '', result: '' }
+
+/** Undefined for what cannot be read. */
+export function read(text: string): unknown {
+  try {
+    return readValue(text)
+  } catch {
+    return undefined
+  }
+}
+
+export function readEntry(text: string): Entry | undefined {
+  const value = read(text)
+  return v.is(entrySchema, value) ? (value as Entry) : undefined
+}
+
+export function inputOf({ payload }: Firing): string {
+  const value = read(payload)
+  return Array.isArray(value) ? showValue(value[0]) : unreadable
+}
+
+/** @param from as `slice` takes it. */
+export function entryViewsOf({ job, memory, scheduledAt }: Firing, from = 0): EntryView[] {
+  const definition = definitionOf(job)
+  let lastAt = scheduledAt
+  return memory!.entries.slice(from).map((text) => {
+    const entry = readEntry(text)
+    lastAt = entry?.at ?? lastAt
+    const state = entry && 'key' in entry ? definition.stateAt(String(entry.key)) : undefined
+    return {
+      ...blank,
+      ...(entry && describe(entry, memory!.signals)),
+      at: lastAt,
+      state: state === undefined ? '' : state.flow + state.name,
+    }
+  })
+}
+
+export function signalViewOf(how: string, letter: Letter = { at: 0, text: '' }): EntryView {
+  const signal = read(letter.text)
+  if (!v.is(signalSchema, signal)) return { ...blank, at: letter.at }
+  const { order = 'event', key: step = '', by = '', event = by } = signal
+  return { ...blank, at: letter.at, kind: `${how}.${order}`, step, name: tame(event) }
+}
+
+function describe(entry: Entry, signals: readonly Letter[]): Partial<EntryView> {
+  switch (entry.is) {
+    case 'start':
+      return { kind: entry.is }
+    case 'begin':
+    case 'enter':
+    case 'again':
+      return { kind: entry.is, step: entry.key }
+    case 'end': {
+      const { status, next = '', error = '', writes } = entry
+      const isEmpty = Object.values(writes ?? {}).every((one) => one === undefined)
+      return {
+        kind: `end.${status}`,
+        step: entry.key,
+        name: next,
+        why: tame(error),
+        result: isEmpty ? '' : showValue(writes),
+      }
+    }
+    case 'turn':
+      return { kind: `turn.${entry.to}`, why: tame(entry.why) }
+    case 'heard':
+      return {
+        ...signalViewOf(entry.refusal ? 'refused' : 'heard', signals[entry.index]),
+        why: tame(entry.refusal ?? ''),
+      }
+    case 'finish':
+      return { kind: `finish.${entry.verdict}`, why: tame(entry.why) }
+  }
+}
+
+function showValue(value: unknown): string {
+  return value === undefined ? '' : tame(inspect(value, { depth: 6 }))
+}

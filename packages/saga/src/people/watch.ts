@@ -1,0 +1,164 @@
+/** Which sagas need a person. It looks at definitions and at what is stuck, never at those that rest. */
+import type { Need } from '@settee/boot'
+import { hideSecretsOf, oneLine, type Meter, type Timer } from '@settee/kit'
+import { isSaga, patienceMs, shortageOf } from '@settee/scheduler/module'
+import type { Firing, Job, Scheduler } from '@settee/scheduler/module'
+import type { Trouble } from '../core/pass.ts'
+import { jobPrefix } from '../job.ts'
+
+type OwnNeed = Omit<Need, 'module'>
+
+const pauseMs = 10_000
+/** The others are told when these are settled. */
+const maxNeeds = 100
+const maxSentenceLength = 1000
+
+export class Watch {
+  readonly scheduler: Scheduler
+  #known = { stamp: '', names: [] as string[] }
+  /** When each need was first seen, by its id. */
+  #seen = new Map<string, { readonly now: number; readonly steadyMs: number }>()
+  #timer: Timer | undefined
+
+  constructor(scheduler: Scheduler, meter: Meter) {
+    this.scheduler = scheduler
+    const gauge = (name: string, summary: string, countOf: (job: Job) => number | undefined) =>
+      meter.gauge(name, { summary }, () =>
+        this.jobs().reduce((sum, job) => sum + (countOf(job) ?? 0), 0),
+      )
+    gauge('settee_saga_open', 'Sagas that have not ended.', (job) => job.backlog?.firings.size)
+    gauge(
+      'settee_saga_dead',
+      'Sagas whose workers have failed for good.',
+      (job) => job.backlog?.deadCount,
+    )
+    const summary = 'Sagas with a step that has to succeed and does not.'
+    meter.gauge('settee_saga_troubled', { summary }, () => scheduler.state.troubled.size)
+  }
+
+  /** The time without a worker counts also while nobody asks. */
+  start(): void {
+    this.#timer = this.scheduler.clock.after(pauseMs, () => {
+      this.start()
+      this.needs()
+    })
+  }
+
+  stop(): void {
+    this.#timer?.cancel()
+  }
+
+  /** @param wanted `NAME`, `NAME@VERSION`, or empty for all. */
+  jobs(wanted = ''): Job[] {
+    const { jobs, lastJobId } = this.scheduler.state
+    const stamp = `${lastJobId} ${jobs.size}`
+    if (stamp !== this.#known.stamp)
+      this.#known = { stamp, names: jobs.keys().filter(isSaga).toArray() }
+    return this.#known.names
+      .filter((name) => wanted === '' || `${name}@`.startsWith(`${jobPrefix}${wanted}@`))
+      .map((name) => jobs.get(name)!)
+  }
+
+  workerCountOf({ policy, version }: Job): number {
+    return version === 0 ? 0 : this.scheduler.roster.poolOf(policy).members.length
+  }
+
+  /** The dead, then the troubled. */
+  stuck(): Map<Job, Firing[]> {
+    const { troubled, leases } = this.scheduler.state
+    const dead = leases.dead
+      .values()
+      .map(({ firing }) => firing)
+      .filter(({ memory }) => memory !== undefined)
+    return Map.groupBy(
+      [...dead, ...troubled.values().filter(({ phase }) => phase !== 'dead')],
+      ({ job }) => job,
+    )
+  }
+
+  needs(): OwnNeed[] {
+    const { now, steadyMs } = this.scheduler
+    const stuck = this.stuck()
+    const all = this.jobs().flatMap((job) => [...this.#needsOf(job, stuck.get(job) ?? [])])
+    this.#seen = new Map(all.map(({ id }) => [id, this.#seen.get(id) ?? { now, steadyMs }]))
+    return all
+      .filter(
+        ({ id, kind }) =>
+          kind !== 'unserved' || steadyMs - this.#seen.get(id)!.steadyMs >= patienceMs,
+      )
+      .slice(0, maxNeeds)
+      .map((need) => ({ ...need, since: this.#seen.get(need.id)!.now }))
+  }
+
+  *#needsOf(job: Job, stuck: readonly Firing[]): Generator<Omit<OwnNeed, 'since'>> {
+    if (job.backlog === undefined) return
+    const saga = job.name.slice(jobPrefix.length)
+    const page = `/sagas/${encodeURIComponent(saga)}`
+    const need = (kind: string, values: Need['values'], sentence: string) => ({
+      id: `saga:${kind}:${saga}`,
+      kind,
+      values: { saga, ...values },
+      sentence,
+      page,
+    })
+    for (const [kind, some] of Map.groupBy(stuck, ({ phase }) =>
+      phase === 'dead' ? phase : 'troubled',
+    )) {
+      const first = some.reduce((one, other) => (other.id < one.id ? other : one))
+      const ids = oneLine(first.key) + (some.length > 1 ? ` (+${some.length - 1})` : '')
+      const reason = troubleOf(first)!.sentence
+      const what =
+        kind === 'dead'
+          ? `cannot be run by its workers (${reason}); mend the cause, then go forward`
+          : `is stuck: ${reason}`
+      yield {
+        ...need(kind, { ids, reason }, `the saga ${saga} ${ids} ${what}`),
+        page: some.length > 1 ? `${page}?only=stuck` : pageOf(first),
+      }
+    }
+    const count = job.backlog.firings.size
+    if (this.workerCountOf(job) === 0)
+      yield need(
+        'unserved',
+        { count },
+        `nobody orchestrates the saga ${saga}, with ${count} open; run that version until all have ended`,
+      )
+    const shortage = shortageOf(this.scheduler.state, this.scheduler.limits, job)
+    if (shortage !== '')
+      yield need(
+        'full',
+        {},
+        `no saga ${saga} can start: ${shortage}; raise --job.max-open and --job.max-open-size`,
+      )
+  }
+}
+
+/** Of one that is dead or troubled. */
+export function troubleOf({ phase, runs, memory }: Firing): Trouble | undefined {
+  if (phase === 'dead') return { key: '', sentence: tame(runs[0]?.reason ?? '') }
+  if (memory!.trouble === '') return undefined
+  try {
+    const { key, sentence } = JSON.parse(memory!.trouble) as Trouble
+    return { key: key.toWellFormed(), sentence: tame(sentence) }
+  } catch {
+    return { key: '', sentence: unreadable }
+  }
+}
+
+export const unreadable = 'what its worker has written cannot be read'
+
+/** What a worker has said, fit for a terminal. */
+export function tame(text: string): string {
+  const rest = text.length > maxSentenceLength ? '…' : ''
+  return oneLine(hideSecretsOf('', text.slice(0, maxSentenceLength))) + rest
+}
+
+export function titleOf({ name }: Job): Record<'saga' | 'version', string> {
+  const [saga = '', version = ''] = name.slice(jobPrefix.length).split('@')
+  return { saga, version }
+}
+
+/** In the console. */
+export function pageOf({ job, key }: Firing): string {
+  return `/sagas/${encodeURIComponent(titleOf(job).saga)}/${encodeURIComponent(key)}`
+}

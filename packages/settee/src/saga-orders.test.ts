@@ -1,0 +1,182 @@
+/** What people see of sagas and order: through the API and the words of the command line, before real workers. */
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import type { Change, Need, StoryEntry } from '@settee/boot'
+import { checkValue } from '@settee/kit'
+import type { SagaDetail } from '@settee/saga/api'
+import { HandledRun, never } from '@settee/scheduler/durable'
+import {
+  findCall,
+  listCalls,
+  optionsOf,
+  readOptions,
+  readRequests,
+  send,
+  isChange,
+} from './commands/call-api.ts'
+import { createApp, defineSaga, orchestrate, refuse, sagaEvent, schedule } from './index.ts'
+import { renderers } from './render-sagas.ts'
+import { testApp } from './testing.ts'
+
+const calls = listCalls()
+
+async function open(module: ReturnType<typeof orchestrate>) {
+  const app = createApp({ name: 'bank' }).use(module)
+  const test = await testApp(app, ['--log.level=error'])
+  const url = test.controlPlane.doors.find(({ name }) => name === 'http')!.address
+  async function run(line: string) {
+    const argv = [...line.split(' '), `--url=${url}`]
+    const call = findCall(calls, argv)!
+    const by = isChange(call) ? ['--by=ada'] : []
+    const { config, positional, target } = readOptions(optionsOf(call), [...argv, ...by])
+    const [request] = readRequests(call, config, positional.slice(call.words.split(' ').length))
+    const answer = await send(target, call, {
+      ...request,
+      ...(isChange(call) && { by: 'ada', why: '' }),
+    })
+    assert.equal(
+      (await checkValue(call.method.responseSchema!, answer, 'answer')).problem,
+      undefined,
+    )
+    if (isChange(call)) await test.advance(500)
+    return {
+      answer,
+      tell: () => renderers[call.name as 'show']!(answer as never, request as never),
+    }
+  }
+  const ask = async <Answer>(line: string) => (await run(line)).answer as Answer
+  return {
+    ...test,
+    ask,
+    restart: () => test.add(app),
+    saga: async (line: string) => (await run(`saga ${line}`)).tell(),
+    needs: async () =>
+      (await ask<Need[]>('needs'))
+        .filter((one) => one.module !== 'alerts')
+        .map(({ sentence }) => sentence),
+    offers: async (id: string) =>
+      (await ask<SagaDetail>(`saga show pay ${id}`)).offers.map(({ order, step }) =>
+        `${order} ${step}`.trim(),
+      ),
+  }
+}
+
+function payment(did: unknown[] = []) {
+  return orchestrate(
+    defineSaga<string>('pay')
+      .step('hold', {
+        run: () => 5n,
+        compensate: () => assert.ok(did.includes('mended'), 'locked'),
+      })
+      .parallel(
+        'both',
+        (one) => one.step('look', { kind: 'query', run() {} }),
+        (one) => one.waitFor('approval', sagaEvent('approved')),
+      )
+      .step('wire', { kind: 'pivot', run() {} })
+      .step('receipt', {
+        kind: 'retriable',
+        run: (): Promise<string> => Promise.reject(refuse('no paper')),
+      })
+      .step('mail', { kind: 'retriable', run: ({ receipt }) => did.push(receipt) }),
+  )
+}
+
+it('behind its pivot a stuck saga is one need, cannot be compensated, and is skipped with a result', async () => {
+  const did: unknown[] = []
+  await using test = await open(payment(did))
+  const { saga, offers, needs, ask } = test
+  for (const id of ['a', 'b']) {
+    assert.match(await saga(`start pay ${id} --input "private"`), /Started in version 1\./)
+    assert.deepEqual(await offers(id), ['skip both[1]/approval', 'compensate'])
+    assert.match(
+      await saga(`show pay ${id}`),
+      /resting.*waits for approved since.*hold: 5n.*--step 'both\[1\]\/approval'/s,
+    )
+    await saga(`signal pay ${id} approved --value "private"`)
+  }
+  assert.match(await saga('start pay a'), /Nothing was started/)
+  await assert.rejects(saga('signal pay a aproved'), /its events: approved/)
+  assert.match(
+    (await needs()).join('\n'),
+    /^the saga pay@1 a \(\+1\) is stuck: receipt .* no paper$/,
+  )
+  assert.deepEqual(await offers('a'), ['forward receipt', 'skip receipt'])
+  await assert.rejects(saga('compensate pay a'), /refused: wire has happened/)
+  await assert.rejects(saga('skip pay a mail'), /refused: it does not stand at mail/)
+  await assert.rejects(saga('skip pay a receipt --result private'), /no JSON/)
+  assert.match(await saga('forward pay a'), /was followed/)
+  assert.match(await saga('skip pay a receipt --result "private"'), /was followed/)
+  assert.deepEqual(did, ['private'])
+  assert.doesNotMatch(JSON.stringify(await ask<Change[]>('changes')), /private/)
+  assert.match(await saga('list'), /b +troubled.*a +succeeded/s)
+  assert.match(await saga('list --limit 1'), /And 1 more/)
+  assert.doesNotMatch(await saga('list --only succeeded'), /troubled|more/)
+  assert.match(await saga('definitions'), /pay@1 +1 +1 +1 +1 +0/)
+  assert.match(await saga('definition pay'), /wire +pivot +receipt/)
+  const story = await ask<StoryEntry[]>('find b')
+  assert.equal(story.find(({ needsPerson }) => needsPerson)?.sentence, 'saga troubled')
+  assert.ok(story.every(({ module }) => module !== 'job'))
+})
+
+it('an order waits for a worker, whose absence is a need; a failed compensation is repeated', async () => {
+  const did: unknown[] = []
+  await using test = await open(payment(did))
+  const { saga, needs } = test
+  await saga('start pay a')
+  await Promise.all([test.app.stop(), test.advance(2000)])
+  await assert.rejects(saga('compensate pay a --step hold'), /no step is compensated alone/)
+  assert.match(await saga('compensate pay a'), /waits for a worker/)
+  assert.match(await saga('show pay a'), /queued.*pending compensate \(ada\)/s)
+  assert.deepEqual(await needs(), [])
+  await test.advance(62_000)
+  assert.match((await needs()).join('\n'), /^nobody orchestrates the saga pay@1, with 1 open.*$/)
+  await test.restart()
+  await test.advance(20_000)
+  assert.deepEqual(await test.offers('a'), ['compensate hold!undo', 'skip hold!undo'])
+  did.push('mended')
+  await saga('compensate pay a')
+  assert.match(await saga('list'), /a +compensated/)
+  assert.deepEqual(await needs(), [])
+})
+
+it('the commands of jobs neither list nor harm a saga, and giving one up has to be meant', async () => {
+  await using test = await open(payment())
+  const { saga, ask } = test
+  await saga('start pay a')
+  assert.equal((await ask<{ count: number }>('job list')).count, 0)
+  const harms = ['cancel saga:pay@1 --all', 'run saga:pay@1', 'add saga:pay@2 --app bank']
+  const edits = ['--payload 1', '--unset payload', '--handler other'].map(
+    (one) => `edit saga:pay@1 ${one}`,
+  )
+  for (const line of [...harms, ...edits]) await assert.rejects(ask(`job ${line}`), /is a saga/)
+  await ask('job edit saga:pay@1 --concurrency 3')
+  await assert.rejects(saga('abandon pay a'), /would stay done/)
+  await saga('abandon pay a --without-compensation')
+  assert.match(await saga('list --only abandoned'), /a +abandoned/)
+  await assert.rejects(saga('compensate pay a'), /has ended/)
+})
+
+it('a dead saga is revived, and what cannot be read is said to be so', async () => {
+  let count = 0
+  const entries = ['{', 'null', '{"is":"end","at":1e99,"key":7}']
+  await using test = await open(
+    schedule('saga:pay@1', { maxAttempts: 1, payload: 'no outline' }, (run) => {
+      assert.ok(count++ > 0, 'out of order')
+      HandledRun.attemptOf(run).checkpoint = {
+        from: 0,
+        entries,
+        seen: 0,
+        wakeAt: never,
+        trouble: '{}',
+      }
+    }),
+  )
+  const { saga, needs } = test
+  await saga('start pay a')
+  assert.match((await needs()).join('\n'), /^the saga pay@1 a cannot be run .*out of order.*$/)
+  await saga('forward pay a')
+  assert.match((await needs()).join('\n'), /^the saga pay@1 a is stuck: .* cannot be read$/)
+  assert.match(await saga('show pay a'), /(unreadable.*){3}/s)
+  for (const line of ['list', 'definition pay']) assert.match(await saga(line), /cannot be read/)
+})
