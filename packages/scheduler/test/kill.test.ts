@@ -73,7 +73,7 @@ async function startEstate(test: TestContext, ...settings: string[]) {
     release: () => rmSync(path.join(dir, 'hold')),
     enqueue: (job: string, id: string) => linkOf(caller.house).enqueue({ ...call, job, id }),
     isIdle: () => server.stdin.write('?') && all('idle').length > 0,
-    async restart() {
+    restart: async () => {
       await kill(server)
       server = await start('scheduler', ...flags, `--http.port=${new URL(url).port}`)
     },

@@ -52,7 +52,8 @@ export async function testApp(app: App, argv: readonly string[] = []): Promise<T
   const start = async (one: App, flags: readonly string[]): Promise<RunningApp> => {
     // What happens as it should is no news in a test.
     const quiet = 'log.level' in one.settings ? ['--log.level=warn'] : []
-    const running = await one.start({ argv: [...quiet, ...flags], clock })
+    // Its last spans leave in real time, in which minutes pass here.
+    const running = await one.start({ argv: [...quiet, '--stop-limit=1h', ...flags], clock })
     started.unshift(running)
     return running
   }

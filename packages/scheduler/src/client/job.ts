@@ -48,11 +48,23 @@ export function encodePayload(what: string, value: unknown): string {
 }
 
 export function decodePayload(text: string): unknown {
+  let value: unknown
   try {
-    return text === '' ? undefined : readValue(text)
+    value = text === '' ? undefined : readValue(text)
   } catch {
     throw jobError('SETTEE_JOB_BAD_PAYLOAD', 'the payload is no JSON')
   }
+  if (/[:,[\s-]\d{16}|^\d{16}/.test(text) && !text.startsWith('~')) JSON.parse(text, refuseRounded)
+  return value
+}
+
+/** A Java `long` that was rounded names another account. */
+function refuseRounded(key: string, value: unknown, { source = '' } = {}): unknown {
+  if (!/^-?\d{16,}$/.test(source) || String(value) === source) return value
+  throw jobError(
+    'SETTEE_JOB_BAD_PAYLOAD',
+    `${key || 'the payload'} has more digits than a number of JavaScript holds; put it in quotes`,
+  )
 }
 
 export async function validatePayload<Payload>(

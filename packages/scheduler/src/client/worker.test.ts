@@ -137,6 +137,18 @@ it('what no further attempt can mend waits for a person at once', async () => {
   }
 })
 
+it('an id of 64 bits is refused, not rounded', async () => {
+  const rig = await Rig.start()
+  await rig.addWorker('a', { pay: [{}, () => {}] })
+  for (const id of ['1234567890123456789', '"1234567890123456789"', '9007199254740991'])
+    await rig.call('pay', { payload: `{"account":${id}}` })
+  assert.deepEqual(
+    rig.firingsOf('pay').map(({ phase }) => phase),
+    ['dead', 'succeeded', 'succeeded'],
+  )
+  assert.match(runOf(rig, 'pay').reason, /^account has more digits/)
+})
+
 it('log and progress are seen while it runs; of a flood the last lines, with their numbers', async () => {
   const rig = await Rig.start()
   const talk = async ({ log, progress }: Run<unknown>) => {
