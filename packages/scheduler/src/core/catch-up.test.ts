@@ -48,3 +48,10 @@ it('a rate may have several times within a second', () => {
   const job = new Core().define('pay', { fixedRateMs: 10 })
   assert.deepEqual(catchUp(job, every(10), 20, 9).times, [10, 20])
 })
+
+it('the last time is found though a long gap follows it', () => {
+  const job = new Core().define('pay', { fixedRateMs: 10 })
+  const next = (after: number) => [10, 20, 30, 99_000].find((at) => at > after) ?? Infinity
+  const { times, missedTo } = catchUp(job, { next }, 50_000, 9)
+  assert.deepEqual([times, missedTo], [[30], 20])
+})

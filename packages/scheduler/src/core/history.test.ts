@@ -73,3 +73,9 @@ it('what is large is not kept', () => {
   assert.deepEqual([payload, results, trace, runs[0]!.result], ['(501 characters)', [], '', ''])
   assert.equal(end(state, 'pay', { payload: 'x'.repeat(500) }).payload.length, 500)
 })
+
+it('a job that is forgotten leaves no shelf', () => {
+  const state = new State(1)
+  forget(state, end(state, 'pay').job)
+  assert.equal(state.history.size, 0)
+})
