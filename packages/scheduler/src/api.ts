@@ -97,6 +97,8 @@ export const JobView = v.object({
   isEdited: boolean,
   /** In the past while it is late. */
   nextAt: instant,
+  /** That may run it. */
+  workerCount: number,
   openCount: number,
   deadCount: number,
   last: v.nullable(Mark),
@@ -127,8 +129,6 @@ export const JobDetail = v.object({
   now: number,
   version: number,
   isDeclared: boolean,
-  /** That may run it. */
-  workerCount: number,
   /** As flags have them. `inCode` is null unless a person has edited it over the code. */
   options: v.array(
     v.object({ name: string, value: string, isDefault: boolean, inCode: v.nullable(string) }),

@@ -66,14 +66,7 @@ export function JobTimeline({
               <a className="job-name" href={jobLink(view)}>
                 {view.job}
               </a>
-              <small className="quiet">
-                {[
-                  view.app,
-                  t(`when.${view.whenKind}`, { when: view.when, timeZone: view.timeZone }),
-                ]
-                  .filter(Boolean)
-                  .join(' · ')}
-              </small>
+              <When {...view} />
             </div>
             <Verdict view={view} now={now} />
             <Track view={view} {...frame} />
@@ -103,6 +96,15 @@ export function JobTimeline({
   )
 }
 
+/** The commonest expression is said in words. */
+function When({ app, whenKind, when, timeZone }: JobView): ReactNode {
+  const { t } = useWords(pageWords)
+  const daily = /^(\d\d?) (\d\d?) \* \* \*$/.exec(when)
+  const time = daily && [daily[2]!, daily[1]!].map((one) => one.padStart(2, '0')).join(':')
+  const words = t(time ? 'when.daily' : `when.${whenKind}`, { when: time ?? when, timeZone })
+  return <small className="quiet">{app === '' ? words : `${app} · ${words}`}</small>
+}
+
 function Verdict({ view, now }: { readonly view: JobView; readonly now: number }): ReactNode {
   const { t, format } = useWords(pageWords)
   const { job, since, why, firing, incident, last, nextAt, openCount: count } = view
@@ -117,6 +119,9 @@ function Verdict({ view, now }: { readonly view: JobView; readonly now: number }
         <StandingLabel of={view} forMs={since && now - since} />{' '}
         {view.isPaused && view.standing !== 'paused' ? (
           <Label tone="calm">{t('paused')}</Label>
+        ) : null}{' '}
+        {view.workerCount === 0 && view.standing !== 'late' ? (
+          <Label tone="waiting">{t('noWorker')}</Label>
         ) : null}{' '}
         {view.isEdited ? <Label tone="active">{t('edited')}</Label> : null} <Reason why={why} />{' '}
         <small className="quiet digits">{facts.filter(Boolean).join(' · ')}</small>

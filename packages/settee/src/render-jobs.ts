@@ -208,7 +208,12 @@ function whenOf({ whenKind, when, timeZone }: JobView): string {
 function stateOf(view: JobView, now: number): string {
   const { since, isPaused, isEdited, standing } = view
   const state = wordOf(view) + (since === null ? '' : ` ${formatAge(Math.max(now - since, 0))}`)
-  return [state, isPaused && standing !== 'paused' && 'paused', isEdited && 'edited']
+  return [
+    state,
+    isPaused && standing !== 'paused' && 'paused',
+    isEdited && 'edited',
+    view.workerCount === 0 && standing !== 'late' && 'no worker',
+  ]
     .filter(Boolean)
     .join(', ')
 }

@@ -89,7 +89,6 @@ export function lookingAtJobs(
         now: views.now,
         version: job.version,
         isDeclared: job.declared !== '',
-        workerCount: roster.poolOf(job.policy).members.length,
         options: optionsOf(job),
       }
     },

@@ -55,6 +55,7 @@ export class Views {
       isPaused: job.isPaused,
       isEdited: job.edits !== '',
       nextAt: dueAt === Infinity ? null : dueAt,
+      workerCount: this.#scheduler.roster.poolOf(job.policy).members.length,
       openCount: backlog?.firings.size ?? 0,
       deadCount: backlog?.deadCount ?? 0,
       last: history.length === 0 ? null : this.#mark(history.at(-1)!),
