@@ -42,7 +42,7 @@ export function GroupTable(props: {
     figure('consumerCount'),
   ]
   return (
-    <div className="mq-groups">
+    <div className="mq-groups figures-below">
       <RecordTable label={t('groups')} columns={columns} rows={props.groups} rowKey={groupLink} />
     </div>
   )

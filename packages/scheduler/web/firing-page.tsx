@@ -139,6 +139,7 @@ function Attempts({ firing, shard }: ShardProps): ReactNode {
   return (
     <Panel
       title={t('attempts')}
+      className="figures-below"
       aside={firing.shardCount > 1 ? t('shard', { shard: shard.shard }) : <Progress {...shard} />}
     >
       <div className="stack">

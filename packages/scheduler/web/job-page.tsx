@@ -123,7 +123,7 @@ function Firings({ view }: JobProps): ReactNode {
   const [limit, setLimit] = useState(10)
   const [only, setOnly] = useState<FiringView['standing']>()
   return (
-    <Panel title={t('firings')}>
+    <Panel title={t('firings')} className="figures-below">
       <div className="stack">
         <div className="head-row">
           <Choice

@@ -124,7 +124,11 @@ export function Workers({ app }: { readonly app?: string }): ReactNode {
   ]
   const count = query.data ? query.data.count - query.data.items.length : 0
   return (
-    <Panel title={t('workers')} aside={count > 0 ? t('more', { count }) : undefined}>
+    <Panel
+      title={t('workers')}
+      className="figures-below"
+      aside={count > 0 ? t('more', { count }) : undefined}
+    >
       <Loaded query={query}>
         {({ items }) =>
           items.length === 0 ? (

@@ -38,6 +38,7 @@ export function editingJobs(
     add({ job, paused, dryRun, ...given }, call) {
       if (state.jobs.get(job)?.version)
         throw badOption(`there is a job ${job}; change it with settee job edit`)
+      if (!given.app) throw badOption('say with --app which application runs it')
       return define(scheduler, { job, edits: readOptions(given), paused, dryRun }, call)
     },
     edit({ job, unset = '', ifVersion, dryRun, ...given }, call) {
