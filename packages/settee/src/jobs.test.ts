@@ -76,7 +76,7 @@ it('shards run on all workers, one that is over its time again, and the next ste
   const sums: unknown[] = []
   const appOf = (name: string) =>
     createApp({ name: 'billing' })
-      .use(schedule('sum', {}, ({ results }) => sums.push(results.toSorted())))
+      .use(schedule('sum', {}, ({ results }) => sums.push(results.map(String).toSorted())))
       .use(
         schedule(
           'count',

@@ -25,7 +25,7 @@ interface Poll {
 }
 
 /** Time for a worker that lives to connect again, in ms. */
-export const graceMs = 5000
+const graceMs = 5000
 const maxMembers = 10_000
 const maxFenced = 10_000
 const maxTraceIdLength = 64

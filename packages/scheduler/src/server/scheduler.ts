@@ -41,9 +41,9 @@ export interface SchedulerLimits extends Limits {
 }
 
 /** Also the longest that a jump of the clock goes unnoticed. */
-export const sweepMs = 500
+const sweepMs = 500
 /** After a restart, for workers to come back: or the first would be "all", and declare for all. */
-export const warmUpMs = 2000
+const warmUpMs = 2000
 /** Times that are decided on before the event loop has its turn. */
 const planBudget = 1000
 /** Of pauses and timeouts a restart forgets no more than this. */
