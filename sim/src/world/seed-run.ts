@@ -34,6 +34,21 @@ export async function runSeeds(options: SeedRunOptions): Promise<boolean> {
   return failed.length === 0
 }
 
+/** For a simulation whose seeds tell their own story, and whose mutants are all drawn mechanically. */
+export function runStories(
+  options: Omit<SeedRunOptions, 'explain'>,
+  simulate: (seed: number) => Promise<{ readonly story: string }>,
+): Promise<boolean> {
+  const { name, mutant } = options
+  if (mutant !== undefined)
+    throw new Error(`the mutants of ${name} have no names: npm run mutants -- ${name}`)
+  const explain = async (seed: number): Promise<void> => {
+    console.log(`\nFAIL seed ${seed}, run it again with: npm run sim -- ${name} --seed ${seed}`)
+    console.log((await simulate(seed)).story)
+  }
+  return runSeeds({ ...options, explain })
+}
+
 /** In a thread of {@link runSeeds}: runs the seeds that it is given, one after the other. */
 export function serveSeeds(simulate: (seed: number) => Promise<SeedOutcome>): void {
   const port = parentPort!

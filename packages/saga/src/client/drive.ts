@@ -51,23 +51,28 @@ export class Drive {
   readonly #steps = new Set<RunningStep>()
   #savedCount: number
   #savedLength: number
+  /** The last time that the control plane has told, and ours when we had asked. */
+  #heardAt: number
+  #askedMs: number
+  #trouble: Trouble | undefined
   #onOutcome: (() => void) | undefined
 
   constructor(stage: Stage, attempt: Attempt, input: unknown) {
-    const { entries, signals } = attempt.start.memory!
+    const { at, entries, signals } = attempt.start.memory!
     this.#stage = stage
     this.#attempt = attempt
     this.#input = input
     this.#ledger = new Ledger(entries.map((text) => readValue(text) as Entry))
     this.#savedCount = entries.length
     this.#savedLength = lengthOf(entries)
+    this.#heardAt = at
+    this.#askedMs = attempt.startMs
     this.#hear(signals)
   }
 
-  /** By the clock of the control plane, which wakes it. */
+  /** By the clock of the control plane, which wakes it. Each save sets it: a start may be long on its way. */
   get #now(): number {
-    const { start, startMs } = this.#attempt
-    return Math.floor(start.startedAt + this.#stage.clock.monotonic() - startMs)
+    return this.#heardAt + Math.floor(this.#stage.clock.monotonic() - this.#askedMs)
   }
 
   async run(): Promise<void> {
@@ -91,36 +96,43 @@ export class Drive {
     const { graph, isDraining } = this.#stage
     const [ledger, signals, running] = [this.#ledger, this.#signals, this.#running]
     for (;;) {
-      const now = this.#now
+      const [now, heardAt] = [this.#now, this.#heardAt]
       const { calls, wakeAt, trouble, isFinished } = isDraining()
         ? {
             calls: [],
-            wakeAt: running.size === 0 ? now : Infinity,
+            wakeAt: running.size === 0 ? heardAt : Infinity,
             trouble: undefined,
             isFinished: false,
           }
-        : decide({ graph, input: this.#input, ledger, signals, running, now })
+        : decide({ graph, input: this.#input, ledger, signals, running, now, heardAt })
       if (running.size === 0)
         return this.#checkpoint(isFinished ? 0 : Math.min(Math.ceil(wakeAt), never), trouble)
-      const letters = await this.#save(this.#checkpoint(0, trouble))
+      // One more attempt is no sign that all is well.
+      if (trouble !== undefined || !running.has(this.#trouble?.key ?? '')) this.#trouble = trouble
+      const letters = await this.#save(this.#checkpoint(0, this.#trouble))
       this.#hear(letters)
       for (const call of calls) void this.#call(call)
-      if (letters.length === 0 && ledger.entries.length === this.#savedCount)
+      if (
+        letters.length === 0 &&
+        ledger.entries.length === this.#savedCount &&
+        wakeAt > this.#heardAt
+      )
         await this.#wait(wakeAt)
     }
   }
 
   /** For an outcome or a time; one timer serves the limits of all calls. */
   async #wait(wakeAt: number): Promise<void> {
-    let at = Math.min(wakeAt, this.#now + listenMs)
-    for (const { dueAt } of this.#steps) at = Math.min(at, dueAt)
+    const { clock } = this.#stage
+    let waitMs = Math.min(wakeAt - this.#now, listenMs)
+    for (const { dueMs } of this.#steps) waitMs = Math.min(waitMs, dueMs - clock.monotonic())
     const { promise, resolve } = Promise.withResolvers<void>()
-    const timer = this.#stage.clock.after(at - this.#now, resolve)
+    const timer = clock.after(Math.max(Math.ceil(waitMs), 1), resolve)
     this.#onOutcome = resolve
     await promise
     timer.cancel()
     for (const step of this.#steps) {
-      if (step.dueAt > this.#now) continue
+      if (step.dueMs > clock.monotonic()) continue
       const error = sagaError(
         'SETTEE_SAGA_TIMEOUT',
         `it has not ended within ${step.call.action.timeoutMs} ms`,
@@ -153,12 +165,15 @@ export class Drive {
     const attempt = this.#attempt
     for (let failures = 1; attempt.stopReason === undefined; failures++) {
       try {
-        const letters = await desk.save(attempt.start.token, checkpoint)
-        if (letters === undefined) attempt.stop('lost')
+        const askedMs = clock.monotonic()
+        const receipt = await desk.save(attempt.start.token, checkpoint)
+        if (receipt === undefined) attempt.stop('lost')
         if (attempt.stopReason !== undefined) break
         this.#savedCount += checkpoint.entries.length
         this.#savedLength += lengthOf(checkpoint.entries)
-        return letters!
+        this.#heardAt = receipt!.at
+        this.#askedMs = askedMs
+        return receipt!.signals
       } catch (error) {
         if (!isSetteeError(error) || !(error.retryable || error.code === 'SETTEE_JOB_CLOSED'))
           throw error
@@ -179,7 +194,6 @@ export class Drive {
       this.#attempt,
       call,
       this.#ledger.slots.get(key)!.attempts,
-      this.#now,
     )
     const context = currentContext()
     const span = this.#stage.tracer.open('internal', action.name, context.span)
@@ -247,11 +261,11 @@ class RunningStep implements Step<unknown> {
   readonly undoes: string | undefined
   readonly fencingToken: number
   readonly log: Step['log']
-  readonly dueAt: number
+  readonly dueMs: number
   readonly #call: Call
   #controller: AbortController | undefined
 
-  constructor({ graph, uses }: Stage, run: Attempt, call: Call, attempt: number, now: number) {
+  constructor({ graph, uses, clock }: Stage, run: Attempt, call: Call, attempt: number) {
     const { key: id, token } = run.start
     this.id = id
     this.uses = uses
@@ -262,7 +276,7 @@ class RunningStep implements Step<unknown> {
       : undefined
     this.fencingToken = token
     this.log = (said, fields) => run.say('info', said, { id, step: call.key, attempt, ...fields })
-    this.dueAt = now + call.action.timeoutMs
+    this.dueMs = clock.monotonic() + call.action.timeoutMs
     this.#call = call
   }
 

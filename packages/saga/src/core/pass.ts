@@ -10,7 +10,10 @@ export interface Situation {
   readonly signals: readonly Signal[]
   /** Keys of the calls that this process has made, and that have not ended. */
   readonly running: Set<string>
+  /** Rather late than early: rests are counted from it. */
   readonly now: number
+  /** Has certainly come, and no signal before it is missing: rests end by it. Default `now`. */
+  readonly heardAt?: number
 }
 
 /** To be made when the ledger is durable. */
@@ -75,7 +78,7 @@ export class Pass {
   }
 
   hasCome(at: number): boolean {
-    if (at <= this.situation.now) return true
+    if (at <= (this.situation.heardAt ?? this.situation.now)) return true
     this.wakeAt = Math.min(this.wakeAt, at)
     return false
   }

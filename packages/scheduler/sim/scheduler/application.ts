@@ -1,43 +1,23 @@
 /** One process of the application: the real worker, with handlers that tell the model what they do. */
-import { openGuard, silentMeter, silentTracer, type SetteeError } from '@settee/kit'
+import type { SetteeError } from '@settee/kit'
 import type { Run } from '../../src/client/run.ts'
-import { Worker, type WorkerHouse } from '../../src/client/worker.ts'
 import type { Auditor } from './auditor.ts'
 import type { Machine } from './machine.ts'
 import type { Release } from './release.ts'
-import { SimulatedLink } from './simulated-link.ts'
+import { WorkerProcess } from './worker-process.ts'
 import type { World } from './world.ts'
 
-/** Whatever a job asks for, one of them has it. */
-export const hosts = [
-  { zone: 'east', labels: { disk: 'ssd' } },
-  { zone: 'west', labels: { disk: 'ssd' } },
-  { zone: 'east', labels: { disk: 'tape' } },
-]
-
-export class Application {
-  readonly link: SimulatedLink
+export class Application extends WorkerProcess {
   readonly #world: World
   readonly #auditor: Auditor
-  readonly #worker: Worker
   /** Handlers that have not ended, and were not told to. */
   runningCount = 0
 
   constructor(world: World, machine: Machine, host: number, release: Release) {
-    const { chance, log } = world
-    world.count('workers')
+    super(world, machine, host)
+    const { chance } = world
     this.#world = world
     this.#auditor = machine.auditor
-    this.link = new SimulatedLink(world, machine, `worker-${world.counts['workers']}`)
-    const identity = { name: 'bank', ...hosts[host] } as unknown as WorkerHouse['identity']
-    const ports = {
-      clock: this.link.clock,
-      random: chance.random,
-      tracer: silentTracer,
-      guard: openGuard,
-      meter: silentMeter,
-    }
-    this.#worker = new Worker({ identity, log, ...ports }, this.link, chance.pick([1, 2, 5]))
     for (const [name, options] of Object.entries(release)) {
       const offer = {
         name,
@@ -45,14 +25,9 @@ export class Application {
         options: JSON.stringify(options),
         payload: '',
       }
-      this.#worker.add(offer, { name }, this.#handle)
+      this.worker.add(offer, { name }, this.#handle)
     }
-    world.spawn(this.#worker.start())
-  }
-
-  async stop(): Promise<void> {
-    await this.#worker.stop(this.#world.chance.pick([100, 3000]))
-    await this.link.close()
+    world.spawn(this.worker.start())
   }
 
   readonly #handle = (run: Run<unknown>): Promise<unknown> => {

@@ -37,6 +37,8 @@ export class Auditor {
   readonly attempts: AttemptModel
   /** By id. */
   readonly calls = new Map<string, { readonly call: Call; isRefused: boolean; hasFired: boolean }>()
+  /** An attempt has added to the memory of a durable firing. */
+  onSaved: ((firing: Firing, token: number) => void) | undefined
   readonly #world: World
   readonly #entries = new Map<Firing, Entry>()
   readonly #open = new Set<Firing>()
@@ -93,7 +95,8 @@ export class Auditor {
     const { kind, content } = command
     const { at, steadyMs, lastFiringId } = books
     const run = 'run' in content ? books.leases.open.get(content.run) : undefined
-    const firing = kind === 'due' ? books.firings.get(content.firing) : run?.firing
+    const firing =
+      kind === 'due' || kind === 'signal' ? books.firings.get(content.firing) : run?.firing
     const [result] = applyRound(books, { at, steadyMs, commands: [command] })
     const job = 'job' in content ? books.jobs.get(content.job) : firing?.job
     const told = kind === 'define' ? content.declared + content.edits : JSON.stringify(content)
@@ -116,6 +119,15 @@ export class Auditor {
     else if (kind === 'due') this.#onFired(firing, false)
     else if (kind === 'split') this.#entries.get(firing)!.shardCount = content.homes.length
     else if (kind === 'end') this.attempts.onEnded(content, this.#atMs)
+    else if (kind === 'save') this.onSaved!(firing, content.token)
+    if (kind === 'end' && content.ending === 'succeeded') this.#rest(firing)
+    if (kind === 'signal' && this.#entries.get(firing)?.phase === 'deferred') this.#rest(firing)
+  }
+
+  #rest(firing: Firing): void {
+    if (!firing.memory?.wakeAt) return
+    const { signals, seen } = firing.memory
+    this.#entries.get(firing)!.phase = signals.length > seen ? 'queued' : 'deferred'
   }
 
   #onAsked({ content }: Command<'cancel' | 'retry'>): void {

@@ -8,10 +8,12 @@ import {
 import { causesOf, silentMeter, sleep } from '@settee/kit'
 import { SimulatedProcess } from '@settee/sim/simulated-process'
 import type { Round } from '../../src/core/commands.ts'
+import { dueAtOf } from '../../src/core/memory.ts'
 import { contentOf } from '../../src/core/test-content.ts'
 import type { Machine as StateMachine } from '../../src/server/machine.ts'
 import { Scheduler, type SchedulerHouse, type SchedulerLimits } from '../../src/server/scheduler.ts'
 import { Auditor, rememberedCalls, type AnyCommand } from './auditor.ts'
+import { Freezer } from './freezer.ts'
 import { hourMs } from './naive-times.ts'
 import { PlaceModel } from './place-model.ts'
 import type { World } from './world.ts'
@@ -19,6 +21,7 @@ import type { World } from './world.ts'
 export interface Life {
   readonly scheduler: Scheduler
   readonly places: PlaceModel
+  readonly freezer: Freezer
   /** Resolves when it is over. */
   readonly end: PromiseWithResolvers<void>
 }
@@ -30,6 +33,8 @@ export class Machine {
   readonly auditor: Auditor
   /** Undefined while it is down. */
   life: Life | undefined
+  /** All jumps of its clock together, whichever their direction. */
+  jumpedMs = 0
   readonly #world: World
   readonly #files: SimulatedFiles
   readonly #limits: SchedulerLimits
@@ -56,7 +61,10 @@ export class Machine {
     this.#files.fault = (operation, file) => this.#faultOf(operation, file)
     const usualMs = chance.pick([2, 15, 50])
     this.#files.wait = () =>
-      sleep(chance.between(0, world.strikes('slow disks', 0.03) ? 1500 : usualMs), clock)
+      sleep(
+        chance.between(0, world.strikes('slow disks', 0.03) ? 1500 : usualMs),
+        this.life?.freezer.clock ?? clock,
+      )
     world.spawn(this.#start())
     world.spawn(this.#suffer())
   }
@@ -88,8 +96,9 @@ export class Machine {
     const recovered: [Round, number][] = []
     let replica!: Replica<Round, readonly number[]>
     const replicate = (machine: StateMachine) => (replica = this.#replicate(machine, recovered))
+    const freezer = new Freezer(this.process.clock)
     const house = {
-      clock: this.process.clock,
+      clock: freezer.clock,
       random: world.chance.random,
       log: world.log,
       meter: silentMeter,
@@ -105,7 +114,7 @@ export class Machine {
     for (const [round, index] of recovered) this.#audit(round, index)
     this.#compare(scheduler, 'recovery gives the live state')
     const places = new PlaceModel(world, scheduler.state, this.#limits.silenceMs)
-    const life = (this.life = { scheduler, places, end: Promise.withResolvers<void>() })
+    const life = (this.life = { scheduler, places, freezer, end: Promise.withResolvers<void>() })
     const { decide } = scheduler.rounds
     const judged: typeof decide = (kind, content) => {
       this.#judge(life, { kind, content } as AnyCommand)
@@ -158,8 +167,8 @@ export class Machine {
     else if (kind === 'split') places.onSplit(content)
     else if (kind === 'end' && places.onEnd(content)) attempts.orphans.add(content.token)
     else if (kind === 'due' && state.firings.has(content.firing)) {
-      const { scheduledAt, job } = state.firings.get(content.firing)!
-      this.#world.check(scheduledAt <= now, 'never early', job.name)
+      const firing = state.firings.get(content.firing)!
+      this.#world.check(dueAtOf(firing) <= now, 'never early', firing.job.name)
     }
   }
 
@@ -223,6 +232,7 @@ export class Machine {
     const { times } = this.auditor
     times.latestAt = Math.max(times.latestAt, this.process.clock.now())
     this.process.jumpWall(byMs)
+    this.jumpedMs += Math.abs(byMs)
     this.#world.trace.add('', `the clock jumps by ${byMs} ms`)
   }
 }

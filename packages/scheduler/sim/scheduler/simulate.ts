@@ -10,11 +10,12 @@ import type { SeedResult } from '@settee/sim/seeded-world'
 import { isTimed } from '../../src/core/options.ts'
 import type { Job } from '../../src/core/state.ts'
 import type { Scheduler } from '../../src/server/scheduler.ts'
-import { Application, hosts } from './application.ts'
+import { Application } from './application.ts'
 import { Machine } from './machine.ts'
 import { Operator } from './operator.ts'
 import { drawRelease, type Release } from './release.ts'
 import { hasLiveTime } from './time-model.ts'
+import { harass, hosts } from './worker-process.ts'
 import { World } from './world.ts'
 
 const noTimes = { cron: null, fixedRateMs: null, fixedDelayMs: null, at: null }
@@ -47,7 +48,12 @@ class Estate {
   async live(): Promise<void> {
     const operator = this.#operator
     const { books } = this.#machine.auditor
-    await Promise.all([operator.call(), operator.meddle(), this.#suffer(), this.#deploy()])
+    await Promise.all([
+      operator.call(),
+      operator.meddle(),
+      harass(this.#world, this.#applications, (host) => this.#launch(host)),
+      this.#deploy(),
+    ])
     await this.#reach(
       'the dead are forgotten',
       ({ roster }) =>
@@ -82,22 +88,6 @@ class Estate {
 
   #launch(host: number): Application {
     return new Application(this.#world, this.#machine, host, this.#release)
-  }
-
-  async #suffer(): Promise<void> {
-    const world = this.#world
-    const { chance } = world
-    while (!world.isCalm) {
-      await world.pause(1500)
-      const host = chance.integer(0, hosts.length - 1)
-      const { link } = this.#applications[host]!
-      if (world.strikes('broken connections', 0.2)) link.cut(0)
-      if (world.strikes('partitions', 0.08)) link.cut(chance.integer(1000, 10_000))
-      if (world.strikes('frozen workers', 0.08)) link.freeze(chance.integer(1000, 10_000))
-      if (!world.strikes('killed workers', 0.08)) continue
-      this.#applications[host] = this.#launch(host)
-      await link.close()
-    }
   }
 
   async #deploy(): Promise<void> {

@@ -16,6 +16,8 @@ import type {
   Profile,
   Report,
 } from '../../src/protocol/desk.ts'
+import type { Checkpoint, SignalCall } from '../../src/protocol/durable.ts'
+import { Freezer } from './freezer.ts'
 import type { Life, Machine } from './machine.ts'
 import type { World } from './world.ts'
 
@@ -38,7 +40,7 @@ const timeoutMs = 6000
 const unconfirmed = jobError('SETTEE_JOB_UNCONFIRMED', 'no answer has come')
 const unreachable = jobError('SETTEE_JOB_UNREACHABLE', 'it was not taken')
 
-export class SimulatedLink implements Omit<Link, 'save' | 'signal' | 'watch'> {
+export class SimulatedLink implements Omit<Link, 'watch'> {
   readonly process: SimulatedProcess
   /** Its timers wait while the process is frozen. */
   readonly clock: Clock
@@ -50,18 +52,15 @@ export class SimulatedLink implements Omit<Link, 'save' | 'signal' | 'watch'> {
   #line: Line | undefined
   #served: Line | undefined
   #cutUntilMs = 0
-  #frozen: (() => void)[] | undefined
+  readonly #freezer: Freezer
 
   constructor(world: World, machine: Machine, id: string) {
     this.#world = world
     this.#machine = machine
     this.#id = id
     this.process = new SimulatedProcess(id, world.queue)
-    const { clock } = this.process
-    this.clock = {
-      ...clock,
-      after: (delayMs, run) => clock.after(delayMs, () => this.#whenAwake(run)),
-    }
+    this.#freezer = new Freezer(this.process.clock)
+    this.clock = this.#freezer.clock
     this.#connect()
   }
 
@@ -106,6 +105,14 @@ export class SimulatedLink implements Omit<Link, 'save' | 'signal' | 'watch'> {
     })
   }
 
+  save(token: number, checkpoint: Checkpoint): ReturnType<Link['save']> {
+    return this.#call(({ scheduler }) => scheduler.durables.save(this.#id, token, checkpoint))
+  }
+
+  signal(signal: SignalCall): Promise<void> {
+    return this.#call(({ scheduler }) => scheduler.durables.signal(signal))
+  }
+
   /** Its process ends. */
   async close(): Promise<void> {
     this.process.kill()
@@ -119,13 +126,8 @@ export class SimulatedLink implements Omit<Link, 'save' | 'signal' | 'watch'> {
   }
 
   freeze(forMs: number): void {
-    if (this.#frozen !== undefined) return
-    const waiting: (() => void)[] = (this.#frozen = [])
     this.#world.trace.add('', `${this.#id} freezes for ${forMs} ms`)
-    this.process.clock.after(forMs, () => {
-      this.#frozen = undefined
-      for (const run of waiting) run()
-    })
+    this.#freezer.freeze(forMs)
   }
 
   /** About any attempt but one of its own that runs: for that it would be believed. */
@@ -156,15 +158,10 @@ export class SimulatedLink implements Omit<Link, 'save' | 'signal' | 'watch'> {
     }))
   }
 
-  #whenAwake(run: () => void): void {
-    if (this.#frozen === undefined) run()
-    else this.#frozen.push(run)
-  }
-
   readonly #connect = (): void => {
     const { network, nowMs, chance } = this.#world
     const { life, process } = this.#machine
-    if (life === undefined || nowMs < this.#cutUntilMs) {
+    if (life === undefined || life.freezer.isFrozen || nowMs < this.#cutUntilMs) {
       return void this.clock.after(chance.between(50, 1000), this.#connect)
     }
     this.#leave(this.#served)
@@ -172,9 +169,13 @@ export class SimulatedLink implements Omit<Link, 'save' | 'signal' | 'watch'> {
       {
         process: this.process,
         life: this.process.life,
-        onClose: () => this.#whenAwake(this.#onClose),
+        onClose: () => this.#freezer.whenAwake(this.#onClose),
       },
-      { process, life: process.life, onClose: () => this.#leave(line) },
+      {
+        process,
+        life: process.life,
+        onClose: () => life.freezer.whenAwake(() => this.#leave(line)),
+      },
     )
     const line: Line = { connection, life, frames: [[], []] }
     this.#line = this.#served = line
@@ -219,24 +220,27 @@ export class SimulatedLink implements Omit<Link, 'save' | 'signal' | 'watch'> {
     const line = this.#line
     if (line === undefined || errand.isSent || !this.#errands.has(errand)) return
     errand.isSent = true
-    const reply = (run: () => void) => send(line, 1, () => this.#whenAwake(run))
+    const reply = (run: () => void) => send(line, 1, () => this.#freezer.whenAwake(run))
     const refuse = (error: unknown): void => {
-      if (!isSetteeError(error) || !/_JOB_(FULL|BUSY|CLOSED|UNCONFIRMED)$/.test(error.code))
+      if (
+        !isSetteeError(error) ||
+        !/_JOB_(FULL|NOT_FOUND|CONFLICT|BUSY|CLOSED|UNCONFIRMED)$/.test(error.code)
+      )
         throw error
       reply(() => this.#onRefused(errand, error))
     }
-    send(line, 0, () =>
+    const serve = () =>
       this.#world.spawn(
         errand
           .serve(line.life)
           .then((answer) => reply(() => errand.end(undefined, answer)), refuse),
-      ),
-    )
+      )
+    send(line, 0, () => line.life.freezer.whenAwake(serve))
   }
 
   #onRefused(errand: Errand, error: SetteeError): void {
     this.#world.count(error.code)
-    if (error.code === 'SETTEE_JOB_FULL') return errand.end(error)
+    if (/FULL|NOT_FOUND|CONFLICT/.test(error.code)) return errand.end(error)
     errand.isSent = false
     errand.isInDoubt ||= error.code === unconfirmed.code
     this.clock.after(300, () => this.#attempt(errand))

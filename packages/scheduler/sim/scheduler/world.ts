@@ -11,8 +11,6 @@ const faults = [
   'killed workers', 'frozen workers', 'lies', 'deploys', 'throwing handlers', 'slow handlers', 'endless handlers',
 ] as const
 
-const stormMs = 20_000
-
 export class World extends SeededWorld<(typeof faults)[number]> {
   readonly night = this.chance.pick(nights)
   readonly network = new Network(this.queue, this.chance, {
@@ -21,7 +19,7 @@ export class World extends SeededWorld<(typeof faults)[number]> {
   })
   readonly log: Logger = { ...processLogger, info() {}, warn() {}, error() {} }
 
-  constructor(seed: number) {
+  constructor(seed: number, stormMs = 20_000) {
     super(seed, 'scheduler', faults, stormMs)
   }
 }

@@ -5,7 +5,7 @@ import type { Call, Holding, Link, Orders, Profile, Report } from '../protocol/d
 import {
   watchWaitMs,
   type Checkpoint,
-  type Letter,
+  type Receipt,
   type SignalCall,
   type Watched,
 } from '../protocol/durable.ts'
@@ -37,7 +37,7 @@ export class FrameLink implements Link {
     await this.#caller.bulk(exchanges.enqueue, call, call.payload.length + call.trace.length)
   }
 
-  save(token: number, checkpoint: Checkpoint): Promise<readonly Letter[] | undefined> {
+  save(token: number, checkpoint: Checkpoint): Promise<Receipt | undefined> {
     return this.#caller.call(exchanges.save, { token, checkpoint })
   }
 

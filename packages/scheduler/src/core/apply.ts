@@ -2,7 +2,7 @@
  * What each command does. One that was overtaken on its way to the disk does nothing and gives 0;
  * a call gives the id of its firing, the others how much they have changed.
  */
-import type { TaskOutcome } from '@settee/kit'
+import { hash53, type TaskOutcome } from '@settee/kit'
 import { maxEntriesLength } from '../protocol/durable.ts'
 import type { Content, Kind, Round } from './commands.ts'
 import {
@@ -18,7 +18,7 @@ import {
   stopRun,
 } from './firings.ts'
 import { forget, remember } from './history.ts'
-import { callName } from './memory.ts'
+import { callName, hasSignal } from './memory.ts'
 import type { Ending, Firing, Job, Run, State } from './state.ts'
 
 const keptAttempts = 10
@@ -202,14 +202,13 @@ const steps: { readonly [One in Kind]: (state: State, content: Content<One>) => 
   },
 
   signal(state, { firing: id, signalId, text, maxLength }) {
-    const name = `/${id}/${signalId}`
-    if (state.recentCalls.get(name) !== undefined) return 1
     const firing = state.firings.get(id)
     if (firing?.memory === undefined || firing.memory.signalsLength >= maxLength) return 0
-    const { signals, signalsLength, wakeAt } = firing.memory
-    state.recentCalls.set(name, id)
+    if (hasSignal(firing, signalId)) return 0
+    const { signals, signalIds, signalsLength, wakeAt } = firing.memory
     memorize(state, firing, {
       signals: signals.concat([{ at: state.at, text }]),
+      signalIds: signalIds.concat(hash53(signalId)),
       signalsLength: signalsLength + text.length + signalWeight,
     })
     if (firing.phase === 'dead' || (firing.phase === 'deferred' && wakeAt > 0)) fire(state, firing)

@@ -60,16 +60,16 @@ it('a signal that it has not seen ends its rest and its death, but not the delay
   )
 })
 
-it('a signal arrives once and within the limit; its repetition is confirmed even after the end', () => {
+it('a signal arrives within the limit, and once however many calls have come since', () => {
   const { core, state, firing, memory } = begin()
   const send = (ids: string[], max: number) => ids.map((id) => core.signal(firing, id, max))
-  assert.deepEqual(send(['a', 'a', 'b'], 102), [1, 1, 0])
+  assert.deepEqual(send(['a', 'b'], 102), [1, 0])
   assert.deepEqual(
     [memory.signals.map(({ at, text }) => [at, text]), state.sizeBytes],
     [[[1000, 'a!']], 102],
   )
-  core.stretch(firing)
-  assert.deepEqual(send(['a', 'b'], 1000), [1, 0])
+  for (let i = 0; i < 20; i++) core.call('other')
+  assert.deepEqual(send(['a', 'b'], 1000), [0, 1])
 })
 
 it('one that is cancelled on its way to a rest has not succeeded', () => {
@@ -97,4 +97,13 @@ it('those that have ended are kept whole, by their size, until their job is remo
   assert.ok(state.durables.values().every((one) => one.payload === payload))
   core.apply('remove', { job: 'ship@1' })
   assert.equal(state.durables.size, 0)
+})
+
+it('times of rests that signals have ended do not pile up', () => {
+  const { core, firing } = begin()
+  for (let i = 0; i < 1100; i++)
+    core.signal(core.stretch(firing, { wakeAt: 2000, seen: i }), `s${i}`, 2 ** 20)
+  core.stretch(firing, { wakeAt: 3000, seen: 1100 })
+  core.planner.sweep()
+  assert.equal(core.planner.nextAt, 3000)
 })

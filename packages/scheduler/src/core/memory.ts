@@ -1,10 +1,13 @@
 /** What a durable firing has beyond others; see protocol/durable.ts. */
+import { hash53 } from '@settee/kit'
 import type { Letter } from '../protocol/durable.ts'
 import type { Firing, State } from './state.ts'
 
 export interface Memory {
   entries: readonly string[]
   signals: readonly Letter[]
+  /** Hashed. Here and not among the recent calls, which a saga outlives. */
+  signalIds: readonly number[]
   /** Characters of each. */
   entriesLength: number
   signalsLength: number
@@ -19,6 +22,7 @@ export function memoryFor(job: string): Memory | undefined {
   return {
     entries: [],
     signals: [],
+    signalIds: [],
     entriesLength: 0,
     signalsLength: 0,
     seen: 0,
@@ -44,6 +48,10 @@ export function index({ durables }: State, firing: Firing): void {
 
 export function unindex({ durables }: State, firing: Firing): void {
   if (firing.memory !== undefined) durables.delete(callName(firing.job.name, firing.key))
+}
+
+export function hasSignal({ memory }: Firing, signalId: string): boolean {
+  return memory!.signalIds.includes(hash53(signalId))
 }
 
 export function lengthOf({ memory }: Firing): number {

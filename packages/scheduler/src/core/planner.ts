@@ -36,11 +36,13 @@ interface Line {
   readonly jobs: Queue<Job>
 }
 
+const maxStale = 1000
+
 export class Planner {
   readonly #ports: Ports
   readonly #timed = new MinHeap<Job>()
   /** Ids, so that one which is cancelled is garbage. */
-  readonly #deferred = new MinHeap<number>()
+  #deferred = new MinHeap<number>()
   readonly #lines = new Map<string, Line>()
   /** The lines that may have a worker. */
   readonly #turns = new Queue<Line>()
@@ -76,6 +78,7 @@ export class Planner {
 
   /** Lets the crowded try again. */
   sweep(): void {
+    this.#forgetStale()
     const crowded = this.#crowded
     this.#crowded = []
     for (const job of crowded) if (job.plan === 'crowded') this.plan(job)
@@ -138,6 +141,14 @@ export class Planner {
       return fire.times.length + fire.missedCount
     }
     return 0
+  }
+
+  /** A signal or a cancel leaves the time of a firing behind, which may be years away. */
+  #forgetStale(): void {
+    const { firings } = this.#ports.state
+    if (this.#deferred.length <= 2 * firings.size + maxStale) return
+    this.#deferred = new MinHeap()
+    for (const firing of firings.values()) this.defer(firing)
   }
 }
 

@@ -39,7 +39,8 @@ const firingFields = struct({
 })
 // prettier-ignore
 const memory = struct<Memory>({
-  entries: list(text), signals: letters, entriesLength: uint, signalsLength: uint, seen: uint, wakeAt: uint, trouble: text,
+  entries: list(text), signals: letters, signalIds: list(uint), entriesLength: uint, signalsLength: uint,
+  seen: uint, wakeAt: uint, trouble: text,
 })
 
 export function writeSnapshot(writer: ByteWriter, state: State): void {

@@ -8,7 +8,7 @@ import { list, struct, text, uint } from '@settee/kit/fields'
 
 export interface DurableDesk {
   /** Resolves when the entries are durable; with none when the run is this attempt's no more. */
-  save(token: number, checkpoint: Checkpoint): Promise<readonly Letter[] | undefined>
+  save(token: number, checkpoint: Checkpoint): Promise<Receipt | undefined>
   /** Wakes it. Throws SETTEE_JOB_NOT_FOUND, _CONFLICT when it has ended, and _FULL. */
   signal(signal: SignalCall): Promise<void>
   /** Waits up to {@link watchWaitMs} for its end. Throws SETTEE_JOB_NOT_FOUND. */
@@ -21,9 +21,15 @@ export interface Letter {
   readonly text: string
 }
 
-export interface Recollection {
-  readonly entries: readonly string[]
+export interface Receipt {
+  /** By the scheduler's clock. No signal before it is missing. */
+  readonly at: number
+  /** Those that the attempt has not seen. */
   readonly signals: readonly Letter[]
+}
+
+export interface Recollection extends Receipt {
+  readonly entries: readonly string[]
 }
 
 export interface Checkpoint {

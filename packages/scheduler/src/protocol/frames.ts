@@ -54,7 +54,7 @@ const start = struct<Start>({
   results: list(text, maxShards),
   wantsResult: flag,
   trace: text,
-  memory: optional(struct({ entries: list(text), signals: letters })),
+  memory: optional(struct({ at: uint, entries: list(text), signals: letters })),
 })
 const orders = struct<Orders>({
   isUnknown: flag,
@@ -94,7 +94,11 @@ export const exchanges = {
   poll: exchange('poll', holding, orders),
   report: exchange('report', report, tokens),
   enqueue: exchange('enqueue', call, struct({})),
-  save: exchange('save', struct({ token: uint, checkpoint }), optional(letters)),
+  save: exchange(
+    'save',
+    struct({ token: uint, checkpoint }),
+    optional(struct({ at: uint, signals: letters })),
+  ),
   signal: exchange('signal', struct({ job: text, id: text, signalId: text, text }), struct({})),
   watch: exchange(
     'watch',

@@ -145,7 +145,7 @@ export class Crew {
       const member = this.#scheduler.roster.members.get(id)
       const poll = member && this.#polls.get(member)
       if (poll === undefined) continue
-      const orders = ordersOf(member!, poll)
+      const orders = ordersOf(member!, poll, this.#scheduler.state.at)
       if (orders.starts.length + orders.stops.length > 0) this.#answer(member!, orders)
     }
     this.#told.clear()
@@ -220,7 +220,7 @@ export class Crew {
 }
 
 /** The difference between what a worker has and what is durable. */
-function ordersOf({ runs }: Member, { held }: Poll): Orders {
+function ordersOf({ runs }: Member, { held }: Poll, at: number): Orders {
   const starts: Start[] = []
   const stops: Stop[] = []
   let length = 0
@@ -230,7 +230,12 @@ function ordersOf({ runs }: Member, { held }: Poll): Orders {
       if (held.get(token) !== false) stops.push({ token, why: run.stop })
     } else if (!held.has(token) && length < batchLength) {
       const start = startOf(run)
-      starts.push(start)
+      const { memory } = run.firing
+      starts.push(
+        memory
+          ? { ...start, memory: { at, entries: memory.entries, signals: memory.signals } }
+          : start,
+      )
       length +=
         start.key.length +
         lengthOf(run.firing) +
@@ -249,6 +254,6 @@ export function startOf({ token, firing, shard, shardCount, attempt, attempts }:
   return {
     token, job: job.name, jobId: job.id, handler: job.policy.handler, key: keyOf(firing), scheduledAt,
     startedAt: attempts.at(-1)!.startedAt, shard, shardCount, attempt, payload: firing.payload || job.payload,
-    results, wantsResult: job.policy.next.length > 0, trace, memory: firing.memory,
+    results, wantsResult: job.policy.next.length > 0, trace,
   }
 }

@@ -37,7 +37,7 @@ it('a save answers its own worker with the signals that are new, also after a re
   await Promise.all([signal('a'), signal('b')])
   await rig.restart()
   assert.deepEqual(
-    (await save('ann', { seen: 1 }))!.map(({ text }) => text),
+    (await save('ann', { seen: 1 }))!.signals.map(({ text }) => text),
     ['b'],
   )
   assert.equal(await save('bob', {}), undefined)
@@ -47,12 +47,13 @@ it('a save answers its own worker with the signals that are new, also after a re
   })
 })
 
-it('signals fill it, but not for a person; none is taken after its end', async () => {
+it('signals fill it, but not for a person; after its end only a repetition is confirmed', async () => {
   const { signal, end } = await begin()
   for (let i = 0; i < 9; i++) await signal(`s${i}`, 'x'.repeat(30_000))
   await assert.rejects(signal('more'), { code: 'SETTEE_JOB_FULL' })
   await signal('order', '', true)
   await end({})
+  await signal('s0')
   await assert.rejects(signal('late'), { code: 'SETTEE_JOB_CONFLICT' })
 })
 

@@ -1,10 +1,10 @@
 /** The scheduler's side of protocol/durable.ts. */
-import { callName } from '../core/memory.ts'
+import { callName, hasSignal } from '../core/memory.ts'
 import type { Firing } from '../core/state.ts'
 import { jobError } from '../errors.ts'
 import { checkId, checkPayload } from '../protocol/call.ts'
 import { maxEntriesLength, maxSignalsLength, watchWaitMs } from '../protocol/durable.ts'
-import type { Checkpoint, Letter, SignalCall, Watched } from '../protocol/durable.ts'
+import type { Checkpoint, Receipt, SignalCall, Watched } from '../protocol/durable.ts'
 import type { Scheduler } from './scheduler.ts'
 
 interface Watch extends PromiseWithResolvers<void> {
@@ -32,12 +32,8 @@ export class Durables {
     throw jobError('SETTEE_JOB_NOT_FOUND', `${id} of ${job.split('@')[0]} ${what}`)
   }
 
-  async save(
-    worker: string,
-    token: number,
-    checkpoint: Checkpoint,
-  ): Promise<readonly Letter[] | undefined> {
-    const { roster, rounds } = this.#scheduler
+  async save(worker: string, token: number, checkpoint: Checkpoint): Promise<Receipt | undefined> {
+    const { roster, rounds, now } = this.#scheduler
     const run = roster.members.get(worker)?.runs.get(token)
     if (!fits(checkpoint))
       throw jobError('SETTEE_JOB_TOO_LARGE', `a checkpoint has over ${maxEntriesLength} characters`)
@@ -46,7 +42,7 @@ export class Durables {
       (await rounds.ask('save', { run: run.offset, token, checkpoint })) === 0
     )
       return undefined
-    return run.firing.memory!.signals.slice(checkpoint.seen)
+    return { at: now, signals: run.firing.memory!.signals.slice(checkpoint.seen) }
   }
 
   /** @param isOrder of a person, which is taken also when signals have filled it. */
@@ -56,7 +52,9 @@ export class Durables {
     checkPayload(job, text)
     const firing = this.firingOf(job, id)
     const maxLength = (isOrder ? 2 : 1) * maxSignalsLength
-    if ((await rounds.ask('signal', { firing: firing.id, signalId, text, maxLength })) > 0) return
+    if (!hasSignal(firing, signalId))
+      await rounds.ask('signal', { firing: firing.id, signalId, text, maxLength })
+    if (hasSignal(firing, signalId)) return
     throw state.firings.has(firing.id)
       ? jobError(
           'SETTEE_JOB_FULL',

@@ -171,7 +171,8 @@ export class Scheduler {
         () => true,
         () => false,
       ))
-    const known = state.recentCalls.get(callName(job, id))
+    const name = callName(job, id)
+    const known = state.recentCalls.get(name) ?? state.durables.get(name)?.id
     if (known !== undefined) return known
     const isInDoubt =
       !isSettled && rounds.isTaken('call', (one) => one.key === id && one.job === job)

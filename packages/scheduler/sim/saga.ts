@@ -1,0 +1,10 @@
+/** `npm run sim -- saga`: sagas under every fault. It stands here, for its world is that of the scheduler. */
+import { runStories } from '@settee/sim/seed-run'
+import type { SimulationOptions } from '@settee/sim/simulation'
+import { simulateSeed } from './saga/simulate.ts'
+
+/** Whether all seeds passed. */
+export async function run(options: SimulationOptions): Promise<boolean> {
+  const worker = new URL('./saga/seed-worker.ts', import.meta.url)
+  return runStories({ ...options, name: 'saga', worker }, simulateSeed)
+}

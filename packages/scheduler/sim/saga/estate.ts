@@ -1,0 +1,170 @@
+/**
+ * Sagas in the world of the scheduler, whose own invariants hold here too.
+ *
+ *     starts, events, a person ─► Machine ◄─► workers ─► Drive ─► steps
+ *                                    └ what is durable ─► Witness ◄─┘ what has happened
+ */
+import { silentTracer, sleep, type Clock, type SetteeError } from '@settee/kit'
+import { refuse } from '@settee/saga'
+import type { DrawnSaga, Work } from '../../../saga/test/test-drawn-saga.ts'
+import { Witness } from '../../../saga/test/test-witness.ts'
+import { callName } from '../../src/core/memory.ts'
+import { Machine } from '../scheduler/machine.ts'
+import { SimulatedLink } from '../scheduler/simulated-link.ts'
+import { hosts, WorkerProcess } from '../scheduler/worker-process.ts'
+import type { World } from '../scheduler/world.ts'
+
+/** Clocks are read in whole ms. */
+const roundingMs = 5
+const options = JSON.stringify({ maxAttempts: 20, backoff: { maxMs: 2000 } })
+
+export class Estate {
+  readonly machine: Machine
+  /** By host. */
+  readonly processes: WorkerProcess[]
+  readonly witnesses = new Map<string, Witness>()
+  /** `ID KEY` of calls that always refuse. */
+  readonly refusing = new Set<string>()
+  /** Effects that are yet to come. */
+  lateCount = 0
+  readonly #world: World
+  readonly #sagas: readonly DrawnSaga[]
+  readonly #link: SimulatedLink
+  #signalCount = 0
+
+  constructor(world: World, sagas: readonly DrawnSaga[]) {
+    this.#world = world
+    this.#sagas = sagas
+    this.machine = new Machine(world)
+    this.machine.auditor.onSaved = ({ key, memory }, token) =>
+      this.witnesses.get(key)!.onSaved(memory!, token)
+    this.#link = new SimulatedLink(world, this.machine, 'caller')
+    this.processes = hosts.map((_, host) => this.launch(host))
+  }
+
+  readonly launch = (host: number): WorkerProcess => {
+    const world = this.#world
+    const process = new WorkerProcess(world, this.machine, host)
+    const { link, worker } = process
+    const ports = { clock: link.clock, random: world.chance.random, tracer: silentTracer }
+    for (const saga of this.#sagas) {
+      const drive = saga.handlerOf(
+        { ...ports, desk: link, isDraining: () => worker.isDraining },
+        this.#workOn(link.clock),
+      )
+      worker.add(
+        { name: saga.job, concurrency: 4, options, payload: '' },
+        { name: saga.job },
+        (run) => {
+          const attempt = this.machine.auditor.attempts.onBegun(run)
+          // Whatever its steps do, a stretch fails only when it is stopped.
+          attempt.truth = 'succeeded'
+          run.signal.addEventListener('abort', () => {
+            attempt.truth =
+              (run.signal.reason as SetteeError).details['why'] === 'closed' ? 'lost' : 'failed'
+          })
+          return drive(run)
+        },
+      )
+    }
+    world.spawn(worker.start())
+    return process
+  }
+
+  /** Starts one, brings its events within `eventsMs`, and looks after it until it has ended. */
+  async conduct(saga: DrawnSaga, id: string, eventsMs: number): Promise<void> {
+    const world = this.#world
+    const { auditor } = this.machine
+    const witness = new Witness(world, saga, id, () => this.machine.jumpedMs + roundingMs)
+    const call = {
+      job: saga.job,
+      id,
+      payload: `"${id}"`,
+      trace: '',
+      at: 0,
+      delayMs: 0,
+      priority: 0,
+    }
+    this.witnesses.set(id, witness)
+    auditor.calls.set(id, { call, isRefused: false, hasFired: false })
+    for (let code; (code = await codeOf(this.#link.enqueue(call))) !== ''; await world.pause(2000))
+      if (code === 'SETTEE_JOB_FULL' && world.isCalm && !auditor.calls.get(id)!.hasFired) return
+    const waits = saga.leaves.filter(({ kind }) => kind === 'wait')
+    const events = waits.map(({ event, name }) =>
+      world
+        .pause(eventsMs)
+        .then(() => this.#signal(witness, { event, value: `${world.nowMs} ${name}` })),
+    )
+    await Promise.all([...events, this.#lookAfter(witness)])
+  }
+
+  /** In the calm a person comes only to what the scheduler lists as troubled; all others have to end alone. */
+  async #lookAfter(witness: Witness): Promise<void> {
+    const world = this.#world
+    const { chance } = world
+    const { books } = this.machine.auditor
+    const firing = books.durables.get(callName(witness.saga.job, witness.id))!
+    const isMeddled = chance.happens(0.3)
+    for (; books.firings.has(firing.id); await world.pause(2000)) {
+      if (!books.troubled.has(firing) && (world.isCalm || !isMeddled)) continue
+      const order = chance.pick(['forward', 'compensate', 'skip', 'skip'])
+      await this.#signal(witness, { order, key: witness.trouble?.key ?? witness.key })
+    }
+    world.check(witness.verdict !== undefined, 'a saga ends with a verdict', witness.id)
+  }
+
+  /** Until it is answered, and now and then once more. */
+  async #signal({ saga: { job }, id }: Witness, content: object): Promise<void> {
+    const world = this.#world
+    const signalId = String(++this.#signalCount)
+    const text = JSON.stringify({ ...content, signalId })
+    const { memory } = this.machine.auditor.books.durables.get(callName(job, id))!
+    for (; ; await world.pause(1000)) {
+      const code = await codeOf(this.#link.signal({ job, id, signalId, text }))
+      if (code !== '' && code !== 'SETTEE_JOB_CONFLICT') continue
+      const kept = memory!.signals.filter((one) => one.text === text)
+      world.trace.add(id, `${text} is answered: ${code || kept[0]?.at}`)
+      world.check(kept.length === (code === '' ? 1 : 0), 'a signal is kept as it was answered', id)
+      if (world.chance.happens(0.7)) return
+      world.count('repeated signals')
+    }
+  }
+
+  #workOn(clock: Clock): Work {
+    const world = this.#world
+    const { chance } = world
+    return async (leaf, seen, step) => {
+      const witness = this.witnesses.get(step.id)!
+      const key = witness.onCalled(leaf, seen, step)
+      for (const value of Object.values(seen))
+        if (typeof value === 'object') Object.assign(value!, { amount: 0 })
+      const isRefused =
+        this.refusing.has(`${step.id} ${key}`) || world.strikes('throwing handlers', 0.05)
+      const throws = world.strikes('throwing handlers', 0.25)
+      const tookMs = chance.between(1, world.strikes('slow handlers', 0.25) ? 5000 : 300)
+      // A request is on its way, and needs its process no more.
+      if (!isRefused && (!throws || chance.happens(0.5))) {
+        this.lateCount++
+        world.queue.after(
+          chance.between(0, throws ? chance.pick([tookMs, 8000]) : tookMs / 2),
+          () => {
+            this.lateCount--
+            witness.onEffect(key)
+          },
+        )
+      }
+      await (world.strikes('endless handlers', 0.05) ? new Promise(() => {}) : sleep(tookMs, clock))
+      if (isRefused) throw refuse('not enough money')
+      if (throws) throw new Error(`the bank has not answered attempt ${step.attempt}`)
+      return witness.resultOf(key, step.attempt)
+    }
+  }
+}
+
+/** Empty for success. */
+function codeOf(call: Promise<void>): Promise<string> {
+  return call.then(
+    () => '',
+    (error: SetteeError) => error.code,
+  )
+}

@@ -1,0 +1,20 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { simulateSeed } from './simulate.ts'
+
+const seeds = [1, 2, 3, 4, 5, 6, 7, 8]
+
+it(`sagas happen whole or not at all under faults, from ${seeds.length} seeds`, async () => {
+  const met: string[] = []
+  for (const seed of seeds) {
+    const { story, counts } = await simulateSeed(seed)
+    assert.equal(story, '', `npm run sim -- saga --seed ${seed}: ${story}`)
+    met.push(...Object.keys(counts))
+  }
+  for (const wanted of ['sagas succeeded', 'sagas compensated', 'troubles', 'attempts lost'])
+    assert.ok(met.includes(wanted), wanted)
+})
+
+it('a seed of sagas can be replayed', async () => {
+  assert.deepEqual(await simulateSeed(3), await simulateSeed(3))
+})

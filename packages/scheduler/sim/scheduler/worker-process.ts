@@ -1,0 +1,60 @@
+/** A process with the real worker, and what befalls it. */
+import { openGuard, silentMeter, silentTracer } from '@settee/kit'
+import { Worker, type WorkerHouse } from '../../src/client/worker.ts'
+import type { Machine } from './machine.ts'
+import { SimulatedLink } from './simulated-link.ts'
+import type { World } from './world.ts'
+
+/** Whatever a job asks for, one of them has it. */
+export const hosts = [
+  { zone: 'east', labels: { disk: 'ssd' } },
+  { zone: 'west', labels: { disk: 'ssd' } },
+  { zone: 'east', labels: { disk: 'tape' } },
+]
+
+export class WorkerProcess {
+  readonly link: SimulatedLink
+  readonly worker: Worker
+  readonly #world: World
+
+  constructor(world: World, machine: Machine, host: number) {
+    const { chance, log } = world
+    world.count('workers')
+    this.#world = world
+    this.link = new SimulatedLink(world, machine, `worker-${world.counts['workers']}`)
+    const identity = { name: 'bank', ...hosts[host] } as unknown as WorkerHouse['identity']
+    const ports = {
+      clock: this.link.clock,
+      random: chance.random,
+      tracer: silentTracer,
+      guard: openGuard,
+      meter: silentMeter,
+    }
+    this.worker = new Worker({ identity, log, ...ports }, this.link, chance.pick([1, 2, 5]))
+  }
+
+  async stop(): Promise<void> {
+    await this.worker.stop(this.#world.chance.pick([100, 3000]))
+    await this.link.close()
+  }
+}
+
+/** Until the calm. @param processes by host. */
+export async function harass<One extends WorkerProcess>(
+  world: World,
+  processes: One[],
+  launch: (host: number) => One,
+): Promise<void> {
+  const { chance } = world
+  while (!world.isCalm) {
+    await world.pause(1500)
+    const host = chance.integer(0, hosts.length - 1)
+    const { link } = processes[host]!
+    if (world.strikes('broken connections', 0.2)) link.cut(0)
+    if (world.strikes('partitions', 0.08)) link.cut(chance.integer(1000, 10_000))
+    if (world.strikes('frozen workers', 0.08)) link.freeze(chance.integer(1000, 10_000))
+    if (!world.strikes('killed workers', 0.08)) continue
+    processes[host] = launch(host)
+    await link.close()
+  }
+}
