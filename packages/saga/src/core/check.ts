@@ -103,7 +103,8 @@ class Check {
   *#variable(place: Place, variable: string): Generator<Finding> {
     const { inputs } = this.#outline
     const { reads, mayLack } = place.state
-    if (inputs?.includes(variable)) return
+    const isOfUndo = ({ state }: Place) => 'undo' in state && state.undo.writes?.includes(variable)
+    if (inputs?.includes(variable) || this.#own.some(isOfUndo)) return
     const writers = this.#own.filter(({ state }) => state.writes?.includes(variable))
     // A compensation sees all that has been written, and has to do without.
     if (!reads?.includes(variable) && writers.length > 0) return

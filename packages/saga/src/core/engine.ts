@@ -78,7 +78,7 @@ function conclude(pass: Pass, walk: Walk): Verdict | undefined {
     if (!walk.compensate()) return undefined
     return walk.trail.some(mayHaveChanged) ? 'compensated' : 'failed'
   }
-  if (walk.undoneCount >= 0) return 'compensated'
+  if (walk.isUndone) return 'compensated'
   const { status } = walk
   if (status === 'succeeded' || status === 'failed') return status
   // Seata's CommitRetrying, in which no timeout holds.
@@ -91,10 +91,10 @@ function conclude(pass: Pass, walk: Walk): Verdict | undefined {
       sentence: `it has ended half done, and has no step to repeat: ${walk.error ?? 'a step has not succeeded'}`,
     }
   }
-  for (const call of failures) {
-    if (!pass.isOrdered('skip', call.key) && !pass.repeats(call.key, 'forward')) continue
-    pass.add({ is: 'again', key: call.key })
-    if (!pass.skips(call.key)) pass.begin(call)
+  for (const { key, repeat } of failures) {
+    if (!pass.isOrdered('skip', key) && !pass.repeats(key, 'forward')) continue
+    pass.add({ is: 'again', key })
+    if (!pass.skips(key)) repeat()
   }
   return undefined
 }

@@ -72,6 +72,7 @@ export interface Action {
   readonly name: string
   readonly timeoutMs: number
   readonly reads?: readonly string[]
+  readonly writes?: readonly string[]
   /** @param step the `Step` that the application sees. */
   readonly run: (variables: Variables, step: never) => unknown
   /** @param earlier one for each attempt before this one. */
@@ -132,12 +133,16 @@ export interface Scope extends Named {
   readonly leave?: (branches: readonly Branch[], variables: Variables) => Ending
   /** In place of the compensations of its steps. */
   readonly undo?: Action
+  /** What is laid over the variables of a branch before it is compensated. */
+  readonly undoWith?: (outside: Variables, own: Variables) => Variables
   readonly catches?: readonly string[]
 }
 
 export interface Branch {
   readonly status: Status
   readonly error: string | undefined
+  /** Of its last state; its `next` may name a state outside. */
+  readonly ending: Ending | undefined
   readonly variables: Variables
 }
 
@@ -145,6 +150,7 @@ export interface Branch {
 export interface Marker extends Named {
   readonly type: 'compensate' | 'succeed' | 'fail'
   readonly message?: string
+  readonly sets?: Readonly<Record<string, string>>
 }
 
 /** As it is after JSON. */

@@ -22,7 +22,7 @@ export type Fact =
       readonly branches?: readonly Variables[]
     }
   | ({ readonly is: 'end'; readonly key: string } & Ending)
-  /** What was decided since the end of `key` is void. */
+  /** What was decided since the end of `key`, in its flow and those around it, is void. */
   | { readonly is: 'again'; readonly key: string }
   /** From here on it goes in one direction, whatever the time. */
   | { readonly is: 'turn'; readonly to: 'forward' | 'compensate'; readonly why: string }
@@ -75,8 +75,10 @@ export class Ledger {
     if (!('key' in entry)) return
     const slot = this.#slotOf(entry.key)
     if (entry.is === 'again') {
-      for (const other of this.slots.values()) {
-        if (other.attempts === 0 && other.endIndex > slot.endIndex) other.ending = undefined
+      for (const [key, other] of this.slots) {
+        const isAround = entry.key.startsWith(key.slice(0, key.lastIndexOf('/') + 1))
+        if (isAround && other.attempts === 0 && other.endIndex > slot.endIndex)
+          other.ending = undefined
       }
       return
     }

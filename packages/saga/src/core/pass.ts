@@ -1,6 +1,6 @@
 /** One look at a saga: what it adds to the ledger, whom it calls, and what it waits for. */
 import { messageOf } from '@settee/kit'
-import type { Action, Ending, Graph, Variables } from './graph.ts'
+import type { Action, Ending, Graph, Status, Variables } from './graph.ts'
 import type { Fact, Ledger, Signal } from './ledger.ts'
 
 export interface Situation {
@@ -63,11 +63,11 @@ export class Pass {
   }
 
   /** Asks a function of the definition; what it throws is the failure of `key`. */
-  ask(key: string, decide: () => Fact): void {
+  ask(key: string, decide: () => Fact, status: Status = 'failed'): void {
     try {
       this.add(decide())
     } catch (error) {
-      this.end(key, { status: 'failed', error: messageOf(error) })
+      this.end(key, { status, error: messageOf(error) })
     }
   }
 
@@ -103,7 +103,8 @@ export class Pass {
 
   /** Whether what has failed, and has to succeed, is to be tried again now. */
   repeats(key: string, order: Signal['order'], isHopeless = false): boolean {
-    const { attempts, ending } = this.situation.ledger.slots.get(key)!
+    const { entered, ending, ...slot } = this.situation.ledger.slots.get(key)!
+    const attempts = entered?.branches?.length ?? slot.attempts
     const { minMs, maxMs, quietAttempts, maxAttempts } = repetition
     const goesOn = !isHopeless && attempts < maxAttempts
     if (!goesOn || attempts >= quietAttempts) {

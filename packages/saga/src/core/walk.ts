@@ -2,6 +2,7 @@
  * Goes through a flow from its start, along what the ledger has, up to where it has nothing: there it
  * begins what is next. So to go on after a crash, after a week or after a millisecond is one and the same.
  */
+import { messageOf } from '@settee/kit'
 import type {
   Branch,
   Choice,
@@ -37,8 +38,9 @@ export class Walk implements Branch {
   readonly trail: Footprint[] = []
   stop: Stop | undefined
   error: string | undefined
+  ending: Ending | undefined
   /** How much of the trail a state of the flow has compensated; -1 when none was reached. */
-  undoneCount = -1
+  #undoneCount = -1
   readonly #pass: Pass
 
   constructor(pass: Pass, flow: Flow, prefix: string, variables: Variables) {
@@ -46,7 +48,8 @@ export class Walk implements Branch {
     this.variables = Object.assign(Object.create(null) as Variables, variables)
     const visits = new Map<string, number>()
     for (let name = flow.start, count = 0; name !== ''; count++) {
-      const state = flow.states.find((one) => one.name === name)!
+      const state = flow.states.find((one) => one.name === name)
+      if (state === undefined) return
       const visit = (visits.get(name) ?? 0) + 1
       visits.set(name, visit)
       const ending: Ending | Stop =
@@ -60,14 +63,22 @@ export class Walk implements Branch {
         this.stop = ending
         return
       }
+      this.ending = ending
       Object.assign(this.variables, ending.writes)
       if (ending.next === undefined) this.error = ending.error
       name = this.error === undefined ? (ending.next ?? state.next) : ''
     }
   }
 
+  /** By a state of its own, and nothing is in doubt since. */
+  get isUndone(): boolean {
+    const since = this.trail.slice(this.#undoneCount)
+    return this.#undoneCount >= 0 && since.every(({ status }) => status !== 'unknown')
+  }
+
   /** As Seata's DefaultStatusDecisionStrategy has it: a failure after a change is unknown. */
   get status(): Status {
+    if (this.isUndone) return 'failed'
     if (this.error === undefined && this.trail.every(isGood)) return 'succeeded'
     return this.trail.some((one) => one.status === 'unknown' || mayHaveChanged(one))
       ? 'unknown'
@@ -80,12 +91,16 @@ export class Walk implements Branch {
   }
 
   /** The steps at which it has come to its end, if they have not succeeded. */
-  lastFailures(): Call[] {
+  lastFailures(): { readonly key: string; readonly repeat: () => void }[] {
+    const pass = this.#pass
     const last = this.trail.at(-1)
-    if (last === undefined || isGood(last) || this.undoneCount === this.trail.length) return []
-    return last.state.type === 'task'
-      ? [this.#callOf(last.state, last.key)]
-      : last.branches.flatMap((one) => one.lastFailures())
+    if (last === undefined || isGood(last)) return []
+    const { key, state, branches } = last
+    if (state.type === 'task') return [{ key, repeat: () => pass.begin(this.#callOf(state, key)) }]
+    if (!branches[0]?.isUndone) return branches.flatMap((one) => one.lastFailures())
+    // A machine that has compensated itself begins anew, as a further branch: its old keys are used up.
+    const starts = [{}, ...pass.situation.ledger.slots.get(key)!.entered!.branches!]
+    return [{ key, repeat: () => pass.add({ is: 'enter', key, branches: starts }) }]
   }
 
   #visit(state: State, key: string): Ending | Stop {
@@ -101,12 +116,14 @@ export class Walk implements Branch {
       case 'sub':
         return this.#scope(state, key)
       case 'compensate':
-        this.undoneCount = this.trail.length
+        if (!this.trail.some(mayHaveChanged))
+          return { status: 'failed', error: this.ending?.error ?? `it has come to ${state.name}` }
+        this.#undoneCount = this.trail.length
         return this.compensate() ? { status: 'succeeded' } : 'waiting'
       case 'succeed':
         return { status: 'succeeded', next: '' }
       case 'fail':
-        return { status: 'failed', error: state.message ?? state.name }
+        return { status: 'failed', error: state.message ?? state.name, writes: { ...state.sets } }
     }
   }
 
@@ -208,13 +225,13 @@ export class Walk implements Branch {
     const pass = this.#pass
     const { slots } = pass.situation.ledger
     const { enter, leave } = state
-    if (!slots.has(key)) {
+    if ((slots.get(key)?.entered ?? slots.get(key)?.ending) === undefined) {
       if (pass.isCompensating) return 'halted'
       pass.ask(key, () => ({ is: 'enter', key, ...(enter && { branches: enter(this.variables) }) }))
     }
     const slot = slots.get(key)!
-    if (slot.entered === undefined) return slot.ending ?? 'halted'
-    const branches = this.#branches(
+    if (slot.entered === undefined) return slot.ending!
+    const { branches, error } = this.#branches(
       state,
       key,
       slot.entered.branches ?? state.flows.map(() => ({})),
@@ -223,33 +240,36 @@ export class Walk implements Branch {
     if (leave === undefined)
       Object.assign(this.variables, ...branches.map(({ variables }) => variables))
     if (slot.ending === undefined && !pass.isCompensating) {
-      pass.ask(key, () => ({
-        is: 'end',
-        key,
-        status: 'succeeded',
-        ...leave?.(branches, this.variables),
-      }))
+      const end = { is: 'end', key, status: 'succeeded' } as const
+      if (error !== undefined) pass.end(key, { status: 'failed', error })
+      else pass.ask(key, () => ({ ...end, ...leave?.(branches, this.variables) }), 'unknown')
     }
     this.trail.push({ key, state, status: slot.ending?.status ?? 'unknown', branches })
     return slot.ending ?? 'halted'
   }
 
   /** Those that have begun. No further one does after one has failed. */
-  #branches(state: Scope, key: string, starts: readonly Variables[]): Walk[] {
+  #branches(
+    state: Scope,
+    key: string,
+    starts: readonly Variables[],
+  ): { branches: Walk[]; error?: string } {
     const { slots } = this.#pass.situation.ledger
     const counts = { all: starts.length, active: 0, completed: 0 }
     const branches: Walk[] = []
     for (const [i, own] of starts.entries()) {
       const flow = state.flows[state.enter === undefined ? i : 0]!
       const prefix = `${key}[${i}]/`
-      if (i > 0 && !slots.has(prefix + flow.start)) {
+      if (state.type === 'sub') {
+        if (i < starts.length - 1) continue
+      } else if (!slots.has(prefix + flow.start)) {
         const hasFailed = counts.active + counts.completed < i
-        if (
-          hasFailed ||
-          counts.active >= state.concurrency ||
-          state.isComplete?.(this.variables, counts) === true
-        )
-          break
+        if (hasFailed || counts.active >= state.concurrency) break
+        try {
+          if (state.isComplete?.(this.variables, counts)) break
+        } catch (error) {
+          return { branches, error: messageOf(error) }
+        }
       }
       const branch = new Walk(
         this.#pass,
@@ -261,7 +281,7 @@ export class Walk implements Branch {
       else if (branch.status === 'succeeded') counts.completed++
       branches.push(branch)
     }
-    return branches
+    return { branches }
   }
 
   #undo(footprint: Footprint): boolean {
@@ -269,13 +289,16 @@ export class Walk implements Branch {
     const { state, branches } = footprint
     const key = footprint.key + undoMark
     const ending = pass.situation.ledger.slots.get(key)?.ending
+    if (ending?.status === 'succeeded') Object.assign(this.variables, ending.writes)
     if (!mayHaveChanged(footprint) || (ending !== undefined && isGood(ending))) return true
     if (state.undo === undefined) {
-      if (state.type !== 'task') return branches.toReversed().every((branch) => branch.compensate())
+      const obstacle =
+        state.type === 'task' ? 'has no compensation' : this.#handDown(state, branches)
+      if (obstacle === undefined) return branches.toReversed().every((one) => one.compensate())
       if (pass.skips(key)) return true
       pass.trouble ??= {
         key,
-        sentence: `${footprint.key} may have changed something and has no compensation; undo it by hand, then skip it`,
+        sentence: `${footprint.key} may have changed something and ${obstacle}; undo it by hand, then skip it`,
       }
     } else if (!pass.situation.running.has(key)) {
       const call = { key, action: state.undo, variables: this.variables, isFinal: false }
@@ -283,6 +306,17 @@ export class Walk implements Branch {
       else if (!pass.skips(key) && pass.repeats(key, 'compensate')) pass.begin(call)
     }
     return false
+  }
+
+  /** Gives why the branches cannot have what their compensations need. */
+  #handDown({ undoWith }: Scope, branches: readonly Walk[]): string | undefined {
+    try {
+      for (const { variables } of branches)
+        Object.assign(variables, undoWith?.(this.variables, variables))
+      return undefined
+    } catch (error) {
+      return messageOf(error)
+    }
   }
 
   #callOf(action: Task, key: string): Call {
@@ -298,5 +332,6 @@ export class Walk implements Branch {
 /** One that was skipped may have too: nobody knew how its attempts had ended. */
 export function mayHaveChanged({ state, status, branches }: Footprint): boolean {
   if (state.type === 'task') return state.kind !== 'query' && status !== 'failed'
+  if (state.type === 'sub') return status !== 'failed'
   return branches.some(({ trail }) => trail.some(mayHaveChanged))
 }

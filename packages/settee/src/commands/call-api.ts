@@ -37,6 +37,7 @@ import { renderAnswer } from '../render-answer.ts'
 import { renderChanges, renderNeeds, renderStory } from '../render-story.ts'
 import { renderTrace } from '../render-trace.ts'
 import { print } from '../terminal.ts'
+import { checkOptions, checkSagas } from './check-sagas.ts'
 import type * as queue from './queue.ts'
 
 export interface Call {
@@ -75,8 +76,16 @@ export function listCalls(): readonly Call[] {
       .filter(([, { http }]) => http !== undefined)
       .map(([name, method]) => describeCall(module, name, method))
       .flatMap((call) => (call.method === mqApi.methods.messages ? [call, tailOf(call)] : call))
-      .flatMap((call) => (call.method === jobApi.methods.add ? [call, importOf(call)] : call)),
+      .flatMap((call) => (call.method === jobApi.methods.add ? [call, importOf(call)] : call))
+      .flatMap((call, i) => (module.name === 'saga' && i === 0 ? [checkOf(call), call] : call)),
   )
+}
+
+/** No method: it reads files, and needs no control plane. */
+function checkOf(call: Call): Call {
+  const summary = "Finds what is wrong with sagas: in Seata's JSON, or in modules that export them."
+  const method = { ...call.method, http: 'GET /' } as const
+  return { ...call, method, words: 'saga check', usage: 'saga check FILE…', summary }
 }
 
 /** No method: it reads a database, and adds what it finds. */
@@ -141,6 +150,7 @@ function wordsOf(argv: readonly string[]): readonly string[] {
 
 /** The fields of its request, who asks when it changes something, and where it is sent. */
 export function optionsOf(call: Call): ConfigSchema {
+  if (call.words === 'saga check') return checkOptions
   const accountable: ConfigSchema = {
     by: {
       type: 'string',
@@ -189,6 +199,7 @@ export async function callApi(argv: readonly string[]): Promise<boolean> {
     refuseUnknownVerb(calls, wordsOf(argv))
     return false
   }
+  if (call.words === 'saga check') return checkSagas(argv)
   const { config, positional, target } = readOptions(optionsOf(call), argv)
   const { by, why, url, json } = config
   const given = positional.slice(call.words.split(' ').length)

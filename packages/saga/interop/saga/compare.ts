@@ -1,0 +1,90 @@
+/**
+ * Compares calls with their arguments, the status after the start and after each recovery, and the
+ * variables at the end. A difference that `differences.ts` does not explain fails.
+ */
+import assert from 'node:assert/strict'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { buildJava, startJava, type JavaProgram } from '@settee/interop/java'
+import type { PartOptions } from '@settee/interop/part'
+import type { Report } from '@settee/interop/report'
+import { answers, root } from '../../src/seata/test-expressions.ts'
+import { input, machines, trials, type Trial } from '../../src/seata/test-machines.ts'
+import { graphOf } from '../../src/seata/test-play.ts'
+import {
+  canonical,
+  lineOf,
+  maxRounds,
+  storiesFile,
+  storiesOf,
+  type Round,
+} from '../../src/seata/test-stories.ts'
+import { explain } from './differences.ts'
+
+const version = '2.6.0'
+
+export async function runPart(report: Report, { capture }: PartOptions): Promise<void> {
+  const build = buildJava(join(import.meta.dirname, '../java/seata-saga'), version)
+  const logFile = join(build.target, 'saga.log')
+  const properties = { 'config.type': 'file', 'config.file.name': 'file.conf' }
+  const java = await startJava({ build, mainClass: 'settee.interop.SagaPeer', logFile, properties })
+  const group = report.group('state language')
+  const lines: string[] = []
+  report.peer('Seata', version)
+  try {
+    await group.check('expressions', () => compareExpressions(java))
+    for (const one of machines) await java.request('register', { text: JSON.stringify(one) })
+    for (const trial of trials)
+      await group.check(graphOf(trial.machine, { machines }).name, () =>
+        compare(java, trial, lines),
+      )
+  } finally {
+    await java.stop()
+  }
+  for (const [reason = 'none', { length }] of Map.groupBy(lines, (one) => one.split(' # ')[1]))
+    report.row(['stories', 'difference'], [String(length), reason])
+  await group.check('the fixture is what has happened', async () => {
+    if (capture) writeFileSync(storiesFile, `${lines.join('\n')}\n`)
+    assert.deepEqual(readFileSync(storiesFile, 'utf8').trimEnd().split('\n'), lines)
+  })
+}
+
+async function compareExpressions(java: JavaProgram): Promise<string> {
+  const all = answers.flatMap(([value, ...texts]) => texts.map((text) => ({ text, value })))
+  for (const { text, value } of all) {
+    const answer = await java
+      .request('evaluate', { text, input: root as never })
+      .catch(() => ({ value: 'fails' }))
+    assert.deepEqual({ text, ...answer }, { text, value })
+  }
+  return `${all.length} the same`
+}
+
+async function compare(java: JavaProgram, trial: Trial, lines: string[]): Promise<string> {
+  const graph = graphOf(trial.machine, { machines })
+  const stories = [...storiesOf(graph, input, trial)]
+  const unexplained: string[] = []
+  let sameCount = 0
+  for (const story of stories) {
+    const { script, isGivenUp, rounds } = story
+    const { value } = await java.request('play', {
+      text: graph.name,
+      script,
+      isGivenUp,
+      maxRounds,
+      input,
+    })
+    const line = lineOf(graph.name, story)
+    if (canonical(value) === canonical(rounds)) {
+      sameCount++
+      lines.push(line)
+      continue
+    }
+    const reason = explain(story, value as unknown as Round[])
+    if (reason === undefined)
+      unexplained.push(`${line}\nSettee ${canonical(rounds)}\nSeata  ${canonical(value)}`)
+    lines.push(`${line} # ${reason}`)
+  }
+  assert.ok(unexplained.length === 0, unexplained.join('\n'))
+  return `${sameCount} of ${stories.length} the same`
+}

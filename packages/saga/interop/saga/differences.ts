@@ -1,0 +1,83 @@
+/** Where Settee departs from Seata on purpose; docs/state-language.md says why. */
+import { isGood, undoMark } from '../../src/core/ledger.ts'
+import { canonical, type Round, type Story } from '../../src/seata/test-stories.ts'
+
+/** The first round that differs. */
+interface Parting extends Story {
+  readonly ours: Round
+  readonly theirs: Round
+  readonly before: Round | undefined
+  /** Whether an attempt with such a key has not succeeded. */
+  readonly hasFailed: (key: RegExp) => boolean
+}
+
+const isSame = (a: unknown, b: unknown) => canonical(a) === canonical(b)
+const begins = (all: Round, part: Round) =>
+  isSame(all.calls.slice(0, part.calls.length), part.calls)
+
+function differInStatus({ ours, theirs }: Parting, statuses: string): boolean {
+  return isSame(ours.calls, theirs.calls) && `${ours.status} ${theirs.status}` === statuses
+}
+
+function differInVariables({ ours, theirs }: Parting, names: RegExp): boolean {
+  const rest = ({ variables = {}, ...round }: Round) => [
+    round,
+    Object.fromEntries(Object.entries(variables).filter(([name]) => !names.test(name))),
+  ]
+  return isSame(rest(ours), rest(theirs))
+}
+
+const reasons: Record<string, (parting: Parting) => boolean> = {
+  'a refused connection does not clear an earlier doubt': (at) =>
+    differInStatus(at, 'forward failed') && /[xt]c/.test(at.script),
+  'what another machine has changed counts': (at) =>
+    differInStatus(at, 'forward failed') &&
+    [...at.play.ledger.slots.values()].some(({ entered, ending }) => entered && isGood(ending!)),
+  'a trigger with nothing to compensate has failed': (at) =>
+    differInStatus(at, 'failed succeeded') ||
+    (at.isGivenUp && differInStatus(at, 'failed forward')),
+  'a failure behind a trigger does not reopen the compensation': (at) =>
+    differInStatus(at, 'compensated compensate') && !at.hasFailed(/!undo$/),
+  'a failed compensation of another machine is repeated there': (at) =>
+    differInStatus(at, 'compensate forward') && at.hasFailed(/\/.*!undo$/),
+  'the Next of a trigger follows a repeated compensation too': (at) =>
+    at.before?.status === 'compensate' &&
+    begins(at.ours, at.theirs) &&
+    differInVariables(
+      { ...at, ours: { ...at.ours, calls: at.theirs.calls } },
+      /^_statemachine_error/,
+    ),
+  'it compensates up to a step without compensation': ({ play, theirs }) =>
+    theirs.calls.length === 0 && /has no compensation/.test(play.decision.trouble?.sentence ?? ''),
+  'a caught exception is not held against the next step': ({ play, ours, theirs, before }) =>
+    ours.calls.length === 0 &&
+    isSame(theirs.calls, before?.calls.slice(-1)) &&
+    play.ledger.entries.some((one) => 'error' in one && 'next' in one),
+  'going forward forgets the error code of a Fail': (at) =>
+    at.ours.status === 'succeeded' && differInVariables(at, /^_statemachine_error/),
+  'loopResult has the items from before a recovery too': (at) =>
+    at.before !== undefined && differInVariables(at, /^loopResult$/),
+  'a compensation in a loop sees its item': ({ play, ours, theirs }) => {
+    const bare = (round: Round) => ({ ...round, calls: round.calls.map(([name]) => name) })
+    const isInLoop = (key: string) => /^(.+)\[\d+\]\/\1!/.test(key) && key.endsWith(undoMark)
+    return isSame(bare(ours), bare(theirs)) && play.ledger.slots.keys().some(isInLoop)
+  },
+  'a loop over nothing calls nothing': ({ ours }) => isSame(ours.variables?.['loopResult'], []),
+  'another machine in a loop goes on where it has failed': ({ ours, theirs, before, hasFailed }) =>
+    before?.status === 'forward' && hasFailed(/\/.*\//) && theirs.calls.length > ours.calls.length,
+}
+
+export function explain(story: Story, inSeata: readonly Round[]): string | undefined {
+  const { rounds, play } = story
+  const i = rounds.findIndex((round, j) => !isSame(round, inSeata[j]))
+  const hasFailed = (key: RegExp) =>
+    play.ledger.entries.some((one) => one.is === 'end' && !isGood(one) && key.test(one.key))
+  const parting = {
+    ...story,
+    ours: rounds[i]!,
+    theirs: inSeata[i]!,
+    before: rounds[i - 1],
+    hasFailed,
+  }
+  return Object.keys(reasons).find((reason) => reasons[reason]!(parting))
+}

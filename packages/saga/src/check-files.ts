@@ -1,0 +1,67 @@
+/** What `settee saga check` does with its files. */
+import { extname, relative, resolve } from 'node:path'
+import { fileURLToPath, pathToFileURL } from 'node:url'
+import { messageOf } from '@settee/kit'
+import type { Saga } from './client/define.ts'
+import { checkSaga, type Finding } from './core/check.ts'
+import type { Graph } from './core/graph.ts'
+import { badOption } from './errors.ts'
+import type { Definition } from './seata/definition.ts'
+import { readDefinition, sagaOf } from './seata/state-machine.ts'
+
+/** What {@link checkFiles} gives. */
+export interface Checked {
+  /** Positions are relative to the working directory. */
+  readonly sagas: { name: string; version: string; findings: Finding[] }[]
+  /** For each file that cannot be checked: where, and why. */
+  readonly refusals: string[]
+}
+
+/**
+ * Checks state machines in JSON, which may call each other, and the sagas that modules export.
+ * A module is imported, so what stands at its top level runs; no step does.
+ */
+export async function checkFiles(files: readonly string[]): Promise<Checked> {
+  const refusals = new Set<string>()
+  const graphs = new Set<Graph>()
+  const machines: Definition[] = []
+  const refuse = (error: unknown) => refusals.add(shorten(messageOf(error)))
+  for (const file of new Set(files.map((one) => resolve(one)))) {
+    try {
+      if (extname(file) === '.json') machines.push(readDefinition(pathToFileURL(file)))
+      else for (const graph of await importGraphs(file)) graphs.add(graph)
+    } catch (error) {
+      refuse(error)
+    }
+  }
+  for (const machine of machines) {
+    try {
+      graphs.add(sagaOf(machine, machines).graph)
+    } catch (error) {
+      refuse(error)
+    }
+  }
+  const sagas = [...graphs].map((graph) => ({
+    name: graph.name,
+    version: graph.version,
+    findings: checkSaga(graph).map((one) => ({ ...one, position: shorten(one.position) })),
+  }))
+  return { sagas, refusals: [...refusals] }
+}
+
+/** Told by their shape: the module may have another copy of this package than the command. */
+async function importGraphs(file: string): Promise<Graph[]> {
+  const exported = (await import(pathToFileURL(file).href).catch((error: unknown) => {
+    throw badOption(`${file}: it cannot be imported: ${messageOf(error)}`)
+  })) as Record<string, Partial<Saga> | undefined>
+  const graphs = Object.values(exported).flatMap((one) => (one?.usesOf && one.graph) ?? [])
+  if (graphs.length === 0) throw badOption(`${file}: it exports no saga`)
+  return graphs
+}
+
+/** The path or URL that a text begins with, from the working directory. */
+function shorten(text: string): string {
+  return text.replace(/^.+?(?=:[\d ])/, (path) =>
+    relative('', path.startsWith('file:') ? fileURLToPath(path) : path),
+  )
+}

@@ -1,0 +1,150 @@
+/** The JSON of Seata's state language: its shape, its defaults, and where each state stands in the text. */
+import { editDistance, isSetteeError, messageOf } from '@settee/kit'
+import * as v from 'valibot'
+import { badOption } from '../errors.ts'
+import { Drawing, fromDrawing } from './designer.ts'
+
+const name = v.pipe(v.string(), v.nonEmpty('it is empty'))
+const text = (preset = '') => v.nullish(v.string(), preset)
+const flag = v.nullish(v.boolean(), false)
+const amount = (max: number) => v.pipe(v.number(), v.minValue(0), v.maxValue(max))
+const listOf = <Item extends v.GenericSchema>(item: Item) => v.nullish(v.array(item), [])
+
+/** Seata passes over what it does not know, and so do we; but a `CompensateStat` would cost money. */
+function attributes<Entries extends v.ObjectEntries>(entries: Entries) {
+  const known = Object.keys(entries)
+  const meant = (key: string) =>
+    known.find((one) => editDistance(key.toLowerCase(), one.toLowerCase()) < one.length / 4)
+  // The designer keeps its drawing of a Catch under `catch`.
+  const typoIn = (json: object) =>
+    Object.keys(json).find((key) => key !== 'catch' && !known.includes(key) && meant(key))
+  return v.pipe(
+    v.looseObject(entries),
+    v.rawCheck(({ dataset, addIssue }) => {
+      const typo = typoIn(Object(dataset.value) as object)
+      if (typo !== undefined) addIssue({ message: `${typo} is unknown; is ${meant(typo)} meant?` })
+    }),
+  )
+}
+
+const Loop = attributes({
+  Parallel: v.nullish(v.pipe(v.unknown(), v.transform(Number), v.integer(), v.minValue(1)), 1),
+  Collection: name,
+  ElementVariableName: text('loopElement'),
+  ElementIndexName: text('loopCounter'),
+  CompletionCondition: text('false'),
+})
+
+const Retry = attributes({
+  Exceptions: listOf(name),
+  IntervalSeconds: v.nullish(amount(86_400), 0),
+  MaxAttempts: amount(100),
+  BackoffRate: v.nullish(amount(1000), 0),
+})
+
+const StateJson = attributes({
+  // prettier-ignore
+  Type: v.picklist(
+    ['ServiceTask', 'SubStateMachine', 'CompensateSubMachine', 'Choice', 'CompensationTrigger', 'Succeed', 'Fail'],
+    ({ input }) => `${String(input)} is not supported${input === 'ScriptTask' ? '; make its script a method of a service' : ''}`,
+  ),
+  Next: text(),
+  ServiceName: text(),
+  ServiceMethod: text(),
+  StateMachineName: text(),
+  CompensateState: text(),
+  IsForUpdate: flag,
+  IsAsync: flag,
+  Input: listOf(v.unknown()),
+  Output: v.nullish(v.record(v.string(), v.unknown()), {}),
+  Status: v.nullish(v.record(v.string(), v.picklist(['SU', 'FA', 'UN'])), {}),
+  Retry: listOf(Retry),
+  Catch: listOf(attributes({ Exceptions: v.array(name), Next: name })),
+  Loop: v.nullish(Loop),
+  Choices: listOf(attributes({ Expression: name, Next: name })),
+  Default: text(),
+  ErrorCode: text(),
+  Message: text(),
+  Extensions: v.nullish(
+    attributes({
+      Kind: v.optional(v.picklist(['compensable', 'pivot', 'retriable', 'query'])),
+      Money: v.optional(v.picklist(['debit', 'credit'])),
+    }),
+    {},
+  ),
+})
+export type StateJson = v.InferOutput<typeof StateJson>
+
+const Head = attributes({
+  Name: name,
+  Version: text(),
+  StartState: name,
+  RecoverStrategy: v.nullish(v.picklist(['Compensate', 'Forward', ''])),
+  States: v.record(v.string(), v.unknown()),
+  Extensions: v.nullish(attributes({ Inputs: v.optional(v.array(name)) }), {}),
+})
+
+export interface Definition {
+  readonly file: string
+  readonly head: v.InferOutput<typeof Head>
+  readonly states: ReadonlyMap<string, StateJson>
+  readonly positionOf: (state: string) => string
+}
+
+/** @throws SETTEE_SAGA_BAD_OPTION, which begins with the position. */
+export function parseDefinition(source: string, file: string): Definition {
+  return at(file, () => {
+    const json = Object(JSON.parse(source.replace(/^\uFEFF/, ''))) as object
+    const head = parse(Head, 'nodes' in json ? fromDrawing(parse(Drawing, json)) : json)
+    const positions = locateStates(source, file)
+    const positionOf = (state: string) => positions.get(state)!
+    const states = Object.entries(head.States).map(
+      ([key, state]) =>
+        [key, at(`${positionOf(key)}: ${key}`, () => parse(StateJson, state))] as const,
+    )
+    return { file, head, states: new Map(states), positionOf }
+  })
+}
+
+/** Puts the place before what `read` throws, unless a place within has been named. */
+export function at<Value>(place: string, read: () => Value): Value {
+  try {
+    return read()
+  } catch (error) {
+    throw isSetteeError(error) ? error : badOption(`${place}: ${messageOf(error)}`)
+  }
+}
+
+function parse<Schema extends v.GenericSchema>(
+  schema: Schema,
+  json: unknown,
+): v.InferOutput<Schema> {
+  const { success, output, issues } = v.safeParse(schema, json)
+  if (success) return output
+  const [issue] = issues
+  const path = v.getDotPath(issue)
+  if (issue.input === undefined) throw new SyntaxError(`${path} is missing`)
+  throw new SyntaxError(path === null ? issue.message : `${path}: ${issue.message}`)
+}
+
+/** In text that is known to be JSON: the keys of `States`, or the `stateId` of each node. */
+function locateStates(source: string, file: string): Map<string, string> {
+  const positions = new Map<string, string>()
+  const path: string[] = []
+  for (const { 0: mark, 1: quoted, 2: colon, index } of source.matchAll(
+    /("(?:[^"\\]|\\.)*")(\s*:)?|[{}]/g,
+  )) {
+    if (mark === '{') path.push('')
+    else if (mark === '}') path.pop()
+    else {
+      const word = JSON.parse(quoted!) as string
+      if (colon) path[path.length - 1] = word
+      if (colon ? path.slice(0, -1).join() !== 'States' : path.join() !== 'nodes,stateId') continue
+      const lines = source.slice(0, index).split('\n')
+      const position = `${file}:${lines.length}:${lines.at(-1)!.length + 1}`
+      if (colon && positions.has(word)) throw badOption(`${position}: ${word} is there twice`)
+      positions.set(word, position)
+    }
+  }
+  return positions
+}

@@ -1,0 +1,54 @@
+/** The expressions of one state: `$.SPEL`, `$Sequence.…` and constants within JSON, and bare SpEL. */
+import { messageOf } from '@settee/kit'
+import { EngineExecutionException } from './exceptions.ts'
+import { parseSpel, type Reading } from './spel.ts'
+
+/** @param nextId what `$Sequence` gives. */
+export type Evaluate = (root: unknown, nextId?: () => string) => unknown
+
+export class Expressions implements Reading {
+  readonly reads: string[] = []
+  readonly mayLack: string[] = []
+
+  /** Holds only if it gives true. */
+  condition(text: string): (root: unknown) => boolean {
+    const evaluate = this.#expression(text)
+    return (root) => evaluate(root) === true
+  }
+
+  /** An entry whose value is null is left out of its map. */
+  template(json: unknown, hasIds = false): Evaluate {
+    if (typeof json === 'string' && json.startsWith('$'))
+      return hasIds && /^\$Sequence[.{]/.test(json) ? (_, id) => id!() : this.#expression(json)
+    if (typeof json !== 'object' || json === null) return () => json
+    const parts = Object.entries(json).map(
+      ([key, one]) => [key, this.template(one, hasIds)] as const,
+    )
+    return (...at) => {
+      const entries = parts.map(([key, evaluate]) => [key, evaluate(...at)] as const)
+      return Array.isArray(json)
+        ? entries.map(([, value]) => value)
+        : Object.fromEntries(entries.filter(([, value]) => value !== null))
+    }
+  }
+
+  #expression(text: string): Evaluate {
+    const spel = text.replace(/^\$(?:Default)?(?:\.(.*)|\{(.*)\})$/s, '$1$2')
+    const tell = (error: unknown) => `in "${text.slice(0, 100)}", ${messageOf(error)}`
+    let evaluate: Evaluate
+    try {
+      const [type] = /^\$\w*/.exec(spel) ?? []
+      if (type !== undefined) throw new SyntaxError(`${type} is not supported here`)
+      evaluate = parseSpel(spel, this)
+    } catch (error) {
+      throw new SyntaxError(tell(error), { cause: error })
+    }
+    return (root) => {
+      try {
+        return evaluate(root)
+      } catch (error) {
+        throw new EngineExecutionException(tell(error))
+      }
+    }
+  }
+}

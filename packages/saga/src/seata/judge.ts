@@ -1,0 +1,120 @@
+/**
+ * What comes of the outcome of a state, by its Status, Output, Retry and Catch; decided as Seata's
+ * ServiceTaskHandlerInterceptor and SpringBeanServiceInvoker do.
+ */
+import { messageOf } from '@settee/kit'
+import type { Ending, Outcome, Status } from '../core/graph.ts'
+import type { StateJson } from './definition.ts'
+import {
+  EngineExecutionException,
+  hasCode,
+  matcherOf,
+  networkExceptions,
+  type Matcher,
+} from './exceptions.ts'
+import { Expressions, type Evaluate } from './expressions.ts'
+
+const statuses = { SU: 'succeeded', FA: 'failed', UN: 'unknown' } as const
+
+export class Judge {
+  readonly #json: StateJson
+  readonly #exceptions: Readonly<Record<string, Matcher>>
+  /** When nothing else is known: a query that has not succeeded has certainly changed nothing. */
+  readonly #doubt: Status
+  readonly #rules: readonly (readonly [(outcome: Outcome) => boolean, Status])[]
+  readonly #outputs: readonly (readonly [string, Evaluate])[]
+
+  constructor(
+    json: StateJson,
+    isForUpdate: boolean,
+    exceptions: Readonly<Record<string, Matcher>>,
+  ) {
+    this.#json = json
+    this.#exceptions = exceptions
+    this.#doubt = isForUpdate ? 'unknown' : 'failed'
+    this.#rules = Object.entries(json.Status).map(([text, code]) => [
+      this.#ruleOf(text),
+      statuses[code],
+    ])
+    this.#outputs = Object.entries(json.Output).map(([key, one]) => [
+      key,
+      new Expressions().template(one),
+    ])
+  }
+
+  /** Of one call of a service. */
+  attempt(outcome: Outcome, earlier: readonly Ending[]): Ending {
+    if ('result' in outcome)
+      return this.#json.IsAsync ? { status: 'succeeded' } : this.result(outcome.result)
+    const { error } = outcome
+    // That this attempt has done nothing says nothing of those before it.
+    const idle = earlier.some(({ status }) => status === 'unknown') ? this.#doubt : 'failed'
+    if (error instanceof EngineExecutionException) return { status: idle, error: error.message }
+    if (hasCode(error, 'SETTEE_SAGA_REFUSED')) return { ...this.error(error), status: idle }
+    const ending = { ...this.error(error), ...this.#retry(error, earlier) }
+    // The call is still under way, whatever `#root == null` says.
+    if (hasCode(error, 'SETTEE_SAGA_TIMEOUT')) return { ...ending, status: this.#doubt }
+    const isIdle = hasCode(error, 'ECONNREFUSED') && (this.#ruled(outcome) ?? 'failed') === 'failed'
+    return isIdle ? { ...ending, status: idle } : ending
+  }
+
+  /** @param preset the status if no rule fits. */
+  result(result: unknown = null, preset?: Status): Ending {
+    try {
+      const status = this.#ruled({ result }) ?? preset
+      if (status === undefined && this.#rules.length > 0)
+        throw new EngineExecutionException('no Status fits the result')
+      const writes =
+        result === null ? [] : this.#outputs.map(([key, get]) => [key, get(result)] as const)
+      return { status: status ?? 'succeeded', writes: Object.fromEntries(writes) }
+    } catch (error) {
+      return { status: this.#doubt, error: messageOf(error) }
+    }
+  }
+
+  error(error: unknown): Ending {
+    const caught = this.#json.Catch.find(({ Exceptions }) => this.#fits(Exceptions, error))
+    const status = this.#ruled({ error }) ?? this.#doubt
+    return { status, error: messageOf(error), ...(caught && { next: caught.Next }) }
+  }
+
+  /** Each rule counts for itself, and anew when the saga goes forward. MaxAttempts are those after the first. */
+  #retry(error: unknown, earlier: readonly Ending[]): Pick<Ending, 'rule' | 'retryMs'> {
+    const rule = this.#json.Retry.findIndex(({ Exceptions }) =>
+      this.#fits(Exceptions.length > 0 ? Exceptions : networkExceptions, error),
+    )
+    if (rule < 0) return {}
+    const { MaxAttempts, IntervalSeconds, BackoffRate } = this.#json.Retry[rule]!
+    const round = earlier.slice(earlier.findLastIndex((one) => one.rule === undefined) + 1)
+    const count = round.filter((one) => one.rule === rule).length
+    if (count >= MaxAttempts) return {}
+    return {
+      rule,
+      retryMs: Math.round(1000 * IntervalSeconds * (count === 0 ? 1 : BackoffRate * count)),
+    }
+  }
+
+  #ruled(outcome: Outcome): Status | undefined {
+    return this.#rules.find(([fits]) => fits(outcome))?.[1]
+  }
+
+  #fits(names: readonly string[], error: unknown): boolean {
+    return matcherOf(names, this.#exceptions)(error)
+  }
+
+  #ruleOf(text: string): (outcome: Outcome) => boolean {
+    const name = /^\$Exception[.{]([^}]+)\}?$/.exec(text)?.[1]
+    if (name !== undefined)
+      return (outcome) => 'error' in outcome && this.#fits([name], outcome.error)
+    const holds = new Expressions().condition(text)
+    return (outcome) => {
+      if ('result' in outcome) return holds(outcome.result)
+      try {
+        return holds(null)
+      } catch {
+        // It asks into a result, and there is none.
+        return false
+      }
+    }
+  }
+}

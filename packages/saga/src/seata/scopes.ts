@@ -1,0 +1,105 @@
+/** States with others within them: a Loop, and the call of another state machine. */
+import { writeValue } from '@settee/bolt'
+import { maxEntryBytes } from '@settee/scheduler/durable'
+import type { Branch, Ending, Flow, Scope, Task, Variables } from '../core/graph.ts'
+import { isGood } from '../core/ledger.ts'
+import type { StateJson } from './definition.ts'
+import { EngineExecutionException, faultMark } from './exceptions.ts'
+import { Expressions, type Evaluate } from './expressions.ts'
+import type { Judge } from './judge.ts'
+import { isLoopCount } from './spel.ts'
+import { entriesOf, itemsOf } from './values.ts'
+
+const maxItems = 500
+/** The rest of an entry is for its key. */
+const maxBytes = maxEntryBytes - 2000
+const codes = { succeeded: 'SU', failed: 'FA', unknown: 'UN', skipped: 'SK' }
+
+export function variablesOf(map: unknown): Variables {
+  return Object.fromEntries(entriesOf(map ?? {}))
+}
+
+/** That the other machine has failed is a status and no exception: the caller goes on to its Next. */
+export function subOf(flow: Flow, input: Evaluate, judge: Judge): Omit<Scope, 'name' | 'next'> {
+  return {
+    type: 'sub',
+    flows: [flow],
+    concurrency: 1,
+    enter: (variables) => bounded([variablesOf(input(variables))]),
+    leave([branch]) {
+      const { status, error, variables } = branch!
+      if (error?.startsWith(faultMark))
+        return judge.error(new EngineExecutionException(error.slice(faultMark.length)))
+      const result = { ...variables, _sub_statemachine_execution_status_: codes[status] }
+      return bounded(judge.result(result, status))
+    },
+  }
+}
+
+/** @param triggers of the Catches of several items, one that leads to one of these wins. */
+export function loopOf(
+  body: Task | Scope,
+  loop: NonNullable<StateJson['Loop']>,
+  triggers: readonly string[],
+): Scope {
+  const { name, next, catches = [], reads = [], writes = [], mayLack = [] } = body
+  const { ElementVariableName: element, ElementIndexName: index } = loop
+  const expressions = new Expressions()
+  const collection = expressions.template(loop.Collection)
+  const condition = expressions.condition(loop.CompletionCondition)
+  const outputOf = ({ ending }: Branch) =>
+    Object.fromEntries(writes.map((key) => [key, ending?.writes?.[key] ?? null]))
+  return {
+    type: 'loop',
+    name,
+    next,
+    catches,
+    reads: [...expressions.reads, ...reads].filter(
+      (one) => one !== element && one !== index && !isLoopCount(one),
+    ),
+    mayLack: [...expressions.mayLack, ...mayLack],
+    writes: ['loopResult'],
+    flows: [{ start: name, states: [{ ...body, next: '', catches: [] }] }],
+    concurrency: loop.Parallel,
+    enter(variables) {
+      const items = itemsOf(collection(variables))
+      if (items.length > maxItems)
+        throw new EngineExecutionException(`a Loop takes ${maxItems} items, not ${items.length}`)
+      return bounded(items.map((item, i) => ({ [element]: item, [index]: i })))
+    },
+    // Once it has held it holds, also when those under way have counted past an `==`.
+    isComplete: (variables, { all, active, completed }) =>
+      Array.from({ length: Math.min(completed + 1, loop.Parallel) }).some((_, since) =>
+        condition({
+          ...variables,
+          nrOfInstances: all,
+          nrOfActiveInstances: active + since,
+          nrOfCompletedInstances: completed - since,
+        }),
+      ),
+    leave: (branches) =>
+      bounded({ ...worstOf(branches, triggers), writes: { loopResult: branches.map(outputOf) } }),
+    undoWith: (outside, own) => ({ ...outside, ...own }),
+  }
+}
+
+function worstOf(branches: readonly Branch[], triggers: readonly string[]): Ending {
+  const endings = branches.map(({ ending }) => ending!)
+  const { error, next } =
+    endings.find((one) => triggers.includes(one.next!)) ??
+    endings.find((one) => one.next !== undefined) ??
+    endings.find((one) => one.error !== undefined) ??
+    {}
+  const worst =
+    endings.find((one) => one.status === 'unknown') ?? endings.find((one) => !isGood(one))
+  return {
+    status: worst?.status ?? 'succeeded',
+    ...(error !== undefined && { error }),
+    ...(next && { next }),
+  }
+}
+
+function bounded<Value>(value: Value): Value {
+  if (Buffer.byteLength(writeValue(value)!) <= maxBytes) return value
+  throw new EngineExecutionException(`what goes into or out of a state has over ${maxBytes} bytes`)
+}

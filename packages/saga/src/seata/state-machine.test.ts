@@ -1,0 +1,249 @@
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { it } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
+import { matcherOf } from './exceptions.ts'
+import { stateMachine, type StateMachineOptions } from './state-machine.ts'
+import {
+  catching,
+  choice,
+  drawn,
+  ends,
+  input,
+  machineOf,
+  machines,
+  sub,
+  trials,
+  type States,
+} from './test-machines.ts'
+import { graphOf, Play } from './test-play.ts'
+import { lineOf, storiesFile, storiesOf } from './test-stories.ts'
+
+const pay = { CompensateState: 'refund' }
+const Loop = { Collection: '$.[items]' }
+const play = (
+  states: States,
+  script = '',
+  given: object = input,
+  options: StateMachineOptions = {},
+) =>
+  new Play(graphOf(machineOf('it', states), { machines, ...options }), script, { ...given }).run()
+const told = ({ names, status }: Play) => `${names}: ${status}`
+const whyOf = ({ ledger }: Play) => ledger.entries.findLast((one) => 'why' in one)!.why
+
+it("each story goes as it went beside Seata's engine", () => {
+  const recorded = readFileSync(storiesFile, 'utf8').trimEnd().split('\n')
+  for (const trial of trials) {
+    const graph = graphOf(trial.machine, { machines })
+    for (const story of storiesOf(graph, input, trial))
+      assert.equal(lineOf(graph.name, story), recorded.shift()!.split(' # ')[0])
+  }
+  assert.deepEqual(recorded, [])
+})
+
+it('Retry pauses as in Seata, and half an hour compensates unless the strategy is Forward', () => {
+  const states = {
+    pay: { ...pay, Retry: [{ IntervalSeconds: 400, MaxAttempts: 3, BackoffRate: 1.5 }] },
+  }
+  const ran = ['Compensate', 'Forward'].map((RecoverStrategy) => {
+    const one = new Play(graphOf(machineOf('it', states, { RecoverStrategy })), 'ttt').run()
+    return [
+      told(one),
+      ...one.ledger.entries.filter(({ is }) => is === 'begin').map(({ at }) => at / 1000),
+    ]
+  })
+  assert.deepEqual(ran, [
+    ['pay pay pay refund: compensated', 0, 400, 1000, 1800],
+    ['pay pay pay pay: succeeded', 0, 400, 1000, 2200],
+  ])
+  assert.equal(play({ pay: { Retry: [{ MaxAttempts: 2 }] } }, 'tt').now, 0)
+  assert.equal(play({ pay: { Retry: [{ MaxAttempts: 2, IntervalSeconds: 1 }] } }, 'tt').now, 1000)
+})
+
+it('a refusal has done nothing; a call that is late, or follows a doubt, may have', () => {
+  const Retry = [{ Exceptions: ['IllegalStateException', 'SETTEE_SAGA_REFUSED'], MaxAttempts: 1 }]
+  const run = (script: string, Status = {}) =>
+    told(play({ pay: { ...pay, Retry, Status, ...catching('undo') }, ...ends }, script))
+  assert.equal(run('R'), 'pay: failed')
+  assert.equal(run('xR'), 'pay pay refund: compensated')
+  assert.equal(run('xc'), 'pay pay refund: compensated')
+  assert.equal(run('T', { '#root == null': 'FA' }), 'pay refund: compensated')
+  assert.equal(run('c', { '$Exception{java.lang.Throwable}': 'UN' }), 'pay refund: compensated')
+  assert.equal(run('y', { '[ok]': 'FA' }), 'pay refund: compensated')
+})
+
+it('a person goes forward at once, or skips with what the step would have written', () => {
+  const states = { pay: { ...pay, Next: 'tell' }, tell: { Input: ['$.[receipt]'] } }
+  const forward = play(states, 'x').run({ order: 'forward', key: 'pay' })
+  assert.deepEqual([told(forward), forward.now], ['pay pay tell: succeeded', 0])
+  const skipped = play(states, 'x').run({ order: 'skip', key: 'pay', value: { receipt: 7 } })
+  assert.deepEqual([skipped.calls, skipped.status], [[['pay'], ['tell', 7]], 'succeeded'])
+})
+
+it('a machine that has compensated itself begins anew under other keys, later each time', () => {
+  const one = play(
+    { pay: { ...pay, Next: 'buy' }, buy: sub('careful', { Input: [input] }) },
+    '.x.x',
+  )
+    .run()
+    .run()
+  assert.deepEqual([one.status, one.now], ['succeeded', 3000])
+  assert.ok(one.ledger.slots.has('buy[2]/hold'))
+})
+
+it('a loop keeps to Parallel, stays complete, and repeats or compensates all that have failed', () => {
+  const items = Array.from({ length: 9 }, (_, i) => i)
+  const run = (script: string, more = {}) =>
+    play(
+      {
+        pay: {
+          ...pay,
+          Loop: { ...Loop, Parallel: 3, CompletionCondition: '[nrOfCompletedInstances] == 2' },
+          ...more,
+        },
+        ...ends,
+      },
+      script,
+      { items },
+    )
+  assert.deepEqual([told(run('')), run('').mostAtOnce], ['pay pay pay pay: succeeded', 3])
+  assert.equal(told(run('x.x').run()), 'pay pay pay pay pay pay: succeeded')
+  const Catch = [...catching('done', 'IllegalStateException').Catch, ...catching('undo').Catch]
+  assert.equal(told(run('xc', { Catch })), 'pay pay pay refund refund: compensated')
+  assert.equal(whyOf(run('yx', catching('fail', 'IllegalStateException'))), 'NO: not bought')
+  assert.equal(told(run('ccc')), 'pay pay pay: failed')
+  assert.equal(play({ pay: { Loop } }).mostAtOnce, 1)
+})
+
+it('a fault of the definition is not caught, says what it is, and forgets no change', () => {
+  const big = 'x'.repeat(40_000)
+  const cases: [States[string], string, RegExp, object?][] = [
+    [{ Input: ['$.[no].x'] }, ': failed', /in "\$.\[no\].x", null has no x/],
+    [{ Output: { a: '$.[no].x' } }, 'pay: forward', /null has no x/],
+    [{ ServiceMethod: 'toString' }, ': failed', /no pay.toString\(\)/],
+    [{ Loop }, ': failed', /null is no list/],
+    [{ Loop }, ': failed', /500 items, not 501/, { items: Array.from({ length: 501 }) }],
+    [
+      { Loop: { ...Loop, CompletionCondition: '[nrOfCompletedInstances] > 0 && [no]' } },
+      'pay: forward',
+      /neither/,
+      input,
+    ],
+    [sub('plain', { Input: [1] }), ': failed', /number is no map/],
+    [sub('plain', { Input: [input], Output: { a: big, b: big } }), 'hold pay: forward', /has over/],
+  ]
+  for (const [more, story, why, given = {}] of cases) {
+    const one = play({ pay: { ...pay, ...catching('undo'), ...more }, ...ends }, '', given)
+    assert.equal(told(one), story)
+    assert.match(whyOf(one), why)
+  }
+  const refund = { Type: 'CompensateSubMachine', Input: ['$.[no].x'] }
+  const stuck = play({
+    buy: sub('plain', { ...pay, Input: [input], Next: 'undo' }),
+    refund,
+    ...ends,
+  })
+  assert.match(stuck.decision.trouble!.sentence, /null has no x; undo it by hand/)
+})
+
+it('$Sequence is the same in each attempt, and the compensation knows it', () => {
+  const Input = ['$Sequence.KEY|SIMPLE', ['$Sequence.KEY|SIMPLE'], '$.[_business_key_]']
+  const one = play({ pay: { ...pay, Input }, refund: { Input: ['$.[pay_business_key_]'] } }, 'xx')
+  const first = [
+    'pay',
+    'fe78cdfdc7393e5e74c992d3b8785fe0',
+    ['78cf4b7b3024725b9ea93a2506fa9ebf'],
+    'order-1',
+  ]
+  assert.deepEqual(one.run().run({ order: 'compensate' }).calls, [
+    first,
+    first,
+    ['refund', first[1]],
+  ])
+})
+
+it('the failure of a step with IsAsync is logged', async () => {
+  const { warnings } = play({ tell: { IsAsync: true } }, 'x')
+  await setImmediate()
+  assert.equal(warnings.length, 1)
+})
+
+it('a Java exception stands for errors by name, class, code, or as it is told', () => {
+  class NoFundsError extends Error {}
+  const fits = (name: string, error: unknown) =>
+    matcherOf([name], { 'a.Odd': (one) => one === 1 })(error)
+  assert.ok(fits('com.bank.Account$NoFundsException', new (class extends NoFundsError {})()))
+  assert.ok(
+    fits('a.B', { code: 'a.B' }) && fits('a.Odd', 1) && fits('java.lang.Exception', undefined),
+  )
+  assert.ok(fits('java.io.IOException', new Error('', { cause: { code: 'ECONNRESET' } })))
+  assert.ok(
+    !fits('a.Odd', { name: 'Odd' }) && !fits('a.Exception', new Error()) && !fits('toString', null),
+  )
+})
+
+it('what cannot run is refused with its position and name', () => {
+  const many = (length: number) =>
+    Object.fromEntries(Array.from({ length }, (_, i) => [`s${i}`, { Type: 'Succeed' }]))
+  const of = (state: States[string], head = {}) => machineOf('it', { a: state }, head)
+  const cases: [string | object, string][] = [
+    [of({ Type: 'ScriptTask' }), 'JSON:6:5: a: Type: ScriptTask is not supported; make its script'],
+    [of({ Input: ['$Groovy{1}'] }), 'JSON:6:5: a: in "$Groovy{1}", $Groovy is not supported'],
+    [of({ Output: { id: '$Sequence.A|B' } }), '$Sequence is not supported here'],
+    [of(choice('[_business_key_] == 1', 'a')), '_business_key_ is not supported here'],
+    [of({ Next: 'b' }), 'a: there is no state b'],
+    [of({}, { StartState: 'b' }), 'JSON: there is no state b'],
+    [of({}, { Name: 'a b' }), 'JSON: the name of a saga'],
+    [of({ CompensationState: 'b' }), 'a: CompensationState is unknown; is CompensateState meant?'],
+    [of({ Extensions: { kind: 'pivot' } }), 'Extensions: kind is unknown; is Kind meant?'],
+    [of({ ...pay, Extensions: { Kind: 'pivot' } }), 'it is pivot, but has a CompensateState'],
+    [of({ Extensions: { Kind: 'compensable' } }), 'but has no CompensateState'],
+    [of({ Extensions: { Kind: 'query', Money: 'debit' } }), 'a query changes nothing'],
+    [of({ ServiceName: '' }), 'with ServiceName and ServiceMethod'],
+    [of({ ServiceMethod: '' }), 'with ServiceName and ServiceMethod'],
+    [of({ Retry: [{}] }), 'Retry.0.MaxAttempts is missing'],
+    [of({ Retry: [{ MaxAttempts: 101 }] }), '<=100 '],
+    [of({ Loop: { ...Loop, Parallel: 0 } }), 'Loop.Parallel'],
+    [of({ Type: 'CompensateSubMachine' }), 'can only be the CompensateState'],
+    [of(sub('it')), 'it calls itself'],
+    [of(sub('other')), 'give one state machine other with it, not 0'],
+    [of(sub('plain', { Extensions: { Money: 'debit' } })), 'belong to the steps of plain'],
+    [machineOf('it', { 'a/b': {} }), 'none of / #'],
+    [machineOf('it', many(501)), 's500: a saga has at most 500'],
+    [
+      '{"Name":"it","StartState":"a","States":{"a":{"Comment":"\\"}"},\n "a":{}}}',
+      'JSON:2:2: a is there twice',
+    ],
+    ['{\n,}', 'line 2 column 1'],
+    ['null', 'JSON: Name is missing'],
+    [new URL('none.json', import.meta.url), 'none.json: ENOENT'],
+    [{ ...drawn, nodes: drawn.nodes.slice(1) }, 'ends at #start, which is no node'],
+    [{ ...drawn, nodes: [...drawn.nodes, drawn.nodes[1]] }, 'look is there twice'],
+    [
+      { ...drawn, nodes: drawn.nodes.map((one, i) => ({ ...one, x: 100 * i })) },
+      '#catch lies on no task',
+    ],
+  ]
+  for (const [source, said] of cases) {
+    const message = new RegExp(said.replaceAll(/[$?{}]/g, '\\$&'))
+    assert.throws(() => stateMachine(source, { machines }), {
+      code: 'SETTEE_SAGA_BAD_OPTION',
+      message,
+    })
+  }
+  assert.throws(() => stateMachine(drawn, { service: 1 } as never), /service/)
+  assert.throws(() => stateMachine(drawn, { services: {} as never }), /write services/)
+  assert.equal(
+    graphOf(of({ Name: 'a', style: {}, catch: {}, IsForCompensation: false }, { Version: '0.2' }))
+      .version,
+    '0.2',
+  )
+  assert.equal(graphOf(drawn).states[0]!.position, 'JSON:19:18')
+})
+
+it('a service that is missing is missed when the application starts', () => {
+  const start = (services: Record<string, object>) =>
+    stateMachine(machineOf('it', { pay }), { services: () => services }).usesOf({} as never)
+  assert.throws(() => start({ pay: { call() {} } }), /JSON:12:5: refund: .*no refund.call\(\)/)
+  start({ pay: { call() {} }, refund: () => assert.fail() })
+})

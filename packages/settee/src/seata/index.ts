@@ -1,0 +1,7 @@
+/** `settee/seata`: an entry of its own, so that only who has state machines loads their language. */
+export {
+  stateMachine,
+  type Services,
+  type StateMachineOptions,
+  type StateMachineSource,
+} from '@settee/saga/seata'
