@@ -131,8 +131,12 @@ export class Drive {
     this.#onOutcome = resolve
     await promise
     timer.cancel()
+    this.#endOverdue()
+  }
+
+  #endOverdue(): void {
     for (const step of this.#steps) {
-      if (step.dueMs > clock.monotonic()) continue
+      if (step.dueMs > this.#stage.clock.monotonic()) continue
       const error = sagaError(
         'SETTEE_SAGA_TIMEOUT',
         `it has not ended within ${step.call.action.timeoutMs} ms`,
@@ -178,6 +182,7 @@ export class Drive {
         if (!isSetteeError(error) || !(error.retryable || error.code === 'SETTEE_JOB_CLOSED'))
           throw error
         await sleep(backoffMs(failures, saveBackoff, random), clock)
+        this.#endOverdue()
       }
     }
     throw attempt.stopReason

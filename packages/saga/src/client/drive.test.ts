@@ -1,0 +1,104 @@
+/** One stretch at a desk that the test answers: what the simulation meets rarely, or not at all. */
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { createManualClock, createSeededRandom, silentTracer } from '@settee/kit'
+import type { Attempt, Checkpoint, Letter } from '@settee/scheduler/durable'
+import { sagaError } from '../errors.ts'
+import { defineSaga, sagaEvent, type Saga } from './define.ts'
+import { Drive } from './drive.ts'
+
+const hourMs = 3_600_000
+const hanging = { kind: 'pivot', run: () => new Promise(() => {}) } as const
+
+/** Its start has been on its way for an hour. */
+function driveOf({ graph }: Saga) {
+  const clock = createManualClock()
+  const desk = {
+    saved: [] as Checkpoint[],
+    letters: [] as Letter[],
+    isAway: false,
+    async save(_: number, checkpoint: Checkpoint) {
+      if (this.isAway) throw sagaError('SETTEE_SAGA_TIMEOUT', 'any error that passes')
+      this.saved.push(checkpoint)
+      return { at: hourMs + clock.monotonic(), signals: this.letters.slice(checkpoint.seen) }
+    },
+  }
+  const start = { key: 'one', token: 1, memory: { at: 0, entries: [], signals: [] } }
+  const attempt = { start, startMs: clock.monotonic(), say() {} } as unknown as Attempt
+  const ports = { clock, random: createSeededRandom(1), tracer: silentTracer }
+  const drive = new Drive(
+    { ...ports, graph, desk, uses: undefined, isDraining: () => false },
+    attempt,
+    undefined,
+  )
+  const pass = async (ms: number): Promise<void> => {
+    for (let left = ms; left >= 0; left -= 100) {
+      await new Promise(setImmediate)
+      if (left > 0) clock.advance(100)
+    }
+  }
+  return { desk, pass, ended: drive.run().then(() => attempt.checkpoint!) }
+}
+
+it('a start that comes late does not shorten a sleep', async () => {
+  const { ended } = driveOf(
+    defineSaga('it')
+      .step('a', { kind: 'query', run() {} })
+      .sleep('nap', hourMs),
+  )
+  assert.equal((await ended).wakeAt, 2 * hourMs)
+})
+
+it('a wait beside a running step asks for its event once more before it gives up', async () => {
+  const saga = defineSaga('it')
+    .step('a', { kind: 'query', run() {} })
+    .parallel(
+      'p',
+      (one) => one.step('b', hanging),
+      (one) => one.waitFor('money', sagaEvent('paid'), { timeoutMs: 500 }),
+    )
+  const { desk, pass } = driveOf(saga)
+  await pass(400)
+  desk.letters.push({ at: hourMs + 400, text: '{"event":"paid","value":7}' })
+  await pass(100)
+  assert.match(desk.saved.at(-1)!.entries.join(), /"money":7/)
+})
+
+it('a trouble stays while its step is tried again', async () => {
+  const saga = defineSaga('it').parallel(
+    'p',
+    (one) => one.step('a', hanging),
+    (one) => one.step('b', { ...hanging, maxAttempts: 1, timeoutMs: 2500 }),
+  )
+  const { desk, pass } = driveOf(saga)
+  await pass(50_000)
+  const counts = desk.saved.map(({ trouble }) => /failed (\d) times/.exec(trouble)?.[1] ?? '-')
+  assert.match(counts.join(''), /^-+5+6+$/)
+})
+
+it('the time of a step ends also while the control plane is away', async () => {
+  let signal!: AbortSignal
+  const { desk, pass } = driveOf(
+    defineSaga('it').step('a', {
+      ...hanging,
+      timeoutMs: 3000,
+      run: (_, step) => new Promise(() => void ({ signal } = step)),
+    }),
+  )
+  await pass(0)
+  desk.isAway = true
+  await pass(2900)
+  assert.equal(signal.aborted, false)
+  await pass(2500)
+  assert.equal(signal.aborted, true)
+})
+
+it('a step whose result is too large to be kept is compensated', async () => {
+  const { ended } = driveOf(
+    defineSaga('it').step('a', { run: () => 'é'.repeat(30_000), compensate() {} }),
+  )
+  assert.match(
+    (await ended).entries.at(-1)!,
+    /compensated.*cannot be kept: it has over 60000 bytes/,
+  )
+})

@@ -1,0 +1,67 @@
+/**
+ * Control plane and application in one process: FOLDER first|second. In its first life each saga is held at the
+ * point that its id names, and then the process is killed; in its second all go on, and it prints what they did.
+ */
+import { DatabaseSync } from 'node:sqlite'
+import { createApp, http } from '@settee/boot'
+import { sleep } from '@settee/kit'
+import { scheduler, schedulerOf } from '@settee/scheduler/module'
+import { barrier } from '@settee/tx'
+import { defineSaga, orchestrate, refuse, sagaEvent, sagas, type Step } from '../src/index.ts'
+
+const [dir, life] = process.argv.slice(2)
+process.stdin.resume().on('end', () => process.exit(1))
+const bank = new DatabaseSync(`${dir}/bank.db`)
+bank.exec('PRAGMA synchronous = OFF; CREATE TABLE IF NOT EXISTS deeds (id TEXT, what TEXT)')
+const once = barrier(bank)
+const points = ['debit', 'pack', 'wire', 'unpack', 'refund'].flatMap((what) => [
+  `before ${what}`,
+  `after ${what}`,
+])
+const ids = [...points, 'waiting']
+let heldCount = 0
+
+const deed = (what: string) => async (_: unknown, step: Step) => {
+  const { id, attempt } = step
+  const hold = (point: string) =>
+    new Promise<void>((resolve) =>
+      life === 'first' && id === point ? void heldCount++ : resolve(),
+    )
+  if (what === 'wire' && /unpack|refund/.test(id)) throw refuse('no such account')
+  await hold(`before ${what}`)
+  await once(step, (db) => db.prepare('INSERT INTO deeds VALUES (?, ?)').run(id, what + attempt))
+  await hold(`after ${what}`)
+}
+const approved = sagaEvent('approved')
+const payout = defineSaga('payout')
+  .step('debit', { run: deed('debit'), compensate: deed('refund') })
+  .waitFor('approval', approved)
+  .step('pack', { run: deed('pack'), compensate: deed('unpack') })
+  .step('wire', { kind: 'pivot', run: deed('wire') })
+
+const plane = await createApp({ name: 'settee' })
+  .use(scheduler)
+  .use(http({ port: 0 }))
+  .start({ argv: [`--data=${dir}/data`, '--job.worker-timeout=5s'] })
+const url = plane.doors.find(({ name }) => name === 'http')!.address
+const { house } = await createApp({ name: 'bank' })
+  .use(orchestrate(payout))
+  .start({ argv: ['--url', url, '--job.timeout=50s'] })
+const { start, signal, result } = sagas(house)
+await Promise.all(ids.map((id) => start(payout, undefined, { id })))
+
+if (life === 'first') {
+  await Promise.all(points.map((id) => signal(payout, id, approved, undefined)))
+  const { firings } = schedulerOf(plane.house).state
+  const isHeld = () =>
+    heldCount === points.length && firings.values().some(({ phase }) => phase === 'deferred')
+  while (!isHeld()) await sleep(10)
+  process.kill(process.pid, 'SIGKILL')
+}
+await signal(payout, 'waiting', approved, undefined)
+const ends = await Promise.allSettled(ids.map((id) => result(payout, id)))
+const deedsOf = bank.prepare(
+  "SELECT group_concat(what, ' ' ORDER BY rowid) AS list FROM deeds WHERE id = ?",
+)
+const lines = ids.map((id, i) => `${id}: ${String(deedsOf.get(id)!['list'])} ${ends[i]!.status}`)
+process.stdout.write(lines.join('\n'), () => process.exit())

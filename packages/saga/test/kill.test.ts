@@ -1,0 +1,34 @@
+/** A real process, with sockets, journal and SQLite. */
+import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
+import { mkdtempDisposableSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { it } from 'node:test'
+import { promisify } from 'node:util'
+
+it('after SIGKILL sagas go on from before and behind each step and compensation, and do each once', async () => {
+  using dir = mkdtempDisposableSync(path.join(tmpdir(), 'settee-sagas-'))
+  const argv = [
+    '--conditions=@settee/source',
+    path.join(import.meta.dirname, 'bank-process.ts'),
+    dir.path,
+  ]
+  const live = (life: string) =>
+    promisify(execFile)(process.execPath, [...argv, life], { timeout: 50_000 })
+  await assert.rejects(live('first'), { signal: 'SIGKILL' })
+  // Each deed with the attempt that has done it.
+  assert.deepEqual((await live('second')).stdout.split('\n'), [
+    'before debit: debit2 pack1 wire1 fulfilled',
+    'after debit: debit1 pack1 wire1 fulfilled',
+    'before pack: debit1 pack2 wire1 fulfilled',
+    'after pack: debit1 pack1 wire1 fulfilled',
+    'before wire: debit1 pack1 wire2 fulfilled',
+    'after wire: debit1 pack1 wire1 fulfilled',
+    'before unpack: debit1 pack1 unpack2 refund1 rejected',
+    'after unpack: debit1 pack1 unpack1 refund1 rejected',
+    'before refund: debit1 pack1 unpack1 refund2 rejected',
+    'after refund: debit1 pack1 unpack1 refund1 rejected',
+    'waiting: debit1 pack1 wire1 fulfilled',
+  ])
+})
