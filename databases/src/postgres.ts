@@ -56,6 +56,8 @@ function createKind(programs: string): ServerKind {
         // Containers often have next to no /dev/shm.
         dynamic_shared_memory_type: process.platform === 'win32' ? 'windows' : 'mmap',
         max_connections: 200,
+        // For XA, which PostgreSQL forbids by default.
+        max_prepared_transactions: 200,
         fsync: 'off',
       }
       const args = Object.entries(settings).flatMap(([name, value]) => ['-c', `${name}=${value}`])

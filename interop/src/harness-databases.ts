@@ -15,11 +15,7 @@ export interface TestDatabases {
 
 /** Starts both; takes three to six seconds. */
 export async function startDatabases(): Promise<TestDatabases> {
-  const [mariadb, postgres] = await Promise.allSettled([
-    startTestMariadb(),
-    // XA needs prepared transactions, which PostgreSQL forbids by default.
-    startTestPostgres({ args: ['-c', 'max_prepared_transactions=20'] }),
-  ])
+  const [mariadb, postgres] = await Promise.allSettled([startTestMariadb(), startTestPostgres()])
   if (mariadb.status === 'fulfilled' && postgres.status === 'fulfilled') {
     return {
       mariadb: mariadb.value,

@@ -11,6 +11,7 @@
 import { checkOptionNames, type OptionNames } from '@settee/kit'
 import { badOption, txError, type ResourceHost, type TransactionHost } from '@settee/tx/resource'
 import { isMysqlTarget, type MysqlTarget } from './mysql/driver/intercept.ts'
+import { isIntercepted } from './mysql/driver/mysql2-pool.ts'
 import { atOptionNames } from './resource.ts'
 import {
   createMysqlDriver,
@@ -65,6 +66,7 @@ export function at<Target extends MysqlTarget>(
         'opens its own connections, give the module of its driver to atDriver()',
     )
   }
+  if (isIntercepted(target)) throw badOption('the pool is under global transactions already')
   checkOptionNames('at()', options, optionNames, badOption)
   const register = resources.add.bind(resources)
   return createMysqlResource({ ...options, ...resources, pool: target, register })

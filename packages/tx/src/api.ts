@@ -205,7 +205,9 @@ export const OrphanedBranch = v.object({
   resourceId: v.string(),
   xid: v.string(),
   branchId: v.string(),
-  /** Who has the undo log. */
+  /** AT has left an undo log; XA a prepared transaction, whose rows are locked and not told. */
+  type: v.picklist(['AT', 'XA']),
+  /** Who has found it. */
   application: v.string(),
   /** When the change was made. */
   since: v.number(),
@@ -269,13 +271,13 @@ export const txApi = defineContract('settee.Tx', {
   }),
   orphans: method({
     http: 'GET /orphans',
-    summary: 'Undo logs in databases whose transactions nobody knows any more.',
+    summary: 'Undo logs and prepared XA branches whose transactions nobody knows any more.',
     request: v.object({}),
     response: v.array(OrphanedBranch),
   }),
   settleOrphan: method({
     http: 'POST /orphans/:xid/:branchId',
-    summary: 'Undoes such a change, or keeps it; its undo log is gone then.',
+    summary: 'Undoes such a change, or keeps it, for good.',
     request: v.object({
       xid,
       branchId,

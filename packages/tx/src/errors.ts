@@ -88,6 +88,16 @@ export const txErrors = {
     summary: 'A branch could not end, because its database did not answer; it is tried again.',
   },
 
+  // XA mode.
+  SETTEE_TX_XA_UNAVAILABLE: {
+    retryable: false,
+    summary: 'Version or settings of the database, or the length of the xid, allow no XA branch.',
+  },
+  SETTEE_TX_HEURISTIC: {
+    retryable: false,
+    summary: 'Somebody else has ended an XA branch, and not provably as the coordinator decided.',
+  },
+
   // The barrier.
   SETTEE_TX_BARRIER_MISSING: {
     retryable: false,

@@ -264,20 +264,23 @@ class SeataTxServer implements TxServer {
 
   settleOrphan(orphan: OrphanKey, choice: 'undo' | 'keep'): Promise<void> {
     const { resourceId, xid } = orphan
+    const { type = 'AT', application = '' } = this.#orphans.find(orphan) ?? {}
     const call: BranchCall = {
       xid,
       branchId: Number(orphan.branchId),
       resourceId,
       marks: {},
       direction: choice === 'undo' ? 'rollback' : 'commit',
-      branchType: BranchType.AT,
-      clientId: '',
+      branchType: BranchType[type],
+      // Any process of the application that has found it.
+      clientId: `${application}:0.0.0.0:0`,
       applicationData: '',
     }
     return new Promise((resolve, reject) => {
       this.#callBranch(call, ({ status, error }) => {
         if (error !== '') {
-          const isDirty = status === BranchStatus.PhaseTwo_RollbackFailed_Unretryable
+          const isDirty =
+            type === 'AT' && status === BranchStatus.PhaseTwo_RollbackFailed_Unretryable
           const reason = isDirty
             ? 'somebody changed its rows since; keep it, or correct them'
             : error

@@ -45,12 +45,7 @@ import { isAlias, tablesOf } from './table-references.ts'
  * @throws SETTEE_TX_UNSUPPORTED_SQL when one of them cannot be undone, with the reason.
  */
 export function analyzeMysql(text: string, mode: MysqlMode): readonly Plan[] {
-  let statements: readonly MysqlStatement[]
-  try {
-    statements = parseMysql(text, mode)
-  } catch (error) {
-    throw refuse('a statement', `it cannot be parsed (${messageOf(error)})`, 'correct it')
-  }
+  const statements = parseStatements(text, mode)
   if (statements.length > 1 && statements.some(({ kind }) => kind === 'use')) {
     throw refuse(
       'USE with other statements in one string',
@@ -59,6 +54,15 @@ export function analyzeMysql(text: string, mode: MysqlMode): readonly Plan[] {
     )
   }
   return statements.map((statement) => planOf(text, statement))
+}
+
+/** @throws SETTEE_TX_UNSUPPORTED_SQL for a text that the parser does not know. */
+export function parseStatements(text: string, mode: MysqlMode): readonly MysqlStatement[] {
+  try {
+    return parseMysql(text, mode)
+  } catch (error) {
+    throw refuse('a statement', `it cannot be parsed (${messageOf(error)})`, 'correct it')
+  }
 }
 
 function planOf(text: string, statement: MysqlStatement): Plan {
@@ -106,7 +110,7 @@ function diagnosticsIn(sql: string): string | undefined {
 }
 
 /** A function or variable that tells of the statement before. */
-function questionIn(statement: MysqlStatement): string | undefined {
+export function questionIn(statement: MysqlStatement): string | undefined {
   let found: string | undefined
   walkMysql(statement, (node) => {
     if (node.kind === 'call') {

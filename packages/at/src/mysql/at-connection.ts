@@ -394,7 +394,8 @@ function stepsOf(call: StatementCall, plans: readonly Plan[]): readonly Step[] {
   return steps
 }
 
-const modeOf = memoize(readMode)
+/** How a session reads its statements. */
+export const modeOf: (state: SessionState) => MysqlMode = memoize(readMode)
 
 function readMode({ sqlMode, hasNoBackslashEscapes, hasAnsiQuotes }: SessionState): MysqlMode {
   let mode: MysqlMode

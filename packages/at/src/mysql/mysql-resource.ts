@@ -37,7 +37,6 @@ import {
 import type { ConnectAt, MysqlAddress, MysqlSource } from './driver/session.ts'
 import type { AtEnvironment } from './environment.ts'
 import { createOwnConnections } from './own-connections.ts'
-import type { Plan } from './plan.ts'
 import { createRoutineCache } from './routines.ts'
 import { createTableCache } from './table-meta.ts'
 import { createUndoDialect, withSession } from './undo-dialect.ts'
@@ -186,13 +185,16 @@ function createEnvironment(
     }),
     routines: createRoutineCache({ ttlMs, maxNames: 10_000, clock }),
     undoTable,
-    planOf: createPlanner(atOption('maxPlans', options.maxPlans, 2000, countRange)),
+    planOf: createPlanner(atOption('maxPlans', options.maxPlans, 2000, countRange), analyzeMysql),
   }
 }
 
 /** Analyses statements, each text once for each way in which a session reads it. */
-function createPlanner(maxPlans: number): AtEnvironment['planOf'] {
-  const plans = new Map<string, readonly Plan[]>()
+export function createPlanner<Plans>(
+  maxPlans: number,
+  analyze: (text: string, mode: MysqlMode) => Plans,
+): typeof analyze {
+  const plans = new Map<string, Plans>()
   return (text, mode) => {
     const key = modeKey(mode) + text
     const known = plans.get(key)
@@ -202,7 +204,7 @@ function createPlanner(maxPlans: number): AtEnvironment['planOf'] {
       plans.set(key, known)
       return known
     }
-    const made = analyzeMysql(text, mode)
+    const made = analyze(text, mode)
     if (text.length > maxPlanLength) return made
     if (plans.size >= maxPlans) plans.delete(plans.keys().next().value!)
     plans.set(key, made)
@@ -217,7 +219,7 @@ function modeKey(mode: MysqlMode): string {
 }
 
 /** By default the form that Java peers use, so that both see each other's global locks. */
-function resourceIdOf(
+export function resourceIdOf(
   options: MysqlOptions,
   address: MysqlAddress | undefined,
 ): string | undefined {

@@ -14,14 +14,16 @@ export interface OwnConnections extends Pick<MysqlSource, 'connect'> {
 
 /** Most that are open. Further branches wait; the coordinator sends a limited number. */
 const maxOpen = 4
-/** Most that stay open while nobody needs them. */
-const maxIdle = 1
 
-/** @param lockTimeoutMs longest wait for a row lock, in ms. */
+/**
+ * @param lockTimeoutMs longest wait for a row lock, in ms.
+ * @param maxIdle most that stay open while nobody needs them.
+ */
 export function createOwnConnections(
   source: Pick<MysqlSource, 'connect'>,
   lockTimeoutMs: number,
   limit: AnswerLimit,
+  maxIdle = 1,
 ): OwnConnections {
   const idle: OwnSession[] = []
   const waiting: (() => void)[] = []

@@ -10,6 +10,7 @@ import { prepareChange } from './images.ts'
 import { awaitLocked, otherTransaction } from '../branch.ts'
 import { commitLocal, forgetTables, isNoWait, rollBack, runAlone } from './local-branch.ts'
 import { LocalTransaction } from '../local-transaction.ts'
+import type { Handled } from './mode.ts'
 import { transactionStatus, type PgClient, type PgQuery, type PgResult } from './pg-driver.ts'
 import {
   isChangePlan,
@@ -22,9 +23,6 @@ import {
 } from './plan.ts'
 import { refuse } from '../refuse.ts'
 import { isUnparsed, type TransactionPlan } from './statement-kinds.ts'
-
-/** What became of a statement; undefined when the driver is to send it as it is. */
-export type Handled = Outcome<PgResult> | undefined
 
 export interface HandleOptions {
   /**
@@ -320,7 +318,7 @@ function checkEnclosed(plans: readonly SinglePlan[]): void {
 /** In a failed transaction the server refuses this, as it refuses everything. */
 const nothing: PgQuery = { text: 'SELECT' }
 
-function refuseOnPool(kind: TransactionPlan['kind']): Error {
+export function refuseOnPool(kind: TransactionPlan['kind']): Error {
   return refuse(
     `${kind} on a pool`,
     'the next statement may get another connection',

@@ -13,8 +13,7 @@ import {
   runOutside,
   trackStatement,
 } from '../caller-context.ts'
-import type { AtEnvironment } from './environment.ts'
-import { retryOnConflict, type Outcome } from '../global-lock.ts'
+import { retryOnConflict, type LockEnvironment, type Outcome } from '../global-lock.ts'
 import {
   connectionOf,
   interceptClient,
@@ -70,7 +69,7 @@ export function isDriverPool(pool: object): pool is PgPool {
 
 /** Adds {@link AtPool.transaction} to a pool that has AT mode. */
 export function addTransaction<Pool extends PgPool>(
-  environment: AtEnvironment,
+  environment: LockEnvironment,
   pool: Pool,
 ): AtPool<Pool> {
   override(pool, 'transaction', (work: (client: PgClient) => Promise<unknown>) =>
@@ -230,7 +229,7 @@ function asPromiseOf(pool: DriverPool, running: Promise<unknown>): Promise<unkno
 }
 
 async function runTransaction(
-  environment: AtEnvironment,
+  environment: LockEnvironment,
   pool: PgPool,
   work: (client: PgClient) => Promise<unknown>,
 ): Promise<unknown> {

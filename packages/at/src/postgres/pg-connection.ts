@@ -24,8 +24,7 @@ import {
 } from '../caller-context.ts'
 import { refuse } from '../refuse.ts'
 import type { Conflict } from '../global-lock.ts'
-import { AtClient, type Handled } from './at-client.ts'
-import type { AtEnvironment } from './environment.ts'
+import type { ClientMode, Handled, PgMode } from './mode.ts'
 import {
   ignoreError,
   rawText,
@@ -68,16 +67,16 @@ const nobody: Caller = { context: {}, xid: undefined, isPooled: false, isBound: 
 /** What a pool hears of a query that met a global lock: it can make it again. */
 export class PooledConflict {
   readonly conflict: Conflict
-  readonly environment: AtEnvironment
+  readonly environment: PgMode
 
-  constructor(conflict: Conflict, environment: AtEnvironment) {
+  constructor(conflict: Conflict, environment: PgMode) {
     this.conflict = conflict
     this.environment = environment
   }
 }
 
 /** The resource of the database that a client connects to. */
-export type EnvironmentOf = (client: PgClientLike) => AtEnvironment
+export type EnvironmentOf = (client: PgClientLike) => PgMode
 
 /** What becomes of a query for which AT mode had the connection. */
 type Outcome = Handled | { readonly error: unknown }
@@ -121,12 +120,12 @@ export class PgConnection implements OwnQueryHost {
   readonly #client: DriverClient
   readonly #Query: PlainQueryClass
   readonly #OwnQuery: OwnQueryClass
-  readonly #environmentOf: () => AtEnvironment
+  readonly #environmentOf: () => PgMode
   readonly #queue: DriverQuery[]
   /** Sends what may be sent, by the driver alone. */
   readonly #pulseDriver: () => void
   readonly #callers = new WeakMap<DriverQuery, Caller>()
-  #at: AtClient | undefined
+  #at: ClientMode | undefined
   /** The query for which AT mode has the connection. */
   #held: DriverQuery | undefined
   #isAnswered = false
@@ -146,7 +145,7 @@ export class PgConnection implements OwnQueryHost {
   /** Set while a pool makes a query that it can make again. */
   isPooled = false
 
-  constructor(client: DriverClient, Query: PlainQueryClass, environmentOf: () => AtEnvironment) {
+  constructor(client: DriverClient, Query: PlainQueryClass, environmentOf: () => PgMode) {
     this.#password = client.password
     this.#client = client
     this.#Query = Query
@@ -188,7 +187,7 @@ export class PgConnection implements OwnQueryHost {
   }
 
   /** Undefined until a query of a global transaction came. */
-  get at(): AtClient | undefined {
+  get at(): ClientMode | undefined {
     return this.#at
   }
 
@@ -352,7 +351,7 @@ export class PgConnection implements OwnQueryHost {
   /** @returns undefined for a query that the driver is to send as it is. */
   #handle(query: DriverQuery, caller: Caller): Promise<Handled> {
     try {
-      this.#at ??= new AtClient(this.#environmentOf(), this.#session)
+      this.#at ??= this.#environmentOf().openClient(this.#session)
     } catch (error) {
       return Promise.reject(error)
     }
@@ -363,7 +362,7 @@ export class PgConnection implements OwnQueryHost {
     return workFor(this.#statement, () => this.#ask(at, query, caller))
   }
 
-  async #ask(at: AtClient, query: DriverQuery, { xid, isPooled }: Caller): Promise<Handled> {
+  async #ask(at: ClientMode, query: DriverQuery, { xid, isPooled }: Caller): Promise<Handled> {
     if (query === this.#settling) {
       this.#settling = undefined
       return at.isOpen ? at.handle({ text: 'ROLLBACK' }, undefined) : nothingToSettle

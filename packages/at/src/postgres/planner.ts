@@ -38,7 +38,7 @@ export function createPlanner(
 }
 
 /** @throws unless a backslash in a string is one for the server too, as it is for the grammar. */
-async function checkBackslash(client: Connection): Promise<void> {
+export async function checkBackslash(client: Connection): Promise<void> {
   const { rows } = await client.query({ text: 'SHOW standard_conforming_strings' })
   const [row] = rows as [{ readonly standard_conforming_strings: string }]
   if (row.standard_conforming_strings === 'on') return

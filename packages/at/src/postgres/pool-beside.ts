@@ -26,7 +26,7 @@ export interface PoolBeside extends Omit<PgPool, 'query'> {
 /** @param connectTimeoutMs longest wait for the connection beside the pool, in ms. */
 export function besidePool(target: PgPool, connectTimeoutMs: number): PoolBeside {
   const pool = target as DriverPool
-  let beside: DriverPool | undefined
+  let beside: PoolBeside | undefined
 
   return {
     options: pool.options,
@@ -38,10 +38,11 @@ export function besidePool(target: PgPool, connectTimeoutMs: number): PoolBeside
   }
 }
 
-/** A pool of one connection, which is set up as those of `pool` and keeps no process alive. */
-function openLike(pool: DriverPool, connectionTimeoutMillis: number): DriverPool {
+/** A pool of `max` connections, which are set up as those of `target` and keep no process alive. */
+export function openLike(target: PgPool, connectionTimeoutMillis: number, max = 1): PoolBeside {
+  const pool = target as DriverPool
   const { password } = pool.options
-  const own = { max: 1, min: 0, allowExitOnIdle: true, connectionTimeoutMillis }
+  const own = { max, min: 0, allowExitOnIdle: true, connectionTimeoutMillis }
   const options = { ...pool.options, password, ...own }
   const opened = new (classOf(pool))(options, pool.Client)
   opened.on('error', ignoreError)

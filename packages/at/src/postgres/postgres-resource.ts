@@ -26,6 +26,7 @@ import {
   type AtOptions,
 } from '../resource.ts'
 import type { BranchKey } from '../undo/undo-log.ts'
+import { AtClient } from './at-client.ts'
 import { addTransaction, interceptPool, type AtPool } from './at-pool.ts'
 import type { AtEnvironment } from './environment.ts'
 import { interceptClient } from './pg-connection.ts'
@@ -150,6 +151,7 @@ function openResource(
     tables: createTableCache({ ttlMs, maxTables: 10_000, undoLogTable, undoTable, clock }),
     functions: createFunctionCache({ ttlMs, maxNames: 10_000, clock }),
     undoTable,
+    openClient: (session) => new AtClient(environment, session),
     planOf: createPlanner(maxPlanBytes),
   }
   const lockTimeoutMs = rollbackLockTimeoutOf(options)
@@ -177,7 +179,7 @@ function openResource(
 }
 
 /** The form that Java peers use, so that both see each other's global locks. */
-function defaultResourceId(options: PgPool['options']): string {
+export function defaultResourceId(options: PgPool['options']): string {
   const url = options.connectionString === undefined ? undefined : new URL(options.connectionString)
   const host = url?.hostname || options.host || 'localhost'
   const port = url?.port || options.port || 5432

@@ -76,7 +76,7 @@ export function scanStatements(grammar: PostgresGrammar, text: string): SqlText 
   }
 }
 
-function parseStatements(grammar: PostgresGrammar, text: string): ParseResult['stmts'] {
+export function parseStatements(grammar: PostgresGrammar, text: string): ParseResult['stmts'] {
   try {
     return grammar.parse(text).stmts
   } catch (error) {

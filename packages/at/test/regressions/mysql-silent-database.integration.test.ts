@@ -8,7 +8,7 @@ import mysql from 'mysql2/promise'
 import { createMysqlResource } from '../../src/mysql/mysql-resource.ts'
 import { createFixture } from '../../src/mysql/test-fixture.ts'
 import { startTestMariadb, type TestMariadb } from '../../src/mysql/test-mariadb.ts'
-import { giveUpSilent, startRelay } from '../../src/test-relay.ts'
+import { giveUpSilent, startRelay } from '@settee/databases/relay'
 
 let server: TestMariadb
 before(async () => {

@@ -14,7 +14,7 @@ import { ignoreError } from '../../src/postgres/pg-driver.ts'
 import { createPostgresJsResource } from '../../src/postgres/postgres-resource.ts'
 import { createFixture, until } from '../../src/postgres/test-fixture.ts'
 import { startTestPostgres, type TestPostgres } from '../../src/postgres/test-postgres.ts'
-import { startRelay } from '../../src/test-relay.ts'
+import { startRelay } from '@settee/databases/relay'
 
 let server: TestPostgres
 before(async () => {

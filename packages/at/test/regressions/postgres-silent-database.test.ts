@@ -16,7 +16,7 @@ import {
 } from '../../src/postgres/postgres-resource.ts'
 import { createFixture } from '../../src/postgres/test-fixture.ts'
 import { startTestPostgres, type TestPostgres } from '../../src/postgres/test-postgres.ts'
-import { giveUpSilent, startRelay } from '../../src/test-relay.ts'
+import { giveUpSilent, startRelay } from '@settee/databases/relay'
 
 let server: TestPostgres
 before(async () => {

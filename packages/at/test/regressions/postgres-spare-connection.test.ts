@@ -13,7 +13,7 @@ import {
 } from '../../src/postgres/postgres-resource.ts'
 import { createFixture, until } from '../../src/postgres/test-fixture.ts'
 import { startTestPostgres, type TestPostgres } from '../../src/postgres/test-postgres.ts'
-import { startRelay } from '../../src/test-relay.ts'
+import { startRelay } from '@settee/databases/relay'
 
 let server: TestPostgres
 before(async () => {

@@ -5,7 +5,15 @@
  * Every request is answered with a status. The original answers without one when the resource
  * throws, which its own codec cannot write, so that its coordinator waits for nothing.
  */
-import { messageOf, parseSpan, Queue, runWithContext, type Span, type Tracer } from '@settee/kit'
+import {
+  isSetteeError,
+  messageOf,
+  parseSpan,
+  Queue,
+  runWithContext,
+  type Span,
+  type Tracer,
+} from '@settee/kit'
 import { txError } from '../errors.ts'
 import type { SeataPeer } from '../peer.ts'
 import {
@@ -133,7 +141,10 @@ async function endBranch(
     return answerTo(request, status, '')
   } catch (error) {
     span?.end(error)
-    return notEnded(request, messageOf(error))
+    if (!isSetteeError(error, 'SETTEE_TX_HEURISTIC')) return notEnded(request, messageOf(error))
+    return request.type === MessageType.BranchCommit
+      ? answerTo(request, BranchStatus.PhaseTwo_CommitFailed_Unretryable, error.message)
+      : answerTo(request, BranchStatus.PhaseTwo_RollbackFailed_Unretryable, error.message)
   }
 }
 

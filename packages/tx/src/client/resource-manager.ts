@@ -87,7 +87,8 @@ export class ResourceManager implements BranchPort {
 
   /** What this process registers with the coordinator. */
   get resourceIds(): string {
-    return [...this.#queues.keys()].join(',')
+    const ids = this.#queues.values().map(({ resource }) => resource.resourceId)
+    return [...new Set(ids)].join(',')
   }
 
   /** @throws SETTEE_TX_BAD_OPTION for an id that cannot be registered, or is in use. */
@@ -99,7 +100,7 @@ export class ResourceManager implements BranchPort {
         `resourceId "${resourceId}" must not be empty or contain a comma, which separates ids`,
       )
     }
-    if (this.#queues.has(resourceId)) {
+    if (this.#queues.has(keyOf(resource))) {
       throw txError(
         'SETTEE_TX_BAD_OPTION',
         `${resourceId} is under global transactions already; share its pool`,
@@ -107,7 +108,7 @@ export class ResourceManager implements BranchPort {
     }
     const { maxRunningBranches, maxWaitingBranches } = this.#limits
     const limits = { maxRunning: maxRunningBranches, maxWaiting: maxWaitingBranches }
-    this.#queues.set(resourceId, new BranchQueue(resource, limits, this.#link.tracer))
+    this.#queues.set(keyOf(resource), new BranchQueue(resource, limits, this.#link.tracer))
     const { clock } = this.#link
     const statusOf = (xid: string): Promise<GlobalStatus> => this.#statusOf(xid)
     this.#stopWatching.push(watchOrphans(resource, { clock, port: this, statusOf }))
@@ -210,7 +211,7 @@ export class ResourceManager implements BranchPort {
     switch (message.type) {
       case MessageType.BranchCommit:
       case MessageType.BranchRollback: {
-        const queue = this.#queues.get(message.resourceId)
+        const queue = this.#queues.get(keyOf(message))
         if (queue !== undefined) return queue.push({ request: message, requestId, peer })
         const why = `this process does not serve ${message.resourceId}`
         return peer.answer(requestId, notEnded(message, why))
@@ -318,6 +319,11 @@ export class ResourceManager implements BranchPort {
         return txError('SETTEE_TX_BRANCH_REFUSED', answer.msg, { details })
     }
   }
+}
+
+/** A database has one id in AT and XA mode, and neither must answer for a branch of the other. */
+function keyOf({ resourceId, branchType }: Pick<Resource, 'resourceId' | 'branchType'>): string {
+  return branchType === BranchType.XA ? `XA,${resourceId}` : resourceId
 }
 
 /** The coordinator gives it back to whoever ends the branch, in whichever process. */

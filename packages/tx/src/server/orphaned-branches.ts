@@ -19,6 +19,10 @@ export class OrphanedBranches {
     this.#known.set(key, { orphan, heardAt: now })
   }
 
+  find(key: OrphanKey): OrphanedBranch | undefined {
+    return this.#known.get(keyOf(key))?.orphan
+  }
+
   remove(orphan: OrphanKey): void {
     this.#known.delete(keyOf(orphan))
   }

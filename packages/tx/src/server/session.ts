@@ -215,6 +215,7 @@ export class Session implements Channel {
         resourceId,
         xid,
         branchId: String(branchId),
+        type: message.branchType === BranchType.XA ? 'XA' : 'AT',
         application: this.applicationId,
         since: Date.now() - ageMs,
         ...changes,
@@ -394,7 +395,11 @@ class BranchEndCall extends SeataCall {
     ) {
       return
     }
-    if (answer.resultCode === ResultCode.Failed) {
+    // Only a failed result has room for the reason why a person is needed.
+    const isHopeless =
+      answer.branchStatus === BranchStatus.PhaseTwo_CommitFailed_Unretryable ||
+      answer.branchStatus === BranchStatus.PhaseTwo_RollbackFailed_Unretryable
+    if (answer.resultCode === ResultCode.Failed && !isHopeless) {
       return this.#done(failedOutcome(this.#call, answer.msg))
     }
     const { xid, branchId } = this.#call

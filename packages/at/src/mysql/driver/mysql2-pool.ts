@@ -20,6 +20,11 @@ import type { ConnectAt, MysqlSource, OwnSession } from './session.ts'
 
 const installed = new WeakMap<Mysql2Pool, MysqlSource>()
 
+/** Whether a pool, of either API, is under global transactions already. */
+export function isIntercepted(pool: object): boolean {
+  return installed.has(('pool' in pool ? pool.pool : pool) as Mysql2Pool)
+}
+
 export function interceptPool(pool: Mysql2Pool, connectAt: ConnectAt): MysqlSource {
   const existing = installed.get(pool)
   if (existing !== undefined) return existing

@@ -11,7 +11,7 @@ export interface TestRelay {
   /** New connections work again; those that fell silent stay so. */
   restore(): void
   /** Ends a connection instead of passing bytes on, in either direction, when `isDue` says so. */
-  cutWhen(isDue: () => boolean, how: 'end' | 'resetAndDestroy'): void
+  cutWhen(isDue: (bytes: Buffer) => boolean, how: 'end' | 'resetAndDestroy'): void
   close(): void
 }
 
@@ -26,11 +26,11 @@ export async function startRelay(target: number, endDelayMs = 0): Promise<TestRe
     const pass = (from: Socket, to: Socket): void => {
       sockets.add(from)
       from.on('error', () => {})
-      from.on('data', (bytes) => {
+      from.on('data', (bytes: Buffer) => {
         isLost ||= silent !== undefined
         const [isDue, how] = cut
         if (isLost) silent?.resolve()
-        else if (isDue()) {
+        else if (isDue(bytes)) {
           onwards.destroy()
           socket[how]()
         } else to.write(bytes)

@@ -1,0 +1,18 @@
+/** The hold on `mysql2` that XA mode shares; no promise of stability. */
+export { analyzeMysql, parseStatements, questionIn } from './analyze-sql.ts'
+export { modeOf } from './at-connection.ts'
+export { errnoOf, queryCatalog } from './catalog.ts'
+export { interceptMysql, isMysqlTarget, type Mysql2PoolLike } from './driver/intercept.ts'
+export { isIntercepted } from './driver/mysql2-pool.ts'
+export type {
+  ApplicationSession,
+  AtConnection,
+  MysqlSession,
+  MysqlSource,
+  SessionState,
+  StatementCall,
+} from './driver/session.ts'
+export { rollbackSql } from './local-branch.ts'
+export { createPlanner, resourceIdOf } from './mysql-resource.ts'
+export { createOwnConnections } from './own-connections.ts'
+export { withSession } from './undo-dialect.ts'

@@ -1,0 +1,58 @@
+/**
+ * The name of a branch in its database, byte for byte as Java writes it, so that either language
+ * ends what the other has prepared. Originals: XABranchXid of Seata, RecoveredXid of pgjdbc,
+ * MysqlXAConnection of Connector/J, MariaDbPoolConnection of MariaDB's.
+ *
+ *     format 9752, gtrid = xid, bqual = "-" and the id of the branch
+ *     PostgreSQL   9752_<gtrid in base64>_<bqual in base64>
+ *     MySQL        0x<gtrid>,0x<bqual>,0x2618
+ */
+import { txError } from '@settee/tx/resource'
+import type { XaBranch } from './database.ts'
+
+const formatId = 9752
+/** MAXGTRIDSIZE of the XA specification. */
+const maxGtridBytes = 64
+
+/** @throws SETTEE_TX_XA_UNAVAILABLE; cut or hashed, it would be another name than Java's. */
+export function checkGtrid(xid: string): void {
+  if (Buffer.byteLength(xid) <= maxGtridBytes) return
+  throw txError(
+    'SETTEE_TX_XA_UNAVAILABLE',
+    `the xid ${xid} is longer than the ${maxGtridBytes} bytes that XA allows; ` +
+      'let the coordinator advertise a shorter address',
+  )
+}
+
+function encodeParts({ xid, branchId }: XaBranch, encoding: BufferEncoding): string[] {
+  return [xid, `-${branchId}`].map((part) => Buffer.from(part).toString(encoding))
+}
+
+/** For PostgreSQL; it needs no escaping between quotes. */
+export function encodeGid(branch: XaBranch): string {
+  return [formatId, ...encodeParts(branch, 'base64')].join('_')
+}
+
+/** For MySQL, as SQL. */
+export function encodeXid(branch: XaBranch): string {
+  return [...encodeParts(branch, 'hex'), formatId.toString(16)].map((hex) => `0x${hex}`).join(',')
+}
+
+/** Undefined for that of another transaction manager. */
+export function decodeGid(gid: string): XaBranch | undefined {
+  const [format, gtrid = '', bqual = ''] = gid.split('_')
+  const branch = decodeXid(
+    Number(format),
+    Buffer.from(gtrid, 'base64'),
+    Buffer.from(bqual, 'base64'),
+  )
+  return branch !== undefined && encodeGid(branch) === gid ? branch : undefined
+}
+
+/** Undefined for that of another transaction manager. */
+export function decodeXid(format: number, gtrid: Buffer, bqual: Buffer): XaBranch | undefined {
+  const digits = /^-([1-9]\d{0,18})$/.exec(bqual.toString())?.[1]
+  if (format !== formatId || digits === undefined) return undefined
+  const branchId = Number.isSafeInteger(Number(digits)) ? Number(digits) : BigInt(digits)
+  return { xid: gtrid.toString(), branchId }
+}

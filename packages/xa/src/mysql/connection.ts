@@ -1,0 +1,160 @@
+/**
+ * XA mode on one connection of MySQL or MariaDB, where a branch needs its name from the start.
+ *
+ *     START TRANSACTION … COMMIT   register, XA START … INSERT proof, XA END, XA PREPARE
+ *     a change alone               the same around it
+ *     a SELECT alone               in a transaction that may only read; as a change if that fails
+ */
+import { inDriver, otherTransaction, refuse, watchStatement } from '@settee/at/internal'
+import { errnoOf, modeOf, rollbackSql } from '@settee/at/internal/mysql'
+import type { ApplicationSession, AtConnection, StatementCall } from '@settee/at/internal/mysql'
+import type { MysqlMode } from '@settee/sql/mysql'
+import type { XaBranch, XaWork } from '../database.ts'
+import { explainWait, globalXid, type XaEnvironment } from '../environment.ts'
+import { Errno, isLocked, type MysqlDatabase } from './database.ts'
+import type { EngineCheck } from './engines.ts'
+import { refuseAutocommit, type Plan } from './plan.ts'
+
+export interface MysqlEnvironment extends XaEnvironment {
+  readonly database: MysqlDatabase
+  readonly planOf: (text: string, mode: MysqlMode) => Plan
+  readonly checkEngines: EngineCheck
+}
+
+interface LocalTransaction {
+  readonly xid: string
+  /** None when it may only read. */
+  readonly started?: { readonly branch: XaBranch; readonly work: XaWork }
+  /** After which the server may have rolled all of it back. */
+  failure?: Error
+}
+
+/** Runs in the place of a statement that we have carried out otherwise, for its answer. */
+const nothing = { sql: 'DO 0', values: [] }
+
+export class XaConnection implements AtConnection {
+  readonly #environment: MysqlEnvironment
+  readonly #session: ApplicationSession
+  #local: LocalTransaction | undefined
+
+  constructor(environment: MysqlEnvironment, session: ApplicationSession) {
+    this.#environment = environment
+    this.#session = session
+  }
+
+  get isOpen(): boolean {
+    return this.#local !== undefined
+  }
+
+  async handle(call: StatementCall): Promise<void> {
+    await watchStatement(this.#environment, call.sql, () => this.#handle(call))
+  }
+
+  async release(): Promise<void> {
+    const started = this.#local?.started
+    this.#local = undefined
+    if (started === undefined) return void (await this.#session.run(rollbackSql))
+    await started.work.discard()
+    await this.#environment.resource.withdraw(started.branch)
+  }
+
+  /** Its branch stays without a report, so that the transaction cannot commit. */
+  reset(): void {
+    this.#local = undefined
+  }
+
+  async #handle(call: StatementCall): Promise<unknown> {
+    const xid = globalXid(call.xid)
+    const local = this.#local
+    if (xid === undefined && local === undefined) return call.run()
+    const state = await this.#session.state()
+    const plan = this.#environment.planOf(call.sql, modeOf(state))
+    const { kind, question } = plan
+    if (question !== undefined && this.#session.hasOwnLast) {
+      throw refuse(question, 'it would tell of a statement of XA mode', 'ask it before COMMIT')
+    }
+    await this.#environment.checkEngines(this.#session, plan.tables)
+    if (local !== undefined) return this.#goOn(local, call, kind)
+    if (kind === 'pass' || kind === 'commit' || kind === 'rollback') return call.run()
+    if (state.isInTransaction) throw otherTransaction(undefined, xid)
+    if (!state.isAutocommit) throw refuseAutocommit()
+    return this.#open(xid!, call, kind)
+  }
+
+  async #open(xid: string, call: StatementCall, kind: Plan['kind']): Promise<unknown> {
+    if (kind === 'beginReading') {
+      await call.run()
+      return (this.#local = { xid })
+    }
+    if (kind === 'read' && (await this.#runReading(call))) return undefined
+    const local = (this.#local = await this.#begin(xid))
+    if (kind === 'begin') return call.run(nothing)
+    try {
+      await this.#run(local, call)
+    } catch (error) {
+      if (this.isOpen) await this.release()
+      throw error
+    }
+    return this.#commit(local)
+  }
+
+  /** False when it would write or lock, which the server finds before it sends a row. */
+  async #runReading(call: StatementCall): Promise<boolean> {
+    await this.#session.run('START TRANSACTION READ ONLY')
+    try {
+      await inDriver(() => call.run())
+      return true
+    } catch (error) {
+      if (errnoOf(error) === Errno.readOnly) return false
+      throw error
+    } finally {
+      await this.#session.run(rollbackSql).catch(() => this.#session.destroy())
+    }
+  }
+
+  async #begin(xid: string): Promise<LocalTransaction> {
+    const { database, resource, limits } = this.#environment
+    await database.ready()
+    const branch = await resource.register(xid)
+    try {
+      const work = await database.start(this.#session, branch, limits.lockWaitMs)
+      return { xid, started: { branch, work } }
+    } catch (error) {
+      await resource.withdraw(branch)
+      throw error
+    }
+  }
+
+  async #goOn(local: LocalTransaction, call: StatementCall, kind: Plan['kind']): Promise<unknown> {
+    if (kind !== 'rollback' && local.xid !== call.xid) throw otherTransaction(local.xid, call.xid)
+    if (kind === 'begin' || kind === 'beginReading') {
+      throw refuse('a second START TRANSACTION', 'a branch is open', 'use SAVEPOINT')
+    }
+    if (kind === 'write' && local.started === undefined) {
+      // A procedure could end the transaction, and write behind it.
+      throw refuse('a change or CALL', 'its transaction is READ ONLY', 'begin it without that')
+    }
+    if (kind !== 'commit' && kind !== 'rollback') return this.#run(local, call)
+    // First, for a COMMIT that has prepared its branch must not fail.
+    await call.run(nothing)
+    return kind === 'commit' ? this.#commit(local) : this.release()
+  }
+
+  async #run(local: LocalTransaction, call: StatementCall): Promise<unknown> {
+    if (local.failure !== undefined) throw local.failure
+    try {
+      return await explainWait(this.#environment, isLocked, () => inDriver(() => call.run()))
+    } catch (error) {
+      if (errnoOf(error) === Errno.deadlock) local.failure = error as Error
+      throw error
+    }
+  }
+
+  #commit({ started, failure }: LocalTransaction): Promise<void> {
+    if (started === undefined) return this.release()
+    this.#local = undefined
+    const { branch, work } = started
+    const failed = { ...work, prepare: () => Promise.reject(failure) }
+    return this.#environment.resource.prepare(branch, failure === undefined ? work : failed)
+  }
+}

@@ -1,0 +1,190 @@
+/**
+ * XA transactions and proof rows in MySQL and MariaDB.
+ *
+ * By tradition a prepared branch stays with its connection, which can do nothing else, and all others
+ * hear XAER_NOTA. Pools would run dry, so the branch is detached as it is prepared: in MySQL by
+ * `xa_detach_on_prepare`, in MariaDB by `pseudo_slave_mode`, as when a binary log is replayed.
+ */
+import { runOutside, type AnswerLimit } from '@settee/at/internal'
+import { createOwnConnections, errnoOf, queryCatalog, withSession } from '@settee/at/internal/mysql'
+import type { MysqlSession, MysqlSource, SessionState } from '@settee/at/internal/mysql'
+import { txError } from '@settee/tx/resource'
+import type { Ending, PreparedBranch, XaBranch, XaDatabase, XaWork } from '../database.ts'
+import { claimWaitMs, keepSuccess, ownConnectionCount } from '../environment.ts'
+import { decodeXid, encodeXid } from '../identifier.ts'
+import { endingIn, insertRow, isOfBranch, rowIdOf, selectRow, tableMissing } from '../proof-row.ts'
+import { tooLate } from '../resource.ts'
+
+export const Errno = {
+  duplicateEntry: 1062,
+  lockWaitTimeout: 1205,
+  deadlock: 1213,
+  /** XAER_NOTA. */
+  unknownXid: 1397,
+  /** XA_RBROLLBACK. */
+  rolledBack: 1402,
+  readOnly: 1792,
+} as const
+
+type Rows = Awaited<ReturnType<MysqlSession['run']>>['rows']
+
+const now = 'UTC_TIMESTAMP()'
+/** Behind a comment, because after a plain SET the session's state would be read anew. */
+const set = '/* xa */ SET'
+
+export function isLocked(error: unknown): boolean {
+  return errnoOf(error) === Errno.lockWaitTimeout
+}
+
+export class MysqlDatabase implements XaDatabase {
+  readonly #own: ReturnType<typeof createOwnConnections>
+  readonly #name: string
+  /** With its database: whichever a session uses, both phases must mean the same one. */
+  readonly #table: string
+
+  constructor(source: MysqlSource, name: string, limit: AnswerLimit) {
+    this.#own = createOwnConnections(source, claimWaitMs, limit, ownConnectionCount)
+    this.#name = name
+    this.#table = `\`${name.replaceAll('`', '``')}\`.settee_barrier`
+  }
+
+  /** @throws SETTEE_TX_XA_UNAVAILABLE, SETTEE_TX_BARRIER_MISSING. */
+  readonly ready: () => Promise<void> = keepSuccess(() =>
+    runOutside(() =>
+      withSession(this.#own, async (session) => {
+        checkVersion(await session.state())
+        const sql = `SELECT 1 FROM information_schema.TABLES
+          WHERE TABLE_SCHEMA = ? AND TABLE_NAME = 'settee_barrier' AND ENGINE = 'InnoDB'`
+        const found = await queryCatalog(session, sql, [this.#name])
+        if (found.length === 0) throw tableMissing('mysql')
+      }),
+    ),
+  )
+
+  /** Begins a branch on a connection of the application. */
+  async start(session: MysqlSession, branch: XaBranch, lockWaitMs: number): Promise<XaWork> {
+    const xid = encodeXid(branch)
+    const { isMariadb } = await session.state()
+    const wait = 'innodb_lock_wait_timeout'
+    const restore = `${set} ${wait} = @settee_lock_wait`
+    const discard = async (): Promise<void> => {
+      try {
+        // It has ended already after a deadlock, or a PREPARE that failed.
+        await session.run(`XA END ${xid}`).catch(() => {})
+        await session.run(`XA ROLLBACK ${xid}`)
+        await session.run(restore)
+      } catch {
+        session.destroy()
+      }
+    }
+    const prepare = async (): Promise<boolean> => {
+      try {
+        await session.run(insertRow(this.#table, branch, 'committed', now))
+      } catch (error) {
+        if (errnoOf(error) === Errno.readOnly) return false
+        throw errnoOf(error) === Errno.duplicateEntry ? tooLate(branch, error) : error
+      }
+      await session.run(restore)
+      await session.run(`XA END ${xid}`)
+      const detached = isMariadb ? `${set} STATEMENT pseudo_slave_mode = 1 FOR ` : ''
+      await session.run(`${detached}XA PREPARE ${xid}`)
+      return true
+    }
+    const seconds = Math.ceil(lockWaitMs / 1000)
+    const detach = isMariadb ? '' : ', xa_detach_on_prepare = ON'
+    await session.run(`${set} @settee_lock_wait = @@${wait}, ${wait} = ${seconds}${detach}`)
+    await session.run(`XA START ${xid}`).catch(async (error: unknown) => {
+      await session.run(restore)
+      throw error
+    })
+    return { prepare, discard }
+  }
+
+  end(branch: XaBranch, ending: Ending): Promise<boolean> {
+    return withSession(this.#own, async (session) => {
+      try {
+        await session.run(
+          `XA ${ending === 'committed' ? 'COMMIT' : 'ROLLBACK'} ${encodeXid(branch)}`,
+        )
+        return true
+      } catch (error) {
+        if (errnoOf(error) === Errno.rolledBack) return ending === 'rolled back'
+        if (errnoOf(error) === Errno.unknownXid) return false
+        throw error
+      }
+    })
+  }
+
+  async claim(branch: XaBranch, ending: Ending): Promise<Ending | undefined> {
+    try {
+      await this.#rowsOf(insertRow(this.#table, branch, ending, now))
+      return ending
+    } catch (error) {
+      if (errnoOf(error) === Errno.duplicateEntry) return this.read(branch)
+      if (isLocked(error)) return undefined
+      throw error
+    }
+  }
+
+  async read(branch: XaBranch): Promise<Ending | undefined> {
+    return endingIn(await this.#select('READ COMMITTED', selectRow(this.#table, branch)))
+  }
+
+  async isPrepared(branch: XaBranch): Promise<boolean> {
+    return (await this.#recover()).map(encodeXid).includes(encodeXid(branch))
+  }
+
+  /** The server's list says neither database nor age; the proof rows, not yet committed, do. */
+  async listPrepared(): Promise<readonly PreparedBranch[]> {
+    const branches = new Map((await this.#recover()).map((branch) => [rowIdOf(branch), branch]))
+    if (branches.size === 0) return []
+    const rows = await this.#select(
+      'READ UNCOMMITTED',
+      `SELECT id, TIMESTAMPDIFF(SECOND, created_at, ${now}) FROM ${this.#table}
+        WHERE id IN ('${[...branches.keys()].join("', '")}')`,
+    )
+    return rows.map(([id, age]) => ({ ...branches.get(String(id))!, ageMs: Number(age) * 1000 }))
+  }
+
+  /** Each by its key: a DELETE that searches would wait at the rows of prepared branches. */
+  async forget(days: number, limit: number): Promise<number> {
+    const old = `created_at < ${now} - INTERVAL ${days} DAY AND ${isOfBranch} LIMIT ${limit}`
+    const rows = await this.#select('READ COMMITTED', `SELECT id FROM ${this.#table} WHERE ${old}`)
+    if (rows.length === 0) return 0
+    const sql = `DELETE b FROM ${this.#table} b FORCE INDEX (PRIMARY) WHERE id IN (${rows.map(() => '?').join()})`
+    await withSession(this.#own, (session) => session.run(sql, rows.flat()))
+    return rows.length
+  }
+
+  async close(): Promise<void> {
+    this.#own.close()
+  }
+
+  async #recover(): Promise<readonly XaBranch[]> {
+    return (await this.#rowsOf('XA RECOVER')).flatMap(([format, gtridLength, , both]) => {
+      const bytes = Buffer.from(both ?? '')
+      const border = Number(gtridLength)
+      return decodeXid(Number(format), bytes.subarray(0, border), bytes.subarray(border)) ?? []
+    })
+  }
+
+  #select(isolation: string, sql: string): Promise<Rows> {
+    return withSession(this.#own, async (session) => {
+      await session.run(`${set} TRANSACTION ISOLATION LEVEL ${isolation}`)
+      return (await session.run(sql)).rows
+    })
+  }
+
+  #rowsOf(sql: string): Promise<Rows> {
+    return withSession(this.#own, async (session) => (await session.run(sql)).rows)
+  }
+}
+
+function checkVersion({ version, isMariadb }: SessionState): void {
+  const least = isMariadb ? '10.5.2' : '8.0.29'
+  if (version.localeCompare(least, 'en', { numeric: true }) >= 0) return
+  throw txError(
+    'SETTEE_TX_XA_UNAVAILABLE',
+    `version ${version} cannot part a prepared branch from its connection; upgrade to ${least}, or use AT mode`,
+  )
+}

@@ -1,0 +1,40 @@
+/** MyISAM and its like take a change at once and for good, in a branch too, and say nothing. */
+import { refuse } from '@settee/at/internal'
+import { queryCatalog, type MysqlSession } from '@settee/at/internal/mysql'
+import type { Clock } from '@settee/kit'
+import type { TableName } from '@settee/sql/mysql'
+
+/** Rejects with SETTEE_TX_UNSUPPORTED_SQL when a table has such an engine. */
+export type EngineCheck = (session: MysqlSession, tables: readonly TableName[]) => Promise<void>
+
+/** How long a table is believed to keep its engine, in ms. */
+const ttlMs = 60_000
+/** Beyond it all are forgotten. */
+const maxTables = 10_000
+
+const selectEngine = `SELECT t.ENGINE, e.XA FROM information_schema.TABLES t
+  LEFT JOIN information_schema.ENGINES e ON e.ENGINE = t.ENGINE
+  WHERE t.TABLE_SCHEMA = ? AND t.TABLE_NAME = ?`
+
+export function createEngineCheck(clock: Clock): EngineCheck {
+  const goodUntil = new Map<string, number>()
+  return async (session, tables) => {
+    for (const { schema, name } of tables) {
+      const names = [schema?.name ?? (await session.state()).database ?? '', name.name]
+      const key = names.join('\0')
+      if (clock.monotonic() < (goodUntil.get(key) ?? -Infinity)) continue
+      const [[engine, hasXa] = []] = await queryCatalog(session, selectEngine, names)
+      // Of a table that is not there the server will speak; a view has no engine.
+      if (engine === undefined) continue
+      if (engine !== null && String(hasXa) !== 'YES') {
+        throw refuse(
+          `a change of ${name.name}`,
+          `${String(engine)} cannot prepare it`,
+          'use InnoDB',
+        )
+      }
+      if (goodUntil.size >= maxTables) goodUntil.clear()
+      goodUntil.set(key, clock.monotonic() + ttlMs)
+    }
+  }
+}

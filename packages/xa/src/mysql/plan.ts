@@ -1,0 +1,60 @@
+/** What a text is to a branch. Beside changes and CALL, XA mode allows what AT mode does. */
+import { refuse } from '@settee/at/internal'
+import { analyzeMysql, parseStatements, questionIn } from '@settee/at/internal/mysql'
+import { walkMysql, type MysqlMode, type MysqlStatement, type TableName } from '@settee/sql/mysql'
+
+export interface Plan {
+  /** `pass` changes no rows; `read` does only if a function or view does, or it locks them. */
+  readonly kind: 'begin' | 'beginReading' | 'commit' | 'rollback' | 'pass' | 'read' | 'write'
+  /** Those that its changes name. */
+  readonly tables: readonly TableName[]
+  /** What it asks of the statement before it, such as `ROW_COUNT()`. */
+  readonly question?: string | undefined
+}
+
+/** @throws SETTEE_TX_UNSUPPORTED_SQL. */
+export function planStatements(text: string, mode: MysqlMode): Plan {
+  const statements = parseStatements(text, mode)
+  const plans = statements.map((statement) => planOne(statement, text, mode))
+  if (plans.length === 1) return plans[0]!
+  if (statements.some(({ kind }) => kind === 'transaction' || kind === 'use')) {
+    const what = 'a string with USE or a statement of transactions among others'
+    throw refuse(what, 'its branch is not known before it runs', 'send the statements one by one')
+  }
+  const kind = plans.every((plan) => plan.kind === 'pass') ? 'pass' : 'write'
+  return { kind, tables: plans.flatMap(({ tables }) => tables) }
+}
+
+function planOne(statement: MysqlStatement, text: string, mode: MysqlMode): Plan {
+  const { kind } = statement
+  if (/^(?:insert|replace|update|delete|call)$/.test(kind))
+    return { kind: 'write', tables: tablesIn(statement) }
+  if (kind === 'select') return { kind: 'read', tables: [], question: questionIn(statement) }
+  const own = text.slice(statement.start, statement.end)
+  const [plan] = analyzeMysql(own, mode)
+  if (plan?.kind === 'AUTOCOMMIT') throw refuseAutocommit()
+  if (kind === 'transaction') {
+    const { action, access } = statement
+    if (access === 'readOnly') return { kind: 'beginReading', tables: [] }
+    const isBorder = action === 'begin' || action === 'commit' || action === 'rollback'
+    return { kind: isBorder ? action : 'pass', tables: [] }
+  }
+  // Neither a function nor a subquery comes without parentheses.
+  const question = plan?.kind === 'PASS' ? plan.question : undefined
+  return { kind: own.includes('(') ? 'read' : 'pass', tables: [], question }
+}
+
+function tablesIn(statement: MysqlStatement): readonly TableName[] {
+  if (statement.kind === 'insert' || statement.kind === 'replace') return [statement.table]
+  const tables: TableName[] = []
+  if (statement.kind !== 'update' && statement.kind !== 'delete') return tables
+  walkMysql(statement.tables, (node) => {
+    if (node.kind === 'namedTable') tables.push((node as unknown as { name: TableName }).name)
+  })
+  return tables
+}
+
+export function refuseAutocommit(): Error {
+  const why = 'an XA branch needs a statement that begins it'
+  return refuse('a session that sets autocommit', why, 'leave it at 1, and use START TRANSACTION')
+}

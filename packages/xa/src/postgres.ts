@@ -1,0 +1,59 @@
+/** PostgreSQL in XA mode, through `pg`. */
+import { createWatch } from '@settee/at/internal'
+import {
+  addTransaction,
+  defaultResourceId,
+  interceptPool,
+  isDriverPool,
+} from '@settee/at/internal/postgres'
+import type { AtPool, PgMode, PgPool } from '@settee/at/internal/postgres'
+import { badOption, type TransactionHost } from '@settee/tx/resource'
+import { limitsOf, type XaOptions } from './environment.ts'
+import { XaClient, type PostgresEnvironment } from './postgres/client.ts'
+import { PostgresDatabase } from './postgres/database.ts'
+import { createPlanner } from './postgres/plan.ts'
+import { XaResource } from './resource.ts'
+
+export type { XaOptions } from './environment.ts'
+
+/** The pool, with `transaction(fn)`: BEGIN, `fn` once, and COMMIT, or ROLLBACK when it throws. */
+export type XaPool<Pool extends PgPool> = AtPool<Pool>
+
+/**
+ * Puts a `pg` Pool under the global transactions of `tx`, in place: inside of one, each local
+ * transaction and each statement outside of those is prepared instead of committed. Its rows stay
+ * locked and unseen until the whole ends, also for later branches of the same transaction.
+ *
+ * ```ts
+ * const pool = xa(tx, new pg.Pool({ database: 'orders' }))
+ * await tx.run({ name: 'purchase' }, () => pool.query('INSERT INTO orders VALUES ($1)', [id]))
+ * ```
+ *
+ * The server needs `max_prepared_transactions`, the database the table of `postgresBarrierDdl()`.
+ * The pool stays the application's to end. Original: DataSourceProxyXA in org.apache.seata.
+ *
+ * @throws SETTEE_TX_BAD_OPTION, also when pool or database are under global transactions already.
+ */
+export function xa<Pool extends PgPool>(
+  { resources }: TransactionHost,
+  pool: Pool,
+  options: XaOptions = {},
+): XaPool<Pool> {
+  if (!isDriverPool(pool)) throw badOption('xa() of @settee/xa/postgres takes a Pool of pg')
+  const limits = limitsOf(resources, options)
+  const { resourceId = defaultResourceId(pool.options) } = options
+  const database = new PostgresDatabase(pool, limits.answers)
+  const environment: PostgresEnvironment & PgMode = {
+    ...resources,
+    resourceId,
+    limits,
+    database,
+    resource: new XaResource(database, { ...resources, ...limits, resourceId }),
+    watch: createWatch(resources, 'postgresql', resourceId),
+    planOf: createPlanner(),
+    openClient: (session) => new XaClient(environment, session),
+  }
+  interceptPool(pool, () => environment)
+  resources.add(environment.resource)
+  return addTransaction(environment, pool)
+}

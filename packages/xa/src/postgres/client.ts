@@ -1,0 +1,165 @@
+/**
+ * XA mode on one connection of PostgreSQL. A transaction gets its name only when it is prepared, so
+ * the coordinator never hears of one that has only read, or that the application rolls back.
+ *
+ *     BEGIN … COMMIT       BEGIN … register, INSERT proof, PREPARE TRANSACTION
+ *     a statement alone    the same around it
+ */
+import { otherTransaction, refuse } from '@settee/at/internal'
+import { refuseOnPool, sqlState, transactionStatus } from '@settee/at/internal/postgres'
+import type { ClientMode, Handled, PgClient, PgQuery, PgResult } from '@settee/at/internal/postgres'
+import { explainWait, globalXid, type XaEnvironment } from '../environment.ts'
+import { isLocked, type PostgresDatabase } from './database.ts'
+import type { Plan, Planner } from './plan.ts'
+
+export interface PostgresEnvironment extends XaEnvironment {
+  readonly database: PostgresDatabase
+  readonly planOf: Planner
+}
+
+interface LocalTransaction {
+  readonly xid: string
+  /** False leaves the question to the server. */
+  hasWritten: boolean
+}
+
+const inFailedTransaction = '25P02'
+
+export class XaClient implements ClientMode {
+  readonly watch: XaEnvironment['watch']
+  readonly #environment: PostgresEnvironment
+  readonly #session: PgClient
+  #local: LocalTransaction | undefined
+
+  constructor(environment: PostgresEnvironment, session: PgClient) {
+    this.watch = environment.watch
+    this.#environment = environment
+    this.#session = session
+  }
+
+  get isOpen(): boolean {
+    return this.#local !== undefined
+  }
+
+  planOf(text: string): Promise<Plan> {
+    return this.#environment.planOf(this.#session, text)
+  }
+
+  async handle(
+    query: PgQuery,
+    given: string | undefined,
+    { isPooled = false, plan: known }: { readonly isPooled?: boolean; readonly plan?: Plan } = {},
+  ): Promise<Handled> {
+    const xid = globalXid(given)
+    const plan = known ?? (await this.planOf(query.text))
+    const { kind } = plan
+    if (query.binary === true && xid !== undefined) {
+      throw refuse('a result in binary form', 'answers are held as texts', 'leave out binary: true')
+    }
+    if (this.#local !== undefined)
+      return { result: await this.#goOn(this.#local, query, plan, xid) }
+    if (xid === undefined || kind === 'PASS') return undefined
+    if (kind === 'READ' || kind === 'WRITE' || kind === 'MANY')
+      return { result: await this.#runAlone(query, plan, xid) }
+    if (isPooled) throw refuseOnPool(kind)
+    if (kind !== 'BEGIN') return undefined
+    const result = await this.#begin(query.text, xid)
+    this.#local = { xid, hasWritten: false }
+    return { result }
+  }
+
+  /** A cursor or stream sends itself, so nothing can be prepared behind it. */
+  async checkReads(text: unknown, given: string | undefined): Promise<void> {
+    const xid = globalXid(given)
+    const began = this.#local?.xid
+    if (began === undefined && xid === undefined) return
+    if (began !== undefined && began !== xid) throw otherTransaction(began, xid)
+    const kind = typeof text === 'string' ? (await this.planOf(text)).kind : undefined
+    if (began !== undefined && (kind === 'READ' || kind === 'WRITE')) return
+    throw refuse(
+      'a cursor or stream',
+      'it would commit by itself',
+      'put it between BEGIN and COMMIT',
+    )
+  }
+
+  /** The server remembers by itself that a transaction has failed. */
+  fail(): void {}
+
+  async #begin(begin: string, xid: string): Promise<PgResult> {
+    const status = await transactionStatus(this.#session)
+    if (status === 'T' || status === 'E') throw otherTransaction(undefined, xid)
+    // The line ends a comment.
+    const text = `${begin}\n; SET LOCAL lock_timeout = ${this.#environment.limits.lockWaitMs}`
+    return {
+      ...(await this.#session.query({ text })),
+      command: /^\s*start/i.test(begin) ? 'START' : 'BEGIN',
+    }
+  }
+
+  async #runAlone(query: PgQuery, plan: Plan, xid: string): Promise<PgResult> {
+    await this.#begin('BEGIN', xid)
+    const local = { xid, hasWritten: false }
+    const result = await this.#goOn(local, query, plan, xid).catch(this.#discardAfter)
+    await this.#commit(local)
+    return result
+  }
+
+  async #goOn(
+    local: LocalTransaction,
+    query: PgQuery,
+    plan: Plan,
+    xid: string | undefined,
+  ): Promise<PgResult> {
+    const { kind } = plan
+    if (kind !== 'ROLLBACK' && local.xid !== xid) throw otherTransaction(local.xid, xid)
+    if (kind === 'ROLLBACK' || kind === 'COMMIT') this.#local = undefined
+    if (kind === 'COMMIT') {
+      await this.#commit(local)
+      return { command: 'COMMIT', rowCount: null, rows: [], fields: [] }
+    }
+    local.hasWritten ||= kind === 'WRITE'
+    return explainWait(this.#environment, isLocked, async () => {
+      if (plan.kind !== 'MANY') return this.#session.query(query)
+      const results = []
+      for (const text of plan.texts) results.push(await this.#session.query({ ...query, text }))
+      // What the driver gives for several statements, though its type does not say so.
+      return results as unknown as PgResult
+    })
+  }
+
+  async #commit({ xid, hasWritten }: LocalTransaction): Promise<void> {
+    const { database, resource } = this.#environment
+    if (!hasWritten && (await this.#hasOnlyRead().catch(this.#discardAfter))) {
+      await this.#session.query({ text: 'COMMIT' })
+      return
+    }
+    const branch = await database
+      .ready()
+      .then(() => resource.register(xid))
+      .catch(this.#discardAfter)
+    const prepare = (): Promise<boolean> => database.prepare(this.#session, branch)
+    await resource.prepare(branch, { prepare, discard: this.#discard })
+  }
+
+  /** One that has failed goes the way of a branch, which fails for all to see. */
+  async #hasOnlyRead(): Promise<boolean> {
+    const text = 'SELECT WHERE pg_catalog.txid_current_if_assigned() IS NULL'
+    try {
+      return (await this.#session.query({ text })).rowCount === 1
+    } catch (error) {
+      if (sqlState(error) === inFailedTransaction) return false
+      throw error
+    }
+  }
+
+  /** It fails only with its connection, whose end rolls back too. */
+  readonly #discard = async (): Promise<void> => {
+    await this.#session.query({ text: 'ROLLBACK' }).catch(() => {})
+  }
+
+  readonly #discardAfter = async (error: unknown): Promise<never> => {
+    await this.#discard()
+    throw error
+  }
+}

@@ -1,0 +1,149 @@
+/** Prepared transactions and proof rows in PostgreSQL. */
+import { runOutside, type AnswerLimit } from '@settee/at/internal'
+import {
+  inOwnTransaction,
+  limitPool,
+  openLike,
+  rawText,
+  sqlState,
+  withConnection,
+} from '@settee/at/internal/postgres'
+import type { Connection, PgPool } from '@settee/at/internal/postgres'
+import { txError } from '@settee/tx/resource'
+import type { Ending, PreparedBranch, XaBranch, XaDatabase } from '../database.ts'
+import { claimWaitMs, keepSuccess, ownConnectionCount } from '../environment.ts'
+import { decodeGid, encodeGid } from '../identifier.ts'
+import { endingIn, insertRow, isOfBranch, selectRow, tableMissing } from '../proof-row.ts'
+import { tooLate } from '../resource.ts'
+
+const SqlState = {
+  uniqueViolation: '23505',
+  denied: '42501',
+  undefinedObject: '42704',
+  busy: '55000',
+  lockNotAvailable: '55P03',
+} as const
+
+const now = 'pg_catalog.now()'
+const prepared = 'pg_catalog.pg_prepared_xacts WHERE database = pg_catalog.current_database()'
+
+export function isLocked(error: unknown): boolean {
+  return sqlState(error) === SqlState.lockNotAvailable
+}
+
+export class PostgresDatabase implements XaDatabase {
+  readonly #pool: PgPool
+  readonly close: () => Promise<void>
+
+  /** @param like the pool of the application, of which no connection is used. */
+  constructor(like: PgPool, limit: AnswerLimit) {
+    const own = openLike(like, limit.firstAnswerMs, ownConnectionCount)
+    this.#pool = limitPool(own, limit)
+    this.close = () => own.end()
+  }
+
+  /**
+   * The table with its schema: whatever a session sets, both phases must mean the same one.
+   * @throws SETTEE_TX_XA_UNAVAILABLE, SETTEE_TX_BARRIER_MISSING.
+   */
+  readonly ready: () => Promise<string> = keepSuccess(async () => {
+    const text = `SELECT current_setting('max_prepared_transactions'),
+      (SELECT relnamespace::regnamespace FROM pg_class WHERE oid = to_regclass('settee_barrier'))`
+    const [[places, schema] = []] = await runOutside(() => rowsOf(this.#pool, text))
+    if (places === '0') {
+      throw txError(
+        'SETTEE_TX_XA_UNAVAILABLE',
+        'max_prepared_transactions is 0; set it at least to max_connections, and restart PostgreSQL',
+      )
+    }
+    if (typeof schema !== 'string') throw tableMissing('postgres')
+    return `${schema}.settee_barrier`
+  })
+
+  /** As `XaWork.prepare`, in one trip. */
+  async prepare(session: Connection, branch: XaBranch): Promise<boolean> {
+    const proof = insertRow(await this.ready(), branch, 'committed', now)
+    try {
+      await session.query({ text: `${proof}; PREPARE TRANSACTION '${encodeGid(branch)}'` })
+      return true
+    } catch (error) {
+      // A deferred constraint of the application fails here too.
+      const isOurs = (error as { readonly table?: string }).table === 'settee_barrier'
+      throw isOurs && sqlState(error) === SqlState.uniqueViolation ? tooLate(branch, error) : error
+    }
+  }
+
+  async end(branch: XaBranch, ending: Ending): Promise<boolean> {
+    const gid = encodeGid(branch)
+    const text = `${ending === 'committed' ? 'COMMIT' : 'ROLLBACK'} PREPARED '${gid}'`
+    try {
+      await this.#pool.query({ text }).catch((error: unknown) => {
+        if (sqlState(error) !== SqlState.denied) throw error
+        return this.#runAsOwner(gid, text)
+      })
+      return true
+    } catch (error) {
+      const state = sqlState(error)
+      if (state === SqlState.undefinedObject || state === SqlState.busy) return false
+      throw error
+    }
+  }
+
+  /** A branch belongs to the role that its session had set. */
+  #runAsOwner(gid: string, text: string): Promise<void> {
+    return withConnection(this.#pool, async (client) => {
+      const [before] = await rowsOf(client, 'SHOW role')
+      await rowsOf(
+        client,
+        `SELECT set_config('role', owner, false) FROM ${prepared} AND gid = '${gid}'`,
+      )
+      try {
+        await client.query({ text })
+      } finally {
+        await client.query({ text: "SELECT set_config('role', $1, false)", values: before })
+      }
+    })
+  }
+
+  async claim(branch: XaBranch, ending: Ending): Promise<Ending | undefined> {
+    const table = await this.ready()
+    try {
+      return await inOwnTransaction(this.#pool, claimWaitMs, async (client) => {
+        await rowsOf(client, `${insertRow(table, branch, ending, now)} ON CONFLICT (id) DO NOTHING`)
+        return endingIn(await rowsOf(client, selectRow(table, branch)))
+      })
+    } catch (error) {
+      if (isLocked(error)) return undefined
+      throw error
+    }
+  }
+
+  async read(branch: XaBranch): Promise<Ending | undefined> {
+    return endingIn(await rowsOf(this.#pool, selectRow(await this.ready(), branch)))
+  }
+
+  async isPrepared(branch: XaBranch): Promise<boolean> {
+    const text = `SELECT 1 FROM ${prepared} AND gid = '${encodeGid(branch)}'`
+    return (await rowsOf(this.#pool, text)).length > 0
+  }
+
+  async listPrepared(): Promise<readonly PreparedBranch[]> {
+    const text = `SELECT gid, extract(epoch FROM ${now} - prepared) FROM ${prepared}`
+    return (await rowsOf(this.#pool, text)).flatMap(([gid, seconds]) => {
+      const branch = decodeGid(gid!)
+      return branch === undefined ? [] : [{ ...branch, ageMs: Math.round(Number(seconds) * 1000) }]
+    })
+  }
+
+  async forget(days: number, limit: number): Promise<number> {
+    const table = await this.ready()
+    const old = `created_at < ${now} - interval '${days} days' AND ${isOfBranch} LIMIT ${limit}`
+    const text = `DELETE FROM ${table} WHERE id IN (SELECT id FROM ${table} WHERE ${old})`
+    return (await this.#pool.query({ text })).rowCount ?? 0
+  }
+}
+
+async function rowsOf(connection: Connection, text: string): Promise<(string | null)[][]> {
+  const { rows } = await connection.query({ text, rowMode: 'array', types: rawText })
+  return rows as (string | null)[][]
+}

@@ -1,0 +1,68 @@
+/**
+ * What a statement is to a branch, by PostgreSQL's own grammar. XA need not know what it changes,
+ * only whether it begins or ends a transaction: what cannot be prepared, the server refuses.
+ */
+import { refuse } from '@settee/at/internal'
+import {
+  checkBackslash,
+  parseStatements,
+  splitStatements,
+  transactionPlan,
+} from '@settee/at/internal/postgres'
+import type { Connection, TransactionPlan } from '@settee/at/internal/postgres'
+import {
+  createParseCache,
+  loadPostgresGrammar,
+  nodeOf,
+  type StatementNode,
+} from '@settee/sql/postgres'
+
+/** `PASS` concerns the session alone; `READ` writes only if a function, a WITH or a lock does. */
+export type Plan =
+  | TransactionPlan
+  | { readonly kind: 'PASS' | 'READ' | 'WRITE' }
+  | { readonly kind: 'MANY'; readonly texts: readonly string[] }
+export type Planner = (session: Connection, text: string) => Promise<Plan>
+
+const maxPlanBytes = 4 * 2 ** 20
+const planBytes = 64
+const passing = /^(?:VariableSet|VariableShow|Discard|Deallocate|Prepare|ClosePortal)Stmt$/
+const reading = /^(?:Select|Explain|Execute|DeclareCursor|Fetch|ConstraintsSet)Stmt$/
+
+/** Its plans reject with SETTEE_TX_UNSUPPORTED_SQL. */
+export function createPlanner(): Planner {
+  const plans = createParseCache<Plan>({ maxBytes: maxPlanBytes })
+  return async (session, text) => {
+    if (text.includes('\\')) await checkBackslash(session)
+    const known = plans.get(text)
+    if (known !== undefined) return known
+    const grammar = await loadPostgresGrammar()
+    const statements = text.trim() === '' ? [] : parseStatements(grammar, text)
+    const each = (statements ?? []).map(({ stmt }) => planOne(nodeOf(stmt!), text))
+    const plan = planAll(each, () => splitStatements(grammar, grammar.scan(text)))
+    plans.set(text, plan, planBytes + text.length)
+    return plan
+  }
+}
+
+function planAll(plans: readonly Plan[], split: () => readonly string[]): Plan {
+  if (plans.length <= 1) return plans[0] ?? { kind: 'PASS' }
+  const kinds = new Set(plans.map(({ kind }) => kind))
+  if (kinds.has('BEGIN') || kinds.has('COMMIT') || kinds.has('ROLLBACK')) {
+    const what = 'a string that begins or ends a transaction among other statements'
+    throw refuse(what, 'the server would commit by itself', 'send the statements one by one')
+  }
+  return { kind: 'MANY', texts: split() }
+}
+
+function planOne({ kind, node }: StatementNode, text: string): Plan {
+  if (kind === 'TransactionStmt') return transactionPlan(node)
+  if (/^(?:Notify|Listen|Unlisten)Stmt$/.test(kind) || /\bpg_notify\s*\(/i.test(text)) {
+    throw refuse(
+      'NOTIFY or LISTEN',
+      'PostgreSQL cannot prepare it',
+      'run it outside of the transaction',
+    )
+  }
+  return { kind: passing.test(kind) ? 'PASS' : reading.test(kind) ? 'READ' : 'WRITE' }
+}

@@ -1,0 +1,74 @@
+import assert from 'node:assert/strict'
+import { at } from '@settee/at/mysql'
+import mysql from 'mysql2/promise'
+import { xa } from '../src/mysql.ts'
+import { startMariadbBank } from './test-bank.ts'
+import { testXa, unsupported } from './test-cases.ts'
+import { credit, debit, testsOn } from './test-scene.ts'
+
+const test = testsOn(startMariadbBank)
+testXa(test)
+
+test('a SELECT or SET whose function writes is a branch', async (scene) => {
+  await scene.bank.query(`CREATE FUNCTION pay() RETURNS int BEGIN ${debit}; RETURN 1; END`)
+  await scene.rollBack(() => scene.send('SET @paid = pay()'))
+  await scene.run(() => scene.send('SELECT pay()'))
+  await scene.expect(70, 100)
+})
+
+test('MyISAM, changes of the schema and autocommit are refused', async (scene) => {
+  await scene.bank.query('CREATE TABLE isam (n int) ENGINE = MyISAM')
+  for (const sql of [
+    'INSERT INTO isam VALUES (1)',
+    'DELETE FROM bank.isam',
+    'DROP TABLE isam',
+    'SET autocommit = 0',
+  ]) {
+    await assert.rejects(
+      scene.run(() => scene.send(sql)),
+      unsupported,
+      sql,
+    )
+  }
+})
+
+test('a session is left as it was, also by a branch that turns out to be read-only', async (scene) => {
+  await scene.send('SET innodb_lock_wait_timeout = 33')
+  await scene.run(() =>
+    scene.send(debit, 'SET TRANSACTION READ ONLY', 'BEGIN', 'SELECT 1', 'COMMIT'),
+  )
+  const rows = await scene.pool.query(
+    'SELECT @@innodb_lock_wait_timeout AS s, @@pseudo_slave_mode AS p',
+  )
+  assert.deepEqual(rows, [{ s: 33, p: 0 }])
+  await scene.expect(70, 100)
+})
+
+test('XAER_NOTA of a branch that its connection holds is not taken for its end', async (scene) => {
+  const [xid, branchId] = ['java:8091:1', 2]
+  const close = await scene.bank.prepareByHand({ xid, branchId }, debit)
+  await assert.rejects(scene.resource.commitBranch(xid, branchId), /still holds/)
+  // Nothing says that it is of this database.
+  assert.deepEqual(await scene.resource.findUndoLogs!(0, 10), [])
+  await close()
+  await scene.resource.commitBranch(xid, branchId)
+  await scene.expect(70, 100)
+})
+
+test('the victim of a deadlock can neither go on nor commit', async (scene) => {
+  const pool = xa(scene.tx, mysql.createPool(scene.bank.login))
+  assert.throws(() => at(scene.tx, pool), /under global transactions already/)
+  // The server spares who has written more.
+  await scene.bank.query(`BEGIN; ${credit}; INSERT INTO account SELECT seq, 0 FROM seq_3_to_99`)
+  const run = scene.run(async () => {
+    const client = await pool.getConnection()
+    await client.beginTransaction()
+    await client.execute(debit)
+    const other = scene.bank.query(`${debit}; ROLLBACK`)
+    for (const sql of [credit, credit, 'COMMIT'])
+      await assert.rejects(client.query(sql), /Deadlock/)
+    await other
+  })
+  await assert.rejects(run, { code: 'SETTEE_TX_ROLLED_BACK' }).finally(() => pool.end())
+  await scene.expect(100, 100)
+})

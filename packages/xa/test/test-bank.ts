@@ -1,0 +1,110 @@
+/** A server of either dialect with accounts, as an application and as its administrator have it. */
+import { startMariadb } from '@settee/databases/mariadb'
+import { startPostgres } from '@settee/databases/postgres'
+import { mysqlBarrierDdl, postgresBarrierDdl } from '@settee/tx'
+import type { TransactionHost } from '@settee/tx/resource'
+import mysql from 'mysql2/promise'
+import pg from 'pg'
+import type { XaBranch } from '../src/database.ts'
+import { encodeGid, encodeXid } from '../src/identifier.ts'
+import { xa as xaMysql } from '../src/mysql.ts'
+import { xa as xaPostgres, type XaOptions } from '../src/postgres.ts'
+
+export type Query = (sql: string) => Promise<Record<string, unknown>[]>
+
+export interface TestPool {
+  readonly query: Query
+  connect(): Promise<{ readonly query: Query; release(): void }>
+  end(): Promise<void>
+}
+
+export interface Bank {
+  readonly login: { host: string; port: number; user: string; password: string; database: string }
+  /** Past XA mode. */
+  readonly query: Query
+  open(host: TransactionHost, pool: { port: number; size: number }, options?: XaOptions): TestPool
+  countPrepared(): Promise<number>
+  endByHand(verb: 'COMMIT' | 'ROLLBACK', branch: XaBranch): Promise<unknown>
+  /** As Java does, without proof. Returns what closes its connection. */
+  prepareByHand(branch: XaBranch, sql: string): Promise<() => Promise<void>>
+  stop(): Promise<void>
+}
+
+const accounts = 'CREATE TABLE account (id int PRIMARY KEY, money int NOT NULL)'
+const ignore = (): void => {}
+
+export async function startPostgresBank(): Promise<Bank> {
+  const server = await startPostgres()
+  const { host, port, user, password } = server
+  const login = { host, port, user, password, database: 'postgres' }
+  const queryOf =
+    (on: pg.Pool | pg.PoolClient): Query =>
+    async (sql) =>
+      (await on.query<Record<string, unknown>>(sql)).rows
+  const plain = new pg.Pool(login).on('error', ignore)
+  const query = queryOf(plain)
+  await query(`${accounts}; ${postgresBarrierDdl()}`)
+  return {
+    login,
+    query,
+    open(tx, own, options) {
+      const pool = xaPostgres(tx, new pg.Pool({ ...login, port: own.port, max: own.size }), options)
+      pool.on('error', ignore).on('connect', (client) => client.on('error', ignore))
+      return {
+        query: queryOf(pool),
+        connect: () =>
+          pool.connect().then((one) => ({ query: queryOf(one), release: () => one.release() })),
+        end: () => pool.end(),
+      }
+    },
+    countPrepared: async () => (await query('TABLE pg_prepared_xacts')).length,
+    endByHand: (verb, branch) => query(`${verb} PREPARED '${encodeGid(branch)}'`),
+    async prepareByHand(branch, sql) {
+      await query(`BEGIN; ${sql}; PREPARE TRANSACTION '${encodeGid(branch)}'`)
+      return async () => {}
+    },
+    stop: () => plain.end().finally(() => server.stop()),
+  }
+}
+
+export async function startMariadbBank(): Promise<Bank> {
+  const server = await startMariadb()
+  const { host, port, user, password } = server
+  const login = { host, port, user, password, database: 'bank', multipleStatements: true }
+  const queryOf =
+    (on: mysql.Connection): Query =>
+    async (sql) =>
+      (await on.query<mysql.RowDataPacket[]>(sql))[0]
+  const plain = await mysql.createConnection({ ...login, database: 'mysql' })
+  const query = queryOf(plain)
+  await query(`CREATE DATABASE bank; USE bank; ${accounts}; ${mysqlBarrierDdl()}`)
+  return {
+    login,
+    query,
+    open(tx, own, options) {
+      const pool = xaMysql(
+        tx,
+        mysql.createPool({ ...login, port: own.port, connectionLimit: own.size }),
+        options,
+      )
+      return {
+        query: queryOf(pool),
+        connect: () =>
+          pool
+            .getConnection()
+            .then((one) => ({ query: queryOf(one), release: () => one.release() })),
+        end: () => pool.end(),
+      }
+    },
+    countPrepared: async () => (await query('XA RECOVER')).length,
+    endByHand: (verb, branch) => query(`XA ${verb} ${encodeXid(branch)}`),
+    async prepareByHand(branch, sql) {
+      const holder = await mysql.createConnection(login)
+      const xid = encodeXid(branch)
+      await holder.query(`XA START ${xid}; ${sql}; XA END ${xid}; XA PREPARE ${xid}`)
+      // Unlike the end of a connection, its reset is answered when the branch is free.
+      return () => holder.reset().then(() => holder.end())
+    },
+    stop: () => plain.end().finally(() => server.stop()),
+  }
+}
