@@ -32,3 +32,15 @@ for (const [text, statement] of [
     assert.equal(readBranch(text).statement, statement)
   })
 }
+
+it('marks count at the top of JSON, in any order and layout, and nowhere else', () => {
+  const marks = { hasCancel: false, lane: 'a"b', orderKey: 'k', reportsPhaseOne: true }
+  assert.deepEqual(readBranch(JSON.stringify({ a: 1, ...marks, z: 1 }, null, 1)).marks, marks)
+  for (const text of [
+    JSON.stringify({ actionContext: marks }),
+    JSON.stringify({ hasCancel: 0, lane: 'x'.repeat(201), orderKey: '', reportsPhaseOne: 1 }),
+    '{"orderKey":"k","lane":"a" no JSON,"hasCancel":false}',
+  ]) {
+    assert.deepEqual(readBranch(text).marks, {})
+  }
+})

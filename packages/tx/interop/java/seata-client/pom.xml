@@ -59,6 +59,12 @@
       <artifactId>jackson-datatype-jsr310</artifactId>
       <version>2.15.4</version>
     </dependency>
+    <!-- Of the TCC fence, likewise. -->
+    <dependency>
+      <groupId>org.springframework</groupId>
+      <artifactId>spring-jdbc</artifactId>
+      <version>5.3.39</version>
+    </dependency>
     <dependency>
       <groupId>com.zaxxer</groupId>
       <artifactId>HikariCP</artifactId>

@@ -11,6 +11,7 @@ import { clientVersions } from '../java-clients/java-client.ts'
 import { checkColumns } from './column-checks.ts'
 import { checkOutcomes } from './outcome-checks.ts'
 import { MixedScene, startMixedCoordinator, type MixedOptions } from './scene.ts'
+import { checkTcc } from './tcc-checks.ts'
 
 export async function runPart(report: Report): Promise<void> {
   const logFolder = await mkdtemp(join(tmpdir(), 'settee-interop-mixed-'))
@@ -44,6 +45,7 @@ async function checkVersion(options: MixedOptions): Promise<void> {
       // Who coordinates makes no difference to the undo logs.
       if (coordinator.kind === 'settee') await checkColumns(group, scene, database)
     }
+    if (version !== '1.5.2') await checkTcc(options, scene)
   } finally {
     await scene.stop()
   }

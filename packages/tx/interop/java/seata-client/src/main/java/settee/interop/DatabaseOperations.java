@@ -50,7 +50,7 @@ final class DatabaseOperations {
     return request.get("db").asText() + request.path("mode").asText("AT");
   }
 
-  private static DataSource plainSource(JsonNode request) {
+  static DataSource plainSource(JsonNode request) {
     String url = request.get("url").asText();
     String user = request.get("user").asText();
     String password = request.get("password").asText();

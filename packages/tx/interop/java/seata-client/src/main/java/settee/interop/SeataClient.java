@@ -21,6 +21,7 @@ public final class SeataClient {
     new BranchOperations(applicationId).addTo(control);
     new DatabaseOperations().addTo(control);
     new LoadOperations().addTo(control);
+    new TccOperations().addTo(control);
     control.serve();
   }
 }

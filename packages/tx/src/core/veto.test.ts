@@ -1,0 +1,47 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { BranchStatus, BranchType, GlobalStatus } from '../protocol/status.ts'
+import { encodeSnapshot, restoreSnapshot } from './snapshot.ts'
+import { rolledBack, Scenario } from './test-fixtures.ts'
+
+for (const [type, reportsPhaseOne, report, status] of [
+  ['TCC', true, 'Registered', 'Rollbacking'],
+  ['TCC', true, 'PhaseOne_Done', 'Committing'],
+  ['TCC', false, 'Registered', 'Committing'],
+  ['TCC', false, 'PhaseOne_Failed', 'Rollbacking'],
+  ['XA', true, 'Registered', 'Rollbacking'],
+  ['XA', true, 'PhaseOne_RDONLY', 'Committed'],
+  ['XA', false, 'Registered', 'Committing'],
+  ['XA', false, 'PhaseOne_Timeout', 'Rollbacking'],
+  ['XA', false, 'PhaseOne_Failed', 'Rollbacked'],
+  ['AT', false, 'PhaseOne_Failed', 'Committed'],
+] as const) {
+  it(`a commit with ${type} in ${report}${reportsPhaseOne ? ', report promised,' : ''} is ${status}`, () => {
+    const scenario = new Scenario()
+    const xid = scenario.begin()
+    const applicationData = JSON.stringify({ reportsPhaseOne })
+    const branchId = scenario.register(xid, { type: BranchType[type], applicationData })
+    const { now, state } = scenario
+    scenario.apply({
+      kind: 'reportBranch',
+      xid,
+      branchId,
+      status: BranchStatus[report],
+      applicationData: '{}',
+      now,
+    })
+    restoreSnapshot(state, encodeSnapshot(state))
+    const first = scenario.commit(xid)
+    assert.equal(scenario.status(xid), status)
+    if (status.startsWith('Commit')) return assert.equal(first.veto, undefined)
+    // Neither a late report nor the end changes what a manager hears who asks again.
+    scenario.report(xid, branchId, BranchStatus.PhaseOne_Done)
+    const second = scenario.commit(xid)
+    scenario.end(xid, branchId, rolledBack)
+    assert.equal(scenario.status(xid), 'Rollbacked')
+    for (const answer of [first, second, scenario.commit(xid)]) {
+      assert.equal(answer.status, GlobalStatus.TimeoutRollbacking)
+      assert.match(answer.veto!.explanation, /branch 2 of db has not succeeded/)
+    }
+  })
+}

@@ -1,0 +1,141 @@
+/** `tcc` against a real coordinator. Its orders on all stores are in at/test/barrier. */
+import assert from 'node:assert/strict'
+import { fork } from 'node:child_process'
+import { once as event } from 'node:events'
+import { mkdtempDisposable } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { DatabaseSync } from 'node:sqlite'
+import { after, test } from 'node:test'
+import { createMemoryJournal } from '@settee/journal'
+import { barrier, createTx, tcc, type TccStep, type Tx } from '../src/index.ts'
+import { BranchType } from '../src/resource.ts'
+import { createTxServer } from '../src/server.ts'
+
+const server = createTxServer({ port: 0, journal: createMemoryJournal(), onFailed: assert.ifError })
+await server.start()
+const { address } = server
+const shop = createTx({ applicationId: 'shop', address })
+const bank = createTx({ applicationId: 'bank', address })
+after(() => Promise.all([shop.close(), bank.close()]).then(() => server.stop()))
+
+const once = barrier(new DatabaseSync(':memory:'))
+const run = <Result>(work: () => Result) => shop.run({ name: 'purchase' }, work)
+const fail = (): never => assert.fail('wanted')
+const nothing = (): void => {}
+const rolledBack = { code: 'SETTEE_TX_ROLLED_BACK', message: /has not succeeded/ }
+
+/** An action that tells how it has ended. */
+function open(
+  tx: Tx,
+  attempt: (step: TccStep, context: object) => unknown = nothing,
+  name: string = crypto.randomUUID(),
+) {
+  const { promise: ended, resolve } = Promise.withResolvers<{
+    by: string
+    context: object
+    step: TccStep
+  }>()
+  const act = tcc(tx, {
+    name,
+    try: (context, step) => attempt(step, context),
+    confirm: (context, step) => resolve({ by: 'confirm', context, step }),
+    cancel: (context, step) => resolve({ by: 'cancel', context, step }),
+  })
+  return { act, ended }
+}
+
+for (const [where, tx] of Object.entries({ 'beside the manager': shop, elsewhere: bank })) {
+  test(`a try ${where} has context and id of its confirm, and no transaction`, async () => {
+    const { act, ended } = open(tx, (step, context) => [
+      step.id,
+      step.idempotencyKey,
+      context,
+      tx.currentXid(),
+    ])
+    const result = await run(() => act({ at: new Date(0), third: 1 / 3, large: 2 ** 70 }))
+    const { by, context, step } = await ended
+    assert.deepEqual(context, { at: '1970-01-01T00:00:00.000Z', third: 1 / 3, large: 2 ** 70 })
+    assert.deepEqual([by, result], ['confirm', [step.id, step.confirms, context, undefined]])
+    assert.notEqual(step.idempotencyKey, step.confirms)
+  })
+
+  test(`a try ${where} whose error is swallowed cancels all, itself too`, async () => {
+    const [good, bad] = [open(tx), open(tx, fail)]
+    await assert.rejects(
+      run(() => good.act({}).then(() => bad.act({ hasCancel: false }).catch(nothing))),
+      rolledBack,
+    )
+    assert.deepEqual([(await good.ended).by, (await bad.ended).by], ['cancel', 'cancel'])
+  })
+}
+
+test('a kill between two sources: no commit, and only the first is undone', async () => {
+  await using folder = await mkdtempDisposable(`${tmpdir()}/settee-tcc-`)
+  const file = `${folder.path}/first.db`
+  const script = new URL('./tcc-process.ts', import.meta.url)
+  const options = { execArgv: ['--conditions=@settee/source'] }
+  await assert.rejects(
+    run(() => event(fork(script, [address, shop.currentXid()!, file], options), 'exit')),
+    rolledBack,
+  )
+  const { by, step } = await open(bank, fail, 'dies').ended
+  using first = new DatabaseSync(file)
+  assert.deepEqual(
+    [by, await barrier(first)(step, nothing), await once(step, fail)],
+    ['cancel', true, false],
+  )
+})
+
+test('a step answers for its barriers, also where it does not look', async () => {
+  const attempt = (work: (step: TccStep) => unknown) => run(() => open(shop, work).act({}))
+  await assert.rejects(
+    attempt((step) => void once(step, fail)),
+    /wanted/,
+  )
+  await assert.rejects(
+    attempt((step) => once(step, fail).catch(nothing)),
+    /wanted/,
+  )
+  await assert.rejects(
+    attempt((step) => once(step, nothing).then(() => once(step, nothing))),
+    /twice/,
+  )
+  assert.equal(await attempt((step) => once(step, fail).catch(() => once(step, nothing))), true)
+})
+
+test('of a try in Java no digit is lost, and without its fence no barrier guesses', async () => {
+  const { ended } = open(bank, fail, 'java')
+  const { rawJSON } = JSON as unknown as { rawJSON: (text: string) => unknown }
+  const actionContext = {
+    'sys::prepare': 'hold',
+    id: rawJSON('9007199254740993'),
+    sum: rawJSON('1.50'),
+  }
+  const branch = { branchType: BranchType.TCC, resourceId: 'java', actionContext }
+  const locks = { lockKeys: '', lockWaitMs: 0, holdsRowLocks: false }
+  await assert.rejects(
+    run(() =>
+      bank.resources.port
+        .registerBranch({ xid: shop.currentXid()!, ...branch, ...locks })
+        .then(fail),
+    ),
+    /wanted/,
+  )
+  const { context, step } = await ended
+  assert.deepEqual(context, { id: '9007199254740993', sum: 1.5 })
+  await assert.rejects(once(step, fail), /needs useTCCFence/)
+})
+
+test('mistakes are refused', async () => {
+  const { promise, resolve } = Promise.withResolvers<void>()
+  const { act } = open(shop, () => promise)
+  const badOption = { code: 'SETTEE_TX_BAD_OPTION' }
+  await assert.rejects(act({}), { code: 'SETTEE_TX_PROPAGATION' })
+  await assert.rejects(run(() => void act({})).finally(resolve), { code: 'SETTEE_TX_NOT_AWAITED' })
+  for (const context of [[], { useTCCFence: true }])
+    await assert.rejects(
+      run(() => act(context)),
+      badOption,
+    )
+  assert.throws(() => tcc(shop, { name: 'half', try: fail, confirm: fail } as never), badOption)
+})
