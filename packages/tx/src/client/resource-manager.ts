@@ -137,7 +137,10 @@ export class ResourceManager implements BranchPort {
     branch: Parameters<BranchPort['reportBranch']>[1],
   ): Promise<void> {
     if (xid === lockOnlyXid) return
-    const { branchId, branchType, resourceId, status, applicationData = '' } = branch
+    const { branchId, branchType, resourceId, status, actionContext } = branch
+    const applicationData = actionContext
+      ? JSON.stringify({ actionContext, trace: placeOfPhaseTwo() })
+      : (branch.applicationData ?? '')
     await askAgain<typeof MessageType.BranchReport>(
       this.#link,
       {

@@ -58,6 +58,8 @@ export interface BranchPort {
       readonly status: BranchStatus
       /** Default none. */
       readonly applicationData?: string
+      /** That of the registration again: Seata's coordinator keeps only what the report has. */
+      readonly actionContext?: object
     },
   ): Promise<void>
   /** Whether no other global transaction than `xid` holds one of `lockKeys`. */

@@ -98,8 +98,9 @@ export function tcc<Context extends object, Result = unknown>(
     }
     const branch = await join(fields, { reportsPhaseOne: vouch === undefined })
     const result = await runWithXid(undefined, () => runStep(definition, 'try', fields, branch))
+    const report = { ...branch, ...tried, resourceId: name, actionContext: fields }
     if (vouch !== undefined) vouch()
-    else await resources.port.reportBranch(branch.xid, { ...branch, resourceId: name, ...tried })
+    else await resources.port.reportBranch(branch.xid, report)
     return result as Result
   }
   return (context) => trackWork(`the try of ${name}`, act(context))
