@@ -17,3 +17,14 @@ test('a topic stands between its producers and its consumers', () => {
     ],
   )
 })
+
+test('the run of a job is an operation, but none of the calls that alerts judge', () => {
+  const span = { id: '1', parentId: '', service: 'bank', name: 'run pay', startedAt: 0, error: '' }
+  const counts: FlowCounts = new Map()
+  countSpans(
+    counts,
+    [{ ...span, kind: 'consumer', durationMs: 60_000, attributes: { 'job.name': 'pay' } }],
+    '',
+  )
+  assert.deepEqual(Array.from(counts.keys(), readKey), [['call', 'bank', 'run pay']])
+})

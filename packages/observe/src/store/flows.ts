@@ -38,9 +38,7 @@ export function countSpans(counts: FlowCounts, spans: readonly TraceSpan[], trac
     const { service, name, kind } = span
     const system = kind === 'server' || kind === 'internal' ? '' : systemOf(span)
     if (kind === 'server' || kind === 'consumer') {
-      // Ends of branches would double the calls of a service, and hide how long they take.
-      const isPhaseTwo = span.attributes['tx.resource'] !== undefined
-      if (!isPhaseTwo) count(counts, keyOf('service', service), span, traceId)
+      if (isCall(span)) count(counts, keyOf('service', service), span, traceId)
       count(counts, keyOf('call', service, name), span, traceId)
       clients ??= clientsOf(spans)
       const client = clients.get(span.parentId)
@@ -94,6 +92,15 @@ function systemOf({ attributes }: TraceSpan): string {
   const name = attributes[hasTopics ? 'messaging.destination.name' : 'db.namespace']
   if (name === undefined) return String(system)
   return `${system === 'settee' ? 'topic' : system} ${name}`
+}
+
+/**
+ * Ends of branches would double the calls of a service, and hide how long they take. The run of a job
+ * may take hours, and the scheduler judges it. Both count as operations only.
+ */
+function isCall({ kind, attributes }: TraceSpan): boolean {
+  const isRun = kind === 'consumer' && attributes['job.name'] !== undefined
+  return !isRun && attributes['tx.resource'] === undefined
 }
 
 function isStatement({ attributes }: TraceSpan): boolean {
