@@ -211,6 +211,27 @@ it('a restart, also one with the module off, keeps executors and what they were 
   assert.equal(stage.runs().length, 2)
 })
 
+for (const [how, more, word] of [
+  ['has left', {}, 'registryRemove'],
+  ['has lost its address to another', { registryKey: 'stock' }, 'registry'],
+] as const) {
+  it(`an executor that ${how} gets no runs after a restart, until it registers again`, async () => {
+    await using dir = await mkdtempDisposable(join(tmpdir(), 'settee-xxl-'))
+    await using stage = await setUp(`--data=${dir.path}`)
+    await stage.until(() => stage.admin.workers().length)
+    await stage.admin.fire('pay', {})
+    await until(() => stage.runs().length)
+    await stage.register(more, word)
+    await stage.restart()
+    await stage.admin.fire('refund', {})
+    await stage.look(10)
+    assert.deepEqual([stage.endings(), stage.runs().length], [['running'], 1])
+    await stage.register()
+    await stage.restart()
+    await stage.until(() => stage.runs().length === 2)
+  })
+}
+
 it('an executor leaves when it says so, when its address is that of another, or when it registers no more', async () => {
   await using stage = await setUp()
   const are = (...apps: string[]) =>

@@ -61,14 +61,15 @@ class Admin {
         throw this.#refuse(`there are ${limit} executors; raise --xxl.max-executors`, ip)
       }
       // An address passes from one application to the next, as that of a container does.
-      for (const other of this.#deputies.values())
-        if (other !== known && other.peer.address === address) other.withdraw()
-      await (known ?? this.#appoint(app, address)).register()
+      const leaving = [...this.#deputies.values()]
+        .filter((other) => other !== known && other.peer.address === address)
+        .map((other) => other.withdraw())
+      await Promise.all([...leaving, (known ?? this.#appoint(app, address)).register()])
     },
 
-    registryRemove: (json: unknown, ip: string): void => {
+    registryRemove: async (json: unknown, ip: string): Promise<void> => {
       const { app, address } = this.#read(json, ip)
-      this.#deputies.get(workerNameOf(app, address))?.withdraw()
+      await this.#deputies.get(workerNameOf(app, address))?.withdraw()
     },
 
     callback: async (json: unknown, ip: string): Promise<void> => {

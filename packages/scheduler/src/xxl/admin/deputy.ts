@@ -66,7 +66,9 @@ export class Deputy implements Base {
       this.#name,
       Math.max(Math.ceil(config['executor-timeout']), beatEveryMs),
     )
-    for (const [token, jobId] of ledger.entries.get(this.#name)?.sent ?? []) {
+    const entry = ledger.entries.get(this.#name)
+    if (entry?.isWithdrawn) this.#unregisteredMs = Infinity
+    for (const [token, jobId] of entry?.sent ?? []) {
       const run = scheduler.roster.members.get(this.#name)?.runs.get(token)
       if (run !== undefined) void this.#follow(this.#add(startOf(run), jobId))
     }
@@ -79,7 +81,11 @@ export class Deputy implements Base {
   }
 
   get isReady(): boolean {
-    return this.isAnswering && this.#unregisteredMs < registrationMs && !this.#isStopping
+    return this.isAnswering && !this.#isWithdrawn && !this.#isStopping
+  }
+
+  get #isWithdrawn(): boolean {
+    return this.#unregisteredMs >= registrationMs
   }
 
   holds(token: number): boolean {
@@ -89,12 +95,13 @@ export class Deputy implements Base {
   async register(): Promise<void> {
     this.#unregisteredMs = 0
     if (!this.isAnswering) this.#naps.beat.wake()
-    if (!this.#office.ledger.entries.has(this.#name)) await this.#save()
+    await this.#reconcile()
   }
 
   /** What it runs goes on. */
-  withdraw(): void {
+  async withdraw(): Promise<void> {
     this.#unregisteredMs = Infinity
+    await this.#reconcile()
   }
 
   /** Waits for each `/run` that is under way, so that an orderly restart leaves none in doubt. */
@@ -121,11 +128,7 @@ export class Deputy implements Base {
       if (this.isAnswering) {
         this.#silentMs = 0
         isSaid = false
-      } else if (
-        !isSaid &&
-        this.#silentMs >= beatEveryMs &&
-        this.#unregisteredMs < registrationMs
-      ) {
+      } else if (!isSaid && this.#silentMs >= beatEveryMs && !this.#isWithdrawn) {
         isSaid = true
         log.warn(`an executor gets no runs until it answers: ${msg.slice(0, maxReasonLength)}`, {
           worker: this.#name,
@@ -142,13 +145,13 @@ export class Deputy implements Base {
         this.#onGone()
         scheduler.leave(this.#name)
         await ledger.write(this.#name, null)
-      }
+      } else void this.#reconcile()
     }
   }
 
   #isGone(): boolean {
     const isMourned = ({ isReported }: Flight) => isReported && this.#silentMs > mourningMs
-    return this.#unregisteredMs >= registrationMs && this.flights.values().every(isMourned)
+    return this.#isWithdrawn && this.flights.values().every(isMourned)
   }
 
   async #pollAll(): Promise<void> {
@@ -222,9 +225,22 @@ export class Deputy implements Base {
     this.flights.delete(flight.start.token)
   }
 
+  /** Also after each beat: a registration runs out by itself, and a write may have failed. */
+  async #reconcile(): Promise<void> {
+    // After the end its flights are gone, but what was sent must stay in the ledger.
+    if (this.#ending.signal.aborted) return
+    if (this.#office.ledger.entries.get(this.#name)?.isWithdrawn !== this.#isWithdrawn)
+      await this.#save()
+  }
+
   #save(): Promise<boolean> {
     const { app, address } = this.peer
     const sent = Array.from(this.flights, ([token, { jobId }]) => [token, jobId] as const)
-    return this.#office.ledger.write(this.#name, { app, address, sent })
+    return this.#office.ledger.write(this.#name, {
+      app,
+      address,
+      isWithdrawn: this.#isWithdrawn,
+      sent,
+    })
   }
 }

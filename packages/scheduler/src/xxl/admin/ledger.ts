@@ -5,6 +5,8 @@ import type { Replica } from '@settee/journal'
 export interface Entry {
   readonly app: string
   readonly address: string
+  /** It has left or registers no more, and is kept for what it runs: its address may be another's. */
+  readonly isWithdrawn: boolean
   /** Durable before the `/run` leaves: so a run that is not here was never sent. */
   readonly sent: readonly (readonly [token: number, jobId: number])[]
 }
