@@ -4,7 +4,7 @@ import { defineContract, method } from '@settee/kit/contract'
 import * as v from 'valibot'
 import { standings, whys, type WhyKind } from './people/vocabulary.ts'
 
-export { standingWords } from './people/vocabulary.ts'
+export { tellTimes, standingWords } from './people/vocabulary.ts'
 
 const [number, string, boolean] = [v.number(), v.string(), v.boolean()]
 const [numbers, strings, instant] = [v.array(number), v.array(string), v.nullable(number)]
@@ -18,6 +18,9 @@ export const Why = v.object({
   sentence: string,
 })
 export type Why = ShownBy<typeof Why>
+
+/** Successive times of a job, if there are any; with `isCapped` more than `count`. */
+const stretch = v.nullable(v.object({ from: number, to: number, count: number, isCapped: boolean }))
 
 /** A firing on a timeline. Of times that were left out, `endedAt` is the last. */
 export const Mark = v.object({
@@ -129,6 +132,9 @@ export const JobDetail = v.object({
   now: number,
   version: number,
   isDeclared: boolean,
+  /** While it is paused: its past times, and whether a resume catches them up by default. */
+  owed: stretch,
+  keepsTimes: boolean,
   /** As flags have them. `inCode` is null unless a person has edited it over the code. */
   options: v.array(
     v.object({ name: string, value: string, isDefault: boolean, inCode: v.nullable(string) }),
@@ -331,7 +337,14 @@ export const jobApi = defineContract('settee.Job', {
       payload: v.optional(text('Usually JSON; else that of the job.', 32_768), ''),
       id: v.optional(text('With the same one again it fires once.')),
     }),
-    response: v.object({ firing: number, workerCount: number }),
+    response: v.object({
+      firing: number,
+      workerCount: number,
+      /** Why it stands behind other firings, if it does. */
+      why: v.nullable(Why),
+      /** The job has times, for none of which this firing stands. */
+      isExtra: boolean,
+    }),
   }),
   pause: method({
     http: 'POST /jobs/:job/pause',
@@ -341,12 +354,14 @@ export const jobApi = defineContract('settee.Job', {
   }),
   resume: method({
     http: 'POST /jobs/:job/resume',
-    summary: 'Ends the pause of a job.',
+    summary:
+      'Ends a pause. Past times are dropped, unless the job has catchUp all or a single time.',
     request: v.strictObject({
       ...ofJob,
-      catchUp: flag('The times of the pause count as late, not as unwanted.'),
+      catchUp: flag('Past times count as late: its catchUp says which fire.'),
+      drop: flag('No past time fires, also none from before the pause.'),
     }),
-    response: named,
+    response: v.object({ job: string, wasPaused: boolean, dropped: stretch, caughtUp: stretch }),
   }),
   cancel: method({
     http: 'POST /jobs/:job/cancel',

@@ -66,7 +66,6 @@ function Actions({ view }: JobProps): ReactNode {
   const { t } = useWords(pageWords)
   const { job } = view
   const [run, setRun] = useState({ id: '', payload: '' })
-  const [times, setTimes] = useState('dropTimes')
   // One id for each dialog: sent again after a lost answer, it fires once.
   const begin = () =>
     setRun({ id: `by-hand-${crypto.getRandomValues(new Uint32Array(2)).join('')}`, payload: '' })
@@ -81,6 +80,8 @@ function Actions({ view }: JobProps): ReactNode {
         <Action method="replay" request={{ job, from: 'now' }} isPrimary />
       ) : null}
       <Action method="run" request={{ job, ...run }} onOpen={begin}>
+        {view.whenKind === 'call' ? null : <p>{t('runExtra')}</p>}
+        {view.isPaused && view.openCount > 0 ? <p>{t('runPaused')}</p> : null}
         <label>
           {t('payload')}
           <Input
@@ -89,30 +90,46 @@ function Actions({ view }: JobProps): ReactNode {
           />
         </label>
       </Action>
-      {view.isPaused ? (
-        <Action
-          key="resume"
-          method="resume"
-          request={{ job, catchUp: times === 'catchUpTimes' }}
-          isPrimary
-        >
-          <label>
-            {t('pauseTimes')}
-            <Choice
-              label={t('pauseTimes')}
-              value={times}
-              options={(['dropTimes', 'catchUpTimes'] as const).map((one) => [one, t(one)])}
-              onChange={setTimes}
-            />
-          </label>
-        </Action>
-      ) : (
-        <Action key="pause" method="pause" request={{ job }} />
-      )}
+      {view.isPaused ? <Resume view={view} /> : <Action method="pause" request={{ job }} />}
       <EditDialog view={view} />
       {view.isEdited ? <Action method="reset" request={{ job }} /> : null}
       {remove}
     </div>
+  )
+}
+
+function Resume({ view: { job, owed, keepsTimes, timeZone } }: JobProps): ReactNode {
+  const { t } = useWords(pageWords)
+  const [drop, setDrop] = useState(false)
+  // Swedish writes dates as ISO 8601 does.
+  const write = (at: number) => new Date(at).toLocaleString('sv', { timeZone })
+  return (
+    <Action
+      method="resume"
+      request={{ job, drop, catchUp: !drop }}
+      onOpen={() => setDrop(!keepsTimes)}
+      isPrimary
+    >
+      {owed && (
+        <p>
+          {t('owed', {
+            amount: `${owed.count}${owed.isCapped ? '+' : ''}`,
+            from: write(owed.from),
+            to: write(owed.to),
+            timeZone,
+          })}
+        </p>
+      )}
+      <label>
+        {t('pauseTimes')}
+        <Choice
+          label={t('pauseTimes')}
+          value={drop ? 'dropTimes' : 'catchUpTimes'}
+          options={(['dropTimes', 'catchUpTimes'] as const).map((one) => [one, t(one)])}
+          onChange={(one) => setDrop(one === 'dropTimes')}
+        />
+      </label>
+    </Action>
   )
 }
 

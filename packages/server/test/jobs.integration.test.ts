@@ -41,7 +41,12 @@ test('a run is seen live, its failure on the timeline, and the next times while 
 
   await page.goto(`${url}/#/jobs`)
   await see('There is no job yet')
-  const options = { cron: '0 0 2 1 1 ? 2099', timeZone: 'Asia/Shanghai', maxAttempts: 1 }
+  const options = {
+    cron: '0 0 2 1 1 ? 2099',
+    timeZone: 'Asia/Shanghai',
+    maxAttempts: 1,
+    catchUp: 'all',
+  } as const
   const app = await createApp({ name: 'billing' })
     .use(schedule('settle', options, settle))
     .start({ argv: ['--url', url] })
@@ -75,7 +80,9 @@ test('a run is seen live, its failure on the timeline, and the next times while 
   await see(`Edited; its code says ${options.cron}`)
   await see('daily 03:30')
   await act('Pause')
-  await act('Resume')
+  await act('Resume', async () => {
+    assert.equal(await page.locator('dialog select').inputValue(), 'catchUpTimes')
+  })
   await act('Reset to code')
   await see('2099-01-01 02:00:00')
   await app.stop()

@@ -1,6 +1,6 @@
 /** What the commands of the scheduler tell: tables, and below a row why it is not as planned. */
 import { several } from '@settee/kit'
-import { standingWords } from '@settee/scheduler/api'
+import { standingWords, tellTimes } from '@settee/scheduler/api'
 import type {
   Edited,
   FiringDetail,
@@ -55,13 +55,26 @@ export const renderers: Renderers<typeof jobApi.methods> = {
   edit: renderEdited,
   reset: renderEdited,
   declare: renderEdited,
-  run: ({ firing, workerCount }, { job }) =>
-    `Fired ${job}${workerCount === 0 ? ', which waits for a worker' : ''}. To follow it: settee job log ${job} --firing ${firing} --follow`,
+  run: ({ firing, workerCount, why, isExtra }, { job }) =>
+    paragraphs(
+      `Fired ${job}${workerCount === 0 ? ', which waits for a worker' : ''}. To follow it: settee job log ${job} --firing ${firing} --follow`,
+      why !== null && `It has not started: ${why.sentence}.`,
+      isExtra &&
+        'This is one firing more, with a key of its own. To make up for a time, use retry or replay.',
+    ),
   pause: ({ job }) => `Paused ${job}. What runs goes on, and calls wait.`,
-  resume: ({ job }, { catchUp }) =>
-    `Resumed ${job}. The times of its pause ${catchUp ? 'count as late' : 'do not fire'}.`,
+  resume: ({ job, wasPaused, dropped, caughtUp }) =>
+    paragraphs(
+      wasPaused ? `Resumed ${job}.` : `${job} was not paused.`,
+      caughtUp !== null && `It catches up ${tellTimes(caughtUp)}.`,
+      dropped !== null &&
+        `Dropped ${tellTimes(dropped)}. If that is wrong, see settee job replay --help`,
+    ),
   cancel: ({ count }, { job }) => `Cancelled ${several(count, 'firing')} of ${job}.`,
-  retry: ({ count }, { job }) => `Retrying ${several(count, 'dead firing')} of ${job}.`,
+  retry: ({ count }, { job }) =>
+    count === 0
+      ? `${job} has no dead firing; nothing was done.`
+      : `Retrying ${several(count, 'dead firing')} of ${job}.`,
   promote: (_answer, { job, firing }) => `Fired ${firing} of ${job} now.`,
   replay: ({ count, missedCount, isCapped, catchUp }, { job, dryRun }) =>
     `${job} ${dryRun ? 'would fire' : 'fires'} for ${several(count, 'past time')}` +
@@ -107,6 +120,7 @@ function renderJob(view: JobDetail): string {
     last: last && `${wordOf(last)}, ${timeOf(last.endedAt)}`,
     lately: incidentOf(view) || null,
     firings: `${view.openCount} open, ${view.deadCount} of them dead`,
+    ...(view.owed && { owes: tellTimes(view.owed) }),
     workers: view.workerCount,
   }
   const rows = options

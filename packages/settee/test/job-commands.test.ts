@@ -60,3 +60,9 @@ test('a log is followed through the attempts of a run, to its end', async (t) =>
     /settle +billing +by call +idle.*\n +└ .*done after retry: .*deadlock/,
   )
 })
+
+test('a resume names the time that it drops, and so does the record', async () => {
+  await run('job add once --app bank --at 2020-01-01T00:00Z --paused --by=ada')
+  assert.match(await run('job resume once --drop --by=ada'), /Dropped the time 2020-01-01T00:00/)
+  assert.match(await run('changes'), /dropped the time 2020-01-01T00:00/)
+})

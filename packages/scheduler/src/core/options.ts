@@ -32,7 +32,8 @@ export interface JobOptions {
   readonly calendar?: string
   /**
    * Which times fire after all that are over 5 s past, because the scheduler or all workers were away.
-   * Default `last`. Work that belongs to its date wants `all`.
+   * The default, `last`, fires only the newest time that is due, and records those before it as missed.
+   * Work that belongs to its date wants `all`, which also catches up after a pause.
    */
   readonly catchUp?: (typeof catchUps)[number]
   /** No time is caught up that is further back. Default 0, no limit. */

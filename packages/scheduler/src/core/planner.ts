@@ -8,7 +8,7 @@
  * caught up by its policy, as if the scheduler had been away.
  */
 import { MinHeap, Queue } from '@settee/kit'
-import { catchUp } from './catch-up.ts'
+import { awaitsEnd, catchUp } from './catch-up.ts'
 import type { Decide } from './commands.ts'
 import { shortageOf, type Limits } from './limits.ts'
 import { isTimed, type Policy } from './options.ts'
@@ -134,8 +134,4 @@ export class Planner {
     }
     return 0
   }
-}
-
-function awaitsEnd({ timing, backlog }: Job): boolean {
-  return timing.fixedDelayMs > 0 && (backlog?.timedCount ?? 0) > 0
 }

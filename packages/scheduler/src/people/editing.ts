@@ -1,8 +1,9 @@
 /** Jobs and calendars as people and files want them. */
 import type { ApiCall, Difference } from '@settee/boot'
 import { differenceOf } from '@settee/boot/api'
-import { checkOptionNames, hash32 } from '@settee/kit'
+import { checkOptionNames, hash32, messageOf } from '@settee/kit'
 import type { Edited } from '../api.ts'
+import { decodePayload } from '../client/job.ts'
 import {
   checkName,
   defaultPolicy,
@@ -74,6 +75,19 @@ export function editingJobs(
   }
 }
 
+/**
+ * Throws SETTEE_JOB_BAD_OPTION for a payload that a connected worker would die of, perhaps only at
+ * night. Executors of XXL-Job name no handlers, and take any text.
+ */
+export function checkReadable({ roster }: Scheduler, policy: Job['policy'], payload: string): void {
+  if (!roster.poolOf(policy).members.some(({ offers }) => offers.has(policy.handler))) return
+  try {
+    decodePayload(payload)
+  } catch (error) {
+    throw badOption(`${messageOf(error)}; write it as {"id":1}, or a text as "eu" with its quotes`)
+  }
+}
+
 /** What people have said of it. */
 function saidOf(job: Job | undefined): Edits {
   if (job === undefined || job.version === 0) return {}
@@ -87,6 +101,7 @@ async function define(scheduler: Scheduler, wish: Wish, { describe }: ApiCall): 
   checkVersion(job, old?.version ?? 0, wish.ifVersion)
   const draft = catalog.draft(job, edits, isWhole)
   const { version, timing } = draft
+  if (draft.payload !== old?.payload) checkReadable(scheduler, draft.policy, draft.payload)
   const changes = changesOf(old ?? blank, draft).map((one) =>
     version === 0 ? { ...one, before: null } : one,
   )

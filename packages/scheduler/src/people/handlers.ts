@@ -1,11 +1,11 @@
 /** What serves the API and tells stories. Loaded when the first person asks. */
 import { randomBytes } from 'node:crypto'
 import { parseDuration, several } from '@settee/kit'
-import { catchUp, maxMissedCount } from '../core/catch-up.ts'
+import { catchUp, keepsTimes, maxMissedCount } from '../core/catch-up.ts'
 import { instantOf, isTimed } from '../core/options.ts'
 import { badOption, jobError } from '../errors.ts'
 import type { Scheduler } from '../server/scheduler.ts'
-import { editingCalendars, editingJobs } from './editing.ts'
+import { checkReadable, editingCalendars, editingJobs } from './editing.ts'
 import {
   firingOf,
   lookingAround,
@@ -15,6 +15,7 @@ import {
 } from './looking.ts'
 import { storyOf } from './story.ts'
 import { Views } from './views.ts'
+import { tellTimes } from './vocabulary.ts'
 import type { Watch } from './watch.ts'
 
 /** The times of a replay are counted up to here. */
@@ -28,7 +29,7 @@ export function createHandlers(scheduler: Scheduler, watch: Watch): Handlers {
     ...editingJobs(scheduler),
     ...editingCalendars(scheduler),
     ...steeringJobs(scheduler),
-    ...steeringFirings(scheduler),
+    ...steeringFirings(scheduler, watch),
     story: (key) => storyOf(scheduler.state, new Views(scheduler, watch), key),
   }
 }
@@ -50,9 +51,13 @@ function steeringJobs(scheduler: Scheduler): Pick<Handlers, 'pause' | 'resume' |
     },
     async resume({ job, ...request }, { describe }) {
       const before = wordOf(job)
-      await catalog.resume(job, request.catchUp)
-      describe({ sentence: `resumed the job ${job}`, ...switched(job, before, 'active', 'pause') })
-      return { job }
+      if (request.catchUp && request.drop)
+        throw badOption('--catch-up and --drop exclude each other')
+      const catchesUp = request.catchUp || (!request.drop && keepsTimes(catalog.jobOf(job)))
+      const times = await catalog.resume(job, catchesUp)
+      const after = times.dropped ? `active; dropped ${tellTimes(times.dropped)}` : 'active'
+      describe({ sentence: `resumed the job ${job}`, ...switched(job, before, after, 'pause') })
+      return { job, wasPaused: before === 'paused', ...times }
     },
     async replay({ dryRun, ...request }, { describe }) {
       const { now } = scheduler
@@ -60,7 +65,7 @@ function steeringJobs(scheduler: Scheduler): Pick<Handlers, 'pause' | 'resume' |
       const from = pastOf(request.from, now)
       const timetable = isTimed(job.timing) && catalog.timetableOf(job)
       if (!timetable) throw refused(`${job.name} has no times that could fire again`)
-      // Its resume would drop them without a word.
+      // Its resume might drop them.
       if (job.isPaused) throw refused(`${job.name} is paused; resume it first`)
       const dueAt = timetable.next(from - 1)
       const { times = [], missedCount = 0 } =
@@ -85,6 +90,7 @@ function pastOf(text: string, now: number): number {
 
 function steeringFirings(
   scheduler: Scheduler,
+  watch: Watch,
 ): Pick<Handlers, 'run' | 'cancel' | 'retry' | 'promote'> {
   const { state, catalog, rounds, roster } = scheduler
   /** Only names and numbers that the state has reach the journal; 0 is all. */
@@ -100,7 +106,8 @@ function steeringFirings(
   }
   return {
     async run({ job, payload, id = `by-hand-${randomBytes(6).toString('hex')}` }, { describe }) {
-      const { policy } = catalog.jobOf(job)
+      const { policy, timing } = catalog.jobOf(job)
+      checkReadable(scheduler, policy, payload)
       const call = {
         job,
         id,
@@ -112,7 +119,13 @@ function steeringFirings(
       }
       const firing = await scheduler.enqueue(call, 'person')
       describe({ sentence: `ran the job ${job}`, after: `#${firing}` })
-      return { firing, workerCount: roster.poolOf(policy).members.length }
+      const open = state.firings.get(firing)
+      return {
+        firing,
+        workerCount: roster.poolOf(policy).members.length,
+        why: open?.phase === 'queued' ? new Views(scheduler, watch).firing(open).why : null,
+        isExtra: isTimed(timing),
+      }
     },
     async cancel({ job, firing, dead, all }, { describe }) {
       if ([firing, dead, all].filter(Boolean).length !== 1) {

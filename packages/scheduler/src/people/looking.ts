@@ -3,8 +3,16 @@ import { setImmediate as turn } from 'node:timers/promises'
 import type { PeopleHandlers } from '@settee/boot'
 import { oneLine } from '@settee/kit'
 import type { jobApi, JobDetail, JobView, WorkerView } from '../api.ts'
+import { keepsTimes, owedBy } from '../core/catch-up.ts'
 import { historyOf } from '../core/history.ts'
-import { defaultPolicy, defaultTiming, specOf, timingOf, type Definition } from '../core/options.ts'
+import {
+  defaultPolicy,
+  defaultTiming,
+  isTimed,
+  specOf,
+  timingOf,
+  type Definition,
+} from '../core/options.ts'
 import type { Member } from '../core/roster.ts'
 import type { Firing, Job, State } from '../core/state.ts'
 import { jobError } from '../errors.ts'
@@ -84,11 +92,14 @@ export function lookingAtJobs(
       const job = catalog.jobOf(request.job)
       const [row] = (await survey(job)).jobs.of().items
       const views = new Views(scheduler, watch)
+      const timetable = job.isPaused && isTimed(job.timing) && catalog.timetableOf(job)
       return {
         ...views.job(row!, request.spanMs),
         now: views.now,
         version: job.version,
         isDeclared: job.declared !== '',
+        owed: timetable ? owedBy(job, timetable, views.now) : null,
+        keepsTimes: keepsTimes(job),
         options: optionsOf(job),
       }
     },

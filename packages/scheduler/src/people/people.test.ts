@@ -245,3 +245,91 @@ it('behind more jobs and firings than one slice, what is or was amiss comes firs
   assert.equal((await ask('firings', { job: 'y' })).items[0]?.id, firing)
   assert.equal((await ask('list', { match: 'j199' })).count, 11)
 })
+
+const hourly = { cron: '0 * * * *' }
+for (const [options, wish, fired, dropped] of [
+  [{ ...hourly, catchUp: 'all' }, {}, [1, 2, 3], []],
+  [{ ...hourly, catchUp: 'all' }, { drop: true }, [], [1, 2, 3]],
+  [{ ...hourly, catchUp: 'all', catchUpWindowMs: 2 * hourMs }, {}, [2, 3], [1]],
+  [hourly, {}, [], [1, 2, 3]],
+  [hourly, { catchUp: true }, [3], [1, 2]],
+  [{ fixedDelayMs: hourMs }, {}, [], [1]],
+  [{ fixedDelayMs: hourMs }, { catchUp: true }, [1], []],
+  [{ at: '2027-01-04T02:00Z' }, {}, [2], []],
+  [{ at: '2027-01-04T02:00Z' }, { drop: true }, [], [2]],
+] as const) {
+  it(`a resume says which times fire and which do not: ${JSON.stringify([options, wish])}`, async () => {
+    const { rig, ask, told } = await open()
+    const job = 'pay'
+    const atOf = (hour: number) => startAt + hour * hourMs
+    const stretchOf = (hours: readonly number[]) =>
+      hours.length === 0
+        ? null
+        : { from: atOf(hours[0]!), to: atOf(hours.at(-1)!), count: hours.length, isCapped: false }
+    await ask('add', { job, app: 'app', handler: 'any', ...options })
+    await rig.jump(1.5 * hourMs)
+    await ask('pause', { job })
+    await rig.addWorker('a', { any: [{}, rest] })
+    await rig.jump(2 * hourMs)
+    assert.deepEqual((await ask('show', { job })).owed, stretchOf([...dropped, ...fired]))
+    assert.deepEqual(await ask('resume', { job, ...wish }), {
+      job,
+      wasPaused: true,
+      dropped: stretchOf(dropped),
+      caughtUp: stretchOf(fired),
+    })
+    assert.match(
+      String(told.at(-1)!.after),
+      dropped[0] ? new RegExp(`dropped .*T0${dropped.at(-1)}:00:00.000Z$`) : /^active$/,
+    )
+    await rig.pass(1000)
+    const done = rig.firingsOf(job).filter(({ phase }) => phase === 'succeeded')
+    assert.deepEqual(
+      done.map(({ scheduledAt }) => scheduledAt),
+      fired.map(atOf),
+    )
+    assert.equal((await ask('resume', { job })).wasPaused, false)
+  })
+}
+
+it('times that cannot be told are not dropped, and very many are not counted', async () => {
+  const { rig, ask } = await open()
+  const job = 'pay'
+  await ask('add', { job, app: 'app', ...hourly, calendar: 'bank', paused: true })
+  await rig.jump(200 * hourMs)
+  await assert.rejects(ask('resume', { job }), /calendar bank does not exist/)
+  await assert.rejects(ask('resume', { job, drop: true, catchUp: true }), /exclude each other/)
+  await ask('setCalendar', { calendar: 'bank', values: { except: 'sun' } })
+  assert.partialDeepStrictEqual((await ask('resume', { job })).dropped, {
+    to: startAt + 200 * hourMs,
+    count: 100,
+    isCapped: true,
+  })
+})
+
+it('who runs a job is told when that waits behind a failure or behind the pause', async () => {
+  const { rig, ask } = await open()
+  const job = 'pay'
+  await rig.addWorker('a', {
+    pay: [{ overlap: 'queue' }, ({ payload }) => assert.ok(!payload, 'frozen')],
+  })
+  const firing = await rig.call(job, { payload: '1' })
+  assert.match((await ask('run', { job })).why!.sentence, /firing 1, .* frozen/)
+  await ask('pause', { job })
+  assert.equal((await ask('run', { job })).why?.kind, 'overlapPaused')
+  await ask('cancel', { job, firing })
+  await rig.pass(1000)
+  assert.deepEqual(
+    rig.firingsOf(job).map(({ phase }) => phase),
+    ['cancelled', 'succeeded', 'succeeded'],
+  )
+  assert.equal((await ask('run', { job })).why, null)
+})
+
+it('a payload that its worker cannot read is refused at once', async () => {
+  const { rig, ask } = await open()
+  await rig.addWorker('a', { pay: [{}, rest] })
+  for (const name of ['run', 'edit'] as const)
+    await assert.rejects(ask(name, { job: 'pay', payload: '{id:1}' }), /no JSON/)
+  await ask('add', { job: 'java', app: 'app', payload: 'any text' })
+})

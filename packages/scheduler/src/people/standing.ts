@@ -104,11 +104,21 @@ export function holdupOf(scheduler: Scheduler, job: Job, firing?: Firing): WhyKi
   if (job.version === 0) return 'undeclared'
   if (scheduler.rounds.refusal !== undefined) return 'journal'
   if (job.isPaused && firing?.cause !== 'person') return 'paused'
+  if (job.isPaused && firing?.phase === 'queued' && isBehindPause(firing)) return 'overlapPaused'
   if (scheduler.roster.poolOf(job.policy).members.length === 0) return absenceOf(scheduler, job)
   if (firing === undefined) return job.plan === 'crowded' ? 'crowded' : 'behind'
   if (firing.phase === 'queued') return 'overlap'
   const run = firing.runs.find(({ phase }) => phase === 'ready')
   return run === undefined ? 'busyWorkers' : scheduler.dispatcher.obstacleOf(run)
+}
+
+/** A pause lets a person's firing start, but not those that it is queued behind. */
+function isBehindPause({ id, job }: Firing): boolean {
+  const isAhead = (one: Firing): boolean =>
+    one.phase === 'queued'
+      ? one.id < id
+      : one.runs.some(({ phase }) => phase === 'ready' || phase === 'waiting')
+  return job.backlog!.firings.values().some((one) => one.cause !== 'person' && isAhead(one))
 }
 
 /** Of a job that no worker may run. */

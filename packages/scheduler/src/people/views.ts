@@ -24,6 +24,8 @@ import type { Watch } from './watch.ts'
 
 const slotCount = 60
 const maxOpenMarks = 20
+/** Of the oldest open firings of a job, for the one that holds up the others. */
+const maxSearched = 200
 
 export class Views {
   readonly now: number
@@ -183,12 +185,29 @@ export class Views {
     if (phase === 'skipped') return whyOf('overlap', job, {}, true)
     if (phase === 'missed')
       return whyOf(this.#watch.causeOf(job, scheduledAt, endedAt + lateMs), job, {}, true)
-    if (phase === 'queued') return whyOf(holdupOf(this.#scheduler, job, firing), job)
+    if (phase === 'queued') return this.#whyOfQueued(firing)
     if (stop !== '' && phase !== 'succeeded') return whyOf(stop, job)
     const run = runs.find(
       (one) => one.phase === 'dead' || standingOfRun(this.#state, one, this.now) === standing,
     )
     return run === undefined ? null : this.#whyOfRun(run, standing)
+  }
+
+  /** Late is worse than retrying, so a list would else hide the error that is the cause. */
+  #whyOfQueued(firing: Firing): Why {
+    const { job } = firing
+    const kind = holdupOf(this.#scheduler, job, firing)
+    if (kind !== 'overlap') return whyOf(kind, job)
+    const ahead = job
+      .backlog!.firings.values()
+      .take(maxSearched)
+      .find(({ phase }) => phase === 'active')
+    const failure = ahead?.runs
+      .find(({ phase, attempts }) => phase !== 'done' && attempts.some(hasFailed))
+      ?.attempts.findLast(hasFailed)
+    return failure
+      ? whyOf('overlapFailing', job, { firing: ahead!.id, reason: failure.reason })
+      : whyOf(kind, job)
   }
 
   #whyOfRun({ firing, phase, attempt, attempts, stop }: Run, standing: Standing): Why | null {

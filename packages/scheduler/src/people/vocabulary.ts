@@ -34,6 +34,17 @@ export function isAmiss(standing: Standing): boolean {
   return isWorse(standing, 'stopping')
 }
 
+/** In UTC, as `settee job replay` takes them. */
+export function tellTimes(
+  times: Record<'from' | 'to' | 'count', number> & { isCapped: boolean },
+): string {
+  const { from, to, count, isCapped } = times
+  const [first, last] = [from, to].map((at) => new Date(at).toISOString())
+  return count === 1
+    ? `the time ${first}`
+    : `${isCapped ? 'over ' : ''}${count} times from ${first} to ${last}`
+}
+
 export const whys = {
   undeclared: 'it was called, but no application declares it',
   noWorker: 'no worker of {app} is connected',
@@ -43,6 +54,9 @@ export const whys = {
   concurrency: 'its limit of {limit} at once is reached',
   group: 'its group {group} is at its limit of {limit} at once',
   overlap: 'an earlier firing has not ended',
+  overlapFailing: 'it waits for the firing {firing}, of which an attempt has failed: {reason}',
+  overlapPaused:
+    'it waits for an earlier firing that the pause holds; resume the job, or cancel that firing',
   paused: 'the job is paused',
   crowded: 'too many firings have not ended',
   journal: 'the journal takes nothing',

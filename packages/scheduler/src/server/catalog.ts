@@ -3,6 +3,7 @@
  * its rollback both end right. What a person has edited lies over that until it is reset.
  */
 import { messageOf } from '@settee/kit'
+import { settlePause, type Resumption } from '../core/catch-up.ts'
 import { policy as policies, timing as timings, type Content } from '../core/commands.ts'
 import { stepsFrom } from '../core/limits.ts'
 import {
@@ -100,12 +101,26 @@ export class Catalog {
     await this.#scheduler.rounds.ask('pause', { job: this.#definedOf(name).name, isPaused: true })
   }
 
-  /** @param catchesUp whether the times of the pause count as late, and not as unwanted. */
-  async resume(name: string, catchesUp = false): Promise<void> {
+  /** @param catchesUp whether the times that it owes count as late, and not as unwanted. */
+  async resume(name: string, catchesUp: boolean): Promise<Resumption> {
     const { rounds, now } = this.#scheduler
-    const { isPaused, timing } = this.#definedOf(name)
-    if (isPaused && !catchesUp && timing.at === 0) await this.#move(name, now, false)
+    const job = this.#definedOf(name)
+    const mayOwe = job.isPaused && isTimed(job.timing)
+    const timetable = mayOwe && this.timetableOf(job)
+    const times = timetable
+      ? settlePause(job, timetable, now, catchesUp)
+      : { dropped: null, caughtUp: null }
+    if (mayOwe && !catchesUp) {
+      if (!timetable) {
+        throw jobError(
+          'SETTEE_JOB_CONFLICT',
+          `which times ${name} would drop cannot be told: ${this.unplanned.get(job)}; mend that, or let it catch up`,
+        )
+      }
+      await this.#move(name, now, false)
+    }
     await rounds.ask('pause', { job: name, isPaused: false })
+    return times
   }
 
   /** All times from `from` on are to come, also those that have fired. */

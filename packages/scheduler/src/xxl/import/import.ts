@@ -83,7 +83,8 @@ async function bring(
   if (overwrite && changes.length > 0)
     await ask('declare', { job, values, ifVersion: version, dryRun })
   const { isPaused } = (await ask('show', { job })) as JobDetail
-  if (isPaused && starts && !dryRun) await ask('resume', { job })
+  // The admin has fired the times of this pause.
+  if (isPaused && starts && !dryRun) await ask('resume', { job, drop: true })
   const state = isPaused && !starts ? 'paused' : 'active'
   if (changes.length === 0) return { job, outcome: 'same', state, remarks }
   if (overwrite) return { job, outcome: 'overwritten', state, remarks }
