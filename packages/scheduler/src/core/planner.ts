@@ -9,7 +9,7 @@
  */
 import { MinHeap, Queue } from '@settee/kit'
 import { never } from '../protocol/durable.ts'
-import { catchUp } from './catch-up.ts'
+import { awaitsEnd, catchUp } from './catch-up.ts'
 import type { Decide } from './commands.ts'
 import { shortageOf, type Limits } from './limits.ts'
 import { dueAtOf } from './memory.ts'
@@ -150,8 +150,4 @@ export class Planner {
     this.#deferred = new MinHeap()
     for (const firing of firings.values()) this.defer(firing)
   }
-}
-
-function awaitsEnd({ timing, backlog }: Job): boolean {
-  return timing.fixedDelayMs > 0 && (backlog?.timedCount ?? 0) > 0
 }
