@@ -1,11 +1,13 @@
 /** Good and bad sagas. A finding is written as its rule, its values, and behind `→` its better order. */
 import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
 import { it } from 'node:test'
 import { defineSaga, sagaEvent, type Steps } from '../client/define.ts'
 import { readsOf } from '../client/reads.ts'
 import { catching, choice, ends, machineOf, sub, type States } from '../seata/test-machines.ts'
 import { graphOf } from '../seata/test-play.ts'
 import { checkSaga } from './check.ts'
+import { rules } from './findings.ts'
 import type { Graph, Outline } from './graph.ts'
 
 /** What a step is, by its name without digits. `hold(look)` reads what `look` has given. */
@@ -200,6 +202,7 @@ const inJson: Record<string, readonly [States, string, object?]> = {
   'a way out by an exception': [{ a: { Next: 'a', ...catching('done') }, done }, ''],
   'a loop': [{ ...step('debit(loopElement,loopCounter)', 'credit', { Loop }), ...line('credit(loopResult)') }, '', declared],
   'the output of a loop': [{ ...step('hold(no)', 'mail', { Loop }), ...line('mail(hold)') }, 'never-written hold no; never-written mail hold', declared],
+  'a loop that asks for what may be missing': [{ ...either('look', 'hold'), ...step('look', 'hold'), hold: { Loop, Input: ['$.[look] ?: 0'] } }, ''],
   'a pivot in a loop': [step('ship', '', { Loop }), 'second-pivot ship ship'],
   'a pivot in another machine': [{ a: sub('shipping', { Next: 'hold' }), ...line('hold') }, 'compensable-after-pivot hold a/ship → a/look hold a/ship', declared],
   'another machine behind the pivot': [{ ...step('ship', 'a'), a: sub('booking') }, 'compensable-after-pivot a/hold ship → a/look a/hold ship'],
@@ -226,6 +229,14 @@ it('a finding in another machine stands at the state that calls it', () => {
       betterOrder: ['hold', 'a/mail'],
     },
   ])
+})
+
+it('each rule has the severity that its documentation says, and names a state', () => {
+  const text = readFileSync(new URL('../../../../docs/state-language.md', import.meta.url), 'utf8')
+  for (const [rule, [severity, sentence]] of Object.entries(rules)) {
+    assert.match(text, new RegExp(` ${rule}[^|]*\\| ${severity} `))
+    assert.match(sentence, /\{states?\}/)
+  }
 })
 
 it('it comes to an end with 2 to the 40 ways', () => {

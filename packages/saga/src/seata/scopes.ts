@@ -48,7 +48,7 @@ export function loopOf(
   const collection = expressions.template(loop.Collection)
   const condition = expressions.condition(loop.CompletionCondition)
   const outputOf = ({ ending }: Branch) =>
-    Object.fromEntries(writes.map((key) => [key, ending?.writes?.[key] ?? null]))
+    Object.fromEntries(writes.map((key) => [key, ending!.writes?.[key] ?? null]))
   return {
     type: 'loop',
     name,

@@ -41,6 +41,53 @@ it("each story goes as it went beside Seata's engine", () => {
   assert.deepEqual(recorded, [])
 })
 
+it('killed in any call and then given up, it compensates all that may have happened', () => {
+  let count = 0
+  for (const trial of trials) {
+    const graph = graphOf(trial.machine, { machines })
+    if (!/^(calls|each|asksHow)/.test(graph.name)) continue
+    for (const story of storiesOf(graph, input, { ...trial, depth: 1 })) {
+      const { entries } = story.play.ledger
+      for (const [i, { is }] of entries.entries()) {
+        if (is !== 'begin' || story.isGivenUp) continue
+        const heir = new Play(graph, '', input)
+        for (const entry of entries.slice(0, i + 1)) heir.ledger.add(entry)
+        assert.equal(heir.run({ order: 'compensate' }).status, 'compensated')
+        for (const [key, { attempts, ending }] of heir.ledger.slots) {
+          if (attempts === 0 || ending?.status === 'failed' || key.endsWith('!undo')) continue
+          assert.equal(heir.ledger.slots.get(`${key}!undo`)?.ending?.status, 'succeeded', key)
+          count++
+        }
+      }
+    }
+  }
+  assert.ok(count > 100)
+})
+
+it('errors of the network are those of Java', () => {
+  const names = [
+    'net.Connect',
+    'net.SocketTimeout',
+    'util.concurrent.Timeout',
+    'net.Socket',
+    'io.IO',
+  ]
+  const table = {
+    'net.Connect net.Socket io.IO': 'ECONNREFUSED SETTEE_RPC_UNREACHABLE SETTEE_RPC_NO_PROVIDER',
+    'net.Socket io.IO': 'ECONNRESET EPIPE UND_ERR_SOCKET SETTEE_RPC_CONNECTION_LOST',
+    'net.SocketTimeout util.concurrent.Timeout io.IO':
+      'TimeoutError UND_ERR_CONNECT_TIMEOUT UND_ERR_HEADERS_TIMEOUT UND_ERR_BODY_TIMEOUT SETTEE_RPC_TIMEOUT SETTEE_SAGA_TIMEOUT',
+  }
+  for (const [fitting, codes] of Object.entries(table)) {
+    for (const code of codes.split(' '))
+      assert.equal(
+        names.filter((one) => matcherOf([`java.${one}Exception`], {})({ code })).join(' '),
+        fitting,
+      )
+  }
+  assert.equal(told(play({ pay: { Retry: [{ MaxAttempts: 3 }] } }, 'ctx')), 'pay pay pay: failed')
+})
+
 it('Retry pauses as in Seata, and half an hour compensates unless the strategy is Forward', () => {
   const states = {
     pay: { ...pay, Retry: [{ IntervalSeconds: 400, MaxAttempts: 3, BackoffRate: 1.5 }] },
@@ -245,5 +292,25 @@ it('a service that is missing is missed when the application starts', () => {
   const start = (services: Record<string, object>) =>
     stateMachine(machineOf('it', { pay }), { services: () => services }).usesOf({} as never)
   assert.throws(() => start({ pay: { call() {} } }), /JSON:12:5: refund: .*no refund.call\(\)/)
-  start({ pay: { call() {} }, refund: () => assert.fail() })
+  const services = { pay: { call() {} }, refund: () => assert.fail() }
+  assert.partialDeepStrictEqual(start(services), { services })
+})
+
+it('a compensation in a loop sees its item, and what was written after the loop', () => {
+  const { calls } = play({
+    pay: { ...pay, Loop, Next: 'look' },
+    look: { Output: { why: 'late' }, Next: 'undo' },
+    refund: { Input: ['$.[loopElement]', '$.[why]'] },
+    ...ends,
+  })
+  assert.deepEqual(calls.at(-1), ['refund', 'a', 'late'])
+})
+
+it('the edges of a drawn choice are its choices', () => {
+  assert.equal(told(new Play(graphOf(drawn), '', { cents: 0 }).run()), 'look: succeeded')
+})
+
+it('machines that call each other are refused', () => {
+  const both = [machineOf('a', { it: sub('b') }), machineOf('b', { it: sub('a') })]
+  assert.throws(() => graphOf(both[0]!, { machines: both }), /a calls itself/)
 })

@@ -99,7 +99,7 @@ export class Play {
       id: 'order-1',
       idempotencyKey: key,
       undoes,
-      uses: { services: { [action.name]: { call } }, log },
+      uses: { services: { [action.name]: () => ({ call }) }, log },
     }
     try {
       return { result: action.run(variables, step as never) }
