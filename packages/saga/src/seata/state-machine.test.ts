@@ -53,8 +53,11 @@ it('killed in any call and then given up, it compensates all that may have happe
         const heir = new Play(graph, '', input)
         for (const entry of entries.slice(0, i + 1)) heir.ledger.add(entry)
         assert.equal(heir.run({ order: 'compensate' }).status, 'compensated')
-        for (const [key, { attempts, ending }] of heir.ledger.slots) {
-          if (attempts === 0 || ending?.status === 'failed' || key.endsWith('!undo')) continue
+        const changes = [...heir.ledger.slots].filter(
+          ([key, { attempts, ending }]) =>
+            attempts > 0 && ending?.status !== 'failed' && !key.endsWith('!undo'),
+        )
+        for (const [key] of changes) {
           assert.equal(heir.ledger.slots.get(`${key}!undo`)?.ending?.status, 'succeeded', key)
           count++
         }
