@@ -102,6 +102,9 @@ function renderSaga(detail: SagaDetail): string {
     renderAnswer({ ...(input && { input }), ...(traceId && { traceId: oneLine(traceId) }) }),
     tableOf(['at', 'what', 'step'], [...detail.entries, ...detail.pending].map(rowOf)),
     offers.length > 0 && ['What can be ordered:', ...offers].join('\n  '),
+    detail.finalStep !== '' &&
+      detail.offers.some(({ order, step }) => order === 'compensate' && step === '') &&
+      `${oneLine(detail.finalStep)} cannot be undone and may have happened; find that out before you compensate.`,
   )
 }
 

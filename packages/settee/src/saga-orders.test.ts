@@ -14,7 +14,7 @@ import {
   send,
   isChange,
 } from './commands/call-api.ts'
-import { createApp, defineSaga, orchestrate, refuse, sagaEvent, schedule } from './index.ts'
+import { createApp, defineSaga, orchestrate, refuse, sagaEvent, sagas, schedule } from './index.ts'
 import { renderers } from './render-sagas.ts'
 import { testApp } from './testing.ts'
 
@@ -155,6 +155,14 @@ it('the commands of jobs neither list nor harm a saga, and giving one up has to 
   await saga('abandon pay a --without-compensation')
   assert.match(await saga('list --only abandoned'), /a +abandoned/)
   await assert.rejects(saga('compensate pay a'), /has ended/)
+})
+
+it('a saga whose start is still to come has the trace of its caller, and is called off at once', async () => {
+  const pay = defineSaga('pay').sleep('nap', 1)
+  await using test = await open(orchestrate(pay))
+  await sagas(test.app.house).start(pay, undefined, { id: 'a', delayMs: 3_600_000 })
+  assert.match(await test.saga('show pay a'), /traceId +[\da-f]{32}/)
+  assert.match(await test.saga('compensate pay a'), /was followed.*a +failed/s)
 })
 
 it('a dead saga is revived, and what cannot be read is said to be so', async () => {

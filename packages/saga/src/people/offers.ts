@@ -1,6 +1,6 @@
 /**
- * Which orders can work. The engine itself is asked, on a copy of the ledger and at the time of its last
- * entry, so that its rules exist once. It needs no function of the application to get to where it stands.
+ * Which orders can work. The engine itself is asked, on a copy of the ledger and with no time
+ * passing, so that its rules exist once. It needs no function of the application to get to where it stands.
  */
 import type { Offer } from '../api.ts'
 import { decide, shapeOf } from '../core/engine.ts'
@@ -45,6 +45,7 @@ function wouldFollow(graph: Graph, { entries, slots }: Ledger, { order, step }: 
     signals,
     running: new Set(calls.map(([key]) => key)),
     now,
+    heardAt: 0,
   })
   return ledger.entries.some((one) => one.is === 'heard' && one.refusal === undefined)
 }

@@ -120,9 +120,8 @@ function standsAt(
 ): boolean {
   if (slots.has(step + undoMark) || (ending !== undefined && isGood(ending))) return false
   if (step.endsWith(undoMark) || (ending === undefined && attempts > 0)) return true
-  const isScope = entered !== undefined && entered.until === undefined
-  if (isScope || turn?.to === 'compensate') return false
-  if (ending === undefined) return entered !== undefined
+  if (turn?.to === 'compensate') return false
+  if (ending === undefined) return entered?.until !== undefined
   // A failure that was caught is behind it, unless it has come to its end half done.
   return turn !== undefined || (ending.error !== undefined && ending.next === undefined)
 }

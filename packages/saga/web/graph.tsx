@@ -1,0 +1,191 @@
+/** A saga as boxes and arrows. Each state of a box is a sign and a word beside its colour. */
+import { Label, Panel, useWords } from '@settee/console/web'
+import { useLayoutEffect, useMemo, useRef, type ReactNode } from 'react'
+import type { Drawing } from '../src/api.ts'
+import { layOut, type Box, type Layout } from './layout.ts'
+import { pageWords } from './page-words.ts'
+import { toneOf } from './pieces.tsx'
+import { isWithin, undoMark, type Progress, type Status, type Visit } from './progress.ts'
+
+interface Scene {
+  readonly drawing: Drawing
+  readonly progress?: Progress | undefined
+}
+
+/** In px; on a phone a wider graph is drawn smaller. */
+const phoneWidth = 320
+
+// prettier-ignore
+const signs: Readonly<Record<Status, string>> = {
+  running: '▸', resting: '…', halted: '■', reached: '●', succeeded: '✓', failed: '✕', unknown: '?', skipped: '»',
+}
+
+export function Graph({
+  children,
+  ...scene
+}: Scene & { readonly children?: ReactNode }): ReactNode {
+  const { t } = useWords(pageWords)
+  const { states, findings } = scene.drawing
+  const layout = useMemo(() => layOut(states), [states])
+  const frame = useRef<HTMLDivElement>(null)
+  useLayoutEffect(() => {
+    // One that is too wide shows its start.
+    const { scrollWidth, clientWidth } = frame.current!
+    frame.current!.scrollLeft =
+      (scrollWidth * (layout.boxes[0]?.x ?? 0)) / layout.width - clientWidth / 2
+  }, [layout])
+  const remarks = [
+    states.length === 0 ? t('noGraph') : findings.length === 0 && t('noFindings'),
+    states.some(({ ways }) => ways.some(({ isCatch }) => isCatch)) && t('catches'),
+  ]
+  return (
+    <Panel title={t('graph')} aside={remarks.filter(Boolean).join(' · ')}>
+      {children}
+      <div
+        ref={frame}
+        className="saga-graph"
+        data-wide={layout.width > phoneWidth}
+        role="group"
+        aria-label={t('graph')}
+        tabIndex={0}
+      >
+        <Flow {...scene} layout={layout} />
+      </div>
+    </Panel>
+  )
+}
+
+function Flow({ layout, ...scene }: Scene & { readonly layout: Layout }): ReactNode {
+  const { width, height, boxes, arrows } = layout
+  const isTaken = ({ way }: Layout['arrows'][number]) => scene.progress?.taken.has(way) === true
+  return (
+    <div className="saga-flow" style={{ width, height }}>
+      <svg width={width} height={height} aria-hidden="true">
+        {arrows
+          .toSorted((one, other) => Number(isTaken(one)) - Number(isTaken(other)))
+          .map((arrow, index) => (
+            <g key={index} data-taken={isTaken(arrow)}>
+              <path
+                d={`${arrow.path}m-4 -6l4 6m4 -6l-4 6`}
+                strokeDasharray={arrow.way.isCatch ? '7 4' : undefined}
+              />
+              {arrow.from.type === 'choice' ? (
+                <text x={arrow.x - 11} y={arrow.y + 13}>
+                  {arrow.from.ways.indexOf(arrow.way) + 1}
+                </text>
+              ) : null}
+            </g>
+          ))}
+      </svg>
+      {boxes.map((box) => (
+        <State key={box.state.name} {...scene} box={box} />
+      ))}
+    </div>
+  )
+}
+
+function State({ box, ...scene }: Scene & { readonly box: Box }): ReactNode {
+  const { t } = useWords(pageWords)
+  const { x, y, width, height, inner } = box
+  const { flow, name, type, marks, event, undo, ways } = box.state
+  const visit = scene.progress?.visits.get(flow + name)
+  const undoing = scene.progress?.visits.get(flow + name + undoMark)
+  // What was undone must not look as if it held.
+  const standing = undoing?.status === 'succeeded' ? 'compensated' : (undoing ?? visit)?.status
+  return (
+    <div
+      className="saga-state"
+      role="group"
+      aria-label={name}
+      aria-current={scene.progress?.last === flow + name ? 'step' : undefined}
+      data-tone={standing && toneOf(standing)}
+      style={{ left: x - width / 2, top: y, width, height }}
+    >
+      <p>
+        <b title={name}>{name}</b>
+        <Flags {...scene} box={box} />
+      </p>
+      <p>
+        <Sign visit={visit} />
+        {(type === 'task' ? marks.filter((one) => one !== 'compensable') : [type]).map((mark) => (
+          <span key={mark} data-mark={mark} title={event}>
+            {t.orElse(mark, `mark.${mark}`, { event })}
+          </span>
+        ))}
+      </p>
+      {(type === 'choice' ? ways : []).map(({ label }, index) => (
+        <p key={index} className="saga-line">
+          {index + 1} <code title={label}>{label || t('otherwise')}</code>
+        </p>
+      ))}
+      {inner.length === 0 ? null : (
+        <div className="saga-inner">
+          {inner.map((layout, index) => (
+            <Flow key={index} {...scene} layout={layout} />
+          ))}
+        </div>
+      )}
+      {undo === '' ? null : (
+        <p className="saga-line" title={undo}>
+          <span>↺ {t(undoing ? 'undo' : 'compensable')}</span> <Sign visit={undoing} />
+        </p>
+      )}
+      {ways.length === 0 ? null : (
+        <span className="visually-hidden">
+          {t('leadsTo', { states: ways.map(({ to }) => to).join(', ') })}
+        </span>
+      )}
+    </div>
+  )
+}
+
+function Sign({ visit }: { readonly visit: Visit | undefined }): ReactNode {
+  const { t } = useWords(pageWords)
+  if (visit === undefined) return null
+  const { status, count } = visit
+  return (
+    <span className="saga-sign" data-tone={toneOf(status)}>
+      {signs[status]} {t(`status.${status}`)}
+      {count > 1 ? ` ×${count}` : ''}
+    </span>
+  )
+}
+
+/** The numbers of the findings at a state. Those within another state machine stand at the state that calls it. */
+function Flags({ drawing, box: { state } }: Scene & { readonly box: Box }): ReactNode {
+  const { t } = useWords(pageWords)
+  if (isWithin('sub', drawing.states, state.flow)) return null
+  return drawing.findings.map(({ rule, severity, sentence, values, state: name }, index) =>
+    name === state.name ? (
+      <span
+        key={index}
+        className="saga-sign"
+        data-tone={severity === 'error' ? 'bad' : 'waiting'}
+        title={t.orElse(sentence, rule, values)}
+      >
+        ▲{index + 1}
+      </span>
+    ) : null,
+  )
+}
+
+export function Findings({ findings }: Drawing): ReactNode {
+  const { t } = useWords(pageWords)
+  return findings.length === 0 ? null : (
+    <Panel title={t('findings')}>
+      <ol className="stack saga-text">
+        {findings.map(({ rule, severity, sentence, values, position, betterOrder }, index) => (
+          <li key={index}>
+            <Label tone={severity === 'error' ? 'bad' : 'waiting'} title={rule}>
+              {t.orElse(severity, `severity.${severity}`)} ▲{index + 1}
+            </Label>{' '}
+            {t.orElse(sentence, rule, values)} <code className="quiet">{position}</code>
+            {betterOrder.length === 0 ? null : (
+              <p className="quiet">{t('betterOrder', { order: betterOrder.join(' → ') })}</p>
+            )}
+          </li>
+        ))}
+      </ol>
+    </Panel>
+  )
+}

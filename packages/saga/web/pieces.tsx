@@ -1,0 +1,53 @@
+/** What the pages of sagas share. */
+import { Label, useServerNow, useWords, type Tone } from '@settee/console/web'
+import type { Translate } from '@settee/console/words'
+import type { ReactNode } from 'react'
+import type { SagaView } from '../src/api.ts'
+import { pageWords } from './page-words.ts'
+import { undoMark } from './progress.ts'
+import './section.css'
+
+export type Speech = Translate<keyof typeof pageWords.en>
+
+const tones: Readonly<Record<string, Tone>> = {
+  dead: 'bad',
+  troubled: 'bad',
+  unreadable: 'bad',
+  failed: 'bad',
+  unknown: 'bad',
+  abandoned: 'bad',
+  queued: 'waiting',
+  compensate: 'waiting',
+  compensating: 'waiting',
+  skipped: 'waiting',
+  running: 'active',
+  resting: 'active',
+  succeeded: 'good',
+}
+
+export function toneOf(status: string): Tone {
+  return tones[status] ?? 'calm'
+}
+
+export function Standing({ standing }: SagaView): ReactNode {
+  const { t } = useWords(pageWords)
+  return <Label tone={toneOf(standing)}>{t(`status.${standing}`)}</Label>
+}
+
+export function nameStep(t: Speech, step: string): string {
+  return step.endsWith(undoMark) ? t('undoOf', { step: step.slice(0, -undoMark.length) }) : step
+}
+
+export function Waits({ waits }: Pick<SagaView, 'waits'>): ReactNode {
+  const { t, format } = useWords(pageWords)
+  const now = useServerNow()
+  return waits.map(({ step, kind, event, since, until }) => (
+    <p key={step} className="saga-text">
+      {t(`wait.${kind}`, { step: nameStep(t, step), event })}{' '}
+      <span className="quiet digits">
+        {t('since', { time: format.time(since, now), duration: format.countdown(now - since) })}{' '}
+        {until === null ? null : t('until', { time: format.time(until, now) })}
+      </span>
+    </p>
+  ))
+}

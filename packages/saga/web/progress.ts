@@ -1,0 +1,73 @@
+/** What the entries of a ledger say of each state and way of its graph; fewer entries are a replay. */
+import type { EntryView, StateView } from '../src/api.ts'
+
+// prettier-ignore
+export type Status = 'running' | 'resting' | 'halted' | 'reached' | 'succeeded' | 'failed' | 'unknown' | 'skipped'
+
+export interface Visit {
+  readonly status: Status
+  /** Calls, in all attempts and rounds. */
+  readonly count: number
+}
+
+export interface Progress {
+  /** By `flow + name`, with {@link undoMark} for its compensation. */
+  readonly visits: ReadonlyMap<string, Visit>
+  readonly taken: ReadonlySet<StateView['ways'][number]>
+  /** The state of the last entry. */
+  readonly last: string
+}
+
+export const undoMark = '!undo'
+
+/** @param isOver whether nothing is under way, whatever the ledger has: it was given up, or is dead. */
+export function progressOf(
+  states: readonly StateView[],
+  entries: readonly EntryView[],
+  isOver = false,
+): Progress {
+  const byId = new Map(states.map((one) => [one.flow + one.name, one]))
+  const isHalted = isOver || entries.some(({ kind }) => kind === 'turn.compensate')
+  const isFinished = entries.some(({ kind }) => kind.startsWith('finish.'))
+  const visits = new Map<string, Visit>()
+  const taken = new Set<StateView['ways'][number]>()
+  function take({ flow, ways }: StateView, name: string): void {
+    const way = ways.find(({ to, isCatch }) => (name === '' ? !isCatch : to === name))
+    if (way === undefined || taken.has(way)) return
+    const next = byId.get(flow + way.to)
+    taken.add(way)
+    // These write nothing into the ledger.
+    if (next === undefined || !['compensate', 'succeed', 'fail'].includes(next.type)) return
+    visits.set(flow + way.to, { status: 'reached', count: 0 })
+    if (isFinished) take(next, '')
+  }
+  const own = entries.filter(({ state, kind }) => byId.has(state) && kind !== 'again')
+  // By branch: of the visits in a circle the last one counts.
+  for (const all of Map.groupBy(own, ({ step }) => step.replaceAll(/#\d+/g, '')).values()) {
+    const { kind, step, state } = all.at(-1)!
+    const id = step.endsWith(undoMark) ? state + undoMark : state
+    const status = statusOf(kind, byId.get(state)!, isHalted, isOver || isFinished)
+    const other = visits.get(id) ?? { status, count: 0 }
+    // One round of a loop that has not succeeded must not be hidden by those that have.
+    visits.set(id, {
+      status: status === 'succeeded' && isWithin('loop', states, state) ? other.status : status,
+      count: other.count + all.filter((one) => one.kind === 'begin').length,
+    })
+    for (const one of id === state ? all : [])
+      if (one.kind.startsWith('end.') && (one.name !== '' || one.why === ''))
+        take(byId.get(state)!, one.name)
+  }
+  return { visits, taken, last: entries.at(-1)?.state ?? '' }
+}
+
+/** Whether the state `id` lies in one of this type, at any depth. */
+export function isWithin(type: string, states: readonly StateView[], id: string): boolean {
+  return states.some((one) => one.type === type && id.startsWith(`${one.flow}${one.name}[`))
+}
+
+function statusOf(kind: string, { type }: StateView, isHalted: boolean, isOver: boolean): Status {
+  if (kind === 'begin') return isOver ? 'unknown' : 'running'
+  if (kind !== 'enter') return kind.slice('end.'.length) as Status
+  if (isHalted) return 'halted'
+  return type === 'sleep' || type === 'wait' ? 'resting' : 'running'
+}

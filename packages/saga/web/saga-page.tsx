@@ -1,0 +1,209 @@
+/** One saga: what it waits for, and its ledger, which can be replayed on its graph. */
+import { BackLink, Facts, Found, linkTo, Loaded, Panel, Timeline } from '@settee/console/web'
+import { useAnswer, useServerNow, useTitle, useWords, type PageProps } from '@settee/console/web'
+import { Button } from 'antd'
+import { useState, type ReactNode } from 'react'
+import type { EntryView, SagaDetail } from '../src/api.ts'
+import { sagas } from './api.ts'
+import { Findings, Graph } from './graph.tsx'
+import { Orders, wordOf } from './orders.tsx'
+import { pageWords } from './page-words.ts'
+import { nameStep, Standing, toneOf, Waits, type Speech } from './pieces.tsx'
+import { progressOf } from './progress.ts'
+
+interface ReplayProps {
+  readonly entries: readonly EntryView[]
+  /** How many of them the graph shows. */
+  readonly count: number
+  readonly onCount: (count: number) => void
+}
+
+const maxShownEntries = 200
+
+export function SagaPage({ fields }: PageProps): ReactNode {
+  const { t } = useWords(pageWords)
+  const { saga = '', id = '' } = fields
+  useTitle(`${saga} ${id}`)
+  return (
+    <>
+      <BackLink to={linkTo('/sagas')}>{t('nav')}</BackLink>
+      <Found key={`${saga}/${id}`} query={useAnswer(sagas, 'show', { saga, id })}>
+        {(detail) => (
+          <>
+            <Head detail={detail} />
+            <Course {...detail} />
+          </>
+        )}
+      </Found>
+    </>
+  )
+}
+
+function Head({ detail }: { readonly detail: SagaDetail }): ReactNode {
+  const { t, format } = useWords(pageWords)
+  const now = useServerNow()
+  const { standing, endedAt, traceId, input } = detail
+  const saga = `${detail.saga}@${detail.version}`
+  const notices = [
+    t.said(detail.why),
+    standing === 'abandoned' && t('wasAbandoned'),
+    endedAt === null && detail.workerCount === 0 && t('unserved'),
+    endedAt === null && detail.isPaused && t('isPaused', { saga }),
+  ]
+  const lastOrder = detail.entries
+    .filter(({ kind }) => /^(heard|refused)\.(?!event)/.test(kind))
+    .slice(-1)
+  return (
+    <div className="panel stack saga-text">
+      <div className="head-row">
+        <h1>{detail.id}</h1>
+        <Standing {...detail} />
+        <Orders detail={detail} />
+      </div>
+      {notices.filter(Boolean).map((notice, index) => (
+        <p key={index} className="toned-notice" data-tone={toneOf(standing)}>
+          {notice}
+        </p>
+      ))}
+      <div>
+        <Waits {...detail} />
+        <div role="status">
+          {[...lastOrder, ...detail.pending].map((entry, index) => (
+            <p key={index}>
+              {tell(t, entry)}{' '}
+              <span className="quiet">
+                {format.time(entry.at, now)} {t.said(entry.why)}
+              </span>
+            </p>
+          ))}
+        </div>
+      </div>
+      <Facts
+        facts={[
+          [
+            t('definition'),
+            <a key="saga" href={linkTo('/sagas/:saga', { saga })}>
+              {saga}
+            </a>,
+          ],
+          [t('startedAt'), format.time(detail.startedAt, now)],
+          [t('endedAt'), endedAt && format.time(endedAt, now)],
+          [
+            t('trace'),
+            traceId === '' ? null : (
+              <a key="trace" href={linkTo('/traces/:traceId', { traceId })}>
+                {traceId.slice(0, 8)}
+              </a>
+            ),
+          ],
+          [t('input'), input === '' ? null : <code key="input">{input}</code>],
+        ]}
+      />
+    </div>
+  )
+}
+
+function Course({ saga, version, standing, entries }: SagaDetail): ReactNode {
+  const [chosen, choose] = useState<number>()
+  const count = chosen ?? entries.length
+  const replay = {
+    entries,
+    count,
+    onCount: (next: number) => choose(next < entries.length ? Math.max(next, 1) : undefined),
+  }
+  const isOver = chosen === undefined && (standing === 'abandoned' || standing === 'dead')
+  const query = useAnswer(sagas, 'definition', { saga: `${saga}@${version}` })
+  return (
+    <div className="saga-columns">
+      <Loaded query={query}>
+        {(drawing) => (
+          <Graph
+            drawing={drawing}
+            progress={progressOf(drawing.states, entries.slice(0, count), isOver)}
+          >
+            {entries.length === 0 ? null : <Replay {...replay} />}
+          </Graph>
+        )}
+      </Loaded>
+      <div className="stack">
+        {query.data && <Findings {...query.data} />}
+        <Ledger {...replay} />
+      </div>
+    </div>
+  )
+}
+
+function Replay({ entries, count, onCount }: ReplayProps): ReactNode {
+  const { t } = useWords(pageWords)
+  const told = `${count} / ${entries.length} · ${tell(t, entries[count - 1] ?? entries.at(-1)!)}`
+  const isPast = count < entries.length
+  return (
+    <div className="saga-replay">
+      <Button aria-label={t('earlier')} onClick={() => onCount(count - 1)}>
+        ←
+      </Button>
+      <input
+        type="range"
+        aria-label={t('replay')}
+        aria-valuetext={told}
+        min={1}
+        max={entries.length}
+        value={count}
+        onChange={({ target }) => onCount(target.valueAsNumber)}
+      />
+      <Button aria-label={t('later')} onClick={() => onCount(count + 1)}>
+        →
+      </Button>
+      <Button type="primary" disabled={!isPast} onClick={() => onCount(Infinity)}>
+        {t('live')}
+      </Button>
+      <p className="digits">
+        <b>{t(isPast ? 'replay' : 'live')}</b> {told}
+      </p>
+    </div>
+  )
+}
+
+function Ledger({ entries, count, onCount }: ReplayProps): ReactNode {
+  const { t, format } = useWords(pageWords)
+  const now = useServerNow()
+  const from = Math.floor(Math.max(count - 1, 0) / maxShownEntries) * maxShownEntries
+  const happenings = entries.slice(from, from + maxShownEntries).map((entry, index) => ({
+    at: format.time(entry.at, now),
+    tone: toneOf(entry.kind.split('.').at(-1)!),
+    what: (
+      <button
+        type="button"
+        aria-current={from + index + 1 === count ? 'step' : undefined}
+        title={format.instant(entry.at, now)}
+        onClick={() => onCount(from + index + 1)}
+      >
+        {tell(t, entry)}
+      </button>
+    ),
+    ...(entry.result && { who: <code>{entry.result}</code> }),
+    why: t.said(entry.why),
+  }))
+  const aside =
+    entries.length > maxShownEntries
+      ? t('window', { from: from + 1, to: from + happenings.length })
+      : t('ledgerHint')
+  return (
+    <Panel
+      title={t('ledger')}
+      aside={entries.length === 0 ? t('none') : aside}
+      className="saga-ledger saga-text"
+    >
+      <Timeline happenings={happenings} />
+    </Panel>
+  )
+}
+
+function tell(t: Speech, { kind, step, name }: EntryView): string {
+  const [how, what = ''] = kind.split('.')
+  const values = { step: nameStep(t, step), name }
+  const ofOrder = t.orElse(kind, `entry.${how}`, { name, order: t(wordOf(what, step), values) })
+  return (
+    t.orElse(ofOrder, `entry.${kind}`, values) + (how === 'end' && name !== '' ? ` → ${name}` : '')
+  )
+}

@@ -1,0 +1,168 @@
+/** All definitions with their counts, or one with its graph; and their sagas, the stuck ones first. */
+import { BackLink, CodeSnippet, EmptyState, FilterLinks, Found, Label } from '@settee/console/web'
+import { linkTo, Loaded, NeedNotices, PageHead, Panel, RecordTable } from '@settee/console/web'
+import { useAnswer, useServerNow, useWords, type Column, type PageProps } from '@settee/console/web'
+import type { ReactNode } from 'react'
+import { groups, type DefinitionView, type Group, type SagaView } from '../src/api.ts'
+import { sagas } from './api.ts'
+import { Findings, Graph } from './graph.tsx'
+import { pageWords } from './page-words.ts'
+import { Standing, Waits, type Speech } from './pieces.tsx'
+
+const snippet = `const deliver = defineSaga<Order>('deliver')
+  .step('parcel', { run: pack, compensate: unpack })
+  .waitFor('courier', pickedUp)
+app.use(orchestrate(deliver))`
+
+const titleOf = ({ saga, version }: DefinitionView | SagaView) => `${saga}@${version}`
+const linkOf = (saga: string, only?: Group) =>
+  linkTo(saga === '' ? '/sagas' : '/sagas/:saga', { saga, only })
+const nameGroup = (t: Speech, group: Group) =>
+  t(group === 'open' || group === 'stuck' ? group : `status.${group}`)
+
+export function SagasPage({ fields }: PageProps): ReactNode {
+  const { t } = useWords(pageWords)
+  const { saga = '' } = fields
+  const [name] = saga.split('@')
+  return (
+    <>
+      {saga === '' ? null : <BackLink to={linkOf('')}>{t('nav')}</BackLink>}
+      <PageHead title={saga || t('nav')} {...(saga === '' && { hint: t('hint') })} />
+      <NeedNotices
+        fits={({ id, values }) =>
+          /^saga:(unserved|full):/.test(id) && (saga === '' || values['saga'] === saga)
+        }
+      />
+      <Loaded query={useAnswer(sagas, 'definitions')}>
+        {(all) =>
+          all.length === 0 ? (
+            <EmptyState title={t('emptyTitle')} hint={t('emptyHint')}>
+              <CodeSnippet code={snippet} />
+            </EmptyState>
+          ) : (
+            <>
+              <Definitions rows={all.filter((one) => saga === '' || one.saga === name)} />
+              <Sagas saga={saga} only={groups.find((one) => one === fields['only'])} />
+              {saga === '' ? null : <Outline saga={saga} />}
+            </>
+          )
+        }
+      </Loaded>
+    </>
+  )
+}
+
+function Definitions({ rows }: { readonly rows: readonly DefinitionView[] }): ReactNode {
+  const { t, format } = useWords(pageWords)
+  const columns: Column<DefinitionView>[] = [
+    {
+      key: 'saga',
+      title: t('definition'),
+      place: 'lead',
+      render: (one) => (
+        <span className="saga-text">
+          <a href={linkOf(titleOf(one))}>{titleOf(one)}</a>{' '}
+          {one.isPaused ? <Label tone="waiting">{t('paused')}</Label> : null}
+        </span>
+      ),
+    },
+    { key: 'app', title: t('app'), render: ({ app }) => app || null },
+    { key: 'workers', title: t('workers'), align: 'end', render: (one) => one.workerCount },
+    ...groups.map((group): Column<DefinitionView> => ({
+      key: group,
+      title: nameGroup(t, group),
+      align: 'end',
+      render(one) {
+        const count = format.count(one.counts[group]!)
+        return one.counts[group] === 0 ? null : (
+          <a href={linkOf(titleOf(one), group)}>
+            {group === 'stuck' ? <Label tone="bad">{count}</Label> : count}
+          </a>
+        )
+      },
+    })),
+  ]
+  return (
+    <Panel title={t('definitions')} aside={t('kept')}>
+      <RecordTable label={t('definitions')} columns={columns} rows={rows} rowKey={titleOf} />
+    </Panel>
+  )
+}
+
+function Sagas({
+  saga,
+  only,
+}: {
+  readonly saga: string
+  readonly only: Group | undefined
+}): ReactNode {
+  const { t, format } = useWords(pageWords)
+  const now = useServerNow()
+  const pageOf = (one: SagaView) => linkTo('/sagas/:saga/:id', { saga: one.saga, id: one.id })
+  const links = [undefined, ...groups].map((group) => ({
+    to: linkOf(saga, group),
+    name: group === undefined ? t('all') : nameGroup(t, group),
+    isCurrent: group === only,
+  }))
+  const columns: Column<SagaView>[] = [
+    {
+      key: 'id',
+      title: t('id'),
+      place: 'lead',
+      render: (one) => (
+        <a className="saga-text saga-id" href={pageOf(one)}>
+          {one.id}
+        </a>
+      ),
+    },
+    { key: 'state', title: t('state'), place: 'mark', render: (one) => <Standing {...one} /> },
+    { key: 'saga', title: t('definition'), isObvious: true, render: titleOf },
+    { key: 'at', title: t('startedAt'), render: ({ startedAt }) => format.time(startedAt, now) },
+    {
+      key: 'where',
+      title: t('where'),
+      place: 'wide',
+      isObvious: true,
+      render: ({ waits, why }) => (
+        <div className="saga-text">
+          <Waits waits={waits.slice(0, 2)} />
+          {t.said(why)}
+        </div>
+      ),
+    },
+  ]
+  // The graph below must stay within reach.
+  const limit = saga !== '' && only === undefined ? 10 : 50
+  return (
+    <>
+      <FilterLinks label={t('state')} links={links} />
+      <Found query={useAnswer(sagas, 'list', { saga, only, limit }, true)}>
+        {({ count, items }) => (
+          <div className="panel stack">
+            {items.length === 0 ? (
+              <p className="quiet">{t('none')}</p>
+            ) : (
+              <RecordTable label={t('nav')} columns={columns} rows={items} rowKey={pageOf} />
+            )}
+            {count > items.length ? (
+              <p className="quiet">{t('more', { count: format.count(count - items.length) })}</p>
+            ) : null}
+          </div>
+        )}
+      </Found>
+    </>
+  )
+}
+
+function Outline({ saga }: { readonly saga: string }): ReactNode {
+  return (
+    <Found query={useAnswer(sagas, 'definition', { saga })}>
+      {(drawing) => (
+        <>
+          <Findings {...drawing} />
+          <Graph drawing={drawing} />
+        </>
+      )}
+    </Found>
+  )
+}

@@ -1,0 +1,42 @@
+/** Sagas in the console: where each stands, how it has come there, and what a person can order. */
+import { ForkOutlined } from '@ant-design/icons'
+import { Card, Counts, latePage, Loaded, useAnswer, useWords } from '@settee/console/web'
+import type { Section } from '@settee/console/web'
+import type { ReactNode } from 'react'
+import { sagas } from './api.ts'
+import { sagaWords } from './words.ts'
+
+const SagasPage = latePage(async () => (await import('./sagas-page.tsx')).SagasPage)
+
+function SagasCard(): ReactNode {
+  const { t } = useWords(sagaWords)
+  return (
+    <Card title={t('nav')} to="#/sagas">
+      <Loaded query={useAnswer(sagas, 'definitions')}>
+        {(all) => (
+          <Counts
+            counts={(['open', 'stuck'] as const).map((group) => ({
+              name: t(group),
+              value: all.reduce((sum, { counts }) => sum + counts[group]!, 0),
+              to: `#/sagas?only=${group}`,
+              ...(group === 'stuck' && { tone: 'bad' }),
+            }))}
+          />
+        )}
+      </Loaded>
+    </Card>
+  )
+}
+
+export const section: Section = {
+  api: sagas,
+  words: sagaWords,
+  icon: <ForkOutlined />,
+  order: 15,
+  pages: {
+    '/sagas': SagasPage,
+    '/sagas/:saga': SagasPage,
+    '/sagas/:saga/:id': latePage(async () => (await import('./saga-page.tsx')).SagaPage),
+  },
+  Card: SagasCard,
+}

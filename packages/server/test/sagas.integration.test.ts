@@ -1,0 +1,181 @@
+/** Sagas are drawn, replayed and steered in a real Chromium, before a real worker. */
+import assert from 'node:assert/strict'
+import { after, before, test } from 'node:test'
+import { createApp } from '@settee/boot'
+import { defineSaga, orchestrate, refuse, sagaEvent, sagas, type Sagas } from '@settee/saga'
+import { stateMachine } from '@settee/saga/seata'
+import type { Page } from 'playwright-core'
+import { createControlPlane } from '../src/index.ts'
+import {
+  assertNoHorizontalScrolling,
+  keepScreenshot,
+  narrow,
+  openTestBrowser,
+  type TestBrowser,
+} from './test-browser.ts'
+
+const hostile = `<img src=x onerror=alert(1)>/?#%${'x'.repeat(100)}`
+const rest = () => {}
+const pickedUp = sagaEvent<string>('pickedUp')
+const deliver = defineSaga<{ cents: bigint }>('deliver')
+  .step('charge', { money: 'debit', run: ({ input }) => input, compensate: rest })
+  .parallel(
+    'prepare',
+    (one) => one.step('pack', { run: () => 'parcel-7', compensate: rest }),
+    (one) => one.waitFor('courier', pickedUp, { timeoutMs: 259_200_000 }),
+  )
+  .step('paySeller', { kind: 'pivot', money: 'credit', run: rest })
+  .step('invoice', {
+    kind: 'retriable',
+    run: (): Promise<string> => Promise.reject(refuse('the tax number is unknown')),
+  })
+  .step('mail', { kind: 'retriable', run: ({ invoice }) => `sent ${invoice}` })
+
+const task = (ServiceMethod: string, more: object = {}) => ({
+  Type: 'ServiceTask',
+  ServiceName: 'bank',
+  ServiceMethod,
+  ...more,
+})
+const Exceptions = ['java.lang.Throwable']
+const Catch = [{ Exceptions, Next: 'Undo' }]
+const States = {
+  Look: task('ok', { Output: { risk: '$.#root' }, Next: 'Risk' }),
+  Risk: {
+    Type: 'Choice',
+    Choices: [
+      { Expression: '[risk] < 5', Next: 'Screen' },
+      { Expression: '[risk] == 5', Next: 'Look' },
+    ],
+  },
+  Screen: { Type: 'SubStateMachine', StateMachineName: 'screen', Catch, Next: 'Pay' },
+  Pay: task('ok', {
+    Loop: { Collection: '$.[staff]' },
+    Extensions: { Money: 'credit' },
+    CompensateState: 'Recall',
+    Catch,
+    Next: 'Debit',
+  }),
+  Debit: task('fail', {
+    Extensions: { Money: 'debit' },
+    CompensateState: 'Refund',
+    Catch,
+    Next: 'Done',
+  }),
+  Recall: task('ok'),
+  Refund: task('fail', {
+    Retry: [{ Exceptions, IntervalSeconds: 600, MaxAttempts: 1, BackoffRate: 1 }],
+  }),
+  Undo: { Type: 'CompensationTrigger', Next: 'Failed' },
+  Failed: { Type: 'Fail' },
+  Done: { Type: 'Succeed' },
+}
+const payroll = stateMachine(
+  { Name: 'payroll', StartState: 'Look', States },
+  {
+    machines: [{ Name: 'screen', StartState: 'Sanctions', States: { Sanctions: task('ok') } }],
+    services: () => ({ bank: { ok: () => 1, fail: () => assert.fail('the account is frozen') } }),
+  },
+)
+
+const stack = new AsyncDisposableStack()
+let url: string
+let browser: TestBrowser
+let client: Sagas
+
+before(async () => {
+  const ports = ['http', 'tx', 'registry', 'observe'].map((one) => `--${one}.port=0`)
+  const plane = await createControlPlane().start({ argv: [...ports, '--log.level=error'] })
+  stack.defer(() => plane.stop())
+  url = plane.doors.find(({ name }) => name === 'http')!.address
+  const app = await createApp({ name: 'shipping' })
+    .use(orchestrate(deliver))
+    .use(orchestrate(payroll))
+    .start({ argv: ['--url', url] })
+  stack.defer(() => app.stop())
+  client = sagas(app.house)
+  browser = await openTestBrowser()
+  stack.defer(() => browser.close())
+})
+after(() => stack.disposeAsync())
+
+async function see(page: Page, text: string | RegExp, state?: string): Promise<void> {
+  const place = state === undefined ? page : page.getByRole('group', { name: state, exact: true })
+  await place.getByText(text).filter({ visible: true }).first().waitFor()
+  await assertNoHorizontalScrolling(page, page.url())
+}
+
+async function order(page: Page, name: string, meanwhile?: () => Promise<void>): Promise<void> {
+  await page.getByRole('button', { name, exact: true }).click()
+  await page.fill('dialog [autocomplete=name]', 'Ada')
+  await page.fill('dialog textarea', 'the bank has called')
+  await meanwhile?.()
+  await page.click('dialog [type=submit]')
+}
+
+test('an order that comes too late is refused; from "needs you" a saga is replayed and its step skipped', async () => {
+  const page = await browser.openPage()
+  await client.start(deliver, { cents: 4200n }, { id: 'order-42' })
+  await page.goto(`${url}/#/sagas/deliver/order-42`)
+  await see(page, 'waits for the event pickedUp')
+  browser.expectFailures = true
+  await order(page, 'Compensate', async () => {
+    await client.signal(deliver, 'order-42', pickedUp, 'Bob')
+    await see(page, 'invoice waits for a person')
+  })
+  await see(page, /refused: .*paySeller has happened/)
+  await page.goto(`${url}/#/needs`)
+  await page.locator('.needs li', { hasText: 'order-42' }).getByRole('link').click()
+  await see(page, '✕ Failed', 'invoice')
+  assert.deepEqual(await page.locator('.saga-orders button').allTextContents(), [
+    'Go forward at invoice',
+    'Skip invoice',
+  ])
+  await keepScreenshot(page, 'saga-stuck')
+  await page.getByRole('button', { name: 'charge called' }).click()
+  await see(page, '▸ Running', 'charge')
+  await page.getByLabel('Replay').press('ArrowRight')
+  await see(page, '✓ Succeeded', 'charge')
+  assert.equal(await page.getByText('✕ Failed').count(), 0)
+  await page.getByRole('button', { name: 'Now' }).click()
+  await page.setViewportSize(narrow)
+  await order(page, 'Go forward at invoice')
+  await see(page, '✕ Failed ×2', 'invoice')
+  await order(page, 'Skip invoice', async () => {
+    await page.getByLabel('Result').fill('"no. 9"')
+    await keepScreenshot(page, 'saga-skip-narrow')
+  })
+  await see(page, 'Order of Ada followed: Skip invoice')
+  assert.equal((await client.result(deliver, 'order-42')).mail, 'sent no. 9')
+  assert.deepEqual(browser.complaints, [])
+})
+
+test('a state machine shows its findings and its failed compensation; in Chinese, and on a phone', async () => {
+  const page = await browser.openPage({ locale: 'zh-CN', colorScheme: 'dark' })
+  await client.start(payroll, { staff: ['a', 'b', 'c'] }, { id: 'december' })
+  await client.start(deliver, { cents: 1n }, { id: hostile })
+  await page.goto(`${url}/#/sagas`)
+  await see(page, 'Debit 的补偿 等待下一次尝试')
+  await keepScreenshot(page, 'saga-list-zh')
+  await page.getByRole('link', { name: 'december' }).click()
+  await see(page, '在 Debit 扣款之前入账')
+  await see(page, '▲', 'Risk')
+  await see(page, '✓ 成功 ×3', 'Pay')
+  await keepScreenshot(page, 'saga-machine-zh')
+  await page.setViewportSize(narrow)
+  await order(page, '跳过 Debit 的补偿')
+  await see(page, '补偿完毕')
+  await page.getByRole('link', { name: 'payroll@1' }).click()
+  await see(page, '执行器')
+  await see(page, '子状态机', 'Screen')
+  await keepScreenshot(page, 'saga-definition-narrow-zh')
+  await page.emulateMedia({ colorScheme: 'light' })
+  await page.goto(`${url}/#/sagas?only=open`)
+  await see(page, hostile)
+  await page.getByRole('link', { name: hostile }).click()
+  await see(page, '等待中', 'courier')
+  await keepScreenshot(page, 'saga-narrow-zh')
+  await order(page, '补偿')
+  await see(page, '已中止', 'courier')
+  assert.deepEqual(browser.complaints, [])
+})
