@@ -88,11 +88,29 @@ export const DirtyRows = v.object({
 })
 export type DirtyRows = ShownBy<typeof DirtyRows>
 
+/** What has become of the changes of an XA branch. */
+export const XaOutcome = v.picklist([
+  'locked',
+  'committed (proof)',
+  'committed',
+  'rolled back',
+  'no changes',
+  'not found',
+  'presumed ended',
+  'needs a person',
+  'settled by hand',
+])
+export type XaOutcome = ShownBy<typeof XaOutcome>
+
 export const Branch = v.object({
   branchId: v.string(),
   /** 1 is the first that registered; rollback goes from the last to the first. */
   order: v.number(),
   type: v.picklist(['AT', 'TCC', 'SAGA', 'XA', 'SAGA_ANNOTATION']),
+  /** Only of XA. */
+  outcome: v.optional(XaOutcome),
+  /** Only while that is `locked`. */
+  lockedSince: v.optional(v.number()),
   resourceId: v.string(),
   /** `application:ip:port` of the process that registered it. */
   clientId: v.string(),
@@ -104,7 +122,7 @@ export const Branch = v.object({
   statement: v.string(),
   /** Why a person must decide how its rows shall be; null when nobody must, or it is not told. */
   dirty: v.nullable(DirtyRows),
-  /** Whether it may be repaired now: the rollback stopped at it. */
+  /** Whether it may be repaired now: the rollback, or for XA either end, stopped at it. */
   isRepairable: v.boolean(),
 })
 export type Branch = ShownBy<typeof Branch>
@@ -261,7 +279,7 @@ export const txApi = defineContract('settee.Tx', {
   }),
   repairBranch: method({
     http: 'POST /transactions/:xid/branches/:branchId/repair',
-    summary: 'Decides how the rows of a stopped rollback shall be, and lets it go on.',
+    summary: 'Decides how the rows of a stopped branch shall be, and lets it go on.',
     request: v.object({
       xid,
       branchId,

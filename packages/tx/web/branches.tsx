@@ -52,7 +52,7 @@ function useBranchColumns(): readonly Column<Branch>[] {
       key: 'status',
       title: t('branch.status'),
       isObvious: true,
-      render: ({ status }) => <BranchStatusLabel status={status} />,
+      render: (branch) => <BranchStatusLabel branch={branch} />,
     },
     {
       key: 'attempts',
@@ -77,7 +77,8 @@ function useBranchColumns(): readonly Column<Branch>[] {
 function Resource({ branch }: { readonly branch: Branch }): ReactNode {
   const { t } = useWords(pageWords)
   const { order, type, resourceId, clientId, status, lastError, statement } = branch
-  const isSettled = /^PhaseTwo_(Committed|Rollbacked)$/.test(status)
+  const isSettled =
+    branch.outcome === 'settled by hand' || /^PhaseTwo_(Committed|Rollbacked)$/.test(status)
   return (
     <span className="branch">
       <span className="branch-order" aria-hidden="true">

@@ -116,6 +116,22 @@ export const en = {
   'branch.inDuration': 'in {duration}',
   'branch.name': 'branch {order}',
 
+  'xa.locked': 'Locked since {time}',
+  'xa.committed (proof)': 'Committed (proof)',
+  'xa.committed': 'Committed',
+  'xa.rolled back': 'Rolled back',
+  'xa.no changes': 'No changes',
+  'xa.not found': 'Not found in its database',
+  'xa.presumed ended': 'Presumed ended (no proof)',
+  'xa.needs a person': 'Needs a person',
+  'xa.settled by hand': 'Settled by hand',
+  'xa.title': 'Branch {order} of {target} cannot be ended as decided',
+  'xa.hint':
+    'Put its rows right in the database, then let the transaction go on. Its other open branches keep their locks until then.',
+  'xa.goOn': 'Go on',
+  'xa.confirm': 'Are the rows of this branch as they should be?',
+  'xa.orphan': 'A prepared XA branch: its rows are locked. Keep commits it, Undo rolls it back.',
+
   'lock.table': 'Table',
   'lock.key': 'Key',
   'lock.resource': 'Resource',

@@ -37,6 +37,8 @@ export function Locks({ transaction }: { readonly transaction: TransactionDetail
       ),
     },
   ]
+  // Which rows an XA branch holds, only its database knows.
+  if (locks.length === 0 && branches.some(({ type }) => type === 'XA')) return null
   const title = t('transaction.locks')
   const count = format.count(locks.length)
   return (

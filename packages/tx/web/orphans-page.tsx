@@ -140,6 +140,7 @@ function Changes({ orphan }: { readonly orphan: OrphanedBranch }): ReactNode {
           <Breakable text={resourceId} />
         </code>
       </div>
+      {orphan.type === 'XA' ? <p>{t('xa.orphan')}</p> : null}
       {rows.map((row, index) => (
         <RowImages key={index} row={row} images={['before', 'after']} />
       ))}

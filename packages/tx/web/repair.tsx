@@ -9,7 +9,7 @@ import { useId, useState, type ReactNode } from 'react'
 import type { Branch, DirtyRow, RepairChoice, TransactionDetail } from '../src/api.ts'
 import { tx } from './api.ts'
 import { images } from './dirty-cells.ts'
-import { tellReason } from './explain.ts'
+import { nameActor, tellReason } from './explain.ts'
 import { RowImages } from './row-images.tsx'
 import { pageWords } from './page-words.ts'
 
@@ -17,7 +17,38 @@ export function RepairNotice(props: { readonly transaction: TransactionDetail })
   const { transaction } = props
   const branch = transaction.branches.find(({ isRepairable }) => isRepairable)
   if (branch === undefined) return null
-  return <Repair key={branch.branchId} xid={transaction.xid} branch={branch} />
+  const Notice = branch.type === 'XA' ? XaRepair : Repair
+  return <Notice key={branch.branchId} xid={transaction.xid} branch={branch} />
+}
+
+/** XA keeps no rows to choose from. */
+function XaRepair({ xid, branch }: { readonly xid: string; readonly branch: Branch }): ReactNode {
+  const { t } = useWords(pageWords)
+  const { branchId, order, clientId, lastError } = branch
+  const target = nameActor(clientId, t)
+  const title = t('xa.title', { order, target })
+  return (
+    <section className="repair" aria-label={title}>
+      <WarningFilled aria-hidden="true" />
+      <div className="repair-body">
+        <h2>{title}</h2>
+        <p className="error-text">{tellReason(lastError ?? '', t, target)}</p>
+        <p>{t('xa.hint')}</p>
+        <div>
+          <ReasonDialog
+            api={tx}
+            method="repairBranch"
+            request={{ xid, branchId, choice: 'now' }}
+            action={t('xa.goOn')}
+            title={t('xa.confirm')}
+            isPrimary
+          >
+            <p>{t('repair.nowHint')}</p>
+          </ReasonDialog>
+        </div>
+      </div>
+    </section>
+  )
 }
 
 function Repair({ xid, branch }: { readonly xid: string; readonly branch: Branch }): ReactNode {

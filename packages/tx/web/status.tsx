@@ -1,7 +1,7 @@
 /** States and statuses in the reader's words; Seata's own name shows when one points at it. */
-import { Label, useWords, type Tone } from '@settee/console/web'
+import { Label, useServerNow, useWords, type Tone } from '@settee/console/web'
 import type { ReactNode } from 'react'
-import type { TransactionState } from '../src/api.ts'
+import type { Branch, TransactionState } from '../src/api.ts'
 import { pageWords } from './page-words.ts'
 
 export const toneOfState: Readonly<Record<TransactionState, Tone>> = {
@@ -27,11 +27,16 @@ export function StatusLabel(props: {
   )
 }
 
-export function BranchStatusLabel({ status }: { readonly status: string }): ReactNode {
-  const { t } = useWords(pageWords)
+export function BranchStatusLabel({ branch }: { readonly branch: Branch }): ReactNode {
+  const { t, format } = useWords(pageWords)
+  const now = useServerNow()
+  const { status, outcome, lockedSince = now } = branch
+  const isUnconfirmed = outcome === 'presumed ended' || outcome === 'settled by hand'
   return (
-    <Label tone={toneOfBranch(status)} title={status}>
-      {t.orElse(status, `branchStatus.${status}`)}
+    <Label tone={isUnconfirmed ? 'calm' : toneOfBranch(status)} title={status}>
+      {outcome === undefined
+        ? t.orElse(status, `branchStatus.${status}`)
+        : t(`xa.${outcome}`, { time: format.time(lockedSince, now) })}
     </Label>
   )
 }

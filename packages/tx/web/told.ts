@@ -63,6 +63,12 @@ export const told = {
   'said.the table was dropped or altered': '表已被删除或修改',
   'said.rows of {table} point at its rows by now': '{table} 中已有行引用这些行',
   'said.another row has taken its unique value': '另一行已占用其唯一值',
+  'said.{branch} but somebody has committed it, {advice}':
+    '该分支应当回滚，但凭证行表明它已被他人提交。请手工撤销其变更',
+  'said.{branch} but it is not prepared and has no proof row {advice}':
+    '该分支应当提交，但既未预备也没有凭证行：已被他人回滚，或被数据库丢失。请手工补做其变更',
+  'said.{branch} is not prepared, and its client writes no proof: {advice}':
+    '该分支不在预备状态，其客户端也不写凭证。请核实其变更是否存在',
 
   'story.begun': '由 {actor} 开始',
   'story.branchRegistered': '{actor} 注册分支',

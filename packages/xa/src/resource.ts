@@ -172,10 +172,12 @@ export class XaResource implements Resource {
     if (ending === wanted) return
     const found =
       ending === 'committed'
-        ? 'somebody has committed it, as its proof row shows: take its changes back by hand'
-        : `it is not prepared and has no proof row (kept for ${this.#options.proofDays} days): ` +
+        ? 'was to be rolled back, but somebody has committed it, as its proof row shows: ' +
+          'take its changes back by hand'
+        : 'was to be committed, but it is not prepared and has no proof row ' +
+          `(kept for ${this.#options.proofDays} days): ` +
           'somebody has rolled it back, or the database has lost it; make its changes by hand'
-    throw txError('SETTEE_TX_HEURISTIC', `${nameOf(branch)} was to be ${wanted}, but ${found}`)
+    throw txError('SETTEE_TX_HEURISTIC', `${nameOf(branch)} ${found}`)
   }
 
   /** What XA has in the place of undo logs: prepared branches. */

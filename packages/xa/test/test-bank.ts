@@ -27,6 +27,7 @@ export interface Bank {
   endByHand(verb: 'COMMIT' | 'ROLLBACK', branch: XaBranch): Promise<unknown>
   /** As Java does, without proof. Returns what closes its connection. */
   prepareByHand(branch: XaBranch, sql: string): Promise<() => Promise<void>>
+  killAndRestart(): Promise<void>
   stop(): Promise<void>
 }
 
@@ -63,6 +64,7 @@ export async function startPostgresBank(): Promise<Bank> {
       await query(`BEGIN; ${sql}; PREPARE TRANSACTION '${encodeGid(branch)}'`)
       return async () => {}
     },
+    killAndRestart: () => server.killAndRestart(),
     stop: () => plain.end().finally(() => server.stop()),
   }
 }
@@ -75,8 +77,8 @@ export async function startMariadbBank(): Promise<Bank> {
     (on: mysql.Connection): Query =>
     async (sql) =>
       (await on.query<mysql.RowDataPacket[]>(sql))[0]
-  const plain = await mysql.createConnection({ ...login, database: 'mysql' })
-  const query = queryOf(plain)
+  let plain = await mysql.createConnection({ ...login, database: 'mysql' })
+  const query: Query = (sql) => queryOf(plain)(sql)
   await query(`CREATE DATABASE bank; USE bank; ${accounts}; ${mysqlBarrierDdl()}`)
   return {
     login,
@@ -104,6 +106,11 @@ export async function startMariadbBank(): Promise<Bank> {
       await holder.query(`XA START ${xid}; ${sql}; XA END ${xid}; XA PREPARE ${xid}`)
       // Unlike the end of a connection, its reset is answered when the branch is free.
       return () => holder.reset().then(() => holder.end())
+    },
+    async killAndRestart() {
+      plain.destroy()
+      await server.killAndRestart()
+      plain = await mysql.createConnection(login)
     },
     stop: () => plain.end().finally(() => server.stop()),
   }

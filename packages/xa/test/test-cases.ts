@@ -123,6 +123,11 @@ function testLosses(test: SceneTest): void {
     await scene.expect(100, 100)
   })
 
+  test('a prepared branch outlives a kill of its database', async (scene) => {
+    await scene.run(() => scene.send(debit).then(() => scene.bank.killAndRestart()))
+    await scene.expect(70, 100)
+  })
+
   for (const lost of ['request', 'answer'] as const) {
     test(`PREPARE loses its ${lost}, and the error is swallowed: nothing commits`, async (scene) => {
       const run = scene.run(async () => {
@@ -168,6 +173,11 @@ function testOthers(test: SceneTest): void {
     await scene.rollBack(byHand(scene, 'COMMIT'))
     assert.equal(branchOf(scene).status, BranchStatus.PhaseTwo_RollbackFailed_Unretryable)
     assert.match(branchOf(scene).lastError!, /somebody has committed it/)
+    const { xid, branchId } = scene.branches[0]!
+    const order = { xid, branchId: String(branchId), by: 'ada', note: '' }
+    await assert.rejects(scene.server.repairBranch({ ...order, choice: 'before' }), /keeps no rows/)
+    await scene.server.repairBranch({ ...order, choice: 'now' })
+    await scene.expect(70, 100)
   })
 
   test('of a branch without proof no more is said than is known', async (scene) => {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { BranchStatus, BranchType, GlobalStatus } from '../protocol/status.ts'
 import { committed, Scenario } from './test-fixtures.ts'
+import { xaOutcomeOf } from './xa-outcome.ts'
 import { isCommitting } from './transaction.ts'
 
 describe('XA that does not know the branch', () => {
@@ -18,8 +19,11 @@ describe('XA that does not know the branch', () => {
       scenario.now += 70_000
       scenario.end(xid, branchId, nota)
       assert.equal(scenario.state.transactions.size, 1)
+      const branch = scenario.state.transactions.get(xid)!.branches[0]!
+      assert.equal(xaOutcomeOf(branch), 'not found')
       scenario.now += 1
       scenario.end(xid, branchId, nota)
+      assert.equal(xaOutcomeOf(branch), 'presumed ended')
       assert.equal(scenario.status(xid), end === 'commit' ? 'Committed' : 'Rollbacked')
     })
   }

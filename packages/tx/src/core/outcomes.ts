@@ -80,6 +80,7 @@ function applyToBranch(
   const { branchId } = branch
   if (outcome.status === wanted || isForgottenByXa(state, transaction, outcome.status, step.now)) {
     branch.status = wanted
+    if (branch.xa !== undefined && outcome.status !== wanted) branch.xa.isPresumed = true
     const kind = isCommit ? 'branchCommitted' : 'branchRolledBack'
     state.note(transaction, kind, { at: step.now, branchId })
     endBranch(state, transaction, branch, step)

@@ -29,6 +29,7 @@ import {
   type Branch,
   type Transaction,
 } from './transaction.ts'
+import { viewXa } from './xa-outcome.ts'
 
 export interface TransactionQuery {
   readonly state?: TransactionState | undefined
@@ -254,6 +255,7 @@ function viewBranch(transaction: Transaction, branch: Branch, schedule: RetrySch
     branchId: String(branch.branchId),
     order: branch.order,
     type: nameOf(BranchType, branch.type) as keyof typeof BranchType,
+    ...viewXa(branch),
     resourceId: branch.resourceId,
     clientId: branch.clientId,
     status: nameOf(BranchStatus, branch.status),

@@ -62,6 +62,9 @@ export function registerBranch(
     marks,
     dirty: '',
     repair: null,
+    ...(command.branchType === BranchType.XA && {
+      xa: { since: now, hasProof: marks.reportsPhaseOne === true },
+    }),
   })
   transaction.openCount++
   if (command.lockWaitedMs > 0) {

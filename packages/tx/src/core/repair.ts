@@ -9,6 +9,9 @@
  *     RM ◄─ BranchRollback {"repair":{"choice":"before"}} ── Rollbacked ──► the next branch …
  *
  * What is reported is opaque here: only the resource manager and the console read it.
+ *
+ * An XA branch that somebody else has ended has nothing to restore. A person puts its rows right and
+ * chooses "now", which ends it without a call.
  */
 import {
   BranchStatus,
@@ -21,9 +24,16 @@ import type { RepairBranchCommand } from './commands.ts'
 import { resumedStatus } from './ending.ts'
 import { refuse, unknownBranch, unknownTransaction, type Refusal } from './refusal.ts'
 import { answered, refused, type CommandResult } from './result.ts'
-import { advance, type Step } from './settle.ts'
+import { advance, endBranch, type Step } from './settle.ts'
 import type { CoordinatorState } from './state.ts'
-import { findBranch, needsPhaseTwo, type Branch, type Transaction } from './transaction.ts'
+import {
+  findBranch,
+  isFailed,
+  needsPhaseTwo,
+  type Branch,
+  type Transaction,
+} from './transaction.ts'
+import { xaOutcomeOf } from './xa-outcome.ts'
 
 export function repairBranch(state: CoordinatorState, command: RepairBranchCommand): CommandResult {
   const refusal = refusalOfRepair(state, command)
@@ -43,6 +53,7 @@ export function repairBranch(state: CoordinatorState, command: RepairBranchComma
     reason: note === '' ? reason : `${reason}: ${note}`,
   })
   const step: Step = { now, effects: [] }
+  if (branch.type === BranchType.XA) endBranch(state, transaction, branch, step)
   advance(state, transaction, step)
   return answered(status, step.effects)
 }
@@ -50,7 +61,7 @@ export function repairBranch(state: CoordinatorState, command: RepairBranchComma
 /** Why a repair would be refused now; null when it would be ordered. */
 export function refusalOfRepair(
   state: CoordinatorState,
-  { xid, branchId, now }: RepairBranchCommand,
+  { xid, branchId, choice, now }: RepairBranchCommand,
 ): Refusal | null {
   const transaction = state.transactions.get(xid)
   if (transaction === undefined) return unknownTransaction(xid, state.endOf(xid), now)
@@ -64,6 +75,9 @@ export function refusalOfRepair(
     `status = ${nameOf(GlobalStatus, status)}`
   const invalid = (why: string): Refusal =>
     refuse(ExceptionCode.GlobalTransactionStatusInvalid, start, why)
+  if (branch.type === BranchType.XA && isRepairable(transaction, branch)) {
+    return choice === 'now' ? null : invalid('XA keeps no rows; correct them, and choose "now"')
+  }
   if (branch.type !== BranchType.AT) return invalid('only AT branches have rows to repair')
   if (branch !== transaction.branches.findLast(needsPhaseTwo)) {
     return invalid('a later branch must be rolled back before')
@@ -75,6 +89,8 @@ export function refusalOfRepair(
 
 /** Not one that is merely on its way: it may end by itself, and must not meet a second order. */
 export function isRepairable({ status, branches }: Transaction, branch: Branch): boolean {
+  if (branch.type === BranchType.XA)
+    return isFailed(status) && xaOutcomeOf(branch) === 'needs a person'
   const isStopped =
     status === GlobalStatus.RollbackFailed || status === GlobalStatus.TimeoutRollbackFailed
   return isStopped && branch.type === BranchType.AT && branch === branches.findLast(needsPhaseTwo)

@@ -51,6 +51,18 @@ export interface Branch {
   dirty: string
   /** How a person wants these rows to be; null when nobody has said. */
   repair: Repair | null
+  /** Only of an XA branch. */
+  readonly xa?: XaFacts
+}
+
+/** What people are told of an XA branch, also when its transaction has finished. */
+interface XaFacts {
+  /** Wall time of its registration in ms: from then on at the latest it may hold rows. */
+  readonly since: number
+  /** Its client writes a row inside of the branch. */
+  readonly hasProof: boolean
+  /** Its end was concluded from XAER_NOTA; no database has confirmed it. */
+  isPresumed?: true
 }
 
 export interface Repair {

@@ -6,7 +6,7 @@ import type { Logger } from '@settee/kit'
 import type { BranchOutcome } from '../core/commands.ts'
 import { laneOf } from '../core/lanes.ts'
 import type { BranchCall } from '../core/phase-two.ts'
-import { BranchStatus } from '../protocol/status.ts'
+import { BranchStatus, BranchType } from '../protocol/status.ts'
 
 /** Resources whose trouble is remembered; of further ones nothing is said. */
 const maxTroubled = 1000
@@ -44,8 +44,10 @@ export class OperatorLog {
     const { xid, branchId, direction } = call
     const resourceId = laneOf(call) ?? call.resourceId
     const verb = direction === 'commit' ? 'committed' : 'rolled back'
-    if (status === BranchStatus.PhaseTwo_RollbackFailed_Unretryable) {
-      const what = `a branch in ${resourceId} is not rolled back before somebody decides`
+    const stopsCommit =
+      status === BranchStatus.PhaseTwo_CommitFailed_Unretryable && call.branchType !== BranchType.AT
+    if (stopsCommit || status === BranchStatus.PhaseTwo_RollbackFailed_Unretryable) {
+      const what = `a branch in ${resourceId} is not ${verb} before somebody decides`
       return this.#log.error(`${what}: ${error}. See settee needs`, { xid, branchId })
     }
     if (error === '') {

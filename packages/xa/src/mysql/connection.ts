@@ -8,10 +8,11 @@
 import { inDriver, otherTransaction, refuse, watchStatement } from '@settee/at/internal'
 import { errnoOf, modeOf, rollbackSql } from '@settee/at/internal/mysql'
 import type { ApplicationSession, AtConnection, StatementCall } from '@settee/at/internal/mysql'
+import { causesOf } from '@settee/kit'
 import type { MysqlMode } from '@settee/sql/mysql'
 import type { XaBranch, XaWork } from '../database.ts'
 import { explainWait, globalXid, type XaEnvironment } from '../environment.ts'
-import { Errno, isLocked, type MysqlDatabase } from './database.ts'
+import { Errno, isLocked, mayHaveRolledBack, type MysqlDatabase } from './database.ts'
 import type { EngineCheck } from './engines.ts'
 import { refuseAutocommit, type Plan } from './plan.ts'
 
@@ -145,7 +146,7 @@ export class XaConnection implements AtConnection {
     try {
       return await explainWait(this.#environment, isLocked, () => inDriver(() => call.run()))
     } catch (error) {
-      if (errnoOf(error) === Errno.deadlock) local.failure = error as Error
+      if (causesOf(error).some(mayHaveRolledBack)) local.failure = error as Error
       throw error
     }
   }

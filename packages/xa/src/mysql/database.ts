@@ -16,8 +16,10 @@ import { endingIn, insertRow, isOfBranch, rowIdOf, selectRow, tableMissing } fro
 import { tooLate } from '../resource.ts'
 
 export const Errno = {
+  recordChanged: 1020,
   duplicateEntry: 1062,
   lockWaitTimeout: 1205,
+  lockTableFull: 1206,
   deadlock: 1213,
   /** XAER_NOTA. */
   unknownXid: 1397,
@@ -34,6 +36,14 @@ const set = '/* xa */ SET'
 
 export function isLocked(error: unknown): boolean {
   return errnoOf(error) === Errno.lockWaitTimeout
+}
+
+/** Whether more than its statement may be gone; for some that depends on settings. */
+export function mayHaveRolledBack(error: unknown): boolean {
+  const { recordChanged, lockWaitTimeout, lockTableFull, deadlock } = Errno
+  return [recordChanged, lockWaitTimeout, lockTableFull, deadlock].some(
+    (one) => one === errnoOf(error),
+  )
 }
 
 export class MysqlDatabase implements XaDatabase {

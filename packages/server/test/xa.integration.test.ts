@@ -1,0 +1,61 @@
+/** What the console says of XA branches, and how a person lets a stopped commit go on. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { startPostgres } from '@settee/databases/postgres'
+import { currentContext } from '@settee/kit'
+import { createTx, postgresBarrierDdl } from '@settee/tx'
+import { xa } from '@settee/xa/postgres'
+import { Pool } from 'pg'
+import { createControlPlane } from '../src/index.ts'
+import { keepScreenshot, openTestBrowser } from './test-browser.ts'
+
+test('of three branches the second was rolled back by hand', async () => {
+  await using stack = new AsyncDisposableStack()
+  const { host, port, user, password } = stack.adopt(await startPostgres(), (one) => one.stop())
+  const open = (): Pool =>
+    stack.adopt(new Pool({ host, port, user, password, database: 'postgres' }), (one) => one.end())
+  const argv = ['tx', 'registry', 'observe', 'http'].map((part) => `--${part}.port=0`)
+  const plane = stack.adopt(
+    await createControlPlane().start({ argv, onFailed: assert.ifError }),
+    (one) => one.stop(),
+  )
+  const addressOf = (part: string): string => plane.doors.find(({ name }) => name === part)!.address
+  const tx = stack.adopt(createTx({ applicationId: 'bank', address: addressOf('tx') }), (one) =>
+    one.close(),
+  )
+  const [pool, admin] = [xa(tx, open()), open()]
+  await admin.query(`CREATE TABLE entry (n int); ${postgresBarrierDdl()}`)
+  let xid = ''
+  const run = tx.run({ name: 'transfer' }, async () => {
+    xid = currentContext().xid!
+    for (const n of [1, 2, 3]) await pool.query('INSERT INTO entry VALUES ($1)', [n])
+    const { rows } = await admin.query<{ gid: string }>('TABLE pg_prepared_xacts ORDER BY prepared')
+    await admin.query(`ROLLBACK PREPARED '${rows[1]!.gid}'`)
+  })
+  await assert.rejects(run, { code: 'SETTEE_TX_COMMIT_FAILED' })
+
+  const browser = stack.adopt(await openTestBrowser(), (one) => one.close())
+  async function show(locale: string, ...words: readonly string[]) {
+    const page = await browser.openPage({ locale })
+    await page.goto(`${addressOf('http')}/#/transactions/${encodeURIComponent(xid)}`)
+    for (const word of words) await page.getByText(word).first().waitFor()
+    await keepScreenshot(page, `xa-${locale}`)
+    return page
+  }
+  await show('zh-CN', '已提交（有凭证）', '已被他人回滚', '起锁定')
+  const page = await show(
+    'en-US',
+    'Committed (proof)',
+    'somebody has rolled it back',
+    'Locked since',
+  )
+  await page.getByRole('button', { name: 'Go on' }).click()
+  const dialog = page.getByRole('dialog')
+  await dialog.getByLabel('Your name').fill('Ann')
+  await dialog.getByLabel('Why').fill('booked by hand')
+  await dialog.getByRole('button', { name: 'Go on' }).click()
+  await page.getByText('Settled by hand').waitFor()
+  await page.getByText('Committed (proof)').nth(1).waitFor()
+  assert.deepEqual((await admin.query('TABLE entry')).rows, [{ n: 1 }, { n: 3 }])
+  assert.deepEqual(browser.complaints, [])
+})
