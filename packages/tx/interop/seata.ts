@@ -5,5 +5,6 @@ export const parts: Suite['parts'] = {
   'java-clients': () => import('./seata/java-clients/part.ts'),
   'seata-server': () => import('./seata/seata-server/part.ts'),
   mixed: () => import('./seata/mixed/part.ts'),
+  xa: () => import('./seata/xa/part.ts'),
   propagation: () => import('./seata/propagation/part.ts'),
 }

@@ -1,0 +1,133 @@
+/**
+ * `npm run soak:xa`: 300 transfers a second for 60 s, each with a branch in PostgreSQL and one in
+ * MariaDB, while 5 % of the coordinator's answers come after the client has stopped waiting. At the
+ * end nothing may be open or half done, and a branch may have needed fewer than 1.2 attempts.
+ */
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { mkdtempDisposable } from 'node:fs/promises'
+import { connect, createServer, type AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
+import { createFileJournal } from '@settee/journal'
+import { isSetteeError, messageOf } from '@settee/kit'
+import { createTx, type Tx } from '@settee/tx'
+import { FrameType } from '@settee/tx/protocol'
+import { createTxServer } from '@settee/tx/server'
+import { startMariadbBank, startPostgresBank, type Bank, type TestPool } from './test-bank.ts'
+import { until } from './test-scene.ts'
+
+const perSecond = 300
+const lateEvery = 20
+const requestTimeoutMs = 500
+const lateMs = 750
+/** Also of those that are begun twice, because the first answer was late. */
+const timeoutMs = 5000
+/** A machine that is too slow begins fewer a second, instead of piling them up. */
+const maxUnderWay = 180
+const poolSize = 60
+
+/** @returns its figures. @throws when something is stuck, half done, or was tried too often. */
+export async function soak(banks: readonly [Bank, Bank], seconds: number): Promise<object> {
+  await using stack = new AsyncDisposableStack()
+  const { path: dir } = stack.use(await mkdtempDisposable(join(tmpdir(), 'settee-soak-')))
+  const limits = { maxFinishedTransactions: 2 * perSecond * seconds }
+  const server = createTxServer({
+    port: 0,
+    journal: createFileJournal({ dir }),
+    limits,
+    onFailed: assert.ifError,
+  })
+  await server.start()
+  stack.defer(() => server.stop())
+  const counts = { answers: 0, lateAnswers: 0, attempts: 0 }
+  const address = await startDelay(server.address, counts, stack)
+  const tx = createTx({ applicationId: 'soak', address, requestTimeoutMs })
+  stack.defer(() => tx.close())
+  const pools = banks.map((bank, index) =>
+    bank.open(tx, { port: bank.login.port, size: poolSize }, { resourceId: `bank-${index}` }),
+  )
+  for (const pool of pools) stack.defer(() => pool.end())
+
+  const { committed, ...load } = await transfer(tx, pools, perSecond * seconds)
+  await until(() => server.state.transactions.size === 0)
+  for (const [side, bank] of banks.entries()) {
+    assert.equal(await bank.countPrepared(), 0)
+    const rows = await bank.query(`SELECT money FROM account WHERE id % 2 = ${side}`)
+    assert.deepEqual(new Set(rows.map(({ money }) => money)), committed)
+  }
+  const branches = [...server.state.history()].flatMap((one) => one.branches).length
+  const attemptsEach = counts.attempts / branches
+  assert.ok(attemptsEach < 1.2, `${attemptsEach} attempts of phase two for a branch`)
+  assert.ok(committed.size > 0 && counts.lateAnswers > 0)
+  return { ...load, committed: committed.size, ...counts, branches, attemptsEach }
+}
+
+async function transfer(tx: Tx, pools: readonly TestPool[], count: number) {
+  const committed = new Set<unknown>()
+  const failures: Record<string, number> = {}
+  let underWay = 0
+  async function runOne(n: number): Promise<void> {
+    underWay++
+    try {
+      await tx.run({ name: 'transfer', timeoutMs }, async () => {
+        for (const [side, pool] of pools.entries())
+          await pool.query(`INSERT INTO account VALUES (${2 * n + side}, ${n})`)
+      })
+      committed.add(n)
+    } catch (error) {
+      const why = isSetteeError(error) ? error.code : messageOf(error)
+      failures[why] = (failures[why] ?? 0) + 1
+    }
+    underWay--
+  }
+  const startMs = performance.now()
+  const elapsedSeconds = (): number => (performance.now() - startMs) / 1000
+  for (let n = 0; n < count; n++) {
+    await until(() => n <= elapsedSeconds() * perSecond && underWay < maxUnderWay)
+    void runOne(n)
+  }
+  const reachedPerSecond = Math.round(count / elapsedSeconds())
+  await until(() => underWay === 0)
+  return { transactions: count, reachedPerSecond, committed, failures }
+}
+
+/** Stands before the coordinator, holds answers back, and counts its orders. @returns its address. */
+async function startDelay(
+  target: string,
+  counts: { answers: number; lateAnswers: number; attempts: number },
+  stack: AsyncDisposableStack,
+): Promise<string> {
+  const door = createServer({ noDelay: true }, (client) => {
+    const onwards = connect(Number(target.split(':')[1]), '127.0.0.1').setNoDelay()
+    client
+      .pipe(onwards)
+      .on('error', () => {})
+      .on('close', () => client.destroy())
+    client.on('error', () => {}).on('close', () => onwards.destroy())
+    let rest = Buffer.alloc(0)
+    onwards.on('data', (bytes: Buffer) => {
+      rest = Buffer.concat([rest, bytes])
+      // A frame has its size at byte 3, and its type at byte 9.
+      while (rest.length >= 7 && rest.length >= rest.readInt32BE(3)) {
+        const frame = rest.subarray(0, rest.readInt32BE(3))
+        rest = rest.subarray(frame.length)
+        if (frame[9] === FrameType.RequestSync) counts.attempts++
+        if (frame[9] === FrameType.Response && ++counts.answers % lateEvery === 0) {
+          counts.lateAnswers++
+          void pause(lateMs).then(() => client.write(frame))
+        } else client.write(frame)
+      }
+    })
+  })
+  await once(door.listen(0, '127.0.0.1'), 'listening')
+  stack.defer(() => void door.close())
+  return `127.0.0.1:${(door.address() as AddressInfo).port}`
+}
+
+if (import.meta.main) {
+  await using stack = new AsyncDisposableStack()
+  const keep = (bank: Bank): Bank => stack.adopt(bank, () => bank.stop())
+  console.log(await soak([keep(await startPostgresBank()), keep(await startMariadbBank())], 60))
+}
