@@ -7,6 +7,7 @@ import { configJsonSchema, isSetteeError, nearestOf } from '@settee/kit'
 import { createControlPlane, version } from '@settee/server'
 import { applyFolder } from './commands/apply.ts'
 import { callApi, listCalls } from './commands/call-api.ts'
+import { runDatabaseCheck } from './commands/check-database.ts'
 import { runControlPlane } from './commands/control-plane.ts'
 import { initProject } from './commands/init.ts'
 import { cliError } from './errors.ts'
@@ -43,6 +44,7 @@ export async function runCli(argv: readonly string[]): Promise<void> {
     const command = Object.hasOwn(commands, name) ? commands[name] : undefined
     if (rest.includes('--help') || rest.includes('-h')) print(helpText(argv))
     else if (command !== undefined) await command(rest)
+    else if (name === 'tx' && rest[0] === 'check') await runDatabaseCheck(rest.slice(1))
     else if (!(await callApi(argv))) throw unknownCommand(given)
   } catch (error) {
     // Typed errors say what to do; anything else is a defect, whose stack helps whoever gets it.

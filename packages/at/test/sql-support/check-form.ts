@@ -11,7 +11,7 @@ import type {
   RefusedCell,
   UndoneCell,
   UnnoticedCell,
-} from './form.ts'
+} from '../../src/forms/form.ts'
 import type { FormDatabase } from './form-database.ts'
 
 export async function checkForm(

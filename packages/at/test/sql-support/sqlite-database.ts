@@ -5,9 +5,9 @@ import type { SqliteQueries } from '../../src/sqlite/sqlite-client.ts'
 import type { SqlitePool } from '../../src/sqlite/sqlite-pool.ts'
 import { createSqliteResource } from '../../src/sqlite/sqlite-resource.ts'
 import { dump, undoRowCount } from '../../src/sqlite/test-database.ts'
-import type { Step } from './form.ts'
+import type { Step } from '../../src/forms/form.ts'
 import { sortRows, type FormDatabase, type Side } from './form-database.ts'
-import { sharedRows, sharedTables } from './shared-tables.ts'
+import { sharedRows, sharedTables } from '../../src/forms/shared-tables.ts'
 
 const schema = `
 ${sharedTables}

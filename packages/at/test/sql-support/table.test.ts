@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { absent, dialects } from './form.ts'
-import { formGroups } from './forms.ts'
+import { absent, dialects } from '../../src/forms/form.ts'
+import { formGroups } from '../../src/forms/forms.ts'
 import { page, pageUrl } from './write-table.ts'
 
 test('docs/sql-support.md is what the list of forms says', () => {

@@ -1,5 +1,5 @@
 /** The page for people, made from the list of forms. */
-import { dialects, type Cell, type Dialect, type FormGroup } from './form.ts'
+import { dialects, type Cell, type Dialect, type FormGroup } from '../../src/forms/form.ts'
 
 const titles: Readonly<Record<Dialect, string>> = {
   postgres: 'PostgreSQL',

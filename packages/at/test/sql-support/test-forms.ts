@@ -4,9 +4,9 @@
  */
 import { after, before, describe, test } from 'node:test'
 import { checkForm } from './check-form.ts'
-import type { Dialect } from './form.ts'
+import type { Dialect } from '../../src/forms/form.ts'
 import type { FormDatabase } from './form-database.ts'
-import { formGroups } from './forms.ts'
+import { formGroups } from '../../src/forms/forms.ts'
 
 /** Makes a test of each form that the dialect has. */
 export function testForms(dialect: Dialect, open: () => Promise<FormDatabase>): void {

@@ -1,6 +1,6 @@
 /** `node packages/at/test/sql-support/write-table.ts` writes docs/sql-support.md anew. */
 import { writeFileSync } from 'node:fs'
-import { formGroups } from './forms.ts'
+import { formGroups } from '../../src/forms/forms.ts'
 import { renderPage } from './table.ts'
 
 export const pageUrl: URL = new URL('../../../../docs/sql-support.md', import.meta.url)

@@ -1,0 +1,98 @@
+/** A scratch database in MySQL or MariaDB; no connection that runs forms is in another. */
+import { mysqlSchema, mysqlSeed } from '@settee/at/internal/forms'
+import { errnoOf } from '@settee/at/internal/mysql'
+import { at, mysqlUndoLogDdl } from '@settee/at/mysql'
+import { mysqlBarrierDdl } from '@settee/tx'
+import { badOption } from '@settee/tx/resource'
+import type mysql from 'mysql2/promise'
+import { xa } from '../mysql.ts'
+import { connectTimeoutMs, loadDriver, modeOptions, patienceSeconds } from './scratch.ts'
+import type { Scratch, Send, Setting } from './scratch.ts'
+
+const settings: readonly Setting[] = [
+  ['transaction_isolation'],
+  ['tx_isolation'],
+  ['log_bin'],
+  ['binlog_format', /STATEMENT/, 'XA branches can block each other on replicas; set it to ROW'],
+  ['innodb_flush_log_at_trx_commit', /[02]/, 'a loss of power loses branches; set it to 1'],
+]
+
+export function openMysqlScratch(url: URL, name: string): Scratch {
+  const driver = loadDriver('mysql2/promise') as typeof mysql
+  // Options go before what the URL says.
+  const options = { uri: url.href, multipleStatements: true, connectTimeout: connectTimeoutMs }
+  const outside = driver.createPool(options)
+  const plain = driver.createPool({ ...options, database: name })
+  const pools = [plain]
+  let mayExist = false
+  return {
+    dialect: 'mysql',
+    sql: { schema: mysqlSchema, seed: mysqlSeed, own: `${mysqlBarrierDdl()};${mysqlUndoLogDdl()}` },
+    grant: 'GRANT ALL ON `settee_check_%`.* TO …',
+    settings,
+    async describe() {
+      const values = new Map(await rowsOf(outside, 'SHOW VARIABLES'))
+      const version = values.get('version') ?? ''
+      return { server: `${/mariadb/i.test(version) ? 'MariaDB' : 'MySQL'} ${version}`, values }
+    },
+    async create() {
+      mayExist = true
+      await outside.query(`CREATE DATABASE ${name}`).catch((error: unknown) => {
+        mayExist = errnoOf(error) === undefined
+        throw error
+      })
+      // The forms would empty the user's own table "account".
+      if ((await rowsOf(plain, 'SELECT DATABASE()'))[0]?.[0] !== name) {
+        throw badOption('the database of connections is ignored; connect past the proxy')
+      }
+    },
+    open(under) {
+      const pool = driver.createPool({ ...options, database: name })
+      pools.push(pool)
+      if (under?.mode === 'AT') at(under.tx, pool, modeOptions)
+      if (under?.mode === 'XA') xa(under.tx, pool, modeOptions)
+      return senderOf(pool)
+    },
+    async restartKeys() {
+      const sequences = await rowsOf(plain, "SHOW FULL TABLES WHERE Table_type = 'SEQUENCE'")
+      const restarts = sequences.map(([sequence]) => `ALTER SEQUENCE ${sequence} RESTART`)
+      return ['TRUNCATE numbered', 'TRUNCATE serials', ...restarts]
+    },
+    async read(tables) {
+      const sql = tables.map((table) => `SELECT * FROM ${table}`).join(';')
+      const typeCast = (field: mysql.TypeCastField): unknown => field.buffer()?.toString('latin1')
+      return (await plain.query({ sql, rowsAsArray: true, typeCast }))[0] as unknown[][]
+    },
+    async remove() {
+      await Promise.allSettled(pools.map((pool) => pool.end()))
+      const drop = `SET lock_wait_timeout = ${patienceSeconds}; DROP DATABASE IF EXISTS ${name}`
+      try {
+        if (mayExist) await outside.query(drop)
+      } finally {
+        await outside.end().catch(() => {})
+      }
+    },
+  }
+}
+
+async function rowsOf(pool: mysql.Pool, sql: string): Promise<[string, string][]> {
+  return (await pool.query({ sql, rowsAsArray: true }))[0] as unknown as [string, string][]
+}
+
+function senderOf(pool: mysql.Pool): Send {
+  return async (statements) => {
+    const connection = await pool.getConnection()
+    let isClean = false
+    try {
+      for (const { text, values } of statements) {
+        await (values === undefined
+          ? connection.query(text)
+          : connection.execute(text, values as string[]))
+      }
+      isClean = statements.length === 1
+    } finally {
+      if (isClean) connection.release()
+      else connection.destroy()
+    }
+  }
+}

@@ -1,0 +1,96 @@
+/** A scratch schema in PostgreSQL; no connection has another in its search_path. */
+import { postgresSchema, postgresSeed } from '@settee/at/internal/forms'
+import { at, postgresUndoLogDdl } from '@settee/at/postgres'
+import { postgresBarrierDdl } from '@settee/tx'
+import { badOption } from '@settee/tx/resource'
+import type pg from 'pg'
+import { xa } from '../postgres.ts'
+import { connectTimeoutMs, loadDriver, modeOptions, patienceSeconds } from './scratch.ts'
+import type { Scratch, Send, Setting } from './scratch.ts'
+
+const settings: readonly Setting[] = [
+  [
+    'max_prepared_transactions',
+    /^[1-9]$/,
+    'so few XA branches can be open; set it to max_connections',
+  ],
+  ['default_transaction_isolation'],
+  ['fsync', /off/, 'a loss of power loses branches; set it on'],
+  ['synchronous_commit', /off/, 'a crash loses AT branches that were confirmed; set it on'],
+]
+
+export function openPostgresScratch(given: URL, name: string): Scratch {
+  const { Pool } = loadDriver('pg') as typeof pg
+  const url = new URL(given)
+  const own = `-c search_path=${name} -c statement_timeout=${patienceSeconds}s`
+  url.searchParams.set('options', `${url.searchParams.get('options') ?? ''} ${own}`.trim())
+  const openPool = (): pg.Pool =>
+    new Pool({ connectionString: url.href, connectionTimeoutMillis: connectTimeoutMs })
+      .on('error', () => {})
+      .on('connect', (client) => client.on('error', () => {}))
+  const plain = openPool()
+  const pools: pg.Pool[] = []
+  const rowsOf = async (text: string) =>
+    (await plain.query<[string, string]>({ text, rowMode: 'array' })).rows
+  let mayExist = false
+  return {
+    dialect: 'postgres',
+    sql: {
+      schema: postgresSchema,
+      seed: postgresSeed,
+      own: `${postgresUndoLogDdl()};${postgresBarrierDdl()}`,
+    },
+    grant: 'GRANT CREATE ON DATABASE … TO …',
+    settings,
+    async describe() {
+      const values = new Map(await rowsOf('SELECT name, setting FROM pg_settings'))
+      const [version] = await rowsOf('SELECT version()')
+      return { server: version![0].replace(/ on .*/, ''), values }
+    },
+    async create() {
+      // The forms would empty the user's own table "account".
+      if ((await rowsOf('SHOW search_path'))[0]?.[0] !== name) {
+        throw badOption('the search_path of connections is ignored; connect past the pooler')
+      }
+      mayExist = true
+      await plain.query(`CREATE SCHEMA ${name}`)
+    },
+    open(under) {
+      const pool = openPool()
+      pools.push(pool)
+      const options = { ...modeOptions, resourceId: name }
+      if (under?.mode === 'AT') at(under.tx, pool, options)
+      if (under?.mode === 'XA') xa(under.tx, pool, options)
+      return senderOf(pool)
+    },
+    restartKeys: async () =>
+      (await rowsOf(`SELECT sequencename FROM pg_sequences WHERE schemaname = '${name}'`)).map(
+        ([sequence]) => `ALTER SEQUENCE ${sequence} RESTART`,
+      ),
+    async read(tables) {
+      const arrays = tables.map((table) => `ARRAY(SELECT t::text FROM ONLY ${table} t)`)
+      return (await rowsOf(`SELECT ${arrays.join()}`))[0] as unknown as string[][]
+    },
+    async remove() {
+      try {
+        await Promise.all(pools.map((pool) => pool.end()))
+        if (mayExist) await plain.query(`DROP SCHEMA IF EXISTS ${name} CASCADE`)
+      } finally {
+        await plain.end()
+      }
+    },
+  }
+}
+
+function senderOf(pool: pg.Pool): Send {
+  return async (statements) => {
+    const client = await pool.connect()
+    let isClean = false
+    try {
+      for (const { text, values = [] } of statements) await client.query(text, [...values])
+      isClean = statements.length === 1
+    } finally {
+      client.release(!isClean)
+    }
+  }
+}

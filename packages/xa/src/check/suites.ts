@@ -1,0 +1,154 @@
+/** Both modes in a scratch schema, with a coordinator in this process. */
+import { createMemoryJournal } from '@settee/journal'
+import { currentContext, isSetteeError, messageOf, type Logger } from '@settee/kit'
+import { createTx } from '@settee/tx'
+import type { Resource } from '@settee/tx/resource'
+import { createTxServer } from '@settee/tx/server'
+import type { Mode, Scratch, Send } from './scratch.ts'
+import { createTables, runTrial, trialsOf, type Stand, type Tables, type Trial } from './trials.ts'
+
+export interface CheckOptions {
+  readonly modes: readonly Mode[]
+  /** Gets each line of the report, as `FAIL` and why. */
+  readonly say: (word: string, sentence: string) => void
+  /** Ends the check behind the form that is being tried. */
+  readonly signal: AbortSignal
+}
+
+type Expected = ReadonlyMap<Trial, string>
+
+const ignore = (): void => {}
+/** Errors of drivers might quote the URL, and all that matters is in the report. */
+const log: Logger = {
+  debug: ignore,
+  info: ignore,
+  warn: ignore,
+  error: ignore,
+  component: () => log,
+}
+/** A mode is given up after so many. */
+const maxFailures = 10
+const change = [{ text: 'UPDATE account SET money = 0 WHERE id = 1' }]
+
+/** @returns the modes that work. */
+export async function runSuites(scratch: Scratch, options: CheckOptions): Promise<readonly Mode[]> {
+  const bare = scratch.open()
+  const tables = await createTables(scratch, bare)
+  const expected = await learn(trialsOf(scratch.dialect), { tables, bare }, options)
+  const working: Mode[] = []
+  for (const mode of options.modes) {
+    try {
+      await withMode(scratch, mode, async (opened, resource) => {
+        const stand = { ...opened, tables }
+        // What stops every form is said once.
+        await tables.changesOf({ statements: change }, () =>
+          mode === 'XA'
+            ? tryRecovery(stand, resource)
+            : stand.tx.run({ name: 'first' }, () => stand.send(change)),
+        )
+        if (await tryForms(stand, mode, expected, options)) working.push(mode)
+      })
+    } catch (error) {
+      options.signal.throwIfAborted()
+      options.say('FAIL', `${mode}: ${messageOf(error)}`)
+    }
+  }
+  return working
+}
+
+async function learn(
+  trials: readonly Trial[],
+  { tables, bare }: { readonly tables: Tables; readonly bare: Send },
+  { say, signal }: CheckOptions,
+): Promise<Expected> {
+  const expected = new Map<Trial, string>()
+  const lacking = [...tables.missing]
+  for (const trial of trials) {
+    signal.throwIfAborted()
+    try {
+      expected.set(trial, await tables.changesOf(trial, () => bare(trial.statements)))
+    } catch (error) {
+      // No dialect is that far off: rights or the connection are.
+      if (lacking.push(trial.name) > trials.length / 4) throw error
+    }
+  }
+  if (lacking.length > 0)
+    say('untried', `what this server or user cannot run anyway: ${lacking.join('; ')}`)
+  return expected
+}
+
+async function withMode(
+  scratch: Scratch,
+  mode: Mode,
+  work: (opened: Omit<Stand, 'tables'>, resource: Resource) => Promise<void>,
+): Promise<void> {
+  const server = createTxServer({ port: 0, journal: createMemoryJournal(), onFailed: ignore, log })
+  await server.start()
+  const tx = createTx({ applicationId: 'check', address: server.address, log })
+  let resource: Resource | undefined
+  try {
+    const add = (one: Resource): void => tx.resources.add((resource = one))
+    const send = scratch.open({ mode, tx: { resources: { ...tx.resources, add } } })
+    await work({ tx, send }, resource!)
+  } finally {
+    // A branch that is still prepared would keep the schema from being removed.
+    for (const { xid, branches } of mode === 'XA' ? server.state.transactions.values() : []) {
+      for (const { branchId } of branches)
+        await resource?.rollbackBranch(xid, branchId).catch(ignore)
+    }
+    await tx.close()
+    await server.stop()
+  }
+}
+
+async function tryForms(
+  stand: Stand,
+  mode: Mode,
+  expected: Expected,
+  { say, signal }: CheckOptions,
+): Promise<boolean> {
+  const counts = { right: 0, refused: 0, failed: 0 }
+  for (const [trial, changes] of expected) {
+    signal.throwIfAborted()
+    try {
+      const refusal = await runTrial(stand, trial, changes)
+      counts[refusal === undefined ? 'right' : 'refused']++
+      if (refusal !== undefined && !trial.isBeyondAt)
+        say('refused', `${mode}, ${trial.name}: ${refusal}`)
+    } catch (error) {
+      say(
+        'FAIL',
+        `${mode}, ${trial.name}: ${messageOf(error)}. Keep this form out of ${mode} branches, and report it`,
+      )
+      if (++counts.failed === maxFailures) break
+    }
+  }
+  const { right, refused, failed } = counts
+  say(
+    failed === 0 ? 'ok' : 'FAIL',
+    `${mode}: ${right} forms commit and roll back exactly, ${refused} are refused, ${failed} fail`,
+  )
+  return failed === 0
+}
+
+/** What is needed only after a crash: that a prepared branch is found, and its end has proof. */
+async function tryRecovery({ tx, send }: Stand, resource: Resource): Promise<void> {
+  const { xid, branchId } = await tx.run({ name: 'recovery' }, async () => {
+    await send(change)
+    const prepared = await resource.findUndoLogs!(0, Infinity).catch((cause: unknown) => {
+      const fix = 'in MySQL, GRANT XA_RECOVER_ADMIN ON *.* TO …'
+      throw new Error(`prepared branches cannot be listed: ${messageOf(cause)}; ${fix}`, { cause })
+    })
+    const own = prepared.find((one) => one.xid === currentContext().xid)
+    if (own !== undefined) return own
+    throw new Error(
+      'other connections do not find a prepared branch; connect to the primary itself',
+    )
+  })
+  await resource.commitBranch(xid, branchId)
+  const contrary: unknown = await resource
+    .rollbackBranch(xid, branchId)
+    .catch((error: unknown) => error)
+  if (isSetteeError(contrary, 'SETTEE_TX_HEURISTIC')) return
+  throw new Error('the proof of a commit is not found; connect to the primary itself')
+}

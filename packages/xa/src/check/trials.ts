@@ -1,0 +1,148 @@
+/**
+ * The forms of SQL on a server that nobody has tested. What it makes of each is learned from the bare
+ * driver; a mode must then refuse the form, or commit the same rows and roll back to the byte.
+ */
+import { formGroups, type Cell } from '@settee/at/internal/forms'
+import { isSetteeError } from '@settee/kit'
+import type { Tx } from '@settee/tx'
+import type { Scratch, Send, Statement } from './scratch.ts'
+
+export interface Trial {
+  readonly name: string
+  readonly statements: readonly Statement[]
+  readonly isRandom: boolean
+  /** AT mode refuses it on every server. */
+  readonly isBeyondAt: boolean
+}
+
+/** The forms that change rows. */
+export function trialsOf(dialect: Scratch['dialect']): readonly Trial[] {
+  return formGroups.flatMap(({ forms }) =>
+    forms.flatMap((form) => trialOf(form.name, form[dialect])),
+  )
+}
+
+function trialOf(name: string, cell: Cell): readonly Trial[] {
+  if (cell.kind !== 'undone' && cell.kind !== 'refused') return []
+  const statements = cell.steps.map((step) => (typeof step === 'string' ? { text: step } : step))
+  if (statements.some((step) => 'batch' in step || 'way' in step)) return []
+  const isBeyondAt = cell.kind === 'refused'
+  // Nothing may run that could reach out of the schema, as GRANT or USE.
+  const isPlain = statements.every(({ text }) =>
+    /^(?:INSERT|UPDATE|DELETE|REPLACE|MERGE) [^;]*$/.test(text),
+  )
+  if (isBeyondAt && !isPlain) return []
+  // Of one that is refused the list does not say whether it does the same twice.
+  return [
+    {
+      name: name.replaceAll('`', ''),
+      statements,
+      isBeyondAt,
+      isRandom: isBeyondAt || cell.isRandom,
+    },
+  ]
+}
+
+/** The tables of the forms, as far as the server has taken them. */
+export interface Tables {
+  /** What it has not. */
+  readonly missing: readonly string[]
+  /** Runs `work` on the first rows; says which have gone and come. */
+  changesOf(trial: Pick<Trial, 'statements'>, work: () => Promise<unknown>): Promise<string>
+}
+
+/** Tables that generate keys: restarting those is slow, and no rollback does it. */
+const numbered = /\b(?:numbered|serials|always|sequenced)\b/
+
+export async function createTables(scratch: Scratch, bare: Send): Promise<Tables> {
+  const { schema, seed, own } = scratch.sql
+  await bare([{ text: own }])
+  const tables: string[] = []
+  const missing: string[] = []
+  for (const text of schema.trim().split(/\n+(?=CREATE)/)) {
+    const [, kind, name] = /^CREATE ([A-Z ]+) (\w+)/.exec(text)!
+    const isMade = await bare([{ text }]).then(
+      () => true,
+      () => false,
+    )
+    if (!isMade) missing.push(`${kind!.toLowerCase()} ${name}`)
+    else if (kind!.endsWith('TABLE')) tables.push(name!)
+  }
+  const resetOf = (some: readonly string[], restarts: readonly string[]): readonly Statement[] => {
+    const emptying = [...some.toReversed().map((table) => `DELETE FROM ${table}`), ...restarts]
+    const inserts = seed.split('\n').filter((line) => some.includes(line.split(' ')[2] ?? ''))
+    return [{ text: `BEGIN; ${emptying.join(';')}; ${inserts.join('')} COMMIT` }]
+  }
+  const whole = resetOf(tables, await scratch.restartKeys())
+  const quick = resetOf(
+    tables.filter((table) => !numbered.test(table)),
+    [],
+  )
+  let reset: readonly Statement[] | undefined
+  const read = async (): Promise<Set<string>> => {
+    const rows = new Set<string>()
+    for (const [index, table] of (await scratch.read(tables)).entries()) {
+      for (const [row, same] of Map.groupBy(table, (one) => JSON.stringify(one))) {
+        rows.add(`${tables[index]} ${same.length} × ${row}`)
+      }
+    }
+    return rows
+  }
+  await bare(whole)
+  const first = await read()
+  return {
+    missing,
+    async changesOf({ statements }, work) {
+      if (reset !== undefined) await bare(reset)
+      reset = statements.some(({ text }) => numbered.test(text)) ? whole : quick
+      await work()
+      const changes = first.symmetricDifference(await read())
+      if (changes.size === 0 && reset === quick) reset = undefined
+      return [...changes].toSorted().join(', ')
+    },
+  }
+}
+
+/** A mode, and where it is tried. */
+export interface Stand {
+  readonly tx: Tx
+  readonly send: Send
+  readonly tables: Tables
+}
+
+const maxShownLength = 200
+
+/**
+ * @param expected the changes that the bare driver makes.
+ * @returns why the mode has refused it, if it has.
+ * @throws what has gone wrong.
+ */
+export async function runTrial(
+  { tx, send, tables }: Stand,
+  { name, statements, isRandom }: Trial,
+  expected: string,
+): Promise<string | undefined> {
+  const onPurpose = new Error('on purpose')
+  let refusal: string | undefined
+  const left = await tables.changesOf({ statements }, () =>
+    tx
+      .run({ name }, () => send(statements).then(() => Promise.reject(onPurpose)))
+      .catch((error: unknown) => {
+        if (
+          isSetteeError(error, 'SETTEE_TX_UNSUPPORTED_SQL') ||
+          isSetteeError(error, 'SETTEE_TX_LOCK_CONFLICT')
+        )
+          refusal = error.message
+        else if (error !== onPurpose) throw error
+      }),
+  )
+  if (left !== '') throw new Error(`its rollback has left ${left.slice(0, maxShownLength)}`)
+  if (refusal !== undefined) return refusal
+  const made = await tables.changesOf({ statements }, () =>
+    tx.run({ name }, () => send(statements)),
+  )
+  if (isRandom ? made !== '' || expected === '' : made === expected) return undefined
+  throw new Error(
+    `its commit has changed other rows than the bare driver: ${made.slice(0, maxShownLength)}`,
+  )
+}
