@@ -7,7 +7,7 @@
  */
 import { runOutside, type AnswerLimit } from '@settee/at/internal'
 import { createOwnConnections, errnoOf, queryCatalog, withSession } from '@settee/at/internal/mysql'
-import type { MysqlSession, MysqlSource, SessionState } from '@settee/at/internal/mysql'
+import type { MysqlSession, MysqlSource } from '@settee/at/internal/mysql'
 import { txError } from '@settee/tx/resource'
 import type { Ending, PreparedBranch, XaBranch, XaDatabase, XaWork } from '../database.ts'
 import { claimWaitMs, keepSuccess, ownConnectionCount } from '../environment.ts'
@@ -62,7 +62,7 @@ export class MysqlDatabase implements XaDatabase {
   readonly ready: () => Promise<void> = keepSuccess(() =>
     runOutside(() =>
       withSession(this.#own, async (session) => {
-        checkVersion(await session.state())
+        await checkDetaches(session)
         const sql = `SELECT 1 FROM information_schema.TABLES
           WHERE TABLE_SCHEMA = ? AND TABLE_NAME = 'settee_barrier' AND ENGINE = 'InnoDB'`
         const found = await queryCatalog(session, sql, [this.#name])
@@ -101,8 +101,7 @@ export class MysqlDatabase implements XaDatabase {
       return true
     }
     const seconds = Math.ceil(lockWaitMs / 1000)
-    const detach = isMariadb ? '' : ', xa_detach_on_prepare = ON'
-    await session.run(`${set} @settee_lock_wait = @@${wait}, ${wait} = ${seconds}${detach}`)
+    await session.run(`${set} @settee_lock_wait = @@${wait}, ${wait} = ${seconds}`)
     await session.run(`XA START ${xid}`).catch(async (error: unknown) => {
       await session.run(restore)
       throw error
@@ -190,11 +189,18 @@ export class MysqlDatabase implements XaDatabase {
   }
 }
 
-function checkVersion({ version, isMariadb }: SessionState): void {
+async function checkDetaches(session: MysqlSession): Promise<void> {
+  const { version, isMariadb } = await session.state()
+  const unavailable = (fix: string): Error =>
+    txError(
+      'SETTEE_TX_XA_UNAVAILABLE',
+      `the server (${version}) keeps a prepared branch with its connection; ${fix}, or use AT mode`,
+    )
   const least = isMariadb ? '10.5.2' : '8.0.29'
-  if (version.localeCompare(least, 'en', { numeric: true }) >= 0) return
-  throw txError(
-    'SETTEE_TX_XA_UNAVAILABLE',
-    `version ${version} cannot part a prepared branch from its connection; upgrade to ${least}, or use AT mode`,
-  )
+  if (version.localeCompare(least, 'en', { numeric: true }) < 0)
+    throw unavailable(`upgrade to ${least}`)
+  // It is on by default, and only an administrator may set it, also for one session.
+  const isOff =
+    !isMariadb && (await session.run('SELECT 1 WHERE @@xa_detach_on_prepare')).rows.length === 0
+  if (isOff) throw unavailable('SET PERSIST xa_detach_on_prepare = ON')
 }
