@@ -197,7 +197,7 @@ class NodeHttpServer implements HttpServer {
     const routes = await this.#api
     const init = {
       method,
-      ...(hasBody && { body: Readable.toWeb(request) as ReadableStream, duplex: 'half' }),
+      ...(hasBody && { body: Readable.toWeb(request) as ReadableStream, duplex: 'half' as const }),
     }
     // Only who asks here is traced: what streams ask again and again is no request.
     const answer = await runWithContext(readTrace(request.headers), () =>
