@@ -8,6 +8,8 @@ import { at as atSqlite } from '@settee/at/sqlite'
 import { DatabaseSync } from 'node:sqlite'
 import type { House } from '@settee/boot'
 import { transactions } from '@settee/tx'
+import { xa as xaMysql } from '@settee/xa/mysql'
+import { xa as xaPostgres } from '@settee/xa/postgres'
 import { createPool } from 'mysql2/promise'
 import { Pool } from 'pg'
 import { createMysqlDatabase } from './mysql-database.ts'
@@ -32,7 +34,8 @@ const databaseKey = Symbol('database')
 
 /**
  * The database of this process: DATABASE_URL is `sqlite:/path/of/file`, `postgres://…` or
- * `mysql://…`. What it changes inside of a global transaction is undone with it.
+ * `mysql://…`. What it changes inside of a global transaction is undone with it: by an undo log, or
+ * with DATABASE_MODE=xa by the database server itself.
  */
 export function openDatabase(house: House): Database {
   // One pool for all modules of a service.
@@ -43,11 +46,13 @@ function connect(house: House): Database {
   const tx = transactions(house)
   const url = process.env['DATABASE_URL'] ?? ''
   if (url.startsWith('sqlite:')) return atSqlite(tx, new DatabaseSync(url.slice('sqlite:'.length)))
+  const isXa = process.env['DATABASE_MODE'] === 'xa'
   if (url.startsWith('mysql:')) {
-    return createMysqlDatabase(atMysql(tx, createPool({ uri: url, connectionLimit })))
+    const pool = createPool({ uri: url, connectionLimit })
+    return createMysqlDatabase(isXa ? xaMysql(tx, pool) : atMysql(tx, pool))
   }
   const pool = new Pool({ connectionString: url, max: connectionLimit })
   // Without a listener the end of an idle connection would be the end of the process.
   pool.on('error', () => {})
-  return atPostgres(tx, pool) as Database
+  return (isXa ? xaPostgres(tx, pool) : atPostgres(tx, pool)) as Database
 }

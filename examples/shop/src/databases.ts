@@ -16,6 +16,7 @@ import { openPostgres } from './databases/postgres.ts'
 import { openSqlite } from './databases/sqlite.ts'
 import { shopError } from './errors.ts'
 import { accountSchema } from './services/account.ts'
+import { deliverySchema } from './services/delivery.ts'
 import { orderSchema } from './services/order.ts'
 import { settlementSchema } from './services/settlement.ts'
 import { shippingSchema } from './services/shipping.ts'
@@ -41,7 +42,7 @@ const schemas: Readonly<Record<DatabaseName, string>> = {
   order: orderSchema,
   stock: stockSchema,
   account: accountSchema,
-  shipping: `${shippingSchema};${settlementSchema}`,
+  shipping: `${shippingSchema};${settlementSchema};${deliverySchema}`,
 }
 
 /** @param seed SQL that fills the tables of a service. */

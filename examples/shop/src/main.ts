@@ -1,7 +1,7 @@
 /**
  * The main job: a shop of three services, each with its own database, that buys things under one
  * global transaction, and of two that ship and mail through the queue; a sharded job settles the
- * orders. Meanwhile processes are killed.
+ * orders, TCC charges cards at a bank, a saga delivers. Meanwhile processes are killed.
  *
  *     npm start                              purchases until Ctrl-C, and a console to watch
  *     npm start -- --once                    a bounded run, an audit, a JSON line

@@ -7,6 +7,7 @@ import { formatTable } from 'settee/table'
 import { auditSettlement, auditWhenQuiet, type Audit, type SettlementAudit } from './audit.ts'
 import { serviceNames } from './databases.ts'
 import { codeOf } from './errors.ts'
+import { auditDeliveries, auditPayments, waitOutDeliveries } from './outside-audit.ts'
 import { makePurchase, salePriceOf } from './purchases.ts'
 import { refused, Sale, type Check } from './sale.ts'
 import { readDoubt, waitOutDoubt, type Doubt } from './doubt.ts'
@@ -69,6 +70,8 @@ export async function runOnce(
   const audit = await auditWhenQuiet(shop.databases, ({ undoRowCount }) =>
     tell(`${undoRowCount} undo rows are being deleted`),
   )
+  tell('the last couriers are on their way')
+  const outside = await checkOutside(shop, options.signal)
   const traces = await auditTraces(shop.httpUrl, bought, audit, (count) =>
     tell(`${count} traces are on their way`),
   )
@@ -81,6 +84,7 @@ export async function runOnce(
     doubt,
     audit,
     settlement,
+    outside,
     traces,
     settings,
     startedMs,
@@ -173,7 +177,7 @@ async function buy(
   }
 }
 
-/** The carrier leaves the first shipments unanswered: once there is one, its message must come again. */
+/** The printer leaves the first shipments unanswered: once there is one, its message must come again. */
 async function whenInFlight(shop: Shop, signal: AbortSignal): Promise<Check> {
   const name = 'messages in flight at the kill'
   const endMs = performance.now() + doubtLimitMs
@@ -186,6 +190,43 @@ async function whenInFlight(shop: Shop, signal: AbortSignal): Promise<Check> {
   return [name, String(lag), lag > 0]
 }
 
+interface Outside {
+  readonly checks: readonly Check[]
+  /** For the JSON line. */
+  readonly counts: Readonly<Record<string, number>>
+}
+
+async function checkOutside(shop: Shop, signal: AbortSignal): Promise<Outside> {
+  const { databases, bank, couriers } = shop
+  const openSagas = await waitOutDeliveries(shop.httpUrl, signal)
+  const { counts, wronglyCharged } = await auditPayments(databases, bank.books)
+  const { charged, held, released, declined } = counts
+  const deliveries = await auditDeliveries(databases, couriers.books)
+  const { deliveredCount: delivered, compensatedCount: compensated, wronglyDelivered } = deliveries
+  return {
+    counts: { charged, holds: held, delivered, compensated, openSagas },
+    checks: [
+      checkNone('charged, once for each order', charged, wronglyCharged),
+      [
+        'holds left at the bank',
+        `${held} (${released} released, ${declined} declined)`,
+        held === 0,
+      ],
+      checkNone('delivered + compensated, once', `${delivered} + ${compensated}`, wronglyDelivered),
+      ['sagas left open', String(openSagas), openSagas === 0],
+      [
+        'answers lost by bank + couriers',
+        `${bank.lostAnswerCount} + ${couriers.lostAnswerCount}`,
+        true,
+      ],
+    ],
+  }
+}
+
+function checkNone(name: string, value: number | string, wrong: readonly string[]): Check {
+  return [name, [value, ...wrong].join(', '), wrong.length === 0]
+}
+
 interface Findings {
   readonly options: OnceOptions
   readonly outcomes: Outcomes
@@ -194,6 +235,7 @@ interface Findings {
   readonly doubt: Doubt
   readonly audit: Audit
   readonly settlement: SettlementAudit & { readonly takeover: readonly Check[] }
+  readonly outside: Outside
   readonly traces: TraceAudit
   readonly settings: { price: Check; burst: Check; rollout: Check; appliedCount: number }
   readonly startedMs: number
@@ -220,6 +262,7 @@ function report(findings: Findings): boolean {
     ['global locks left', String(doubt.lockCount), doubt.lockCount === 0],
     ...checkMessages(findings),
     ...checkSettlement(findings),
+    ...findings.outside.checks,
     ['complete traces', describeTraces(traces), traces.completeCount === purchases],
     ['killed and restarted', killed.join(', '), killed.length === kills.length],
     price,
@@ -251,6 +294,7 @@ function report(findings: Findings): boolean {
       locks: doubt.lockCount,
       shipped: audit.shippedCount,
       settled: findings.settlement.settledCount,
+      ...findings.outside.counts,
       traces: traces.completeCount,
       settingsApplied: appliedCount,
       rolloutTakenBack: rollout[2],
@@ -266,7 +310,7 @@ function checkMessages({ audit, doubt, inFlight }: Findings): readonly Check[] {
   const { shippedCount, wronglyShipped: wrong } = audit
   const leftCount = doubt.lag + doubt.deadCount
   return [
-    ['shipped, once for each order', [shippedCount, ...wrong].join(', '), wrong.length === 0],
+    checkNone('shipped, once for each order', shippedCount, wrong),
     inFlight,
     ['messages left or dead', String(leftCount), leftCount === 0],
   ]
@@ -274,10 +318,7 @@ function checkMessages({ audit, doubt, inFlight }: Findings): readonly Check[] {
 
 function checkSettlement({ settlement }: Findings): readonly Check[] {
   const { settledCount, wronglySettled: wrong, takeover } = settlement
-  return [
-    ['settled, once for each order', [settledCount, ...wrong].join(', '), wrong.length === 0],
-    ...takeover,
-  ]
+  return [checkNone('settled, once for each order', settledCount, wrong), ...takeover]
 }
 
 function describeTraces({ completeCount, cutCount, firstGap }: TraceAudit): string {

@@ -14,10 +14,11 @@ const poorUserCount = 10
 /** More than a purchase may take, in ms. */
 const slowPaymentMs = 6000
 
-/** Of 40 purchases one is too slow and seven cannot be paid: each fifth fails, not the first. */
+/** Of 40 purchases each fifth fails, not the first: one is too slow, one has a blocked card, six are poor. */
 const cycleLength = 40
 const failingPeriod = 5
 const slowPlace = 19
+const blockedPlace = 9
 
 export function makePurchase(number: number, seed: number): Purchase {
   const random = createSeededRandom(seed * 1_000_003 + number)
@@ -26,10 +27,11 @@ export function makePurchase(number: number, seed: number): Purchase {
   const isPoor = !isSlow && place % failingPeriod === failingPeriod - 1
   // Slow purchases keep their rows for seconds: they have rows of their own.
   const row = isSlow ? `slow-${Math.floor(number / cycleLength) % productCount}` : undefined
+  const userId =
+    row ?? (isPoor ? `poor-${random.below(poorUserCount)}` : `user-${random.below(userCount)}`)
   return {
     orderId: `order-${seed}-${number}`,
-    userId:
-      row ?? (isPoor ? `poor-${random.below(poorUserCount)}` : `user-${random.below(userCount)}`),
+    userId: place === blockedPlace ? 'blocked-0' : userId,
     productId: row ?? `product-${random.below(productCount)}`,
     quantity: 1 + random.below(5),
     paymentDelayMs: isSlow ? slowPaymentMs : 0,
@@ -51,13 +53,14 @@ export const seedSql: Readonly<Record<DatabaseName, string>> = {
   account: insertAll('accounts', [
     ...rowsOf('user', userCount, () => String(startBalance)),
     ...rowsOf('slow', productCount, () => String(startBalance)),
+    ...rowsOf('blocked', 1, () => String(startBalance)),
     ...rowsOf('poor', poorUserCount, () => '0'),
   ]),
 }
 
 export const startTotals: { readonly quantity: number; readonly balance: number } = {
   quantity: (2 * productCount + 1) * startQuantity,
-  balance: (userCount + productCount) * startBalance,
+  balance: (userCount + productCount + 1) * startBalance,
 }
 
 function listPriceOf(index: number): number {

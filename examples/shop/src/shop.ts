@@ -1,21 +1,27 @@
 /**
  * The whole shop as one thing to start, hurt and stop: databases, control plane, five services,
- * and a buyer that calls the order service.
+ * and in this process the world around them: a buyer, the bank, the couriers.
  */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { createApp, type RunningApp } from '@settee/boot'
-import { longestTimerMs, type Tracer } from '@settee/kit'
+import { isSetteeError, longestTimerMs, type Tracer } from '@settee/kit'
 import { observe } from '@settee/observe/module'
 import { client, type ClientOf } from '@settee/rpc'
+import { jobSettings } from '@settee/scheduler'
+import { sagas } from 'settee'
 import released from '../deploy/settings/stock.json' with { type: 'json' }
 import { changeSettings } from './call-api.ts'
 import { consumerNames, orderContract, stockContract, type ServiceName } from './contracts.ts'
 import { createDatabases, serviceNames, type Databases, type ServerName } from './databases.ts'
+import { openCardBank, type Hold } from './outside/card-bank.ts'
+import { openCouriers, type Booking } from './outside/couriers.ts'
+import type { Firm } from './outside/firm.ts'
 import { startProcess, type RunningProcess } from './processes.ts'
 import { seedSql } from './purchases.ts'
+import { arrived, delivery } from './services/delivery.ts'
 
 export interface ShopOptions {
   /** `sqlite`, `postgres`, `mariadb`, `mixed` or a URL. */
@@ -24,9 +30,11 @@ export interface ShopOptions {
   readonly ports: Readonly<Record<'http' | 'tx' | 'registry' | 'observe', number>>
   /** Whether the stock service runs twice, on one database. Default false. */
   readonly hasSecondStock?: boolean
+  /** Services whose database takes part by XA instead of AT; not on SQLite. Default none. */
+  readonly xaServices?: readonly ServiceName[]
   /** A purchase that is not through by then is rolled back, in ms. Default 4000. */
   readonly purchaseTimeoutMs?: number
-  /** Until shipping is killed, the carrier leaves some calls unanswered and the bank all. Default false. */
+  /** Until shipping is killed, the printer leaves some calls unanswered and the sellers' bank all. Default false. */
   readonly isShippingStuck?: boolean
   /** When orders are settled. Default: each night. */
   readonly settlementCron?: string
@@ -45,6 +53,8 @@ export type Victim = 'server' | Instance | ServerName
 
 export interface Shop {
   readonly databases: Databases
+  readonly bank: Firm<Hold>
+  readonly couriers: Firm<Booking>
   readonly orders: ClientOf<(typeof orderContract)['methods']>
   readonly stock: ClientOf<(typeof stockContract)['methods']>
   /** That of the buyer. */
@@ -73,6 +83,9 @@ export async function startShop(options: ShopOptions): Promise<Shop> {
 }
 
 class RunningShop implements Shop {
+  bank!: Firm<Hold>
+  couriers!: Firm<Booking>
+  readonly #firms = new AsyncDisposableStack()
   readonly #options: ShopOptions
   readonly #folder: string
   readonly #instances: readonly Instance[]
@@ -117,10 +130,13 @@ class RunningShop implements Shop {
     const opening = { values: released, undeclared: true, why: 'the shop opens' }
     await changeSettings(this.httpUrl, 'stock/replace', opening)
     signal?.throwIfAborted()
+    this.bank = this.#firms.use(await openCardBank())
+    this.couriers = this.#firms.use(await openCouriers((id, name) => this.#ring(id, name)))
     onProgress('Starting the services order, stock, account, shipping and mail')
     await Promise.all(this.#instances.map((instance) => this.#startService(instance)))
     this.#buyer = await createApp({ name: 'buyer' })
       .use(observe)
+      .use(jobSettings)
       .start({ argv: ['--url', this.httpUrl] })
     this.#orders = client(this.#buyer.house, orderContract)
   }
@@ -162,8 +178,18 @@ class RunningShop implements Shop {
       this.#instances.map(async (instance) => this.#processes.get(instance)?.stop()),
     )
     await this.#processes.get('server')?.stop()
+    await this.#firms.disposeAsync()
     await this.#databases?.close()
     await rm(this.#folder, { recursive: true, force: true })
+  }
+
+  /** Stands for the webhook of the couriers. Who comes after the end of the saga is sent away. */
+  async #ring(orderId: string, name: string): Promise<boolean> {
+    const { signal } = sagas(this.#buyer!.house)
+    return signal(delivery, orderId, arrived, { name }, { signalId: name }).then(
+      () => true,
+      (error: unknown) => isSetteeError(error, 'SETTEE_JOB_CONFLICT'),
+    )
   }
 
   async #startServer(): Promise<void> {
@@ -204,11 +230,14 @@ class RunningShop implements Shop {
         SETTEE_URL: this.httpUrl,
         SETTEE_CONFIG_COPY_DIR: join(this.#folder, 'copies', instance),
         DATABASE_URL: name === 'mail' ? '' : this.#databases!.urlOf(name),
+        DATABASE_MODE: this.#options.xaServices?.some((one) => one === name) ? 'xa' : 'at',
+        BANK_URL: this.bank.url,
+        COURIERS_URL: this.couriers.url,
         PURCHASE_TIMEOUT_MS: String(this.#options.purchaseTimeoutMs ?? 4000),
-        UNANSWERED_CARRIER_CALLS: isStuck ? '4' : '0',
+        UNANSWERED_PRINTER_CALLS: isStuck ? '4' : '0',
         BANK_ANSWER_MS: String(isStuck ? longestTimerMs : bankAnswerMs),
         SETTLEMENT_CRON: settlementCron,
-        // Nobody waits for carrier or bank when the shop closes.
+        // Nobody waits for printer or bank when the shop closes.
         SETTEE_MQ_DRAIN_LIMIT: '500ms',
         SETTEE_JOB_DRAIN_LIMIT: '500ms',
       },

@@ -5,11 +5,11 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { createSeededRandom, isSetteeError, sleep } from '@settee/kit'
-import { auditSettlement, auditShop } from '../src/audit.ts'
+import { auditShop } from '../src/audit.ts'
 import { makePurchase } from '../src/purchases.ts'
 import { waitOutDoubt } from '../src/doubt.ts'
 import { startShop, type Shop, type Victim } from '../src/shop.ts'
-import { settleAll } from '../src/takeover.ts'
+import { closeBooks } from './test-kill-rounds.ts'
 
 const victims: readonly Victim[] = ['server', 'order', 'stock', 'account', 'shipping']
 const buyerCount = 12
@@ -51,8 +51,7 @@ describe('nothing is half done after', () => {
 
       const doubt = await waitOutDoubt(shop.httpUrl, doubtLimitMs, () => {})
       assert.deepEqual(doubt, { openCount: 0, lockCount: 0, failedCount: 0, lag: 0, deadCount: 0 })
-      await settleAll(shop, t.signal)
-      assert.deepEqual((await auditSettlement(shop.databases)).wronglySettled, [])
+      await closeBooks(shop, t)
       const audit = await auditShop(shop.databases)
       assert.deepEqual(audit.halfDone, [])
       assert.deepEqual(audit.wronglyShipped, [])

@@ -1,18 +1,18 @@
 /**
- * The promise of the whole on PostgreSQL and MariaDB together: one global transaction spans both,
- * any process may die at any instant, and every purchase is done everywhere or nowhere.
+ * The promise of the whole on PostgreSQL and MariaDB together: one global transaction spans both with AT, XA,
+ * TCC and a message, and a saga follows it. Any process may die at any instant, and every purchase is
+ * done everywhere or nowhere.
  *
- * More of it: `KILL_ROUNDS` (default 12), `KILL_SECONDS` (no round begins
+ * More of each test: `KILL_ROUNDS` (default 6), `KILL_SECONDS` (no round begins
  * after so many; default: none), `KILL_SEED` (default 2026). Hours of it are better run
  * with `node --test --conditions=@settee/source`, which waits for as long as it takes.
  */
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
+import { test, type TestContext } from 'node:test'
 import { freePort } from '@settee/databases/free-port'
-import { auditSettlement } from '../src/audit.ts'
+import type { ServiceName } from '../src/contracts.ts'
 import { startShop, type Victim } from '../src/shop.ts'
-import { settleAll } from '../src/takeover.ts'
-import { runRounds } from './test-kill-rounds.ts'
+import { closeBooks, runRounds } from './test-kill-rounds.ts'
 
 const victims: readonly Victim[] = [
   'order',
@@ -24,13 +24,24 @@ const victims: readonly Victim[] = [
   'postgres',
   'mariadb',
 ]
-const maxRounds = numberOf('KILL_ROUNDS', 12)
+const maxRounds = numberOf('KILL_ROUNDS', 6)
 const maxSeconds = numberOf('KILL_SECONDS', Infinity)
-const seed = numberOf('KILL_SEED', 2026)
+const firstSeed = numberOf('KILL_SEED', 2026)
 
-test('nothing is half done on PostgreSQL and MariaDB together, whoever is killed', async (t) => {
+test('nothing is half done with AT on both and XA on PostgreSQL, whoever is killed', (t) =>
+  killAndAudit(t, ['account'], firstSeed))
+
+test('nothing is half done with XA on both and AT on PostgreSQL, whoever is killed', (t) =>
+  killAndAudit(t, ['order', 'stock'], firstSeed + 1))
+
+async function killAndAudit(
+  t: TestContext,
+  xaServices: ServiceName[],
+  seed: number,
+): Promise<void> {
   const shop = await startShop({
     db: 'mixed',
+    xaServices,
     // Not any free ones: an outgoing connection could take them while the control plane is dead.
     ports: { http: await freePort(), tx: await freePort(), registry: await freePort(), observe: 0 },
     hasSecondStock: true,
@@ -71,10 +82,8 @@ test('nothing is half done on PostgreSQL and MariaDB together, whoever is killed
     [],
   )
   assert.ok(reports.length > 0)
-  // Once for all rounds: what was paid wrongly stays so.
-  await settleAll(shop, t.signal)
-  assert.deepEqual((await auditSettlement(shop.databases)).wronglySettled, [])
-})
+  await closeBooks(shop, t)
+}
 
 function numberOf(variable: string, otherwise: number): number {
   const text = process.env[variable]

@@ -23,11 +23,12 @@ describe('a bounded run', () => {
       assert.match(output, description)
       assert.match(output, /✓ +taken over +attempt \d+, fencing token \d+/)
       const last = JSON.parse(output.trim().split('\n').at(-1)!) as Record<string, unknown>
-      const { committed, rolledBack, killed, seconds: _seconds, ...others } = last
+      const { committed, rolledBack, killed, compensated, seconds: _seconds, ...others } = last
       // Who comes first is a matter of milliseconds.
       assert.deepEqual((killed as string[]).toSorted(), ['account', 'server', 'shipping'])
       assert.equal(Number(committed) + Number(rolledBack), 60)
       assert.ok(Number(committed) > 0)
+      assert.ok(Number(compensated) > 0 && Number(compensated) < Number(committed))
       assert.deepEqual(others, {
         purchases: 60,
         inDoubt: 0,
@@ -36,6 +37,10 @@ describe('a bounded run', () => {
         locks: 0,
         shipped: committed,
         settled: committed,
+        charged: committed,
+        holds: 0,
+        delivered: Number(committed) - Number(compensated),
+        openSagas: 0,
         traces: 60,
         settingsApplied: 3,
         rolloutTakenBack: true,

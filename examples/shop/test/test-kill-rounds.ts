@@ -10,13 +10,18 @@
  * What happened decides when a round goes on, not time: purchases that have ended or gone through,
  * processes that are ready, a coordinator with nothing open.
  */
+import assert from 'node:assert/strict'
+import type { TestContext } from 'node:test'
 import { createSeededRandom, isSetteeError, sleep, systemClock, type Random } from '@settee/kit'
-import { auditWhenQuiet, type Audit } from '../src/audit.ts'
+import { auditSettlement, auditWhenQuiet, type Audit } from '../src/audit.ts'
+import { auditDeliveries, auditPayments, waitOutDeliveries } from '../src/outside-audit.ts'
 import { makePurchase } from '../src/purchases.ts'
 import { waitOutDoubt } from '../src/doubt.ts'
 import type { Shop, Victim } from '../src/shop.ts'
+import { settleAll } from '../src/takeover.ts'
 
 export interface RoundsOptions {
+  /** On the databases `mixed`. */
   readonly shop: Shop
   readonly seed: number
   readonly victims: readonly Victim[]
@@ -61,6 +66,19 @@ export async function runRounds(options: RoundsOptions): Promise<readonly RoundR
   return reports
 }
 
+/** Once after all kills, which so meet open sagas and runs: what was done wrongly stays so. */
+export async function closeBooks(shop: Shop, t: TestContext): Promise<void> {
+  const { databases, bank, couriers } = shop
+  await settleAll(shop, t.signal)
+  assert.deepEqual((await auditSettlement(databases)).wronglySettled, [])
+  const payments = await auditPayments(databases, bank.books)
+  assert.deepEqual(payments.wronglyCharged, [])
+  const openCount = await waitOutDeliveries(shop.httpUrl, t.signal)
+  const { wronglyDelivered, ...counts } = await auditDeliveries(databases, couriers.books)
+  assert.deepEqual({ openCount, wronglyDelivered }, { openCount: 0, wronglyDelivered: [] })
+  t.diagnostic(JSON.stringify({ ...payments.counts, ...counts }))
+}
+
 async function runRound(
   { shop, victims }: RoundsOptions,
   buyers: Buyers,
@@ -78,7 +96,7 @@ async function runRound(
   const violations = hasRecovered ? [] : ['nothing can be bought after all processes are back']
   violations.push(...(await findDoubt(shop)))
   const audit = await auditWhenQuiet(shop.databases)
-  violations.push(...findHalfDone(audit, buyers.bought))
+  violations.push(...findHalfDone(audit, buyers.bought), ...(await findHeld(shop)))
   const told = await readStates(shop.httpUrl)
   await shop.killAndRestart('server')
   violations.push(...findDisagreement(audit, told, await readStates(shop.httpUrl)))
@@ -194,6 +212,16 @@ async function findDoubt(shop: Shop): Promise<readonly string[]> {
   return Object.entries(doubt)
     .filter(([, count]) => count > 0)
     .map(([what, count]) => `${what} is ${count} after ${doubtLimitMs} ms without purchases`)
+}
+
+/** Each statement lists what its whole server has prepared. */
+async function findHeld({ databases, bank }: Shop): Promise<readonly string[]> {
+  const prepared = [
+    ...(await databases.query('order', 'SELECT gid AS data FROM pg_prepared_xacts')),
+    ...(await databases.query('stock', 'XA RECOVER')),
+  ]
+  const { wronglyCharged } = await auditPayments(databases, bank.books)
+  return [...prepared.map(({ data }) => `still prepared: ${String(data)}`), ...wronglyCharged]
 }
 
 function findHalfDone(audit: Audit, bought: readonly string[]): readonly string[] {

@@ -1,9 +1,13 @@
-/** Keeps the money. What it refuses undoes the stock and the order of the same purchase. */
+/**
+ * Keeps what each buyer may still spend, and charges the card. What it or the bank refuses undoes the
+ * stock and the order of the same purchase.
+ */
 import { setTimeout as pause } from 'node:timers/promises'
 import { createApp, serve } from 'settee'
 import { accountContract } from '../contracts.ts'
 import { openDatabase } from '../database.ts'
 import { shopError } from '../errors.ts'
+import { createPayment } from './payment.ts'
 
 export const accountSchema = `
   CREATE TABLE accounts (
@@ -19,8 +23,10 @@ export const accountSchema = `
 export const account = createApp({ name: 'account' }).use(
   serve(accountContract, (house) => {
     const database = openDatabase(house)
+    const pay = createPayment(house)
     return {
       debit: async ({ orderId, userId, amount, delayMs }, { signal }) => {
+        await pay({ orderId, userId, amount })
         const balance = await database.transaction(async (local) => {
           const { rowCount } = await local.query(
             'UPDATE accounts SET balance = balance - $1 WHERE user_id = $2 AND balance >= $1',

@@ -1,8 +1,9 @@
 /** Ships what was bought. A message may come twice; behind the barrier its work happens once. */
-import { barrier, consume, createApp } from 'settee'
-import { callCarrier } from '../carrier.ts'
+import { barrier, consume, createApp, orchestrate, sagas } from 'settee'
 import { orders } from '../contracts.ts'
 import { openDatabase } from '../database.ts'
+import { printLabel } from '../printer.ts'
+import { delivery } from './delivery.ts'
 import { settlement } from './settlement.ts'
 
 /** Without a key, so that the audit would see a second shipment. `batch` is the run that settles it. */
@@ -17,10 +18,12 @@ export const shippingSchema = `
 
 export const shipping = createApp({ name: 'shipping' })
   .use(settlement)
+  .use(orchestrate(delivery))
   .use(
     consume(orders, {
       create(house) {
         const once = barrier(openDatabase(house))
+        const { start } = sagas(house)
         return async ({ orderId, userId, sellerId, amount }, message) => {
           await once(message, (local) =>
             local.query('INSERT INTO shipments VALUES ($1, $2, $3, $4, NULL)', [
@@ -30,7 +33,9 @@ export const shipping = createApp({ name: 'shipping' })
               amount,
             ]),
           )
-          await callCarrier(message.signal)
+          // A saga starts once for its id.
+          await start(delivery, undefined, { id: orderId })
+          await printLabel(message.signal)
         }
       },
     }),
