@@ -6,5 +6,6 @@ export const parts: Suite['parts'] = {
   'seata-server': () => import('./seata/seata-server/part.ts'),
   mixed: () => import('./seata/mixed/part.ts'),
   xa: () => import('./seata/xa/part.ts'),
+  'all-modes': () => import('./seata/all-modes/part.ts'),
   propagation: () => import('./seata/propagation/part.ts'),
 }

@@ -1,0 +1,112 @@
+/** AT, TCC, XA, a message and the start of a saga in one transaction, and under each propagation. */
+import assert from 'node:assert/strict'
+import { fork } from 'node:child_process'
+import { once } from 'node:events'
+import { after, describe, test } from 'node:test'
+import { startPostgres } from '@settee/databases/postgres'
+import { isSetteeError, messageOf } from '@settee/kit'
+import type { Propagation } from '@settee/tx'
+import { client } from '../src/index.ts'
+import { contractOf, kinds, type Participant } from './test-participant.ts'
+import { marksOf, openStage, type Outer } from './test-all-modes.ts'
+
+const all = new AsyncDisposableStack()
+after(() => all.disposeAsync())
+const server = all.adopt(await startPostgres(), (one) => one.stop())
+const here = await openStage(all, server.url, 3)
+const { house, argv, within, readMarks, expectMarks } = here
+const [left, right] = await Promise.all([startProcess('left'), startProcess('right')])
+
+type Act = Participant['act']
+type Step = 'begins' | 'joins' | 'without' | 'refuses'
+
+const places: Record<string, Act> = {
+  'in one process': here.act,
+  'across three processes': (work) => (kinds.indexOf(work.kind) % 2 ? left : right)(work),
+}
+/** From Seata's TransactionalTemplate. */
+const modes: readonly [Propagation, outside: Step, inside: Step][] = [
+  ['REQUIRED', 'begins', 'joins'],
+  ['REQUIRES_NEW', 'begins', 'begins'],
+  ['NOT_SUPPORTED', 'without', 'without'],
+  ['SUPPORTS', 'without', 'joins'],
+  ['NEVER', 'without', 'refuses'],
+  ['MANDATORY', 'refuses', 'joins'],
+]
+
+for (const [place, act] of Object.entries(places)) {
+  const joinAll = async (): Promise<void> => {
+    for (const kind of kinds) await act({ kind, key: kind, propagation: 'MANDATORY' })
+  }
+  const whole = (isKept: boolean) => kinds.flatMap((kind) => marksOf(kind, kind, isKept))
+
+  describe(place, () => {
+    for (const outer of ['commit', 'rollback'] as const) {
+      test(`all kinds follow one ${outer}; before it only AT and the try can be seen`, async () => {
+        await within(outer, async () => {
+          await joinAll()
+          assert.deepEqual(await readMarks(), ['AT: done', 'TCC: held'])
+        })
+        await expectMarks(whole(outer === 'commit'))
+      })
+    }
+
+    for (const kind of ['TCC', 'XA'] as const) {
+      test(`all roll back when phase one of ${kind} fails, though its error is caught`, async () => {
+        const ended = within('commit', async () => {
+          await joinAll()
+          await assert.rejects(act({ kind, key: 'taken', propagation: 'MANDATORY' }))
+        })
+        await assert.rejects(ended, { code: 'SETTEE_TX_ROLLED_BACK' })
+        await expectMarks(whole(false))
+      })
+    }
+
+    for (const [propagation, outside, inside] of modes) {
+      test(`${propagation} with each kind; outside: ${outside}, inside: ${inside}`, async () => {
+        const marks = await Promise.all([
+          propagate(act, propagation, 'none', outside),
+          propagate(act, propagation, 'commit', inside),
+          propagate(act, propagation, 'rollback', inside),
+        ])
+        await expectMarks(marks.flat())
+      })
+    }
+  })
+}
+
+/** Each kind, in work that returns and in work that throws. @returns the marks that must come of it. */
+async function propagate(act: Act, propagation: Propagation, outer: Outer, step: Step) {
+  const marks: string[] = []
+  await within(outer, async () => {
+    for (const kind of kinds) {
+      for (const fails of [false, true]) {
+        const key = `${kind} that ${fails ? 'throws' : 'returns'} in ${outer}`
+        const told = await act({ kind, key, propagation, fails }).then(
+          () => 'ok',
+          (error: unknown) =>
+            isSetteeError(error, 'SETTEE_TX_PROPAGATION') ? 'refused' : messageOf(error),
+        )
+        // Nobody would confirm a try without a transaction.
+        const isRefused = step === 'refuses' || (step === 'without' && kind === 'TCC')
+        assert.match(told, isRefused ? /^refused$/ : fails ? /on purpose/ : /^ok$/)
+        if (isRefused) continue
+        // As in Seata, only who has begun a transaction ends it.
+        const isKept = { begins: !fails, joins: outer === 'commit', without: true }[step]
+        marks.push(...marksOf(kind, key, isKept))
+      }
+    }
+  })
+  return marks
+}
+
+async function startProcess(name: string): Promise<Act> {
+  const child = fork(new URL('test-participant.ts', import.meta.url), argv, {
+    execArgv: ['--conditions=@settee/source'],
+    env: { ...process.env, NAME: name, DATABASE_URL: server.url },
+  })
+  const exited = once(child, 'exit')
+  all.defer(async () => void (child.kill('SIGKILL') && (await exited)))
+  await Promise.race([once(child, 'message'), exited.then(() => assert.fail(`${name} has ended`))])
+  return client(house, contractOf(name)).act
+}
