@@ -189,11 +189,11 @@ export class XaResource implements Resource {
       .slice(0, limit)
   }
 
-  /** Deletes the rows of branches that are older than `days`. */
+  /** Deletes the rows of branches that are older than `days`, and than `proofDays`. */
   async deleteUndoLogs(days: number): Promise<void> {
     let count = sweepBatchCount
     while (count === sweepBatchCount && !this.#isClosed) {
-      count = await this.#database.forget(days, sweepBatchCount)
+      count = await this.#database.forget(Math.max(days, this.#options.proofDays), sweepBatchCount)
     }
   }
 

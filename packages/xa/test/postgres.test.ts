@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { at, postgresUndoLogDdl } from '@settee/at/postgres'
+import { barrier } from '@settee/tx'
 import pg from 'pg'
 import { xa } from '../src/postgres.ts'
 import { startPostgresBank } from './test-bank.ts'
@@ -67,4 +68,34 @@ test('a branch under another role and search_path is ended all the same', async 
   const sql = `SET ROLE tenant; ${debit}; SET search_path = nowhere`
   await scene.run(() => pool.transaction((client) => client.query(sql)))
   await scene.expect(70, 100).finally(() => pool.end())
+})
+
+test('nothing commits past a local transaction that is still open', async (scene) => {
+  const pool = xa(scene.tx, new pg.Pool(scene.bank.login))
+  const client = await pool.connect()
+  const run = (...statements: string[]) =>
+    scene.run(async () => {
+      for (const sql of statements) await client.query(sql)
+    })
+  try {
+    await run('BEGIN', debit, 'ROLLBACK', 'BEGIN', 'COMMIT')
+    await assert.rejects(run(credit, 'BEGIN', debit), { code: 'SETTEE_TX_ROLLED_BACK' })
+  } finally {
+    client.release()
+    await pool.end()
+  }
+  await scene.expect(100, 100)
+})
+
+test('neither a barrier nor the coordinator has proof deleted before its time', async (scene) => {
+  await scene.run(() => scene.send(debit))
+  await scene.expect(70, 100)
+  await scene.bank.query("UPDATE settee_barrier SET created_at = now() - interval '2 days'")
+  const pool = new pg.Pool(scene.bank.login)
+  await barrier(pool)
+    .forget({ olderThanDays: 1 })
+    .finally(() => pool.end())
+  await scene.resource.deleteUndoLogs(1)
+  const { xid, branchId } = scene.branches[0]!
+  await scene.resource.commitBranch(xid, branchId, withProof)
 })

@@ -131,7 +131,8 @@ export function barrierRow(sql: Statements, key: string, phase: Phase): Row {
 
 /** @returns how many it has found, at most `limit`. */
 export async function deleteOld(sql: Statements, seconds: number, limit: number): Promise<number> {
-  const old = `settee_barrier WHERE created_at < ${dialects[sql.dialect].ago(seconds)}`
+  // Without its proof, an XA branch that has committed would pass for rolled back.
+  const old = `settee_barrier WHERE substr(name, 1, 3) <> 'xa ' AND created_at < ${dialects[sql.dialect].ago(seconds)}`
   const ids = (await sql.select(`SELECT id FROM ${old} LIMIT ${limit}`)).map(([id = '']) => id)
   if (!ids.every((id) => /^[\da-f]{64}$/.test(id))) throw unreadable('settee_barrier')
   if (ids.length > 0) await sql.run(`DELETE FROM ${old} AND id IN ('${ids.join("', '")}')`)

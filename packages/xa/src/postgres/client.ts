@@ -8,11 +8,12 @@
 import { otherTransaction, refuse } from '@settee/at/internal'
 import { refuseOnPool, sqlState, transactionStatus } from '@settee/at/internal/postgres'
 import type { ClientMode, Handled, PgClient, PgQuery, PgResult } from '@settee/at/internal/postgres'
+import type { ResourceHost } from '@settee/tx/resource'
 import { explainWait, globalXid, type XaEnvironment } from '../environment.ts'
 import { isLocked, type PostgresDatabase } from './database.ts'
 import type { Plan, Planner } from './plan.ts'
 
-export interface PostgresEnvironment extends XaEnvironment {
+export interface PostgresEnvironment extends XaEnvironment, Pick<ResourceHost, 'holdCommit'> {
   readonly database: PostgresDatabase
   readonly planOf: Planner
 }
@@ -21,6 +22,8 @@ interface LocalTransaction {
   readonly xid: string
   /** False leaves the question to the server. */
   hasWritten: boolean
+  /** Until then the whole cannot commit without it, though no coordinator knows of it. */
+  readonly release?: (() => void) | undefined
 }
 
 const inFailedTransaction = '25P02'
@@ -64,7 +67,9 @@ export class XaClient implements ClientMode {
     if (isPooled) throw refuseOnPool(kind)
     if (kind !== 'BEGIN') return undefined
     const result = await this.#begin(query.text, xid)
-    this.#local = { xid, hasWritten: false }
+    const { holdCommit, resourceId } = this.#environment
+    const release = holdCommit?.(xid, `a local transaction of ${resourceId}`)
+    this.#local = { xid, hasWritten: false, release }
     return { result }
   }
 
@@ -114,8 +119,10 @@ export class XaClient implements ClientMode {
     const { kind } = plan
     if (kind !== 'ROLLBACK' && local.xid !== xid) throw otherTransaction(local.xid, xid)
     if (kind === 'ROLLBACK' || kind === 'COMMIT') this.#local = undefined
+    if (kind === 'ROLLBACK') local.release?.()
     if (kind === 'COMMIT') {
       await this.#commit(local)
+      local.release?.()
       return { command: 'COMMIT', rowCount: null, rows: [], fields: [] }
     }
     local.hasWritten ||= kind === 'WRITE'
