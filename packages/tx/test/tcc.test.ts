@@ -52,9 +52,9 @@ for (const [where, tx] of Object.entries({ 'beside the manager': shop, elsewhere
       context,
       tx.currentXid(),
     ])
-    const result = await run(() => act({ at: new Date(0), third: 1 / 3, large: 2 ** 70 }))
+    const result = await run(() => act({ third: 1 / 3, large: 2 ** 70 }))
     const { by, context, step } = await ended
-    assert.deepEqual(context, { at: '1970-01-01T00:00:00.000Z', third: 1 / 3, large: 2 ** 70 })
+    assert.deepEqual(context, { third: 1 / 3, large: 2 ** 70 })
     assert.deepEqual([by, result], ['confirm', [step.id, step.confirms, context, undefined]])
     assert.notEqual(step.idempotencyKey, step.confirms)
   })
@@ -138,4 +138,28 @@ test('mistakes are refused', async () => {
       badOption,
     )
   assert.throws(() => tcc(shop, { name: 'half', try: fail, confirm: fail } as never), badOption)
+})
+
+test('a context that JSON would change is refused before its try', async () => {
+  const { act } = open(shop)
+  for (const sum of [new Date(0), new Map([[1, 2]]), Number.NaN, 1n, Buffer.of(1)]) {
+    await assert.rejects(
+      run(() => act({ lines: [{ sum }] })),
+      { code: 'SETTEE_TX_BAD_OPTION', message: /"sum"/ },
+    )
+  }
+})
+
+test('what a try changes in its context stays with it', async () => {
+  const { act, ended } = open(bank, (_, context) => (context as { seats: string[] }).seats.pop())
+  await run(() => act({ seats: ['12A'] }))
+  assert.deepEqual((await ended).context, { seats: ['12A'] })
+})
+
+test('a barrier within itself is refused, and does not wait for itself', async () => {
+  const { act } = open(shop, (step) => once(step, () => once(step, nothing)))
+  await assert.rejects(
+    run(() => act({})),
+    /twice/,
+  )
 })

@@ -10,6 +10,7 @@
  */
 import { checkOptionNames, currentContext, trackWork } from '@settee/kit'
 import { oversee, type Overseer } from '../barrier/barrier.ts'
+import { Passages } from '../barrier/passages.ts'
 import { badOption } from '../errors.ts'
 import { BranchStatus, BranchType } from '../protocol/status.ts'
 import { defineBranch, type BranchKey } from './function-branch.ts'
@@ -67,9 +68,10 @@ type ActionContext = Readonly<Record<string, unknown>>
  * Each data source has a barrier, which a step passes once. An outside party needs none: give it
  * `step.id` and `step.idempotencyKey`.
  *
- * @returns what runs the try and gives its result. All three get the context as JSON gives it back, of
+ * @returns what runs the try and gives its result. The context is plain JSON (no Date, bigint or Map), of
  *   at most about 60,000 characters. It rejects with what the try throws, SETTEE_TX_PROPAGATION outside
- *   of a transaction, SETTEE_TX_BRANCH_REFUSED, SETTEE_TX_BRANCH_UNCONFIRMED, SETTEE_TX_STORE_FAILED.
+ *   of a transaction, SETTEE_TX_BRANCH_REFUSED, SETTEE_TX_BRANCH_UNCONFIRMED, SETTEE_TX_STORE_FAILED,
+ *   SETTEE_TX_BAD_OPTION for another context.
  * @throws SETTEE_TX_BAD_OPTION, also when the name is in use.
  */
 export function tcc<Context extends object, Result = unknown>(
@@ -97,7 +99,9 @@ export function tcc<Context extends object, Result = unknown>(
       'action-start-time': Math.floor(resources.clock.now()),
     }
     const branch = await join(fields, { reportsPhaseOne: vouch === undefined })
-    const result = await runWithXid(undefined, () => runStep(definition, 'try', fields, branch))
+    const result = await runWithXid(undefined, () =>
+      runStep(definition, 'try', structuredClone(fields), branch),
+    )
     const report = { ...branch, ...tried, resourceId: name, actionContext: fields }
     if (vouch !== undefined) vouch()
     else await resources.port.reportBranch(branch.xid, report)
@@ -108,14 +112,26 @@ export function tcc<Context extends object, Result = unknown>(
 
 const tried = { branchType: BranchType.TCC, status: BranchStatus.PhaseOne_Done }
 
-/** What JSON loses, the try must miss too: a confirm could not refuse any more. */
+/** What JSON would change is refused now: a confirm that trusts its type would fail for ever. */
 function parametersOf(name: string, context: object): ActionContext {
-  const json = JSON.stringify(context) as string | undefined
+  const json = JSON.stringify(context, function (this: ActionContext, key, value: unknown) {
+    if (value === this[key] && isJson(value)) return value
+    throw badOption(
+      `JSON would change "${key}" in the context of ${name}; give texts, finite numbers and plain data`,
+    )
+  }) as string | undefined
   if (json?.[0] !== '{') throw badOption(`the context of ${name} must be an object`)
   const parameters = JSON.parse(json) as ActionContext
   const taken = Object.keys(parameters).find((key) => seataField.test(key))
   if (taken === undefined) return parameters
   throw badOption(`the context of ${name} has the field ${taken}, which is Seata's; rename it`)
+}
+
+function isJson(value: unknown): boolean {
+  if (typeof value === 'number') return Number.isFinite(value)
+  return / (?:String|Boolean|Null|Undefined|Array|Object)]$/.test(
+    Object.prototype.toString.call(value),
+  )
 }
 
 async function runStep<Context>(
@@ -127,7 +143,7 @@ async function runStep<Context>(
   const actionName = definition.name
   // The branch says where its record is, and not the definition, which may have changed since the try.
   const fence = fields['useTCCFence'] === true ? { xid, branchId, actionName } : undefined
-  const passages = new Map<object, Promise<boolean>>()
+  const passages = new Passages()
   const overseer: Overseer = (source, canFence, pass) => {
     const run = async (): Promise<boolean> => {
       if (!('sys::prepare' in fields) || (fence && canFence)) return pass(fence)
@@ -137,14 +153,8 @@ async function runStep<Context>(
           'SQL, or else take step.idempotencyKey as the key',
       )
     }
-    const refuse = (): never => {
-      throw badOption(
-        `the ${phase} of ${actionName} passes one barrier twice; make one work of both`,
-      )
-    }
-    const passage = passages.get(source)?.then(refuse, run) ?? run()
+    const passage = passages.pass(`the ${phase} of ${actionName}`, source, run)
     passage.catch(() => {})
-    passages.set(source, passage)
     return passage
   }
   const id = `${xid}:${branchId}`
@@ -160,6 +170,6 @@ async function runStep<Context>(
   const parameters = Object.entries(fields).filter(([key]) => !seataField.test(key))
   const result = await definition[phase](Object.fromEntries(parameters) as Context, step)
   // Also those that the function has not awaited, or whose error it has caught.
-  await Promise.all(passages.values())
+  await passages.settle()
   return result
 }
