@@ -1,4 +1,5 @@
 /** What `@settee/saga` needs in an application; no promise to anybody else. */
+export { oversee, Passages } from '@settee/tx/resource'
 export { linkOf, workerOf } from './client/link.ts'
 export { HandledRun, type Attempt } from './client/run.ts'
 export { maxEntriesLength, maxEntryBytes, never } from './protocol/durable.ts'

@@ -1,7 +1,9 @@
 /** Sagas as an application has them: through the words of `settee`, a control plane and its sockets. */
 import assert from 'node:assert/strict'
+import { DatabaseSync } from 'node:sqlite'
 import { it } from 'node:test'
 import {
+  barrier,
   createApp,
   defineSaga,
   orchestrate,
@@ -148,4 +150,27 @@ it('a job starts a saga, and so does a transaction if it commits', async () => {
   await tx.run({ name: 'yes' }, () => start(note, 'commit'))
   await test.advance(1000)
   assert.deepEqual(did.toSorted(), ['commit', 'job'])
+})
+
+it('a step cannot pass one barrier twice, and what it has done before another refuses is undone', async () => {
+  const did: string[] = []
+  const once = barrier(new DatabaseSync(':memory:'))
+  const other = barrier(new DatabaseSync(':memory:'))
+  const buy = defineSaga<boolean>('buy').step('both', {
+    maxAttempts: 1,
+    async run({ input: isSame }, step) {
+      await once(step, () => did.push('debit'))
+      await (isSame ? once : other)(step, () => Promise.reject(refuse('sold out')))
+    },
+    compensate: (_, step) => once(step, () => did.push('refund')),
+  })
+  await using test = await stageOf(buy)
+  const ends = []
+  for (const isSame of [true, false]) {
+    const { id } = await test.start(buy, isSame)
+    await test.advance(1000)
+    ends.push(await test.result(buy, id).then(() => 'succeeded', String))
+  }
+  assert.match(ends.join(), /compensated.*one barrier twice.*compensated.*sold out/)
+  assert.deepEqual(did, ['debit', 'refund', 'debit', 'refund'])
 })

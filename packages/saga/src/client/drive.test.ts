@@ -102,3 +102,14 @@ it('a step whose result is too large to be kept is compensated', async () => {
     /compensated.*cannot be kept: it has over 60000 bytes/,
   )
 })
+
+it('results that fill a saga at once leave room for their compensations', async () => {
+  const saga = defineSaga('it')
+  const large = { run: () => 'x'.repeat(59_000), compensate() {} }
+  const branches = Array.from(
+    { length: 20 },
+    (_, i) => (one: typeof saga) => one.step(`s${i}`, large),
+  )
+  const { ended } = driveOf(saga.parallel('p', ...branches))
+  assert.match((await ended).entries.at(-1)!, /compensated.*the saga is full/)
+})

@@ -17,7 +17,13 @@ import {
   runWithContext,
   sleep,
 } from '@settee/kit'
-import { maxEntriesLength, maxEntryBytes, never } from '@settee/scheduler/durable'
+import {
+  maxEntriesLength,
+  maxEntryBytes,
+  never,
+  oversee,
+  Passages,
+} from '@settee/scheduler/durable'
 import type { Attempt, Checkpoint, DurableDesk, Letter } from '@settee/scheduler/durable'
 import { decide, shapeOf } from '../core/engine.ts'
 import type { Ending, Graph, Outcome, Variables } from '../core/graph.ts'
@@ -146,8 +152,12 @@ export class Drive {
     }
   }
 
+  #unsaved(): string[] {
+    return this.#ledger.entries.slice(this.#savedCount).map((entry) => writeValue(entry)!)
+  }
+
   #checkpoint(wakeAt: number, trouble: Trouble | undefined): Checkpoint {
-    const entries = this.#ledger.entries.slice(this.#savedCount).map((entry) => writeValue(entry)!)
+    const entries = this.#unsaved()
     if (entries.some(isTooLarge) || this.#savedLength + lengthOf(entries) > maxEntriesLength) {
       throw sagaError(
         'SETTEE_SAGA_BAD_OPTION',
@@ -218,7 +228,7 @@ export class Drive {
   #end(step: RunningStep, outcome: Outcome): void {
     if (!this.#steps.delete(step)) return
     const { key } = step.call
-    const ending = this.#judge(step.call, outcome)
+    const ending = this.#judge(step, outcome)
     if (ending.error !== undefined) {
       const said = 'error' in outcome ? outcome.error : ending.error
       this.#attempt.say(ending.status === 'failed' ? 'info' : 'warn', said, {
@@ -232,9 +242,11 @@ export class Drive {
     this.#onOutcome?.()
   }
 
-  #judge({ key, action, variables }: Call, outcome: Outcome): Ending {
+  #judge({ call: { key, action, variables }, isPartial }: RunningStep, outcome: Outcome): Ending {
     try {
-      const ending = action.judge(outcome, variables, this.#ledger.slots.get(key)!.earlier)
+      let ending = action.judge(outcome, variables, this.#ledger.slots.get(key)!.earlier)
+      // One store has refused it, but what another has committed must be compensated.
+      if (ending.status === 'failed' && isPartial) ending = { ...ending, status: 'unknown' }
       const error =
         ending.error && describeEntry(ending.error, undefined).message.slice(0, maxErrorLength)
       const text = writeValue(error === undefined ? ending : { ...ending, error })!
@@ -244,7 +256,7 @@ export class Drive {
       if (
         ending.writes !== undefined &&
         text.length > 1000 &&
-        2 * this.#savedLength > maxEntriesLength
+        2 * (this.#savedLength + lengthOf(this.#unsaved())) > maxEntriesLength
       )
         throw new Error('the saga is full')
       // As it will be after a restart.
@@ -269,6 +281,9 @@ class RunningStep implements Step<unknown> {
   readonly dueMs: number
   readonly #call: Call
   #controller: AbortController | undefined
+  #passages: Passages | undefined
+  readonly [oversee] = (source: object, _: boolean, pass: () => Promise<boolean>) =>
+    (this.#passages ??= new Passages()).pass(`the step ${this.#call.key}`, source, pass)
 
   constructor({ graph, uses, clock }: Stage, run: Attempt, call: Call, attempt: number) {
     const { key: id, token } = run.start
@@ -287,6 +302,10 @@ class RunningStep implements Step<unknown> {
 
   get call(): Call {
     return this.#call
+  }
+
+  get isPartial(): boolean {
+    return this.#passages?.isPartial === true
   }
 
   get signal(): AbortSignal {
