@@ -41,6 +41,7 @@ const metrics = {
   opsPerSecond: { unit: 'op/s', higherIsBetter: true },
   opsPerCpuSecond: { unit: 'op/CPU s', higherIsBetter: true },
   cpuUsPerOp: { unit: 'us', higherIsBetter: false },
+  cpuUsBesideSql: { unit: 'us', higherIsBetter: false },
   p50Ms: { unit: 'ms', higherIsBetter: false },
   p99Ms: { unit: 'ms', higherIsBetter: false },
   maxPauseMs: { unit: 'ms', higherIsBetter: false },
@@ -82,6 +83,9 @@ export interface Workload {
   readonly ownCpu?: boolean
   /** Resolves when the work that goes on behind the operations is done; its CPU time counts. */
   settled?(): Promise<void>
+  /** Default of both 4,000 ms, in a quick run 1,000. */
+  readonly warmUpMs?: number
+  readonly durationMs?: number
 }
 
 /** Turns a call that gives a promise into the `start` of a {@link Workload}. */
@@ -93,11 +97,13 @@ export function fromAsync(call: () => Promise<unknown>): Workload['start'] {
 
 /** Warms the workload up, then measures it. Rejects with the first error of an operation. */
 export async function measure(workload: Workload, options: BenchOptions): Promise<Figures> {
-  await runLoop(workload, options.quick ? 1000 : 4000, createHistogram())
+  const usualMs = options.quick ? 1000 : 4000
+  const { warmUpMs = usualMs, durationMs = usualMs } = workload
+  await runLoop(workload, warmUpMs, createHistogram())
   await workload.settled?.()
   const latencies = createHistogram()
   const cpuBeforeUs = await cpuUs(workload)
-  const { starts, elapsedMs } = await runLoop(workload, options.quick ? 1000 : 4000, latencies)
+  const { starts, elapsedMs } = await runLoop(workload, durationMs, latencies)
   await workload.settled?.()
   const cpuSpentUs = (await cpuUs(workload)) - cpuBeforeUs
   const ops = starts * (workload.opsPerStart ?? 1)

@@ -1,0 +1,60 @@
+/** Our side: the whole control plane in a process with a data directory, and an application in this one. */
+import assert from 'node:assert/strict'
+import { versionOf } from '@settee/bench'
+import type pg from 'pg'
+import { barrier, createApp, postgresBarrierDdl } from 'settee'
+import type { App, House, Step, TccStep } from 'settee'
+import { argvOf, makeDataDir, startServer } from '../../../scheduler/bench/scheduler/settee.ts'
+import { execute, openPool, type Statement } from './bank.ts'
+import type { Guarantee, Starter, Transfer } from './system.ts'
+
+interface Scene {
+  readonly app: App
+  readonly pool: pg.Pool
+  /** Another for each guarantee. */
+  readonly name: string
+  /** Behind the barrier where the guarantee needs it. */
+  readonly perform: (
+    statement: Statement,
+    pair: number,
+    step: Step<unknown> | TccStep,
+  ) => Promise<unknown>
+}
+
+/** @param define is called for each guarantee before the application starts, and its result after that. */
+export function settee(
+  define: (scene: Scene) => (house: House) => Transfer,
+  guarantees: readonly Guarantee[] = ['at least once', 'exactly once'],
+): Starter {
+  return async (stack, url) => {
+    const server = await startServer(stack, await makeDataDir(stack))
+    const pool = openPool(stack, url)
+    await pool.query(postgresBarrierDdl())
+    const once = barrier(pool)
+    const performers: Record<Guarantee, Scene['perform']> = {
+      'at least once': (one, pair) => execute(pool, one, pair),
+      'exactly once': (one, pair, step) => once(step, (db) => execute(db, one, pair)),
+    }
+    const app = createApp({ name: 'bank' })
+    const makers = guarantees.map((one, i) =>
+      define({ app, pool, name: `transfer${i}`, perform: performers[one] }),
+    )
+    const { house } = stack.adopt(await app.start({ argv: argvOf(server, false) }), (one) =>
+      one.stop(),
+    )
+    return {
+      label: { system: 'settee', version: await versionOf('settee'), ours: true },
+      processes: [server],
+      ways: guarantees.map((guarantee, i) => ({
+        guarantee,
+        driver: 'pg',
+        transfer: makers[i]!(house),
+      })),
+    }
+  }
+}
+
+/** For cancel and compensation. */
+export function neverUndone(): never {
+  assert.fail('a transfer of the bench has failed')
+}
