@@ -71,6 +71,23 @@ for (const [name, once] of [
   suite(name, () => {
     testBarrier(tx, { ...onPostgres, once, run: (db, sql) => db.query(sql) })
 
+    counting(onPostgres)(
+      'work that ends its transaction fails, and no other is committed',
+      1,
+      async () => {
+        for (const sql of [
+          `${addOne}; ROLLBACK`,
+          `ROLLBACK AND CHAIN; ${addOne}`,
+          `${addOne}; COMMIT`,
+        ])
+          await assert.rejects(
+            once('k', (db) => db.query(sql)),
+            /has ended its transaction/,
+          )
+        await once('k', never)
+      },
+    )
+
     counting(onPostgres)('a connection that is lost at COMMIT fails the attempt', 1, async () => {
       const dying = once('k', (db) =>
         db.query(`

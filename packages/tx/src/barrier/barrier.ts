@@ -37,7 +37,8 @@ export interface Barrier<Connection, Work = (connection: Connection) => unknown>
    * @returns whether this call has done the work.
    * @throws what `work` and the driver throw; SETTEE_TX_BARRIER_MISSING, with the DDL;
    *   SETTEE_TX_BARRIER_REFUSED, see {@link BarrierKey}; SETTEE_TX_BARRIER_TORN in Redis;
-   *   SETTEE_TX_BARRIER_ROLLED_BACK; SETTEE_TX_BAD_OPTION for an empty key; SETTEE_TX_PROPAGATION
+   *   SETTEE_TX_BARRIER_ROLLED_BACK; SETTEE_TX_BAD_OPTION for an empty key, and on `pg` for work that
+   *   has ended the transaction; SETTEE_TX_PROPAGATION
    *   inside of `tx.run`, whose rollback could undo work that a second attempt has taken for done.
    */
   (key: BarrierKey, work: Work): Promise<boolean>

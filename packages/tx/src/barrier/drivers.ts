@@ -1,7 +1,7 @@
 /** A local transaction on each driver. Drivers are known by their shape; none is imported. */
 import { systemClock, type SetteeError } from '@settee/kit'
 import { badOption, txError } from '../errors.ts'
-import { dialects, type Dialect } from './table.ts'
+import { dialects, hasCode, isTableMissing, type Dialect } from './table.ts'
 
 /**
  * What a barrier needs of a database. Write it yourself to work in the transactions of an ORM:
@@ -21,6 +21,18 @@ export interface BarrierDatabase<Connection> {
   /** Runs a statement without parameters on `connection`; for a SELECT it gives the array of rows. */
   rowsOf(connection: Connection, sql: string): unknown
 }
+
+export const shortcut: unique symbol = Symbol('shortcut')
+
+/** What a driver can do beyond that. */
+export interface KnownDatabase<Connection> extends BarrierDatabase<Connection> {
+  /** Commits `work` together with the statement `claim`, if that changes a row. False: nothing has happened. */
+  [shortcut]?(claim: string, work: (connection: Connection) => unknown): Promise<boolean>
+}
+
+/** SQLSTATEs of PostgreSQL. */
+export const inFailedTransaction = '25P02'
+const noSuchCursor = '34000'
 
 /** In this order: `pg`; `mysql2/promise` and `mariadb`; `node:sqlite`, plain and of `at`. */
 export type Driver =
@@ -61,7 +73,7 @@ interface SqliteDatabase {
 }
 
 /** @throws SETTEE_TX_BAD_OPTION for what is none of them. */
-export function databaseOf(given: object): BarrierDatabase<unknown> {
+export function databaseOf(given: object): KnownDatabase<unknown> {
   const has = (...names: string[]): boolean => names.every((name) => name in Object(given))
   const own = given as BarrierDatabase<unknown>
   if (has('transaction', 'rowsOf') && Object.hasOwn(dialects, own.dialect)) return own
@@ -98,29 +110,64 @@ async function pgRowsOf(client: PgClient, sql: string): Promise<unknown> {
   return (await client.query(sql)).rows
 }
 
-function onPg(pool: { connect(): Promise<PgClient> }): BarrierDatabase<PgClient> {
+function onPg(pool: { connect(): Promise<PgClient> }): KnownDatabase<PgClient> {
+  async function withClient<Result>(run: (client: PgClient) => Promise<Result>): Promise<Result> {
+    const client = await pool.connect()
+    let isBroken = false
+    const onError = (): void => void (isBroken = true)
+    // Without a listener the end of the connection would be the end of the process.
+    client.on('error', onError)
+    try {
+      return await run(client)
+    } catch (error) {
+      await client.query('ROLLBACK').catch(onError)
+      throw error
+    } finally {
+      client.release(isBroken)
+      client.off('error', onError)
+    }
+  }
   return {
     dialect: 'postgres',
     rowsOf: pgRowsOf,
-    async transaction(run) {
-      const client = await pool.connect()
-      let isBroken = false
-      const onError = (): void => void (isBroken = true)
-      // Without a listener the end of the connection would be the end of the process.
-      client.on('error', onError)
-      try {
+    transaction: (run) =>
+      withClient(async (client) => {
         await client.query('BEGIN')
         await run(client)
         if ((await client.query('COMMIT')).command !== 'COMMIT') throw rolledBack()
-      } catch (error) {
-        await client.query('ROLLBACK').catch(onError)
-        throw error
-      } finally {
-        client.release(isBroken)
-        client.off('error', onError)
-      }
-    },
+      }),
+    [shortcut]: (claim, work) => withClient((client) => claimAndWork(client, claim, work)),
   }
+}
+
+/**
+ * Two round trips in the place of five. A cursor ends with its transaction, so the COMMIT behind its
+ * CLOSE can only commit the one that has the claim. Nothing is prepared: a pooler may change the session.
+ */
+async function claimAndWork(
+  client: PgClient,
+  claim: string,
+  work: (client: PgClient) => unknown,
+): Promise<boolean> {
+  const answers: unknown = await client
+    .query(`BEGIN; ${claim}; DECLARE settee_barrier CURSOR FOR SELECT`)
+    .catch((error: unknown) => {
+      if (!isTableMissing(error, 'settee_barrier')) throw error
+      return []
+    })
+  if ((answers as { readonly rowCount: unknown }[])[1]?.rowCount !== 1) {
+    await client.query('ROLLBACK')
+    return false
+  }
+  await work(client)
+  await client.query('CLOSE settee_barrier; COMMIT').catch((error: unknown) => {
+    if (hasCode(error, inFailedTransaction)) throw rolledBack(error)
+    if (!hasCode(error, noSuchCursor)) throw error
+    throw badOption(
+      'the work behind a barrier has ended its transaction, and may have committed; leave COMMIT and ROLLBACK to the barrier',
+    )
+  })
+  return true
 }
 
 function onMysql(

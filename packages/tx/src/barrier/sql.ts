@@ -4,13 +4,21 @@
  *
  *     BEGIN ─► take the row ─► in the right state: work ─► still ours? ─► COMMIT
  */
+import { branchXid } from '../client/branch-context.ts'
 import { badOption, txError } from '../errors.ts'
-import { rolledBack, type BarrierDatabase } from './drivers.ts'
+import {
+  inFailedTransaction,
+  rolledBack,
+  shortcut,
+  type BarrierDatabase,
+  type KnownDatabase,
+} from './drivers.ts'
 import { fenceDdl, fenceRow } from './fence.ts'
 import { moves, type Store } from './rule.ts'
 import {
   barrierDdl,
   barrierRow,
+  claimOf,
   deleteOld,
   hasCode,
   isTableMissing,
@@ -18,12 +26,10 @@ import {
   type Statements,
 } from './table.ts'
 
-/** SQLSTATE of PostgreSQL. */
-const inFailedTransaction = '25P02'
 const ddls = { settee_barrier: barrierDdl, tcc_fence_log: fenceDdl }
 
 export function sqlStore(
-  database: BarrierDatabase<unknown>,
+  database: KnownDatabase<unknown>,
 ): Store<(connection: unknown) => unknown> {
   async function transact<Result>(run: (connection: unknown) => Promise<Result>): Promise<Result> {
     let outcome: { readonly result: Result } | undefined
@@ -36,8 +42,15 @@ export function sqlStore(
 
   return {
     canFence: true,
-    pass: ({ key, phase, fence }, work) =>
-      transact(async (connection) => {
+    async pass({ key, phase, fence }, work) {
+      // Under tx.globalLock a pool of `at` has to understand each statement.
+      const isPlain = fence === undefined && branchXid() === undefined
+      if (
+        isPlain &&
+        (await database[shortcut]?.(claimOf(database.dialect, key, phase), work)) === true
+      )
+        return moves[phase].from
+      return transact(async (connection) => {
         const row = fence
           ? fenceRow(statementsOn(database, connection, 'tcc_fence_log'), fence, phase)
           : barrierRow(statementsOn(database, connection, 'settee_barrier'), key, phase)
@@ -50,7 +63,8 @@ export function sqlStore(
         })
         if (!isHeld) throw rolledBack()
         return found
-      }),
+      })
+    },
     async *forget(seconds, batchCount) {
       for (let count = batchCount; count === batchCount;) {
         count = await transact((connection) =>

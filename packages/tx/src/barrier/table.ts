@@ -91,28 +91,37 @@ export const dialects = {
   },
 }
 
-export function barrierRow(sql: Statements, key: string, phase: Phase): Row {
-  const { ago, unlessThere, newest } = dialects[sql.dialect]
+function writesOf(dialect: Dialect, key: string, phase: Phase) {
+  const { ago, unlessThere } = dialects[dialect]
   const { from, to, first } = moves[phase]
   const id = idOf(key)
   const attempt = randomUUID()
   const nameIn = (state: State): string => plainNameOf(`${wordOf(state)} ${key}`)
+  const insert = (): string =>
+    'INSERT INTO settee_barrier (id, name, attempt, created_at) ' +
+    `VALUES ('${id}', '${nameIn(first)}', '${attempt}', ${ago(0)}) ${unlessThere}`
+  const update = (): string =>
+    `UPDATE settee_barrier SET name = '${nameIn(to)}', attempt = '${attempt}' ` +
+    `WHERE id = '${id}' AND name = '${nameIn(from)}'`
+  return { id, attempt, nameIn, insert, update }
+}
+
+/** One statement that moves and locks the record if the work is to run, and else changes no row. */
+export function claimOf(dialect: Dialect, key: string, phase: Phase): string {
+  const { insert, update } = writesOf(dialect, key, phase)
+  return moves[phase].from === 'none' ? insert() : update()
+}
+
+export function barrierRow(sql: Statements, key: string, phase: Phase): Row {
+  const { newest } = dialects[sql.dialect]
+  const { from, to, first } = moves[phase]
+  const { id, attempt, nameIn, insert, update } = writesOf(sql.dialect, key, phase)
   const read = async () =>
     (await sql.select(`SELECT attempt, name FROM settee_barrier WHERE id = '${id}'${newest}`))[0]
   return {
     async take() {
-      if (first !== 'none') {
-        await sql.run(
-          'INSERT INTO settee_barrier (id, name, attempt, created_at) ' +
-            `VALUES ('${id}', '${nameIn(first)}', '${attempt}', ${ago(0)}) ${unlessThere}`,
-        )
-      }
-      if (from !== 'none') {
-        await sql.run(
-          `UPDATE settee_barrier SET name = '${nameIn(to)}', attempt = '${attempt}' ` +
-            `WHERE id = '${id}' AND name = '${nameIn(from)}'`,
-        )
-      }
+      if (first !== 'none') await sql.run(insert())
+      if (from !== 'none') await sql.run(update())
       const row = await read()
       if (row === undefined && first === 'none') return first
       const [holder = '', name] = row ?? []
