@@ -70,6 +70,6 @@ export async function startSettee(
   }
 }
 
-export function argvOf({ url }: Server, isTraced: boolean): string[] {
+function argvOf({ url }: Server, isTraced: boolean): string[] {
   return [`--url=${url}`, '--log.level=warn', `--observe.traces=${isTraced}`]
 }

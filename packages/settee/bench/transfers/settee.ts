@@ -1,10 +1,12 @@
 /** Our side: the whole control plane in a process with a data directory, and an application in this one. */
 import assert from 'node:assert/strict'
-import { versionOf } from '@settee/bench'
+import { mkdtempDisposable } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { startProcess, versionOf } from '@settee/bench'
 import type pg from 'pg'
 import { barrier, createApp, postgresBarrierDdl } from 'settee'
 import type { App, House, Step, TccStep } from 'settee'
-import { argvOf, makeDataDir, startServer } from '../../../scheduler/bench/scheduler/settee.ts'
 import { execute, openPool, type Statement } from './bank.ts'
 import type { Guarantee, Starter, Transfer } from './system.ts'
 
@@ -27,7 +29,10 @@ export function settee(
   guarantees: readonly Guarantee[] = ['at least once', 'exactly once'],
 ): Starter {
   return async (stack, url) => {
-    const server = await startServer(stack, await makeDataDir(stack))
+    const { path } = stack.use(await mkdtempDisposable(join(tmpdir(), 'settee-bench-transfers-')))
+    const server = await startProcess(new URL('server-process.ts', import.meta.url), [path])
+    stack.defer(() => server.stop())
+    const argv = [`--url=${server.ready as string}`, '--log.level=warn', '--observe.traces=false']
     const pool = openPool(stack, url)
     await pool.query(postgresBarrierDdl())
     const once = barrier(pool)
@@ -39,9 +44,7 @@ export function settee(
     const makers = guarantees.map((one, i) =>
       define({ app, pool, name: `transfer${i}`, perform: performers[one] }),
     )
-    const { house } = stack.adopt(await app.start({ argv: argvOf(server, false) }), (one) =>
-      one.stop(),
-    )
+    const { house } = stack.adopt(await app.start({ argv }), (one) => one.stop())
     return {
       label: { system: 'settee', version: await versionOf('settee'), ours: true },
       processes: [server],

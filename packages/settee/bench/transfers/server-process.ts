@@ -1,0 +1,8 @@
+/** The whole control plane, durable in the folder that it is given. */
+import { reportReady } from '@settee/bench'
+import { createControlPlane } from '@settee/server'
+
+const ports = ['http', 'tx', 'registry', 'observe'].map((name) => `--${name}.port=0`)
+const plane = createControlPlane({ dataDir: process.argv[2]! })
+const { doors } = await plane.start({ argv: [...ports, '--log.level=error'] })
+reportReady(doors.find(({ name }) => name === 'http')!.address)
