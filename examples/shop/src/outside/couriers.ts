@@ -9,8 +9,9 @@ export interface Booking {
   answeredAfterMs?: number
 }
 
-/** Of so many bookings one is forgotten. */
+/** Of so many bookings one is forgotten: an early one, so that short runs have it too. */
 const absencePeriod = 10
+const absentTurn = 2
 const ringPauseMs = 200
 const maxRings = 300
 
@@ -37,7 +38,7 @@ export function openCouriers(
     booking.isCancelled ||= verb === 'cancel'
     if (!bookings.has(id)) {
       const turn = bookings.set(id, booking).size % absencePeriod
-      if (turn !== 0) void ride(id, booking, `courier-${turn}`)
+      if (turn !== absentTurn) void ride(id, booking, `courier-${turn}`)
     }
     return verb === 'book' && booking.isCancelled ? 409 : 204
   })
