@@ -32,12 +32,29 @@ const testsAbove: Readonly<Record<string, readonly string[]>> = {
   ],
 }
 
+/** What is drawn from as a package is, and lies in several. */
+const parts: Readonly<Record<string, Record<'files' | 'tests', readonly string[]>>> = {
+  'tcc-xa': {
+    files: [
+      'packages/tx/src/client/tcc.ts',
+      'packages/tx/src/barrier/rule.ts',
+      'packages/xa/src/resource.ts',
+    ],
+    tests: [
+      'packages/tx/test/tcc.test.ts',
+      'packages/tx/src/barrier/rule.test.ts',
+      'packages/xa/src/resource.test.ts',
+      'packages/tx/sim/tx/test/simulation.test.ts',
+    ],
+  },
+}
+
 /**
  * All mutants of the package's pure core, or of all its code when it has none. The table of errors
  * decides nothing, and a test could only repeat it.
  */
 export function findMutants(repository: Repository, name: string): readonly Mutant[] {
-  const core = findCore(repository, name)
+  const core = parts[name]?.files ?? findCore(repository, name)
   const files = core.length > 0 ? core : codeFiles(repository, `packages/${name}/src`)
   if (files.length === 0) throw new Error(`there is no package ${name}`)
   return files
@@ -50,6 +67,7 @@ export function findMutants(repository: Repository, name: string): readonly Muta
  * changed where it meets disks and databases too, so that all its tests count.
  */
 export function findTests(repository: Repository, name: string): readonly string[] {
+  if (Object.hasOwn(parts, name)) return parts[name]!.tests
   const tests =
     findCore(repository, name).length === 0
       ? /\/(src|test)\/.*\.test\.ts$|\/sim\/.*\/simulation\.test\.ts$/

@@ -261,3 +261,15 @@ it('what a function reads is taken from its text, and nothing is guessed', () =>
   for (const [text, names] of Object.entries(texts))
     assert.equal(readsOf(text, ['a', 'b']).join(' '), names)
 })
+
+it('what fails the CI of users stays as it is; each rule has a sentence that names a state', () => {
+  const having = (wanted: string) =>
+    Object.entries(rules)
+      .flatMap(([rule, [severity]]) => (severity === wanted ? rule : []))
+      .join(' ')
+  assert.deepEqual(['error', 'warning'].map(having), [
+    'compensable-after-pivot second-pivot no-compensation credit-before-debit never-written endless-loop',
+    'credit-without-debit written-later not-always-written misspelt unreachable no-default',
+  ])
+  for (const [, sentence] of Object.values(rules)) assert.match(sentence, /{states?}/)
+})

@@ -5,7 +5,7 @@ import { defineSaga, sagaEvent, type Saga } from '../client/define.ts'
 import { refuse } from '../client/step.ts'
 import { decide, shapeOf, type Decision } from './engine.ts'
 import type { Graph, State } from './graph.ts'
-import { Ledger, type Signal } from './ledger.ts'
+import { Ledger, orders, type Signal } from './ledger.ts'
 import type { Call } from './pass.ts'
 
 const run = (): void => {}
@@ -270,4 +270,35 @@ it('the shape, which stands in ledgers, is of names, kinds and ways, and not of 
     shapeOf(held.parallel('both', (one) => one.step(name, step)).graph)
   assert.deepEqual([shape('a', undoable), shape('a', twice)], [4558630311692072, 4558630311692072])
   assert.equal(new Set([shape('a', undoable), shape('b', undoable), shape('a', pivot)]).size, 3)
+})
+
+it('a failure in one branch ends the rest of another at once', () => {
+  const saga = held.parallel(
+    'p',
+    (one) => one.waitFor('money', paid),
+    (one) => one.step('a', undoable),
+  )
+  new Scene(saga).end('hold').end('p[1]/a', no).is('hold!undo')
+})
+
+it('each order that people are offered leads on from a pause, in a branch too', () => {
+  const saga = held
+    .parallel('p', (one) => one.step('a', twice).step('b', undoable))
+    .step('wire', pivot)
+  const wanted = { forward: 'p[0]/a', compensate: 'p[0]/a!undo', skip: 'p[0]/b' }
+  for (const order of orders)
+    new Scene(saga).end('hold').end('p[0]/a', doubt).order(order, 'p[0]/a').is(wanted[order])
+})
+
+it('a step that is repeated voids the decisions behind it and around it, and no call or other branch', () => {
+  const keys = ['before', 'p[0]/step', 'p[0]/behind', 'p[0]/call', 'p[1]/beside', 'p']
+  const { slots } = new Ledger([
+    { is: 'begin', key: 'p[0]/call', at: 0 },
+    ...keys.map((key) => ({ is: 'end', key, status: 'succeeded', at: 0 }) as const),
+    { is: 'again', key: 'p[0]/step', at: 0 },
+  ])
+  assert.deepEqual(
+    keys.filter((key) => slots.get(key)!.ending === undefined),
+    ['p[0]/behind', 'p'],
+  )
 })

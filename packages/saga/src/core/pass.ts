@@ -57,9 +57,8 @@ export class Pass {
     if (fact.is === 'turn' || fact.is === 'again') this.isStale = true
   }
 
-  end(key: string, ending: Ending): Ending {
+  end(key: string, ending: Ending): void {
     this.add({ is: 'end', key, ...ending })
-    return ending
   }
 
   /** Asks a function of the definition; what it throws is the failure of `key`. */

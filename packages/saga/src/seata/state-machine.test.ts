@@ -317,3 +317,10 @@ it('machines that call each other are refused', () => {
   const both = [machineOf('a', { it: sub('b') }), machineOf('b', { it: sub('a') })]
   assert.throws(() => graphOf(both[0]!, { machines: both }), /a calls itself/)
 })
+
+it('a step in doubt behind a compensation is repeated', () => {
+  const undo = { Type: 'CompensationTrigger', Next: 'tell' }
+  const one = play({ pay: { ...pay, Next: 'undo' }, undo, tell: { IsForUpdate: true } }, '..x')
+  assert.equal(one.ledger.turn?.to, 'forward')
+  assert.equal(told(one.run()), 'pay refund tell tell: compensated')
+})

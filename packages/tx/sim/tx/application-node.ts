@@ -2,20 +2,22 @@
  * A process of an application: the client's own transaction and resource managers on simulated
  * connections, and its databases under AT, TCC, XA and saga.
  */
-import { runWithContext } from '@settee/kit'
+import { runWithContext, silentMeter, silentTracer } from '@settee/kit'
 import type { BranchPort, ResourceManager, TransactionManager } from '@settee/tx/internal'
 import { MessageType } from '@settee/tx/protocol'
 import type { Chance } from '@settee/sim/chance'
 import { SimulatedProcess } from '@settee/sim/simulated-process'
+import type { ResourceHost } from '../../src/client/resource.ts'
 import { createAtResource, type AtResource } from './at-resource.ts'
 import type { CoordinatorNode } from './coordinator-node.ts'
 import type { SimulatedDatabase } from './database.ts'
+import type { RunLeg } from './local-work.ts'
 import type { Leg } from './plan.ts'
 import { createSagaResource, type SagaResource } from './saga-resource.ts'
 import { SimulatedLink } from './simulated-link.ts'
-import { createTccResource, type TccResource } from './tcc-resource.ts'
+import { addTccResource } from './tcc-resource.ts'
 import type { World } from './world.ts'
-import { createXaResource, type XaResource } from './xa-resource.ts'
+import { addJavaXaResource, addXaResource } from './xa-resource.ts'
 
 const requestTimeoutMs = 3000
 const group = 'bank_group'
@@ -34,8 +36,8 @@ export interface ApplicationOptions {
 interface Life {
   readonly manager: TransactionManager
   readonly at: readonly AtResource[]
-  readonly tcc: readonly TccResource[]
-  readonly xa: readonly XaResource[]
+  /** By database. */
+  readonly legs: readonly Record<Exclude<Leg['mode'], 'AT'>, RunLeg>[]
   readonly saga: SagaResource
 }
 
@@ -43,6 +45,8 @@ export class ApplicationNode {
   readonly process: SimulatedProcess
   readonly #world: World
   readonly #options: ApplicationOptions
+  /** By the transactions whose work runs here: branches that have not succeeded. */
+  readonly #holds = new Map<string | undefined, { count: number }>()
   #life: Life
 
   constructor(world: World, options: ApplicationOptions) {
@@ -64,6 +68,7 @@ export class ApplicationNode {
     if (!this.process.isAlive) return
     const { queue, network, trace } = this.#world
     this.process.kill()
+    this.#holds.clear()
     trace.add('', `${this.process.name} dies`)
     network.processDied(this.process)
     for (const database of this.#options.databases) database.processDied(this.process)
@@ -76,13 +81,37 @@ export class ApplicationNode {
 
   /** Phase one of one leg, in the context of its transaction. */
   runLeg(xid: string, leg: Leg, lockWaitMs: number): Promise<void> {
-    const { at, tcc, xa } = this.#life
+    const { at, legs } = this.#life
     const { database, postings, mode } = leg
-    return runWithContext({ xid }, () => {
+    return runWithContext({ xid }, async () => {
       if (mode === 'AT') return (at[database] as AtResource).run(xid, postings, lockWaitMs)
-      const resource = (mode === 'TCC' ? tcc : xa)[database] as TccResource | XaResource
-      return resource.run(xid, postings[0] as Leg['postings'][number])
+      await legs[database]![mode](xid, postings[0]!.delta)
     })
+  }
+
+  /** What `tx.run` does for `holdCommit`. */
+  async withHolds(xid: string, work: () => Promise<void>): Promise<void> {
+    const holds = { count: 0 }
+    this.#holds.set(xid, holds)
+    await work().finally(() => this.#holds.delete(xid))
+    if (holds.count > 0) throw new Error('a branch holds the commit')
+  }
+
+  #hostOf(resources: ResourceManager, port: BranchPort): ResourceHost {
+    return {
+      port,
+      clock: this.process.clock,
+      random: this.#options.chance.random,
+      tracer: silentTracer,
+      meter: silentMeter,
+      add: (resource) => resources.add(resource),
+      holdCommit: (xid) => {
+        const holds = this.#holds.get(xid)
+        if (holds === undefined) return undefined
+        holds.count++
+        return () => void holds.count--
+      },
+    }
   }
 
   #start(): Life {
@@ -127,20 +156,20 @@ export class ApplicationNode {
         onDirty: (xid, text) => monitor.fail('no dirty rows at rollback', text, xid),
       }),
     )
-    const onContradiction = (xid: string, text: string): void => {
-      monitor.fail('a branch ends once', text, xid)
-    }
-    const tcc = databases.map((database) =>
-      createTccResource({ process, database, port, onContradiction }),
-    )
-    const xa = databases.map((database) => createXaResource({ process, database, port }))
+    const host = this.#hostOf(resources, port)
+    const places = databases.map((database) => ({ process, database, doubtShare: 0.04 }))
+    const legs = places.map((one) => ({
+      TCC: addTccResource(host, one),
+      XA: addXaResource(host, one),
+      JavaXA: addJavaXaResource(host, one),
+    }))
     const saga = createSagaResource({
       resourceId: `${applicationId}#${group}`,
       process,
       database: databases[0] as SimulatedDatabase,
       isForwardOnly,
     })
-    for (const resource of [...at, ...tcc, ...xa, saga]) resources.add(resource)
+    for (const resource of [...at, saga]) resources.add(resource)
     managerLink.register()
     trace.add('', `${process.name} connects`)
     const manager = new core.TransactionManager(managerLink.asCoordinatorLink(), {
@@ -148,7 +177,7 @@ export class ApplicationNode {
       beginTimeoutMs: 4000,
       endTimeoutMs: 120_000,
     })
-    return { manager, at, tcc, xa, saga }
+    return { manager, at, legs, saga }
   }
 
   /** The port through which databases register, watched by the judge. */

@@ -13,7 +13,7 @@ export interface Change {
   readonly after: number
 }
 
-export type FenceStatus = 'tried' | 'committed' | 'rolledBack' | 'suspended'
+export type ReservationStatus = 'tried' | 'confirmed' | 'cancelled'
 export type SagaStatus = 'running' | 'done' | 'undone'
 
 export interface UndoRow {
@@ -28,7 +28,9 @@ export interface UndoRow {
 export type Row =
   | { readonly kind: 'account'; readonly balance: number }
   | UndoRow
-  | { readonly kind: 'fence'; readonly status: FenceStatus; readonly delta: number }
+  | { readonly kind: 'reservation'; readonly status: ReservationStatus }
+  | { readonly kind: 'barrier'; readonly name: string; readonly attempt: string }
+  | { readonly kind: 'proof'; readonly ending: 'committed' | 'rolled back' }
   /** A prepared branch. */
   | { readonly kind: 'xa'; readonly delta: number }
   | { readonly kind: 'saga'; readonly status: SagaStatus; readonly deltas: readonly number[] }
@@ -156,6 +158,11 @@ export class LocalTransaction {
     this.#database = database
     this.process = process
     this.#life = process.life
+  }
+
+  /** Without a lock. */
+  select(key: string): Promise<Row | undefined> {
+    return this.step(() => this.#read(key))
   }
 
   /** Locks a row for update and reads it. */

@@ -17,6 +17,7 @@ export type Simulate = (plan: SeedPlan) => Promise<SeedResult>
 const mutableFolders = [
   'packages/tx/src/',
   'packages/at/src/',
+  'packages/xa/src/',
   'packages/journal/src/',
   'packages/tx/sim/tx/',
 ]

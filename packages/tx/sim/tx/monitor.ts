@@ -4,7 +4,7 @@
  */
 import type { CoordinatorState, Transaction } from '@settee/tx/internal'
 import { GlobalStatus, nameOf, parseLockKeys } from '@settee/tx/protocol'
-import type { FenceStatus, Row, SimulatedDatabase, UndoRow } from './database.ts'
+import type { ReservationStatus, Row, SimulatedDatabase, UndoRow } from './database.ts'
 
 export interface Violation {
   /** Which rule was broken. */
@@ -44,6 +44,8 @@ export interface KnownTransaction {
 export class Monitor {
   violation: Violation | undefined
   readonly known: Map<string, KnownTransaction> = new Map()
+  /** Transactions whose commit has met a branch that was not ready. */
+  readonly vetoed: Set<string> = new Set()
   readonly #active = new Set<string>()
   /** Transactions with an acknowledged branch on the row. */
   readonly #rowUsers = new Map<string, Set<string>>()
@@ -200,6 +202,7 @@ export class Monitor {
     }
     known.branchCount = branches.length
     this.#decide(known, status)
+    if (ending?.by === 'veto') this.vetoed.add(xid)
     const isLate = ending?.by === 'commit' && ending.at - beganAt > timeoutMs
     this.check(!isLate, 'no commit after the timeout', `ended at ${ending?.at}`, xid)
     for (const { branchId, isEnded } of branches) {
@@ -256,7 +259,7 @@ export class Monitor {
       const xid = key.split('/')[1] as string
       if (row?.kind === 'undo' && !row.isDefence) this.#onPhaseOne(database, row)
       if (row?.kind === 'xa') this.knownOf(xid).effects.set(`${database.name}/${key}`, 'done')
-      if (row?.kind === 'fence') this.#onFence(database, key, row.status)
+      if (row?.kind === 'reservation') this.#onReservation(database, key, row.status)
       if (row !== undefined || old === undefined) continue
       if (old.kind === 'xa') {
         this.#onEffect(`${database.name}/${key}`, xid, writes.has('account/xa') ? 'kept' : 'undone')
@@ -281,11 +284,14 @@ export class Monitor {
     }
   }
 
-  #onFence(database: SimulatedDatabase, key: string, status: FenceStatus): void {
+  #onReservation(database: SimulatedDatabase, key: string, status: ReservationStatus): void {
     const xid = key.split('/')[1] as string
     const effect = `${database.name}/${key}`
+    const before = this.knownOf(xid).effects.get(effect)
+    const isInOrder = before === (status === 'tried' ? undefined : 'done')
+    this.check(isInOrder, 'a branch ends once', `${effect} is ${status}, and was ${before}`, xid)
     if (status === 'tried') this.knownOf(xid).effects.set(effect, 'done')
-    else this.#onEffect(effect, xid, status === 'committed' ? 'kept' : 'undone')
+    else this.#onEffect(effect, xid, status === 'confirmed' ? 'kept' : 'undone')
   }
 
   /** Phase two makes a branch stay or takes it back. */

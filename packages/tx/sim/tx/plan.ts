@@ -27,7 +27,7 @@ export type FaultKind = (typeof faultKinds)[number]
 export interface Leg {
   readonly database: number
   readonly postings: readonly { readonly account: string; readonly delta: number }[]
-  readonly mode: 'AT' | 'TCC' | 'XA'
+  readonly mode: 'AT' | 'TCC' | 'XA' | 'JavaXA'
 }
 
 export interface TransferPlan {
@@ -48,6 +48,8 @@ export interface TransferPlan {
   readonly lockWaitMs: number
   /** How often it is tried again when it was rolled back. */
   readonly retries: number
+  /** It catches the errors of its legs of TCC and XA, and commits all the same. */
+  readonly swallows: boolean
 }
 
 export interface SeedPlan {
@@ -112,6 +114,7 @@ function planTransfer(chance: Chance, size: Size): TransferPlan {
     failsBehind: chance.happens(0.15) ? chance.integer(1, legs.length || 1) : Infinity,
     lockWaitMs: chance.pick([0, 100, 400]),
     retries: chance.integer(0, 2),
+    swallows: chance.happens(0.6),
   }
 }
 
@@ -148,11 +151,11 @@ function planLegs(chance: Chance, size: Size, amount: number): readonly Leg[] {
       return [{ database: first, postings: ordered, mode: 'AT' }, leg(second, row, amount + 1)]
     }
     case 3: {
-      const mode = chance.pick(['TCC', 'XA'] as const)
+      const mode = () => chance.pick(['TCC', 'TCC', 'XA', 'XA', 'JavaXA'] as const)
       return [
         leg(first, row, -amount),
-        { database: second, postings: [{ account: 'own', delta: amount + 5 }], mode },
-        { database: first, postings: [{ account: 'own', delta: -5 }], mode },
+        { database: second, postings: [{ account: 'own', delta: amount + 5 }], mode: mode() },
+        { database: first, postings: [{ account: 'own', delta: -5 }], mode: mode() },
       ]
     }
     default:

@@ -7,7 +7,7 @@ import type { Resource } from '@settee/tx/internal'
 import { BranchStatus, BranchType } from '@settee/tx/protocol'
 import type { SimulatedProcess } from '@settee/sim/simulated-process'
 import type { Row, SimulatedDatabase } from './database.ts'
-import { inLocalTransaction, post } from './tcc-resource.ts'
+import { inLocalTransaction, post } from './local-work.ts'
 
 const lockTimeoutMs = 1500
 const account = 'saga'

@@ -39,6 +39,11 @@ export interface Counts {
   breakers: number
   defences: number
   orphans: number
+  vetoes: number
+  tccConfirmed: number
+  tccBarred: number
+  xaCommitted: number
+  xaBarred: number
 }
 
 /** Everything ends within this time after faults stop, in ms. */
@@ -139,6 +144,12 @@ class Estate {
       known.filter(({ status }) => status === wanted).length
     const told = new Set(this.#transfers.flatMap((one) => one.attempts.map(({ xid }) => xid)))
     const rows = this.#databases.flatMap((database) => [...database.rows.values()])
+    const countRecords = (word: string): number =>
+      rows.filter((row) =>
+        row.kind === 'proof'
+          ? row.ending === word
+          : row.kind === 'barrier' && row.name.startsWith(word),
+      ).length
     return {
       events: this.world.queue.eventCount,
       committed: countOf(GlobalStatus.Committed),
@@ -151,6 +162,11 @@ class Estate {
       breakers: brokenResources.size,
       defences: rows.filter((row) => row.kind === 'undo' && row.isDefence).length,
       orphans: known.filter(({ xid }) => !told.has(xid)).length,
+      vetoes: this.world.monitor.vetoed.size,
+      tccConfirmed: countRecords('confirmed'),
+      tccBarred: countRecords('barred'),
+      xaCommitted: countRecords('committed'),
+      xaBarred: countRecords('rolled back'),
     }
   }
 
@@ -215,7 +231,7 @@ class Estate {
     this.#coordinator.checkReplay()
     this.#checkCoordinator()
     this.#checkUndo()
-    this.#checkFences()
+    this.#checkBranches()
     for (const transfer of this.#transfers) this.#checkTransfer(transfer)
     this.#checkMoney()
   }
@@ -258,10 +274,10 @@ class Estate {
   }
 
   /** No branch of TCC or XA is left between its two phases. */
-  #checkFences(): void {
+  #checkBranches(): void {
     for (const { name, rows } of this.#databases) {
       for (const [key, row] of rows) {
-        const isOpen = row.kind === 'xa' || (row.kind === 'fence' && row.status === 'tried')
+        const isOpen = row.kind === 'xa' || (row.kind === 'reservation' && row.status === 'tried')
         const xid = key.split('/')[1]
         this.world.monitor.check(!isOpen, 'every branch ends', `${name}: ${key}`, xid)
       }

@@ -1,119 +1,60 @@
 /**
- * TCC on a database model: try reserves, confirm and cancel end it, a fence row keeps each to once
- * and a late try out. The branch is registered before its try, as Seata's clients do.
+ * The real `tcc` and the real barrier on a database model. The business guards against nothing: it notes what
+ * it has done in a reservation, which the monitor judges.
  */
-import type { BranchPort, Resource } from '@settee/tx/internal'
-import { BranchStatus, BranchType } from '@settee/tx/protocol'
-import type { SimulatedProcess } from '@settee/sim/simulated-process'
-import { accountKey, balanceOf, type Posting } from './at-resource.ts'
-import type { LocalTransaction, SimulatedDatabase } from './database.ts'
+import { barrier } from '../../src/barrier/barrier.ts'
+import type { ResourceHost } from '../../src/client/resource.ts'
+import { tcc, type TccStep } from '../../src/client/tcc.ts'
+import type { LocalTransaction, ReservationStatus } from './database.ts'
+import {
+  inLocalTransaction,
+  lockTimeoutMs,
+  post,
+  stumble,
+  type Place,
+  type RunLeg,
+} from './local-work.ts'
 
-const lockTimeoutMs = 1500
-
-export interface TccResource extends Resource {
-  run(xid: string, posting: Posting): Promise<void>
-}
-
-export interface TccResourceOptions {
-  readonly process: SimulatedProcess
-  readonly database: SimulatedDatabase
-  readonly port: BranchPort
-  /** A second confirm or cancel of what ended the other way. */
-  readonly onContradiction: (xid: string, text: string) => void
-}
-
-/** The account that holds the effects of try, confirm and cancel; nobody else writes it. */
-const account = 'tcc'
-
-export function createTccResource(options: TccResourceOptions): TccResource {
-  const { database, port } = options
-  const resourceId = `tcc-${database.name}`
-  return {
-    resourceId,
-    branchType: BranchType.TCC,
-    async run(xid, { delta }) {
-      const branchId = await port.registerBranch({
-        xid,
-        branchType: BranchType.TCC,
-        resourceId,
-        lockKeys: '',
-        lockWaitMs: 0,
-        holdsRowLocks: false,
-      })
-      await inLocalTransaction(options, async (local) => {
-        const fence = { kind: 'fence', status: 'tried', delta } as const
-        await local.insert(fenceKey(xid, branchId), fence, lockTimeoutMs)
-        // A debit is taken at once, a credit is given at the end.
-        if (delta < 0) await post(local, account, delta)
-      })
+export function addTccResource(resources: ResourceHost, place: Place): RunLeg {
+  const once = barrier<LocalTransaction>({
+    dialect: 'postgres',
+    transaction: (run) => inLocalTransaction(place, run),
+    rowsOf,
+  })
+  const book = (step: TccStep, status: ReservationStatus, delta: number) =>
+    once(step, async (local) => {
+      await post(local, 'tcc', delta)
+      local.write(`reservation/${step.xid}/${step.branchId}`, { kind: 'reservation', status })
+    })
+  // A debit is taken at once, a credit is given at the end.
+  const act = tcc<{ delta: number }>(
+    { resources },
+    {
+      name: `tcc-${place.database.name}`,
+      try: ({ delta }, step) => stumble(place).then(() => book(step, 'tried', Math.min(delta, 0))),
+      confirm: ({ delta }, step) => book(step, 'confirmed', Math.max(delta, 0)),
+      cancel: ({ delta }, step) => book(step, 'cancelled', -Math.min(delta, 0)),
     },
-    commitBranch: (xid, branchId) => confirm(options, xid, branchId),
-    rollbackBranch: (xid, branchId) => cancel(options, xid, branchId),
-    deleteUndoLogs: () => Promise.resolve(),
-    close: () => Promise.resolve(),
-  }
+  )
+  return (_, delta) => act({ delta })
 }
 
-async function confirm(
-  options: TccResourceOptions,
-  xid: string,
-  branchId: number | bigint,
-): Promise<BranchStatus> {
-  await inLocalTransaction(options, async (local) => {
-    const key = fenceKey(xid, branchId)
-    const fence = await local.find(key, lockTimeoutMs)
-    if (fence?.kind !== 'fence') throw new Error(`nothing was tried for ${key}`)
-    if (fence.status === 'committed') return
-    if (fence.status !== 'tried') options.onContradiction(xid, `confirm after ${fence.status}`)
-    if (fence.delta > 0) await post(local, account, fence.delta)
-    local.write(key, { ...fence, status: 'committed' })
-  })
-  return BranchStatus.PhaseTwo_Committed
-}
-
-async function cancel(
-  options: TccResourceOptions,
-  xid: string,
-  branchId: number | bigint,
-): Promise<BranchStatus> {
-  await inLocalTransaction(options, async (local) => {
-    const key = fenceKey(xid, branchId)
-    const fence = await local.find(key, lockTimeoutMs)
-    if (fence?.kind !== 'fence') {
-      // An empty rollback: the try must not come any more.
-      await local.insert(key, { kind: 'fence', status: 'suspended', delta: 0 }, lockTimeoutMs)
-      return
-    }
-    if (fence.status === 'committed') options.onContradiction(xid, 'cancel after confirm')
-    if (fence.status !== 'tried') return
-    if (fence.delta < 0) await post(local, account, -fence.delta)
-    local.write(key, { ...fence, status: 'rolledBack' })
-  })
-  return BranchStatus.PhaseTwo_Rollbacked
-}
-
-/** Adds to an account that is written without global locks. */
-export async function post(local: LocalTransaction, account: string, delta: number): Promise<void> {
-  const balance = balanceOf(await local.lock(accountKey(account), lockTimeoutMs)) + delta
-  local.write(accountKey(account), { kind: 'account', balance })
-}
-
-function fenceKey(xid: string, branchId: number | bigint): string {
-  return `fence/${xid}/${branchId}`
-}
-
-/** Runs `work` in one local transaction; rolls back and rethrows when it fails. */
-export async function inLocalTransaction<Result>(
-  { database, process }: { database: SimulatedDatabase; process: SimulatedProcess },
-  work: (local: LocalTransaction) => Promise<Result>,
-): Promise<Result> {
-  const local = await database.begin(process)
-  try {
-    const result = await work(local)
-    await local.commit()
-    return result
-  } catch (error) {
-    await local.rollback()
-    throw error
-  }
+/** The statements of the barrier, as READ COMMITTED has them. */
+async function rowsOf(local: LocalTransaction, sql: string): Promise<object[]> {
+  const [first = '', second = '', third = '', fourth] = Array.from(
+    sql.matchAll(/'(.*?)'/g),
+    (one) => one[1],
+  )
+  if (/^INSERT .* DO NOTHING$/.test(sql)) {
+    if ((await local.lock(first, lockTimeoutMs)) === undefined)
+      local.write(first, { kind: 'barrier', name: second, attempt: third })
+  } else if (/^UPDATE .* AND name = '[^']*'$/.test(sql)) {
+    const row = await local.find(third, lockTimeoutMs)
+    if (row?.kind === 'barrier' && row.name === fourth)
+      local.write(third, { kind: 'barrier', name: first, attempt: second })
+  } else if (sql.startsWith('SELECT attempt, name ')) {
+    const row = await local.select(first)
+    if (row?.kind === 'barrier') return [{ attempt: row.attempt, name: row.name }]
+  } else throw new Error(`the model does not know ${sql}`)
+  return []
 }

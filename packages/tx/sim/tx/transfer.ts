@@ -80,7 +80,7 @@ export class Transfer {
     trace.add(xid, `${process.name} has begun ${xid}, timeout ${timeoutMs} ms`)
     const timesOutAtMs = process.clock.monotonic() + timeoutMs
     try {
-      await this.#work(xid)
+      await this.#home.withHolds(xid, () => this.#work(xid))
       if (process.clock.monotonic() > timesOutAtMs) throw new Error('too late to commit')
     } catch (error) {
       trace.add(xid, `${process.name} rolls back: ${messageOf(error)}`)
@@ -141,15 +141,26 @@ export class Transfer {
       if (++count >= failsBehind) throw new Error('the business says no')
     }
     for (const leg of legs) {
-      await this.#runLeg(xid, leg)
+      const { branches } = this.#world.monitor.knownOf(xid)
+      const before = branches.length
+      await this.#runLeg(xid, leg).catch((error: unknown) => {
+        // Nobody can miss a call to another process that has registered nothing.
+        const isKnown = branches.length > before || this.#ownerOf(leg) === this.#home
+        if (!this.plan.swallows || !['TCC', 'XA'].includes(leg.mode) || !isKnown) throw error
+        this.#world.trace.add(xid, `the application swallows: ${messageOf(error)}`)
+      })
       if (++count >= failsBehind) throw new Error('the business says no')
     }
     if (thinkMs > 0) await sleep(thinkMs, this.#home.process.clock)
   }
 
   /** A leg runs in the process that owns its database: this one, or another. */
+  #ownerOf({ database }: Leg): ApplicationNode {
+    return this.#applications[database % this.#applications.length] as ApplicationNode
+  }
+
   #runLeg(xid: string, leg: Leg): Promise<void> {
-    const owner = this.#applications[leg.database % this.#applications.length] as ApplicationNode
+    const owner = this.#ownerOf(leg)
     const { lockWaitMs } = this.plan
     if (owner === this.#home) return owner.runLeg(xid, leg, lockWaitMs)
     return this.#callOther(owner, () => owner.runLeg(xid, leg, lockWaitMs))

@@ -1,79 +1,92 @@
 /**
- * XA on a database model: a branch is prepared, which survives every crash, and then committed or
- * rolled back by its name. A database knows only what is prepared; whoever asks for another branch
- * hears XAER_NOTA, which may mean "ended before" as well as "not yet".
+ * The real protocol of XA on a database model. A prepared branch is a row, which survives every crash and
+ * stands for all that the branch holds back: its posting and its proof.
  */
-import type { BranchPort, Resource } from '@settee/tx/internal'
 import { BranchStatus, BranchType } from '@settee/tx/protocol'
-import type { SimulatedProcess } from '@settee/sim/simulated-process'
-import type { Posting } from './at-resource.ts'
-import { DatabaseError, type SimulatedDatabase } from './database.ts'
-import { inLocalTransaction, post } from './tcc-resource.ts'
+import { XaResource, type XaBranch, type XaDatabase } from '@settee/xa/internal'
+import type { ResourceHost } from '../../src/client/resource.ts'
+import type { Row } from './database.ts'
+import {
+  inLocalTransaction,
+  lockTimeoutMs,
+  post,
+  stumble,
+  type Place,
+  type RunLeg,
+} from './local-work.ts'
 
-const lockTimeoutMs = 1500
-/** Nobody else writes it. */
-const account = 'xa'
+const preparedKey = ({ xid, branchId }: XaBranch): string => `xa/${xid}/${branchId}`
+const proofKey = ({ xid, branchId }: XaBranch): string => `proof/${xid}/${branchId}`
+const endingOf = (row: Row | undefined) => (row?.kind === 'proof' ? row.ending : undefined)
 
-export interface XaResource extends Resource {
-  run(xid: string, posting: Posting): Promise<void>
-}
-
-export interface XaResourceOptions {
-  readonly process: SimulatedProcess
-  readonly database: SimulatedDatabase
-  readonly port: BranchPort
-}
-
-export function createXaResource(options: XaResourceOptions): XaResource {
-  const { database, port } = options
-  const resourceId = `xa-${database.name}`
-  const branchType = BranchType.XA
-  return {
-    resourceId,
-    branchType,
-    async run(xid, { delta }) {
-      const branchId = await port.registerBranch({
-        xid,
-        branchType,
-        resourceId,
-        lockKeys: '',
-        lockWaitMs: 0,
-        holdsRowLocks: true,
+export function addXaResource(resources: ResourceHost, place: Place): RunLeg {
+  const resourceId = `xa-${place.database.name}`
+  const resource = new XaResource(databaseAt(place), { ...resources, resourceId, proofDays: 7 })
+  resources.add(resource)
+  return async (xid, delta) => {
+    const prepare = (branch: XaBranch) =>
+      inLocalTransaction(place, async (local) => {
+        await stumble(place)
+        if (await local.lock(proofKey(branch), lockTimeoutMs)) throw new Error('its proof is taken')
+        local.write(preparedKey(branch), { kind: 'xa', delta })
+        return true
       })
-      try {
-        await inLocalTransaction(options, (local) =>
-          local.insert(xaKey(xid, branchId), { kind: 'xa', delta }, lockTimeoutMs),
-        )
-      } catch (error) {
-        const isCertain = error instanceof DatabaseError && error.isCertain
-        const status = BranchStatus.PhaseOne_Failed
-        const branch = { branchId, branchType, resourceId, status }
-        if (isCertain) await port.reportBranch(xid, branch).catch(() => {})
-        throw error
-      }
-    },
-    commitBranch: (xid, branchId) =>
-      inLocalTransaction(options, async (local) => {
-        const key = xaKey(xid, branchId)
-        const row = await local.find(key, lockTimeoutMs)
-        if (row?.kind !== 'xa') return BranchStatus.PhaseTwo_CommitFailed_XAER_NOTA_Retryable
-        await post(local, account, row.delta)
-        local.write(key, undefined)
-        return BranchStatus.PhaseTwo_Committed
-      }),
-    rollbackBranch: (xid, branchId) =>
-      inLocalTransaction(options, async (local) => {
-        const key = xaKey(xid, branchId)
-        const row = await local.find(key, lockTimeoutMs)
-        if (row?.kind !== 'xa') return BranchStatus.PhaseTwo_RollbackFailed_XAER_NOTA_Retryable
-        local.write(key, undefined)
-        return BranchStatus.PhaseTwo_Rollbacked
-      }),
-    deleteUndoLogs: () => Promise.resolve(),
-    close: () => Promise.resolve(),
+    await resource.prepare(await resource.register(xid), { prepare, discard: async () => {} })
   }
 }
 
-function xaKey(xid: string, branchId: number | bigint): string {
-  return `xa/${xid}/${branchId}`
+/** A model of Seata's client, which reads no proof: its XAER_NOTA may mean "ended before" as well as "not yet". */
+export function addJavaXaResource(resources: ResourceHost, place: Place): RunLeg {
+  const names = { resourceId: `java-xa-${place.database.name}`, branchType: BranchType.XA }
+  const database = databaseAt(place)
+  resources.add({
+    ...names,
+    commitBranch: async (xid, branchId) =>
+      (await database.end({ xid, branchId }, 'committed'))
+        ? BranchStatus.PhaseTwo_Committed
+        : BranchStatus.PhaseTwo_CommitFailed_XAER_NOTA_Retryable,
+    rollbackBranch: async (xid, branchId) =>
+      (await database.end({ xid, branchId }, 'rolled back'))
+        ? BranchStatus.PhaseTwo_Rollbacked
+        : BranchStatus.PhaseTwo_RollbackFailed_XAER_NOTA_Retryable,
+    deleteUndoLogs: async () => {},
+    close: async () => {},
+  })
+  return async (xid, delta) => {
+    const locks = { lockKeys: '', lockWaitMs: 0, holdsRowLocks: true }
+    const branchId = await resources.port.registerBranch({ xid, ...names, ...locks })
+    await inLocalTransaction(place, (local) =>
+      local.insert(preparedKey({ xid, branchId }), { kind: 'xa', delta }, lockTimeoutMs),
+    )
+  }
+}
+
+function databaseAt(place: Place): XaDatabase {
+  const select = (key: string) => inLocalTransaction(place, (local) => local.select(key))
+  return {
+    end: (branch, ending) =>
+      inLocalTransaction(place, async (local) => {
+        const row = await local.find(preparedKey(branch), lockTimeoutMs)
+        if (row?.kind !== 'xa') return false
+        await local.lock(proofKey(branch), lockTimeoutMs)
+        local.write(preparedKey(branch), undefined)
+        if (ending === 'rolled back') return true
+        await post(local, 'xa', row.delta)
+        local.write(proofKey(branch), { kind: 'proof', ending })
+        return true
+      }),
+    claim: (branch, wanted) =>
+      inLocalTransaction(place, async (local) => {
+        const ending = endingOf(await local.lock(proofKey(branch), lockTimeoutMs)) ?? wanted
+        if ((await local.select(preparedKey(branch))) !== undefined) return undefined
+        local.write(proofKey(branch), { kind: 'proof', ending })
+        return ending
+      }),
+    read: async (branch) => endingOf(await select(proofKey(branch))),
+    isPrepared: async (branch) => (await select(preparedKey(branch))) !== undefined,
+    // No watch clears up here what the protocol has left, and no proof grows old.
+    listPrepared: async () => [],
+    forget: async () => 0,
+    close: async () => {},
+  }
 }

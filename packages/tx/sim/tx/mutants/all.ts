@@ -2,6 +2,7 @@
 import { clientMutants } from './client-mutants.ts'
 import { journalMutants } from './journal-mutants.ts'
 import { lockMutants } from './lock-mutants.ts'
+import { modeMutants } from './mode-mutants.ts'
 import type { Mutant } from './mutant.ts'
 import { phaseTwoMutants } from './phase-two-mutants.ts'
 
@@ -10,6 +11,7 @@ export const mutants: readonly Mutant[] = [
   ...journalMutants,
   ...phaseTwoMutants,
   ...clientMutants,
+  ...modeMutants,
 ]
 
 /** @throws when there is none of this name. */

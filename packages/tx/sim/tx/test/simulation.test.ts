@@ -36,6 +36,11 @@ it(`global transactions end all or nothing under each fault, from ${seedCount} s
     breakers: 3,
     defences: 10,
     orphans: 20,
+    vetoes: 5,
+    tccConfirmed: 50,
+    tccBarred: 10,
+    xaCommitted: 50,
+    xaBarred: 10,
   }
   for (const [name, count] of Object.entries(least)) {
     const met = totals.get(name) ?? 0

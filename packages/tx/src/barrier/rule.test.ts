@@ -1,0 +1,17 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { hasWorked, type Phase } from './rule.ts'
+
+it('each phase works in one state, is needless in some, and says why it is refused in the others', () => {
+  const rowOf = (phase: Phase) =>
+    (['none', 'done', 'confirmed', 'cancelled', 'barred'] as const).map((state) => {
+      try {
+        return hasWorked({ key: 'k', phase }, state)
+      } catch (error) {
+        return /no record|was \w+/.exec(String(error))?.[0]
+      }
+    })
+  assert.deepEqual(rowOf('do'), [true, false, false, 'was cancelled', 'was cancelled'])
+  assert.deepEqual(rowOf('confirm'), ['no record', true, false, 'was cancelled', 'was cancelled'])
+  assert.deepEqual(rowOf('cancel'), [false, true, 'was confirmed', false, false])
+})
