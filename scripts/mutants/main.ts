@@ -3,7 +3,7 @@
  * N small changes to the pure cores of the packages, and to all code of those without one, one at a
  * time, and runs the tests that reach the change, and the simulation. At least 90 % must be caught.
  * `at` needs MariaDB: `npm run setup:integration`. `--jobs N` tries so many at a time, by default
- * one for each processor; `--verbose` names the test that caught each.
+ * one for each processor; `--verbose` names the test that caught each. `tcc-xa` counts as a package.
  *
  * What survives is printed: a test is missing, or the code is not needed, or no test can notice and
  * accepted.json says why.

@@ -24,7 +24,7 @@ async function begin() {
       rig.scheduler.durables.save(worker, attempt.start.token, { ...emptyCheckpoint, ...more }),
     signal: (signalId: string, text = signalId, isOrder = false) =>
       rig.scheduler.durables.signal({ job: 'ship@2', id: 'one', signalId, text }, isOrder),
-    end(more: Partial<Checkpoint>) {
+    end: (more: Partial<Checkpoint>) => {
       attempt.checkpoint = { ...emptyCheckpoint, ...more }
       resolve()
       return rig.pass(0)

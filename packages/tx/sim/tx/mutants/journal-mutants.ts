@@ -131,6 +131,12 @@ export const journalMutants: readonly Mutant[] = [
         to: ``,
       },
     ],
-    caughtBy: ['xids are unique', 'nothing durable is lost', 'a decision stands', 'no late branch'],
+    caughtBy: [
+      'xids are unique',
+      'nothing durable is lost',
+      'a decision stands',
+      'no late branch',
+      'locks belong to branches',
+    ],
   },
 ]

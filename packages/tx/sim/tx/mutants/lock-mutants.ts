@@ -39,7 +39,7 @@ export const lockMutants: readonly Mutant[] = [
         to: ``,
       },
     ],
-    caughtBy: [...brokenLocks, 'locks belong to branches'],
+    caughtBy: [...brokenLocks, 'locks belong to branches', 'a snapshot holds the state'],
   },
   {
     name: 'commit-keeps-locks',
