@@ -163,3 +163,24 @@ test('a barrier within itself is refused, and does not wait for itself', async (
     /twice/,
   )
 })
+
+test("only with fence is the record in Seata's table; a confirm without its try leaves none", async () => {
+  for (const [table, option] of Object.entries({
+    tcc_fence_log: { fence: true },
+    settee_barrier: {},
+  })) {
+    using database = new DatabaseSync(':memory:')
+    const own = barrier(database)
+    const act = tcc(shop, {
+      name: table,
+      try: (_, step) => own(step, nothing),
+      confirm: nothing,
+      cancel: nothing,
+      ...option,
+    })
+    await run(() => act({}))
+    await assert.rejects(own({ idempotencyKey: 'b', confirms: 'a' }, fail), /no record of its try/)
+    assert.equal(database.prepare(`SELECT * FROM ${table}`).all().length, 1)
+  }
+  assert.throws(() => tcc(shop, { fenced: true } as never), /tcc\(\)/)
+})
