@@ -1,6 +1,6 @@
 /** What `@settee/saga` needs in an application; no promise to anybody else. */
 export { oversee, Passages } from '@settee/tx/resource'
-export { linkOf, workerOf } from './client/link.ts'
+export { configOf, linkOf, workerOf } from './client/link.ts'
 export { HandledRun, type Attempt } from './client/run.ts'
 export { maxEntriesLength, maxEntryBytes, never } from './protocol/durable.ts'
 export type { Checkpoint, DurableDesk, Letter } from './protocol/durable.ts'

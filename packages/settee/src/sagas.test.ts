@@ -174,3 +174,8 @@ it('a step cannot pass one barrier twice, and what it has done before another re
   assert.match(ends.join(), /compensated.*one barrier twice.*compensated.*sold out/)
   assert.deepEqual(did, ['debit', 'refund', 'debit', 'refund'])
 })
+
+it('an application under the admin of XXL-Job, where no saga would ever run, does not start', async () => {
+  const flags = ['--job.xxl-admin=http://127.0.0.1:9', '--job.xxl-token=secret']
+  await assert.rejects(testApp(appOf(deliveryOf([])), flags), /cannot run under --job.xxl-admin/)
+})

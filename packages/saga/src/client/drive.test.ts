@@ -4,6 +4,7 @@ import { it } from 'node:test'
 import { createManualClock, createSeededRandom, silentTracer } from '@settee/kit'
 import type { Attempt, Checkpoint, Letter } from '@settee/scheduler/durable'
 import { sagaError } from '../errors.ts'
+import { stateMachine } from '../seata/index.ts'
 import { defineSaga, sagaEvent, type Saga } from './define.ts'
 import { Drive } from './drive.ts'
 
@@ -11,7 +12,7 @@ const hourMs = 3_600_000
 const hanging = { kind: 'pivot', run: () => new Promise(() => {}) } as const
 
 /** Its start has been on its way for an hour. */
-function driveOf({ graph }: Saga) {
+function driveOf({ graph }: Saga, uses?: unknown) {
   const clock = createManualClock()
   const desk = {
     saved: [] as Checkpoint[],
@@ -27,7 +28,7 @@ function driveOf({ graph }: Saga) {
   const attempt = { start, startMs: clock.monotonic(), say() {} } as unknown as Attempt
   const ports = { clock, random: createSeededRandom(1), tracer: silentTracer }
   const drive = new Drive(
-    { ...ports, graph, desk, uses: undefined, isDraining: () => false },
+    { ...ports, graph, desk, uses, isDraining: () => false },
     attempt,
     undefined,
   )
@@ -112,4 +113,31 @@ it('results that fill a saga at once leave room for their compensations', async 
   )
   const { ended } = driveOf(saga.parallel('p', ...branches))
   assert.match((await ended).entries.at(-1)!, /compensated.*the saga is full/)
+})
+
+it('a state machine that goes round stops while it has room to compensate', async () => {
+  const ask = {
+    Type: 'ServiceTask',
+    ServiceName: 'bank',
+    ServiceMethod: 'ask',
+    Output: { said: '$.#root' },
+    Next: 'ask',
+  }
+  const saga = stateMachine(
+    { Name: 'it', StartState: 'ask', States: { ask } },
+    { timeoutMs: 2 * hourMs },
+  )
+  const { ended } = driveOf(saga, { services: { bank: { ask: () => 'x'.repeat(950) } } })
+  assert.match((await ended).entries.join(), /the saga is full/)
+})
+
+it('a signal that cannot be read keeps no other out', async () => {
+  const { desk, ended } = driveOf(
+    defineSaga('it')
+      .step('a', { kind: 'query', run() {} })
+      .step('b', { kind: 'query', run() {} })
+      .waitFor('money', sagaEvent('paid')),
+  )
+  desk.letters.push({ at: 0, text: '{' }, { at: 0, text: '{"event":"paid","value":7}' })
+  assert.match((await ended).entries.join(), /"index":1.*"money":7/)
 })

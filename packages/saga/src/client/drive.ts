@@ -199,7 +199,17 @@ export class Drive {
   }
 
   #hear(letters: readonly Letter[]): void {
-    for (const { at, text } of letters) this.#signals.push({ ...(readValue(text) as Signal), at })
+    for (const { at, text } of letters) {
+      try {
+        this.#signals.push({ ...(readValue(text) as Signal), at })
+      } catch {
+        // Nobody can take it out, and to fail would keep every order behind it out too.
+        this.#attempt.say('warn', 'a signal cannot be read, and is passed over', {
+          id: this.#attempt.start.key,
+        })
+        this.#signals.push({ at })
+      }
+    }
   }
 
   async #call(call: Call): Promise<void> {
@@ -252,10 +262,11 @@ export class Drive {
       const text = writeValue(error === undefined ? ending : { ...ending, error })!
       if (isTooLarge(text + key + ' '.repeat(100)))
         throw new Error(`it has over ${maxEntryBytes} bytes`)
-      // Half is left for compensations.
+      // Half is left for compensations. Only a state machine can go round, and fill it with small results.
       if (
         ending.writes !== undefined &&
-        text.length > 1000 &&
+        !key.endsWith(undoMark) &&
+        (text.length > 1000 || !this.#stage.graph.compensatesFailures) &&
         2 * (this.#savedLength + lengthOf(this.#unsaved())) > maxEntriesLength
       )
         throw new Error('the saga is full')

@@ -2,7 +2,7 @@
 import type { House, Module } from '@settee/boot'
 import { checkOptionNames, longestTimerMs } from '@settee/kit'
 import { schedule, type Handler, type ScheduleOptions } from '@settee/scheduler'
-import { HandledRun, linkOf, workerOf } from '@settee/scheduler/durable'
+import { configOf, HandledRun, linkOf, workerOf } from '@settee/scheduler/durable'
 import { checkSaga } from '../core/check.ts'
 import { badOption } from '../errors.ts'
 import { jobNameOf, packOutline } from '../job.ts'
@@ -35,6 +35,10 @@ export function orchestrate({ graph, usesOf }: Saga, options: OrchestrateOptions
   if (graph.states.length === 0)
     throw badOption(`the saga ${graph.name} has no steps; use what step() gives`)
   const create = (house: House): Handler<unknown> => {
+    if (configOf(house)['xxl-admin'] !== '')
+      throw badOption(
+        `the saga ${graph.name} cannot run under --job.xxl-admin; orchestrate it in another application`,
+      )
     const { clock, random, tracer } = house
     for (const { sentence, rule, position } of checkSaga(graph))
       house.log.warn(sentence, { saga: graph.name, rule, position })

@@ -50,7 +50,7 @@ function holderOf(house: House): { link?: Link } {
   })
 }
 
-function configOf(house: House): Config<typeof settings> {
+export function configOf(house: House): Config<typeof settings> {
   return house.settings.of(jobSettings) as unknown as Config<typeof settings>
 }
 
