@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { at, postgresUndoLogDdl } from '@settee/at/postgres'
-import { barrier } from '@settee/tx'
+import { barrier, runWithXid } from '@settee/tx'
 import pg from 'pg'
 import { xa } from '../src/postgres.ts'
 import { startPostgresBank } from './test-bank.ts'
@@ -83,6 +83,21 @@ test('nothing commits past a local transaction that is still open', async (scene
   } finally {
     client.release()
     await pool.end()
+  }
+  await scene.expect(100, 100)
+})
+
+test('nor does a service that was called answer before its local transaction has ended', async (scene) => {
+  const client = await scene.pool.connect()
+  const serve = (...statements: string[]) =>
+    runWithXid('127.0.0.1:8091:7', async () => {
+      for (const sql of statements) await client.query(sql)
+    })
+  try {
+    await serve('BEGIN', debit, 'ROLLBACK', 'BEGIN', 'COMMIT')
+    await assert.rejects(serve('BEGIN', debit), { code: 'SETTEE_TX_NOT_AWAITED' })
+  } finally {
+    client.release()
   }
   await scene.expect(100, 100)
 })

@@ -8,7 +8,15 @@ export const unsupported = { code: 'SETTEE_TX_UNSUPPORTED_SQL' }
 const prepare = /PREPARE TRANSACTION|XA PREPARE/
 
 export function testXa(test: SceneTest): void {
-  for (const group of [testWork, testRefusals, testLosses, testOthers, testLeftovers]) group(test)
+  for (const group of [
+    testWork,
+    testLooseEnds,
+    testRefusals,
+    testLosses,
+    testOthers,
+    testLeftovers,
+  ])
+    group(test)
 }
 
 function testWork(test: SceneTest): void {
@@ -51,6 +59,16 @@ function testWork(test: SceneTest): void {
     const only = await scene.pool.connect()
     await scene.run(() => only.query(debit))
     await scene.expect(70, 100).finally(() => only.release())
+  })
+}
+
+function testLooseEnds(test: SceneTest): void {
+  test('what stands between BEGIN and ROLLBACK on the pool itself does not commit', async (scene) => {
+    const run = scene.run(async () => {
+      for (const sql of ['BEGIN', debit, 'ROLLBACK']) await scene.pool.query(sql)
+    })
+    await assert.rejects(run, { code: /^SETTEE_TX_(?:UNSUPPORTED_SQL|ROLLED_BACK)$/ })
+    await scene.expect(100, 100)
   })
 }
 

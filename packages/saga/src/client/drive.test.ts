@@ -104,6 +104,13 @@ it('a step whose result is too large to be kept is compensated', async () => {
   )
 })
 
+it('one that cannot be compensated is not done again for it, and asks a person', async () => {
+  const { ended } = driveOf(
+    defineSaga('it').step('mail', { kind: 'retriable', run: () => () => {} }),
+  )
+  assert.match((await ended).trouble, /is not tried again: its result cannot be kept/)
+})
+
 it('results that fill a saga at once leave room for their compensations', async () => {
   const saga = defineSaga('it')
   const large = { run: () => 'x'.repeat(59_000), compensate() {} }

@@ -275,6 +275,7 @@ export class Drive {
     } catch (error) {
       return {
         status: 'unknown',
+        isHopeless: true,
         error: `its result cannot be kept: ${messageOf(error).slice(0, maxErrorLength)}`,
       }
     }

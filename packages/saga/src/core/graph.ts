@@ -61,6 +61,8 @@ export interface Ending {
   readonly next?: string
   /** It is tried again after so long. */
   readonly retryMs?: number
+  /** Only a person has it repeated. */
+  readonly isHopeless?: boolean
   /** Which rule has said so, for who counts by rule. */
   readonly rule?: number
 }

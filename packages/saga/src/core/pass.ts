@@ -105,7 +105,7 @@ export class Pass {
     const { entered, ending, ...slot } = this.situation.ledger.slots.get(key)!
     const attempts = entered?.branches?.length ?? slot.attempts
     const { minMs, maxMs, quietAttempts, maxAttempts } = repetition
-    const goesOn = !isHopeless && attempts < maxAttempts
+    const goesOn = !isHopeless && ending!.isHopeless !== true && attempts < maxAttempts
     if (!goesOn || attempts >= quietAttempts) {
       const what = goesOn
         ? `has failed ${attempts} times, and is tried on`

@@ -23,6 +23,7 @@ const entrySchema = v.variant('is', [
     error: note,
     next: note,
     retryMs: v.optional(at),
+    isHopeless: v.optional(v.boolean()),
   }),
   fact('again', { key }),
   fact('turn', { to: v.picklist(['forward', 'compensate']), why }),

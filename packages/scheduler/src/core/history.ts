@@ -36,12 +36,22 @@ export function remember(state: State, firing: Firing): void {
   firing.trace = ''
   for (const run of runs) run.result = ''
   shelf.push(firing)
+  if (isOwn && firing.memory !== undefined) return trimByWeight(state, shelf)
   const room = isOwn ? Math.min(runBudget / history.size, mostLength) : sharedLength
-  const length =
-    firing.memory === undefined
-      ? room / Math.max(runs.length, 1)
-      : durableBudget / (durableWeight + firing.payload.length + lengthOf(firing))
+  const length = room / Math.max(runs.length, 1)
   while (shelf.length > Math.max(length, leastLength)) unindex(state, shelf.shift()!)
+}
+
+/** Of the shelves of durable firings; summed up anew after a restart. */
+const weights = new WeakMap<Firing[], number>()
+
+function trimByWeight(state: State, shelf: Firing[]): void {
+  const weightOf = (one: Firing): number => durableWeight + one.payload.length + lengthOf(one)
+  const before =
+    weights.get(shelf) ?? shelf.slice(0, -1).reduce((sum, one) => sum + weightOf(one), 0)
+  let weight = before + weightOf(shelf.at(-1)!)
+  for (; weight > durableBudget; unindex(state, shelf.shift()!)) weight -= weightOf(shelf[0]!)
+  weights.set(shelf, weight)
 }
 
 /** In the order of their ends. */

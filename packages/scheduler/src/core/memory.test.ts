@@ -99,6 +99,13 @@ it('those that have ended are kept whole, by their size, until their job is remo
   assert.equal(state.durables.size, 0)
 })
 
+it('one that is large pushes out no more than its size', () => {
+  const { core, state, firing } = begin()
+  for (let i = 0; i < 100; i++) core.stretch(core.call('ship@1'))
+  core.stretch(firing, { entries: ['p'.repeat(2 ** 19)] })
+  assert.equal(state.durables.size, 101)
+})
+
 it('times of rests that signals have ended do not pile up', () => {
   const { core, firing } = begin()
   for (let i = 0; i < 1100; i++)

@@ -187,8 +187,14 @@ export class Crew {
 
   #end(run: Run, { token, kind: ending, text, traceId, checkpoint }: Outcome): void {
     const { dispatcher, random, rounds } = this.#scheduler
-    if (checkpoint !== undefined && fits(checkpoint))
-      rounds.decide('save', { run: run.offset, token, checkpoint })
+    if (checkpoint !== undefined && !fits(checkpoint))
+      return this.#end(run, {
+        token,
+        kind: 'hopeless',
+        text: 'its checkpoint is too large',
+        traceId,
+      })
+    if (checkpoint !== undefined) rounds.decide('save', { run: run.offset, token, checkpoint })
     let pauseMs = ending === 'released' ? releasePauseMs : 0
     if (ending === 'failed')
       pauseMs = Math.ceil(backoffMs(run.attempt, run.firing.job.policy.backoff, random))

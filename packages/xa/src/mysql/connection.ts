@@ -28,6 +28,7 @@ interface LocalTransaction {
   readonly started?: { readonly branch: XaBranch; readonly work: XaWork }
   /** After which the server may have rolled all of it back. */
   failure?: Error
+  hasRun?: boolean
 }
 
 /** Runs in the place of a statement that we have carried out otherwise, for its answer. */
@@ -51,12 +52,17 @@ export class XaConnection implements AtConnection {
     await watchStatement(this.#environment, call.sql, () => this.#handle(call))
   }
 
-  async release(): Promise<void> {
+  /** Right after BEGIN it was sent to the pool itself: what was meant to be in it must not commit alone. */
+  release(): Promise<void> {
+    return this.#rollBack(this.#local?.hasRun === true)
+  }
+
+  async #rollBack(mayRestCommit: boolean): Promise<void> {
     const started = this.#local?.started
     this.#local = undefined
     if (started === undefined) return void (await this.#session.run(rollbackSql))
     await started.work.discard()
-    await this.#environment.resource.withdraw(started.branch)
+    if (mayRestCommit) await this.#environment.resource.withdraw(started.branch)
   }
 
   /** Its branch stays without a report, so that the transaction cannot commit. */
@@ -93,7 +99,7 @@ export class XaConnection implements AtConnection {
     try {
       await this.#run(local, call)
     } catch (error) {
-      if (this.isOpen) await this.release()
+      if (this.isOpen) await this.#rollBack(true)
       throw error
     }
     return this.#commit(local)
@@ -138,11 +144,12 @@ export class XaConnection implements AtConnection {
     if (kind !== 'commit' && kind !== 'rollback') return this.#run(local, call)
     // First, for a COMMIT that has prepared its branch must not fail.
     await call.run(nothing)
-    return kind === 'commit' ? this.#commit(local) : this.release()
+    return kind === 'commit' ? this.#commit(local) : this.#rollBack(true)
   }
 
   async #run(local: LocalTransaction, call: StatementCall): Promise<unknown> {
     if (local.failure !== undefined) throw local.failure
+    local.hasRun = true
     try {
       return await explainWait(this.#environment, isLocked, () => inDriver(() => call.run()))
     } catch (error) {
@@ -152,7 +159,7 @@ export class XaConnection implements AtConnection {
   }
 
   #commit({ started, failure }: LocalTransaction): Promise<void> {
-    if (started === undefined) return this.release()
+    if (started === undefined) return this.#rollBack(true)
     this.#local = undefined
     const { branch, work } = started
     const failed = { ...work, prepare: () => Promise.reject(failure) }

@@ -8,6 +8,7 @@
 import { otherTransaction, refuse } from '@settee/at/internal'
 import { refuseOnPool, sqlState, transactionStatus } from '@settee/at/internal/postgres'
 import type { ClientMode, Handled, PgClient, PgQuery, PgResult } from '@settee/at/internal/postgres'
+import { currentContext, trackWork } from '@settee/kit'
 import type { ResourceHost } from '@settee/tx/resource'
 import { explainWait, globalXid, type XaEnvironment } from '../environment.ts'
 import { isLocked, type PostgresDatabase } from './database.ts'
@@ -24,6 +25,7 @@ interface LocalTransaction {
   hasWritten: boolean
   /** Until then the whole cannot commit without it, though no coordinator knows of it. */
   readonly release?: (() => void) | undefined
+  readonly onEnd?: (() => void) | undefined
 }
 
 const inFailedTransaction = '25P02'
@@ -68,8 +70,10 @@ export class XaClient implements ClientMode {
     if (kind !== 'BEGIN') return undefined
     const result = await this.#begin(query.text, xid)
     const { holdCommit, resourceId } = this.#environment
-    const release = holdCommit?.(xid, `a local transaction of ${resourceId}`)
-    this.#local = { xid, hasWritten: false, release }
+    const work = `a local transaction of ${resourceId}`
+    const release = holdCommit?.(xid, work)
+    const onEnd = release === undefined ? holdAnswer(xid, work) : undefined
+    this.#local = { xid, hasWritten: false, release, onEnd }
     return { result }
   }
 
@@ -118,7 +122,10 @@ export class XaClient implements ClientMode {
   ): Promise<PgResult> {
     const { kind } = plan
     if (kind !== 'ROLLBACK' && local.xid !== xid) throw otherTransaction(local.xid, xid)
-    if (kind === 'ROLLBACK' || kind === 'COMMIT') this.#local = undefined
+    if (kind === 'ROLLBACK' || kind === 'COMMIT') {
+      this.#local = undefined
+      local.onEnd?.()
+    }
     if (kind === 'ROLLBACK') local.release?.()
     if (kind === 'COMMIT') {
       await this.#commit(local)
@@ -169,4 +176,11 @@ export class XaClient implements ClientMode {
     await this.#discard()
     throw error
   }
+}
+
+/** In a service that was called: its handler fails if it ends before what this gives is called. */
+function holdAnswer(xid: string, work: string): () => void {
+  const { promise, resolve } = Promise.withResolvers<void>()
+  if (currentContext().xid === xid) void trackWork(work, promise)
+  return resolve
 }
