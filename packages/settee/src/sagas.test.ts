@@ -82,6 +82,17 @@ it('without its event it is compensated, the last step first', async () => {
   assert.deepEqual(did, ['unpack', 'refund 5'])
 })
 
+it('a jump right after the start counts for the wait that the saga is about to reach', async () => {
+  const did: string[] = []
+  const deliver = deliveryOf(did)
+  await using test = await stageOf(deliver)
+  await test.start(deliver, { cents: 4n }, { id: 'order-1' })
+  await test.jump(4 * dayMs)
+  const result = test.result(deliver, 'order-1', { signal: AbortSignal.timeout(20_000) })
+  await assert.rejects(result, /pickedUp has not come/)
+  assert.equal(did.at(-1), 'refund 5')
+})
+
 it('a saga ends in its own version, and waits for it when steps have changed under it', async () => {
   const did: string[] = []
   const newStep = { kind: 'retriable', run: () => did.push('new') } as const

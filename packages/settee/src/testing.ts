@@ -16,8 +16,8 @@ export interface TestedApp extends AsyncDisposable {
   advance(ms: number): Promise<void>
   /**
    * Puts the date of {@link TestedApp.clock} forward at no cost, for messages and jobs that are hours
-   * or days ahead. Only the last 2,000 ms pass as in `advance`: timeouts, sleeps and the pauses between
-   * attempts notice no more than these.
+   * or days ahead. Only the first 1,000 and the last 2,000 ms pass as in `advance`: timeouts, sleeps
+   * and the pauses between attempts notice no more than these.
    */
   jump(ms: number): Promise<void>
   readonly app: RunningApp
@@ -82,9 +82,11 @@ export async function testApp(app: App, argv: readonly string[] = []): Promise<T
     return {
       clock,
       advance,
-      jump(ms) {
-        jumpedMs += Math.max(ms - landingMs, 0)
-        return advance(Math.min(ms, landingMs))
+      async jump(ms) {
+        const beforeLandingMs = Math.max(ms - landingMs, 0)
+        await advance(Math.min(beforeLandingMs, runUpMs))
+        jumpedMs += Math.max(beforeLandingMs - runUpMs, 0)
+        await advance(Math.min(ms, landingMs))
       },
       app: running,
       controlPlane,
@@ -102,6 +104,8 @@ export async function testApp(app: App, argv: readonly string[] = []): Promise<T
 /** A heartbeat is answered within some turns of the event loop; silence is noticed after seconds. */
 const stepMs = 250
 const turnsPerStep = 32
+/** A saga that has just started reaches its wait, which would else begin after the jump. */
+const runUpMs = 1000
 /** The queue looks at the date once a second. */
 const landingMs = 2000
 

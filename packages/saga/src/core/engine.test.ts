@@ -168,6 +168,7 @@ it('a person compensates past a pivot in doubt, and has to answer for it', () =>
     .end('wire', doubt)
     .order('compensate', 'wire')
   scene.is('wire may have changed something and has no compensation; undo it by hand, then skip it')
+  scene.order('skip', 'wire', "it compensates, and the compensation of wire is named 'wire!undo'")
   scene.order('skip', 'wire!undo').end('hold!undo').is('compensated | a person has said so')
   new Scene(held)
     .end('hold', doubt)

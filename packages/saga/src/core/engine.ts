@@ -69,6 +69,8 @@ function turn(pass: Pass): string {
   ) {
     pass.add({ is: 'turn', to: 'compensate', why: `it has not ended within ${graph.timeoutMs} ms` })
   }
+  if (pass.isCompensating && ledger.slots.has(key) && !key.endsWith(undoMark))
+    return `it compensates, and the compensation of ${key} is named '${key}${undoMark}'`
   return `it does not stand at ${key}, or cannot ${order} there`
 }
 
