@@ -63,10 +63,13 @@ export function openPostgresScratch(given: URL, name: string): Scratch {
       if (under?.mode === 'XA') xa(under.tx, pool, options)
       return senderOf(pool)
     },
+    // Not that of the undo logs, of which the last may not be deleted yet.
     restartKeys: async () =>
-      (await rowsOf(`SELECT sequencename FROM pg_sequences WHERE schemaname = '${name}'`)).map(
-        ([sequence]) => `ALTER SEQUENCE ${sequence} RESTART`,
-      ),
+      (
+        await rowsOf(
+          `SELECT sequencename FROM pg_sequences WHERE schemaname = '${name}' AND sequencename <> 'undo_log_id_seq'`,
+        )
+      ).map(([sequence]) => `ALTER SEQUENCE ${sequence} RESTART`),
     async read(tables) {
       const arrays = tables.map((table) => `ARRAY(SELECT t::text FROM ONLY ${table} t)`)
       return (await rowsOf(`SELECT ${arrays.join()}`))[0] as unknown as string[][]
