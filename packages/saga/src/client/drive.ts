@@ -18,6 +18,7 @@ import {
   sleep,
 } from '@settee/kit'
 import {
+  lengthOfEntries,
   maxEntriesLength,
   maxEntryBytes,
   never,
@@ -70,7 +71,7 @@ export class Drive {
     this.#input = input
     this.#ledger = new Ledger(entries.map((text) => readValue(text) as Entry))
     this.#savedCount = entries.length
-    this.#savedLength = lengthOf(entries)
+    this.#savedLength = lengthOfEntries(entries)
     this.#heardAt = at
     this.#askedMs = attempt.startMs
     this.#hear(signals)
@@ -158,7 +159,10 @@ export class Drive {
 
   #checkpoint(wakeAt: number, trouble: Trouble | undefined): Checkpoint {
     const entries = this.#unsaved()
-    if (entries.some(isTooLarge) || this.#savedLength + lengthOf(entries) > maxEntriesLength) {
+    if (
+      entries.some(isTooLarge) ||
+      this.#savedLength + lengthOfEntries(entries) > maxEntriesLength
+    ) {
       throw sagaError(
         'SETTEE_SAGA_BAD_OPTION',
         `what has happened in this saga has over ${maxEntriesLength} characters, or ${maxEntryBytes} bytes at once`,
@@ -184,7 +188,7 @@ export class Drive {
         if (receipt === undefined) attempt.stop('lost')
         if (attempt.stopReason !== undefined) break
         this.#savedCount += checkpoint.entries.length
-        this.#savedLength += lengthOf(checkpoint.entries)
+        this.#savedLength += lengthOfEntries(checkpoint.entries)
         this.#heardAt = receipt!.at
         this.#askedMs = askedMs
         return receipt!.signals
@@ -267,7 +271,7 @@ export class Drive {
         ending.writes !== undefined &&
         !key.endsWith(undoMark) &&
         (text.length > 1000 || !this.#stage.graph.compensatesFailures) &&
-        2 * (this.#savedLength + lengthOf(this.#unsaved())) > maxEntriesLength
+        2 * (this.#savedLength + lengthOfEntries(this.#unsaved())) > maxEntriesLength
       )
         throw new Error('the saga is full')
       // As it will be after a restart.
@@ -337,8 +341,4 @@ function copyOf(variables: Variables): Variables {
 
 function isTooLarge(text: string): boolean {
   return 3 * text.length > maxEntryBytes && Buffer.byteLength(text) > maxEntryBytes
-}
-
-function lengthOf(entries: readonly string[]): number {
-  return entries.reduce((sum, { length }) => sum + length + 1, 0)
 }

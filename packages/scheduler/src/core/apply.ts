@@ -3,7 +3,7 @@
  * a call gives the id of its firing, the others how much they have changed.
  */
 import { hash53, type TaskOutcome } from '@settee/kit'
-import { maxEntriesLength } from '../protocol/durable.ts'
+import { lengthOfEntries, maxEntriesLength } from '../protocol/durable.ts'
 import type { Content, Kind, Round } from './commands.ts'
 import {
   advance,
@@ -189,7 +189,7 @@ const steps: { readonly [One in Kind]: (state: State, content: Content<One>) => 
     const memory = firing?.memory
     if (memory === undefined || from > memory.entries.length) return 0
     const added = entries.slice(memory.entries.length - from)
-    const entriesLength = added.reduce((sum, { length }) => sum + length + 1, memory.entriesLength)
+    const entriesLength = memory.entriesLength + lengthOfEntries(added)
     if (entriesLength > maxEntriesLength) return 0
     memorize(state, firing!, {
       entries: memory.entries.concat(added),

@@ -75,3 +75,8 @@ export const checkpoint = struct<Checkpoint>({
   wakeAt: uint,
   trouble: text,
 })
+
+/** As {@link maxEntriesLength} counts them, on both sides. */
+export function lengthOfEntries(entries: readonly string[]): number {
+  return entries.reduce((sum, { length }) => sum + length + 1, 0)
+}

@@ -3,7 +3,12 @@ import { callName, hasSignal } from '../core/memory.ts'
 import type { Firing } from '../core/state.ts'
 import { jobError } from '../errors.ts'
 import { checkId, checkPayload } from '../protocol/call.ts'
-import { maxEntriesLength, maxSignalsLength, watchWaitMs } from '../protocol/durable.ts'
+import {
+  lengthOfEntries,
+  maxEntriesLength,
+  maxSignalsLength,
+  watchWaitMs,
+} from '../protocol/durable.ts'
 import type { Checkpoint, Receipt, SignalCall, Watched } from '../protocol/durable.ts'
 import type { Scheduler } from './scheduler.ts'
 
@@ -88,5 +93,5 @@ export class Durables {
 
 /** Into a record of the journal. */
 export function fits({ entries }: Checkpoint): boolean {
-  return entries.reduce((sum, { length }) => sum + length + 1, 0) <= maxEntriesLength
+  return lengthOfEntries(entries) <= maxEntriesLength
 }

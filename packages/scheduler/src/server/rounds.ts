@@ -6,6 +6,7 @@ import type { Replica } from '@settee/journal'
 import type { SetteeError } from '@settee/kit'
 import type { Command, Content, Decide, Kind, Round } from '../core/commands.ts'
 import { jobError } from '../errors.ts'
+import { lengthOfEntries } from '../protocol/durable.ts'
 
 interface Waiter {
   readonly resolve: (result: number) => void
@@ -151,7 +152,7 @@ function weightOf({ kind, content }: Command): number {
     return JSON.stringify(content).length
   if (kind === 'save') {
     const { entries, trouble } = (content as Content<'save'>).checkpoint
-    return entries.reduce((sum, { length }) => sum + length + 1, 128 + trouble.length)
+    return 128 + trouble.length + lengthOfEntries(entries)
   }
   const {
     payload = '',
