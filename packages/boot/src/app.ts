@@ -23,11 +23,13 @@ import {
   type Identity,
   type OptionNames,
   type Random,
+  type Secret,
 } from '@settee/kit'
 import type { Door } from './api.ts'
 import { nameFlags } from './name-flags.ts'
 import { badOption, bootError } from './errors.ts'
 import type { House, Module } from './module.ts'
+import { RejoiningApp } from './rejoining-app.ts'
 import { RunningProcess } from './running-process.ts'
 import { runUntilStopped } from './run-until-stopped.ts'
 import { systemModule } from './system.ts'
@@ -143,6 +145,13 @@ export const processSettings = {
   'stop-limit': { type: 'durationMs', default: 25_000, summary: 'Longest time for stopping.' },
 } as const satisfies ConfigSchema
 
+/** Of a process that can be a node of a cluster. */
+const journal = {
+  type: 'secret',
+  default: '',
+  summary: 'A database whose journal several nodes share: postgres://… or mysql://….',
+} as const
+
 /**
  * Describes a process made of parts: a service of an application, or the control plane.
  *
@@ -187,7 +196,12 @@ function settingsOf({ dataDir = '' }: AppOptions, modules: readonly Module[]): C
     Object.entries(settings).map(([key, setting]) => [`${name}.${key}`, setting] as const),
   )
   const data = { ...processSettings.data, default: dataDir }
-  return { ...processSettings, data, ...Object.fromEntries(own) }
+  return {
+    ...processSettings,
+    data,
+    ...(modules.some((one) => one.loadMembership) && { journal }),
+    ...Object.fromEntries(own),
+  }
 }
 
 async function start(
@@ -199,8 +213,11 @@ async function start(
   const { argv = [], env = {}, userDir = null, onFailed = endProcess } = startOptions
   const { clock = systemClock, random = systemRandom } = startOptions
   const config = readConfig(settingsOf(options, modules), argv, env)
-  const journals = openJournals(config['data'], clock, random)
-  const running = new RunningProcess({
+  const isNode = (config['journal'] as Secret | undefined)?.isEmpty === false
+  const journals = isNode
+    ? await modules.find((one) => one.loadMembership)!.loadMembership!()
+    : openJournals(config['data'], clock, random)
+  const running = new (isNode ? RejoiningApp : RunningProcess)({
     identity: identityOf(options, config),
     modules,
     config,

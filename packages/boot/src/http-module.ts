@@ -33,6 +33,7 @@ export function http(options: HttpModuleOptions): Module {
       const server = createHttpServer({
         ...settings,
         allowRemote: house.allowRemote,
+        gate: house.gate,
         token: house.token,
         clock,
         // Made at the first request, when all parts are known; who is never asked loads no router.

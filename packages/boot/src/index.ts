@@ -47,4 +47,13 @@ export { grpcClientInterceptor, grpcServerInterceptor } from './propagation/grpc
 export { createFetch, honoMiddleware, httpMiddleware } from './propagation/http.ts'
 export { exitCodeOf, runUntilStopped } from './run-until-stopped.ts'
 export type { ProcessSettings, Settings, SettingTexts, Trial } from './settings.ts'
-export { needsOf } from './system.ts'
+export { doorsOf, needsOf } from './system.ts'
+export type {
+  Cluster,
+  ClusterNode,
+  ClusterPeer,
+  LeaderPort,
+  Membership,
+  MembershipOptions,
+  StandIn,
+} from './cluster.ts'

@@ -22,8 +22,10 @@ import type {
   Secret,
   Tracer,
 } from '@settee/kit'
+import type { Gate } from '@settee/wire'
 import type { Door, Need, Shown, StoryLine } from './api.ts'
 import type { ChangeLog } from './changes.ts'
+import type { Cluster, CreateMembership, LeaderPort, StandIn } from './cluster.ts'
 import type { ControlPlaneAddresses } from './control-plane-addresses.ts'
 import { badOption } from './errors.ts'
 import type { ProcessSettings, Settings } from './settings.ts'
@@ -36,6 +38,7 @@ export interface Module {
   readonly summary: string
   readonly settings: ConfigSchema
   readonly api: Contract | undefined
+  readonly loadMembership?: () => Promise<CreateMembership>
   create(house: House, settings: Config<ConfigSchema>): Part
 }
 
@@ -50,6 +53,8 @@ export interface ModuleDefinition<Schema extends ConfigSchema, Offered extends M
    * METHOD`.
    */
   readonly api?: Contract<Offered>
+  /** Of the one module that can make the process a node of a cluster; asked with `--journal`. */
+  readonly loadMembership?: () => Promise<CreateMembership>
   /** Makes it and opens nothing: that is for {@link Part.start}. */
   create(house: House, settings: Settings<Schema>): Part<Offered>
 }
@@ -78,7 +83,14 @@ export function defineModule<const Schema extends ConfigSchema = {}, Offered ext
   return { ...definition, settings, api } as unknown as Module
 }
 
-const definitionNames = { name: true, summary: true, settings: true, api: true, create: true }
+const definitionNames = {
+  name: true,
+  summary: true,
+  settings: true,
+  api: true,
+  loadMembership: true,
+  create: true,
+}
 
 /** Settings of an application's own; made by {@link defineSettings}. */
 export interface SettingsModule<Schema extends ConfigSchema> extends Module {
@@ -145,6 +157,13 @@ export interface Part<Offered extends Methods = Methods> {
   readonly log?: LogWriter
   /** Texts for programs at the root of the HTTP port, by path, as `/metrics`; each is given `Accept`. */
   readonly texts?: Readonly<Record<string, (accept: string) => Promise<PlainText>>>
+  /**
+   * Says that in a cluster it runs on the leader alone, with these ports or with none. It is started
+   * when this node leads; until then its state follows, and who connects is passed on.
+   */
+  readonly leaderPorts?: readonly LeaderPort[]
+  /** Whether another node would be the better leader for it; this one then claims a lease later. */
+  isBehind?(): boolean
   /** Resolves when it can work. Rejects with a typed error and leaves nothing open. */
   start?(): Promise<void>
   /** Lets others in, when everything in the process has started: announces itself. */
@@ -223,6 +242,10 @@ export interface House {
   readonly log: Logger
   /** Whether it may listen where other machines can connect. */
   readonly allowRemote: boolean
+  /** Stands before each port: give it to `listen`. */
+  readonly gate: Gate
+  /** The other nodes; undefined where the process has its journal alone. */
+  readonly cluster: Cluster | undefined
   /** Token of the HTTP API; empty needs none. */
   readonly token: Secret
   /** Folder for what is too large for the journal; null when nothing outlives the process. */
@@ -277,4 +300,6 @@ export interface Shared<Value> {
 export interface RunningPart {
   readonly module: Module
   readonly part: Part
+  /** There for as long as the part waits for this node to lead. */
+  standIn?: StandIn | undefined
 }

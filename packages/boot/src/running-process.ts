@@ -12,25 +12,32 @@ import {
   type Identity,
   type Logger,
   type Random,
+  type Secret,
   type Service,
+  type SetteeError,
 } from '@settee/kit'
+import { Gate } from '@settee/wire'
 import type { Door } from './api.ts'
 import type { ProcessConfig, RunningApp } from './app.ts'
 import { ChangeMachine, createChangeLog, type ChangeLog } from './changes.ts'
+import type { CreateMembership, Membership } from './cluster.ts'
 import {
   createControlPlaneAddresses,
   type ControlPlaneAddresses,
 } from './control-plane-addresses.ts'
 import { bootError } from './errors.ts'
+import { LeaderParts, type Life } from './leader-parts.ts'
 import { measureJournal } from './metrics.ts'
 import type { House, Module, Part, RunningPart, Shared } from './module.ts'
 import { ProcessSettings } from './settings.ts'
+import { doorsOf } from './system.ts'
 
 export interface ProcessOptions {
   readonly identity: Identity
   readonly modules: readonly Module[]
   readonly config: ProcessConfig
-  readonly journals: JournalGroup
+  readonly journals: JournalGroup | CreateMembership
+  readonly onLeft?: (reason: SetteeError) => void
   readonly userDir: string | null
   readonly clock: Clock
   readonly random: Random
@@ -51,6 +58,11 @@ export class RunningProcess implements RunningApp {
   readonly #shared = new Map<symbol, object>()
   readonly #lives = new Map<RunningPart, Service>()
   readonly #settings: ProcessSettings
+  readonly #gate = new Gate()
+  readonly #membership: Membership | undefined
+  readonly #journals: JournalGroup
+  readonly #leaderParts = new LeaderParts()
+  readonly #livesInCluster = new Map<RunningPart, Life>()
   readonly #changes: ChangeLog
   readonly #controlPlane: ControlPlaneAddresses
   #services: Service[] = []
@@ -64,6 +76,11 @@ export class RunningProcess implements RunningApp {
     this.#settings = new ProcessSettings(config, this.#warn)
     for (const module of modules) this.#settings.of(module)
     this.#controlPlane = createControlPlaneAddresses(config['url'], config['token'], clock)
+    const { journals } = options
+    this.#journals =
+      typeof journals === 'function'
+        ? (this.#membership = this.#enrol(journals)).journals
+        : journals
     const machine = new ChangeMachine()
     this.#changes = createChangeLog(machine, this.#replicate('changes', machine), clock, this.#warn)
     this.house = this.#houseOf(nobody)
@@ -80,21 +97,41 @@ export class RunningProcess implements RunningApp {
   }
 
   get doors(): readonly Door[] {
-    return this.parts.flatMap(({ module: { name }, part: { doors = [] } }) =>
-      doors.map((door) => ({ name, ...door })),
-    )
+    return doorsOf(this)
   }
 
   get dataDir(): string | null {
     return this.#options.config['data'] || null
   }
 
+  #enrol(createMembership: CreateMembership): Membership {
+    const { modules, config, onFailed, onLeft = onFailed } = this.#options
+    const module = modules.find((one) => one.loadMembership)!
+    return createMembership({
+      url: config['journal'] as Secret,
+      house: this.#houseOf(module),
+      settings: this.#settings.of(module),
+      onLead: () => void (this.#phase === 'running' && this.#takeOver()),
+      onLeft,
+    })
+  }
+
+  /** What fails because the lead is lost again is mended by the start that follows. */
+  #takeOver(): Promise<void> {
+    return this.#leaderParts.takeOver().catch((error: unknown) => {
+      if (this.#journals.leader !== undefined) this.#options.onFailed(error as Error)
+    })
+  }
+
   async start(): Promise<void> {
-    const { journals } = this.#options
+    const [journals, membership] = [this.#journals, this.#membership]
+    for (const one of membership === undefined ? [] : this.parts) {
+      this.#livesInCluster.set(one, this.#leaderParts.lifeOf(one, membership!))
+    }
     measureJournal(this.house, journals)
     const claims: Service = {
       name: 'state',
-      start: async () => refuseForgotten(journals.unclaimed),
+      start: async () => (membership ? membership.join() : refuseForgotten(journals.unclaimed)),
       stop: async () => {},
     }
     this.#services = [
@@ -111,6 +148,7 @@ export class RunningProcess implements RunningApp {
       throw error
     }
     this.#phase = 'running'
+    if (membership !== undefined && membership.epoch > 0) await this.#takeOver()
   }
 
   stop(): Promise<void> {
@@ -139,7 +177,8 @@ export class RunningProcess implements RunningApp {
     return life
   }
 
-  #createLife({ module: { name }, part }: RunningPart): Service {
+  #createLife(running: RunningPart): Service {
+    const [{ name }, part] = [running.module, this.#livesInCluster.get(running) ?? running.part]
     return {
       name,
       start: () => this.#tellLong(`${name} is still starting`, async () => part.start?.()),
@@ -147,11 +186,14 @@ export class RunningProcess implements RunningApp {
     }
   }
 
-  readonly #openingOf = ({ module: { name }, part }: RunningPart): Service => ({
-    name,
-    start: () => this.#tellLong(`${name} is still opening`, async () => part.open?.()),
-    stop: this.#endingOf(name, async () => part.close?.()),
-  })
+  readonly #openingOf = (running: RunningPart): Service => {
+    const [{ name }, part] = [running.module, this.#livesInCluster.get(running) ?? running.part]
+    return {
+      name,
+      start: () => this.#tellLong(`${name} is still opening`, async () => part.open?.()),
+      stop: this.#endingOf(name, async () => part.close?.()),
+    }
+  }
 
   /** Ends a part once. The others are stopped all the same when it fails to. */
   #endingOf(name: string, end: () => Promise<void>): () => Promise<void> {
@@ -174,8 +216,8 @@ export class RunningProcess implements RunningApp {
 
   /** Why the process cannot do its work. */
   troubles(): readonly { readonly module: string; readonly sentence: string }[] {
-    const troubles = this.parts.flatMap(({ module, part }) => {
-      const sentence = part.trouble?.()
+    const troubles = this.parts.flatMap(({ module, part, standIn }) => {
+      const sentence = standIn === undefined ? part.trouble?.() : undefined
       return sentence === undefined ? [] : [{ module: module.name, sentence }]
     })
     if (this.#phase === 'running') return troubles
@@ -185,7 +227,8 @@ export class RunningProcess implements RunningApp {
   }
 
   #houseOf({ name }: Module): House {
-    const { identity, config, journals, clock, random, onFailed } = this.#options
+    const { identity, config, clock, random, onFailed } = this.#options
+    const journals = this.#journals
     const { parts } = this
     const log = findLog(parts, name)
     return {
@@ -193,6 +236,8 @@ export class RunningProcess implements RunningApp {
       clock,
       random,
       allowRemote: config['allow-remote'],
+      gate: this.#gate,
+      cluster: this.#membership,
       token: config['token'],
       dataDir: this.dataDir,
       userDir: this.#options.userDir,
@@ -227,14 +272,14 @@ export class RunningProcess implements RunningApp {
     machine: StateMachine<Command, Result>,
     options: Parameters<House['replicate']>[1] = {},
   ) {
-    const { journals, clock, random, onFailed } = this.#options
+    const { clock, random, onFailed } = this.#options
     const replica = createReplica<Command, Result>({
       clock,
       random,
       onFailed,
       onWarning: this.#warn,
       ...options,
-      journal: journals.journal(stream),
+      journal: this.#journals.journal(stream),
       machine,
     })
     this.#replicas.push(replica)

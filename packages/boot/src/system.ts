@@ -43,14 +43,16 @@ export function systemModule({ version = '' }: AppOptions): Module {
   })
 }
 
-function doorsOf({ parts }: House): readonly Door[] {
-  return parts.flatMap(({ module: { name }, part: { doors = [] } }) =>
-    doors.map((door) => ({ name, ...door })),
+/** What the process listens on. */
+export function doorsOf({ parts }: Pick<House, 'parts'>): readonly Door[] {
+  return parts.flatMap(({ module: { name }, part, standIn }) =>
+    ((standIn ?? part).doors ?? []).map((door) => ({ name, ...door })),
   )
 }
 
 /** What waits for a person in one part. Throws what that throws. */
-export function needsOf({ module, part }: RunningPart): readonly Need[] {
+export function needsOf({ module, part, standIn }: RunningPart): readonly Need[] {
+  if (standIn !== undefined) return []
   return (part.needs?.() ?? []).map((need) => ({ module: module.name, ...need }))
 }
 

@@ -43,6 +43,7 @@ export const config: Module = defineModule({
     }
     return {
       documents: createDocuments(shell),
+      leaderPorts: [{ name: 'config', host, port }],
       async start() {
         await followOwnSettings(shell)
         await door.start()

@@ -14,7 +14,7 @@
  * - Checksums start from the segment's salt and cover what follows them, in the head what precedes.
  * - A batch starts at a multiple of 16, so that its head lies in one sector.
  */
-import { crc32c } from './crc32c.ts'
+import { crc32c } from '@settee/kit'
 import { sectorMark } from './sector-marks.ts'
 
 export const batchHeaderBytes = 16

@@ -1,8 +1,7 @@
 /** Files of other releases: which format they have, which one is read, and what to do. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createSeededRandom } from '@settee/kit'
-import { crc32c } from './crc32c.ts'
+import { crc32c, createSeededRandom } from '@settee/kit'
 import { createDisk, openLog, readContents, type Contents } from './test-damage.ts'
 
 const segment = '/journal/segment-0000000000000001.log'

@@ -3,7 +3,7 @@ export { createFileJournal } from './file-journal.ts'
 export { createFileJournalGroup, type FileJournalGroupOptions } from './file-journal-group.ts'
 export type { FileJournalOptions } from './file-journal-options.ts'
 export { nodeFiles, type JournalFile, type JournalFiles } from './files.ts'
-export type { JournalGroup } from './journal-group.ts'
+export { checkStreamName, type JournalGroup } from './journal-group.ts'
 export type {
   AppendOptions,
   Journal,
@@ -19,6 +19,8 @@ export {
   type MemoryJournalOptions,
 } from './memory-journal.ts'
 export { createMemoryJournalGroup, type MemoryJournalGroup } from './memory-journal-group.ts'
+export { measureFlushes } from './metrics.ts'
+export { loadMachine, runBeside } from './snapshot-thread.ts'
 export {
   createReplica,
   type Done,

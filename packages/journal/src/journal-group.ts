@@ -34,6 +34,7 @@ export interface JournalGroup extends Service {
 /** Where there is nobody else to lead. */
 export const soleLeader: Leader = { epoch: 1, address: '' }
 
+/** @throws SETTEE_JOURNAL_BAD_OPTION. */
 export function checkStreamName(name: string): void {
   if (/^[a-z][a-z0-9-]{0,63}$/.test(name)) return
   throw badOption(

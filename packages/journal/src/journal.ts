@@ -35,6 +35,8 @@ export interface MachineSource {
 
 /** Whoever opens a journal: it gets what is recovered, then hears of every flush. */
 export interface JournalOwner {
+  /** For a journal that says itself when snapshots are taken. */
+  readonly machine?: { readonly source?: MachineSource; snapshot(): Uint8Array }
   /** While opening, first and at most once: the newest valid snapshot, holding 1 to `index`. */
   onSnapshot(index: number, bytes: Uint8Array): void
   /** While opening: every record behind the snapshot, in order; `bytes` is valid in the call. */
@@ -77,8 +79,14 @@ export interface Journal {
    * the last one and the records since, while this thread goes on. Rejects as `saveSnapshot` does.
    */
   buildSnapshot?(index: number, source: MachineSource): Promise<void>
-  /** Whether no other process can have appended since; always true for file and memory. */
+  /** Whether this process leads and its lease lasts; always true for file and memory. */
   isCurrent(): boolean
+  /**
+   * Calls `done` when a later write has proved that this process still led, or with what `append`
+   * would throw. A lease is not enough for an answer from memory that money depends on: a leader that
+   * is taken for dead is replaced before its lease ends. Absent where nobody else can lead.
+   */
+  confirm?(done: (error?: SetteeError) => void): void
   stats(): JournalStats
   /** Flushes what was appended, then lets go of everything. Never rejects. */
   close(): Promise<void>

@@ -3,8 +3,12 @@ import type { Meter } from '@settee/kit'
 import type { Batch } from './batch.ts'
 
 /** Told of each batch that has become durable, and of how long that took. */
-export type OnFlush = (batch: Batch, durationMs: number) => void
+export type OnFlush = (
+  batch: Pick<Batch, 'length' | 'firstIndex' | 'lastIndex'>,
+  durationMs: number,
+) => void
 
+/** For whatever stands behind the port. */
 export function measureFlushes(meter: Meter): OnFlush {
   const seconds = meter.histogram('settee_journal_flush_seconds', {
     summary: 'Time to write a batch and make it durable.',

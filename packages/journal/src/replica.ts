@@ -179,6 +179,11 @@ class JournaledReplica<Command, Result> implements Replica<Command, Result>, Jou
     )
   }
 
+  /** For the journal. */
+  get machine(): StateMachine<Command, Result> {
+    return this.#machine
+  }
+
   get state(): ReplicaState {
     if (this.#failure !== undefined) return 'failed'
     if (this.#phase !== 'running') return this.#phase

@@ -7,7 +7,7 @@
  * follows is the salt of the segment before this one, so that one of another journal, such as a
  * backup of another machine, is not taken for a part of this; 0 where there is none.
  */
-import { crc32c } from './crc32c.ts'
+import { crc32c } from '@settee/kit'
 import { checkFormat, corrupt, segmentMagic, writeFormat } from './file-format.ts'
 
 export const segmentHeaderBytes = 4096

@@ -11,8 +11,7 @@
  *   whole; the checksum finds what the disk did to it later.
  */
 import path from 'node:path'
-import { sizeRange } from '@settee/kit'
-import { crc32c } from './crc32c.ts'
+import { crc32c, sizeRange } from '@settee/kit'
 import { checkFormat, corrupt, formatBytes, snapshotMagic, writeFormat } from './file-format.ts'
 import { readFully, writeFully, type JournalFiles } from './files.ts'
 

@@ -7,6 +7,7 @@ import os from 'node:os'
 import { extname } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import type { MachineSource } from './journal.ts'
+import type { StateMachine } from './replica.ts'
 import type { StreamRecords } from './stream-reader.ts'
 
 export interface SnapshotJob {
@@ -27,18 +28,31 @@ const resourceLimits = { maxYoungGenerationSizeMb: 12 }
 
 /** Resolves with the size of the state in bytes when the thread has gone, and its memory too. */
 export function buildSnapshot(job: SnapshotJob, signal: AbortSignal): Promise<number> {
+  return runBeside(worker, job, signal)
+}
+
+/** In the thread: an empty machine like that of the event loop. */
+export async function loadMachine(source: MachineSource): Promise<StateMachine<unknown, unknown>> {
+  type Machines = Readonly<Record<string, (options: unknown) => StateMachine<unknown, unknown>>>
+  const { [source.create]: createMachine } = (await import(source.module)) as Machines
+  if (createMachine === undefined) throw new Error(`${source.module} exports no ${source.create}`)
+  return createMachine(source.options)
+}
+
+/** Runs `file` with `job` in a thread that holds the state once more, and gives its one message. */
+export function runBeside<Result>(file: URL, job: unknown, signal: AbortSignal): Promise<Result> {
   return new Promise((resolve, reject) => {
     signal.throwIfAborted()
     checkMemory()
-    const thread = new Worker(worker, { name: 'settee-snapshot', workerData: job, resourceLimits })
+    const thread = new Worker(file, { name: 'settee-snapshot', workerData: job, resourceLimits })
     const stop = (): void => void thread.terminate()
     signal.addEventListener('abort', stop)
-    let stateBytes: number | undefined
-    thread.once('message', (size: number) => (stateBytes = size))
+    let result: Result | undefined
+    thread.once('message', (message: Result) => (result = message))
     thread.once('error', reject)
     thread.once('exit', (code) => {
       signal.removeEventListener('abort', stop)
-      if (stateBytes !== undefined) resolve(stateBytes)
+      if (result !== undefined) resolve(result)
       else reject(new Error(`the thread that makes it ended with code ${code}`))
     })
   })

@@ -56,6 +56,7 @@ export {
   servedRequest,
   type RequestContext,
 } from './context.ts'
+export { crc32c } from './core/crc32c.ts'
 export { hash32, hash53 } from './core/hash.ts'
 export {
   Leases,

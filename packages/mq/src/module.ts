@@ -71,8 +71,9 @@ export const mq: Module = defineModule({
     const folder = rememberFolder(house)
     return {
       broker,
+      leaderPorts: [{ name: 'mq', host: config.host, port: config.port }],
       async start() {
-        await folder.check()
+        if (house.cluster === undefined) await folder.check()
         await broker.start()
         await folder.remember()
         await door.start().catch(async (error: unknown) => {

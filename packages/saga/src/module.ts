@@ -16,6 +16,7 @@ export const saga: Module = defineModule({
       ...lazyHandlers(sagaApi, 'SETTEE_SAGA_NOT_FOUND', serve),
       needs: () => watch.needs(),
       recordOf: ({ input: _input, value: _value, result: _result, ...rest }) => rest,
+      leaderPorts: [],
       start: async () => watch.start(),
       stop: async () => watch.stop(),
     }

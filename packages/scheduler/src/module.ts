@@ -62,6 +62,7 @@ export const scheduler: Module = defineModule({
     const serve = async () => (await import('./people/handlers.ts')).createHandlers(engine, watch)
     return {
       engine,
+      leaderPorts: [{ name: 'job', host: config.host, port: config.port }],
       ...lazyHandlers(jobApi, 'SETTEE_JOB_NOT_FOUND', serve),
       needs: () => watch.needs(),
       recordOf: ({ payload: _payload, values: _values, except: _except, dryRun, ...rest }) =>

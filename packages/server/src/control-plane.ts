@@ -3,6 +3,7 @@ import { createApp, http, type App, type Module } from '@settee/boot'
 import { config } from '@settee/config/module'
 import { scheduler } from '@settee/scheduler/module'
 import { saga } from '@settee/saga/module'
+import { cluster } from '@settee/cluster/module'
 import { xxl } from '@settee/scheduler/xxl'
 import { nacos } from '@settee/config/nacos'
 import { consoleDir } from '@settee/console'
@@ -20,17 +21,19 @@ import { version } from './version.ts'
 export const services: readonly Module[] = [
   log,
   observeAll,
+  cluster,
   config,
   nacos,
   guard,
   registry,
   tx,
-  mq,
-  rocketmq,
   scheduler,
   xxl,
   saga,
   alerts,
+  // Last, for a new leader may take longest to read its log.
+  mq,
+  rocketmq,
 ]
 
 /** What {@link createControlPlane} takes. */

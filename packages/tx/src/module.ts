@@ -50,12 +50,13 @@ export const tx: Module = defineModule({
     },
   },
   api: txApi,
-  create({ clock, random, allowRemote, journal, log, meter, fail }, settings) {
+  create({ clock, random, allowRemote, gate, journal, log, meter, fail }, settings) {
     const { host, port, advertise } = settings
     const server = createTxServer({
       host,
       port,
       allowRemote,
+      gate,
       journal,
       ...(advertise !== '' && { advertisedAddress: advertise }),
       maxBeginsPerSecond: settings['max-begins'],

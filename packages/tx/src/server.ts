@@ -15,7 +15,7 @@ import {
   type SetteeError,
 } from '@settee/kit'
 import type { Journal, ReplicaStats } from '@settee/journal'
-import { Listener, parseAddress, TimerWheel, type Connection } from '@settee/wire'
+import { Listener, parseAddress, TimerWheel, type Connection, type Gate } from '@settee/wire'
 import type { OrphanedBranch, RepairChoice } from './api.ts'
 import type { CoordinatorOptions } from './core/limits.ts'
 import type { LockQueueOptions } from './core/lock-queue.ts'
@@ -51,6 +51,8 @@ export interface TxServerOptions {
   /** Default 8091, that of Seata; 0 takes any free port. */
   readonly port?: number
   readonly allowRemote?: boolean
+  /** That of the process. Default: none. */
+  readonly gate?: Gate
   /** `ip:port` under which clients reach this server; goes into every xid. Default: as bound. */
   readonly advertisedAddress?: string
   /** Told once when the journal has failed: the process must end, a restart recovers. */
@@ -137,6 +139,7 @@ const optionNames: OptionNames<TxServerOptions> = {
   journal: true,
   host: true,
   allowRemote: true,
+  gate: true,
   advertisedAddress: true,
   onFailed: true,
   onBadPeer: true,
@@ -193,6 +196,7 @@ class SeataTxServer implements TxServer {
       host: options.host ?? '127.0.0.1',
       port,
       allowRemote: options.allowRemote ?? false,
+      gate: options.gate,
       frameLength,
       accept: (connection) => this.#accept(connection),
     })

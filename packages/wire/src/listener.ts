@@ -14,6 +14,7 @@ import {
 } from './connection.ts'
 import { badOption, wireError } from './errors.ts'
 import type { FrameLength } from './frame-splitter.ts'
+import type { Gate } from './gate.ts'
 
 export interface ListenerOptions extends ConnectionLimits {
   /** What listens, for messages: `registry`, `tx`. */
@@ -24,6 +25,8 @@ export interface ListenerOptions extends ConnectionLimits {
   readonly port: number
   /** Must be true to bind an address that other machines can reach. Default false. */
   readonly allowRemote?: boolean
+  /** That of the process. Default: none. */
+  readonly gate?: Gate | undefined
   /** Most connections at once; further ones are closed on arrival. Default 10,000. */
   readonly maxConnections?: number
   readonly frameLength: FrameLength
@@ -80,7 +83,8 @@ export class Listener {
   /** Resolves when connections are accepted. Throws SETTEE_WIRE_LISTEN_FAILED with the fix. */
   async start(): Promise<void> {
     assertMayBind(this.#options.name, this.#host, this.#options.allowRemote ?? false)
-    this.#starting = listen(this.#server, this.#options.name, this.#host, this.#options.port)
+    const { name, gate } = this.#options
+    this.#starting = listen(this.#server, name, this.#host, this.#options.port, gate)
     await this.#starting
     const { address, port } = this.#server.address() as AddressInfo
     this.#ip = address
@@ -135,7 +139,9 @@ export async function listen(
   name: string,
   host: string,
   port: number,
+  gate?: Gate,
 ): Promise<void> {
+  gate?.guard(server, name)
   await new Promise<void>((resolve, reject) => {
     const onError = (error: NodeJS.ErrnoException): void => {
       const options = { cause: error, details: { listener: name } }

@@ -1,7 +1,7 @@
 /** The port of a protocol. Nothing is told or taken before a hello with the token. */
 import { isSetteeError, messageOf } from '@settee/kit'
 import type { Clock, Logger, Secret, SetteeError, Timer } from '@settee/kit'
-import { isLoopback, Listener, TimerWheel, type Connection } from '@settee/wire'
+import { isLoopback, Listener, TimerWheel, type Connection, type Gate } from '@settee/wire'
 import { frameLength, type BoltFrame } from '../frame.ts'
 import { BoltPeer } from '../peer.ts'
 import { responseStatus } from '../status.ts'
@@ -27,6 +27,7 @@ export interface DoorHouse {
   readonly clock: Clock
   readonly log: Logger
   readonly allowRemote: boolean
+  readonly gate?: Gate
   /** An empty one lets everybody in. */
   readonly token: Secret
 }
@@ -58,14 +59,14 @@ const clientForm = /^[^\p{Cc}\p{Cs}]{0,300}$/u
 /** @throws BAD_OPTION of the protocol for a port that would be open to all. */
 export function createExchangeDoor<All extends Exchanges>(options: DoorOptions<All>): Listener {
   const { protocol, name, host, port, danger } = options
-  const { clock, allowRemote, token } = options.house
+  const { clock, allowRemote, gate, token } = options.house
   if (allowRemote && !isLoopback(host) && token.isEmpty) {
     throw protocol.error('BAD_OPTION', `on ${host} other machines could ${danger}; set --token`)
   }
   const hall = { ...options, wheel: new TimerWheel({ clock }), visitors: new Map() } as Hall
   const accept = (connection: Connection) => new Visitor(hall, connection).peer
   const { maxFrameBytes } = protocol
-  return new Listener({ name, host, port, allowRemote, maxFrameBytes, frameLength, accept })
+  return new Listener({ name, host, port, allowRemote, gate, maxFrameBytes, frameLength, accept })
 }
 
 class Visitor {

@@ -18,7 +18,7 @@ import {
   type Clock,
   type Secret,
 } from '@settee/kit'
-import { listen } from '@settee/wire'
+import { listen, type Gate } from '@settee/wire'
 import type { Hono } from 'hono'
 import { badOption, bootError } from '../errors.ts'
 import type { PlainText } from '../module.ts'
@@ -42,6 +42,7 @@ export interface HttpServerOptions {
   readonly host: string
   readonly port: number
   readonly allowRemote: boolean
+  readonly gate?: Gate
   /** Bearer token that every API request must carry; empty needs none. */
   readonly token: Secret
   readonly clock: Clock
@@ -129,7 +130,7 @@ class NodeHttpServer implements HttpServer {
   async start(): Promise<void> {
     const { host, port } = this.#options
     assertMayServe(this.#options)
-    await listen(this.#server, 'http', host, port)
+    await listen(this.#server, 'http', host, port, this.#options.gate)
     // The error of a connection that was not accepted yet; the others go on.
     this.#server.on('error', () => {})
   }

@@ -28,6 +28,7 @@ export const nacos: Module = defineModule({
       connectionCount: one.connectionCount,
     })
     return {
+      leaderPorts: [{ name: 'nacos', host, port }],
       async start() {
         const { serveConfigs, startNacosServer } = await import('@settee/nacos/server')
         const services = [serveConfigs(storeOf(documentsOf(house)), clock)]

@@ -62,6 +62,7 @@ export function guardServer(storeOf: (house: House) => RuleStore): Module {
       const { board, now } = plane
       let bridge: SentinelBridge | undefined
       return {
+        leaderPorts: [],
         async start() {
           const { 'sentinel-url': urls, 'sentinel-host': host, 'sentinel-port': port } = config
           if (urls === '') return

@@ -14,6 +14,7 @@ export const rocketmq: Module = defineModule({
     // One for each of RocketMQ's protocols; the older one, remoting, has none yet.
     const doors: GrpcDoor[] = []
     return {
+      leaderPorts: [{ name: 'rocketmq', host: config.host, port: config.port }],
       async start() {
         const { openGrpcDoor } = await import('./door/grpc-door.ts')
         doors.push(await openGrpcDoor(brokerOf(house), house, config))

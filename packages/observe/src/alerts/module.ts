@@ -60,6 +60,7 @@ export const alerts: Module = defineModule({
     return {
       handlers: createHandlers(alerter, house.clock),
       needs: () => webhooks.flatMap((webhook) => webhook.needs),
+      leaderPorts: [],
       start: async () => alerter.start(),
       stop: () => alerter.stop(),
     }

@@ -16,6 +16,7 @@ export const xxl: Module = defineModule({
     if (!config.enabled) return {}
     let port: Port | undefined
     return {
+      leaderPorts: [{ name: 'xxl', host: config.host, port: config.port }],
       async start() {
         const { openAdmin } = await import('./admin/admin.ts')
         port = await openAdmin(house, { scheduler: schedulerOf(house), ledger, config })

@@ -1,0 +1,96 @@
+/**
+ * Several processes with one journal. A port: `@settee/cluster` stands behind it.
+ *
+ *     start ─► follows ─► leads ─► stop
+ *       ▲         │         │
+ *       └─────────┴─────────┘    too far behind, or another leads: all is stopped and made anew
+ *
+ * So no part ever goes back from leading to following, and a lost lead is a restart like any other.
+ */
+import type { Socket } from 'node:net'
+import type { JournalGroup } from '@settee/journal'
+import type { Config, ConfigSchema, Secret, Service, SetteeError } from '@settee/kit'
+import type { Origin } from '@settee/wire'
+import type { Door } from './api.ts'
+import type { House } from './module.ts'
+
+/** One process, from its start to its stop. */
+export interface ClusterNode {
+  /** Another one after each start. */
+  readonly id: string
+  /** `host:port` at which other nodes reach it. */
+  readonly address: string
+}
+
+/** Another node, as it has last told. */
+export interface ClusterPeer extends ClusterNode {
+  /** Whether it has answered within the lease. */
+  readonly isHeard: boolean
+  /** Of Settee. */
+  readonly version: string
+  /** The last batch of the journal that it has applied. */
+  readonly batch: number
+  readonly doors: readonly Door[]
+}
+
+/** What a module has of the other nodes, from its `start` on. */
+export interface Cluster {
+  readonly self: ClusterNode
+  /** The others; one that has stopped in order, or was not heard for an hour, is left out. */
+  readonly peers: readonly ClusterPeer[]
+  /** Who has the lease, as far as this node knows; undefined when nobody. */
+  readonly leader: ClusterNode | undefined
+  /** The epoch with which this node began to lead; 0 while it follows. A later leader's is higher. */
+  readonly epoch: number
+  /** Random, and the same on all nodes: they have it from the journal's database. */
+  readonly secret: Secret
+  /** Tells when leader or peers are others, or a peer is heard or not. @returns ends it. */
+  onChange(listener: () => void): () => void
+  /** Takes the connections that other nodes open to `channel`. They are closed at the stop. */
+  serve(channel: string, accept: (socket: Socket, from: ClusterNode) => void): void
+  /**
+   * A connection to `channel` of that very node; both sides have proved that they are nodes.
+   * @throws SETTEE_CLUSTER_NODE_AWAY, within the lease.
+   */
+  connect(node: ClusterNode, channel: string): Promise<Socket>
+  /**
+   * A connection to a door of the leader, as if the client had made it. It is closed when another
+   * one leads.
+   * @throws SETTEE_CLUSTER_NODE_AWAY after two leases, and as soon as this node leads itself.
+   */
+  tunnel(door: string, client: Origin): Promise<Socket>
+}
+
+/** A port of a part that runs on the leader alone. */
+export interface LeaderPort {
+  /** As it is given to `listen`. */
+  readonly name: string
+  readonly host: string
+  readonly port: number
+}
+
+/** Has the ports of a part that waits for the lead, and passes their connections on. */
+export interface StandIn extends Pick<Service, 'start' | 'stop'> {
+  readonly doors: readonly Omit<Door, 'name'>[]
+}
+
+/** What the process itself has of a cluster. */
+export interface Membership extends Cluster {
+  readonly journals: JournalGroup
+  /** All streams are open: reads their state, and from then on follows, or leads. */
+  join(): Promise<void>
+  standIn(ports: readonly LeaderPort[]): StandIn
+}
+
+export interface MembershipOptions {
+  /** `--journal`. */
+  readonly url: Secret
+  /** Of the module that has brought it. */
+  readonly house: House
+  readonly settings: Config<ConfigSchema>
+  readonly onLead: () => void
+  /** Its state is of no use any more: the process has to start over. */
+  readonly onLeft: (reason: SetteeError) => void
+}
+
+export type CreateMembership = (options: MembershipOptions) => Membership

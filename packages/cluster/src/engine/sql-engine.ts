@@ -1,0 +1,205 @@
+/**
+ * The journal as three tables, with the same statements for all databases.
+ *
+ * An append locks the row of the lease until it has committed: a claim waits for it, and an append
+ * that has waited for a claim finds another epoch. It does not change that row, whose old versions
+ * would pile up during somebody's long transaction.
+ */
+import type { Batch, Engine, Fence, Sight, SnapshotKey } from '../core/engine.ts'
+import { corrupt } from '../core/reading.ts'
+import { parseEngineAddress } from './address.ts'
+import { Line, type Dialect, type Row } from './line.ts'
+
+/** So many batches are read without a look at their sizes; of more, as many as fit. */
+const fewBatches = 64
+const maxReadBatches = 2000
+const maxReadBytes = 2 * 2 ** 20
+/** More epochs than can have been lost together with commits. */
+const lostEpochs = 1_000_000
+
+const fenced = 'cluster = ? AND epoch = ? AND leader = ?'
+const vacate = "epoch = epoch + 1, leader = '', address = ''"
+const batches = 'FROM settee_batch WHERE cluster = ?'
+const range = `${batches} AND number > ? AND number <= ? ORDER BY number`
+const look = `SELECT epoch, leader, address, beat, acknowledged, checkpoint, history, loss,
+  (SELECT MIN(number) ${batches}) AS first, (SELECT MAX(number) ${batches}) AS last,
+  (SELECT checksum ${batches} AND number = ?) AS checksum FROM settee_lease WHERE cluster = ?`
+
+/** Loads the driver; connects at the first call. @throws SETTEE_CLUSTER_BAD_OPTION. */
+export async function openEngine(url: string): Promise<Engine> {
+  const address = parseEngineAddress(url)
+  const dialect =
+    address.kind === 'postgres'
+      ? (await import('./postgres.ts')).postgres
+      : (await import('./mysql.ts')).mysqlDialect
+  return new SqlEngine(new Line(address, dialect), dialect, address.cluster)
+}
+
+function tablesOf({ bytesType, tableOptions }: Dialect): readonly string[] {
+  const count = 'BIGINT NOT NULL'
+  const text = 'TEXT NOT NULL'
+  return Object.entries({
+    batch: `number ${count}, epoch ${count}, checksum ${count}, bytes ${bytesType} NOT NULL,
+      PRIMARY KEY (cluster, number)`,
+    snapshot: `stream VARCHAR(64) NOT NULL, number ${count}, epoch ${count}, part ${count},
+      bytes ${bytesType} NOT NULL, PRIMARY KEY (cluster, stream, number, epoch, part)`,
+    lease: `secret ${text}, epoch ${count}, leader ${text}, address ${text}, beat ${count},
+      acknowledged ${count}, checkpoint ${text}, history ${count}, loss ${text},
+      PRIMARY KEY (cluster)`,
+  }).map(
+    ([name, columns]) =>
+      `CREATE TABLE IF NOT EXISTS settee_${name} (cluster VARCHAR(40) NOT NULL, ${columns}) ${tableOptions}`,
+  )
+}
+
+class SqlEngine implements Engine {
+  readonly #line: Line
+  readonly #dialect: Dialect
+  readonly #cluster: string
+  readonly #append: string
+
+  constructor(line: Line, dialect: Dialect, cluster: string) {
+    this.#line = line
+    this.#dialect = dialect
+    this.#cluster = cluster
+    this.#append = `INSERT INTO settee_batch (cluster, number, epoch, checksum, bytes)
+      SELECT l.cluster, b.number + 1, l.epoch, ?, ?
+      FROM settee_lease l JOIN settee_batch b ON b.cluster = l.cluster AND b.number = ?
+      WHERE l.cluster = ? AND l.epoch = ? AND l.leader = ? ${dialect.forShare}`
+  }
+
+  async prepare(secret: string): Promise<string> {
+    const [line, cluster, { unlessThere }] = [this.#line, this.#cluster, this.#dialect]
+    const find = () => this.#rows('SELECT secret FROM settee_lease WHERE cluster = ?', [cluster])
+    await line.query('SELECT 1')
+    // A user who finds the tables needs no right to make them.
+    const [found] = await find().catch(async () => {
+      // Of two that make one at the same time, PostgreSQL fails the second.
+      for (const table of tablesOf(this.#dialect)) {
+        await line.query(table).catch(() => line.query(table))
+      }
+      return find()
+    })
+    if (found !== undefined) return found['secret'] as string
+    await line.query(`INSERT INTO settee_batch VALUES (?, 0, 0, 0, '') ${unlessThere}`, [cluster])
+    const lease = `INSERT INTO settee_lease VALUES (?, ?, 0, '', '', 0, 0, '', 0, '')`
+    await line.query(`${lease} ${unlessThere}`, [cluster, secret])
+    return (await find())[0]!['secret'] as string
+  }
+
+  async look(number: number): Promise<Sight> {
+    const cluster = this.#cluster
+    const [row] = await this.#rows(look, [cluster, cluster, cluster, number, cluster])
+    if (row === undefined) throw corrupt('the lease')
+    return {
+      epoch: Number(row['epoch']),
+      leader: row['leader'] as string,
+      address: row['address'] as string,
+      beat: Number(row['beat']),
+      acknowledged: Number(row['acknowledged']),
+      checkpoint: row['checkpoint'] as string,
+      history: Number(row['history']),
+      loss: row['loss'] as string,
+      first: Number(row['first']),
+      last: Number(row['last']),
+      sum: row['checksum'] === null ? undefined : Number(row['checksum']),
+    }
+  }
+
+  async read(after: number, last: number): Promise<readonly Batch[]> {
+    const end = last - after > fewBatches ? await this.#findEnd(after, last) : last
+    const values = [this.#cluster, after, end]
+    return (await this.#rows(`SELECT number, checksum, bytes ${range}`, values)).map((row) => ({
+      number: Number(row['number']),
+      sum: Number(row['checksum']),
+      bytes: row['bytes'] as Buffer,
+    }))
+  }
+
+  async #findEnd(after: number, last: number): Promise<number> {
+    const values = [this.#cluster, after, Math.min(last, after + maxReadBatches)]
+    const rows = await this.#rows(`SELECT OCTET_LENGTH(bytes) AS size ${range}`, values)
+    let sizeBytes = 0
+    const fitting = rows.filter((row) => (sizeBytes += Number(row['size'])) <= maxReadBytes)
+    return after + Math.max(fitting.length, 1)
+  }
+
+  claim(seen: Sight, leader: string, address: string): Promise<boolean> {
+    return this.#change(
+      `UPDATE settee_lease SET epoch = epoch + 1, leader = ?, address = ? WHERE ${fenced} AND beat = ?`,
+      [leader, address, this.#cluster, seen.epoch, seen.leader, seen.beat],
+    )
+  }
+
+  append({ epoch, leader }: Fence, { number, sum, bytes }: Batch): Promise<boolean> {
+    const values = [sum, bufferOf(bytes), number - 1, this.#cluster, epoch, leader]
+    return this.#change(this.#append, values)
+  }
+
+  beat({ epoch, leader }: Fence, acknowledged: number, checkpoint: string): Promise<boolean> {
+    return this.#change(
+      `UPDATE settee_lease SET beat = beat + 1, acknowledged = ?, checkpoint = ?
+        WHERE ${fenced} AND EXISTS (SELECT 1 ${batches} AND number = ?)`,
+      [acknowledged, checkpoint, this.#cluster, epoch, leader, this.#cluster, acknowledged],
+    )
+  }
+
+  async resign({ epoch, leader }: Fence): Promise<void> {
+    const values = [this.#cluster, epoch, leader]
+    await this.#change(`UPDATE settee_lease SET ${vacate} WHERE ${fenced}`, values)
+  }
+
+  async reportLoss(history: number, loss: string): Promise<void> {
+    await this.#change(
+      `UPDATE settee_lease SET ${vacate}, loss = ? WHERE cluster = ? AND history = ? AND loss = ''`,
+      [loss, this.#cluster, history],
+    )
+  }
+
+  async acceptLoss(history: number): Promise<void> {
+    await this.#change(
+      `UPDATE settee_lease SET epoch = epoch + ${lostEpochs}, history = history + 1, loss = ''
+        WHERE cluster = ? AND history = ? AND loss <> ''`,
+      [this.#cluster, history],
+    )
+  }
+
+  async writePart(key: SnapshotKey, part: number, bytes: Uint8Array): Promise<void> {
+    const values = [this.#cluster, key.stream, key.number, key.epoch, part, bufferOf(bytes)]
+    await this.#change('INSERT INTO settee_snapshot VALUES (?, ?, ?, ?, ?, ?)', values)
+  }
+
+  async readPart(key: SnapshotKey, part: number): Promise<Uint8Array | undefined> {
+    const [row] = await this.#rows(
+      `SELECT bytes FROM settee_snapshot
+        WHERE cluster = ? AND stream = ? AND number = ? AND epoch = ? AND part = ?`,
+      [this.#cluster, key.stream, key.number, key.epoch, part],
+    )
+    return row?.['bytes'] as Buffer | undefined
+  }
+
+  async dropSnapshots({ stream, number }: SnapshotKey): Promise<void> {
+    const text = 'DELETE FROM settee_snapshot WHERE cluster = ? AND stream = ? AND number < ?'
+    await this.#change(text, [this.#cluster, stream, number])
+  }
+
+  async dropBatches(before: number): Promise<void> {
+    await this.#change(`DELETE ${batches} AND number < ?`, [this.#cluster, before])
+  }
+
+  close(): void {
+    this.#line.close()
+  }
+
+  async #rows(text: string, values: readonly unknown[]): Promise<readonly Row[]> {
+    return (await this.#line.query(text, values)).rows
+  }
+
+  async #change(text: string, values: readonly unknown[]): Promise<boolean> {
+    return (await this.#line.query(text, values)).count > 0
+  }
+}
+
+function bufferOf(bytes: Uint8Array): Buffer {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+}

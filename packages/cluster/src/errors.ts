@@ -1,0 +1,47 @@
+/** The closed error table of `cluster`. */
+import { defineErrors, type ErrorFactory } from '@settee/kit'
+
+export const clusterErrors = {
+  SETTEE_CLUSTER_BAD_OPTION: {
+    retryable: false,
+    summary: 'An option of the cluster has a value that cannot work.',
+  },
+  SETTEE_CLUSTER_ENGINE_AWAY: {
+    retryable: true,
+    summary: "The journal's database has not confirmed a statement, which may have had its effect.",
+  },
+  SETTEE_CLUSTER_NODE_AWAY: {
+    retryable: true,
+    summary: 'Another node cannot be reached, or does not serve what it was asked for.',
+  },
+  SETTEE_CLUSTER_OUTDATED: {
+    retryable: true,
+    summary: 'The cluster has gone on without this node, which starts over as a follower.',
+  },
+  SETTEE_CLUSTER_COMMITS_LOST: {
+    retryable: false,
+    summary: "The journal's database has lost what it had confirmed; a person has to decide.",
+  },
+  SETTEE_CLUSTER_OTHER_JOURNAL: {
+    retryable: false,
+    summary: 'The folder of this node belongs to another journal than the one that it was given.',
+  },
+  SETTEE_CLUSTER_CORRUPT: {
+    retryable: false,
+    summary: 'Rows of the journal are changed or missing.',
+  },
+  SETTEE_CLUSTER_NEWER_RELEASE: {
+    retryable: false,
+    summary: 'A newer release has written to the journal what this one cannot read.',
+  },
+} as const
+
+export const clusterError: ErrorFactory<keyof typeof clusterErrors> = defineErrors(clusterErrors)
+
+export function newerRelease(what: string, cause?: unknown): Error {
+  return clusterError(
+    'SETTEE_CLUSTER_NEWER_RELEASE',
+    `${what}: a newer release of Settee has written it; upgrade this node to the leader's release`,
+    { cause },
+  )
+}

@@ -1,0 +1,33 @@
+/** The thread that carries out a `SnapshotOrder`, with a connection and machines of its own. */
+import { parentPort, workerData } from 'node:worker_threads'
+import { loadMachine, type StateMachine } from '@settee/journal'
+import { ByteReader } from '@settee/wire'
+import { readSnapshot, writeSnapshot, type Snapshot } from '../core/checkpoint.ts'
+import { readBatches } from '../core/reading.ts'
+import { openEngine } from '../engine/sql-engine.ts'
+import { decodeRecords } from '../protocol/batch.ts'
+import type { SnapshotOrder } from './checkpoints.ts'
+
+const { url, from, number, epoch, sources } = workerData as SnapshotOrder & { url: string }
+const engine = await openEngine(url)
+const states = new Map<string, { machine: StateMachine<unknown, unknown>; index: number }>()
+for (const [stream, source] of sources) {
+  const machine = await loadMachine(source)
+  const snapshot = from.snapshots.find((one) => one.stream === stream)
+  if (snapshot !== undefined) machine.restore(await readSnapshot(engine, snapshot))
+  states.set(stream, { machine, index: snapshot?.index ?? 0 })
+}
+const reader = new ByteReader()
+await readBatches(engine, from, number, ({ bytes }) =>
+  decodeRecords(bytes, (stream, record) => {
+    const state = states.get(stream)
+    reader.load(record)
+    state?.machine.apply(state.machine.decode(reader), ++state.index)
+  }),
+)
+const snapshots: Snapshot[] = []
+for (const [stream, { machine, index }] of states) {
+  snapshots.push(await writeSnapshot(engine, { stream, index, number, epoch }, machine.snapshot()))
+}
+engine.close()
+parentPort!.postMessage(snapshots)

@@ -1,0 +1,101 @@
+/** One state machine's view of the shared journal. */
+import { journalError } from '@settee/journal'
+import type { Journal, JournalOwner, JournalState, JournalStats } from '@settee/journal'
+import { isSetteeError, type SetteeError } from '@settee/kit'
+import { newerRelease } from '../errors.ts'
+
+export type Confirmed = (error?: SetteeError) => void
+
+/** What the streams share. */
+export interface StreamLog {
+  readonly state: JournalState
+  readonly sizeBytes: number
+  readonly flushCount: number
+  readonly isCurrent: boolean
+  append(stream: Stream, record: Uint8Array): void
+  confirm(done: Confirmed): void
+  /** The process is stopping. Resolves when what waits is written, or after a lease. */
+  drain(): Promise<void>
+}
+
+export class Stream implements Journal {
+  readonly name: string
+  /** While it is open. */
+  owner: JournalOwner | undefined
+  lastIndex = 0
+  durableIndex = 0
+  readonly #log: StreamLog
+  #snapshotIndex = 0
+  #wasOpened = false
+
+  constructor(name: string, log: StreamLog) {
+    this.name = name
+    this.#log = log
+  }
+
+  /** The state comes when the node joins, so that the log is read once for all. */
+  async open(owner: JournalOwner): Promise<void> {
+    this.owner = owner
+    this.#wasOpened = true
+  }
+
+  append(record: Uint8Array): number {
+    if (this.owner === undefined) throw journalError('SETTEE_JOURNAL_CLOSED', 'not open')
+    this.#log.append(this, record)
+    return ++this.lastIndex
+  }
+
+  saveSnapshot(): Promise<void> {
+    const why = 'a shared journal takes the snapshots of all its streams together'
+    return Promise.reject(journalError('SETTEE_JOURNAL_SNAPSHOT_FAILED', why))
+  }
+
+  isCurrent(): boolean {
+    return this.#log.isCurrent
+  }
+
+  confirm(done: Confirmed): void {
+    this.#log.confirm(done)
+  }
+
+  stats(): JournalStats {
+    const { state, sizeBytes, flushCount } = this.#log
+    return {
+      state: this.owner === undefined ? 'closed' : state,
+      firstIndex: this.#snapshotIndex + 1,
+      lastIndex: this.lastIndex,
+      durableIndex: this.durableIndex,
+      snapshotIndex: this.#snapshotIndex,
+      bytesSinceSnapshot: 0,
+      sizeBytes,
+      flushCount,
+    }
+  }
+
+  async close(): Promise<void> {
+    await this.#log.drain()
+    this.owner = undefined
+  }
+
+  restore(index: number, bytes: Uint8Array): void {
+    this.#snapshotIndex = index
+    this.#hand('onSnapshot', index, bytes)
+  }
+
+  /** A record that another node has written. */
+  replay(record: Uint8Array): void {
+    this.#hand('onRecord', this.lastIndex + 1, record)
+  }
+
+  #hand(how: 'onSnapshot' | 'onRecord', index: number, bytes: Uint8Array): void {
+    if (!this.#wasOpened) throw newerRelease(`the journal has state of "${this.name}"`)
+    this.lastIndex = index
+    this.durableIndex = index
+    try {
+      this.owner?.[how](index, bytes)
+    } catch (error) {
+      if (!isSetteeError(error, 'SETTEE_JOURNAL_FORMAT')) throw error
+      throw newerRelease(`record ${index} of "${this.name}" cannot be read`, error.cause)
+    }
+  }
+}

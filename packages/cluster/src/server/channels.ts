@@ -1,0 +1,99 @@
+/** The one port between nodes, with a connection for each purpose. */
+import { randomUUID } from 'node:crypto'
+import type { Socket } from 'node:net'
+import type { Cluster, ClusterNode, House } from '@settee/boot'
+import { messageOf, Secret } from '@settee/kit'
+import { parseAddress, type Origin } from '@settee/wire'
+import { clusterError } from '../errors.ts'
+import { proofOf, readNote, writeNote, type Call } from '../protocol/notes.ts'
+import type { ClusterSettings } from '../settings.ts'
+import { Port } from './port.ts'
+
+/** Time that a caller has to prove itself, in ms. */
+const greetingMs = 10_000
+
+export class Channels {
+  readonly port: Port
+  readonly served = new Map<string, (socket: Socket, from: ClusterNode) => void>()
+  readonly #house: House
+  readonly #cluster: Cluster
+  readonly #leaseMs: number
+
+  constructor(house: House, cluster: Cluster, { host, port, lease }: ClusterSettings) {
+    this.#house = house
+    this.#cluster = cluster
+    this.#leaseMs = lease
+    this.port = new Port(house, { name: 'cluster', host, port }, (socket) =>
+      this.#limit(socket, greetingMs, this.#accept(socket)),
+    )
+  }
+
+  /** @param onSocket is given it at once, to end the attempt by. */
+  async connect(
+    { id, address }: ClusterNode,
+    wanted: { readonly channel: string; readonly client?: Origin },
+    onSocket?: (socket: Socket) => void,
+  ): Promise<Socket> {
+    try {
+      if (!this.port.isOpen) throw new Error('this node is stopping')
+      const socket = this.port.keep(this.#house.gate.connect(parseAddress(address)!))
+      onSocket?.(socket)
+      const call = { from: this.#cluster.self, to: id, ...wanted, nonce: randomUUID() }
+      await this.#limit(socket, this.#leaseMs, this.#greet(socket, call))
+      return socket
+    } catch (cause) {
+      const why = `the node at ${address} cannot be asked for ${wanted.channel}: ${messageOf(cause)}`
+      throw clusterError('SETTEE_CLUSTER_NODE_AWAY', why, { cause })
+    }
+  }
+
+  async #greet(socket: Socket, call: Call): Promise<void> {
+    const nonce = await readNote<string>(socket)
+    writeNote(socket, [call, proofOf(this.#cluster.secret, nonce, call)])
+    const [refusal, proof] = await readNote<[string, string]>(socket)
+    this.#check(proof, nonce, call, refusal)
+    if (refusal !== '') throw new Error(refusal)
+  }
+
+  async #accept(socket: Socket): Promise<void> {
+    const nonce = randomUUID()
+    writeNote(socket, nonce)
+    const [call, proof] = await readNote<[Call, string]>(socket)
+    this.#check(proof, nonce, call)
+    const refusal = this.#refusalOf(call)
+    writeNote(socket, [refusal, proofOf(this.#cluster.secret, nonce, call, refusal)])
+    if (refusal !== '') socket.destroySoon()
+    else if (call.client === undefined) this.served.get(call.channel)!(socket, call.from)
+    else this.#house.gate.enter(call.channel, socket, call.client)
+  }
+
+  #refusalOf({ to, channel, client }: Call): string {
+    const { self, epoch } = this.#cluster
+    if (to !== self.id) return 'another node has this address; see --cluster.advertise'
+    if (client === undefined) return this.served.has(channel) ? '' : 'it does not serve that'
+    const isWaiting = this.#house.parts.some(
+      ({ part, standIn }) => standIn && part.leaderPorts?.some(({ name }) => name === channel),
+    )
+    if (epoch === 0 || isWaiting) return 'it does not lead yet'
+    return this.#house.gate.isOpen(channel) ? '' : 'it has no such port'
+  }
+
+  #check(proof: string, ...said: readonly unknown[]): void {
+    if (new Secret(proofOf(this.#cluster.secret, ...said)).matches(proof)) return
+    throw new Error('it is no node of this cluster')
+  }
+
+  async #limit(socket: Socket, limitMs: number, greeting: Promise<void>): Promise<void> {
+    const timer = this.#house.clock.after(limitMs, () =>
+      socket.destroy(new Error(`no answer within ${limitMs} ms`)),
+    )
+    try {
+      await greeting
+    } catch (error) {
+      socket.destroy()
+      throw error
+    } finally {
+      timer.cancel()
+    }
+  }
+}

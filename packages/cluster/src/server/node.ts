@@ -1,0 +1,178 @@
+/** This process as a node: its journal, its port, and what it knows of the others. */
+import { randomBytes } from 'node:crypto'
+import type { Socket } from 'node:net'
+import { hostname } from 'node:os'
+import { extname } from 'node:path'
+import { doorsOf } from '@settee/boot'
+import type { ClusterNode, LeaderPort, Membership, MembershipOptions, StandIn } from '@settee/boot'
+import { runBeside } from '@settee/journal'
+import { isSetteeError, Secret, sleep } from '@settee/kit'
+import { formatAddress, parseAddress, type Origin } from '@settee/wire'
+import { outdated } from '../core/reading.ts'
+import { parseEngineAddress, type EngineAddress } from '../engine/address.ts'
+import { openEngine } from '../engine/sql-engine.ts'
+import { clusterError } from '../errors.ts'
+import { SharedJournal } from '../journal/shared-journal.ts'
+import { createFileWitness } from '../journal/witness.ts'
+import type { Lead, Status } from '../protocol/notes.ts'
+import type { ClusterSettings } from '../settings.ts'
+import { Channels } from './channels.ts'
+import { Peers, type Peer, type PeersOwner } from './peers.ts'
+import { createStandIn } from './stand-in.ts'
+
+/** The repository runs the sources, a published package the compiled files. */
+const worker = new URL(`../journal/snapshot-worker${extname(import.meta.url)}`, import.meta.url)
+const tunnelRetryMs = 25
+
+export class Node implements Membership, PeersOwner {
+  readonly self = { id: randomBytes(8).toString('hex'), address: '' }
+  readonly engineAddress: EngineAddress
+  readonly journals: SharedJournal
+  readonly channels: Channels
+  readonly #options: MembershipOptions
+  readonly #settings: ClusterSettings
+  readonly #peers: Peers
+  readonly #listeners = new Set<() => void>()
+  readonly #tunnels = new Set<Socket>()
+  #lead: Lead = { id: '', address: '', epoch: 0 }
+
+  constructor(options: MembershipOptions) {
+    const { house, url, onLeft } = options
+    const settings = options.settings as ClusterSettings
+    const { clock, dataDir } = house
+    this.#options = options
+    this.#settings = settings
+    this.engineAddress = parseEngineAddress(url.reveal())
+    this.channels = new Channels(house, this, settings)
+    this.#peers = new Peers(house, this, settings.lease)
+    this.journals = new SharedJournal({
+      id: this.self.id,
+      secret: randomBytes(32).toString('base64'),
+      leaseMs: settings.lease,
+      checkpointBytes: settings['checkpoint-size'],
+      acceptedLoss: settings['accept-loss'],
+      clock,
+      get log() {
+        return house.log
+      },
+      witness: dataDir ? createFileWitness(dataDir, (said) => house.log.warn(said)) : undefined,
+      defer: setImmediate,
+      openEngine: () => openEngine(url.reveal()),
+      buildBeside: (order, signal) => runBeside(worker, { ...order, url: url.reveal() }, signal),
+      isBehind: () => house.parts.some(({ part }) => part.isBehind?.() === true),
+      onSight: ({ leader: id, address, epoch }) => this.#onLease({ id, address, epoch }),
+      onLead: () => this.#onLead(),
+      onEnded: (error) =>
+        isSetteeError(error, 'SETTEE_CLUSTER_OUTDATED') ? onLeft(error) : house.fail(error),
+    })
+  }
+
+  get peers(): readonly Peer[] {
+    return this.#peers.all
+  }
+  get leader(): Lead | undefined {
+    const { id } = this.#lead
+    return id === '' || (id === this.self.id && this.epoch === 0) ? undefined : this.#lead
+  }
+  get epoch(): number {
+    return this.journals.epoch
+  }
+  get secret(): Secret {
+    return new Secret(this.journals.secret)
+  }
+
+  async start(): Promise<void> {
+    const { host, advertise } = this.#settings
+    const { port } = this.channels
+    await port.start()
+    const name = advertise || (/^[0:.]+$/.test(host) ? hostname() : host)
+    this.self.address = parseAddress(name) === undefined ? formatAddress(name, port.port) : name
+    this.#peers.start()
+  }
+
+  join(): Promise<void> {
+    return this.journals.join(this.self.address)
+  }
+
+  async stop(): Promise<void> {
+    await this.journals.stop()
+    this.#peers.stop()
+    this.channels.port.stop()
+  }
+
+  standIn(ports: readonly LeaderPort[]): StandIn {
+    return createStandIn(this.#options.house, this, ports)
+  }
+
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener)
+    return () => void this.#listeners.delete(listener)
+  }
+
+  serve(channel: string, accept: (socket: Socket, from: ClusterNode) => void): void {
+    this.channels.served.set(channel, accept)
+  }
+
+  connect(node: ClusterNode, channel: string): Promise<Socket> {
+    return this.channels.connect(node, { channel })
+  }
+
+  async tunnel(channel: string, client: Origin): Promise<Socket> {
+    const { clock } = this.#options.house
+    const untilMs = clock.monotonic() + 2 * this.#settings.lease
+    const keep = (socket: Socket) =>
+      this.#tunnels.add(socket.on('close', () => this.#tunnels.delete(socket)))
+    let failure: unknown
+    while (this.epoch === 0 && this.channels.port.isOpen && clock.monotonic() < untilMs) {
+      try {
+        if (this.leader) return await this.channels.connect(this.leader, { channel, client }, keep)
+      } catch (error) {
+        failure = error
+      }
+      await sleep(tunnelRetryMs, clock)
+    }
+    throw failure ?? clusterError('SETTEE_CLUSTER_NODE_AWAY', 'no other node leads; try again')
+  }
+
+  // ---- for the peers --------------------------------------------------------------------------
+
+  status(): ReturnType<PeersOwner['status']> {
+    const { house } = this.#options
+    const { epoch, batch } = this.journals
+    return { version: house.identity.version, epoch, batch, doors: doorsOf(house) }
+  }
+
+  /** So a node that the database does not reach learns of a new leader too. */
+  onStatus({ id, address }: ClusterNode, { epoch }: Status): void {
+    if (epoch <= this.#lead.epoch) return
+    this.#onLease({ id, address, epoch })
+    if (this.epoch > 0) this.journals.end(outdated(`the node at ${address} has taken the lead`))
+  }
+
+  onClosed({ id }: ClusterNode): void {
+    if (id === this.#lead.id) this.journals.suspect(id)
+  }
+
+  tellChange(): void {
+    for (const listener of this.#listeners) listener()
+  }
+
+  #onLease(lead: Lead): void {
+    const former = this.#lead
+    this.#lead = lead
+    if (lead.id === former.id) return
+    for (const socket of this.#tunnels) socket.destroy()
+    if (lead.id !== '' && lead.id !== this.self.id) {
+      this.#options.house.log.info(`the node at ${lead.address} leads, in epoch ${lead.epoch}`)
+      this.#peers.meet(lead)
+    }
+    this.tellChange()
+  }
+
+  #onLead(): void {
+    this.#options.house.log.info(`this node leads, in epoch ${this.epoch}`)
+    this.#options.onLead()
+    this.#peers.announce()
+    this.tellChange()
+  }
+}

@@ -1,0 +1,150 @@
+/**
+ * Who else is there. The lease names the leader, that hears of whoever calls it, and each tells whom
+ * it hears: so nodes need no list of each other. Each asks each for its status, six times a lease.
+ * Silence is counted in these rounds, so that a node's own pause makes nobody look dead.
+ */
+import type { Socket } from 'node:net'
+import type { Cluster, ClusterNode, ClusterPeer, House } from '@settee/boot'
+import { messageOf, type Timer } from '@settee/kit'
+import { readNote, writeNote, type Status } from '../protocol/notes.ts'
+
+export interface PeersOwner extends Pick<Cluster, 'self' | 'connect' | 'serve'> {
+  status(): Omit<Status, 'heard' | 'isLeaving'>
+  onStatus(node: ClusterNode, status: Status): void
+  /** It has closed the connection, as the system does for a process that has died. */
+  onClosed(node: ClusterNode): void
+  tellChange(): void
+}
+
+export class Peer implements ClusterPeer {
+  readonly id: string
+  readonly address: string
+  isHeard = false
+  version = ''
+  batch = 0
+  doors: ClusterPeer['doors'] = []
+  /** Why it is not heard. */
+  problem = ''
+  silentRounds = 0
+  socket: Socket | undefined
+  isAsked = false
+  /** Stopped in order, or replaced. It is remembered, for others may still tell of it. */
+  isGone = false
+
+  constructor({ id, address }: ClusterNode) {
+    this.id = id
+    this.address = address
+  }
+}
+
+const roundsPerLease = 6
+const forgetAfterMs = 3_600_000
+
+export class Peers {
+  readonly #house: House
+  readonly #owner: PeersOwner
+  readonly #roundMs: number
+  readonly #peers = new Map<string, Peer>()
+  readonly #askers = new Set<Socket>()
+  #timer: Timer | undefined
+  #isLeaving = false
+
+  constructor(house: House, owner: PeersOwner, leaseMs: number) {
+    this.#house = house
+    this.#owner = owner
+    this.#roundMs = leaseMs / roundsPerLease
+  }
+
+  get all(): readonly Peer[] {
+    return [...this.#peers.values()].filter(({ isGone }) => !isGone)
+  }
+
+  start(): void {
+    this.#owner.serve('status', (socket, from) => void this.#answer(socket, from))
+    this.#round()
+  }
+
+  stop(): void {
+    this.#isLeaving = true
+    this.#timer?.cancel()
+    this.announce()
+  }
+
+  /** Tells all now what they would hear in their next round. */
+  announce(): void {
+    for (const socket of this.#askers) writeNote(socket, this.#status())
+  }
+
+  meet(node: ClusterNode): void {
+    if (this.#peers.has(node.id) || node.address === this.#owner.self.address) return
+    const peer = new Peer(node)
+    this.#peers.set(node.id, peer)
+    void this.#ask(peer)
+  }
+
+  readonly #round = (): void => {
+    this.#timer = this.#house.clock.after(this.#roundMs, this.#round)
+    for (const peer of this.#peers.values()) {
+      const { socket } = peer
+      if (++peer.silentRounds * this.#roundMs > forgetAfterMs) this.#peers.delete(peer.id)
+      else if (socket === undefined) void this.#ask(peer)
+      else if (peer.silentRounds <= roundsPerLease) writeNote(socket, 0)
+      else {
+        peer.socket = undefined
+        socket.destroy(new Error('it does not answer'))
+      }
+    }
+  }
+
+  async #ask(peer: Peer): Promise<void> {
+    if (peer.isAsked || peer.isGone) return
+    peer.isAsked = true
+    try {
+      const socket = await this.#owner.connect(peer, 'status')
+      peer.socket = socket
+      peer.silentRounds = 0
+      for (;;) this.#hear(peer, await readNote<Status>(socket))
+    } catch (error) {
+      peer.problem = messageOf(error)
+    }
+    const { socket, isHeard } = peer
+    socket?.destroy()
+    Object.assign(peer, { socket: undefined, isAsked: false, isHeard: false })
+    if (this.#isLeaving || !isHeard) return
+    if (peer.isGone) this.#house.log.info(`the node at ${peer.address} has stopped`)
+    else this.#house.log.warn(`the node at ${peer.address} is lost: ${peer.problem}`)
+    if (socket !== undefined) this.#owner.onClosed(peer)
+    this.#owner.tellChange()
+  }
+
+  #hear(peer: Peer, status: Status): void {
+    const { version, batch, doors, heard, isLeaving: isGone } = status
+    const wasHeard = peer.isHeard
+    Object.assign(peer, { version, batch, doors, isGone, isHeard: true, silentRounds: 0 })
+    for (const node of heard) this.meet(node)
+    for (const other of this.#peers.values()) {
+      other.isGone ||= other.address === peer.address && !other.isHeard
+    }
+    this.#owner.onStatus(peer, status)
+    if (wasHeard) return
+    this.#house.log.info(`the node at ${peer.address} is there, with Settee ${version}`)
+    this.#owner.tellChange()
+  }
+
+  async #answer(socket: Socket, from: ClusterNode): Promise<void> {
+    this.#askers.add(socket)
+    const known = this.#peers.get(from.id)
+    if (known === undefined) this.meet(from)
+    else known.isGone = false
+    try {
+      for (; ; await readNote(socket)) writeNote(socket, this.#status())
+    } catch {
+      this.#askers.delete(socket.destroy())
+    }
+  }
+
+  #status(): Status {
+    const heard = this.all.filter((one) => one.isHeard).map(({ id, address }) => ({ id, address }))
+    return { ...this.#owner.status(), heard, isLeaving: this.#isLeaving }
+  }
+}

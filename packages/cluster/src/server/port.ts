@@ -1,0 +1,56 @@
+/** A port for sockets as they are, which closes them all when it stops. */
+import { createServer, type AddressInfo, type Server, type Socket } from 'node:net'
+import type { House, LeaderPort } from '@settee/boot'
+import { assertMayBind, formatAddress, listen } from '@settee/wire'
+
+const maxConnections = 50_000
+
+export class Port {
+  /** As bound. */
+  port = 0
+  readonly #house: House
+  readonly #wanted: LeaderPort
+  readonly #server: Server
+  readonly #sockets = new Set<Socket>()
+
+  constructor(house: House, wanted: LeaderPort, accept: (socket: Socket) => Promise<void>) {
+    this.#house = house
+    this.#wanted = wanted
+    const options = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 30_000 }
+    this.#server = createServer(options, (socket) => {
+      accept(this.keep(socket)).catch((error: unknown) => {
+        house.log.debug(error)
+        socket.destroy()
+      })
+    })
+    this.#server.maxConnections = maxConnections
+  }
+
+  get isOpen(): boolean {
+    return this.#server.listening
+  }
+
+  doorOf(protocol: string): { address: string; protocol: string; connectionCount: number } {
+    const address = formatAddress(this.#wanted.host, this.port)
+    return { address, protocol, connectionCount: this.#sockets.size }
+  }
+
+  /** Closes it at the stop. Its errors are left to whoever hears of its end. */
+  keep(socket: Socket): Socket {
+    this.#sockets.add(socket)
+    return socket.on('error', () => {}).on('close', () => this.#sockets.delete(socket))
+  }
+
+  async start(): Promise<void> {
+    const { name, host, port } = this.#wanted
+    assertMayBind(name, host, this.#house.allowRemote)
+    await listen(this.#server, name, host, port, this.#house.gate)
+    this.port = (this.#server.address() as AddressInfo).port
+    this.#server.on('error', () => {})
+  }
+
+  stop(): void {
+    this.#server.close()
+    for (const socket of this.#sockets) socket.destroy()
+  }
+}

@@ -1,0 +1,38 @@
+/** On a follower, the ports of a part that runs on the leader: bytes pass through as they are. */
+import { pipeline } from 'node:stream'
+import type { Cluster, House, LeaderPort, StandIn } from '@settee/boot'
+import { originOf } from '@settee/wire'
+import { Port } from './port.ts'
+
+export function createStandIn(
+  house: House,
+  cluster: Cluster,
+  wanted: readonly LeaderPort[],
+): StandIn {
+  const ports = wanted.map(
+    (one) =>
+      new Port(house, one, async (client) => {
+        const leader = await cluster.tunnel(one.name, originOf(client))
+        if (client.destroyed) return void leader.destroy()
+        pipeline(client, leader, () => {})
+        pipeline(leader, client, () => {})
+      }),
+  )
+  const stop = async (): Promise<void> => {
+    for (const port of ports) port.stop()
+  }
+  return {
+    stop,
+    async start() {
+      try {
+        for (const port of ports) await port.start()
+      } catch (error) {
+        await stop()
+        throw error
+      }
+    },
+    get doors() {
+      return ports.map((port) => port.doorOf('passed on to the leader'))
+    },
+  }
+}

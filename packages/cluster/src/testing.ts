@@ -1,0 +1,73 @@
+/** Nodes of one cluster in the process of a test. */
+import { randomUUID } from 'node:crypto'
+import { mkdtempSync } from 'node:fs'
+import { rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { App, RunningApp } from '@settee/boot'
+import { sleep } from '@settee/kit'
+
+const maxWaitMs = 60_000
+
+/**
+ * A new journal in a database, and nodes on it with any free ports.
+ *
+ * ```ts
+ * await using nodes = new TestCluster(postgresUrl, createApp({ name: 'a' }).use(cluster).use(mine))
+ * const [first, second] = [await nodes.start(0), await nodes.start(1)]
+ * await first.stop()
+ * assert.equal(await nodes.leader(), second)
+ * ```
+ */
+export class TestCluster {
+  /** In the column `cluster` of the tables. */
+  readonly name: string = randomUUID()
+  /** For `--journal`. */
+  readonly url: string
+  /** What would have ended a process. */
+  readonly failures: Error[] = []
+  readonly #app: App
+  readonly #dir = mkdtempSync(join(tmpdir(), 'settee-nodes-'))
+  readonly #nodes = new Map<number, RunningApp>()
+
+  constructor(databaseUrl: string, app: App) {
+    this.url = `${databaseUrl}${databaseUrl.includes('?') ? '&' : '?'}cluster=${this.name}`
+    this.#app = app
+  }
+
+  /**
+   * The same `index` has the same folder. The lease is 10 s, so that a busy machine changes no leader.
+   * @param settings by their keys, in the place of those above.
+   */
+  async start(index: number, settings: Readonly<Record<string, string>> = {}): Promise<RunningApp> {
+    const ports = Object.keys(this.#app.settings).filter((key) => key.endsWith('.port'))
+    const argv = Object.entries({
+      ...Object.fromEntries(ports.map((key) => [key, '0'])),
+      journal: this.url,
+      data: join(this.#dir, String(index)),
+      'cluster.lease': '10s',
+      ...settings,
+    }).map(([key, value]) => `--${key}=${value}`)
+    await this.#nodes.get(index)?.stop()
+    const node = await this.#app.start({ argv, onFailed: (error) => this.failures.push(error) })
+    this.#nodes.set(index, node)
+    return node
+  }
+
+  /** Waits until a node leads and all its parts run; rejects after a minute. */
+  async leader(): Promise<RunningApp> {
+    for (const untilMs = performance.now() + maxWaitMs; performance.now() < untilMs;) {
+      for (const node of this.#nodes.values()) {
+        const { journal, parts } = node.house
+        if (journal.isCurrent() && parts.every(({ standIn }) => !standIn)) return node
+      }
+      await sleep(10)
+    }
+    throw new AggregateError(this.failures, `no node leads after ${maxWaitMs} ms`)
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all([...this.#nodes.values()].map((node) => node.stop()))
+    await rm(this.#dir, { recursive: true, force: true })
+  }
+}
