@@ -19,7 +19,7 @@ import {
   systemClock,
   type Clock,
 } from '@settee/kit'
-import { assertMayBind, badOption, listen } from '@settee/wire'
+import { assertMayBind, badOption, listen, type Gate } from '@settee/wire'
 import { ok, ServerCall, type Budget, type GrpcCall } from './call.ts'
 import { grpcError, statuses, statusOf } from './errors.ts'
 import { contentType, encodeFrame, ignore, keepAlive, readEach, readLimits } from './messages.ts'
@@ -51,6 +51,8 @@ export interface GrpcServerOptions extends GrpcLimits {
   readonly onError: (error: unknown) => void
   /** Must be true to bind an address that other machines can reach. Default false. */
   readonly allowRemote?: boolean
+  /** That of the process. Default: none. */
+  readonly gate?: Gate | undefined
   /** TLS beside plaintext; with `requestCert`, in the place of it. Default: plaintext alone. */
   readonly tls?: TlsOptions | undefined
   /** Further ones are closed on arrival. Default 10,000. */
@@ -119,7 +121,7 @@ export class GrpcServer {
   async start(port: number, host = '127.0.0.1'): Promise<number> {
     const { name, allowRemote = false } = this.#options
     assertMayBind(name, host, allowRemote)
-    await listen(this.#server, name, host, port)
+    await listen(this.#server, name, host, port, this.#options.gate)
     return (this.#server.address() as AddressInfo).port
   }
 

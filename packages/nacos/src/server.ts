@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net'
 import { GrpcServer } from '@settee/grpc/server'
 import { isSetteeError, messageOf, numberOption, portRange, systemClock } from '@settee/kit'
 import type { Clock, Logger, Secret } from '@settee/kit'
-import { assertMayBind, isLoopback, listen } from '@settee/wire'
+import { assertMayBind, isLoopback, listen, type Gate } from '@settee/wire'
 import { badOption, errorCodeOf, errorCodes } from './errors.ts'
 import { createMethods } from './grpc-port.ts'
 import { serveHttp } from './http-port.ts'
@@ -23,6 +23,8 @@ export interface NacosServerOptions {
   /** Of HTTP; 0 takes any free pair. Default 8848. */
   readonly port?: number
   readonly allowRemote?: boolean
+  /** That of the process. Default: none. */
+  readonly gate?: Gate | undefined
   /** Default `nacos`. */
   readonly username?: string
   /** Without it everybody is let in. */
@@ -65,7 +67,8 @@ export async function startNacosServer(options: NacosServerOptions): Promise<Nac
     throw badOption(`on ${host} other machines could change every document; give nacos a password`)
   }
   const grpc = new GrpcServer({
-    name,
+    name: 'nacos-grpc',
+    gate: options.gate,
     methods: createMethods(desk),
     onError: log.warn,
     allowRemote,
@@ -94,7 +97,7 @@ export async function startNacosServer(options: NacosServerOptions): Promise<Nac
   }
   for (let attempt = 1; ; attempt++) {
     try {
-      await listen(http, name, host, wanted)
+      await listen(http, name, host, wanted, options.gate)
       door.port = (http.address() as AddressInfo).port
       const port = await grpc.start(door.port + grpcPortOffset, host)
       return {

@@ -31,13 +31,14 @@ export const registry: Module = defineModule({
   },
   api: registryApi,
   create(
-    { clock, allowRemote, meter, log },
+    { clock, allowRemote, gate, meter, log },
     { host, port, 'warm-up': warmUpMs, 'push-pause': pushPauseMs },
   ) {
     const server = createRegistryServer({
       host,
       port,
       allowRemote,
+      gate,
       warmUpMs,
       pushPauseMs,
       clock,

@@ -17,7 +17,13 @@ import {
   type Service,
   type Timer,
 } from '@settee/kit'
-import { Listener, TimerWheel, type Connection, type ConnectionHandler } from '@settee/wire'
+import {
+  Listener,
+  TimerWheel,
+  type Connection,
+  type ConnectionHandler,
+  type Gate,
+} from '@settee/wire'
 import {
   digestOf,
   Registry,
@@ -50,6 +56,8 @@ export interface RegistryServerOptions {
   readonly port?: number
   /** Must be true to listen where other machines can connect. Default false. */
   readonly allowRemote?: boolean
+  /** That of the process. Default: none. */
+  readonly gate?: Gate | undefined
   readonly limits?: Partial<RegistryLimits>
   /**
    * Time after a start, or after a pause of the process, in which pushes are marked partial, in ms.
@@ -86,6 +94,7 @@ const optionNames: OptionNames<RegistryServerOptions> = {
   ...numbers,
   host: true,
   allowRemote: true,
+  gate: true,
   limits: true,
   clock: true,
   log: true,
@@ -148,6 +157,7 @@ class BoltRegistryServer implements RegistryServer {
       host: options.host ?? '127.0.0.1',
       port,
       allowRemote: options.allowRemote ?? false,
+      gate: options.gate,
       frameLength,
       accept: (connection) => this.#accept(connection),
     })

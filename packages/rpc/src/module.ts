@@ -94,6 +94,7 @@ function createSharedServer(house: House, config: Config<typeof settings>): Shar
     host,
     port,
     allowRemote,
+    gate: house.gate,
     ...(advertise !== '' && { advertise }),
     drainLimitMs,
     guard: house.guard,

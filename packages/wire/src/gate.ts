@@ -8,6 +8,10 @@ export interface Origin {
   readonly remotePort: number
   /** `host:port` that the client has connected to. */
   readonly entry: string
+  /** True when the client speaks TLS. */
+  readonly isSecure?: boolean
+  /** The common name in the client's certificate, if one of `--tls.ca` has signed it. */
+  readonly subject?: string
 }
 
 const origins = new WeakMap<Socket, Origin>()

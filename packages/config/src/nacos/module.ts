@@ -19,7 +19,7 @@ export const nacos: Module = defineModule({
   },
   create(house, { enabled, host, port, username, password: own }) {
     if (!enabled) return {}
-    const { clock, log, allowRemote, token } = house
+    const { clock, log, allowRemote, gate, token } = house
     const password = own.isEmpty ? token : own
     let server: NacosServer | undefined
     const doorOf = (protocol: string, one: NacosServer['http']) => ({
@@ -28,7 +28,10 @@ export const nacos: Module = defineModule({
       connectionCount: one.connectionCount,
     })
     return {
-      leaderPorts: [{ name: 'nacos', host, port }],
+      leaderPorts: [
+        { name: 'nacos', host, port },
+        { name: 'nacos-grpc', host, port: port && port + 1000 },
+      ],
       async start() {
         const { serveConfigs, startNacosServer } = await import('@settee/nacos/server')
         const services = [serveConfigs(storeOf(documentsOf(house)), clock)]
@@ -37,6 +40,7 @@ export const nacos: Module = defineModule({
           host,
           port,
           allowRemote,
+          gate,
           username,
           password,
           log,

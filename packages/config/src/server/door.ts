@@ -13,13 +13,13 @@ const maxFrameBytes = 4 * 2 ** 20
 const helloLimitMs = 10_000
 
 export function createDoor(shell: Shell, host: string, port: number): Listener {
-  const { clock, allowRemote, token } = shell.house
+  const { clock, allowRemote, gate, token } = shell.house
   if (allowRemote && !isLoopback(host) && token.isEmpty) {
     throw refused(`on ${host} other machines could read all secrets; set --token`)
   }
   const wheel = new TimerWheel({ clock })
   const accept = (connection: Connection) => new Visitor(shell, connection, wheel).link.peer
-  const limits = { allowRemote, maxConnections, maxFrameBytes }
+  const limits = { allowRemote, gate, maxConnections, maxFrameBytes }
   return new Listener({ name: 'config', host, port, ...limits, frameLength, accept })
 }
 

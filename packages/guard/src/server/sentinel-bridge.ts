@@ -134,7 +134,7 @@ export class SentinelBridge {
     for (let attempt = 0; !server.listening; attempt++) {
       // By its name, so that it is the same after a restart.
       const wanted = port && port + ((crc32(keyOf(name)) + attempt) % portCount)
-      await listen(server, 'guard', host, wanted).catch((error: unknown) => {
+      await listen(server, 'guard', host, wanted, this.#house.gate).catch((error: unknown) => {
         if (attempt === portAttempts) throw error
       })
     }

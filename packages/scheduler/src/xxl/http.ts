@@ -5,7 +5,7 @@ import { request as requestSecure } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import type { Door } from '@settee/boot'
 import { messageOf, type Logger, type Secret } from '@settee/kit'
-import { formatAddress, listen } from '@settee/wire'
+import { formatAddress, listen, type Gate } from '@settee/wire'
 import { codes, parse, readAnswer, refusal, type Answer } from './messages.ts'
 
 export interface Peer {
@@ -19,6 +19,7 @@ export interface Peer {
 export interface PortOptions {
   readonly host: string
   readonly port: number
+  readonly gate: Gate
   /** Empty lets all in. */
   readonly token: Secret
   readonly log: Pick<Logger, 'warn'>
@@ -91,7 +92,14 @@ export async function post(
 }
 
 /** Throws SETTEE_WIRE_LISTEN_FAILED. */
-export async function openPort({ host, port, token, log, routes }: PortOptions): Promise<Port> {
+export async function openPort({
+  host,
+  port,
+  gate,
+  token,
+  log,
+  routes,
+}: PortOptions): Promise<Port> {
   const strangers = new Set<string>()
   const serve = async (request: IncomingMessage): Promise<unknown> => {
     const { headers, method, socket, url = '' } = request
@@ -117,7 +125,7 @@ export async function openPort({ host, port, token, log, routes }: PortOptions):
     )
   })
   server.maxConnections = maxConnections
-  await listen(server, 'xxl', host, port)
+  await listen(server, 'xxl', host, port, gate)
   const address = formatAddress(host, (server.address() as AddressInfo).port)
   const door = { address, protocol: 'XXL-Job HTTP', connectionCount: 0 }
   server.on('error', log.warn).on('connection', (socket) => {

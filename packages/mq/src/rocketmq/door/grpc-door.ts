@@ -80,6 +80,7 @@ export async function openGrpcDoor(
     methods,
     tls,
     allowRemote,
+    gate: house.gate,
     clock,
     onError: log.error,
     ...limits,

@@ -11,7 +11,7 @@ import { Deputy, workerNameOf, type Office } from './deputy.ts'
 
 /** Throws SETTEE_JOB_BAD_OPTION and SETTEE_WIRE_LISTEN_FAILED. */
 export async function openAdmin(house: House, parts: Omit<Office, 'log'>): Promise<Port> {
-  const { log } = house
+  const { gate, log } = house
   const { host, token, concurrency } = parts.config
   assertMayBind('xxl', host, house.allowRemote)
   numberOption(
@@ -30,7 +30,14 @@ export async function openAdmin(house: House, parts: Omit<Office, 'log'>): Promi
   if (token.matches('default_token') && !isLoopback(host))
     log.warn('--xxl.token is the one that XXL-Job comes with, which everybody knows')
   const admin = new Admin({ ...parts, log })
-  const port = await openPort({ host, port: parts.config.port, token, log, routes: admin.routes })
+  const port = await openPort({
+    host,
+    port: parts.config.port,
+    gate,
+    token,
+    log,
+    routes: admin.routes,
+  })
   // In the turn in which the port opens: the first callback finds its run.
   admin.recall()
   return {

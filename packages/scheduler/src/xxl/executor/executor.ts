@@ -76,7 +76,7 @@ export class Executor {
       'xxl-token': token,
       'xxl-address': address,
     } = this.#config
-    const { log } = this.#house
+    const { gate, log } = this.#house
     const desk = this.#desk
     const take = (wantsList: boolean) => (json: unknown) => {
       desk.take(readTrigger(json))
@@ -90,9 +90,11 @@ export class Executor {
       kill: (json: unknown) => desk.kill(readJobId(json).jobId, 'cancelled'),
       log: (json: unknown) => desk.logOf(readLogRequest(json)),
     }
-    this.#port = await openPort({ host, port, token, log, routes }).catch((error: unknown) => {
-      throw badOption(messageOf(error).replace(/`(host|port)`/, '--job.xxl-$1'))
-    })
+    this.#port = await openPort({ host, port, gate, token, log, routes }).catch(
+      (error: unknown) => {
+        throw badOption(messageOf(error).replace(/`(host|port)`/, '--job.xxl-$1'))
+      },
+    )
     if (
       address === '' &&
       isLoopback(host) &&
