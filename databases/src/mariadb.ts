@@ -1,6 +1,5 @@
 /** A MariaDB server from Debian's packages mariadb-server-core and mariadb-client-core. */
 import { join } from 'node:path'
-import { host } from './free-port.ts'
 import {
   startServer,
   type DatabaseServer,
@@ -31,13 +30,13 @@ const kind: ServerKind = {
     '--skip-test-db',
     ...quickFiles,
   ],
-  launch: ({ folder, secretFile, port }) => [
+  launch: ({ folder, secretFile, hosts, port }) => [
     'mariadbd',
     '--no-defaults',
     `--datadir=${join(folder, 'data')}`,
     `--pid-file=${join(folder, 'server.pid')}`,
     `--init-file=${secretFile}`,
-    `--bind-address=${host}`,
+    `--bind-address=${hosts.join(',')}`,
     `--port=${port}`,
     // The path of a socket has at most 107 bytes, which a folder may have by itself.
     '--socket=',

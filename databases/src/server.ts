@@ -41,6 +41,8 @@ export interface DatabaseServer {
   readonly url: string
   /** Process id of the server; another one after a restart. */
   readonly pid: number
+  /** SIGKILL; its files stay, for {@link DatabaseServer.killAndRestart}. */
+  kill(): Promise<void>
   /** SIGKILL, and a new process on the same files; resolves when it takes connections. */
   killAndRestart(): Promise<void>
   /** Ends the server and removes its files. Harmless when it has ended. */
@@ -50,6 +52,8 @@ export interface DatabaseServer {
 export interface ServerOptions {
   /** More arguments for the server. */
   readonly args?: readonly string[]
+  /** PostgreSQL and MariaDB: addresses of this machine to listen on beside the loopback. */
+  readonly alsoOn?: readonly string[]
 }
 
 /** Where a server lives and who may use it. */
@@ -58,6 +62,7 @@ export interface Place {
   readonly folder: string
   /** Holds the password; only the server reads it. */
   readonly secretFile: string
+  readonly hosts: readonly string[]
   readonly port: number
   readonly user: string
   readonly password: string
@@ -78,6 +83,10 @@ export interface ServerKind {
   secretOf(place: Place): string
   /** Prepares the files in the folder `data` of the place. */
   install(place: Place): Command
+  /** In the place of `install`: files and password are copied from this one, which has not run yet. */
+  readonly twinOf?: Place
+  /** Once, between `install` and `launch`. */
+  prepare?(place: Place): Promise<void>
   launch(place: Place): Command
   /** Found in the log when the server takes connections. */
   readonly readyText: string
@@ -107,9 +116,9 @@ const pollMs = 20
 
 export async function startServer(
   kind: ServerKind,
-  { args = [] }: ServerOptions = {},
+  options: ServerOptions = {},
 ): Promise<DatabaseServer> {
-  const server = new OwnServer(kind, args, await makeFolder(kind), await freePort())
+  const server = new OwnServer(kind, options, await makeFolder(kind), await freePort())
   try {
     await server.start()
     return server
@@ -126,20 +135,20 @@ class OwnServer implements DatabaseServer {
   /** Whoever knows it can run programs as the server. */
   readonly password: string
   readonly #kind: ServerKind
-  readonly #args: readonly string[]
+  readonly #options: ServerOptions
   readonly #folder: string
   readonly #log: string
   readonly #identity = findIdentity()
   readonly #keeper: ChildProcess
   #process: ChildProcess | undefined
 
-  constructor(kind: ServerKind, args: readonly string[], folder: string, port: number) {
+  constructor(kind: ServerKind, options: ServerOptions, folder: string, port: number) {
     this.#kind = kind
-    this.#args = args
+    this.#options = options
     this.#folder = folder
     this.#log = join(folder, 'server.log')
     this.port = port
-    this.password = templates?.password ?? randomBytes(18).toString('hex')
+    this.password = (kind.twinOf ?? templates)?.password ?? randomBytes(18).toString('hex')
     this.#keeper = startKeeper(folder, kind.endSignal)
   }
 
@@ -158,8 +167,11 @@ class OwnServer implements DatabaseServer {
     for (const path of owner === undefined ? [] : [this.#folder, secretFile]) {
       await chown(path, owner!.uid, owner!.gid)
     }
-    if (templates === undefined) await this.#finish(this.#kind.install(this.#place))
+    const { twinOf } = this.#kind
+    if (twinOf !== undefined) await this.#finish(['cp', '-a', join(twinOf.folder, 'data'), 'data'])
+    else if (templates === undefined) await this.#finish(this.#kind.install(this.#place))
     else await this.#copyTemplate(join(templates.folder, this.#kind.protocol))
+    await this.#kind.prepare?.(this.#place)
     await this.#launch()
   }
 
@@ -173,10 +185,16 @@ class OwnServer implements DatabaseServer {
     await rename(copy, template).catch(() => {})
   }
 
-  async killAndRestart(): Promise<void> {
+  async kill(): Promise<void> {
     const ended = ending(this.#process!)
     this.#process!.kill('SIGKILL')
     await ended
+    // Its id may become another's.
+    this.#keeper.stdin!.write('0\n')
+  }
+
+  async killAndRestart(): Promise<void> {
+    await this.kill()
     await this.#launch()
   }
 
@@ -189,13 +207,24 @@ class OwnServer implements DatabaseServer {
 
   get #place(): Place {
     const secretFile = join(this.#folder, 'secret')
-    return { folder: this.#folder, secretFile, port: this.port, user, password: this.password }
+    const hosts = [host, ...(this.#options.alsoOn ?? [])]
+    return {
+      folder: this.#folder,
+      secretFile,
+      hosts,
+      port: this.port,
+      user,
+      password: this.password,
+    }
   }
 
   async #launch(): Promise<void> {
     const endMs = performance.now() + startLimitMs
     for (;;) {
-      const child = await this.#run([...this.#kind.launch(this.#place), ...this.#args])
+      const child = await this.#run([
+        ...this.#kind.launch(this.#place),
+        ...(this.#options.args ?? []),
+      ])
       this.#process = child
       this.#keeper.stdin!.write(`${child.pid}\n`)
       while (isRunning(child) && performance.now() < endMs) {

@@ -87,7 +87,7 @@ export function checkServer(subject: Subject): void {
       const files = await readdir(parent)
       const script = new URL(`../src/${subject.file}`, import.meta.url).href
       const source = `import * as kind from ${JSON.stringify(script)}
-        const { port } = await Object.values(kind)[0]()
+        const { port } = await kind.${subject.start.name}()
         process.send(port)`
       const owner = spawn(process.execPath, ['--input-type=module', '--eval', source], {
         stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
