@@ -109,6 +109,16 @@ export const Overview = v.object({
   /** Why parts cannot do their work, a sentence each. */
   troubles: v.array(v.object({ module: v.string(), sentence: v.string() })),
   needCount: v.number(),
+  /** Only in a cluster: who answers. */
+  node: v.optional(
+    v.object({
+      id: v.string(),
+      /** `waiting` while it neither is sure of its lead nor can pass work on to a leader. */
+      role: v.picklist(['leader', 'follower', 'waiting']),
+      /** Ids of nodes that have stopped answering without closing their connections. */
+      silent: v.array(v.string()),
+    }),
+  ),
 })
 export type Overview = ShownBy<typeof Overview>
 
@@ -161,7 +171,9 @@ export const systemApi = defineContract('settee.System', {
   overview: method({
     http: 'GET /overview',
     summary: 'How the process is: its ports, its troubles, what waits for a person.',
-    request: nothing,
+    request: v.object({
+      own: flag('Of the node that is asked, not of its leader; counts no needs.'),
+    }),
     response: Overview,
   }),
   needs: method({

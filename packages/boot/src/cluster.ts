@@ -26,6 +26,8 @@ export interface ClusterNode {
 export interface ClusterPeer extends ClusterNode {
   /** Whether it has answered within the lease. */
   readonly isHeard: boolean
+  /** Whether it has stopped answering without closing its connection: it hangs, or is cut off. */
+  readonly isSilent?: boolean
   /** Of Settee. */
   readonly version: string
   /** The last batch of the journal that it has applied. */
@@ -42,6 +44,8 @@ export interface Cluster {
   readonly leader: ClusterNode | undefined
   /** The epoch with which this node began to lead; 0 while it follows. A later leader's is higher. */
   readonly epoch: number
+  /** Whether this node leads, and no other can have taken over for its silence. */
+  readonly isCurrent: boolean
   /** Random, and the same on all nodes: they have it from the journal's database. */
   readonly secret: Secret
   /** Tells when leader or peers are others, or a peer is heard or not. @returns ends it. */

@@ -14,7 +14,7 @@ test('a slow control plane is given up only when the clock of the application ha
   const argv = [`--url=http://127.0.0.1:${(server.address() as AddressInfo).port}`]
   const app = await createApp({ name: 'shop' }).start({ argv, clock })
   t.after(() => app.stop())
-  const ask = app.house.controlPlane.addressOf('mq') as () => Promise<string>
+  const ask = app.house.controlPlane.addressOf('mq')
   const timerCount = clock.pendingCount
   const slow = ask()
   const [, response] = (await once(server, 'request')) as [unknown, ServerResponse]

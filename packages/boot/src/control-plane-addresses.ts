@@ -1,11 +1,13 @@
 /**
  * Finds the ports of the control plane: applications know its HTTP address alone, and ask there for
  * the others before they connect. So a port may change, and one of several control planes may be
- * away.
+ * away. All clients of a process use one node of a cluster. That is watched, for one that hangs
+ * closes no connection; when it is given up, they all move at once.
  */
-import { messageOf, systemClock, type Clock, type Secret } from '@settee/kit'
-import { formatAddress, isLoopback, parseAddress, type AddressSource } from '@settee/wire'
+import { runWithContext, systemClock, type Clock, type Secret, type Timer } from '@settee/kit'
+import { formatAddress, isLoopback, parseAddress, type AddressFinder } from '@settee/wire'
 import type { Overview } from './api.ts'
+import { chooseNode, type Told } from './choose-node.ts'
 import { bootError } from './errors.ts'
 
 /** Where the parts of the control plane listen. */
@@ -18,47 +20,81 @@ export interface ControlPlaneAddresses {
    * The address of a part, such as `tx`, for the option `address` of a client: it is asked for at
    * each attempt to connect.
    */
-  addressOf(part: string): AddressSource
+  addressOf(part: string): AddressFinder
+  /** The one of `urls` to turn to now. Rejects with SETTEE_BOOT_CONTROL_PLANE_UNREACHABLE. */
+  findUrl(): Promise<string>
 }
 
 /** Longest wait for one control plane, in ms. */
 const askTimeoutMs = 1000
+/** How often the node of a cluster is asked whether it still serves, in ms. */
+const watchMs = 500
 
-/** @param url HTTP addresses, comma-separated; the first that answers is taken. */
+/** @param url HTTP addresses, comma-separated. */
 export function createControlPlaneAddresses(
   url: string,
   token: Secret,
   clock: Clock,
 ): ControlPlaneAddresses {
   const urls = url.split(',').map((one) => one.trim().replace(/\/+$/, ''))
+  const listeners = new Set<() => void>()
   let isAway = false
+  let home: Told | undefined
+  let choice: Promise<Told> | undefined
+  let watch: Timer | undefined
+
+  const ask = (one: string) => withinLimit(clock, (signal) => askForDoors(one, token, signal))
+  /** One choice for all who ask meanwhile, so that they cannot end up on different nodes. */
+  const find = (): Promise<Told> =>
+    urls.length === 1 && !home?.node ? choose() : (choice ??= choose())
+
+  async function choose(): Promise<Told> {
+    try {
+      const chosen = await chooseNode(urls, home, ask)
+      const mustMove = home !== undefined && hasMoved(home, chosen, urls.length)
+      home = chosen
+      isAway = false
+      if (mustMove) for (const listener of listeners) listener()
+      return chosen
+    } catch (error) {
+      isAway = true
+      throw error
+    } finally {
+      choice = undefined
+      planWatch()
+    }
+  }
+
+  function planWatch(): void {
+    watch?.cancel()
+    if (!home?.node || listeners.size === 0) return
+    // Clients tell of an outage themselves.
+    watch = runWithContext({}, () => systemClock.after(watchMs, () => void find().catch(() => {})))
+  }
+
+  function onMove(listener: () => void): () => void {
+    listeners.add(listener)
+    return () => {
+      listeners.delete(listener)
+      if (listeners.size === 0) watch?.cancel()
+    }
+  }
+
   return {
     urls,
     get isAway() {
       return isAway
     },
-    addressOf: (part) => async () => {
-      const failures: string[] = []
-      let hasAnswered = false
-      for (const one of urls) {
-        try {
-          const doors = await withinLimit(clock, (signal) => askForDoors(one, token, signal))
-          hasAnswered = true
-          isAway = false
-          return findAddress(doors, one, part)
-        } catch (error) {
-          failures.push(
-            `${one}: ${messageOf(error instanceof Error ? (error.cause ?? error) : error)}`,
-          )
-        }
-      }
-      isAway = !hasAnswered
-      throw bootError(
-        'SETTEE_BOOT_CONTROL_PLANE_UNREACHABLE',
-        `the control plane does not answer (${failures.join('; ')}); start it, or correct SETTEE_URL`,
-      )
-    },
+    findUrl: async () => (await find()).url,
+    addressOf: (part) => Object.assign(async () => findAddress(await find(), part), { onMove }),
   }
+}
+
+function hasMoved({ url, node }: Told, now: Told, urlCount: number): boolean {
+  if (node === undefined || now.node === undefined) return false
+  if (urlCount > 1) return now.url !== url
+  // One address may be a load balancer, which may have put any connection on the node that hangs.
+  return now.node.silent.some((id) => !node.silent.includes(id))
 }
 
 /**
@@ -79,25 +115,24 @@ async function withinLimit<Answer>(
   return ask(late.signal).finally(() => timer.cancel())
 }
 
-async function askForDoors(
-  url: string,
-  token: Secret,
-  signal: AbortSignal,
-): Promise<Overview['doors']> {
-  const response = await fetch(`${url}/api/v1/system/overview`, {
+async function askForDoors(url: string, token: Secret, signal: AbortSignal): Promise<Told> {
+  const response = await fetch(`${url}/api/v1/system/overview?own=true`, {
     headers: token.isEmpty ? {} : { authorization: `Bearer ${token.reveal()}` },
     signal,
   })
   const body = (await response.json()) as Overview & { error?: { message: string } }
   if (body.error !== undefined) throw new Error(body.error.message)
-  return body.doors
+  return { url, doors: body.doors, node: body.node }
 }
 
-function findAddress(doors: Overview['doors'], url: string, part: string): string {
+function findAddress({ url, doors }: Told, part: string): string {
   const address = doors.find(({ name }) => name === part)?.address ?? ''
   // What speaks HTTP is announced for browsers.
   const parsed = parseAddress(address.replace(/^http:\/\//, ''))
-  if (parsed === undefined) throw new Error(`it runs no part "${part}"`)
+  if (parsed === undefined) {
+    const why = `the control plane at ${url} runs no part "${part}"; correct SETTEE_URL`
+    throw bootError('SETTEE_BOOT_CONTROL_PLANE_UNREACHABLE', why)
+  }
   // What it calls its own machine is where we found it.
   const { hostname } = new URL(url)
   const isOwn = isLoopback(parsed.host) || /^[0:.]+$/.test(parsed.host)

@@ -47,7 +47,14 @@ export const bootErrors = {
     retryable: true,
     summary: 'More event streams are open than the server allows.',
   },
-  SETTEE_HTTP_UNAVAILABLE: { retryable: true, summary: 'The process is stopping.' },
+  SETTEE_HTTP_UNAVAILABLE: {
+    retryable: true,
+    summary: 'The process is stopping, or no node leads; nothing was done.',
+  },
+  SETTEE_HTTP_UNANSWERED: {
+    retryable: false,
+    summary: 'A change was passed on to the leader, which has not answered; it may have happened.',
+  },
   SETTEE_HTTP_INTERNAL: {
     retryable: false,
     summary: 'A defect of what was asked; its log says what failed.',

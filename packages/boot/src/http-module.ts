@@ -46,8 +46,13 @@ export function http(options: HttpModuleOptions): Module {
           const name = address.split('/')[1]
           const running = house.parts.find(({ module }) => module.name === name && module.api)
           if (running === undefined) return -1
+          if (running.standIn) return Infinity
           return running.part.version ?? everySecond()
         },
+        ...(house.cluster && {
+          passOn: async (...asked) =>
+            (await import('./http/to-leader.ts')).passToLeader(house, ...asked),
+        }),
         textAt: (path) => house.parts.find(({ part }) => part.texts?.[path])?.part.texts?.[path],
         site: siteDir === undefined ? undefined : openStaticSite(siteDir),
       })

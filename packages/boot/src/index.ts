@@ -18,7 +18,10 @@ export {
   type StartOptions,
 } from './app.ts'
 export type { ChangeEnd, ChangeLog, ChangeStart } from './changes.ts'
-export type { ControlPlaneAddresses } from './control-plane-addresses.ts'
+export {
+  createControlPlaneAddresses,
+  type ControlPlaneAddresses,
+} from './control-plane-addresses.ts'
 export { bootError, bootErrors } from './errors.ts'
 export { http, type HttpModuleOptions } from './http-module.ts'
 export { JsonCommands } from './json-commands.ts'

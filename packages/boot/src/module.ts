@@ -162,6 +162,8 @@ export interface Part<Offered extends Methods = Methods> {
    * when this node leads; until then its state follows, and who connects is passed on.
    */
   readonly leaderPorts?: readonly LeaderPort[]
+  /** Whether a node answers this request to its API itself, as `/nodes`. Default: the leader does. */
+  isLocal?(path: string, query: URLSearchParams): boolean
   /** Whether another node would be the better leader for it; this one then claims a lease later. */
   isBehind?(): boolean
   /** Resolves when it can work. Rejects with a typed error and leaves nothing open. */

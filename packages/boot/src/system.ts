@@ -1,6 +1,13 @@
 /** What exists once in a process, whatever runs in it: overview, needs, stories, changes. */
 import { messageOf } from '@settee/kit'
-import { systemApi, type Door, type Need, type StoryEntry, type StoryLine } from './api.ts'
+import {
+  systemApi,
+  type Door,
+  type Need,
+  type Overview,
+  type StoryEntry,
+  type StoryLine,
+} from './api.ts'
 import type { AppOptions } from './app.ts'
 import { measureHouse } from './metrics.ts'
 import { defineModule, type House, type Module, type RunningPart } from './module.ts'
@@ -21,8 +28,9 @@ export function systemModule({ version = '' }: AppOptions): Module {
           startedAt = house.clock.now()
           measureHouse(house, () => needs().length)
         },
+        isLocal: (path, query) => path === '/overview' && query.get('own') === 'true',
         handlers: {
-          overview: () => ({
+          overview: ({ own }) => ({
             name: house.identity.name,
             namespace: house.identity.namespace,
             version,
@@ -32,7 +40,8 @@ export function systemModule({ version = '' }: AppOptions): Module {
             dataDir: house.dataDir,
             doors: doorsOf(house),
             troubles: house.troubles(),
-            needCount: needs().length,
+            needCount: own ? 0 : needs().length,
+            node: nodeOf(house),
           }),
           needs,
           find: ({ key }) => storyOf(house, key, needs),
@@ -41,6 +50,17 @@ export function systemModule({ version = '' }: AppOptions): Module {
       }
     },
   })
+}
+
+function nodeOf({ cluster, troubles }: House): Overview['node'] {
+  if (cluster === undefined) return undefined
+  const { self, leader, peers, isCurrent } = cluster
+  const hearsLeader = peers.some(({ id, isHeard }) => isHeard && id === leader?.id)
+  return {
+    id: self.id,
+    role: isCurrent ? 'leader' : hearsLeader && troubles().length === 0 ? 'follower' : 'waiting',
+    silent: peers.filter(({ isSilent }) => isSilent).map(({ id }) => id),
+  }
 }
 
 /** What the process listens on. */
@@ -83,9 +103,9 @@ async function storyOf(
 ): Promise<readonly StoryEntry[]> {
   const { parts, changes } = house
   const told = await Promise.all(
-    parts.map(async ({ module, part }) =>
-      (await askForStory(house, { module, part }, key)).map((entry) => ({
-        module: module.name,
+    parts.map(async (running) =>
+      (await askForStory(house, running, key)).map((entry) => ({
+        module: running.module.name,
         ...entry,
       })),
     ),
@@ -119,10 +139,11 @@ async function storyOf(
 /** One part that fails must neither silence the others, nor seem to know nothing. */
 async function askForStory(
   { clock }: House,
-  { module: { name }, part }: Pick<House['parts'][number], 'module' | 'part'>,
+  { module: { name }, part, standIn }: RunningPart,
   key: string,
 ): Promise<readonly StoryLine[]> {
   try {
+    if (standIn && part.story) throw new Error('it is starting on a new leader')
     return (await part.story?.(key)) ?? []
   } catch (error) {
     const sentence = `what ${name} knows is missing here`

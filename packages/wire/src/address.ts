@@ -5,14 +5,21 @@
 const form = /^(?:\[([0-9a-fA-F:.]+)\]|([^:\s[\]\p{C}]+)):(\d{1,5})$/u
 
 /** Where a peer is: `host:port`, or who to ask before each attempt to connect. */
-export type AddressSource = string | (() => Promise<string>)
+export type AddressSource = string | AddressFinder
+
+/** Gives `host:port`. */
+export interface AddressFinder {
+  (): Promise<string>
+  /** Tells when what it has given is of no use any more, though it may look open. @returns ends it. */
+  readonly onMove?: (listener: () => void) => () => void
+}
 
 /** What a {@link Dialer} connects to. */
 export interface DialTarget {
   readonly host: string
   readonly port: number
   /** Asked for `host:port` before each attempt; host and port only name the peer until then. */
-  readonly find?: () => Promise<string>
+  readonly find?: AddressFinder
 }
 
 /**

@@ -56,6 +56,8 @@ export class Dialer {
   #connection: Connection | undefined
   #timer: Timer | undefined
   #failureCount = 0
+  #unwatch: (() => void) | undefined
+  #isMoving = false
   #isStarted = false
   #isClosed = false
 
@@ -90,6 +92,7 @@ export class Dialer {
   start(): void {
     if (this.#isStarted || this.#isClosed) return
     this.#isStarted = true
+    this.#unwatch = this.#options.find?.onMove?.(() => this.#move())
     this.#attempt()
   }
 
@@ -103,13 +106,24 @@ export class Dialer {
   /** Closes the connection and stops trying. */
   close(): void {
     this.#isClosed = true
+    this.#unwatch?.()
     this.#timer?.cancel()
     this.#timer = undefined
     this.#connection?.close()
     this.#socket?.destroy()
   }
 
+  #move(): void {
+    const reason = wireError('SETTEE_WIRE_CLOSED', 'given up for another node')
+    this.#failureCount = 0
+    this.#isMoving = (this.#connection ?? this.#socket) !== undefined
+    this.#connection?.destroy(reason)
+    this.#socket?.destroy(reason)
+    this.retryNow()
+  }
+
   #attempt(): void {
+    this.#isMoving = false
     this.#timer = undefined
     const { find } = this.#options
     if (find === undefined) return this.#connect()
@@ -192,6 +206,7 @@ export class Dialer {
     )
     // Who is told of a failure may give up.
     if (this.#isClosed) return
+    if (this.#isMoving) return this.#attempt()
     const delayMs = backoffMs(this.#failureCount, this.#backoff, random)
     this.#timer = clock.after(delayMs, () => this.#attempt())
   }

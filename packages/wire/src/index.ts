@@ -2,6 +2,7 @@ export {
   formatAddress,
   parseAddress,
   readTarget,
+  type AddressFinder,
   type AddressSource,
   type DialTarget,
 } from './address.ts'

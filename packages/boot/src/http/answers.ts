@@ -54,19 +54,20 @@ export function sendNotice(response: ServerResponse, sentence: string): void {
   )
 }
 
-const statusOf: Readonly<Record<string, 400 | 401 | 403 | 404 | 405 | 429 | 500 | 503>> = {
+const statusOf: Readonly<Record<string, 400 | 401 | 403 | 404 | 405 | 429 | 500 | 502 | 503>> = {
   SETTEE_HTTP_BAD_REQUEST: 400,
   SETTEE_HTTP_UNAUTHORIZED: 401,
   SETTEE_HTTP_FORBIDDEN: 403,
   SETTEE_HTTP_NOT_FOUND: 404,
   SETTEE_HTTP_METHOD_NOT_ALLOWED: 405,
   SETTEE_HTTP_INTERNAL: 500,
+  SETTEE_HTTP_UNANSWERED: 502,
   SETTEE_GUARD_REFUSED: 429,
 }
 
 /** Status and body for anything that was thrown. */
 export function explainError(error: unknown): {
-  readonly status: 400 | 401 | 403 | 404 | 405 | 409 | 429 | 500 | 503
+  readonly status: 400 | 401 | 403 | 404 | 405 | 409 | 429 | 500 | 502 | 503
   readonly body: { readonly error: { readonly code: string; readonly message: string } }
 } {
   if (!isSetteeError(error)) {

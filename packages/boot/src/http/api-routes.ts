@@ -176,14 +176,16 @@ async function answer(
 }
 
 /** The handler with its record of the change: what a guard refuses costs the journal nothing. */
-function createServe(
-  house: House,
-  { module, part }: RunningPart,
-  name: string,
-  method: AnyMethod,
-): Serve {
+function createServe(house: House, running: RunningPart, name: string, method: AnyMethod): Serve {
+  const { module, part } = running
   const handler = part.handlers?.[name] as Handler
   return (request, { record }) => {
+    if (running.standIn) {
+      throw bootError(
+        'SETTEE_HTTP_UNAVAILABLE',
+        `${module.name} is starting on a new leader; try again`,
+      )
+    }
     if (record === undefined) return handler(request, reading)
     const change = {
       ...record,

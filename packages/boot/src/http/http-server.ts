@@ -54,6 +54,12 @@ export interface HttpServerOptions {
   readonly troubles: () => readonly string[]
   /** What a module has to say to programs at a path outside of the API. Default: nothing. */
   readonly textAt?: (path: string) => ((accept: string) => Promise<PlainText>) | undefined
+  /** Has another process answer a request to the API; false when this one has to. */
+  readonly passOn?: (
+    request: IncomingMessage,
+    response: ServerResponse,
+    url: URL,
+  ) => Promise<boolean>
   readonly site?: StaticSite | undefined
   readonly streams?: Omit<EventStreamOptions, 'clock' | 'source'>
   /** Time in which a request must have arrived, in ms. Default 10,000. */
@@ -157,6 +163,7 @@ class NodeHttpServer implements HttpServer {
       checkPage(request, host)
       checkToken(request, url, token)
       if (!isReading) checkJson(request)
+      if (await this.#options.passOn?.(request, response, url)) return
       if (url.pathname === '/api/v1/events') return this.#openStream(request, response, url)
       response.setHeader('cache-control', 'no-store')
       return this.#answerApi(request, response, url)
@@ -222,6 +229,7 @@ class NodeHttpServer implements HttpServer {
     for (const topic of topics) {
       const answer = await askTopic(await this.#api, topic)
       // What does not exist yet may come; any other refusal would last.
+      if (answer.status === 503) continue
       if (answer.ok || (answer.status === 404 && this.#options.versionOf(topic) >= 0)) continue
       const { error } = (await answer.json()) as { error: { code: string; message: string } }
       throw bootError(

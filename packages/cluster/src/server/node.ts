@@ -77,6 +77,9 @@ export class Node implements Membership, PeersOwner {
   get epoch(): number {
     return this.journals.epoch
   }
+  get isCurrent(): boolean {
+    return this.journals.isCurrent
+  }
   get secret(): Secret {
     return new Secret(this.journals.secret)
   }
@@ -131,7 +134,7 @@ export class Node implements Membership, PeersOwner {
       }
       await sleep(tunnelRetryMs, clock)
     }
-    throw failure ?? clusterError('SETTEE_CLUSTER_NODE_AWAY', 'no other node leads; try again')
+    throw failure ?? clusterError('SETTEE_CLUSTER_NODE_AWAY', 'no other node leads')
   }
 
   // ---- for the peers --------------------------------------------------------------------------
@@ -154,6 +157,10 @@ export class Node implements Membership, PeersOwner {
   }
 
   tellChange(): void {
+    // A leader that only this node cannot reach stays the leader, and would hold its clients.
+    if (this.peers.some(({ id, isSilent }) => isSilent && id === this.#lead.id)) {
+      for (const socket of this.#tunnels) socket.destroy()
+    }
     for (const listener of this.#listeners) listener()
   }
 

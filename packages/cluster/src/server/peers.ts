@@ -20,6 +20,7 @@ export class Peer implements ClusterPeer {
   readonly id: string
   readonly address: string
   isHeard = false
+  isSilent = false
   version = ''
   batch = 0
   doors: ClusterPeer['doors'] = []
@@ -91,6 +92,7 @@ export class Peers {
       else if (peer.silentRounds <= roundsPerLease) writeNote(socket, 0)
       else {
         peer.socket = undefined
+        peer.isSilent = true
         socket.destroy(new Error('it does not answer'))
       }
     }
@@ -121,6 +123,7 @@ export class Peers {
     const { version, batch, doors, heard, isLeaving: isGone } = status
     const wasHeard = peer.isHeard
     Object.assign(peer, { version, batch, doors, isGone, isHeard: true, silentRounds: 0 })
+    peer.isSilent = false
     for (const node of heard) this.meet(node)
     for (const other of this.#peers.values()) {
       other.isGone ||= other.address === peer.address && !other.isHeard

@@ -12,6 +12,8 @@ export interface Collector {
   readonly findUrl: (failures: number) => string | Promise<string>
   /** For who cannot wait; undefined until it was found once. */
   readonly knownUrl: () => string | undefined
+  /** Tells when it is at another address. @returns ends it. */
+  readonly onMove?: (listener: () => void) => () => void
   /** Value of the header of that name; empty sends none. */
   readonly authorization: Secret
 }
@@ -46,6 +48,11 @@ export function controlPlaneStore(house: House): Collector {
       return known
     },
     knownUrl: () => known,
+    onMove: (listener) =>
+      house.controlPlane.addressOf('observe').onMove!(() => {
+        known = undefined
+        listener()
+      }),
     authorization: token.isEmpty ? token : new Secret(`Bearer ${token.reveal()}`),
   }
 }

@@ -86,6 +86,7 @@ export class Exporter<Item> {
   #timer: Timer | undefined
   #sending: Promise<void> | undefined
   #isRunning = false
+  #unwatch: (() => void) | undefined
   #leaveExit: (() => void) | undefined
 
   constructor(signal: Signal<Item>, options: ExporterOptions) {
@@ -124,6 +125,10 @@ export class Exporter<Item> {
 
   start(): void {
     this.#isRunning = true
+    this.#unwatch = this.#options.collector.onMove?.(() => {
+      this.#failures = 0
+      this.#plan(0)
+    })
     this.#leaveExit = sendAtExit(() => this.#lastRequests())
     this.#planNext()
   }
@@ -132,6 +137,7 @@ export class Exporter<Item> {
   async stop(): Promise<void> {
     this.#isRunning = false
     this.#leaveExit?.()
+    this.#unwatch?.()
     this.#timer?.cancel()
     // Of the machine, as the limit of a request is.
     const endMs = performance.now() + requestTimeoutMs

@@ -8,6 +8,7 @@
  */
 import { userInfo } from 'node:os'
 import {
+  createControlPlaneAddresses,
   jsonSchemaOf,
   processSettings,
   readTexts,
@@ -23,6 +24,7 @@ import {
   isSetteeError,
   nearestOf,
   parseConfig,
+  systemClock,
   type AnyMethod,
   type ConfigSchema,
   type Secret,
@@ -379,6 +381,13 @@ interface Target {
   readonly timeoutMs: number
 }
 
+/** Of several, that first which applications would take: a change must not go to a node that hangs. */
+async function inOrder(list: string, token: Secret): Promise<Iterable<string>> {
+  const plane = createControlPlaneAddresses(list, token, systemClock)
+  const { urls } = plane
+  return urls.length === 1 ? urls : new Set([await plane.findUrl().catch(() => urls[0]!), ...urls])
+}
+
 /** Asks the first control plane that can be reached. */
 export async function send(
   { urls, token, timeoutMs }: Target,
@@ -393,8 +402,8 @@ export async function send(
   })
   const query = verb === 'GET' ? `?${new URLSearchParams(fields as Record<string, string>)}` : ''
   const failures: string[] = []
-  for (const url of urls.split(',')) {
-    const address = `${url.trim().replace(/\/+$/, '')}/api/v1/${module.name}${path}${query}`
+  for (const url of await inOrder(urls, token)) {
+    const address = `${url}/api/v1/${module.name}${path}${query}`
     let response: Response
     let answer: { error?: { message: string } }
     try {
@@ -418,6 +427,7 @@ export async function send(
     }
     if (response.ok) return answer
     const { status } = response
+    if (status === 502 && verb !== 'GET') throw unanswered(`the leader behind ${url}`)
     throw cliError('SETTEE_CLI_REFUSED', answer.error?.message ?? `status ${status}`, {
       details: { status },
     })

@@ -1,0 +1,85 @@
+/**
+ * Which of several addresses of the control plane a process turns to.
+ *
+ *     its node so far, if that serves ─► the leader ─► after a takeover's time: whoever answers
+ *
+ * A move fails the calls that are under way. So a node that serves is never left, and a takeover is
+ * waited for: who went to a follower meanwhile would move twice, or pay the hop for ever.
+ */
+import { messageOf, systemClock, type Timer } from '@settee/kit'
+import type { Overview } from './api.ts'
+import { bootError } from './errors.ts'
+
+/** What the process at an address has told of itself. */
+export interface Told extends Pick<Overview, 'doors' | 'node'> {
+  readonly url: string
+}
+
+/** The first address is asked alone for so long, in ms. */
+const hedgeMs = 250
+const askAgainMs = 100
+/** A takeover after a hang, with the default lease, in ms. */
+const patienceMs = 2000
+
+/**
+ * @param ask settles within a limit of its own.
+ * @throws SETTEE_BOOT_CONTROL_PLANE_UNREACHABLE when none answers.
+ */
+export function chooseNode(
+  urls: readonly string[],
+  home: Told | undefined,
+  ask: (url: string) => Promise<Told>,
+): Promise<Told> {
+  const order = [...new Set(home?.node ? [home.url, ...urls] : urls)]
+  /** A text is why it has not answered. */
+  const answers: (Told | string | undefined)[] = order.map(() => undefined)
+  const { promise, resolve, reject } = Promise.withResolvers<Told>()
+  const untilMs = systemClock.monotonic() + patienceMs
+  const unasked = [...order.keys()].slice(1)
+  const askOthers = (): void => {
+    for (const index of unasked.splice(0)) void askAt(index)
+  }
+  const timers: Timer[] = [systemClock.after(hedgeMs, askOthers)]
+  let isOver = false
+
+  async function askAt(index: number): Promise<void> {
+    const url = order[index]!
+    answers[index] = await ask(url).catch(
+      (error: Error) => `${url}: ${messageOf(error.cause ?? error)}`,
+    )
+    if (isOver) return
+    const chosen = judge(answers, home, order.length === 1 || systemClock.monotonic() >= untilMs)
+    const failures = answers.filter((one) => typeof one === 'string')
+    isOver = chosen !== undefined || failures.length === order.length
+    if (!isOver) {
+      timers.push(systemClock.after(askAgainMs, () => void askAt(index)))
+      return askOthers()
+    }
+    for (const timer of timers) timer.cancel()
+    if (chosen !== undefined) return resolve(chosen)
+    const why = `the control plane does not answer (${failures.join('; ')}); start it, or correct SETTEE_URL`
+    reject(bootError('SETTEE_BOOT_CONTROL_PLANE_UNREACHABLE', why))
+  }
+
+  void askAt(0)
+  return promise
+}
+
+/** Undefined while a better one may come. */
+function judge(
+  answers: readonly (Told | string | undefined)[],
+  home: Told | undefined,
+  isLate: boolean,
+): Told | undefined {
+  // Of control planes that are no cluster, the first in the list that answers.
+  const first = answers.find((one) => typeof one !== 'string')
+  if (first !== undefined && first.node === undefined) return first
+  const told = answers.filter((one) => typeof one === 'object')
+  const followers = told.filter(({ node }) => node?.role === 'follower')
+  const best =
+    followers.find(({ node }) => node!.id === home?.node?.id) ??
+    told.find(({ node }) => node?.role === 'leader')
+  if (best !== undefined) return best
+  // The list need not have the leader.
+  return isLate || followers.length === answers.length ? (followers[0] ?? told[0]) : undefined
+}

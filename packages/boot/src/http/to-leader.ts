@@ -1,0 +1,106 @@
+/**
+ * The API of a cluster is the leader's. A follower passes a request on as it has come, so that the
+ * leader checks for itself who asks; during a takeover it waits.
+ */
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
+import { pipeline } from 'node:stream'
+import { messageOf, sleep } from '@settee/kit'
+import { originOf } from '@settee/wire'
+import { bootError } from '../errors.ts'
+import type { House } from '../module.ts'
+
+const http = process.getBuiltinModule('node:http')
+
+/** After so long no further attempt begins, in ms. */
+const patienceMs = 2500
+const pauseMs = 25
+/** How often a leader with an event stream looks whether it still is one, in ms. */
+const streamCheckMs = 1000
+/** They are about one connection (RFC 9110 7.6.1). */
+const hopHeaders = new Set(['connection', 'keep-alive', 'upgrade', 'expect'])
+
+/**
+ * @returns false when this node has to answer.
+ * @throws SETTEE_HTTP_UNAVAILABLE when nothing was done; SETTEE_HTTP_UNANSWERED when that is unknown.
+ */
+export async function passToLeader(
+  house: House,
+  request: IncomingMessage,
+  response: ServerResponse,
+  url: URL,
+): Promise<boolean> {
+  const { clock, parts } = house
+  const cluster = house.cluster!
+  const [, , , name, ...path] = url.pathname.split('/')
+  const running = parts.find(({ module }) => module.name === name && module.api)
+  if (running?.part.isLocal?.(`/${path.join('/')}`, url.searchParams)) return false
+  const isReading = request.method === 'GET' || request.method === 'HEAD'
+  const untilMs = clock.monotonic() + patienceMs
+  let why = "this node cannot confirm its lead with the journal's database"
+  const note = (error: unknown): undefined => void (why = messageOf(error))
+  for (; !request.socket.destroyed; await sleep(pauseMs, clock)) {
+    const isLate = clock.monotonic() >= untilMs
+    // What is told of all parts waits for all; the route of one that has not started refuses.
+    const needed = running === undefined || name === 'system' ? parts : [running]
+    if (cluster.isCurrent && (isLate || needed.every(({ standIn }) => !standIn))) {
+      if (name === 'events') endWithLead(house, response)
+      return false
+    }
+    if (isLate) break
+    if (cluster.epoch > 0) continue
+    const socket = await cluster.tunnel('http', originOf(request.socket)).catch(note)
+    if (socket === undefined) continue
+    if (await relay(request, response, socket, isReading).catch(note)) return true
+    if (isReading) continue
+    const doubt = `the leader has not answered (${why}); settee changes says whether it has happened`
+    throw bootError('SETTEE_HTTP_UNANSWERED', doubt)
+  }
+  response.setHeader('retry-after', 1)
+  throw bootError('SETTEE_HTTP_UNAVAILABLE', `no leader answers (${why}); see settee cluster nodes`)
+}
+
+/** Resolves when the answer has begun. */
+function relay(
+  request: IncomingMessage,
+  response: ServerResponse,
+  socket: Socket,
+  isReading: boolean,
+): Promise<true> {
+  return new Promise((resolve, reject) => {
+    if (request.socket.destroyed) {
+      socket.destroy()
+      return resolve(true)
+    }
+    const { method, url: path } = request
+    const unsent = isReading ? ['content-length', 'transfer-encoding'] : []
+    const headers = headersOf(request, unsent)
+    const leave = (): void => void socket.destroy()
+    response.on('close', leave)
+    socket.on('close', () => response.off('close', leave))
+    const sent = http.request({ method, path, headers, createConnection: () => socket })
+    sent.on('error', reject).on('response', (answer) => {
+      response.writeHead(answer.statusCode!, headersOf(answer, ['transfer-encoding']))
+      pipeline(answer, response, () => {})
+      resolve(true)
+    })
+    if (isReading) sent.end()
+    else request.pipe(sent)
+  })
+}
+
+function headersOf({ headers }: IncomingMessage, except: readonly string[]) {
+  return Object.fromEntries(
+    Object.entries(headers).filter(([name]) => !hopHeaders.has(name) && !except.includes(name)),
+  )
+}
+
+/** A console would else call live what another leader has changed long since. */
+function endWithLead({ clock, cluster }: House, response: ServerResponse): void {
+  const check = (): void => {
+    if (cluster!.isCurrent) timer = clock.after(streamCheckMs, check)
+    else response.destroy()
+  }
+  let timer = clock.after(streamCheckMs, check)
+  response.on('close', () => timer.cancel())
+}
