@@ -163,9 +163,6 @@ class NodeHttpServer implements HttpServer {
       checkPage(request, host)
       checkToken(request, url, token)
       if (!isReading) checkJson(request)
-      if (await this.#options.passOn?.(request, response, url)) return
-      if (url.pathname === '/api/v1/events') return this.#openStream(request, response, url)
-      response.setHeader('cache-control', 'no-store')
       return this.#answerApi(request, response, url)
     }
     if (!isReading) {
@@ -200,6 +197,9 @@ class NodeHttpServer implements HttpServer {
 
   /** The name of the host has been checked, and is of no interest to the routes. */
   async #answerApi(request: IncomingMessage, response: ServerResponse, url: URL): Promise<void> {
+    if (await this.#options.passOn?.(request, response, url)) return
+    if (url.pathname === '/api/v1/events') return this.#openStream(request, response, url)
+    response.setHeader('cache-control', 'no-store')
     const { method = 'GET', socket } = request
     const hasBody = method !== 'GET' && method !== 'HEAD'
     const routes = await this.#api
