@@ -11,6 +11,7 @@ import {
   waitsOf,
   writeRows,
 } from './people.ts'
+import type { OrphanKey } from './server/orphaned-branches.ts'
 import { Throughput } from './throughput.ts'
 
 /** The transaction coordinator. */
@@ -50,13 +51,14 @@ export const tx: Module = defineModule({
     },
   },
   api: txApi,
-  create({ clock, random, allowRemote, gate, journal, log, meter, fail }, settings) {
+  create({ clock, random, allowRemote, gate, cluster, journal, log, meter, fail }, settings) {
     const { host, port, advertise } = settings
     const server = createTxServer({
       host,
       port,
       allowRemote,
       gate,
+      cluster,
       journal,
       ...(advertise !== '' && { advertisedAddress: advertise }),
       maxBeginsPerSecond: settings['max-begins'],
@@ -71,10 +73,9 @@ export const tx: Module = defineModule({
     measureCoordinator(meter, server)
     const throughput = new Throughput(() => server.state, clock)
     return {
-      async start() {
-        await server.start()
-        throughput.start()
-      },
+      start: () => server.start().then(() => void (cluster ?? throughput.start())),
+      // In a cluster the state comes only after the start.
+      open: async () => cluster && throughput.start(),
       async stop() {
         throughput.stop()
         await server.stop()
@@ -112,10 +113,7 @@ export const tx: Module = defineModule({
         orphans: () => server.orphans,
         async settleOrphan({ choice, ...orphan }, { describe }) {
           await server.settleOrphan(orphan, choice)
-          const { xid, resourceId } = orphan
-          describe({
-            sentence: `${choice === 'undo' ? 'undid' : 'kept'} the change of the lost transaction ${xid} in ${resourceId}`,
-          })
+          describe({ sentence: tellSettling(orphan, choice) })
           return server.orphans
         },
       },
@@ -127,6 +125,11 @@ const outcomeOf: Readonly<Record<RepairChoice, string>> = {
   before: 'its rows are as they were before the transaction',
   after: 'its rows are as the transaction left them',
   now: 'its rows stay as they are',
+}
+
+function tellSettling({ xid, resourceId }: OrphanKey, choice: 'undo' | 'keep'): string {
+  const verb = choice === 'undo' ? 'undid' : 'kept'
+  return `${verb} the change of the lost transaction ${xid} in ${resourceId}`
 }
 
 function find({ state, schedule }: TxServer, xid: string): TransactionDetail {

@@ -14,6 +14,7 @@ import {
   type Service,
   type SetteeError,
 } from '@settee/kit'
+import type { Cluster } from '@settee/boot'
 import type { Journal, ReplicaStats } from '@settee/journal'
 import { Listener, parseAddress, TimerWheel, type Connection, type Gate } from '@settee/wire'
 import type { OrphanedBranch, RepairChoice } from './api.ts'
@@ -35,6 +36,7 @@ import { BranchStatus, BranchType, frameLength } from './protocol/index.ts'
 import { repairChoices } from './protocol/repair.ts'
 import { ChannelTable } from './server/channel-table.ts'
 import { CoordinatorShell } from './server/coordinator.ts'
+import type { Forwarder } from './server/forwarder.ts'
 import { OperatorLog } from './server/operator-log.ts'
 import { OrphanedBranches, type OrphanKey } from './server/orphaned-branches.ts'
 import { Session } from './server/session.ts'
@@ -53,7 +55,12 @@ export interface TxServerOptions {
   readonly allowRemote?: boolean
   /** That of the process. Default: none. */
   readonly gate?: Gate
-  /** `ip:port` under which clients reach this server; goes into every xid. Default: as bound. */
+  /** With a shared journal: the way to the leader, to which a follower forwards. Default: none. */
+  readonly cluster?: Pick<Cluster, 'tunnel'> | undefined
+  /**
+   * `ip:port` under which clients reach this server; goes into every xid. Default: as bound; when
+   * that is all addresses of the machine, the one that the client has connected to.
+   */
   readonly advertisedAddress?: string
   /** Told once when the journal has failed: the process must end, a restart recovers. */
   readonly onFailed: (error: SetteeError) => void
@@ -140,6 +147,7 @@ const optionNames: OptionNames<TxServerOptions> = {
   host: true,
   allowRemote: true,
   gate: true,
+  cluster: true,
   advertisedAddress: true,
   onFailed: true,
   onBadPeer: true,
@@ -176,6 +184,10 @@ class SeataTxServer implements TxServer {
   readonly #orphans = new OrphanedBranches()
   readonly #operatorLog: OperatorLog
   readonly #onBadPeer: (error: SetteeError) => void
+  readonly #options: TxServerOptions
+  readonly #forwarders = new Map<Session, Forwarder>()
+  /** Loaded only in a cluster, and dropped when this node leads. */
+  #Forwarder: typeof Forwarder | undefined
   #stopReminders: () => void = () => {}
 
   constructor(options: TxServerOptions) {
@@ -186,6 +198,7 @@ class SeataTxServer implements TxServer {
       throw badOption(`advertisedAddress must have the form host:port, not ${given}`)
     }
     const { log = processLogger.component('tx') } = options
+    this.#options = options
     this.#operatorLog = new OperatorLog(log)
     this.#onBadPeer = options.onBadPeer ?? log.debug
     this.#undoLogSaveDays = undoLogSaveDays
@@ -208,6 +221,7 @@ class SeataTxServer implements TxServer {
       callBranch: (call, done) => this.#callBranch(call, done),
       onFailed: options.onFailed,
       meter: options.meter,
+      onLead: () => this.#onLead(),
       ...(options.limits !== undefined && { core: options.limits }),
       ...(options.phaseTwo !== undefined && { phaseTwo: options.phaseTwo }),
       ...(options.lockQueue !== undefined && { lockQueue: options.lockQueue }),
@@ -299,6 +313,9 @@ class SeataTxServer implements TxServer {
 
   /** Recovers before it listens, so that the first request finds the whole state. */
   async start(): Promise<void> {
+    if (this.#options.cluster !== undefined) {
+      this.#Forwarder = (await import('./server/forwarder.ts')).Forwarder
+    }
     await this.#shell.start()
     try {
       await this.#listener.start()
@@ -311,15 +328,32 @@ class SeataTxServer implements TxServer {
 
   async stop(): Promise<void> {
     this.#stopReminders()
-    await this.#listener.stop()
+    // The connections go last, with the answers to what was in flight.
     await this.#shell.stop()
+    await Promise.all(this.#forwarders.values().map((forwarder) => forwarder.drain()))
+    await this.#listener.stop()
+  }
+
+  #onLead(): void {
+    this.#Forwarder = undefined
+    for (const forwarder of this.#forwarders.values()) forwarder.handOver()
+    this.#forwarders.clear()
+  }
+
+  /** Seata's clients send the requests of a transaction to the address in its xid. */
+  #entryOf({ localAddress, origin }: Connection): string {
+    const { ip, port, address } = this.#listener
+    const isFromFollower = !localAddress.endsWith(`:${port}`)
+    if (isFromFollower) return origin.entry
+    return this.#options.advertisedAddress ?? (/^[0:.]+$/.test(ip) ? localAddress : address)
   }
 
   #accept(connection: Connection): SeataPeer {
     const session = new Session(connection, this.#shell, this.#channels, (orphan) =>
       this.#orphans.add(orphan, this.#clock.monotonic()),
     )
-    return new SeataPeer({
+    session.entry = this.#entryOf(connection)
+    const client = new SeataPeer({
       connection,
       clock: this.#clock,
       wheel: this.#wheel,
@@ -333,6 +367,8 @@ class SeataTxServer implements TxServer {
       },
       onClose: (reason) => {
         session.onClose()
+        this.#forwarders.get(session)?.end()
+        this.#forwarders.delete(session)
         const { applicationId } = session
         if (applicationId !== '') {
           this.#operatorLog.disconnected(applicationId, connection.remoteAddress)
@@ -342,6 +378,14 @@ class SeataTxServer implements TxServer {
       },
       onBadMessage: this.#onBadPeer,
     })
+    if (this.#Forwarder === undefined) return client
+    const origin = { ...connection.origin, entry: session.entry }
+    const tunnel = () => this.#options.cluster!.tunnel(this.name, origin)
+    const [clock, wheel] = [this.#clock, this.#wheel]
+    const forwarder = new this.#Forwarder({ session, client, clock, wheel, tunnel })
+    session.upstream = forwarder
+    this.#forwarders.set(session, forwarder)
+    return client
   }
 
   #callBranch(call: BranchCall, onOutcome: (outcome: BranchOutcome) => void): void {
@@ -358,7 +402,7 @@ class SeataTxServer implements TxServer {
   /** Tells resource managers to delete undo logs that nothing will ask for any more. */
   #remindOfUndoLogs(delayMs: number): void {
     const timer = this.#clock.after(delayMs, () => {
-      for (const resourceId of this.#channels.resources) {
+      for (const resourceId of this.#Forwarder ? [] : this.#channels.resources) {
         const branch = { resourceId, clientId: '', branchType: BranchType.AT }
         this.#channels.find(branch)?.remindOfUndoLogs(resourceId, this.#undoLogSaveDays)
       }

@@ -21,6 +21,7 @@ import type { ByteReader } from './byte-reader.ts'
 import { ByteWriter } from './byte-writer.ts'
 import { badOption, wireError } from './errors.ts'
 import { FrameSplitter, type FrameLength } from './frame-splitter.ts'
+import { originOf, type Origin } from './gate.ts'
 
 export interface ConnectionLimits {
   /** Largest frame that is accepted, in bytes. Default 8 MiB. */
@@ -149,6 +150,11 @@ export class Connection {
     for (const [event, listener] of Connection.#listeners) socket.on(event, listener)
     this.#handler = handler(this)
     this.#all = options.all?.add(this)
+  }
+
+  /** Of one that was accepted. */
+  get origin(): Origin {
+    return originOf(this.#socket)
   }
 
   get isOpen(): boolean {

@@ -3,6 +3,8 @@
  * that grow. For requests that may arrive twice.
  */
 import { backoffMs, sleep, type SetteeError } from '@settee/kit'
+import { txError } from '../errors.ts'
+import { ExceptionCode, fromWireOrdinal, type TransactionResult } from '../protocol/index.ts'
 import type { AnswerTo, CallType, CoordinatorLink, RequestOf } from './coordinator-link.ts'
 
 export interface AskOptions<Answer> {
@@ -18,6 +20,13 @@ export interface AskOptions<Answer> {
 
 const pauses = { minMs: 50, maxMs: 2000 }
 
+/** Such an answer is as good as a lost connection. */
+function changeOfLeader(link: CoordinatorLink, answer: TransactionResult): SetteeError | undefined {
+  const code = fromWireOrdinal(answer.exceptionCode, link.serverVersion)
+  const isChange = code === ExceptionCode.IO || code === ExceptionCode.NotRaftLeader
+  return isChange ? txError('SETTEE_TX_STORE_FAILED', answer.msg) : undefined
+}
+
 /** @throws the failure of the last attempt. */
 export async function askAgain<Type extends CallType>(
   link: CoordinatorLink,
@@ -32,7 +41,7 @@ export async function askAgain<Type extends CallType>(
     try {
       const leftMs = deadlineMs - clock.monotonic()
       const answer = await link.call<Type>(message, Math.min(attemptMs, leftMs))
-      failure = refusalOf?.(answer)
+      failure = changeOfLeader(link, answer as TransactionResult) ?? refusalOf?.(answer)
       if (failure === undefined) return answer
     } catch (error) {
       failure = error as SetteeError

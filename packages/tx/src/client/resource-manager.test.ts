@@ -170,15 +170,32 @@ describe('registering a branch', () => {
     })
   })
 
-  test('is not sent twice when the answer is lost', async () => {
-    const { coordinator, manager } = await setUp(oneByOne(MessageType.BranchRegister, ['lose']))
-    manager.add(createResource())
-    await assert.rejects(manager.registerBranch(registration), {
-      code: 'SETTEE_TX_BRANCH_UNCONFIRMED',
-      retryable: true,
-    })
-    assert.equal(coordinator.ofType(MessageType.BranchRegister).length, 1)
-  })
+  for (const [how, reaction] of [
+    ['lost', 'lose'],
+    ['in doubt', refusedBranch(ExceptionCode.IO)],
+  ] as const) {
+    for (const [type, count] of [
+      ['AT', 2],
+      ['TCC', 1],
+      ['XA', 1],
+    ] as const) {
+      test(`of ${type} is sent ${count} times when answers are ${how}, beside those not taken`, async () => {
+        const reactions = [refusedBranch(ExceptionCode.NotRaftLeader), reaction, reaction]
+        const { coordinator, manager } = await setUp(
+          oneByOne(MessageType.BranchRegister, reactions),
+        )
+        manager.add(createResource())
+        await assert.rejects(
+          manager.registerBranch({ ...registration, branchType: BranchType[type] }),
+          {
+            code: 'SETTEE_TX_BRANCH_UNCONFIRMED',
+            retryable: true,
+          },
+        )
+        assert.equal(coordinator.ofType(MessageType.BranchRegister).length, 1 + count)
+      })
+    }
+  }
 
   test('ends at the deadline of the request', async () => {
     const { coordinator, manager } = await setUp(oneByOne(MessageType.BranchRegister, ['silence']))

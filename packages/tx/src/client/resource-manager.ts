@@ -3,9 +3,9 @@
  * (phase one) and hands them the order to end (phase two). Originals: AbstractResourceManager,
  * DataSourceManager and AbstractRMHandler in org.apache.seata.rm.
  *
- * A registration whose answer is lost is not sent again, because a second branch would take its
- * place behind the first. The caller rolls its local transaction back, so a branch that exists
- * nevertheless has no undo log: its commit deletes nothing, and its rollback leaves a defence row.
+ * A registration whose answer is lost may have made a branch. One of AT has no undo log then: its
+ * commit deletes nothing, and its rollback leaves a defence row. So it is sent once more, which comes
+ * to the same as running the local transaction again. Other types would be ended twice: they fail.
  */
 import {
   backoffMs,
@@ -117,8 +117,23 @@ export class ResourceManager implements BranchPort {
 
   async registerBranch(registration: BranchRegistration): Promise<Long> {
     if (registration.xid === lockOnlyXid) return this.#awaitLockable(registration)
-    const { clock, random } = this.#link
+    const { clock } = this.#link
     const deadlineMs = clock.monotonic() + Math.min(registration.lockWaitMs, remainingMs(clock))
+    try {
+      return await this.#registerUntil(registration, deadlineMs)
+    } catch (error) {
+      const isLost =
+        isSetteeError(error, 'SETTEE_TX_BRANCH_UNCONFIRMED') &&
+        !isSetteeError(error.cause, 'SETTEE_WIRE_TIMEOUT')
+      if (!isLost || registration.branchType !== BranchType.AT) throw error
+      return this.#registerUntil(registration, deadlineMs)
+    }
+  }
+
+  /** @param deadlineMs of waiting for locks. */
+  async #registerUntil(registration: BranchRegistration, deadlineMs: number): Promise<Long> {
+    const { clock, random } = this.#link
+    const leaderDeadlineMs = clock.monotonic() + this.#limits.requestTimeoutMs
     for (let failures = 1; ; failures++) {
       const lockWaitMs = Math.max(Math.ceil(deadlineMs - clock.monotonic()), 0)
       const answer = await this.#register(registration, lockWaitMs)
@@ -127,7 +142,9 @@ export class ResourceManager implements BranchPort {
       // Our coordinator has waited itself and the time is over; Seata's refuses at once.
       const pauseMs = backoffMs(failures, lockPauses, random)
       const isWorthWaiting = failure.details['failFast'] === false
-      if (!isWorthWaiting || clock.monotonic() + pauseMs >= deadlineMs) throw failure
+      const isUntaken = failure.code === 'SETTEE_TX_COORDINATOR_UNAVAILABLE'
+      const untilMs = isUntaken ? leaderDeadlineMs : deadlineMs
+      if (!(isWorthWaiting || isUntaken) || clock.monotonic() + pauseMs >= untilMs) throw failure
       await sleep(pauseMs, clock)
     }
   }
@@ -313,6 +330,10 @@ export class ResourceManager implements BranchPort {
           details: { ...details, failFast, ...heldRow.exec(answer.msg)?.groups },
         })
       }
+      case ExceptionCode.IO:
+        return txError('SETTEE_TX_BRANCH_UNCONFIRMED', answer.msg, { details })
+      case ExceptionCode.NotRaftLeader:
+        return txError('SETTEE_TX_COORDINATOR_UNAVAILABLE', answer.msg, { details })
       case ExceptionCode.BranchRegisterFailed:
       case ExceptionCode.BranchReportFailed:
       case ExceptionCode.FailedWriteSession:

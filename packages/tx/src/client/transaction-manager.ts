@@ -127,13 +127,14 @@ export class TransactionManager {
     if (failure !== undefined) throw failure
   }
 
-  /** @throws what the link throws. */
+  /** @throws SETTEE_TX_STORE_FAILED, and what the link throws. */
   async getStatus(xid: string): Promise<GlobalStatus> {
     const answer = await askAgain<typeof MessageType.GlobalStatus>(
       this.#link,
       { type: MessageType.GlobalStatus, xid, extraData: '' },
       { limitMs: this.#requestTimeoutMs, attemptMs: this.#requestTimeoutMs },
     )
+    if (answer.resultCode === ResultCode.Failed) throw txError('SETTEE_TX_STORE_FAILED', answer.msg)
     return answer.globalStatus
   }
 

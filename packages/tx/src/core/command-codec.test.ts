@@ -44,6 +44,7 @@ const samples: readonly Command[] = [
   { kind: 'commit', xid, now },
   { kind: 'rollback', xid, reason: 'not enough money 😀', now },
   { kind: 'timeOut', xid, now },
+  { kind: 'skipTime', skippedMs: 2 ** 40, now },
   { kind: 'globalReport', xid, status: GlobalStatus.StopRollbackOrRollbackRetry, now },
   {
     kind: 'branchesEnded',

@@ -14,6 +14,7 @@
  *     9 resume          xid reason
  *     10 forget         xid reason
  *     11 repairBranch   xid id(8) choice(1) by note
+ *     12 skipTime       skippedMs(8)
  *
  * A text is length(4) and UTF-8. A code is never given a second meaning: records outlive versions.
  */
@@ -36,6 +37,7 @@ const Code = {
   resume: 9,
   forget: 10,
   repairBranch: 11,
+  skipTime: 12,
 } as const
 
 const lastBranchType = 4
@@ -49,6 +51,7 @@ export function encodeCommand(command: Command, writer: ByteWriter): void {
     encodeOutcomes(command.outcomes, writer)
     return
   }
+  if (command.kind === 'skipTime') return writer.i64(command.skippedMs)
   writeText(writer, command.xid)
   switch (command.kind) {
     case 'begin':
@@ -116,6 +119,7 @@ function decodeFields(reader: ByteReader): Command {
   if (code === Code.branchesEnded) {
     return { kind: 'branchesEnded', outcomes: decodeOutcomes(reader), now }
   }
+  if (code === Code.skipTime) return { kind: 'skipTime', skippedMs: readSafe(reader), now }
   const xid = readText(reader)
   switch (code) {
     case Code.begin:

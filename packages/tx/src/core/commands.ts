@@ -111,6 +111,12 @@ export interface RepairBranchCommand extends OnTransaction {
   readonly note: string
 }
 
+/** The coordinator's time steps forward to `now`, by `skippedMs` that no timeout counts. */
+export interface SkipTimeCommand extends Timed {
+  readonly kind: 'skipTime'
+  readonly skippedMs: number
+}
+
 export type Command =
   | BeginCommand
   | RegisterBranchCommand
@@ -123,3 +129,4 @@ export type Command =
   | ResumeCommand
   | ForgetCommand
   | RepairBranchCommand
+  | SkipTimeCommand

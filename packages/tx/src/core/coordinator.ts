@@ -19,8 +19,9 @@ import { refusalOfRepair, repairBranch } from './repair.ts'
 import { conflictOn, refusalOfRegistration, registerBranch } from './registration.ts'
 import { globalReport, refusalOfReport, reportBranch } from './reports.ts'
 import type { CommandResult } from './result.ts'
+import { skipTime } from './skip-time.ts'
 import type { CoordinatorState } from './state.ts'
-import { isCommitting, isRollingBack } from './transaction.ts'
+import { isCommitting, isRollingBack, timedFrom } from './transaction.ts'
 
 /** Applies one committed command. */
 export function applyCommand(state: CoordinatorState, command: Command): CommandResult {
@@ -47,6 +48,8 @@ export function applyCommand(state: CoordinatorState, command: Command): Command
       return forget(state, command)
     case 'repairBranch':
       return repairBranch(state, command)
+    case 'skipTime':
+      return skipTime(state, command)
     default:
       return unreachable(command)
   }
@@ -105,8 +108,10 @@ export interface PendingWork {
 export function pendingWork(state: CoordinatorState): PendingWork {
   const timeouts: { xid: string; timesOutAt: number }[] = []
   const ending: string[] = []
-  for (const { xid, status, beganAt, timeoutMs } of state.transactions.values()) {
-    if (status === GlobalStatus.Begin) timeouts.push({ xid, timesOutAt: beganAt + timeoutMs + 1 })
+  for (const transaction of state.transactions.values()) {
+    const { xid, status, timeoutMs } = transaction
+    const timesOutAt = timedFrom(transaction) + timeoutMs + 1
+    if (status === GlobalStatus.Begin) timeouts.push({ xid, timesOutAt })
     else if (isCommitting(status) || isRollingBack(status)) ending.push(xid)
   }
   return { timeouts, ending }

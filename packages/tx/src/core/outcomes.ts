@@ -29,6 +29,7 @@ import {
   isCommitting,
   isRollingBack,
   isTimeoutRollback,
+  timedFrom,
   type Branch,
   type Transaction,
 } from './transaction.ts'
@@ -131,12 +132,12 @@ function isForgottenByXa(
   status: BranchStatus,
   now: number,
 ): boolean {
-  const { timeoutMs, beganAt } = transaction
+  const { timeoutMs } = transaction
   const patienceMs = timeoutMs + Math.max(state.limits.xaerNotaRetryTimeoutMs, timeoutMs)
   return (
     (status === BranchStatus.PhaseTwo_CommitFailed_XAER_NOTA_Retryable ||
       status === BranchStatus.PhaseTwo_RollbackFailed_XAER_NOTA_Retryable) &&
-    now - beganAt > patienceMs
+    now - timedFrom(transaction) > patienceMs
   )
 }
 

@@ -91,6 +91,8 @@ export interface Transaction {
   readonly timeoutMs: number
   /** Wall time in ms. */
   readonly beganAt: number
+  /** Of the time since then, what does not count: see skip-time.ts. */
+  skippedMs?: number
   status: GlobalStatus
   /** False once a transaction manager has asked for the end: no branch may come any more. */
   isActive: boolean
@@ -128,7 +130,8 @@ export function isSaga(transaction: Transaction): boolean {
 /** Begun, not asked to end, and past its timeout. */
 export function isTimedOut(transaction: Transaction, now: number): boolean {
   return (
-    transaction.status === GlobalStatus.Begin && now - transaction.beganAt > transaction.timeoutMs
+    transaction.status === GlobalStatus.Begin &&
+    now - timedFrom(transaction) > transaction.timeoutMs
   )
 }
 
@@ -197,6 +200,11 @@ export function vetoesCommit({ type, status, marks }: Branch): boolean {
   const hasFailed =
     status === BranchStatus.PhaseOne_Failed || status === BranchStatus.PhaseOne_Timeout
   return hasFailed || marks.reportsPhaseOne === true
+}
+
+/** The instant from which its timeout counts, in ms. */
+export function timedFrom({ beganAt, skippedMs = 0 }: Transaction): number {
+  return beganAt + skippedMs
 }
 
 /** The application in a client id, which is `application:ip:port`; '' of the call of a saga. */

@@ -35,6 +35,10 @@ export class ChannelTable<One extends Channel> {
     return this.#resourcesOf.get(channel)?.size ?? 0
   }
 
+  resourcesOf(channel: One): readonly string[] {
+    return [...(this.#resourcesOf.get(channel) ?? [])]
+  }
+
   add(channel: One, resourceId: string): void {
     let channels = this.#byResource.get(resourceId)
     if (channels === undefined) this.#byResource.set(resourceId, (channels = new Set()))

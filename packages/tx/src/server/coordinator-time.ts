@@ -11,8 +11,40 @@ import type { Clock } from '@settee/kit'
  *   even if the wall clock was set back in between.
  */
 export function createCoordinatorTime(clock: Clock, earliestMs: number): () => number {
-  const startMs = Math.max(clock.now(), earliestMs)
+  return countFrom(Math.max(clock.now(), earliestMs), clock)
+}
+
+function countFrom(startMs: number, clock: Clock): () => number {
   const origin = clock.monotonic()
   // Rounded up, so that a timer that fires in time finds due what it was set for.
   return () => Math.ceil(startMs + clock.monotonic() - origin)
+}
+
+/**
+ * The leader's time as a follower knows it: that of the last command, and what has passed here since.
+ * It is never ahead, so that no transaction times out early under the next leader.
+ */
+export class FollowedTime {
+  readonly #clock: Clock
+  #offsetMs = -Infinity
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** A command of that instant is applied. */
+  see(now: number): void {
+    this.#offsetMs = now - this.#clock.monotonic()
+  }
+
+  /**
+   * The time of this node as the leader: its wall clock if that is ahead, else the time goes on.
+   * @param skip records a step forward, and says whether it could.
+   */
+  takeOver(earliestMs: number, skip: (now: number, skippedMs: number) => boolean): () => number {
+    const clock = this.#clock
+    const knownMs = Math.max(Math.floor(this.#offsetMs + clock.monotonic()), earliestMs)
+    const wallMs = Math.floor(clock.now())
+    return countFrom(wallMs > knownMs && skip(wallMs, wallMs - knownMs) ? wallMs : knownMs, clock)
+  }
 }

@@ -48,7 +48,8 @@ import { refused, type CommandResult, type Effect } from '../core/result.ts'
 import type { CoordinatorState } from '../core/state.ts'
 import { badOption } from '../errors.ts'
 import { GlobalStatus } from '../protocol/status.ts'
-import { createCoordinatorTime } from './coordinator-time.ts'
+import { createCoordinatorTime, FollowedTime } from './coordinator-time.ts'
+import { untaken } from './failures.ts'
 import { SettleWaiters, type Reply } from './settle-waiters.ts'
 import { StepMetrics } from '../metrics.ts'
 
@@ -67,6 +68,8 @@ export interface CoordinatorShellOptions {
   readonly callBranch: (call: BranchCall, done: (outcome: BranchOutcome) => void) => void
   /** The journal failed: nothing will be accepted any more, the process should end. */
   readonly onFailed: (error: SetteeError) => void
+  /** From now on this process decides. */
+  readonly onLead?: () => void
   readonly meter?: Meter | undefined
   readonly core?: CoordinatorOptions
   readonly phaseTwo?: PhaseTwoOptions
@@ -105,11 +108,13 @@ export class CoordinatorShell implements Service {
   /** Undefined where nobody measures: then the clock is not read for it. */
   readonly #metrics: StepMetrics | undefined
   readonly #outcomes: BranchOutcome[] = []
+  readonly #followedTime: FollowedTime
   #ids = new IdSequence(0)
   #timer: Timer | undefined
   #timerDueAt = Infinity
   #version = 0
   #isRunning = false
+  #isLeading = false
 
   /** Throws SETTEE_TX_BAD_OPTION. */
   constructor(options: CoordinatorShellOptions) {
@@ -120,13 +125,20 @@ export class CoordinatorShell implements Service {
     const { meter = silentMeter } = options
     this.#metrics = meter === silentMeter ? undefined : new StepMetrics(meter, options.clock)
     this.#machine = createCoordinatorMachine(options.core)
+    this.#followedTime = new FollowedTime(options.clock)
+    const apply = (command: Command, index: number): CommandResult => {
+      this.#version++
+      if (!this.#isLeading) this.#followedTime.see(command.now)
+      return this.#machine.apply(command, index)
+    }
     this.#replica = createReplica<Command, CommandResult>({
       journal: options.journal,
-      machine: this.#machine,
+      machine: { ...this.#machine, apply },
       clock: options.clock,
       random: options.random,
       snapshotEveryBytes: limits.snapshotEveryBytes,
       onLead: () => this.#goOn(),
+      onFollow: () => this.#resign(),
       onFailed: (error) => this.#fail(error),
     })
     this.#phaseTwo = new PhaseTwo(this.#machine.state, options.phaseTwo)
@@ -172,21 +184,32 @@ export class CoordinatorShell implements Service {
     return this.#replica.start()
   }
 
+  /** Takes nothing new, and answers all that it has taken. */
   async stop(): Promise<void> {
-    this.#isRunning = false
-    this.#timer?.cancel()
-    this.#settleWaiters.clear()
+    this.#resign()
     await this.#replica.stop()
+    this.#settleWaiters.settleAll()
+    this.#registrar.refuseAll(notLeading())
   }
 
+  /** Calls `done` when {@link state} is known to hold all that was decided before this call. */
+  confirm(done: (error?: SetteeError) => void): void {
+    const { journal } = this.#options
+    if (journal.confirm === undefined) done()
+    else if (this.#isLeading) journal.confirm(done)
+    else done(notLeading())
+  }
+
+  /** @param address goes into the xid: where the client has come in. */
   begin(
     request: BeginRequest,
     reply: (result: CommandResult | undefined, error: SetteeError | undefined, xid: string) => void,
+    address: string = this.#options.address(),
   ): void {
     const startMs = this.#metrics?.start() ?? 0
     const now = this.#now()
     const transactionId = this.#ids.next(now)
-    const xid = `${this.#options.address()}:${transactionId}`
+    const xid = `${address}:${transactionId}`
     const { name, timeoutMs, applicationId, transactionServiceGroup } = request
     const command: BeginCommand = {
       kind: 'begin',
@@ -293,11 +316,29 @@ export class CoordinatorShell implements Service {
     this.#ids = new IdSequence(this.state.lastId)
     this.#now = createCoordinatorTime(this.#clock, instantOf(this.state.lastId))
     this.#isRunning = true
+    this.#isLeading = true
+    if (this.#options.journal.confirm !== undefined && this.state.transactions.size > 0) {
+      this.#now = this.#followedTime.takeOver(instantOf(this.state.lastId), this.#skipTime)
+    }
     this.#phaseTwo.recover()
     for (const xid of pendingWork(this.state).ending) {
       this.#propose({ kind: 'resume', xid, now: this.#now(), reason: 'restart' }, ignore)
     }
     this.#pump()
+    this.#options.onLead?.()
+  }
+
+  /** A journal refuses at once, or else together with everything behind it. */
+  readonly #skipTime = (now: number, skippedMs: number): boolean => {
+    let isTaken = true
+    this.#propose({ kind: 'skipTime', skippedMs, now }, (error) => (isTaken = error === undefined))
+    return isTaken
+  }
+
+  #resign(): void {
+    this.#isRunning = false
+    this.#isLeading = false
+    this.#timer?.cancel()
   }
 
   /** The journal has failed: nobody waits for what cannot happen any more. */
@@ -310,11 +351,11 @@ export class CoordinatorShell implements Service {
   }
 
   #propose(command: Command, reply: Reply, reserve = true): void {
+    if (!this.#isLeading) return reply(notLeading(), undefined)
     this.#replica.propose(
       command,
       (error, result) => {
         if (result !== undefined) {
-          this.#version++
           const hasWaited = command.kind === 'registerBranch' && command.lockWaitedMs > 0
           if (hasWaited && result.refusal === null) this.#metrics?.waited(command.lockWaitedMs)
           // The answer leaves first: effects are what follows from it.
@@ -425,5 +466,7 @@ export class CoordinatorShell implements Service {
     else reply(error, result)
   }
 }
+
+const notLeading = (): SetteeError => untaken('this coordinator is stopping, or does not lead')
 
 function ignore(): void {}

@@ -8,7 +8,7 @@ import type { Connection } from '@settee/wire'
 import type { BranchOutcome } from '../core/commands.ts'
 import { failedOutcome, type BranchCall } from '../core/phase-two.ts'
 import { refusalMessage, unknownBranch, type Refusal } from '../core/refusal.ts'
-import { refused } from '../core/result.ts'
+import { answered, refused } from '../core/result.ts'
 import type { OrphanedBranch } from '../api.ts'
 import { txError } from '../errors.ts'
 import { SeataCall, type AnsweredRequest, type SeataPeer } from '../peer.ts'
@@ -36,6 +36,7 @@ import {
 import { readOrphan } from '../protocol/orphan.ts'
 import type { Channel, ChannelTable } from './channel-table.ts'
 import type { CoordinatorShell } from './coordinator.ts'
+import { failedAnswer } from './failures.ts'
 import type { Reply } from './settle-waiters.ts'
 
 /**
@@ -45,7 +46,7 @@ import type { Reply } from './settle-waiters.ts'
 const serverVersion = '2.6.0'
 
 /** Longest wait for the answer of a resource manager, in ms (rpcTcRequestTimeout). */
-const branchCallTimeoutMs = 15_000
+export const branchCallTimeoutMs = 15_000
 /** Resources that one connection may serve. */
 const maxResourcesPerChannel = 1000
 
@@ -55,7 +56,20 @@ const success: TransactionResult = {
   exceptionCode: ExceptionCode.Unknown,
 }
 
+export type Answer = (message: ResponseMessage) => void
+
+/** The way to the leader, while that is another node. */
+export interface Upstream {
+  /** Says whether it has taken the request. */
+  forward(message: RequestMessage, answer: Answer): boolean
+  /** Told of each change of the registration that the session has accepted. */
+  repeat(registration: AnsweredRequest): void
+}
+
 export class Session implements Channel {
+  /** For xids: `host:port` at which the client has come in. Default: that of the coordinator. */
+  entry: string | undefined
+  upstream: Upstream | undefined
   clientId: string
   applicationId = ''
   readonly ip: string
@@ -66,7 +80,7 @@ export class Session implements Channel {
   #peer: SeataPeer | undefined
   #group = ''
   #version = ''
-  #isRegistered = false
+  #identity: RegisterTMRequest | RegisterRMRequest | undefined
 
   constructor(
     connection: Connection,
@@ -87,6 +101,14 @@ export class Session implements Channel {
     return this.#connection.isOpen
   }
 
+  /** All that the client has registered, as one message. */
+  get registration(): RegisterTMRequest | RegisterRMRequest {
+    const resourceIds = this.#channels.resourcesOf(this).join(',')
+    const identity = this.#identity!
+    if (identity.type === MessageType.RegisterTM && resourceIds === '') return identity
+    return { ...identity, type: MessageType.RegisterRM, resourceIds }
+  }
+
   onRequest(
     message: RequestMessage,
     requestId: number,
@@ -96,7 +118,7 @@ export class Session implements Channel {
     this.#peer = peer
     const isRegistration =
       message.type === MessageType.RegisterTM || message.type === MessageType.RegisterRM
-    if (!this.#isRegistered && !isRegistration) {
+    if (this.#identity === undefined && !isRegistration) {
       throw txError(
         'SETTEE_TX_BAD_MESSAGE',
         `${this.clientId} sent a request before it registered; the connection was closed`,
@@ -104,7 +126,7 @@ export class Session implements Channel {
     }
     // Seata sends registrations as oneway too, and waits for the answer all the same.
     const isAnswered = frameType === FrameType.RequestSync || isRegistration
-    this.#handle(message, (answer) => {
+    this.handle(message, (answer) => {
       if (isAnswered) peer.answer(requestId, answer)
     })
   }
@@ -125,7 +147,15 @@ export class Session implements Channel {
     this.#peer!.sendOneway({ type, branchType: BranchType.AT, resourceId, saveDays })
   }
 
-  #handle(message: RequestMessage, answer: (message: ResponseMessage) => void): void {
+  /** Tells that a request of `type` has failed, if that can be told. */
+  fail(type: RequestMessage['type'], error: SetteeError, answer: Answer): void {
+    const message = failedAnswer(type, error, this.#version)
+    if (message !== undefined) answer(message)
+  }
+
+  /** Serves a request of a client that has registered. */
+  handle(message: RequestMessage, answer: Answer): void {
+    if (this.upstream?.forward(message, answer) === true) return
     switch (message.type) {
       case MessageType.GlobalBegin:
         return this.#begin(message.timeoutMs, message.transactionName, answer)
@@ -134,26 +164,19 @@ export class Session implements Channel {
       case MessageType.BranchReport:
         return this.#reportBranch(message, answer)
       case MessageType.GlobalCommit:
-        return this.#shell.commit(
-          message.xid,
-          this.#statusReply(MessageType.GlobalCommitResult, answer),
-        )
+        return this.#shell.commit(message.xid, this.#statusReply(message, answer))
       case MessageType.GlobalRollback:
         return this.#shell.rollback(
           message.xid,
           message.extraData,
-          this.#statusReply(MessageType.GlobalRollbackResult, answer),
+          this.#statusReply(message, answer),
         )
       case MessageType.GlobalStatus:
-        return answer({
-          type: MessageType.GlobalStatusResult,
-          ...success,
-          globalStatus: this.#shell.statusOf(message.xid),
-        })
+        return this.#tellStatus(message, answer)
       case MessageType.GlobalReport:
         return this.#globalReport(message, answer)
       case MessageType.GlobalLockQuery:
-        return this.#queryLocks(message, answer)
+        return this.#confirmed(message, answer, () => this.#queryLocks(message, answer))
       case MessageType.RegisterTM:
       case MessageType.RegisterRM:
         return this.#register(message, answer)
@@ -168,13 +191,25 @@ export class Session implements Channel {
     }
   }
 
-  #begin(timeoutMs: number, name: string, answer: (message: ResponseMessage) => void): void {
+  /** For answers from memory: another node may have begun to lead without this one knowing. */
+  #confirmed({ type }: RequestMessage, answer: Answer, read: () => void): void {
+    this.#shell.confirm((error) => (error === undefined ? read() : this.fail(type, error, answer)))
+  }
+
+  #tellStatus(message: RequestMessage & { readonly xid: string }, answer: Answer): void {
+    this.#confirmed(message, answer, () =>
+      this.#statusReply(message, answer)(undefined, answered(this.#shell.statusOf(message.xid))),
+    )
+  }
+
+  #begin(timeoutMs: number, name: string, answer: Answer): void {
     const applicationId = this.applicationId
     const transactionServiceGroup = this.#group
     this.#shell.begin(
       { name, timeoutMs, applicationId, transactionServiceGroup },
       (result, error, xid) => {
-        const outcome = this.#outcome(error, result?.refusal ?? null, ExceptionCode.BeginFailed)
+        if (error !== undefined) return this.fail(MessageType.GlobalBegin, error, answer)
+        const outcome = this.#outcome(result?.refusal ?? null)
         const isBegun = outcome.resultCode === ResultCode.Success
         answer({
           type: MessageType.GlobalBeginResult,
@@ -183,32 +218,32 @@ export class Session implements Channel {
           extraData: '',
         })
       },
+      this.entry,
     )
   }
 
-  #registerBranch(
-    message: BranchRegisterRequest,
-    answer: (message: ResponseMessage) => void,
-  ): void {
+  #registerBranch(message: BranchRegisterRequest, answer: Answer): void {
     const { xid, branchType, resourceId, lockKey, applicationData } = message
     this.#shell.registerBranch(
       { xid, branchType, resourceId, clientId: this.clientId, lockKeys: lockKey, applicationData },
       (refusal, error, branchId) => {
-        const outcome = this.#outcome(error, refusal, ExceptionCode.BranchRegisterFailed)
-        const isRegistered = outcome.resultCode === ResultCode.Success
-        answer({
-          type: MessageType.BranchRegisterResult,
-          ...outcome,
-          branchId: isRegistered ? branchId : 0,
-        })
+        if (error !== undefined) return this.fail(message.type, error, answer)
+        const type = MessageType.BranchRegisterResult
+        if (refusal === null) return answer({ type, ...success, branchId })
+        this.#confirmed(message, answer, () =>
+          answer({ type, ...this.#outcome(refusal), branchId: 0 }),
+        )
       },
       this.#isOpen,
     )
   }
 
-  #reportBranch(message: BranchReportRequest, answer: (message: ResponseMessage) => void): void {
+  #reportBranch(message: BranchReportRequest, answer: Answer, isConfirmed = false): void {
     const { xid, branchId, branchStatus: status, applicationData, resourceId } = message
     const orphan = readOrphan(applicationData)
+    if (orphan !== undefined && !isConfirmed) {
+      return this.#confirmed(message, answer, () => this.#reportBranch(message, answer, true))
+    }
     if (orphan !== undefined && this.#shell.statusOf(xid) === GlobalStatus.Finished) {
       const { ageMs, ...changes } = orphan
       this.#onOrphan({
@@ -223,7 +258,8 @@ export class Session implements Channel {
       return answer({ type: MessageType.BranchReportResult, ...success })
     }
     const reply: Reply = (error, result) => {
-      const outcome = this.#outcome(error, result?.refusal ?? null)
+      if (error !== undefined) return this.fail(message.type, error, answer)
+      const outcome = this.#outcome(result?.refusal ?? null)
       answer({ type: MessageType.BranchReportResult, ...outcome })
     }
     // Ids of this coordinator are safe integers: one that needs 64 bits is another's.
@@ -233,20 +269,13 @@ export class Session implements Channel {
 
   readonly #isOpen = (): boolean => this.isOpen
 
-  #globalReport(message: GlobalReportRequest, answer: (message: ResponseMessage) => void): void {
+  #globalReport(message: GlobalReportRequest, answer: Answer): void {
     const { xid, globalStatus } = message
-    if (globalStatus === null) {
-      const status = this.#shell.statusOf(xid)
-      return answer({ type: MessageType.GlobalReportResult, ...success, globalStatus: status })
-    }
-    this.#shell.globalReport(
-      xid,
-      globalStatus,
-      this.#statusReply(MessageType.GlobalReportResult, answer),
-    )
+    if (globalStatus === null) return this.#tellStatus(message, answer)
+    this.#shell.globalReport(xid, globalStatus, this.#statusReply(message, answer))
   }
 
-  #queryLocks(message: GlobalLockQueryRequest, answer: (message: ResponseMessage) => void): void {
+  #queryLocks(message: GlobalLockQueryRequest, answer: Answer): void {
     const { xid, resourceId, lockKey } = message
     try {
       const conflict = this.#shell.findLockConflict(xid, resourceId, lockKey)
@@ -264,10 +293,7 @@ export class Session implements Channel {
     }
   }
 
-  #register(
-    message: RegisterTMRequest | RegisterRMRequest,
-    answer: (message: ResponseMessage) => void,
-  ): void {
+  #register(message: RegisterTMRequest | RegisterRMRequest, answer: Answer): void {
     const isManager = message.type === MessageType.RegisterTM
     const resourceIds = isManager ? [] : splitResources(message.resourceIds)
     const refusal = this.#refusalOfResources(resourceIds)
@@ -284,10 +310,11 @@ export class Session implements Channel {
       this.#channels.add(this, resourceId)
       this.#shell.resourceAvailable(resourceId)
     }
+    this.upstream?.repeat(message)
   }
 
   #identify(message: RegisterTMRequest | RegisterRMRequest): void {
-    this.#isRegistered = true
+    this.#identity = message
     this.#version = message.version
     this.#peer!.clientVersion = message.version
     this.applicationId = message.applicationId
@@ -308,10 +335,11 @@ export class Session implements Channel {
       : ''
   }
 
-  #unregister(message: UnregisterRMRequest, answer: (message: ResponseMessage) => void): void {
+  #unregister(message: UnregisterRMRequest, answer: Answer): void {
     for (const resourceId of splitResources(message.resourceIds)) {
       this.#channels.removeResource(this, resourceId)
     }
+    this.upstream?.repeat(message)
     answer({
       type: MessageType.UnregisterRMResult,
       resultCode: ResultCode.Success,
@@ -321,28 +349,16 @@ export class Session implements Channel {
     })
   }
 
-  #statusReply(
-    type:
-      | typeof MessageType.GlobalCommitResult
-      | typeof MessageType.GlobalRollbackResult
-      | typeof MessageType.GlobalReportResult,
-    answer: (message: ResponseMessage) => void,
-  ): Reply {
-    return (error, result) =>
-      answer({
-        type,
-        ...this.#outcome(error, result?.refusal ?? result?.veto ?? null),
-        globalStatus: result?.status ?? GlobalStatus.UnKnown,
-      })
+  #statusReply({ type }: RequestMessage, answer: Answer): Reply {
+    return (error, result) => {
+      if (result === undefined) return this.fail(type, error!, answer)
+      const outcome = this.#outcome(result.refusal ?? result.veto ?? null)
+      answer({ type: type + 1, ...outcome, globalStatus: result.status } as ResponseMessage)
+    }
   }
 
   /** The part of an answer that says whether the request was carried out, and if not, why. */
-  #outcome(
-    error: SetteeError | undefined,
-    refusal: Refusal | null,
-    storeFailure: ExceptionCode = ExceptionCode.FailedStore,
-  ): TransactionResult {
-    if (error !== undefined) return this.#failure(storeFailure, `${error.code}: ${error.message}`)
+  #outcome(refusal: Refusal | null): TransactionResult {
     if (refusal === null) return success
     return {
       resultCode: ResultCode.Failed,

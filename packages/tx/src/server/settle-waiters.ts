@@ -50,9 +50,9 @@ export class SettleWaiters {
     }
   }
 
-  /** Forgets all of them; they get no answer. */
-  clear(): void {
-    for (const xid of this.#byXid.keys()) this.#take(xid)
+  /** Answers all with how far their transactions are: decided, and going on elsewhere or later. */
+  settleAll(): void {
+    for (const xid of this.#byXid.keys()) this.settle(xid, this.#options.statusOf(xid))
   }
 
   #take(xid: string): Reply[] {

@@ -87,8 +87,8 @@ export const journalMutants: readonly Mutant[] = [
     patches: [
       {
         path: `${core}/transaction.ts`,
-        from: `now - transaction.beganAt > transaction.timeoutMs`,
-        to: `now - transaction.beganAt > 2 * transaction.timeoutMs`,
+        from: `now - timedFrom(transaction) > transaction.timeoutMs`,
+        to: `now - timedFrom(transaction) > 2 * transaction.timeoutMs`,
       },
     ],
     caughtBy: ['no commit after the timeout', 'everything ends'],

@@ -140,8 +140,8 @@ export const phaseTwoMutants: readonly Mutant[] = [
     patches: [
       {
         path: `${core}/outcomes.ts`,
-        from: `    now - beganAt > patienceMs`,
-        to: `    now - beganAt > patienceMs * 0`,
+        from: `    now - timedFrom(transaction) > patienceMs`,
+        to: `    now - timedFrom(transaction) > patienceMs * 0`,
       },
     ],
     caughtBy: ['every branch ends', 'all or nothing', 'money is conserved'],
