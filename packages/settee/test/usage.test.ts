@@ -289,7 +289,8 @@ describe('what stands in the way is one sentence with the fix, and exit code 1',
     ]
     for (const answer of answers) {
       const server = createHttpServer(async (request, response) => {
-        bodies.push(Buffer.concat(await request.toArray()).toString())
+        const body = Buffer.concat(await request.toArray()).toString()
+        if (request.method === 'POST') bodies.push(body)
         answer(response)
       }).listen(0, '127.0.0.1')
       t.after(() => server.close())
