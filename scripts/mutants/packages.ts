@@ -17,6 +17,7 @@ export const defaultPackages: readonly string[] = [
 /** Files beside a pure core that decide as much, and with them the tests that need no socket. */
 const widerCores: Readonly<Record<string, RegExp>> = {
   kit: /\/src\//,
+  cluster: /\/(core|sim)\//,
   mq: /\/(core|sim)\/|\/server\/(broker|dispatcher|store|retention|upkeep)\.(test\.)?ts$/,
   scheduler: /\/(core|sim)\/|\/(time\/.*|server\/scheduler)\.test\.ts$/,
 }

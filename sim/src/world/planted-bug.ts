@@ -7,6 +7,9 @@ import { readFileSync } from 'node:fs'
 import { registerHooks } from 'node:module'
 import { fileURLToPath } from 'node:url'
 import { assert } from '@settee/kit'
+import type { SeedResult } from './seeded-world.ts'
+
+export type SimulateSeed = (seed: number) => Promise<SeedResult>
 
 export interface Patch {
   /** From the root of the repository. */
@@ -47,6 +50,31 @@ export async function importWith(
     `${count} of ${patches.length} patches of ${name} found their file`,
   )
   return modules
+}
+
+/**
+ * `simulateSeed` of `packages/OF/sim/OF/simulate.ts`.
+ * @param mutants by name; their files are from `src` of that package, without ending.
+ * @param name undefined: the code as it is.
+ */
+export async function importSimulation(
+  of: string,
+  mutants: Readonly<
+    Record<string, readonly [file: string, from: string, to: string, ...unknown[]]>
+  >,
+  name: string | undefined,
+): Promise<SimulateSeed> {
+  const folder = `packages/${of}/`
+  let bug: PlantedBug | undefined
+  if (name !== undefined) {
+    if (!Object.hasOwn(mutants, name)) {
+      throw new Error(`no mutant is called ${name}; there are ${Object.keys(mutants).join(', ')}`)
+    }
+    const [file, from, to] = mutants[name]!
+    bug = { name, patches: [{ path: `${folder}src/${file}.ts`, from, to }], folders: [folder] }
+  }
+  const [module] = await importWith(bug, [`${root}${folder}sim/${of}/simulate.ts`])
+  return (module as { simulateSeed: SimulateSeed }).simulateSeed
 }
 
 function hook(): void {

@@ -42,8 +42,18 @@ export function runStories(
   const { name, mutant } = options
   if (mutant !== undefined)
     throw new Error(`the mutants of ${name} have no names: npm run mutants -- ${name}`)
+  return runStoriesWithMutants(options, simulate)
+}
+
+/** For one that has mutants with names: `simulate` has that of the options. */
+export function runStoriesWithMutants(
+  options: Omit<SeedRunOptions, 'explain'>,
+  simulate: (seed: number) => Promise<{ readonly story: string }>,
+): Promise<boolean> {
+  const mutant = options.mutant === undefined ? '' : ` --mutant ${options.mutant}`
   const explain = async (seed: number): Promise<void> => {
-    console.log(`\nFAIL seed ${seed}, run it again with: npm run sim -- ${name} --seed ${seed}`)
+    const command = `npm run sim -- ${options.name} --seed ${seed}${mutant}`
+    console.log(`\nFAIL seed ${seed}, run it again with: ${command}`)
     console.log((await simulate(seed)).story)
   }
   return runSeeds({ ...options, explain })

@@ -68,10 +68,19 @@ export async function readSnapshot(engine: Engine, snapshot: Snapshot): Promise<
     : outdated(`the snapshot of ${stream} was dropped while this node read it`)
 }
 
-/** Also what an earlier leader has left half written, or half dropped. */
-export async function dropBefore(engine: Engine, { number, snapshots }: Checkpoint): Promise<void> {
+/**
+ * Also what an earlier leader has left half written, or half dropped. Nothing unless this connection
+ * finds `successor` in force: a database that has lost commits may need the old rows again.
+ */
+export async function dropBefore(
+  engine: Engine,
+  { number, snapshots }: Checkpoint,
+  successor: string,
+): Promise<void> {
+  const sight = await engine.look(number)
+  if (sight.checkpoint !== successor) return
   for (const snapshot of snapshots) await engine.dropSnapshots(snapshot)
-  for (let { first } = await engine.look(number); first < number; first += sliceCount) {
+  for (let { first } = sight; first < number; first += sliceCount) {
     await engine.dropBatches(Math.min(first + sliceCount, number))
   }
 }

@@ -38,20 +38,22 @@ export interface MemberOptions {
   readonly leaseMs: number
   /** Of the state that the node has. */
   readonly mark: Mark
+  /** A batch that the node has seen durable in an earlier life, and has just found again. */
+  readonly witnessed: number
   readonly history: number
 }
 
 const pollMs = 40
 const beatsPerLease = 5
+/** How long a suspicion lasts: a node that could not act on it must not do so hours later. */
+const suspicionLeases = 2
 
 export class Member {
   /** The last batch that was applied. */
   mark: Mark
-  /** The checkpoint in force, and the one that the next beat brings into force. */
+  /** Of a leader: the checkpoint in force, and the one that the next beat brings into force. */
   checkpoint = ''
   nextCheckpoint: string | undefined
-  /** A node that seems dead, so that its lease need not be waited for. */
-  suspect = ''
   /** Makes `run` end, when all is written that waits. */
   isLeaving = false
   readonly #ports: MemberPorts
@@ -59,6 +61,7 @@ export class Member {
   readonly #beatMs: number
   #fence: Fence | undefined
   #inFlight: Batch | undefined
+  #suspicion: { readonly id: string; readonly untilMs: number } | undefined
   #isInDoubt = false
   #hasLeft = false
   #currentUntilMs = -Infinity
@@ -78,6 +81,22 @@ export class Member {
   /** Whether it leads and no other can have taken over for its silence. */
   get isCurrent(): boolean {
     return this.#fence !== undefined && this.#ports.now() < this.#currentUntilMs
+  }
+
+  /** That node seems dead, so that its lease need not be waited for. */
+  suspect(id: string): void {
+    this.#suspicion = { id, untilMs: this.#ports.now() + suspicionLeases * this.#options.leaseMs }
+  }
+
+  /**
+   * Gives what takes the checkpoint when its parts are written. A doubt in between voids it: the
+   * database may be another one by then, which has all batches and lacks the parts.
+   */
+  beginCheckpoint(): (checkpoint: string) => void {
+    const fence = this.#fence
+    return (checkpoint) => {
+      if (this.#fence === fence) this.nextCheckpoint = checkpoint
+    }
   }
 
   /** Resolves when it has left. Rejects with SETTEE_CLUSTER_OUTDATED, or with what cannot be mended. */
@@ -102,13 +121,12 @@ export class Member {
   async #follow(): Promise<number> {
     if (this.isLeaving) return this.#leave()
     const sight = await this.#look()
-    await this.#catchUp(Math.max(sight.acknowledged, sight.last - 1))
+    await this.#catchUp(Math.max(sight.acknowledged, sight.last - 1, this.#options.witnessed))
     if (!this.#mayClaim(sight)) return pollMs
     const won = await this.#claim(sight)
     if (won === undefined) return 0
     await this.#catchUp(won.last)
-    this.#fence = won
-    this.#isInDoubt = false
+    this.#enter(won)
     this.#ports.onLead(won.epoch)
     return 0
   }
@@ -117,7 +135,8 @@ export class Member {
     const { id, leaseMs } = this.#options
     // Its own claim, whose answer was lost.
     if (leader === id) return true
-    const patienceMs = leader === '' || leader === this.suspect ? 0 : leaseMs
+    const isSuspect = leader === this.#suspicion?.id && this.#ports.now() < this.#suspicion.untilMs
+    const patienceMs = leader === '' || isSuspect ? 0 : leaseMs
     return this.#silentMs >= patienceMs + (this.#ports.isBehind() ? leaseMs : 0)
   }
 
@@ -156,8 +175,7 @@ export class Member {
     if (sight.leader !== this.#options.id) throw outdated('another node has taken the lead')
     const won = await this.#claim(sight)
     if (won === undefined) return
-    this.#fence = won
-    this.#isInDoubt = false
+    this.#enter(won)
     // Nobody else has written since this node leads.
     if (won.last > this.mark.number) this.#apply(this.#inFlight)
   }
@@ -173,6 +191,13 @@ export class Member {
     return sight
   }
 
+  #enter(won: Sight): void {
+    this.#fence = won
+    this.#isInDoubt = false
+    this.checkpoint = won.checkpoint
+    this.nextCheckpoint = undefined
+  }
+
   #renew(sentMs: number): void {
     // A beat's time is left over for clocks that run at different speeds.
     this.#currentUntilMs = sentMs + this.#options.leaseMs - this.#beatMs
@@ -185,8 +210,6 @@ export class Member {
     const sight = await verify(this.#ports.engine, { ...this.mark, history })
     if (sight.history !== history) throw outdated('a loss of commits was accepted')
     this.#listen(`${sight.epoch} ${sight.beat} ${sight.last}`)
-    // A leader goes by what was confirmed to it.
-    if (this.#fence === undefined) this.checkpoint = sight.checkpoint
     this.#ports.onSight(sight)
     return sight
   }

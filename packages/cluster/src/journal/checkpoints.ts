@@ -40,6 +40,8 @@ export class Checkpoints {
   #current = decodeCheckpoint('')
   #stateBytes = 0
   #grownBytes = 0
+  /** Of those, what the checkpoint under way holds. */
+  #takenBytes = 0
   #failureCount = 0
   #notBeforeMs = -Infinity
   #engine: Engine | undefined
@@ -65,15 +67,20 @@ export class Checkpoints {
     this.#text = text
     this.#current = decodeCheckpoint(text)
     this.#stateBytes = this.#current.snapshots.reduce((sum, one) => sum + one.sizeBytes, 0)
-    if (isLeading) this.#run((engine) => dropBefore(engine, former))
-    else this.#grownBytes = 0
+    if (!isLeading) this.#grownBytes = 0
+    // A database that has lost commits may name an older one again.
+    else if (former.number < this.#current.number) {
+      this.#grownBytes -= this.#takenBytes
+      this.#run((engine) => dropBefore(engine, former, text))
+    }
   }
 
   /** To be called right after the streams have applied a batch. */
   takeIfDue(member: Member, epoch: number, streams: ReadonlyMap<string, Stream>): void {
     const { clock, checkpointBytes } = this.#options
     if (this.#grownBytes < Math.max(checkpointBytes, this.#stateBytes)) return
-    const isBusy = this.#work !== undefined || (member.nextCheckpoint ?? this.#text) !== this.#text
+    const isBusy =
+      this.#work !== undefined || (member.nextCheckpoint ?? member.checkpoint) !== this.#text
     if (isBusy || clock.monotonic() < this.#notBeforeMs) return
     try {
       this.#take(member, epoch, streams)
@@ -89,7 +96,8 @@ export class Checkpoints {
   }
 
   #take(member: Member, epoch: number, streams: ReadonlyMap<string, Stream>): void {
-    const [from, grownBytes, { number, sum }] = [this.#current, this.#grownBytes, member.mark]
+    const [from, publish, { number, sum }] = [this.#current, member.beginCheckpoint(), member.mark]
+    this.#takenBytes = this.#grownBytes
     const beside = this.#failureCount < maxFailuresBeside ? this.#options.buildBeside : undefined
     const snapshots = from.snapshots.filter(
       ({ stream, index }) => streams.get(stream)!.durableIndex === index,
@@ -109,8 +117,7 @@ export class Checkpoints {
       for (const { bytes, ...key } of taken) {
         snapshots.push(await writeSnapshot(engine, { ...key, number, epoch }, bytes))
       }
-      member.nextCheckpoint = encodeCheckpoint({ number, sum, snapshots })
-      this.#grownBytes -= grownBytes
+      publish(encodeCheckpoint({ number, sum, snapshots }))
       this.#failureCount = 0
       this.failure = undefined
     })

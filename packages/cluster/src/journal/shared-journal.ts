@@ -114,15 +114,17 @@ export class SharedJournal implements JournalGroup, StreamLog {
     const { history } = sight
     this.#testify({ ...mark, history })
     this.checkpoints.note(sight.checkpoint, false)
+    if (this.state === 'closed') throw notLeader()
     const joined = (this.#joined = Promise.withResolvers())
-    this.#member = new Member(this.#ports(history), { id, address, leaseMs, mark, history })
+    const options = { id, address, leaseMs, mark, history, witnessed: this.#known.number }
+    this.#member = new Member(this.#ports(history), options)
     this.#running = this.#member.run().catch((error: unknown) => this.end(error as Error))
     await joined.promise
   }
 
   /** That node seems dead. A wrong guess costs a change of leader. */
   suspect(id: string): void {
-    if (this.#member !== undefined) this.#member.suspect = id
+    this.#member?.suspect(id)
     this.#wake()
   }
 
@@ -173,7 +175,10 @@ export class SharedJournal implements JournalGroup, StreamLog {
 
   #refusal(): SetteeError | undefined {
     if (this.state !== 'open' || this.#member!.isLeaving) return notLeader()
-    if (this.trouble === undefined || this.isCurrent) return undefined
+    if (this.trouble === undefined) return undefined
+    const { clock, leaseMs } = this.#options
+    const sentAtMs = this.#outbox.parcels[0]?.sentAtMs ?? Infinity
+    if (this.isCurrent && clock.monotonic() < sentAtMs + leaseMs) return undefined
     return journalError('SETTEE_JOURNAL_BUSY', `${this.trouble}; try again in a moment`)
   }
 
@@ -263,6 +268,8 @@ export class SharedJournal implements JournalGroup, StreamLog {
     if (trouble !== undefined && this.#joined !== undefined) throw trouble
     this.#joined?.resolve()
     this.#joined = undefined
+    // A database that grants the lease and refuses the batch, as a full one may, is not back.
+    if (trouble === undefined && this.#outbox.parcels[0]?.sentAtMs !== undefined) return
     const { log } = this.#options
     if (trouble && !this.trouble) log.warn(`${trouble.message}; it is tried again`)
     if (this.trouble && !trouble) log.info("the journal's database is back")

@@ -1,6 +1,5 @@
 /** Deliberate bugs. The simulation must catch each, or its silence about the real code would prove nothing. */
-import { importWith } from '@settee/sim/planted-bug'
-import type { simulateSeed } from './simulate.ts'
+import { importSimulation, type SimulateSeed } from '@settee/sim/planted-bug'
 
 // prettier-ignore
 export const mutants: Readonly<Record<string, readonly [file: string, from: string, to: string]>> = {
@@ -29,17 +28,6 @@ export const mutants: Readonly<Record<string, readonly [file: string, from: stri
 }
 
 /** @param name undefined: the code as it is. */
-export async function loadSimulation(name?: string): Promise<typeof simulateSeed> {
-  const bug = name === undefined ? undefined : bugOf(name)
-  const [module] = await importWith(bug, [new URL('./simulate.ts', import.meta.url).href])
-  return (module as { simulateSeed: typeof simulateSeed }).simulateSeed
-}
-
-function bugOf(name: string) {
-  if (!Object.hasOwn(mutants, name)) {
-    throw new Error(`no mutant is called ${name}; there are ${Object.keys(mutants).join(', ')}`)
-  }
-  const [file, from, to] = mutants[name]!
-  const patches = [{ path: `packages/scheduler/src/${file}.ts`, from, to }]
-  return { name, patches, folders: ['packages/scheduler/'] }
+export function loadSimulation(name?: string): Promise<SimulateSeed> {
+  return importSimulation('scheduler', mutants, name)
 }

@@ -17,7 +17,7 @@ import type {
   Report,
 } from '../../src/protocol/desk.ts'
 import type { Checkpoint, SignalCall } from '../../src/protocol/durable.ts'
-import { Freezer } from './freezer.ts'
+import { Freezer } from '@settee/sim/freezer'
 import type { Life, Machine } from './machine.ts'
 import type { World } from './world.ts'
 

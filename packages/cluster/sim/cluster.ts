@@ -1,0 +1,11 @@
+/** `npm run sim -- cluster`: nodes and their database under every fault, many seeds on all cores. */
+import { runStoriesWithMutants } from '@settee/sim/seed-run'
+import type { SimulationOptions } from '@settee/sim/simulation'
+import { loadSimulation } from './cluster/mutants.ts'
+
+/** Whether all seeds passed. */
+export async function run(options: SimulationOptions): Promise<boolean> {
+  const worker = new URL('./cluster/seed-worker.ts', import.meta.url)
+  const simulateSeed = await loadSimulation(options.mutant)
+  return runStoriesWithMutants({ ...options, name: 'cluster', worker }, simulateSeed)
+}

@@ -1,0 +1,166 @@
+/**
+ * Judges by the database's own log, and by what nodes apply and answer. The state of a stream is a
+ * hash of all its commands, so one number says whether a node is on the true path.
+ */
+import { hash53 } from '@settee/kit'
+import { ByteReader } from '@settee/wire'
+import { decodeCheckpoint } from '../../src/core/checkpoint.ts'
+import type { Tables, Write } from '../../src/core/test-tables.ts'
+import { decodeRecords } from '../../src/protocol/batch.ts'
+import type { Node } from './node.ts'
+import { leaseMs, streams, type World } from './world.ts'
+
+interface Entry {
+  readonly number: number
+  readonly writer: string
+  readonly epoch: number
+  /** Of each stream, after this batch. */
+  readonly states: Readonly<Record<string, { readonly hash: number; readonly index: number }>>
+  isDurable: boolean
+  lostAtMs?: number
+}
+
+export function stepHash(hash: number, command: number, index: number): number {
+  return hash53(`${hash} ${command} ${index}`)
+}
+
+export class Auditor {
+  /** All that have ever led, in that order. */
+  readonly leaders: Node[] = []
+  checkpointCount = 0
+  /** Until then a wrong guess may let two nodes think that they lead. */
+  guessedUntilMs = 0
+  readonly #world: World
+  readonly #log: Entry[]
+  readonly #entries = new Map<Write, Entry>()
+  readonly #byHash = new Map<number, Entry>()
+  readonly #acknowledged = new Map<number, Node>()
+  readonly #claims = new Map<string, number>()
+  #claimCount = 0
+  #checkpoint = ''
+  #hasLostBatch = false
+  #hasLostLease = false
+  #saidAtMs = -1
+
+  constructor(world: World) {
+    this.#world = world
+    const states = Object.fromEntries(streams.map((name) => [name, { hash: 0, index: 0 }]))
+    this.#log = [{ number: 0, writer: '', epoch: 0, states, isDurable: true }]
+  }
+
+  onLogged(write: Write, writer: string, { lease }: Tables): void {
+    const [world, { name, batch }, { epoch }] = [this.#world, write, lease]
+    if (name !== 'beat') world.tell(`${writer}: ${name} ${batch?.number ?? ''} in epoch ${epoch}`)
+    if (name === 'claim') this.#onClaim(writer, lease.leader)
+    if (name === 'acceptLoss') this.onLossSaid('losses accepted')
+    if (batch === undefined) return
+    const before = this.#log.at(-1)!
+    const isAlone = lease.leader === writer && (before.epoch < epoch || before.writer === writer)
+    world.check(isAlone, 'one writer for each epoch', `${writer} writes in epoch ${epoch}`)
+    const states = { ...before.states }
+    const entry = { number: batch.number, writer, epoch, states, isDurable: false }
+    decodeRecords(batch.bytes, (stream, record) => {
+      const index = states[stream]!.index + 1
+      const hash = stepHash(states[stream]!.hash, new ByteReader(record).u32(), index)
+      states[stream] = { hash, index }
+      this.#byHash.set(hash, entry)
+    })
+    this.#log.push(entry)
+    this.#entries.set(write, entry)
+  }
+
+  #onClaim(claimant: string, holder: string): void {
+    const world = this.#world
+    if (claimant === holder) return world.count('epochs taken in doubt')
+    this.#claims.set(claimant, ++this.#claimCount)
+    const leader = this.leaders.find(({ id }) => id === holder)
+    if (!leader?.isLeading) return
+    world.count('takeovers from the living')
+    const troubledMs = Math.max(world.troubledUntilMs, leader.host.troubledUntilMs)
+    world.check(world.nowMs < troubledMs + leaseMs, 'a healthy leader stays', holder)
+  }
+
+  /** As far as this database promises it. */
+  onDurable(write: Write): void {
+    const entry = this.#entries.get(write)
+    if (entry !== undefined) entry.isDurable = true
+  }
+
+  onLost(write: Write): void {
+    const entry = this.#entries.get(write)
+    this.#hasLostLease ||= write.name === 'claim' && !this.#world.isSynchronous
+    if (entry === undefined) return
+    this.#world.count(entry.isDurable ? 'batches lost, confirmed' : 'batches lost, in doubt')
+    this.#hasLostBatch ||= entry.isDurable
+    entry.lostAtMs = this.#world.nowMs
+    this.#log.splice(entry.number)
+  }
+
+  onCommit({ name }: Write, tables: Tables): void {
+    const { checkpoint } = tables.lease
+    if (checkpoint !== this.#checkpoint) {
+      this.checkpointCount++
+      this.#world.count('checkpoints')
+    } else if (!name.startsWith('drop')) return
+    this.#checkpoint = checkpoint
+    const { number, sum, snapshots } = decodeCheckpoint(checkpoint)
+    const isWhole =
+      tables.batch(number)?.sum === sum && snapshots.every((one) => tables.part(one, 0))
+    this.#world.check(isWhole, 'the checkpoint is whole', `that of batch ${number}`)
+  }
+
+  onState({ id, journal }: Node, hash: number): void {
+    if (journal.epoch > 0) return
+    const isDurable = this.#byHash.get(hash)?.isDurable === true
+    this.#world.check(isDurable, 'followers show only what is durable', id)
+  }
+
+  onAcknowledged(node: Node, hash: number): void {
+    this.#world.count('acknowledged')
+    this.#acknowledged.set(hash, node)
+    const isDurable = this.#byHash.get(hash)?.isDurable === true
+    this.#world.check(isDurable, 'nothing acknowledged is lost', `${node.id} answers too soon`)
+  }
+
+  onLossSaid(what: string): void {
+    this.#world.count(what)
+    this.#world.check(this.#hasLostBatch, 'no false alarm', 'no confirmed batch was lost')
+    this.#saidAtMs = this.#world.nowMs
+  }
+
+  /** Gives what judges the answer of a `confirm` that is asked for now. */
+  onConfirm({ id }: Node): (error?: Error) => void {
+    const isReplaced = this.leaders.some((one) => this.#claims.get(one.id)! > this.#claims.get(id)!)
+    if (isReplaced) this.#world.count('confirms asked of the replaced')
+    return (error) => {
+      if (error !== undefined || this.#hasLostLease) return
+      this.#world.count('confirms')
+      this.#world.check(!isReplaced, 'the replaced confirm nothing', id)
+    }
+  }
+
+  checkLeases(): void {
+    const current = this.leaders.filter((one) => one.isLeading && one.journal.isCurrent)
+    if (current.length < 2) return
+    const isExcused = this.#hasLostLease || this.#world.nowMs < this.guessedUntilMs
+    this.#world.check(isExcused, 'one is current', current.map(({ id }) => id).join(' and '))
+  }
+
+  hasAll({ hashes }: Node): boolean {
+    const { states } = this.#log.at(-1)!
+    return streams.every((name) => hashes[name] === states[name]!.hash)
+  }
+
+  checkLosses(): void {
+    const world = this.#world
+    for (const [hash, { host }] of this.#acknowledged) {
+      const { number, lostAtMs } = this.#byHash.get(hash)!
+      if (lostAtMs === undefined) continue
+      world.check(!world.isSynchronous, 'nothing acknowledged is lost', `batch ${number}`)
+      if (this.#saidAtMs >= lostAtMs) world.count('acknowledged, lost and said')
+      // The limit of the design: who knew came back when there was no row left to compare with.
+      else if (host.overtakenAtMs >= lostAtMs) world.count('acknowledged, lost, witness too late')
+      else world.check(false, 'a loss is said', `batch ${number}`)
+    }
+  }
+}

@@ -1,0 +1,74 @@
+/** The connection of a node to the database: what `line.ts` and a network do. */
+import { away, type Connection, type Tables, type Write } from '../../src/core/test-tables.ts'
+import type { Node } from './node.ts'
+import { timeoutMs } from './world.ts'
+
+type Answer<Result> = (outcome: Result | Error) => void
+
+export class Link implements Connection {
+  readonly #node: Node
+  /** Of the primary to which it is connected. */
+  #life: number | undefined
+  #pending: Answer<never> | undefined
+  #isClosed = false
+
+  constructor(node: Node) {
+    this.#node = node
+  }
+
+  read<Result>(_name: string, select: (tables: Tables) => Result): Promise<Result> {
+    return this.#call(0.002, (answer) => answer(select(this.#node.host.database.primary)))
+  }
+
+  write(write: Write): Promise<boolean> {
+    const { host, id } = this.#node
+    const risk = write.name === 'claim' ? 0.1 : write.locksLease ? 0.02 : 0.003
+    return this.#call(risk, (answer) => {
+      const isGivenUp = this.#pending === undefined
+      if (isGivenUp && write.matches(host.database.primary))
+        host.world.count('writes after their caller gave up')
+      host.database.write(write, id, answer)
+    })
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#pending?.(away('it was closed'))
+  }
+
+  #call<Result>(risk: number, run: (answer: Answer<Result>) => void): Promise<Result> {
+    const { clock, host, id } = this.#node
+    if (this.#isClosed) return Promise.reject(away('it was closed'))
+    host.world.check(this.#pending === undefined, 'one call at a time', id)
+    return new Promise((resolve, reject) => {
+      const settle: Answer<Result> = (outcome) => {
+        if (this.#pending !== settle) return
+        this.#pending = undefined
+        timer.cancel()
+        if (!(outcome instanceof Error)) return resolve(outcome)
+        this.#life = undefined
+        reject(outcome)
+      }
+      const timer = clock.after(timeoutMs, () => settle(away('no answer')))
+      this.#pending = settle
+      this.#send(risk, run, (outcome) => void clock.after(host.delayMs(), () => settle(outcome)))
+    })
+  }
+
+  #send<Result>(risk: number, run: (answer: Answer<Result>) => void, answer: Answer<Result>): void {
+    const { host } = this.#node
+    const { world, database } = host
+    const life = (this.#life ??= database.life)
+    const reset = (): void => answer(away('connection reset'))
+    if (world.strikes('lost statements', risk)) {
+      return world.chance.happens(0.9) ? reset() : host.trouble(timeoutMs)
+    }
+    const isLate = world.strikes('late statements', risk)
+    const lateMs = isLate ? world.chance.between(5, world.chance.pick([70, 70, 3000])) : 0
+    if (isLate) reset()
+    world.queue.after(host.delayMs() + lateMs, () => {
+      if (life !== database.life || world.nowMs < database.downUntilMs) reset()
+      else run(world.strikes('lost answers', risk) ? reset : answer)
+    })
+  }
+}

@@ -1,0 +1,21 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { simulateSeed } from './simulate.ts'
+
+it('nodes keep their word, in seeds that meet the hard cases', async () => {
+  const met: string[] = []
+  for (let seed = 1; seed <= 12; seed++) {
+    const { story, counts } = await simulateSeed(seed)
+    assert.equal(story, '', `npm run sim -- cluster --seed ${seed}\n${story}`)
+    met.push(...Object.keys(counts))
+  }
+  const hard = ['epochs taken in doubt', 'takeovers from the living', 'losses accepted']
+  assert.deepEqual(
+    hard.filter((name) => !met.includes(name)),
+    [],
+  )
+})
+
+it('a seed can be run again', async () => {
+  assert.deepEqual(await simulateSeed(3), await simulateSeed(3))
+})

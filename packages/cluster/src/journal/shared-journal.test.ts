@@ -1,0 +1,89 @@
+/** Limits and rare turns; the simulation has the rest. */
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { createManualClock, messageOf, processLogger } from '@settee/kit'
+import { away, instantEngine, pass, Tables } from '../core/test-tables.ts'
+import { SharedJournal, type SharedJournalOptions } from './shared-journal.ts'
+
+const mebibyte = 2 ** 20
+
+async function open(tables: Tables, options: Partial<SharedJournalOptions> = {}) {
+  const [clock, failing, said] = [createManualClock(), new Set<string>(), [] as string[]]
+  const say = (what: unknown): void => void said.push(messageOf(what))
+  const journal = new SharedJournal({
+    id: 'me',
+    secret: '',
+    leaseMs: 1000,
+    acceptedLoss: 0,
+    checkpointBytes: Infinity,
+    witness: undefined,
+    clock,
+    log: { ...processLogger, info: say, warn: say },
+    openEngine: async () =>
+      instantEngine(tables, (name) => {
+        if (failing.has(name)) throw away('no space')
+      }),
+    defer: queueMicrotask,
+    isBehind: () => false,
+    onSight() {},
+    onLead() {},
+    onEnded: say,
+    ...options,
+  })
+  const stream = journal.journal('tx')
+  const machine = { source: { module: '', create: '' }, snapshot: () => Uint8Array.of(1) }
+  await journal.start()
+  await stream.open({ machine, onSnapshot() {}, onRecord() {}, onDurable() {}, onFailed: say })
+  await journal.join('')
+  return { clock, failing, said, journal, stream }
+}
+
+it('a database that grants the lease and refuses batches is said once, and callers are refused', async () => {
+  const { clock, failing, said, stream } = await open(new Tables())
+  failing.add('append')
+  stream.append(Uint8Array.of(1))
+  await pass(clock, 500)
+  stream.append(Uint8Array.of(2))
+  await pass(clock, 500)
+  assert.throws(() => stream.append(Uint8Array.of(3)), { code: 'SETTEE_JOURNAL_BUSY' })
+  failing.clear()
+  await pass(clock, 40)
+  assert.deepEqual(said, ['no space; it is tried again', "the journal's database is back"])
+  assert.equal(stream.durableIndex, 2)
+})
+
+it('a node notices the loss of the last batch that it has confirmed in its former life', async () => {
+  const tables = new Tables().write(2, { leader: 'former' })
+  const witness = { open: () => ({ ...tables.batch(2)!, history: 0 }), write() {}, close() {} }
+  const { clock, said } = await open(tables, { witness })
+  tables.batches = tables.batches.slice(0, 2)
+  await pass(clock, 40)
+  assert.match(said.join(), /had confirmed batch 2, and now ends at 1/)
+})
+
+it('records, batches and what waits have their limits, and a stop writes all', async () => {
+  const tables = new Tables()
+  const { journal, stream } = await open(tables)
+  const append = (mebibytes: number) => stream.append(new Uint8Array(mebibytes * mebibyte))
+  assert.throws(() => append(9), { code: 'SETTEE_JOURNAL_RECORD_TOO_LARGE' })
+  for (const size of [0.5, 0.25, 0.5, 8, 7]) append(size)
+  assert.throws(() => append(0), { code: 'SETTEE_JOURNAL_BUSY' })
+  await journal.stop()
+  assert.deepEqual([tables.look(0).last, stream.durableIndex], [4, 5])
+  assert.throws(() => append(0), { code: 'SETTEE_JOURNAL_NOT_LEADER' })
+})
+
+it('a checkpoint that fails beside is tried every 10 s, the fourth time in this thread', async () => {
+  const tables = new Tables()
+  const buildBeside = () => Promise.reject(new Error('no memory'))
+  const { clock, said, journal, stream } = await open(tables, { checkpointBytes: 1, buildBeside })
+  for (const failureCount of [1, 1, 2, 2, 3, 3, 3]) {
+    assert.equal(tables.lease.checkpoint, '')
+    clock.advance(5000)
+    stream.append(Uint8Array.of(1))
+    await pass(clock, 200)
+    assert.equal(said.length, failureCount)
+  }
+  assert.match(tables.lease.checkpoint, /"index":7/)
+  assert.equal(journal.checkpoints.failure, undefined)
+})
