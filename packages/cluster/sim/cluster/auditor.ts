@@ -28,13 +28,13 @@ export class Auditor {
   /** All that have ever led, in that order. */
   readonly leaders: Node[] = []
   checkpointCount = 0
-  /** Until then a wrong guess may let two nodes think that they lead. */
+  /** Until then a wrong guess, or the report of a loss, may let two nodes think that they lead. */
   guessedUntilMs = 0
   readonly #world: World
   readonly #log: Entry[]
   readonly #entries = new Map<Write, Entry>()
   readonly #byHash = new Map<number, Entry>()
-  readonly #acknowledged = new Map<number, Node>()
+  readonly #acknowledged = new Set<number>()
   readonly #claims = new Map<string, number>()
   #claimCount = 0
   #checkpoint = ''
@@ -52,6 +52,8 @@ export class Auditor {
     const [world, { name, batch }, { epoch }] = [this.#world, write, lease]
     if (name !== 'beat') world.tell(`${writer}: ${name} ${batch?.number ?? ''} in epoch ${epoch}`)
     if (name === 'claim') this.#onClaim(writer, lease.leader)
+    if (name === 'reportLoss')
+      this.guessedUntilMs = Math.max(this.guessedUntilMs, world.nowMs + leaseMs)
     if (name === 'acceptLoss') this.onLossSaid('losses accepted')
     if (batch === undefined) return
     const before = this.#log.at(-1)!
@@ -117,7 +119,7 @@ export class Auditor {
 
   onAcknowledged(node: Node, hash: number): void {
     this.#world.count('acknowledged')
-    this.#acknowledged.set(hash, node)
+    this.#acknowledged.add(hash)
     const isDurable = this.#byHash.get(hash)?.isDurable === true
     this.#world.check(isDurable, 'nothing acknowledged is lost', `${node.id} answers too soon`)
   }
@@ -153,14 +155,12 @@ export class Auditor {
 
   checkLosses(): void {
     const world = this.#world
-    for (const [hash, { host }] of this.#acknowledged) {
+    for (const hash of this.#acknowledged) {
       const { number, lostAtMs } = this.#byHash.get(hash)!
       if (lostAtMs === undefined) continue
       world.check(!world.isSynchronous, 'nothing acknowledged is lost', `batch ${number}`)
-      if (this.#saidAtMs >= lostAtMs) world.count('acknowledged, lost and said')
-      // The limit of the design: who knew came back when there was no row left to compare with.
-      else if (host.overtakenAtMs >= lostAtMs) world.count('acknowledged, lost, witness too late')
-      else world.check(false, 'a loss is said', `batch ${number}`)
+      world.count('acknowledged, lost and said')
+      world.check(this.#saidAtMs >= lostAtMs, 'a loss is said', `batch ${number}`)
     }
   }
 }

@@ -17,8 +17,6 @@ export class Host {
   behindUntilMs = 0
   /** Until then it is not healthy. */
   troubledUntilMs = 0
-  /** When it has last found the batch of its testimony dropped. */
-  overtakenAtMs = -1
   readonly #name: string
   #life = 1
 

@@ -53,9 +53,7 @@ export class Node {
       openEngine: () => this.#openEngine(),
       defer: (work) => work(),
       isBehind: () => world.nowMs < host.behindUntilMs,
-      onSight: ({ first }) => {
-        if (first > (host.testimony?.number ?? first)) host.overtakenAtMs = world.nowMs
-      },
+      onSight() {},
       onLead: () => {
         auditor.leaders.push(this)
         auditor.checkLeases()

@@ -40,7 +40,7 @@ class Life {
     // Chance alone seldom hits the moments of a checkpoint or of a takeover.
     this.#database.onCommit = ({ name }) => {
       if (name === 'append' || !world.strikes('failovers', 0.02)) return
-      world.queue.after(world.chance.between(0, 20), () => this.#database.failOver())
+      world.queue.after(world.chance.between(0, 20), () => this.#failOver())
     }
   }
 
@@ -137,12 +137,18 @@ class Life {
       database.standbyAwayUntilMs = world.nowMs + forMs
       world.trouble(forMs)
     } else if (world.strikes('failovers', 0.02)) {
-      database.failOver()
-      // The only node that knows of the last commits may die with the primary.
-      const leader = this.#nodes.find(({ isLeading }) => isLeading)
-      if (leader && world.strikes('kills', 0.5)) this.#kill(leader, forMs / 4, true)
+      this.#failOver()
     } else if (world.nowMs > database.standbyAwayUntilMs && world.chance.happens(0.2))
       database.ship()
+  }
+
+  /** The only node that knows of the last commits may die with the primary. */
+  #failOver(): void {
+    const world = this.#world
+    this.#database.failOver()
+    const leader = this.#nodes.find(({ isLeading }) => isLeading)
+    if (leader && world.strikes('kills', 0.6))
+      this.#kill(leader, world.chance.pick([0, 6000]), true)
   }
 
   #guess(node: Node): void {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { decodeCheckpoint, dropBefore, encodeCheckpoint } from './checkpoint.ts'
+import { contradicts, decodeCheckpoint, dropBefore, encodeCheckpoint } from './checkpoint.ts'
 import { readSnapshot, writeSnapshot } from './checkpoint.ts'
 import { instantEngine, Tables } from './test-tables.ts'
 
@@ -14,6 +14,18 @@ it('a checkpoint keeps its format, and one of a newer release is refused', () =>
   assert.deepEqual(decodeCheckpoint(text), checkpoint)
   assert.deepEqual(decodeCheckpoint(''), { number: 0, sum: 0, snapshots: [] })
   assert.throws(() => decodeCheckpoint('{"format":2}'), { code: 'SETTEE_CLUSTER_NEWER_RELEASE' })
+})
+
+it('a dropped batch must lie in the term of the leader that wrote it, as far as terms are kept', () => {
+  const terms = [
+    { number: 3, sum: 30 },
+    { number: 5, sum: 50 },
+  ]
+  const text = encodeCheckpoint({ number: 9, sum: 0, snapshots: [], terms })
+  const judged = [2, 3, 4, 5, 6].map((number) =>
+    contradicts(text, { history: 0, number, sum: 0, term: 30 }),
+  )
+  assert.deepEqual(judged, [false, false, false, true, true])
 })
 
 for (const sizes of [[], [3], [mebibyte], [mebibyte, 3]]) {

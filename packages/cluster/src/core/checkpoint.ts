@@ -8,7 +8,7 @@
 import { crc32c } from '@settee/kit'
 import { newerRelease } from '../errors.ts'
 import type { Engine, Mark, SnapshotKey } from './engine.ts'
-import { corrupt, outdated } from './reading.ts'
+import { corrupt, outdated, type Testimony } from './reading.ts'
 
 export interface Snapshot extends SnapshotKey {
   /** The last record of the stream that it holds. */
@@ -20,6 +20,8 @@ export interface Snapshot extends SnapshotKey {
 export interface Checkpoint extends Mark {
   /** Of the streams that have records; a quiet one keeps that of an earlier checkpoint. */
   readonly snapshots: readonly Snapshot[]
+  /** The first batches of the last leaders, the oldest first. */
+  readonly terms?: readonly Mark[]
 }
 
 const format = 1
@@ -27,8 +29,8 @@ const partBytes = 2 ** 20
 /** Rows that one statement deletes. */
 const sliceCount = 1000
 
-export function encodeCheckpoint({ number, sum, snapshots }: Checkpoint): string {
-  return JSON.stringify({ format, number, sum, snapshots })
+export function encodeCheckpoint({ number, sum, snapshots, terms }: Checkpoint): string {
+  return JSON.stringify({ format, number, sum, snapshots, terms })
 }
 
 /** @throws SETTEE_CLUSTER_NEWER_RELEASE. */
@@ -37,6 +39,15 @@ export function decodeCheckpoint(text: string): Checkpoint {
   const { format: written, ...checkpoint } = JSON.parse(text) as Checkpoint & { format: number }
   if (written !== format) throw newerRelease(`the checkpoint has the format ${written}`)
   return checkpoint
+}
+
+/**
+ * Whether the journal had another leader's batch in the place of the known one. So a loss is noticed
+ * also by a node that comes back after the rows are gone: no leader writes one place in two ways.
+ */
+export function contradicts(checkpoint: string, known: Testimony): boolean {
+  const term = decodeCheckpoint(checkpoint).terms?.findLast(({ number }) => number <= known.number)
+  return term !== undefined && term.sum !== known.term
 }
 
 export async function writeSnapshot(

@@ -52,6 +52,14 @@ for (const [number, history, found] of [
   })
 }
 
+it('a dropped batch is lost when the checkpoint contradicts it', async () => {
+  const known = { number: 1, sum: 7, history: 1 }
+  await assert.rejects(
+    verify(instantEngine(truncated()), known, () => true),
+    /has another one/,
+  )
+})
+
 it('batches are handed over once and in order, over several reads', async () => {
   const taken: unknown[] = []
   await readBatches(instantEngine(whole), whole.batch(2)!, 11, (batch) => taken.push(batch))

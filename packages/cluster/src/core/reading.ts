@@ -6,6 +6,8 @@ import type { Batch, Engine, Mark, Sight } from './engine.ts'
 /** What a node knows to have been durable. */
 export interface Testimony extends Mark {
   readonly history: number
+  /** The sum of the first batch of the leader that wrote this one. */
+  readonly term?: number
 }
 
 /** The batch that follows `mark`. */
@@ -17,14 +19,20 @@ export function batchBehind(mark: Mark, bytes: Uint8Array): Batch {
  * Looks at the journal. If that lacks what was durable, all nodes are told through it: one that knows
  * less would else take over and go on.
  *
+ * @param contradicts judges by the checkpoint, when the known batch was dropped.
  * @throws SETTEE_CLUSTER_COMMITS_LOST.
  */
-export async function verify(engine: Engine, known: Testimony): Promise<Sight> {
+export async function verify(
+  engine: Engine,
+  known: Testimony,
+  contradicts?: (checkpoint: string, known: Testimony) => boolean,
+): Promise<Sight> {
   const sight = await engine.look(known.number)
   const { history, first, last } = sight
   let { loss } = sight
-  const isComparable = history <= known.history && known.number >= first
-  if (loss === '' && isComparable && sight.sum !== known.sum) {
+  const differs =
+    known.number >= first ? sight.sum !== known.sum : contradicts?.(sight.checkpoint, known)
+  if (loss === '' && history <= known.history && differs) {
     const found = last < known.number ? `ends at ${last}` : 'has another one in its place'
     loss = `it had confirmed batch ${known.number}, and now ${found}`
     await engine.reportLoss(history, loss)

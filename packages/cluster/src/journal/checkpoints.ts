@@ -3,7 +3,7 @@ import type { MachineSource } from '@settee/journal'
 import { messageOf, type Clock, type Logger } from '@settee/kit'
 import { decodeCheckpoint, dropBefore, encodeCheckpoint } from '../core/checkpoint.ts'
 import { writeSnapshot, type Checkpoint, type Snapshot } from '../core/checkpoint.ts'
-import type { Batch, Engine } from '../core/engine.ts'
+import type { Batch, Engine, Mark } from '../core/engine.ts'
 import type { Member } from '../core/member.ts'
 import type { Stream } from './stream.ts'
 
@@ -30,10 +30,14 @@ export interface CheckpointOptions {
 const rowBytes = 100
 const retryMs = 10_000
 const maxFailuresBeside = 3
+/** A node that was away for more changes of leader, and two checkpoints, can show no loss. */
+const maxTerms = 32
 
 export class Checkpoints {
   /** Why the last one has failed; undefined after one that has not. */
   failure: string | undefined
+  /** Up to the last batch that was counted. */
+  terms: readonly Mark[] = []
   readonly #options: CheckpointOptions
   readonly #stopped = new AbortController()
   #text = ''
@@ -56,7 +60,8 @@ export class Checkpoints {
     return this.#stateBytes + this.#grownBytes
   }
 
-  count({ bytes }: Batch): void {
+  count({ number, sum, bytes }: Batch, opensTerm: boolean): void {
+    if (opensTerm) this.terms = [...this.terms, { number, sum }].slice(-maxTerms)
     this.#grownBytes += bytes.length + rowBytes
   }
 
@@ -97,6 +102,7 @@ export class Checkpoints {
 
   #take(member: Member, epoch: number, streams: ReadonlyMap<string, Stream>): void {
     const [from, publish, { number, sum }] = [this.#current, member.beginCheckpoint(), member.mark]
+    const { terms } = this
     this.#takenBytes = this.#grownBytes
     const beside = this.#failureCount < maxFailuresBeside ? this.#options.buildBeside : undefined
     const snapshots = from.snapshots.filter(
@@ -117,7 +123,7 @@ export class Checkpoints {
       for (const { bytes, ...key } of taken) {
         snapshots.push(await writeSnapshot(engine, { ...key, number, epoch }, bytes))
       }
-      publish(encodeCheckpoint({ number, sum, snapshots }))
+      publish(encodeCheckpoint({ number, sum, snapshots, terms }))
       this.#failureCount = 0
       this.failure = undefined
     })

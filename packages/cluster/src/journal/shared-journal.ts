@@ -6,11 +6,11 @@
 import { checkStreamName, journalError, measureFlushes } from '@settee/journal'
 import type { JournalGroup, JournalState, Leader } from '@settee/journal'
 import { isSetteeError, type Meter, type SetteeError } from '@settee/kit'
-import { decodeCheckpoint, readSnapshot } from '../core/checkpoint.ts'
+import { contradicts, decodeCheckpoint, readSnapshot } from '../core/checkpoint.ts'
 import type { Batch, Engine, Mark, Sight } from '../core/engine.ts'
 import { Member, type MemberPorts } from '../core/member.ts'
 import { batchBehind, verify, type Testimony } from '../core/reading.ts'
-import { decodeRecords } from '../protocol/batch.ts'
+import { decodeRecords, openTerm } from '../protocol/batch.ts'
 import { Checkpoints, type CheckpointOptions } from './checkpoints.ts'
 import { Outbox } from './outbox.ts'
 import { Stream, type Confirmed, type StreamLog } from './stream.ts'
@@ -95,7 +95,7 @@ export class SharedJournal implements JournalGroup, StreamLog {
       this.secret = await this.#engine.prepare(secret)
       this.#known = witness?.open(this.secret) ?? this.#known
       if (acceptedLoss > 0) await this.#engine.acceptLoss(acceptedLoss - 1)
-      await verify(this.#engine, this.#known)
+      await verify(this.#engine, this.#known, contradicts)
     } catch (error) {
       await this.stop()
       throw error
@@ -105,14 +105,15 @@ export class SharedJournal implements JournalGroup, StreamLog {
   /** Resolves when the open streams have their state; where nobody leads, this node has tried to. */
   async join(address: string): Promise<void> {
     const { id, leaseMs } = this.#options
-    const sight = await verify(this.#engine, this.#known)
+    const sight = await verify(this.#engine, this.#known, contradicts)
     this.#options.onSight(sight)
-    const { snapshots, ...mark } = decodeCheckpoint(sight.checkpoint)
+    const { snapshots, terms = [], ...mark } = decodeCheckpoint(sight.checkpoint)
     for (const one of snapshots) {
       this.journal(one.stream).restore(one.index, await readSnapshot(this.#engine, one))
     }
     const { history } = sight
-    this.#testify({ ...mark, history })
+    this.checkpoints.terms = terms
+    this.#testify(mark, history)
     this.checkpoints.note(sight.checkpoint, false)
     if (this.state === 'closed') throw notLeader()
     const joined = (this.#joined = Promise.withResolvers())
@@ -226,17 +227,20 @@ export class SharedJournal implements JournalGroup, StreamLog {
     this.#hasNews = false
     if (parcel === undefined) return undefined
     parcel.sentAtMs = this.#options.clock.monotonic()
+    if (this.flushCount === 0) openTerm(parcel.writer, this.#options.id)
     return batchBehind(mark, parcel.writer.bytes())
   }
 
   #onBatch(batch: Batch, history: number): void {
     if (this.state === 'closed') return
-    const { number, sum, bytes } = batch
-    this.#testify({ history, number, sum })
-    this.checkpoints.count(batch)
-    if (this.epoch === 0) {
-      return decodeRecords(bytes, (stream, record) => this.journal(stream).replay(record))
-    }
+    const { bytes } = batch
+    const opensTerm =
+      this.epoch === 0
+        ? decodeRecords(bytes, (stream, record) => this.journal(stream).replay(record))
+        : this.flushCount === 0
+    this.checkpoints.count(batch, opensTerm)
+    this.#testify(batch, history)
+    if (this.epoch === 0) return
     const { counts, waiters, sentAtMs } = this.#outbox.parcels.shift()!
     const durationMs = this.#options.clock.monotonic() - sentAtMs!
     let recordCount = 0
@@ -251,11 +255,10 @@ export class SharedJournal implements JournalGroup, StreamLog {
     if (!this.#isStopping) this.checkpoints.takeIfDue(this.#member!, this.epoch, this.#streams)
   }
 
-  #testify(testimony: Testimony): void {
-    const { history, number } = this.#known
-    if (testimony.history === history && testimony.number <= number) return
-    this.#known = testimony
-    this.#options.witness?.write(testimony)
+  #testify({ number, sum }: Mark, history: number): void {
+    if (history === this.#known.history && number <= this.#known.number) return
+    this.#known = { history, number, sum, term: this.checkpoints.terms.at(-1)?.sum ?? 0 }
+    this.#options.witness?.write(this.#known)
   }
 
   #onSight(sight: Sight): void {

@@ -30,17 +30,19 @@ export function createFileWitness(dir: string, warn: Say): Witness {
       const line = readFileSync(file, 'latin1')
       // As a loss of power leaves a file that was never flushed.
       if (line.replaceAll('\0', '') === '') return undefined
-      const [, seen, history, number, sum] = /^(\w+) (\d+) (\d+) (\d+) *$/.exec(line) ?? []
-      if (seen === journal) return { history: +history!, number: +number!, sum: +sum! }
+      const [, seen, history, number, sum, term] =
+        /^(\w+) (\d+) (\d+) (\d+) (\d+) *$/.exec(line) ?? []
+      if (seen === journal)
+        return { history: +history!, number: +number!, sum: +sum!, term: +term! }
       throw clusterError(
         'SETTEE_CLUSTER_OTHER_JOURNAL',
         `${dir} belongs to another journal than that of --journal, whose database may have been ` +
           'emptied; correct the address, or give this node an empty folder',
       )
     },
-    write({ history, number, sum }) {
+    write({ history, number, sum, term = 0 }) {
       try {
-        writeSync(file!, `${journal} ${history} ${number} ${sum}`.padEnd(lineLength), 0)
+        writeSync(file!, `${journal} ${history} ${number} ${sum} ${term}`.padEnd(lineLength), 0)
       } catch (error) {
         if (!hasFailed) warn(`${path} cannot be written: ${messageOf(error)}`)
         hasFailed = true

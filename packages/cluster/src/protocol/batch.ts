@@ -3,7 +3,8 @@
  *
  *     | format = 1 | record … |        record: | length | stream | size (u32) | bytes |
  *
- * Records have no indexes: the checksums of batches form a chain, so they can be counted.
+ * Records have no indexes: the checksums of batches form a chain, so they can be counted. The first
+ * batch of a leader opens its term, with a record of no stream that holds its id.
  */
 import { ByteReader, ByteWriter } from '@settee/wire'
 import { newerRelease } from '../errors.ts'
@@ -23,13 +24,24 @@ export function encodeRecord(batch: ByteWriter, stream: string, record: Uint8Arr
   batch.raw(record)
 }
 
-/** @throws SETTEE_CLUSTER_NEWER_RELEASE. */
+export function openTerm(batch: ByteWriter, leader: string): void {
+  encodeRecord(batch, '', Buffer.from(leader))
+}
+
+/** @returns whether the batch opens a term. @throws SETTEE_CLUSTER_NEWER_RELEASE. */
 export function decodeRecords(
   bytes: Uint8Array,
   take: (stream: string, record: Uint8Array) => void,
-): void {
+): boolean {
   const reader = new ByteReader(bytes)
   const written = reader.u8()
   if (written !== format) throw newerRelease(`a batch has the format ${written}`)
-  while (reader.remaining > 0) take(reader.utf8(reader.u8()), reader.raw(reader.u32()))
+  let opensTerm = false
+  while (reader.remaining > 0) {
+    const stream = reader.utf8(reader.u8())
+    const record = reader.raw(reader.u32())
+    if (stream === '') opensTerm = true
+    else take(stream, record)
+  }
+  return opensTerm
 }
