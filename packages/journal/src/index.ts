@@ -2,7 +2,7 @@ export { journalError, journalErrors } from './errors.ts'
 export { createFileJournal } from './file-journal.ts'
 export { createFileJournalGroup, type FileJournalGroupOptions } from './file-journal-group.ts'
 export type { FileJournalOptions } from './file-journal-options.ts'
-export { nodeFiles, type JournalFile, type JournalFiles } from './files.ts'
+export { nodeFiles, readFully, writeFully, type JournalFile, type JournalFiles } from './files.ts'
 export { checkStreamName, type JournalGroup } from './journal-group.ts'
 export type {
   AppendOptions,
@@ -20,6 +20,8 @@ export {
 } from './memory-journal.ts'
 export { createMemoryJournalGroup, type MemoryJournalGroup } from './memory-journal-group.ts'
 export { measureFlushes } from './metrics.ts'
+export { parseSegmentName } from './segment.ts'
+export { parseSnapshotName } from './snapshot-file.ts'
 export { loadMachine, runBeside } from './snapshot-thread.ts'
 export {
   createReplica,

@@ -131,6 +131,15 @@ export type DeadLetter = ShownBy<typeof DeadLetter>
 export const Move = v.object({ offset: number, count: number })
 export type Move = ShownBy<typeof Move>
 
+/** The copy of one node of a cluster. Answers wait for those that are `complete`. */
+export const CopyView = v.object({
+  node: string,
+  state: v.picklist(['complete', 'copying', 'behind', 'away']),
+  /** Why it is behind. */
+  problem: string,
+})
+export type CopyView = ShownBy<typeof CopyView>
+
 const { text, whole, flag, dryRun, ifVersion } = requestFields
 /** A list, or a text with commas, as a flag has it. */
 const listOf = <Item>(item: v.GenericSchema<Item>, read: (text: string) => Item, summary: string) =>
@@ -282,6 +291,18 @@ export const mqApi = defineContract('settee.Mq', {
     summary: 'Removes a topic that has no groups, with its messages.',
     request: v.object(ofTopic),
     response: v.object({ topic: string }),
+  }),
+  copies: method({
+    http: 'GET /copies',
+    summary: 'Which nodes of a cluster have all messages.',
+    request: v.object({}),
+    response: v.array(CopyView),
+  }),
+  acceptLoss: method({
+    http: 'POST /copies/accept-loss',
+    summary: 'Gives up the copies that the queue waits for; it goes on with what the leader has.',
+    request: v.object({}),
+    response: v.array(CopyView),
   }),
   endHalf: method({
     http: 'POST /topics/:topic/halves/:id/end',

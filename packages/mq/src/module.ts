@@ -4,13 +4,17 @@ import path from 'node:path'
 import { bootError, defineModule, lazyHandlers } from '@settee/boot'
 import type { House, Module, Part } from '@settee/boot'
 import { createRetainingJournal, createRetainingMemoryJournal } from '@settee/journal'
+import { nodeFiles, type JournalFiles } from '@settee/journal'
 import { assert, type Config, type ConfigSchema, type Timer } from '@settee/kit'
 import * as v from 'valibot'
 import { mqApi } from './api.ts'
+import type { CopiedQueue, QueueSteps } from './copies/copied-queue.ts'
+import { loneRoster, RosterMachine } from './copies/roster-machine.ts'
 import { measureQueue } from './metrics.ts'
 import { showTarget, Watch } from './people/watch.ts'
 import { Broker, tickMs } from './server/broker.ts'
 import { createDoor } from './server/door.ts'
+import { Entrances } from './server/entrances.ts'
 import { defaultLimits, type QueueLimits } from './server/limits.ts'
 import type { Targets } from './server/targets.ts'
 
@@ -18,6 +22,9 @@ import type { Targets } from './server/targets.ts'
 const smallestBytes = 8 * defaultLimits.segmentBytes
 /** For the next segment and a snapshot, without which no segment can be removed. */
 const leastFreeBytes = 2 * defaultLimits.segmentBytes
+
+/** In a cluster: what a new leader reads before it delivers. */
+const shortReplay = { snapshotEveryBytes: 64 * 2 ** 20, snapshotEveryRecords: 100_000 }
 
 const settings = {
   host: { type: 'string', default: '127.0.0.1', summary: 'Address of the queue.' },
@@ -54,6 +61,12 @@ const settings = {
     schema: v.pipe(v.number(), v.maxValue(10_000_000)),
     summary: 'Messages that may wait for their time; each takes memory.',
   },
+  'copy-timeout': {
+    type: 'durationMs',
+    default: 1000,
+    schema: v.pipe(v.number(), v.minValue(100, 'must be at least 100ms')),
+    summary: 'Silence of another node after which the queue goes on without its copy.',
+  },
 } as const satisfies ConfigSchema
 
 /** The message queue. */
@@ -65,48 +78,79 @@ export const mq: Module = defineModule({
   create(house, config) {
     const limits = limitsOf(house, config)
     config.onChange(() => Object.assign(limits, limitsOf(house, config)))
-    const broker = createBroker(house, limits)
+    const files = { ...nodeFiles }
+    const broker = createBroker(house, limits, files)
     const door = createDoor(broker, house, config.host, config.port)
     const watch = new Watch(broker)
-    const folder = rememberFolder(house)
+    const looks = lookEachSecond(broker, house, watch)
+    const entrances = new Entrances(door)
+    const steps: QueueSteps = {
+      recover: () => broker.start(),
+      async serve() {
+        await entrances.start()
+        await looks.open()
+      },
+      async halt() {
+        await entrances.stop()
+        await broker.stop()
+      },
+    }
+    const isCopied = house.cluster !== undefined && house.dataDir !== null
+    const copied = isCopied ? shareCopy(house, config, files, steps) : undefined
+    const folder = isCopied ? undefined : rememberFolder(house)
     return {
       broker,
+      entrances,
       leaderPorts: [{ name: 'mq', host: config.host, port: config.port }],
       async start() {
-        if (house.cluster === undefined) await folder.check()
+        if (folder === undefined) return copied!().start()
+        await folder.check()
         await broker.start()
         await folder.remember()
-        await door.start().catch(async (error: unknown) => {
+        await entrances.start().catch(async (error: unknown) => {
           await broker.stop()
           throw error
         })
       },
-      ...lookEachSecond(broker, house, watch),
+      open: async () => (isCopied ? undefined : looks.open()),
+      async close() {
+        await copied?.().close()
+        await looks.close()
+      },
       async stop() {
         // What is being flushed is still answered.
         await broker.store.durable().catch(() => {})
-        await door.stop()
-        await broker.stop()
+        await steps.halt()
       },
       get doors() {
         const { address, connectionCount } = door
-        return [{ address, protocol: 'Bolt v1', connectionCount }]
+        return entrances.hasStarted ? [{ address, protocol: 'Bolt v1', connectionCount }] : []
       },
-      ...servePeople(broker, watch),
+      ...servePeople(broker, watch, copied),
     }
   },
 })
 
 /** The queue of a process, for a module that stands behind {@link mq} in its list. */
-export function brokerOf({ parts }: Pick<House, 'parts'>): Broker {
-  const part = parts.find(({ module }) => module === mq)?.part
-  assert(part !== undefined && 'broker' in part, 'mq is used before who needs its broker')
-  return part.broker as Broker
+export function brokerOf(house: Pick<House, 'parts'>): Broker {
+  return partOf(house).broker
 }
 
-function limitsOf({ dataDir }: House, config: Config<typeof settings>): QueueLimits {
+/** For such a module that has a port: in a cluster the queue may run only after its part has started. */
+export function entrancesOf(house: Pick<House, 'parts'>): Entrances {
+  return partOf(house).entrances
+}
+
+function partOf({ parts }: Pick<House, 'parts'>): { broker: Broker; entrances: Entrances } {
+  const part = parts.find(({ module }) => module === mq)?.part
+  assert(part !== undefined, 'mq is used before who needs its broker')
+  return part as ReturnType<typeof partOf>
+}
+
+function limitsOf({ dataDir, cluster }: House, config: Config<typeof settings>): QueueLimits {
   return {
     ...defaultLimits,
+    ...(cluster && shortReplay),
     retentionMs: config.retention,
     retentionBytes: dataDir === null ? smallestBytes : config['retention-size'],
     minFreeBytes: Math.max(config['min-free'], leastFreeBytes),
@@ -116,7 +160,8 @@ function limitsOf({ dataDir }: House, config: Config<typeof settings>): QueueLim
   }
 }
 
-function createBroker({ dataDir, clock, random, log, fail }: House, limits: QueueLimits): Broker {
+function createBroker(house: House, limits: QueueLimits, files: JournalFiles): Broker {
+  const { dataDir, clock, random, log, fail } = house
   const { segmentBytes } = limits
   const shared = { limits, clock, log, onFailed: fail }
   if (dataDir === null) {
@@ -127,7 +172,7 @@ function createBroker({ dataDir, clock, random, log, fail }: House, limits: Queu
   const sizes = { segmentBytes, maxQueuedBytes: 2 ** 30 }
   return new Broker({
     ...shared,
-    journal: createRetainingJournal({ dir, ...sizes, clock, random, onWarning: log.warn }),
+    journal: createRetainingJournal({ dir, files, ...sizes, clock, random, onWarning: log.warn }),
     async readFreeBytes() {
       const { blocks, bavail, bsize } = await statfs(dir)
       // Some file systems tell no size.
@@ -136,24 +181,45 @@ function createBroker({ dataDir, clock, random, log, fail }: House, limits: Queu
   })
 }
 
+/** A part that runs on followers too. Its start loads what only a cluster needs, and mirrors `files`. */
+function shareCopy(
+  house: House,
+  config: Config<typeof settings>,
+  files: JournalFiles,
+  steps: QueueSteps,
+): () => CopiedQueue {
+  const machine = new RosterMachine()
+  const replica = house.replicate(machine)
+  const given = {
+    dir: path.join(house.dataDir!, 'mq'),
+    timeoutMs: config['copy-timeout'],
+    recorded: () => machine.recorded,
+    record: replica.proposeAsync.bind(replica),
+  }
+  let copied: CopiedQueue | undefined
+  const part: Part = {
+    async start() {
+      copied = new (await import('./copies/copied-queue.ts')).CopiedQueue(house, given, steps)
+      Object.assign(files, copied.lead.mirror.files)
+      await copied.keeper.start()
+    },
+    stop: () => copied!.stop(),
+    isBehind: () => copied?.keeper.isBehind ?? true,
+  }
+  return house.share(Symbol('the copy of the queue'), () => ({ value: () => copied!, part }))
+}
+
 /** The journal of the process knows that there was a queue: a backup without it is not an empty one. */
 function rememberFolder({
   dataDir,
   replicate,
   log,
 }: House): Record<'check' | 'remember', () => Promise<void>> {
-  let wasMade = false
-  const note = (): void => void (wasMade = true)
-  const replica = replicate<number, void>({
-    encode: (mark, writer) => writer.u8(mark),
-    decode: (reader) => reader.u8(),
-    apply: note,
-    snapshot: () => Uint8Array.of(1),
-    restore: note,
-  })
+  const machine = new RosterMachine()
+  const replica = replicate(machine)
   return {
     async check() {
-      if (dataDir === null || !wasMade || (await readdir(dataDir)).includes('mq')) return
+      if (dataDir === null || !machine.recorded || (await readdir(dataDir)).includes('mq')) return
       throw bootError(
         'SETTEE_BOOT_FORGOTTEN_STATE',
         `${path.join(dataDir, 'mq')} is missing, and with it all messages; restore it, or make it ` +
@@ -161,7 +227,8 @@ function rememberFolder({
       )
     },
     async remember() {
-      if (dataDir !== null && !wasMade) await replica.proposeAsync(1).catch(log.warn)
+      if (dataDir !== null && !machine.recorded)
+        await replica.proposeAsync(loneRoster).catch(log.warn)
     },
   }
 }
@@ -197,11 +264,16 @@ function lookEachSecond(
   }
 }
 
-function servePeople(broker: Broker, watch: Watch): Part<typeof mqApi.methods> {
-  const create = async () => (await import('./people/handlers.ts')).createHandlers(broker, watch)
+function servePeople(
+  broker: Broker,
+  watch: Watch,
+  copied?: () => CopiedQueue,
+): Part<typeof mqApi.methods> {
+  const create = async () =>
+    (await import('./people/handlers.ts')).createHandlers(broker, watch, copied?.())
   return {
     ...lazyHandlers(mqApi, 'SETTEE_MQ_NOT_FOUND', create),
-    needs: () => watch.needs(),
+    needs: () => [...(copied?.().needs() ?? []), ...watch.needs()],
     recordOf({ body: _body, values: _values, dryRun, target, ...rest }) {
       if (dryRun === true) return null
       return typeof target === 'string' ? { ...rest, target: showTarget(target) } : rest

@@ -5,6 +5,7 @@ import { useServerNow, useWords, type Column, type PageProps } from '@settee/con
 import type { ReactNode } from 'react'
 import type { TopicView } from '../src/api.ts'
 import { mq, topicLink } from './api.ts'
+import { Copies } from './copies.tsx'
 import { Notices } from './notices.tsx'
 import { pageWords } from './page-words.ts'
 import { GroupTable } from './pieces.tsx'
@@ -32,6 +33,7 @@ export function TopicsPage({ fields: { text = '' } }: PageProps): ReactNode {
           )
         }
       </Loaded>
+      <Copies />
     </>
   )
 }

@@ -36,6 +36,11 @@ export const queueWords = defineWords(
     'need.topicFull':
       '{topic} 已拒收消息：堆积达到 --mq.retention-size 的四分之一；请加快消费，或取消已弃用的订阅',
     'need.problem': '队列故障：“{problem}”；排除原因后会自动恢复',
+    'need.oneCopy': '队列仅剩 {nodes} 上的一个副本；请再启动一个节点',
+    'need.noCopy':
+      '队列在等待完整副本；请恢复 {nodes} 所在节点，或执行 settee mq accept-loss 接受丢失',
+    'need.copyFails': '{node} 上的队列副本不可用：“{problem}”',
+    'change.acceptLoss': '放弃了队列等待的副本',
     'story.stored': '{producer} 已发送',
     'story.delayed': '{producer} 已发送定时消息',
     'story.half': '{producer} 已发送半消息，尚未决议',

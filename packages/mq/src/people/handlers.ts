@@ -3,9 +3,10 @@ import { randomBytes } from 'node:crypto'
 import type { PeopleHandlers } from '@settee/boot'
 import { oneLine, several } from '@settee/kit'
 import type { mqApi, TopicView } from '../api.ts'
+import type { CopiedQueue } from '../copies/copied-queue.ts'
 import { checkRange } from '../core/subscription.ts'
 import type { Topic } from '../core/topic.ts'
-import { badOption } from '../errors.ts'
+import { badOption, mqError } from '../errors.ts'
 import { blankEnvelope } from '../protocol/message.ts'
 import type { Broker } from '../server/broker.ts'
 import { lifeOf, listMessages, offsetOf, readAt } from './messages.ts'
@@ -18,14 +19,36 @@ type Handlers = PeopleHandlers<typeof mqApi.methods>
 
 const maxListedHalves = 100
 
-export function createHandlers(broker: Broker, watch: Watch): Handlers {
-  return {
+export function createHandlers(broker: Broker, watch: Watch, copied?: CopiedQueue): Handlers {
+  const handlers = {
     ...looking(broker, watch),
     ...reading(broker),
     ...changingTopics(broker),
     ...movingGroups(broker),
     ...subscribing(broker, watch),
   }
+  return {
+    ...(copied === undefined ? handlers : whenRunning(handlers, copied)),
+    story: (key) => (copied && copied.lead.phase !== 'serving' ? [] : handlers.story(key)),
+    copies: () => copied?.views() ?? [],
+    async acceptLoss(_request, { describe }) {
+      if (copied === undefined) throw mqError('SETTEE_MQ_REFUSED', 'this queue has no other copies')
+      const before = copied.lead.roster.members.map(({ address }) => address).join(', ')
+      await copied.acceptLoss()
+      describe({ sentence: 'gave up the copies that the queue waited for', before })
+      return copied.views()
+    },
+  }
+}
+
+/** A queue that waits for its log must not look like an empty one. */
+function whenRunning<Some extends object>(handlers: Some, copied: CopiedQueue): Some {
+  const all = Object.entries(handlers) as [string, (...given: unknown[]) => unknown][]
+  const guarded = all.map(([name, handle]) => [
+    name,
+    (...given: unknown[]) => copied.whenRunning().then(() => handle(...given)),
+  ])
+  return Object.fromEntries(guarded) as Some
 }
 
 function looking(broker: Broker, watch: Watch): Pick<Handlers, 'topics' | 'topic' | 'lag'> {

@@ -1,6 +1,6 @@
 /** The embedded queue for clients of RocketMQ. Nothing of its protocol is loaded while it is off. */
 import { defineModule, type Module } from '@settee/boot'
-import { brokerOf } from '../module.ts'
+import { brokerOf, entrancesOf } from '../module.ts'
 import type { GrpcDoor } from './door/grpc-door.ts'
 import { settings } from './door/settings.ts'
 
@@ -13,15 +13,19 @@ export const rocketmq: Module = defineModule({
     if (!config.enabled) return {}
     // One for each of RocketMQ's protocols; the older one, remoting, has none yet.
     const doors: GrpcDoor[] = []
-    return {
-      leaderPorts: [{ name: 'rocketmq', host: config.host, port: config.port }],
+    const entrance = {
       async start() {
         const { openGrpcDoor } = await import('./door/grpc-door.ts')
         doors.push(await openGrpcDoor(brokerOf(house), house, config))
       },
       async stop() {
-        for (const door of doors) await door.stop()
+        for (const door of doors.splice(0)) await door.stop()
       },
+    }
+    return {
+      leaderPorts: [{ name: 'rocketmq', host: config.host, port: config.port }],
+      start: () => entrancesOf(house).add(entrance),
+      stop: () => entrance.stop(),
       get doors() {
         return doors.map(({ address, protocol, connectionCount }) => ({
           address,

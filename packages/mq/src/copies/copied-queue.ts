@@ -1,0 +1,159 @@
+/** The queue on a node of a cluster: when it runs, and what people see of its copies. */
+import { hash } from 'node:crypto'
+import type { House, Need } from '@settee/boot'
+import { nodeFiles } from '@settee/journal'
+import type { Timer } from '@settee/kit'
+import type { CopyView } from '../api.ts'
+import { includes } from '../core/roster.ts'
+import { mqError } from '../errors.ts'
+import { pageOf } from '../people/watch.ts'
+import { defaultBlockBytes } from '../protocol/copying.ts'
+import { Keeper, type CopyOptions } from './keeper.ts'
+import { Lead } from './lead.ts'
+
+/** The steps of the queue's life, which a lone process takes one after the other. */
+export interface QueueSteps {
+  recover(): Promise<void>
+  /** Lets clients in. */
+  serve(): Promise<void>
+  /** Sends them away, and closes the log; at any step, and more than once. */
+  halt(): Promise<void>
+}
+
+type Given = Pick<CopyOptions, 'dir' | 'recorded' | 'record' | 'timeoutMs'>
+
+/** So long the parts behind the queue wait for it at a takeover, in ms. */
+const maxStartMs = 2000
+
+export class CopiedQueue {
+  readonly keeper: Keeper
+  readonly lead: Lead
+  readonly #house: House
+  readonly #steps: QueueSteps
+  readonly #timeoutMs: number
+  #starting: Promise<void> = Promise.resolve()
+  #halted: Promise<void> | undefined
+  #lastCall: Timer | undefined
+  /** By the ids of needs. */
+  #since = new Map<string, number>()
+
+  constructor(house: House, given: Given, steps: QueueSteps) {
+    const { clock, random, log, journal, meter } = house
+    const cluster = house.cluster!
+    const clusterId = hash('sha256', `mq ${cluster.secret.reveal()}`).slice(0, 16)
+    const disk = { files: nodeFiles, blockBytes: defaultBlockBytes }
+    const options = { ...given, ...disk, cluster, clusterId, clock, random, log, journal }
+    this.#house = house
+    this.#steps = steps
+    this.#timeoutMs = given.timeoutMs
+    this.keeper = new Keeper(options)
+    this.lead = new Lead(this.keeper.folder, options, () => {
+      this.#halted = this.#starting.then(() => steps.halt()).catch(log.warn)
+    })
+    for (const [name, summary, read] of [
+      ['copies', 'Complete copies of the queue.', () => this.lead.roster.members.length],
+      ['copy_complete', '1 when this node has one.', () => Number(!this.keeper.isBehind)],
+      [
+        'copies_dropped_total',
+        'Copies that this leader went on without.',
+        () => this.lead.dropCount,
+      ],
+    ] as const) {
+      meter.gauge(`settee_mq_${name}`, { summary }, read)
+    }
+  }
+
+  /** This node leads. What takes long goes on after it has resolved. */
+  async start(): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>()
+    const timer = this.#house.clock.after(maxStartMs, resolve)
+    this.#starting = this.lead
+      .start(() => this.#steps.recover())
+      .then(() => this.#steps.serve())
+      .catch((error: unknown) => {
+        if (this.lead.phase !== 'ended') this.#house.fail(error as Error)
+      })
+    await Promise.race([promise, this.#starting])
+    timer.cancel()
+  }
+
+  /** The process begins to stop, and does not wait long for a database that is away. */
+  async close(): Promise<void> {
+    if (this.lead.phase !== 'serving') this.lead.end()
+    this.#lastCall = this.#house.clock.after(3 * this.#timeoutMs, () => this.lead.end())
+    await this.#starting
+  }
+
+  async stop(): Promise<void> {
+    this.#lastCall?.cancel()
+    this.lead.end()
+    await this.#halted
+    await this.keeper.stop()
+  }
+
+  /** Resolves when the queue runs. @throws SETTEE_MQ_REFUSED unless it waits for a copy. */
+  async acceptLoss(): Promise<void> {
+    if (this.lead.phase !== 'waiting') {
+      throw mqError('SETTEE_MQ_REFUSED', 'the queue does not wait for a copy; nothing is lost')
+    }
+    this.lead.isLossAccepted = true
+    await this.#starting
+  }
+
+  /** For people, who wait for a takeover, but not for a node. @throws SETTEE_MQ_UNREACHABLE. */
+  async whenRunning(): Promise<void> {
+    if (this.lead.phase !== 'waiting' && this.lead.phase !== 'fetching') await this.#starting
+    if (this.lead.phase === 'serving') return
+    const why = this.needs()[0]?.sentence ?? 'the queue does not run on this node yet; try again'
+    throw mqError('SETTEE_MQ_UNREACHABLE', why)
+  }
+
+  views(): CopyView[] {
+    const { followers, roster, phase } = this.lead
+    const views = new Map<string, CopyView>()
+    const show = (node: string, state: CopyView['state'], problem = '') =>
+      views.set(node, { node, state, problem })
+    for (const { address } of roster.members) show(address, 'away')
+    for (const { node, id, stage, problem } of followers.values()) {
+      const isHeard = this.#house.cluster!.peers.some((one) => one.id === node.id && one.isHeard)
+      if (stage === 'attached' && includes(roster.members, id)) show(node.address, 'complete')
+      else if (isHeard) show(node.address, problem === '' ? 'copying' : 'behind', problem)
+      else show(node.address, 'away')
+    }
+    const lacking = phase === 'fetching' ? 'copying' : 'behind'
+    show(this.#house.cluster!.self.address, this.keeper.isBehind ? lacking : 'complete')
+    return [...views.values()]
+  }
+
+  needs(): Omit<Need, 'module'>[] {
+    const now = this.#house.clock.now()
+    const needs = Array.from(this.#troubles(), ([kind, values, sentence]) => {
+      const id = `mq:${kind}:${values['node'] ?? ''}`
+      return { id, kind, values, sentence, page: pageOf(), since: this.#since.get(id) ?? now }
+    })
+    this.#since = new Map(needs.map(({ id, since }) => [id, since]))
+    return needs
+  }
+
+  *#troubles(): Generator<[kind: string, values: Need['values'], sentence: string]> {
+    const { phase, roster, followers } = this.lead
+    const nodes = roster.members.map(({ address }) => address).join(', ')
+    if (phase === 'waiting') {
+      const which = nodes === '' ? 'that has the restored folder mq' : `at ${nodes}`
+      const sentence =
+        `the queue waits, for no running node has all its messages; bring back a node ${which}, ` +
+        'or go on with what the leader has: `settee mq accept-loss`'
+      yield ['noCopy', { nodes: nodes || 'DIR/mq' }, sentence]
+    } else if (phase === 'serving' && roster.members.length === 1) {
+      const sentence = `the queue has one copy, at ${nodes}, and is lost with that disk; start another node`
+      yield ['oneCopy', { nodes }, sentence]
+    }
+    // A first failure is mended before anybody has read of it.
+    const failing = [...followers.values()].filter(({ failureCount }) => failureCount > 2)
+    for (const { node, problem } of this.views()) {
+      if (problem === '' || !failing.some((one) => one.node.address === node)) continue
+      const sentence = `the copy of the queue at ${node} cannot be used: ${problem}`
+      yield ['copyFails', { node, problem }, sentence]
+    }
+  }
+}

@@ -1,0 +1,88 @@
+/** The queue on nodes that come and go in order, as an operator sees it. */
+import assert from 'node:assert/strict'
+import { rm } from 'node:fs/promises'
+import path from 'node:path'
+import { after, test } from 'node:test'
+import { createApp, needsOf, type RunningApp } from '@settee/boot'
+import { cluster } from '@settee/cluster/module'
+import { TestCluster } from '@settee/cluster/testing'
+import { startPostgres } from '@settee/databases/postgres'
+import type { CopyView, MessageList } from '../src/api.ts'
+import { mq } from '../src/module.ts'
+import { until } from './test-nodes.ts'
+
+const database = await startPostgres()
+after(() => database.stop())
+
+const app = createApp({ name: 'settee' }).use(cluster).use(mq)
+const patient = { 'mq.copy-timeout': '20s' }
+/** For a node that is alone, and would wait a lease for a better leader. */
+const eager = { ...patient, 'cluster.lease': '500ms' }
+
+async function ask<Answer>(node: RunningApp, method: string, request = {}): Promise<Answer> {
+  const { handlers } = node.house.parts.find(({ module }) => module === mq)!.part
+  const handle = handlers![method] as (request: object, call: object) => Promise<Answer>
+  return handle({ topic: 'orders', ...request }, { by: 'ada', describe() {} })
+}
+
+async function bodiesOf(node: RunningApp): Promise<string[]> {
+  const { items } = await ask<MessageList>(node, 'messages', { limit: 9, bodyBytes: 99 })
+  return items.map(({ body }) => body)
+}
+
+function hasCopies(node: RunningApp, count: number): Promise<unknown> {
+  return until(async () => {
+    const copies = await ask<CopyView[]>(node, 'copies')
+    return copies.filter(({ state }) => state === 'complete').length === count
+  })
+}
+
+async function needOf(node: RunningApp, kind: string): Promise<string> {
+  const find = () => node.house.parts.flatMap(needsOf).find((need) => need.kind === kind)
+  return (await until(find)).sentence
+}
+
+const folderOf = (node: RunningApp): string => path.join(node.dataDir!, 'mq')
+
+/** The first has both messages, the second only one; both are stopped. */
+async function leaveOneBehind(nodes: TestCluster): Promise<RunningApp> {
+  const first = await nodes.start(0, patient)
+  await ask(await nodes.leader(), 'send', { body: 'early' })
+  const second = await nodes.start(1, patient)
+  await hasCopies(first, 2)
+  await assert.rejects(ask(first, 'acceptLoss'), { code: 'SETTEE_MQ_REFUSED' })
+  await second.stop()
+  await ask(first, 'send', { body: 'late' })
+  assert.match(await needOf(first, 'oneCopy'), /the queue has one copy/)
+  await first.stop()
+  return first
+}
+
+test('a leader that is behind names the node to bring back, and fetches from it', async () => {
+  await using nodes = new TestCluster(database.url, app)
+  const { address } = (await leaveOneBehind(nodes)).house.cluster!.self
+  const second = await nodes.start(1, eager)
+  assert.ok((await needOf(second, 'noCopy')).includes(address))
+  await assert.rejects(bodiesOf(second), { code: 'SETTEE_MQ_UNREACHABLE' })
+  await nodes.start(0, patient)
+  const read = async () => bodiesOf(await nodes.leader()).catch(() => undefined)
+  assert.deepEqual(await until(read), ['early', 'late'])
+  assert.deepEqual(nodes.failures, [])
+})
+
+test('a person accepts the loss, and the copy that was given up is not overwritten', async () => {
+  await using nodes = new TestCluster(database.url, app)
+  await leaveOneBehind(nodes)
+  let second = await nodes.start(1, eager)
+  await needOf(second, 'noCopy')
+  await ask(second, 'acceptLoss')
+  second = await nodes.start(1, patient)
+  assert.deepEqual(await bodiesOf(await nodes.leader()), ['early'])
+  const first = await nodes.start(0, patient)
+  await until(async () => /never overwritten/.test(await needOf(second, 'copyFails')))
+  await first.stop()
+  await rm(folderOf(first), { recursive: true })
+  await nodes.start(0, patient)
+  await hasCopies(second, 2)
+  assert.deepEqual(nodes.failures, [])
+})

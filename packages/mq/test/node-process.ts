@@ -1,0 +1,23 @@
+/** A node with a queue, in a process of its own. It answers each message with how it stands. */
+import { createApp } from '@settee/boot'
+import { cluster } from '@settee/cluster/module'
+import type { CopyView } from '../src/api.ts'
+import { mq } from '../src/module.ts'
+import { rocketmq } from '../src/rocketmq/module.ts'
+
+const app = createApp({ name: 'settee' }).use(cluster).use(mq).use(rocketmq)
+const node = await app.start({ argv: process.argv.slice(2) })
+
+async function tell(): Promise<void> {
+  const { part, standIn } = node.house.parts.find(({ module }) => module === mq)!
+  const leads = standIn === undefined && node.house.journal.isCurrent()
+  const copies = leads ? await (part.handlers!['copies'] as () => Promise<CopyView[]>)() : []
+  process.send!({
+    address: node.doors.find(({ name }) => name === 'mq')?.address ?? '',
+    copyCount: copies.filter(({ state }) => state === 'complete').length,
+  })
+}
+
+process.on('message', () => void tell())
+process.on('disconnect', () => process.exit())
+await tell()
