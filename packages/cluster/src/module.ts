@@ -18,6 +18,7 @@ export const cluster: Module = defineModule({
     return {
       start: () => node.start(),
       stop: () => node.stop(),
+      needs: () => node.risks.needs,
       trouble: () => node.journals.trouble,
       get doors() {
         return [node.channels.port.doorOf('between nodes')]

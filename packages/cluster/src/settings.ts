@@ -26,6 +26,15 @@ export const settings = {
     default: 0,
     summary: 'Goes on although the database has lost commits; the refusal names the number.',
   },
+  'accept-risks': {
+    type: 'string',
+    default: '',
+    schema: v.pipe(
+      v.string(),
+      v.regex(/^((unflushed|asynchronous)(,|$))*$/, 'must be unflushed, asynchronous or both'),
+    ),
+    summary: 'Ways of the database to lose commits that need nobody: unflushed,asynchronous.',
+  },
 } as const satisfies ConfigSchema
 
 export type ClusterSettings = Config<typeof settings>

@@ -46,6 +46,7 @@ export class TestCluster {
       journal: this.url,
       data: join(this.#dir, String(index)),
       'cluster.lease': '10s',
+      'cluster.accept-risks': 'unflushed,asynchronous',
       ...settings,
     }).map(([key, value]) => `--${key}=${value}`)
     await this.#nodes.get(index)?.stop()

@@ -21,6 +21,13 @@ export interface Session {
   destroy(): void
 }
 
+/** A setting of the database under which it can lose what it has confirmed. */
+export interface Risk {
+  readonly kind: 'unflushed' | 'asynchronous'
+  /** As the database calls it, with its value. */
+  readonly setting: string
+}
+
 /** In what the databases differ. */
 export interface Dialect {
   readonly bytesType: string
@@ -29,13 +36,20 @@ export interface Dialect {
   readonly forShare: string
   /** Lets an INSERT pass when its key is there. */
   readonly unlessThere: string
+  /** A condition. A server can be demoted under a connection, and a proxy send reads to a standby. */
+  readonly isPrimary: string
+  /** The code of the driver's error. */
+  readonly noSuchTable: string
   createSession(url: URL): Session
+  findRisks(line: Line): Promise<readonly Risk[]>
 }
 
 /** Longest wait for a connection, and for an answer, in ms. */
 const timeoutMs = 5000
 
 export class Line {
+  /** While it stays the same, so does the server. */
+  failureCount = 0
   readonly #address: EngineAddress
   readonly #dialect: Dialect
   #session: Session | undefined
@@ -53,13 +67,19 @@ export class Line {
     try {
       return await this.#limit((this.#session ?? (await this.#connect())).query(text, values))
     } catch (cause) {
-      this.#hangUp()
-      throw clusterError(
-        'SETTEE_CLUSTER_ENGINE_AWAY',
-        `the journal in ${this.#address.shown} cannot be used: ${messageOf(cause)}`,
-        { cause },
-      )
+      throw this.fail(cause)
     }
+  }
+
+  /** Gives the connection up, and the error that says so. */
+  fail(cause: unknown): Error {
+    this.#hangUp()
+    this.failureCount++
+    return clusterError(
+      'SETTEE_CLUSTER_ENGINE_AWAY',
+      `the journal in ${this.#address.shown} cannot be used: ${messageOf(cause)}`,
+      { cause },
+    )
   }
 
   close(): void {

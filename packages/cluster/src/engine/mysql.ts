@@ -1,31 +1,55 @@
 /** MySQL and MariaDB through `mysql2`. */
-import mysql, { type ResultSetHeader } from 'mysql2'
-import type { Dialect, Row, Session } from './line.ts'
+import { Socket } from 'node:net'
+import mysql, { type ResultSetHeader, type SslOptions } from 'mysql2'
+import { tlsOf, withoutTls } from './address.ts'
+import type { Dialect, Line, Risk, Row, Session } from './line.ts'
 
 /** For the largest record. */
 const leastPacketBytes = 10 * 2 ** 20
+
+/** Whatever the server has as defaults. Locks on gaps would let appends wait for deletions. */
+const setUp = [
+  `SET autocommit = 1, innodb_lock_wait_timeout = 1, lock_wait_timeout = 5,
+    sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION'`,
+  'SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED',
+]
 
 export const mysqlDialect: Dialect = {
   bytesType: 'LONGBLOB',
   tableOptions: 'ENGINE = InnoDB CHARACTER SET utf8mb4 COLLATE utf8mb4_bin',
   forShare: 'LOCK IN SHARE MODE',
   unlessThere: 'ON DUPLICATE KEY UPDATE cluster = cluster',
+  // It does not keep an administrator from writing.
+  isPrimary: "CONCAT(@@read_only) IN ('0', 'OFF')",
+  noSuchTable: 'ER_NO_SUCH_TABLE',
   createSession,
+  findRisks,
 }
 
 function createSession(url: URL): Session {
-  const connection = mysql.createConnection(url.href)
-  // The next query fails for it.
-  connection.on('error', () => {})
+  const host = url.hostname.replaceAll(/[[\]]/g, '')
+  const tls = tlsOf(url)
+  const path = url.searchParams.get('socketPath')
+  // The driver would only end its half, and wait for a server that may never answer.
+  // For an IP address it names no host, and Node then compares the certificate with `_host`.
+  const stream = Object.assign(new Socket().setNoDelay(), { _host: host })
+  const verifyIdentity = url.searchParams.get('sslmode') === 'verify-full'
+  const ssl = tls && { ssl: { ...(tls as SslOptions), verifyIdentity } }
+  const connection = mysql.createConnection({ uri: withoutTls(url), stream, ...ssl })
+  stream.connect(path ? { path } : { host, port: Number(url.port || 3306) })
+  let failure: unknown
+  // Of the next query the driver would only say that it cannot be made.
+  connection.on('error', (error) => (failure ??= error))
   const client = connection.promise()
   return {
     async open() {
-      await client.query('SET autocommit = 1, innodb_lock_wait_timeout = 1')
-      const [rows] = await client.query(
-        "SHOW VARIABLES WHERE variable_name IN ('read_only', 'wsrep_on', 'max_allowed_packet')",
-      )
-      const variables = new Map((rows as Row[]).map((row) => [row['Variable_name'], row['Value']]))
-      if (variables.get('read_only') !== 'OFF') throw new Error(`${url.host} is no primary`)
+      for (const text of setUp) await client.query(text)
+      const [rows] = await client.query(`SHOW VARIABLES WHERE variable_name
+        IN ('read_only', 'innodb_read_only', 'wsrep_on', 'max_allowed_packet')`)
+      const variables = variablesOf(rows as Row[])
+      if (variables.get('read_only') !== 'OFF' || variables.get('innodb_read_only') === 'ON') {
+        throw new Error(`${url.host} is no primary`)
+      }
       if (variables.get('wsrep_on') === 'ON') {
         throw new Error('Galera can lose commits; take one primary with replicas')
       }
@@ -34,11 +58,47 @@ function createSession(url: URL): Session {
       }
     },
     async query(text, values) {
-      const [result] = await client.execute(text, values as string[])
+      if (failure !== undefined) throw failure
+      // Not every statement can be prepared.
+      const [result] = await (values.length > 0
+        ? client.execute(text, values as string[])
+        : client.query(text))
       return Array.isArray(result)
         ? { rows: result as Row[], count: 0 }
         : { rows: [], count: (result as ResultSetHeader).affectedRows }
     },
-    destroy: () => connection.destroy(),
+    destroy() {
+      connection.destroy()
+      stream.destroy()
+    },
   }
+}
+
+async function findRisks(line: Line): Promise<readonly Risk[]> {
+  const { rows: settings } = await line.query(`SHOW GLOBAL VARIABLES WHERE variable_name
+    IN ('innodb_flush_log_at_trx_commit', 'log_bin', 'sync_binlog') OR variable_name LIKE 'rpl_semi%'`)
+  const { rows: status } = await line.query(`SHOW GLOBAL STATUS
+    WHERE variable_name LIKE 'Rpl_semi%' OR variable_name = 'Slaves_connected'`)
+  const variables = variablesOf([...settings, ...status])
+  const risks: Risk[] = []
+  const expect = (kind: Risk['kind'], name: string, safe: RegExp): void => {
+    const value = variables.get(name)
+    if (value !== undefined && !safe.test(value))
+      risks.push({ kind, setting: `${name} = ${value}` })
+  }
+  expect('unflushed', 'innodb_flush_log_at_trx_commit', /^[13]$/)
+  if (variables.get('log_bin') === 'ON') expect('unflushed', 'sync_binlog', /^1$/)
+  // MySQL tells of its replicas only to users with further rights.
+  const hasReplicas = Number(variables.get('slaves_connected')) > 0
+  for (const name of ['rpl_semi_sync_master', 'rpl_semi_sync_source']) {
+    if (!hasReplicas && variables.get(`${name}_enabled`) !== 'ON') continue
+    expect('asynchronous', `${name}_status`, /^ON$/)
+  }
+  return risks
+}
+
+function variablesOf(rows: readonly Row[]): ReadonlyMap<string, string> {
+  return new Map(
+    rows.map((row) => [String(row['Variable_name']).toLowerCase(), String(row['Value'])]),
+  )
 }

@@ -1,18 +1,40 @@
 /** PostgreSQL through `pg`. */
 import { hash53 } from '@settee/kit'
 import pg from 'pg'
-import type { Dialect, Session } from './line.ts'
+import { withoutTls, tlsOf } from './address.ts'
+import type { Dialect, Line, Risk, Session } from './line.ts'
 
 /**
  * Whatever role and database have as defaults. Without a limit for locks, statements that were given
- * up would pile up behind a commit that waits for its standby, and take all connections.
+ * up would pile up behind a commit that waits for its standby, and take all connections. Plans are
+ * made while the tables are small, and kept.
  */
 const setUp = `SELECT current_setting('transaction_read_only') = 'on' AS is_standby,
   set_config('default_transaction_isolation', 'read committed', false),
   set_config('client_min_messages', 'warning', false),
+  set_config('application_name', 'settee journal', false),
+  set_config('enable_seqscan', 'off', false), set_config('enable_bitmapscan', 'off', false),
+  set_config('jit', 'off', false), set_config('tcp_keepalives_idle', '60', false),
   set_config('lock_timeout', '1s', false),
   CASE WHEN current_setting('synchronous_commit') <> 'remote_apply'
     THEN set_config('synchronous_commit', 'on', false) END`
+
+/**
+ * A statement and its commit are two messages. A node that is frozen or cut off between them keeps the
+ * lease locked, and no timeout before PostgreSQL 17 ends that. Nothing of it has been committed.
+ */
+const endFrozen = `SELECT pg_terminate_backend(pid) FROM pg_stat_activity
+  WHERE application_name = 'settee journal' AND usename = session_user
+    AND datname = current_database() AND backend_xid IS NOT NULL AND state = 'active'
+    AND wait_event = 'ClientRead' AND state_change < now() - interval '1s'`
+const lockNotAvailable = '55P03'
+
+/** Needs no right: others see that there are standbys, though nothing of them. */
+const risks = `SELECT 'unflushed' AS kind, 'fsync = off' AS setting WHERE current_setting('fsync') = 'off'
+  UNION ALL SELECT 'asynchronous', 'synchronous_standby_names = '''''
+  WHERE current_setting('synchronous_standby_names') = '' AND EXISTS (
+    SELECT FROM pg_stat_replication WHERE application_name <> 'pg_basebackup' AND NOT EXISTS (
+      SELECT FROM pg_replication_slots WHERE active_pid = pid AND slot_type = 'logical'))`
 
 const prepared = new Map<string, { readonly name: string; readonly text: string }>()
 
@@ -21,14 +43,17 @@ export const postgres: Dialect = {
   tableOptions: '',
   forShare: 'FOR SHARE OF l',
   unlessThere: 'ON CONFLICT DO NOTHING',
+  isPrimary: 'NOT pg_is_in_recovery()',
+  noSuchTable: '42P01',
   createSession,
+  findRisks: async (line: Line) => (await line.query(risks)).rows as unknown as Risk[],
 }
 
 function createSession(url: URL): Session {
-  const client = new pg.Client({ connectionString: url.href, application_name: 'settee journal' })
+  const client = new pg.Client({ connectionString: withoutTls(url), ssl: tlsOf(url) })
   let doubt: Error | undefined
-  // The next query fails for it.
-  client.on('error', () => {})
+  // Of the next query the driver would only say that it cannot be made.
+  client.on('error', (error) => (doubt ??= error))
   return {
     async open() {
       await client.connect()
@@ -40,9 +65,15 @@ function createSession(url: URL): Session {
       })
     },
     async query(text, values) {
-      const { rows, rowCount } = await client.query({ ...statementOf(text), values: [...values] })
-      if (doubt !== undefined) throw doubt
-      return { rows, count: rowCount ?? 0 }
+      try {
+        const { rows, rowCount } = await client.query({ ...statementOf(text), values: [...values] })
+        if (doubt === undefined) return { rows, count: rowCount ?? 0 }
+      } catch (error) {
+        doubt ??= error as Error
+        const isLocked = (error as pg.DatabaseError).code === lockNotAvailable
+        if (isLocked) await client.query(endFrozen).catch(() => {})
+      }
+      throw doubt
     },
     destroy: () => void client.connection.stream.destroy(),
   }

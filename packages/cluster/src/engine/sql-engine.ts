@@ -5,10 +5,11 @@
  * that has waited for a claim finds another epoch. It does not change that row, whose old versions
  * would pile up during somebody's long transaction.
  */
+import { messageOf } from '@settee/kit'
 import type { Batch, Engine, Fence, Sight, SnapshotKey } from '../core/engine.ts'
 import { corrupt } from '../core/reading.ts'
 import { parseEngineAddress } from './address.ts'
-import { Line, type Dialect, type Row } from './line.ts'
+import { Line, type Dialect, type Risk, type Row } from './line.ts'
 
 /** So many batches are read without a look at their sizes; of more, as many as fit. */
 const fewBatches = 64
@@ -16,17 +17,20 @@ const maxReadBatches = 2000
 const maxReadBytes = 2 * 2 ** 20
 /** More epochs than can have been lost together with commits. */
 const lostEpochs = 1_000_000
+/** Of those that make a table at the same time, PostgreSQL fails all but one. */
+const createAttempts = 5
 
 const fenced = 'cluster = ? AND epoch = ? AND leader = ?'
 const vacate = "epoch = epoch + 1, leader = '', address = ''"
 const batches = 'FROM settee_batch WHERE cluster = ?'
 const range = `${batches} AND number > ? AND number <= ? ORDER BY number`
-const look = `SELECT epoch, leader, address, beat, acknowledged, checkpoint, history, loss,
-  (SELECT MIN(number) ${batches}) AS first, (SELECT MAX(number) ${batches}) AS last,
+const sight = `epoch, leader, address, beat, acknowledged, checkpoint, history, loss,
+  (SELECT number ${batches} AND number >= ? ORDER BY number LIMIT 1) AS first,
+  (SELECT number ${batches} ORDER BY number DESC LIMIT 1) AS last,
   (SELECT checksum ${batches} AND number = ?) AS checksum FROM settee_lease WHERE cluster = ?`
 
 /** Loads the driver; connects at the first call. @throws SETTEE_CLUSTER_BAD_OPTION. */
-export async function openEngine(url: string): Promise<Engine> {
+export async function openEngine(url: string): Promise<SqlEngine> {
   const address = parseEngineAddress(url)
   const dialect =
     address.kind === 'postgres'
@@ -52,11 +56,13 @@ function tablesOf({ bytesType, tableOptions }: Dialect): readonly string[] {
   )
 }
 
-class SqlEngine implements Engine {
+export class SqlEngine implements Engine {
   readonly #line: Line
   readonly #dialect: Dialect
   readonly #cluster: string
   readonly #append: string
+  readonly #look: string
+  #floor = { number: 0, failureCount: 0 }
 
   constructor(line: Line, dialect: Dialect, cluster: string) {
     this.#line = line
@@ -65,32 +71,81 @@ class SqlEngine implements Engine {
     this.#append = `INSERT INTO settee_batch (cluster, number, epoch, checksum, bytes)
       SELECT l.cluster, b.number + 1, l.epoch, ?, ?
       FROM settee_lease l JOIN settee_batch b ON b.cluster = l.cluster AND b.number = ?
-      WHERE l.cluster = ? AND l.epoch = ? AND l.leader = ? ${dialect.forShare}`
+      WHERE l.cluster = ? AND l.epoch = ? AND l.leader = ? AND ${dialect.isPrimary} ${dialect.forShare}`
+    this.#look = `SELECT ${dialect.isPrimary} AS is_primary, ${sight}`
   }
 
   async prepare(secret: string): Promise<string> {
     const [line, cluster, { unlessThere }] = [this.#line, this.#cluster, this.#dialect]
-    const find = () => this.#rows('SELECT secret FROM settee_lease WHERE cluster = ?', [cluster])
-    await line.query('SELECT 1')
-    // A user who finds the tables needs no right to make them.
-    const [found] = await find().catch(async () => {
-      // Of two that make one at the same time, PostgreSQL fails the second.
-      for (const table of tablesOf(this.#dialect)) {
-        await line.query(table).catch(() => line.query(table))
-      }
-      return find()
-    })
-    if (found !== undefined) return found['secret'] as string
+    const found = await this.findSecret()
+    if (found !== undefined) return found
     await line.query(`INSERT INTO settee_batch VALUES (?, 0, 0, 0, '') ${unlessThere}`, [cluster])
     const lease = `INSERT INTO settee_lease VALUES (?, ?, 0, '', '', 0, 0, '', 0, '')`
     await line.query(`${lease} ${unlessThere}`, [cluster, secret])
-    return (await find())[0]!['secret'] as string
+    return (await this.findSecret())!
+  }
+
+  /** Undefined where there is no journal yet. A user who finds the tables needs no right to make them. */
+  async findSecret(): Promise<string | undefined> {
+    const find = () =>
+      this.#rows('SELECT secret FROM settee_lease WHERE cluster = ?', [this.#cluster])
+    const [found] = await find().catch(async (error: Error) => {
+      if ((error.cause as { code?: string }).code !== this.#dialect.noSuchTable) throw error
+      for (const table of tablesOf(this.#dialect)) await this.#create(table)
+      return find()
+    })
+    return found?.['secret'] as string | undefined
+  }
+
+  async #create(table: string): Promise<void> {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return void (await this.#line.query(table))
+      } catch (error) {
+        if (attempt < createAttempts) continue
+        const why = `its tables cannot be made (${messageOf((error as Error).cause)})`
+        throw this.#line.fail(new Error(`${why}; start once as a user who may create tables`))
+      }
+    }
+  }
+
+  /** All calls of `work`, which must end at the first that fails, or none. */
+  async atomically(work: () => Promise<void>): Promise<void> {
+    await this.#line.query('BEGIN')
+    try {
+      await work()
+    } catch (error) {
+      this.close()
+      throw error
+    }
+    await this.#line.query('COMMIT')
+  }
+
+  findRisks(): Promise<readonly Risk[]> {
+    return this.#dialect.findRisks(this.#line)
+  }
+
+  /** No batch is before it. Deleted rows stay in the index for long, and are not walked over again. */
+  get #first(): number {
+    return this.#floor.failureCount === this.#line.failureCount ? this.#floor.number : 0
+  }
+  set #first(number: number) {
+    this.#floor = { number, failureCount: this.#line.failureCount }
   }
 
   async look(number: number): Promise<Sight> {
     const cluster = this.#cluster
-    const [row] = await this.#rows(look, [cluster, cluster, cluster, number, cluster])
+    const [row] = await this.#rows(this.#look, [
+      cluster,
+      this.#first,
+      cluster,
+      cluster,
+      number,
+      cluster,
+    ])
     if (row === undefined) throw corrupt('the lease')
+    if (!row['is_primary']) throw this.#line.fail(new Error('its server is no primary any more'))
+    this.#first = Number(row['first'])
     return {
       epoch: Number(row['epoch']),
       leader: row['leader'] as string,
@@ -139,7 +194,7 @@ class SqlEngine implements Engine {
   beat({ epoch, leader }: Fence, acknowledged: number, checkpoint: string): Promise<boolean> {
     return this.#change(
       `UPDATE settee_lease SET beat = beat + 1, acknowledged = ?, checkpoint = ?
-        WHERE ${fenced} AND EXISTS (SELECT 1 ${batches} AND number = ?)`,
+        WHERE ${fenced} AND ${this.#dialect.isPrimary} AND EXISTS (SELECT 1 ${batches} AND number = ?)`,
       [acknowledged, checkpoint, this.#cluster, epoch, leader, this.#cluster, acknowledged],
     )
   }
@@ -184,7 +239,12 @@ class SqlEngine implements Engine {
   }
 
   async dropBatches(before: number): Promise<void> {
-    await this.#change(`DELETE ${batches} AND number < ?`, [this.#cluster, before])
+    await this.#change(`DELETE ${batches} AND number >= ? AND number < ?`, [
+      this.#cluster,
+      this.#first,
+      before,
+    ])
+    this.#first = Math.max(this.#first, before)
   }
 
   close(): void {

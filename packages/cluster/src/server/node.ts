@@ -10,6 +10,7 @@ import { isSetteeError, Secret, sleep } from '@settee/kit'
 import { formatAddress, parseAddress, type Origin } from '@settee/wire'
 import { outdated } from '../core/reading.ts'
 import { parseEngineAddress, type EngineAddress } from '../engine/address.ts'
+import { RiskWatch } from '../engine/risk-watch.ts'
 import { openEngine } from '../engine/sql-engine.ts'
 import { clusterError } from '../errors.ts'
 import { SharedJournal } from '../journal/shared-journal.ts'
@@ -27,6 +28,7 @@ const tunnelRetryMs = 25
 export class Node implements Membership, PeersOwner {
   readonly self = { id: randomBytes(8).toString('hex'), address: '' }
   readonly engineAddress: EngineAddress
+  readonly risks: RiskWatch
   readonly journals: SharedJournal
   readonly channels: Channels
   readonly #options: MembershipOptions
@@ -42,6 +44,7 @@ export class Node implements Membership, PeersOwner {
     const { clock, dataDir } = house
     this.#options = options
     this.#settings = settings
+    this.risks = new RiskWatch(house, url, settings['accept-risks'])
     this.engineAddress = parseEngineAddress(url.reveal())
     this.channels = new Channels(house, this, settings)
     this.#peers = new Peers(house, this, settings.lease)
@@ -98,6 +101,7 @@ export class Node implements Membership, PeersOwner {
   }
 
   async stop(): Promise<void> {
+    this.risks.stop()
     await this.journals.stop()
     this.#peers.stop()
     this.channels.port.stop()
@@ -179,6 +183,7 @@ export class Node implements Membership, PeersOwner {
   #onLead(): void {
     this.#options.house.log.info(`this node leads, in epoch ${this.epoch}`)
     this.#options.onLead()
+    void this.risks.watch()
     this.#peers.announce()
     this.tellChange()
   }

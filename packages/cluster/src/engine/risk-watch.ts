@@ -1,0 +1,69 @@
+/** Asks the database now and then whether it is set up to keep what it confirms. */
+import type { House, Need } from '@settee/boot'
+import type { Secret, Timer } from '@settee/kit'
+import type { Risk } from './line.ts'
+import { openEngine, type SqlEngine } from './sql-engine.ts'
+
+const periodMs = 30_000
+
+const occasions: Readonly<Record<Risk['kind'], string>> = {
+  unflushed: 'its machine loses power',
+  asynchronous: 'a standby is promoted',
+}
+
+export class RiskWatch {
+  needs: readonly Omit<Need, 'module'>[] = []
+  readonly #house: Pick<House, 'clock' | 'log'>
+  readonly #url: Secret
+  readonly #accepted: readonly string[]
+  #engine: SqlEngine | undefined
+  #timer: Timer | undefined
+  #isStopped = false
+
+  /** @param accepted kinds, comma-separated. */
+  constructor(house: Pick<House, 'clock' | 'log'>, url: Secret, accepted: string) {
+    this.#house = house
+    this.#url = url
+    this.#accepted = accepted.split(',')
+  }
+
+  /** Looks now, and again until it is stopped. Never rejects. */
+  async watch(): Promise<void> {
+    if (Object.keys(occasions).every((kind) => this.#accepted.includes(kind))) return
+    try {
+      // A new connection each time finds the primary of that time.
+      this.#engine = await openEngine(this.#url.reveal())
+      const risks = this.#isStopped ? [] : await this.#engine.findRisks()
+      const open = risks.filter(({ kind }) => !this.#accepted.includes(kind))
+      this.needs = open.map((risk) => this.#needOf(risk))
+    } catch {
+      // The journal says that the database is away; what was known of it stands.
+    }
+    this.#engine?.close()
+    if (!this.#isStopped) this.#timer = this.#house.clock.after(periodMs, () => void this.watch())
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#timer?.cancel()
+    this.#engine?.close()
+  }
+
+  #needOf({ kind, setting }: Risk): Omit<Need, 'module'> {
+    const known = this.needs.find(({ id }) => id === setting)
+    if (known !== undefined) return known
+    const { clock, log } = this.#house
+    const sentence =
+      `The journal's database can lose decisions when ${occasions[kind]}: it has ${setting}. ` +
+      `Change that, or start with --cluster.accept-risks ${kind}.`
+    log.warn(sentence)
+    return {
+      id: setting,
+      kind,
+      sentence,
+      values: { setting },
+      since: clock.now(),
+      page: '/cluster',
+    }
+  }
+}
