@@ -28,6 +28,7 @@ import {
 import type { Door } from './api.ts'
 import { nameFlags } from './name-flags.ts'
 import { badOption, bootError } from './errors.ts'
+import { defaultUrl, gateSettings, openGate } from './gate-settings.ts'
 import type { House, Module } from './module.ts'
 import { RejoiningApp } from './rejoining-app.ts'
 import { RunningProcess } from './running-process.ts'
@@ -117,7 +118,7 @@ export interface App {
 export const processSettings = {
   url: {
     type: 'urls',
-    default: 'http://127.0.0.1:7091',
+    default: defaultUrl,
     summary: 'HTTP addresses of the control plane, comma-separated.',
   },
   token: { type: 'secret', default: '', summary: 'Token of the HTTP API of the control plane.' },
@@ -137,11 +138,7 @@ export const processSettings = {
     default: '',
     summary: 'Folder for state; without it state is kept in memory only.',
   },
-  'allow-remote': {
-    type: 'boolean',
-    default: false,
-    summary: 'Permits addresses that other machines can reach; http then needs a token.',
-  },
+  ...gateSettings,
   'stop-limit': { type: 'durationMs', default: 25_000, summary: 'Longest time for stopping.' },
 } as const satisfies ConfigSchema
 
@@ -213,14 +210,16 @@ async function start(
   const { argv = [], env = {}, userDir = null, onFailed = endProcess } = startOptions
   const { clock = systemClock, random = systemRandom } = startOptions
   const config = readConfig(settingsOf(options, modules), argv, env)
+  const { gate, url, modules: keepers } = await openGate(config, clock)
   const isNode = (config['journal'] as Secret | undefined)?.isEmpty === false
   const journals = isNode
     ? await modules.find((one) => one.loadMembership)!.loadMembership!()
     : openJournals(config['data'], clock, random)
   const running = new (isNode ? RejoiningApp : RunningProcess)({
     identity: identityOf(options, config),
-    modules,
-    config,
+    modules: [...modules, ...keepers],
+    config: { ...config, url },
+    gate,
     journals,
     userDir,
     clock,

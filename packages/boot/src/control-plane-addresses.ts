@@ -5,7 +5,7 @@
  * closes no connection; when it is given up, they all move at once.
  */
 import { runWithContext, systemClock, type Clock, type Secret, type Timer } from '@settee/kit'
-import { formatAddress, isLoopback, parseAddress, type AddressFinder } from '@settee/wire'
+import { formatAddress, isLoopback, parseAddress, type AddressFinder, Gate } from '@settee/wire'
 import type { Overview } from './api.ts'
 import { chooseNode, type Told } from './choose-node.ts'
 import { bootError } from './errors.ts'
@@ -35,6 +35,7 @@ export function createControlPlaneAddresses(
   url: string,
   token: Secret,
   clock: Clock,
+  gate: Gate = new Gate(),
 ): ControlPlaneAddresses {
   const urls = url.split(',').map((one) => one.trim().replace(/\/+$/, ''))
   const listeners = new Set<() => void>()
@@ -43,7 +44,7 @@ export function createControlPlaneAddresses(
   let choice: Promise<Told> | undefined
   let watch: Timer | undefined
 
-  const ask = (one: string) => withinLimit(clock, (signal) => askForDoors(one, token, signal))
+  const ask = (one: string) => withinLimit(clock, (signal) => askForDoors(gate, one, token, signal))
   /** One choice for all who ask meanwhile, so that they cannot end up on different nodes. */
   const find = (): Promise<Told> =>
     urls.length === 1 && !home?.node ? choose() : (choice ??= choose())
@@ -86,7 +87,8 @@ export function createControlPlaneAddresses(
       return isAway
     },
     findUrl: async () => (await find()).url,
-    addressOf: (part) => Object.assign(async () => findAddress(await find(), part), { onMove }),
+    addressOf: (part) =>
+      Object.assign(async () => findAddress(await find(), part), { onMove, gate }),
   }
 }
 
@@ -115,8 +117,13 @@ async function withinLimit<Answer>(
   return ask(late.signal).finally(() => timer.cancel())
 }
 
-async function askForDoors(url: string, token: Secret, signal: AbortSignal): Promise<Told> {
-  const response = await fetch(`${url}/api/v1/system/overview?own=true`, {
+async function askForDoors(
+  gate: Gate,
+  url: string,
+  token: Secret,
+  signal: AbortSignal,
+): Promise<Told> {
+  const response = await gate.fetch(`${url}/api/v1/system/overview?own=true`, {
     headers: token.isEmpty ? {} : { authorization: `Bearer ${token.reveal()}` },
     signal,
   })
@@ -128,7 +135,7 @@ async function askForDoors(url: string, token: Secret, signal: AbortSignal): Pro
 function findAddress({ url, doors }: Told, part: string): string {
   const address = doors.find(({ name }) => name === part)?.address ?? ''
   // What speaks HTTP is announced for browsers.
-  const parsed = parseAddress(address.replace(/^http:\/\//, ''))
+  const parsed = parseAddress(address.replace(/^https?:\/\//, ''))
   if (parsed === undefined) {
     const why = `the control plane at ${url} runs no part "${part}"; correct SETTEE_URL`
     throw bootError('SETTEE_BOOT_CONTROL_PLANE_UNREACHABLE', why)

@@ -1,5 +1,5 @@
 /** The HTTP port of a process as a module: API, events, health, and perhaps a site. */
-import { checkOptionNames } from '@settee/kit'
+import { checkOptionNames, hostSetting } from '@settee/kit'
 import { badOption } from './errors.ts'
 import { createHttpServer } from './http/http-server.ts'
 import { openStaticSite } from './http/static-site.ts'
@@ -24,7 +24,7 @@ export function http(options: HttpModuleOptions): Module {
     name: 'http',
     summary: 'HTTP API, events, health and console.',
     settings: {
-      host: { type: 'string', default: '127.0.0.1', summary: 'Address of the HTTP port.' },
+      host: { ...hostSetting, summary: 'Address of the HTTP port.' },
       port: { type: 'port', default: port, summary: 'HTTP port: API, console, health.' },
     },
     create(house, settings) {

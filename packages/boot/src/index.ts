@@ -23,6 +23,7 @@ export {
   type ControlPlaneAddresses,
 } from './control-plane-addresses.ts'
 export { bootError, bootErrors } from './errors.ts'
+export { openGate, tlsSettings } from './gate-settings.ts'
 export { http, type HttpModuleOptions } from './http-module.ts'
 export { JsonCommands } from './json-commands.ts'
 export { jsonSchemaOf, readTexts, type JsonSchema } from './json-schema.ts'

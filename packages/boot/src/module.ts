@@ -242,7 +242,7 @@ export interface House {
   readonly guard: Guard
   /** Says what an operator has to know, under the name of this module. */
   readonly log: Logger
-  /** Whether it may listen where other machines can connect. */
+  /** Whether it may try to listen where other machines can connect: `gate` then decides. */
   readonly allowRemote: boolean
   /** Stands before each port: give it to `listen`. */
   readonly gate: Gate

@@ -16,7 +16,7 @@ import {
   type Service,
   type SetteeError,
 } from '@settee/kit'
-import { Gate } from '@settee/wire'
+import type { Gate } from '@settee/wire'
 import type { Door } from './api.ts'
 import type { ProcessConfig, RunningApp } from './app.ts'
 import { ChangeMachine, createChangeLog, type ChangeLog } from './changes.ts'
@@ -36,6 +36,7 @@ export interface ProcessOptions {
   readonly identity: Identity
   readonly modules: readonly Module[]
   readonly config: ProcessConfig
+  readonly gate: Gate
   readonly journals: JournalGroup | CreateMembership
   readonly onLeft?: (reason: SetteeError) => void
   readonly userDir: string | null
@@ -58,7 +59,6 @@ export class RunningProcess implements RunningApp {
   readonly #shared = new Map<symbol, object>()
   readonly #lives = new Map<RunningPart, Service>()
   readonly #settings: ProcessSettings
-  readonly #gate = new Gate()
   readonly #membership: Membership | undefined
   readonly #journals: JournalGroup
   readonly #leaderParts = new LeaderParts()
@@ -75,7 +75,12 @@ export class RunningProcess implements RunningApp {
     this.#options = options
     this.#settings = new ProcessSettings(config, this.#warn)
     for (const module of modules) this.#settings.of(module)
-    this.#controlPlane = createControlPlaneAddresses(config['url'], config['token'], clock)
+    this.#controlPlane = createControlPlaneAddresses(
+      config['url'],
+      config['token'],
+      clock,
+      options.gate,
+    )
     const { journals } = options
     this.#journals =
       typeof journals === 'function'
@@ -227,7 +232,7 @@ export class RunningProcess implements RunningApp {
   }
 
   #houseOf({ name }: Module): House {
-    const { identity, config, clock, random, onFailed } = this.#options
+    const { identity, config, gate, clock, random, onFailed } = this.#options
     const journals = this.#journals
     const { parts } = this
     const log = findLog(parts, name)
@@ -235,8 +240,8 @@ export class RunningProcess implements RunningApp {
       identity,
       clock,
       random,
-      allowRemote: config['allow-remote'],
-      gate: this.#gate,
+      allowRemote: gate.isStrict,
+      gate,
       cluster: this.#membership,
       token: config['token'],
       dataDir: this.dataDir,

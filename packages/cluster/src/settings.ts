@@ -1,9 +1,10 @@
 /** They matter only with `--journal`. */
 import type { Config, ConfigSchema } from '@settee/kit'
+import { hostSetting } from '@settee/kit'
 import * as v from 'valibot'
 
 export const settings = {
-  host: { type: 'string', default: '127.0.0.1', summary: 'Address for the other nodes.' },
+  host: { ...hostSetting, summary: 'Address for the other nodes.' },
   port: { type: 'port', default: 7092, summary: 'Port for the other nodes.' },
   advertise: {
     type: 'string',

@@ -1,6 +1,6 @@
 /** Config as a part of the control plane. */
 import { defineModule, type House, type Module } from '@settee/boot'
-import { assert, type Timer } from '@settee/kit'
+import { assert, type Timer, hostSetting } from '@settee/kit'
 import { configApi } from './api.ts'
 import { Follower } from './client/follower.ts'
 import type { Answerer, Link } from './protocol/messages.ts'
@@ -21,7 +21,7 @@ export const config: Module = defineModule({
   name: 'config',
   summary: 'Settings that change while applications run.',
   settings: {
-    host: { type: 'string', default: '127.0.0.1', summary: 'Address that gives out settings.' },
+    host: { ...hostSetting, summary: 'Address that gives out settings.' },
     port: { type: 'port', default: 0, summary: 'Its port (Bolt); applications find any.' },
     key: {
       type: 'secret',

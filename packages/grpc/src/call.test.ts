@@ -6,9 +6,9 @@ import { createConnection } from 'node:net'
 import { Readable } from 'node:stream'
 import { test, type TestContext } from 'node:test'
 import { connect as connectTls } from 'node:tls'
+import { createCertificate, proxyHeaderLength } from '@settee/wire/secure'
 import { contentType, encodeFrame, ignore } from './messages.ts'
-import { proxyHeaderLength } from './proxy-header.ts'
-import { createSelfSigned, type GrpcCall } from './server.ts'
+import type { GrpcCall } from './server.ts'
 import { startServer } from './test-server.ts'
 
 const small = Buffer.from('a')
@@ -68,7 +68,7 @@ test('an answer that nobody reads counts against the budget, until its stream is
 })
 
 test('the header of a load balancer is passed over, and TLS follows with a certificate made here', async (t) => {
-  const tls = createSelfSigned('test')
+  const tls = createCertificate('test')
   const certificate = new X509Certificate(tls.cert)
   assert.ok(certificate.verify(certificate.publicKey))
   const { port } = await startServer(t, { tls })

@@ -19,15 +19,14 @@ import {
   systemClock,
   type Clock,
 } from '@settee/kit'
-import { assertMayBind, badOption, listen, type Gate } from '@settee/wire'
+import { assertMayBind, badOption, listen, type Gate, originOf } from '@settee/wire'
+import { proxyHeaderLength } from '@settee/wire/secure'
 import { ok, ServerCall, type Budget, type GrpcCall } from './call.ts'
 import { grpcError, statuses, statusOf } from './errors.ts'
 import { contentType, encodeFrame, ignore, keepAlive, readEach, readLimits } from './messages.ts'
 import { maxSessionMemory, readOne, send, type GrpcLimits, type GrpcStream } from './messages.ts'
-import { proxyHeaderLength } from './proxy-header.ts'
 
 export type { GrpcCall, GrpcConnection } from './call.ts'
-export { createSelfSigned } from './self-signed.ts'
 
 /** A list is for a method that answers with a stream; it goes out in one piece. */
 export type GrpcAnswer = Uint8Array | readonly Uint8Array[]
@@ -53,7 +52,7 @@ export interface GrpcServerOptions extends GrpcLimits {
   readonly allowRemote?: boolean
   /** That of the process. Default: none. */
   readonly gate?: Gate | undefined
-  /** TLS beside plaintext; with `requestCert`, in the place of it. Default: plaintext alone. */
+  /** For a server whose gate has none: TLS beside plaintext; with `requestCert`, in the place of it. Default: plaintext alone. */
   readonly tls?: TlsOptions | undefined
   /** Further ones are closed on arrival. Default 10,000. */
   readonly maxConnections?: number
@@ -162,7 +161,7 @@ export class GrpcServer {
       socket.off('data', onData).pause().unshift(first.subarray(start))
       if (first[start] === tlsHandshake && this.#tls) this.#tls.emit('connection', socket)
       else if (tls?.requestCert === true) socket.destroy()
-      else this.#serve(socket, false)
+      else this.#serve(socket, originOf(socket).isSecure === true)
     }
     socket.on('data', onData)
   }

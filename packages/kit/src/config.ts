@@ -23,6 +23,8 @@ interface Described {
   readonly summary: string
   /** Whether it can be changed while the process runs. Default false. */
   readonly isDynamic?: boolean
+  /** The key of another option, whose value it has unless it is given itself. */
+  readonly defaultFrom?: string
   /** What a value must fit beyond its type, such as a range; it has to answer at once. */
   readonly schema?: StandardSchema<unknown>
 }
@@ -44,6 +46,9 @@ export type Setting =
       readonly type: 'integer' | 'port' | 'durationMs' | 'sizeBytes'
       readonly default: number
     })
+
+/** With a summary, the address of a port: loopback, unless it or `--host` is given. */
+export const hostSetting = { type: 'string', default: '127.0.0.1', defaultFrom: 'host' } as const
 
 export type ConfigSchema = Readonly<Record<string, Setting>>
 
@@ -97,7 +102,7 @@ export function parseConfig<Schema extends ConfigSchema>(
   for (const [key, setting] of Object.entries(schema)) {
     const name = environmentName(key)
     const text = variables.get(name)
-    const given: unknown = inFile.has(key) ? inFile.get(key) : defaultOf(setting)
+    const given: unknown = inFile.get(key)
     values[key] = isGiven(setting, text) ? parseSetting(name, setting, text) : given
     variables.delete(name)
   }
@@ -121,7 +126,15 @@ export function parseConfig<Schema extends ConfigSchema>(
     }
     if (isGiven(setting, text)) values[key] = parseSetting(`--${key}`, setting, text)
   }
+  fillDefaults(schema, values)
   return { config: values as Config<Schema>, positional }
+}
+
+function fillDefaults(schema: ConfigSchema, values: Record<string, unknown>): void {
+  for (const [key, setting] of Object.entries(schema)) {
+    if (values[key] !== undefined) continue
+    values[key] = values[setting.defaultFrom ?? key] ?? defaultOf(setting)
+  }
 }
 
 function isGiven({ type }: Setting, text: string | undefined): text is string {

@@ -15,6 +15,7 @@ export {
   configJsonSchema,
   describeConfig,
   environmentName,
+  hostSetting,
   parseConfig,
   parseSetting,
   parseDuration,

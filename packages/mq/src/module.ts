@@ -5,7 +5,7 @@ import { bootError, defineModule, lazyHandlers } from '@settee/boot'
 import type { House, Module, Part } from '@settee/boot'
 import { createRetainingJournal, createRetainingMemoryJournal } from '@settee/journal'
 import { nodeFiles, type JournalFiles } from '@settee/journal'
-import { assert, type Config, type ConfigSchema, type Timer } from '@settee/kit'
+import { assert, hostSetting, type Config, type ConfigSchema, type Timer } from '@settee/kit'
 import * as v from 'valibot'
 import { mqApi } from './api.ts'
 import type { CopiedQueue, QueueSteps } from './copies/copied-queue.ts'
@@ -27,7 +27,7 @@ const leastFreeBytes = 2 * defaultLimits.segmentBytes
 const shortReplay = { snapshotEveryBytes: 64 * 2 ** 20, snapshotEveryRecords: 100_000 }
 
 const settings = {
-  host: { type: 'string', default: '127.0.0.1', summary: 'Address of the queue.' },
+  host: { ...hostSetting, summary: 'Address of the queue.' },
   port: { type: 'port', default: 0, summary: 'Its port (Bolt); applications find any.' },
   retention: {
     type: 'durationMs',

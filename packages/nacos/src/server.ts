@@ -118,7 +118,7 @@ export async function startNacosServer(options: NacosServerOptions): Promise<Nac
 }
 
 function createDesk(
-  { services, username = 'nacos', password, log }: NacosServerOptions,
+  { services, username = 'nacos', password, log, gate }: NacosServerOptions,
   clock: Clock,
 ): Desk {
   const quietUntil = new Map<number, number>([
@@ -132,6 +132,8 @@ function createDesk(
     freeFormBytes: maxUnfinishedBytes,
     explain(error, ip) {
       const errorCode = errorCodeOf(error)
+      // The password is taken by HTTP alone.
+      if (errorCode === errorCodes.forbidden) gate?.countFailure(name, ip)
       if (clock.monotonic() >= (quietUntil.get(errorCode) ?? 0)) {
         quietUntil.set(errorCode, clock.monotonic() + warnPeriodMs)
         log.warn(`a client of Nacos at ${ip} is refused: ${messageOf(error)}`)

@@ -89,7 +89,7 @@ test('beyond this machine it needs a permission and a token, as does who sends',
   const app = createApp({ name: 'settee' }).use(observeAll)
   const argv = ['--observe.port=0', '--observe.host=0.0.0.0']
   await assert.rejects(app.start({ argv }), { code: 'SETTEE_WIRE_LISTEN_FAILED' })
-  const remote = [...argv, '--allow-remote']
+  const remote = [...argv, '--allow-plaintext=all=10.0.0.0/8']
   await assert.rejects(app.start({ argv: remote }), { code: 'SETTEE_HTTP_TOKEN_NEEDED' })
   const running = await app.start({ argv: [...remote, '--token=secret'] })
   t.after(() => running.stop())

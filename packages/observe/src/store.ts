@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { bootError, defineModule, type House, type Module, type Part } from '@settee/boot'
 import { assertMayServe } from '@settee/boot/access'
 import type { Meter } from '@settee/kit'
+import { hostSetting } from '@settee/kit'
 import { observeApi } from './api.ts'
 import type { Reading } from './core/readings.ts'
 import type { Metrics } from './metrics/metrics.ts'
@@ -30,7 +31,7 @@ export const observeAll: Module = defineModule({
   summary: 'What happened where, and how long it took.',
   settings: {
     ...observe.settings,
-    host: { type: 'string', default: '127.0.0.1', summary: 'Address that takes traces and logs.' },
+    host: { ...hostSetting, summary: 'Address that takes traces and logs.' },
     port: { type: 'port', default: 4318, summary: 'Port that takes traces and logs (OTLP).' },
     'traces-per-second': {
       type: 'integer',
@@ -80,6 +81,7 @@ export const observeAll: Module = defineModule({
       async start() {
         assertMayServe({ ...house, host: settings.host })
         await thread.standBy()
+        if (house.gate.isStrict) await thread.openFront(house.gate, settings)
         await observed.start?.()
       },
       async open() {
@@ -130,10 +132,10 @@ interface StoreSettings {
   readonly 'max-days': number
 }
 
-function optionsOf({ dataDir, allowRemote, token }: House, settings: StoreSettings) {
+function optionsOf({ dataDir, allowRemote, gate, token }: House, settings: StoreSettings) {
   return {
-    host: settings.host,
-    port: settings.port,
+    host: gate.isStrict ? '127.0.0.1' : settings.host,
+    port: gate.isStrict ? 0 : settings.port,
     allowRemote,
     token: token.reveal(),
     dir: dataDir === null ? undefined : join(dataDir, 'traces'),

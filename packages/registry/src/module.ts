@@ -1,5 +1,6 @@
 /** The registry as a part of the control plane. */
 import { bootError, defineModule, type Module } from '@settee/boot'
+import { hostSetting } from '@settee/kit'
 import { registryApi } from './api.ts'
 import { measureRegistry } from './metrics.ts'
 import {
@@ -16,7 +17,7 @@ export const registry: Module = defineModule({
   name: 'registry',
   summary: 'Who provides which service.',
   settings: {
-    host: { type: 'string', default: '127.0.0.1', summary: 'Address of the service registry.' },
+    host: { ...hostSetting, summary: 'Address of the service registry.' },
     port: { type: 'port', default: 9600, summary: 'Port of the service registry (Bolt).' },
     'warm-up': {
       type: 'durationMs',

@@ -2,6 +2,7 @@
 import { applicationHouse, defineModule, type House, type Module, type Shared } from '@settee/boot'
 import { createRegistryClient, type RegistryClient } from '@settee/registry'
 import type { Config, ConfigSchema, Contract, Methods } from '@settee/kit'
+import { hostSetting } from '@settee/kit'
 import {
   createRpcClient,
   type ClientOf,
@@ -11,7 +12,7 @@ import {
 import { createRpcServer, type HandlersOf, type RpcServer } from './server/rpc-server.ts'
 
 const settings = {
-  host: { type: 'string', default: '127.0.0.1', summary: 'Address on which calls are served.' },
+  host: { ...hostSetting, summary: 'Address on which calls are served.' },
   port: {
     type: 'port',
     default: 0,
@@ -120,6 +121,7 @@ function createSharedClient(house: House): Shared<RpcClient> {
     registry: registryOf(house),
     clock,
     random,
+    gate: house.gate,
     tracer,
     guard: house.guard,
     meter,

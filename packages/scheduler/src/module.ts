@@ -1,6 +1,6 @@
 /** The scheduler as a part of the control plane. */
 import { defineModule, lazyHandlers, type House, type Module } from '@settee/boot'
-import { assert, type Config, type ConfigSchema } from '@settee/kit'
+import { assert, type Config, type ConfigSchema, hostSetting } from '@settee/kit'
 import * as v from 'valibot'
 import { jobApi } from './api.ts'
 import { defaultLimits } from './core/limits.ts'
@@ -17,7 +17,7 @@ export { patienceMs } from './people/standing.ts'
 export type { Scheduler }
 
 const settings = {
-  host: { type: 'string', default: '127.0.0.1', summary: 'Address of the scheduler.' },
+  host: { ...hostSetting, summary: 'Address of the scheduler.' },
   port: { type: 'port', default: 0, summary: 'Its port (Bolt); applications find any.' },
   'worker-timeout': {
     type: 'durationMs',

@@ -270,13 +270,22 @@ describe('what stands in the way is one sentence with the fix, and exit code 1',
     assertSentence(ended, 1, new RegExp(`in use by process ${holder.child.pid}; stop that process`))
   })
 
-  test('an address that others can reach needs --allow-remote', async () => {
+  test('an address that others can reach needs TLS, or an exception', async () => {
     const ended = await runSettee(['dev', ...anyPorts, '--tx.host=0.0.0.0'])
-    assertSentence(ended, 1, /tx would listen on 0\.0\.0\.0, where .* --allow-remote/)
+    assertSentence(
+      ended,
+      1,
+      /tx would listen on 0\.0\.0\.0, where .* --tls.cert.* --allow-plaintext tx=NETWORK/,
+    )
   })
 
   test('an HTTP address that others can reach needs a token as well', async () => {
-    const ended = await runSettee(['dev', ...anyPorts, '--http.host=0.0.0.0', '--allow-remote'])
+    const ended = await runSettee([
+      'dev',
+      ...anyPorts,
+      '--http.host=0.0.0.0',
+      '--allow-plaintext=all=10.0.0.0/8',
+    ])
     assertSentence(ended, 1, /whoever reaches 0\.0\.0\.0 .* set one with SETTEE_TOKEN/)
   })
 

@@ -1,5 +1,6 @@
 /** The coordinator as a part of the control plane. */
 import { bootError, defineModule, type Module } from '@settee/boot'
+import { hostSetting } from '@settee/kit'
 import { txApi, type RepairChoice, type TransactionDetail } from './api.ts'
 import { countTransactions, describeTransaction, listTransactions } from './core/read-model.ts'
 import { measureCoordinator } from './metrics.ts'
@@ -20,8 +21,7 @@ export const tx: Module = defineModule({
   summary: 'Coordinates transactions over services and databases.',
   settings: {
     host: {
-      type: 'string',
-      default: '127.0.0.1',
+      ...hostSetting,
       summary: 'Address of the transaction coordinator, also part of every xid.',
     },
     port: {

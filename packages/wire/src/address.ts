@@ -2,6 +2,8 @@
  * Addresses as people write them: `host:port`, with an IPv6 address in brackets. Control characters
  * are in no name, and Node throws at some of them instead of failing to connect.
  */
+import type { Socket, TcpNetConnectOpts } from 'node:net'
+
 const form = /^(?:\[([0-9a-fA-F:.]+)\]|([^:\s[\]\p{C}]+)):(\d{1,5})$/u
 
 /** Where a peer is: `host:port`, or who to ask before each attempt to connect. */
@@ -10,6 +12,8 @@ export type AddressSource = string | AddressFinder
 /** Gives `host:port`. */
 export interface AddressFinder {
   (): Promise<string>
+  /** What connects there, perhaps with TLS: `house.gate`. Default: plain TCP. */
+  readonly gate?: { connect(options: TcpNetConnectOpts, kind?: string): Socket }
   /** Tells when what it has given is of no use any more, though it may look open. @returns ends it. */
   readonly onMove?: (listener: () => void) => () => void
 }

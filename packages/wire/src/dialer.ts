@@ -7,7 +7,7 @@
  *                       |   +--failed--+    | lost
  *                       +--- waiting <-+----+        close: from anywhere to closed
  */
-import { connect, type Socket } from 'node:net'
+import type { Socket } from 'node:net'
 import {
   backoffMs,
   backoffOption,
@@ -26,10 +26,15 @@ import {
 } from './connection.ts'
 import { badOption, wireError } from './errors.ts'
 import type { FrameLength } from './frame-splitter.ts'
+import { Gate } from './gate.ts'
 
 export interface DialerOptions extends ConnectionLimits, DialTarget {
   readonly clock: Clock
   readonly random: Random
+  /** Default: that of `find`; else there is no TLS. */
+  readonly gate?: Gate | undefined
+  /** See {@link Gate.connect}. */
+  readonly kind?: string
   readonly frameLength: FrameLength
   /** Makes the handler of each new connection. */
   readonly open: (connection: Connection) => ConnectionHandler
@@ -41,6 +46,7 @@ export interface DialerOptions extends ConnectionLimits, DialTarget {
   readonly backoff?: BackoffOptions
 }
 
+const plainGate = new Gate()
 const defaultBackoff: BackoffOptions = { minMs: 50, maxMs: 5000 }
 
 /** All connections read into it: by itself Node allocates as much for each read, however short. */
@@ -146,12 +152,10 @@ export class Dialer {
       socket.emit('data', chunk)
       return true
     }
-    const socket: Socket = connect({
-      host,
-      port,
-      noDelay: true,
-      onread: { buffer: readBuffer, callback: onRead },
-    })
+    const { find, kind } = this.#options
+    const gate = this.#options.gate ?? find?.gate ?? plainGate
+    const onread = { buffer: readBuffer, callback: onRead }
+    const socket: Socket = gate.connect({ host, port, onread }, kind)
     this.#socket = socket
     const onFailed = (error: Error): void => {
       socket.destroy()
@@ -162,7 +166,7 @@ export class Dialer {
       onFailed(new Error(`no answer within ${this.#connectTimeoutMs} ms`)),
     )
     socket.once('error', onFailed)
-    socket.once('connect', () => {
+    socket.once('encrypted' in socket ? 'secureConnect' : 'connect', () => {
       socket.setTimeout(0)
       socket.removeAllListeners('timeout')
       socket.off('error', onFailed)

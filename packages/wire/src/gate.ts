@@ -1,6 +1,7 @@
 /** What all ports of a process have in common: each connection passes here before it is served. */
+import type { Agent } from 'node:https'
 import { connect, type Server, type Socket, type TcpNetConnectOpts } from 'node:net'
-import { formatAddress } from './address.ts'
+import { formatAddress, type AddressFinder } from './address.ts'
 
 /** Where a connection comes from, also when another process has passed it on. */
 export interface Origin {
@@ -23,12 +24,47 @@ export function originOf(socket: Socket): Origin {
   return origins.get(socket) ?? { remoteAddress, remotePort, entry }
 }
 
-/** One for a process: `house.gate`. */
+export function setOrigin(socket: Socket, origin: Origin): void {
+  origins.set(socket, origin)
+  Object.defineProperties(socket, {
+    remoteAddress: { value: origin.remoteAddress, configurable: true },
+    remotePort: { value: origin.remotePort, configurable: true },
+  })
+}
+
+/** What {@link Gate.fetch} takes, as `fetch` does. */
+export interface GateRequest {
+  readonly method?: string
+  readonly headers?: Readonly<Record<string, string>>
+  readonly body?: string
+  readonly signal?: AbortSignal
+}
+
+/** Options of `https.request` by which a server is checked; they can be sent to a thread. */
+export interface Trust {
+  readonly ca: string | undefined
+  readonly servername: string
+  readonly rejectUnauthorized: true
+}
+
+/** One for a process: `house.gate`. This one is for loopback and asks nothing; see `StrictGate`. */
 export class Gate {
+  /** For `https.request` to another process; undefined when its connections have no TLS. */
+  agent: Agent | undefined
   readonly #doors = new Map<string, Server>()
 
+  /** Whether it looks at who comes, so that other machines may. */
+  get isStrict(): boolean {
+    return false
+  }
+
+  /** Of its ports that speak HTTP. */
+  get scheme(): 'http' | 'https' {
+    return 'http'
+  }
+
   /** From now on stands before `server`; `listen` calls it. */
-  guard(server: Server, door: string): void {
+  guard(server: Server, door: string, _host: string): void {
     this.#doors.set(door, server)
   }
 
@@ -38,16 +74,34 @@ export class Gate {
 
   /** Serves at an open door a connection that the gate of another process has let in. */
   enter(door: string, socket: Socket, origin: Origin): void {
-    origins.set(socket, origin)
-    Object.defineProperties(socket, {
-      remoteAddress: { value: origin.remoteAddress },
-      remotePort: { value: origin.remotePort },
-    })
+    setOrigin(socket, origin)
     this.#doors.get(door)!.emit('connection', socket)
   }
 
-  /** Opens a connection to a port of another process. */
-  connect(options: TcpNetConnectOpts): Socket {
+  /** A client has given a wrong token or password. HTTP's status 401 is counted without this. */
+  countFailure(_door: string, _ip: string): void {}
+
+  /**
+   * Opens a connection to a port of another process. With TLS it is ready at `secureConnect`, and
+   * nothing that is written goes out before the server is checked.
+   * @param _kind the word under which `--allow-plaintext` may list such servers.
+   */
+  connect(options: TcpNetConnectOpts, _kind?: string): Socket {
     return connect({ noDelay: true, ...options })
+  }
+
+  /** Asks the HTTP port of another process; rejects as `fetch` does. */
+  fetch(url: string, init: GateRequest): Promise<Response> {
+    return fetch(url, init)
+  }
+
+  /** Undefined when its connections have no TLS. */
+  trustFor(_host: string): Trust | undefined {
+    return undefined
+  }
+
+  /** For the option `address` of any client, which then connects through this gate. */
+  to(address: string): AddressFinder {
+    return Object.assign(async () => address, { gate: this })
   }
 }

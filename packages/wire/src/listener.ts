@@ -141,7 +141,7 @@ export async function listen(
   port: number,
   gate?: Gate,
 ): Promise<void> {
-  gate?.guard(server, name)
+  gate?.guard(server, name, host)
   await new Promise<void>((resolve, reject) => {
     const onError = (error: NodeJS.ErrnoException): void => {
       const options = { cause: error, details: { listener: name } }

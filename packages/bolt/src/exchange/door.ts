@@ -129,6 +129,10 @@ class Visitor {
   #welcome({ token, client }: { readonly token: string; readonly client: string }): void {
     const { house, visitors, welcome } = this.#hall
     if (!house.token.isEmpty && !house.token.matches(token)) {
+      house.gate?.countFailure(
+        this.#hall.name,
+        this.peer.connection.remoteAddress.replace(/:\d+$/, ''),
+      )
       throw this.#refused('the token is wrong; set SETTEE_TOKEN to that of the control plane')
     }
     if (!clientForm.test(client)) {

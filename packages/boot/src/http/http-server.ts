@@ -127,7 +127,7 @@ class NodeHttpServer implements HttpServer {
     const { host, port } = this.#options
     const bound = this.#server.address()
     const boundPort = typeof bound === 'object' && bound !== null ? bound.port : port
-    return `http://${host.includes(':') ? `[${host}]` : host}:${boundPort}`
+    return `${this.#options.gate?.scheme ?? 'http'}://${host.includes(':') ? `[${host}]` : host}:${boundPort}`
   }
   get connectionCount(): number {
     return this.#connectionCount

@@ -3,6 +3,7 @@ import { defineModule, type Module } from '@settee/boot'
 import type { ConfigKey } from '@settee/nacos'
 import type { ConfigStore, NacosServer } from '@settee/nacos/server'
 import { formatAddress } from '@settee/wire'
+import { hostSetting } from '@settee/kit'
 import { idOf } from '../core/store.ts'
 import { documentsOf, type DocumentKey, type Documents } from '../module.ts'
 
@@ -12,7 +13,7 @@ export const nacos: Module = defineModule({
   summary: 'Serves documents and settings to clients of Nacos.',
   settings: {
     enabled: { type: 'boolean', default: false, summary: 'Serves configuration as Nacos does.' },
-    host: { type: 'string', default: '127.0.0.1', summary: 'Address for clients of Nacos.' },
+    host: { ...hostSetting, summary: 'Address for clients of Nacos.' },
     port: { type: 'port', default: 8848, summary: 'Its port of HTTP; gRPC is 1000 above.' },
     username: { type: 'string', default: 'nacos', summary: 'Name that they log in with.' },
     password: { type: 'secret', default: '', summary: 'Their password; without it, --token.' },

@@ -42,11 +42,12 @@ class Visitor implements Answerer {
 
   async hello(hello: Request<'hello'>): Promise<Response<'hello'>> {
     const { house, fleet } = this.#shell
+    const ip = this.link.peer.connection.remoteAddress.replace(/:\d+$/, '')
     if (!house.token.isEmpty && !house.token.matches(hello.token)) {
+      house.gate.countFailure('config', ip)
       throw refused('the token is wrong; set SETTEE_TOKEN to that of the control plane')
     }
     if (this.#session !== undefined) throw refused('hello is said once')
-    const ip = this.link.peer.connection.remoteAddress.replace(/:\d+$/, '')
     this.#session = fleet.join(hello, ip, this.link)
     this.#helloTimer?.cancel()
     this.#helloTimer = undefined

@@ -7,6 +7,8 @@ export const told = {
   'foreign.text': '“{sentence}”',
   'foreign.report': '{by} 报告：“{sentence}”',
 
+  'need.tlsExpiry': 'TLS 证书将于 {until} 到期，请续期',
+  'need.tlsFiles': '新的 TLS 文件不可用，仍在使用原证书：“{problem}”',
   'need.unreadable': '无法读取 {module} 的待处理事项：“{problem}”。请查看它的页面，并报告此缺陷',
 
   'said.{name} is starting': '{name} 正在启动',

@@ -131,14 +131,20 @@ export class Targets {
   }
 
   #openRpc(): RpcClient {
-    const { identity, clock, random, tracer, meter, log, parts, controlPlane } = this.#house
+    const { identity, clock, random, tracer, meter, log, parts, controlPlane, gate } = this.#house
     const own = parts.find(({ module }) => module.name === 'registry')?.part.doors?.[0]?.address
     const shared = { application: identity.name, clock, random, log }
     this.#registry ??= createRegistryClient({
       ...shared,
-      address: own ?? controlPlane.addressOf('registry'),
+      address: own === undefined ? controlPlane.addressOf('registry') : gate.to(own),
     })
-    return (this.#rpc ??= createRpcClient({ ...shared, registry: this.#registry, tracer, meter }))
+    return (this.#rpc ??= createRpcClient({
+      ...shared,
+      registry: this.#registry,
+      tracer,
+      meter,
+      gate,
+    }))
   }
 }
 

@@ -1,6 +1,8 @@
 /** The places to which a process can send what it observes. */
+import type { Agent } from 'node:http'
 import type { House } from '@settee/boot'
 import { Secret } from '@settee/kit'
+import type { Trust } from '@settee/wire'
 
 const { request } = process.getBuiltinModule('node:http')
 
@@ -16,6 +18,10 @@ export interface Collector {
   readonly onMove?: (listener: () => void) => () => void
   /** Value of the header of that name; empty sends none. */
   readonly authorization: Secret
+  /** How it is checked under TLS. Default: as Node does. */
+  readonly trustFor?: (url: URL) => Trust | undefined
+  /** Makes the connections. Default: Node's. */
+  readonly agent?: Agent | undefined
 }
 
 /** Longest wait for the answer of a collector, in ms. */
@@ -39,7 +45,7 @@ export function collectorAt(urls: string, authorization: Secret): Collector {
 
 /** The store of the control plane, at whatever port it has when it is asked. */
 export function controlPlaneStore(house: House): Collector {
-  const { token } = house
+  const { token, gate } = house
   let known: string | undefined
   return {
     name: 'the control plane',
@@ -53,17 +59,19 @@ export function controlPlaneStore(house: House): Collector {
         known = undefined
         listener()
       }),
+    trustFor: ({ hostname }) => gate.trustFor(hostname.replace(/^\[|\]$/g, '')),
+    agent: gate.agent,
     authorization: token.isEmpty ? token : new Secret(`Bearer ${token.reveal()}`),
   }
 }
 
-async function findStore({ controlPlane, parts }: House): Promise<string> {
+async function findStore({ gate, controlPlane, parts }: House): Promise<string> {
   // The control plane has the store itself, and need not know its own address.
   const own = parts.filter(({ module: { name, api } }) => name === 'observe' && api !== undefined)
   const door = own.flatMap(({ part }) => part.doors ?? [])[0]
   const source = door?.address ?? controlPlane.addressOf('observe')
   const address = typeof source === 'string' ? source : await source()
-  return address.includes('://') ? address : `http://${address}`
+  return address.includes('://') ? address : `${gate.agent ? 'https' : 'http'}://${address}`
 }
 
 export function headersOf(type: string, authorization: Secret): Record<string, string> {
@@ -77,7 +85,7 @@ export function headersOf(type: string, authorization: Secret): Record<string, s
 export function post(
   url: URL,
   type: string,
-  authorization: Secret,
+  { authorization, agent }: Pick<Collector, 'authorization' | 'agent'>,
   body: readonly Buffer[],
 ): Promise<number> {
   const send = url.protocol === 'https:' ? process.getBuiltinModule('node:https').request : request
@@ -86,7 +94,7 @@ export function post(
     'content-length': body.reduce((sum, { length }) => sum + length, 0),
   }
   return new Promise((resolve, reject) => {
-    const sent = send(url, { method: 'POST', headers }, (answer) => {
+    const sent = send(url, { method: 'POST', headers, agent }, (answer) => {
       answer.resume().on('close', () => {
         // The caller writes into the body again.
         if (!sent.writableFinished) sent.destroy()

@@ -154,7 +154,8 @@ export class Exporter<Item> {
     const url = new URL(`${known}/${path}`).href
     const headers = headersOf(contentType, collector.authorization)
     const bodies = this.#queue.map(({ writer }) => Buffer.concat(wrap(writer.bytes())))
-    return bodies.map((body) => ({ url, headers, body, limitMs }))
+    const trust = collector.trustFor?.(new URL(url))
+    return bodies.map((body) => ({ url, trust, headers, body, limitMs }))
   }
 
   #seal(): void {
@@ -207,7 +208,7 @@ export class Exporter<Item> {
     const { writer, count } = this.#queue[0]!
     const status = await callWithContext(untraced, async () => {
       const url = new URL(`${await collector.findUrl(this.#failures)}/${path}`)
-      return post(url, contentType, collector.authorization, wrap(writer.bytes()))
+      return post(url, contentType, collector, wrap(writer.bytes()))
     })
     // Jaeger and Tempo know traces alone, and who names them expects no more.
     const isDone = status < 300 || (status === 404 && name !== 'traces')

@@ -3,9 +3,11 @@
  * those are the spans that tell why. Its event loop turns no more, so a thread does it.
  */
 import { Worker } from 'node:worker_threads'
+import type { Trust } from '@settee/wire'
 
 export interface LastRequest {
   readonly url: string
+  readonly trust?: Trust | undefined
   readonly headers: Readonly<Record<string, string>>
   readonly body: Uint8Array
   /** Longest that it may delay the end, in ms. */
@@ -15,9 +17,9 @@ export interface LastRequest {
 /** A text, so that it starts without loaders and files. */
 const program = `
   const { requests, done } = require('node:worker_threads').workerData
-  const send = ({ url, headers, body }) => new Promise((resolve) =>
+  const send = ({ url, trust, headers, body }) => new Promise((resolve) =>
     require('node:' + url.split(':')[0])
-      .request(url, { method: 'POST', headers }, resolve).on('error', resolve).end(body))
+      .request(url, { ...trust, method: 'POST', headers }, resolve).on('error', resolve).end(body))
   Promise.allSettled(requests.map(send)).then(() => {
     Atomics.store(done, 0, 1)
     Atomics.notify(done, 0)

@@ -6,10 +6,11 @@
 import { extname } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import type { Clock, Timer } from '@settee/kit'
-import { formatAddress } from '@settee/wire'
+import { formatAddress, type Gate } from '@settee/wire'
 import type { Reading } from '../core/readings.ts'
 import { observeError } from '../errors.ts'
 import type { formatMetrics } from '../metrics/prometheus-text.ts'
+import type { FrontPort } from './front-port.ts'
 import { keepPort, type PortKeeper } from './port-keeper.ts'
 import type { TraceStore, TraceStoreOptions } from './trace-store.ts'
 
@@ -97,6 +98,7 @@ export class StoreThread {
   readonly #warnedMs = new Map<string, number>()
   #thread: Worker | undefined
   #keeper: PortKeeper | undefined
+  #front: FrontPort | undefined
   #isStandingBy = false
   #restart: Timer | undefined
   #isStopping = false
@@ -115,7 +117,7 @@ export class StoreThread {
 
   /** Where SDKs send OTLP to; empty before the start. */
   get address(): string {
-    return this.#address
+    return this.#front?.address ?? this.#address
   }
 
   /** At most half a second old. */
@@ -154,6 +156,17 @@ export class StoreThread {
     if (this.#keeper === undefined) return this.start()
     this.#address = `http://${formatAddress(host, this.#keeper.port)}`
     this.#isStandingBy = true
+  }
+
+  /** Lets SDKs send through `gate`. Stops all when the port cannot be had. */
+  async openFront(gate: Gate, wanted: Pick<StoreThreadOptions, 'host' | 'port'>): Promise<void> {
+    const { openFrontPort } = await import('./front-port.ts')
+    try {
+      this.#front = await openFrontPort(gate, wanted, () => Number(new URL(this.#address).port))
+    } catch (error) {
+      await this.stop()
+      throw error
+    }
   }
 
   readonly wake = (): void => {
@@ -223,6 +236,7 @@ export class StoreThread {
   /** Resolves when everything is written. */
   async stop(): Promise<void> {
     this.#isStopping = true
+    this.#front?.stop()
     this.#isStandingBy = false
     this.#restart?.cancel()
     this.#keeper?.release()

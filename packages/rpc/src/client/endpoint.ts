@@ -4,11 +4,19 @@
  */
 import { BoltPeer, frameLength } from '@settee/bolt'
 import { assert, type Clock, type Random, type SetteeError } from '@settee/kit'
-import { Dialer, parseAddress, wireError, type Connection, type TimerWheel } from '@settee/wire'
+import {
+  Dialer,
+  parseAddress,
+  wireError,
+  type Connection,
+  type TimerWheel,
+  type Gate,
+} from '@settee/wire'
 
 export interface EndpointOptions {
   readonly clock: Clock
   readonly random: Random
+  readonly gate?: Gate | undefined
   readonly wheel: TimerWheel
   /** Largest message in either direction. */
   readonly maxFrameBytes: number
@@ -44,6 +52,8 @@ export class Endpoint {
     this.port = target.port
     this.#dialer = new Dialer({
       ...target,
+      gate: options.gate,
+      kind: 'providers',
       clock,
       random,
       maxFrameBytes,

@@ -26,7 +26,7 @@ import {
   type Tracer,
 } from '@settee/kit'
 import type { RegistryClient, Subscription } from '@settee/registry'
-import { TimerWheel } from '@settee/wire'
+import { TimerWheel, type Gate } from '@settee/wire'
 import { badOption, messageRange, rpcError } from '../errors.ts'
 import { createMethodTemplates, dataIdOf } from '../protocol.ts'
 import { createBalancer, isBalancing, type Balancing } from './balancer.ts'
@@ -54,6 +54,8 @@ export interface RpcClientOptions {
   readonly maxFrameBytes?: number
   readonly clock?: Clock
   readonly random?: Random
+  /** That of the process, for TLS. Default: none. */
+  readonly gate?: Gate
   /** Gets a span for each call. Default: none. */
   readonly tracer?: Tracer
   /** Each method is its resource, as `call:shop.Stock:1.0.deduct`. Default: none. */
@@ -107,7 +109,7 @@ export function createRpcClient(options: RpcClientOptions): RpcClient {
   const { balancing, maxFrameBytes, ...limits } = readLimits(options)
   const wheel = new TimerWheel({ clock })
   const { warn } = options.log ?? processLogger.component('rpc')
-  const endpoints = new Endpoints({ clock, random, wheel, maxFrameBytes })
+  const endpoints = new Endpoints({ clock, random, wheel, maxFrameBytes, gate: options.gate })
   const byService = new Map<string, { service: Service; subscription?: Subscription }>()
   let isClosed = false
 
@@ -189,6 +191,7 @@ const optionNames: OptionNames<RpcClientOptions> = {
   backoff: true,
   clock: true,
   random: true,
+  gate: true,
   tracer: true,
   guard: true,
   meter: true,

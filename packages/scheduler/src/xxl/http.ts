@@ -107,6 +107,7 @@ export async function openPort({
     if (method !== 'POST' || headers.origin !== undefined)
       throw refusal('this port is for XXL-Job, not for browsers')
     if (!token.isEmpty && !token.matches(String(headers[tokenHeader] ?? ''))) {
+      gate.countFailure('xxl', ip)
       if (!strangers.has(ip) && strangers.size < maxStrangers) {
         strangers.add(ip)
         log.warn('a caller of XXL-Job is refused: its access token is wrong', { ip })

@@ -10,10 +10,13 @@ import { userInfo } from 'node:os'
 import {
   createControlPlaneAddresses,
   jsonSchemaOf,
+  openGate,
   processSettings,
+  tlsSettings,
   readTexts,
   systemApi,
   type Change,
+  type House,
   type JsonSchema,
   type Module,
   type Need,
@@ -24,11 +27,11 @@ import {
   isSetteeError,
   nearestOf,
   parseConfig,
-  systemClock,
   type AnyMethod,
   type ConfigSchema,
   type Secret,
   type Setting,
+  systemClock,
 } from '@settee/kit'
 import { mqApi } from '@settee/mq/api'
 import { observeApi, type Trace } from '@settee/observe/api'
@@ -136,6 +139,7 @@ export function toWords(name: string): string {
 const connection = {
   url: processSettings.url,
   token: processSettings.token,
+  ...tlsSettings,
   timeout: { type: 'durationMs', default: 30_000, summary: 'Longest wait for the answer.' },
   json: { type: 'boolean', default: false, summary: 'Prints the answer as JSON.' },
 } as const satisfies ConfigSchema
@@ -242,7 +246,10 @@ export function readOptions(options: ConfigSchema, argv: readonly string[]) {
   const { by, url, token, timeout } = config
   if ('why' in options && by === '')
     throw cliError('SETTEE_CLI_USAGE', 'say who asks, with --by NAME')
-  const target = { urls: String(url), token: token as Secret, timeoutMs: Number(timeout) }
+  const tls = Object.fromEntries(
+    Object.keys(tlsSettings).map((key) => [key, (config[key] ?? '') as string]),
+  )
+  const target = { tls, urls: String(url), token: token as Secret, timeoutMs: Number(timeout) }
   return { config, positional: parsed.positional, target }
 }
 
@@ -377,20 +384,26 @@ function refuseUnknownVerb(calls: readonly Call[], [noun, verb = '']: readonly s
 
 interface Target {
   readonly urls: string
+  /** By the keys of `tlsSettings`. */
+  readonly tls?: Readonly<Record<string, string>>
   readonly token: Secret
   readonly timeoutMs: number
 }
 
 /** Of several, that first which applications would take: a change must not go to a node that hangs. */
-async function inOrder(list: string, token: Secret): Promise<Iterable<string>> {
-  const plane = createControlPlaneAddresses(list, token, systemClock)
+async function inOrder(
+  list: string,
+  token: Secret,
+  gate: House['gate'],
+): Promise<Iterable<string>> {
+  const plane = createControlPlaneAddresses(list, token, systemClock, gate)
   const { urls } = plane
   return urls.length === 1 ? urls : new Set([await plane.findUrl().catch(() => urls[0]!), ...urls])
 }
 
 /** Asks the first control plane that can be reached. */
 export async function send(
-  { urls, token, timeoutMs }: Target,
+  { urls, tls, token, timeoutMs }: Target,
   { module, method }: Call,
   fields: Record<string, unknown>,
 ): Promise<unknown> {
@@ -402,12 +415,13 @@ export async function send(
   })
   const query = verb === 'GET' ? `?${new URLSearchParams(fields as Record<string, string>)}` : ''
   const failures: string[] = []
-  for (const url of await inOrder(urls, token)) {
+  const { gate, url: all } = await openGate({ ...tls, url: urls }, systemClock)
+  for (const url of await inOrder(all, token, gate)) {
     const address = `${url}/api/v1/${module.name}${path}${query}`
     let response: Response
     let answer: { error?: { message: string } }
     try {
-      response = await fetch(address, {
+      response = await gate.fetch(address, {
         method: verb,
         signal: AbortSignal.timeout(timeoutMs),
         headers: {
@@ -447,6 +461,7 @@ const failuresToConnect: readonly unknown[] = [
   'ENETUNREACH',
   'ENOTFOUND',
   'ERR_INVALID_URL',
+  'SETTEE_WIRE_CONNECT_FAILED',
   'UND_ERR_CONNECT_TIMEOUT',
 ]
 

@@ -5,6 +5,7 @@
 import type { GrpcStream } from '@settee/grpc'
 import type { GrpcCall, GrpcConnection } from '@settee/grpc/server'
 import { hash53 } from '@settee/kit'
+import type { Gate } from '@settee/wire'
 import type { Subscription } from '../../core/subscription.ts'
 import { checkText } from '../../protocol/message.ts'
 import type { Broker } from '../../server/broker.ts'
@@ -47,10 +48,12 @@ export class Clients {
   readonly all = new Map<string, Client>()
   readonly #lines = new Map<GrpcConnection, Line>()
   readonly #broker: Broker
+  readonly #gate: Gate
   readonly #config: DoorConfig
   readonly #credentials: Credentials
 
-  constructor(broker: Broker, config: DoorConfig, credentials: Credentials) {
+  constructor(broker: Broker, config: DoorConfig, credentials: Credentials, gate: Gate) {
+    this.#gate = gate
     this.#broker = broker
     this.#config = config
     this.#credentials = credentials
@@ -67,6 +70,7 @@ export class Clients {
     const signed = `${dateTime}\n${authorization}`
     if (this.#lines.get(connection)?.signed === signed) return
     if (!isSigned(this.#credentials, dateTime, authorization)) {
+      this.#gate.countFailure('rocketmq', connection.ip)
       throw refusal(
         'UNAUTHORIZED',
         'access key or secret key is wrong (--rocketmq.access-key, --rocketmq.secret)',

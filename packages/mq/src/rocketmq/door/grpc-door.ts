@@ -1,11 +1,9 @@
 /** The port for RocketMQ's gRPC: from bytes to the calls of sending.ts and receiving.ts, and back. */
-import { readFile } from 'node:fs/promises'
-import { createSecureContext } from 'node:tls'
 import type { House } from '@settee/boot'
 import { grpcError, statusOf, type GrpcStream } from '@settee/grpc'
-import { createSelfSigned, GrpcServer, type GrpcCall, type GrpcMethod } from '@settee/grpc/server'
-import { messageOf } from '@settee/kit'
+import { GrpcServer, type GrpcCall, type GrpcMethod } from '@settee/grpc/server'
 import { formatAddress, isLoopback } from '@settee/wire'
+import { createCertificate } from '@settee/wire/secure'
 import { badOption } from '../../errors.ts'
 import { maxBodyBytes } from '../../protocol/message.ts'
 import { tickMs, type Broker } from '../../server/broker.ts'
@@ -48,7 +46,7 @@ const maxMessageBytes = 2 * maxBodyBytes
 const maxConcurrentCalls = 4096
 const drainLimitMs = 3000
 
-/** @throws SETTEE_MQ_BAD_OPTION for a port that would be open to all, or a certificate that cannot serve. */
+/** @throws SETTEE_MQ_BAD_OPTION for a port that would be open to all. */
 export async function openGrpcDoor(
   broker: Broker,
   house: House,
@@ -63,7 +61,12 @@ export async function openGrpcDoor(
     )
   }
   const explain = createExplain(log, clock)
-  const clients = new Clients(broker, config, { accessKey: config['access-key'], secret })
+  const clients = new Clients(
+    broker,
+    config,
+    { accessKey: config['access-key'], secret },
+    house.gate,
+  )
   const sending = new Sending(broker, clients, config, explain)
   const handlers = handlersOf(sending, new Receiving(broker, clients, random, explain))
   const hall = { broker, clients, explain }
@@ -73,7 +76,8 @@ export async function openGrpcDoor(
   for (const name of Object.keys(handlers) as (keyof Handlers)[]) {
     methods[pathOf(name)] = methodOf(hall, calls[name], handlers[name])
   }
-  const tls = await readCertificate(config)
+  // Java, Go, C# and C++ speak TLS unless told otherwise, and take any certificate.
+  const tls = house.gate.scheme === 'https' ? undefined : createCertificate('settee')
   const limits = { maxMessageBytes, maxConcurrentCalls }
   const server = new GrpcServer({
     name: 'rocketmq',
@@ -192,19 +196,5 @@ async function serveTelemetry(
     )
   } finally {
     if (client?.telemetry === stream) client.telemetry = undefined
-  }
-}
-
-/** Java, Go, C# and C++ speak TLS unless told otherwise, and take any certificate. */
-async function readCertificate({ cert, key }: DoorConfig): Promise<{ cert: string; key: string }> {
-  if (cert === '' && key === '') return createSelfSigned('settee')
-  try {
-    const pair = { cert: await readFile(cert, 'utf8'), key: await readFile(key, 'utf8') }
-    createSecureContext(pair)
-    return pair
-  } catch (error) {
-    throw badOption(
-      `--rocketmq.cert and --rocketmq.key must name PEM files that belong together: ${messageOf(error)}`,
-    )
   }
 }

@@ -120,10 +120,9 @@ test('nothing is done without the signature of the token, or without TLS where t
   assert.equal((await strict.connect('ada').send('1')).code, 'FORBIDDEN')
 })
 
-test('the door does not open to other machines without a secret, nor with half a certificate', async (t) => {
+test('the door does not open to other machines without a secret', async (t) => {
   await assert.rejects(
-    startDoor(t, '--allow-remote', '--rocketmq.host', '0.0.0.0'),
+    startDoor(t, '--allow-plaintext=all=10.0.0.0/8', '--rocketmq.host', '0.0.0.0'),
     /rocketmq\.secret/,
   )
-  await assert.rejects(startDoor(t, '--rocketmq.cert', import.meta.filename), /belong together/)
 })

@@ -1,14 +1,13 @@
 /** The settings `--rocketmq.…` of the control plane. */
 import type { Config, ConfigSchema } from '@settee/kit'
+import { hostSetting } from '@settee/kit'
 
 export const settings = {
   enabled: { type: 'boolean', default: false, summary: 'Serves the queue as RocketMQ 5 does.' },
-  host: { type: 'string', default: '127.0.0.1', summary: 'Address for clients of RocketMQ.' },
+  host: { ...hostSetting, summary: 'Address for clients of RocketMQ.' },
   port: { type: 'port', default: 8081, summary: 'Its port (gRPC), with TLS and without.' },
   'access-key': { type: 'string', default: 'rocketmq', summary: 'Name that they sign with.' },
   secret: { type: 'secret', default: '', summary: 'Their secret key; without it, --token.' },
-  cert: { type: 'string', default: '', summary: 'Certificate (PEM file); else a self-signed one.' },
-  key: { type: 'string', default: '', summary: 'Its private key (PEM file).' },
   'tls-only': { type: 'boolean', default: false, summary: 'Refuses clients without TLS.' },
   'check-after': {
     type: 'durationMs',

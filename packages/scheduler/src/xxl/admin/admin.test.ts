@@ -266,7 +266,7 @@ it('strangers, browsers, foreign addresses and one executor too many are refused
     assert.match((await reply).msg!, sentence)
   }
   for (const flags of [
-    ['--xxl.host=0.0.0.0', '--allow-remote'],
+    ['--xxl.host=0.0.0.0', '--allow-plaintext=all=10.0.0.0/8'],
     ['--token=long-enough-to-be-one'],
   ]) {
     await assert.rejects(startAdmin({ argv: ['--xxl.enabled', ...flags] }), /set --xxl.token/)

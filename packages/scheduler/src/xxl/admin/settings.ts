@@ -1,5 +1,6 @@
 /** The settings `--xxl.…` of the control plane. */
 import type { Config, ConfigSchema } from '@settee/kit'
+import { hostSetting } from '@settee/kit'
 
 export const settings = {
   enabled: {
@@ -7,7 +8,7 @@ export const settings = {
     default: false,
     summary: 'Serves executors as the admin of XXL-Job does.',
   },
-  host: { type: 'string', default: '127.0.0.1', summary: 'Address for executors of XXL-Job.' },
+  host: { ...hostSetting, summary: 'Address for executors of XXL-Job.' },
   port: { type: 'port', default: 8080, summary: 'Its port (HTTP), with any context path.' },
   token: { type: 'secret', default: '', summary: 'Their access token; it is sent to them too.' },
   peers: {

@@ -35,7 +35,7 @@ export class Executor {
     const { 'xxl-host': host, 'xxl-token': token, 'xxl-address': address } = config
     if (!isLoopback(host) && (!house.allowRemote || token.isEmpty)) {
       throw badOption(
-        `on ${host} other machines can start jobs; that needs --allow-remote and --job.xxl-token`,
+        `on ${host} other machines can start jobs; that needs --job.xxl-token, and TLS or --allow-plaintext xxl=NETWORK`,
       )
     }
     if (address === '' ? host === '0.0.0.0' || host === '::' : baseOf(address) === undefined) {
@@ -92,7 +92,11 @@ export class Executor {
     }
     this.#port = await openPort({ host, port, gate, token, log, routes }).catch(
       (error: unknown) => {
-        throw badOption(messageOf(error).replace(/`(host|port)`/, '--job.xxl-$1'))
+        throw badOption(
+          messageOf(error)
+            .replace(/`(host|port)`/, '--job.xxl-$1')
+            .replace('`allowRemote`', '--allow-plaintext xxl=NETWORK'),
+        )
       },
     )
     if (
@@ -149,7 +153,9 @@ export class Executor {
     const { isOpen } = this.#desk
     if (isOpen === this.#isRegistered && !(isOpen && clock.monotonic() >= this.#registerAtMs))
       return true
-    const registryValue = baseOf(this.#config['xxl-address'] || `http://${this.door.address}`)
+    const registryValue = baseOf(
+      this.#config['xxl-address'] || `${this.#house.gate.scheme}://${this.door.address}`,
+    )
     const registration = { registryGroup: 'EXECUTOR', registryKey: identity.name, registryValue }
     if (!(await this.#ask(isOpen ? 'registry' : 'registryRemove', registration))) return false
     this.#isRegistered = isOpen

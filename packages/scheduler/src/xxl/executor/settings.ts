@@ -1,5 +1,6 @@
 /** The settings `--job.xxl-…` of an application. */
 import type { Config, ConfigSchema } from '@settee/kit'
+import { hostSetting } from '@settee/kit'
 
 export const executorSettings = {
   'xxl-admin': {
@@ -9,11 +10,7 @@ export const executorSettings = {
       'URLs of an admin of XXL-Job, with commas between: it then fires the jobs of this process.',
   },
   'xxl-token': { type: 'secret', default: '', summary: 'Its access token.' },
-  'xxl-host': {
-    type: 'string',
-    default: '127.0.0.1',
-    summary: 'Address at which it calls this process.',
-  },
+  'xxl-host': { ...hostSetting, summary: 'Address at which it calls this process.' },
   'xxl-port': { type: 'port', default: 0, summary: 'Its port (HTTP); the admin finds any.' },
   'xxl-address': {
     type: 'string',

@@ -1,0 +1,45 @@
+/**
+ * The port of the store behind a strict gate. A thread can be handed neither gate nor socket, so it
+ * listens on loopback, where it asks for the token all the same, and the bytes pass through here.
+ */
+import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
+import { pipeline } from 'node:stream'
+import { formatAddress, listen, originOf, type Gate } from '@settee/wire'
+
+/** As many as the thread takes. */
+const maxConnections = 1000
+
+export interface FrontPort {
+  readonly address: string
+  stop(): void
+}
+
+/** @throws SETTEE_WIRE_LISTEN_FAILED. */
+export async function openFrontPort(
+  gate: Gate,
+  { host, port }: { readonly host: string; readonly port: number },
+  threadPort: () => number,
+): Promise<FrontPort> {
+  const clients = new Set<Socket>()
+  const server = createServer({ noDelay: true }, (client) => {
+    const store = connect({ host: '127.0.0.1', port: threadPort(), noDelay: true })
+    clients.add(client.once('close', () => clients.delete(client)))
+    store.on('data', (answers: Buffer) => {
+      for (const _ of answers.toString('latin1').matchAll(/HTTP\/1\.1 401 /g)) {
+        gate.countFailure('observe', originOf(client).remoteAddress)
+      }
+    })
+    pipeline(client, store, () => {})
+    pipeline(store, client, () => client.destroy())
+  })
+  server.maxConnections = maxConnections
+  await listen(server, 'observe', host, port, gate)
+  server.on('error', () => {})
+  return {
+    address: `${gate.scheme}://${formatAddress(host, (server.address() as AddressInfo).port)}`,
+    stop() {
+      server.close()
+      for (const client of clients) client.destroy()
+    },
+  }
+}

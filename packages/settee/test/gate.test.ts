@@ -1,0 +1,222 @@
+/** Certificates, exceptions and limits, at the ports of small processes. */
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { renameSync, symlinkSync } from 'node:fs'
+import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
+import { join } from 'node:path'
+import { after, test, type TestContext } from 'node:test'
+import { connect as connectTls, createServer as createTlsServer } from 'node:tls'
+import { createApp, defineModule, http, openGate } from '@settee/boot'
+import { createManualClock, systemClock } from '@settee/kit'
+import { log } from '@settee/observe/log'
+import { listen, originOf } from '@settee/wire'
+import { createCertificate, type Certificate } from '@settee/wire/secure'
+import {
+  closed,
+  filesIn,
+  flagsOf,
+  host,
+  portOf,
+  refusalsOf,
+  TestAuthority,
+  until,
+} from './test-authority.ts'
+
+const authority = new TestAuthority()
+const ca = authority.root.cert
+const files = authority.settingsOf('ada')
+const { gate: ada } = await openGate(files, systemClock)
+const { gate: anonymous } = await openGate({ 'tls.ca': files['tls.ca']! }, systemClock)
+after(() => authority.remove())
+
+/** A process with HTTP and the door `who`, which answers each chunk with the name of its client. */
+async function start(t: TestContext, settings: Record<string, string>) {
+  const clock = createManualClock(Date.now())
+  const sockets: Socket[] = []
+  const gauges = new Map<string, () => number>()
+  const server = createServer((socket) => {
+    sockets.push(socket.on('data', () => socket.write(originOf(socket).subject ?? 'nobody')))
+  })
+  const who = defineModule({
+    name: 'who',
+    summary: '',
+    create: ({ gate, meter }) => ({
+      meter: { ...meter, gauge: (name, _options, read) => void gauges.set(name, read) },
+      start: () => listen(server, 'who', settings['host'] ?? host, 0, gate),
+      async stop() {
+        for (const socket of sockets) socket.destroy()
+        await once(server.close(), 'close')
+      },
+    }),
+  })
+  const argv = flagsOf({ 'log.level': 'error', ...settings })
+  const app = await createApp({ name: 'a' })
+    .use(log)
+    .use(who)
+    .use(http({ port: 0 }))
+    .start({ argv, clock })
+  t.after(() => app.stop())
+  const at = { host, port: (server.address() as AddressInfo).port }
+  const needs = () => app.house.parts.flatMap(({ part }) => part.needs?.() ?? [])
+  return { app, at, clock, gauges, needs, refusals: refusalsOf(app), url: app.doors[0]!.address }
+}
+
+/** Empty for who is refused. */
+function ask(socket: Socket, text = '?'): Promise<string> {
+  socket.write(text)
+  return Promise.race([closed(socket), once(socket, 'data').then(String, () => '')])
+}
+
+test('what would be open, or could not work, does not start', async (t) => {
+  const other = authority.settingsOf('other')
+  for (const [settings, sentence] of [
+    [{ host: '0.0.0.0', 'allow-plaintext': 'http=10.0.0.0/8' }, /--allow-plaintext who=NETWORK/],
+    [{ host: '0.0.0.0', 'tls.ca': files['tls.ca']! }, /allow it with --tls.cert/],
+    [{ ...files, host: '0.0.0.0' }, /SETTEE_TOKEN/],
+    [{ ...files, 'tls.ca': '' }, /needed together/],
+    [{ ...files, 'tls.ca': files['tls.key']! }, /holds no certificate/],
+    [{ ...files, 'tls.key': other['tls.key']! }, /key is not that of/],
+    [{ ...files, 'tls.ca': other['tls.cert']! }, /none of the authorities/],
+    [authority.settingsOf('old', { expiresAt: 1000 }), /and not now/],
+    [{ ...files, url: 'http://plane:7091' }, /must begin with https/],
+    [{ url: 'https://a,http://b' }, /must begin with https/],
+    [{ 'allow-plaintext': 'tx=10.0.0.0/' }, /takes a list like/],
+  ] as const) {
+    await assert.rejects(start(t, settings), sentence)
+  }
+})
+
+test('a client says nothing to a server that is foreign, expired, misnamed or without TLS', async () => {
+  const issuer = createCertificate('authority', { isAuthority: true })
+  const heard: Promise<string>[] = []
+  const hear = (socket: Socket) => void heard.push(closed(socket.end('HTTP/1.0 200 OK\r\n\r\n')))
+  const impostors = [{ issuer }, { expiresAt: 1000 }, { hosts: ['elsewhere'] }].map((flaw) =>
+    createTlsServer(authority.issue('x', flaw), hear),
+  )
+  for (const server of [...impostors, createServer(hear)]) {
+    await using _ = server
+    await once(server.listen(0, host), 'listening')
+    const { port } = server.address() as AddressInfo
+    assert.equal(await ask(ada.connect({ host, port }), 'secret'), '')
+    await assert.rejects(ada.fetch(`http://${host}:${port}/secret`, {}))
+    await assert.rejects(
+      ada.fetch(`https://${host}:${port}/secret`, {}),
+      ({ cause }: { cause: { code: string } }) => cause.code === 'SETTEE_WIRE_CONNECT_FAILED',
+    )
+  }
+  assert.doesNotMatch(String(await Promise.all(heard)), /secret/)
+})
+
+test('--tls.name stands for an IP address, and a process knows itself without', async (t) => {
+  const { app, at } = await start(t, authority.settingsOf('pod', { hosts: ['shop'] }))
+  const { gate } = await openGate({ ...files, 'tls.name': 'shop' }, systemClock)
+  assert.equal(await ask(ada.connect(at)), '')
+  assert.equal(await ask(gate.connect(at)), 'ada')
+  assert.equal(await ask(app.house.gate.connect(at)), 'pod')
+})
+
+test('an exception holds for its door and its network alone', async (t) => {
+  const one = await start(t, { ...files, 'allow-plaintext': 'who=127.0.0.0/8,all=10.0.0.0/8' })
+  assert.equal(await ask(connect(one.at)), 'nobody')
+  assert.equal(await ask(ada.connect(one.at)), 'ada')
+  await assert.rejects(fetch(`${one.url.replace('https', 'http')}/health`))
+  const other = await start(t, { ...files, 'allow-plaintext': 'http=127.0.0.1,who=10.0.0.0/8' })
+  assert.equal((await fetch(`${other.url.replace('https', 'http')}/health`)).status, 200)
+  assert.equal(await ask(connect(other.at), 'PROXY TCP4 10.0.0.1 10.0.0.2 1 2\r\n?'), '')
+  for (const [word, name] of [
+    ['all', 'ada'],
+    ['providers', 'nobody'],
+  ]) {
+    const { gate } = await openGate({ ...files, 'allow-plaintext': `${word}=${host}` }, systemClock)
+    assert.equal(await ask(gate.connect(one.at, 'providers')), name)
+  }
+})
+
+test('a session that was begun without a certificate gets none by being resumed', async (t) => {
+  const { app, at } = await start(t, files)
+  const first = connectTls({ host, port: portOf(app.doors[0]!), ca }).resume()
+  const [session] = (await once(first, 'session')) as [Buffer]
+  first.destroy()
+  assert.equal(await ask(connectTls({ ...at, ca, session })), '')
+})
+
+test('floods and silence are cut off, and forgiven', async (t) => {
+  const limits = { 'gate.max-connections': '4', 'gate.max-connects': '3' }
+  const { at, url, clock, refusals, gauges } = await start(t, { ...files, ...limits })
+  const flood = () => Array.from({ length: 10 }, () => closed(connect(at)))
+  const ends = flood()
+  await until(() => refusals.length === 7)
+  clock.advance(1000)
+  ends.push(...flood())
+  await until(() => refusals.length === 16)
+  assert.equal((await anonymous.fetch(`${url}/health`, {})).status, 200)
+  clock.advance(10_000)
+  await Promise.all(ends)
+  assert.deepEqual([...new Set(refusals)], ['rate', 'connections', 'slow'])
+  assert.equal(gauges.get('settee_gate_refused_total')!(), 4)
+  assert.equal(await ask(ada.connect(at)), 'ada')
+})
+
+test('who guesses is shut out for a while, but no holder of a certificate beside them', async (t) => {
+  const { url, clock } = await start(t, { ...files, token: 'right', 'gate.max-failures': '3' })
+  const statusOf = (token: string, gate = anonymous) =>
+    gate
+      .fetch(`${url}/api/v1/system/needs`, { headers: { authorization: `Bearer ${token}` } })
+      .then(
+        ({ status }) => status,
+        () => 0,
+      )
+  assert.deepEqual([await statusOf('a'), await statusOf('b')], [401, 401])
+  await statusOf('c')
+  assert.deepEqual([await statusOf('right'), await statusOf('right', ada)], [0, 200])
+  clock.advance(21_000)
+  assert.equal(await statusOf('right'), 200)
+})
+
+test('files are renewed under load, bad ones are passed over, and a person is told', async (t) => {
+  const link = join(authority.dir, 'current')
+  const swap = (certificate: Certificate): void => {
+    symlinkSync(authority.write(certificate), `${link}.new`)
+    renameSync(`${link}.new`, link)
+  }
+  const old = authority.issue('old', { expiresAt: Date.now() + 86_400_000 })
+  const fresh = authority.issue('fresh')
+  swap(old)
+  const settings = {
+    ...filesIn(link),
+    'tls.check-every': '10ms',
+    'gate.max-connects': '0',
+    'gate.handshake-limit': '1h',
+  }
+  const { app, at, clock, needs, gauges } = await start(t, settings)
+  const lasting = ada.connect(at)
+  assert.equal(await ask(lasting), 'ada')
+  assert.match(needs()[0]!.sentence, /renew it/)
+  assert.ok(gauges.get('settee_tls_expiry_seconds')!() <= 86_400)
+  const names = new Set<string>()
+  const loadUntil = (holds: () => boolean) =>
+    until(async () => {
+      const sockets = Array.from({ length: 4 }, () => app.house.gate.connect(at))
+      const answers = Promise.all(sockets.map((socket) => ask(socket)))
+      clock.advance(10)
+      for (const name of await answers) names.add(name)
+      for (const socket of sockets) socket.destroy()
+      return holds()
+    })
+  for (const [bad, problem] of [
+    [{ ...fresh, cert: fresh.cert + old.cert.slice(0, 200) }, /PEM|asn1/],
+    [{ ...fresh, key: old.key }, /key is not that of/],
+    [authority.issue('late', { expiresAt: 1000 }), /and not now/],
+  ] as const) {
+    swap(bad)
+    await loadUntil(() => needs().some(({ sentence }) => problem.test(sentence)))
+  }
+  assert.deepEqual([...names], ['old'])
+  swap(fresh)
+  await loadUntil(() => names.has('fresh') && needs().length === 0)
+  assert.deepEqual([...names], ['old', 'fresh'])
+  const later = connectTls({ ...at, ca, ...fresh })
+  await ask(later)
+  assert.equal(later.getPeerCertificate().subject.CN, 'fresh')
+  assert.equal(await ask(lasting), 'ada')
+})

@@ -1,0 +1,265 @@
+/** What docs/security.md says of an attacker, tried at every door of a leader and of a follower. */
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { connect as connectHttp2 } from 'node:http2'
+import { createServer } from 'node:https'
+import { connect, type AddressInfo } from 'node:net'
+import { after, before, test } from 'node:test'
+import { connect as connectTls } from 'node:tls'
+import { openGate, type RunningApp } from '@settee/boot'
+import { TestCluster } from '@settee/cluster/testing'
+import { startPostgres } from '@settee/databases/postgres'
+import { systemClock } from '@settee/kit'
+import { createControlPlane } from '@settee/server'
+import { createCertificate, type StrictGate } from '@settee/wire/secure'
+import {
+  client,
+  consume,
+  createApp,
+  defineContract,
+  job,
+  jobs,
+  method,
+  producer,
+  schedule,
+  serve,
+  topic,
+  transactions,
+} from '../src/index.ts'
+import { runSettee } from './process.ts'
+import {
+  closed,
+  eavesdrop,
+  flagsOf,
+  host,
+  portOf,
+  refusalsOf,
+  TestAuthority,
+  until,
+} from './test-authority.ts'
+
+const token = 'a-long-secret-of-services'
+const authority = new TestAuthority()
+const ca = authority.root.cert
+const service = authority.settingsOf('service')
+const { gate: anonymous } = await openGate({ 'tls.ca': service['tls.ca']! }, systemClock)
+const { gate: certified } = await openGate(service, systemClock)
+const plane = createControlPlane()
+const switches = Object.keys(plane.settings).filter((key) => key.endsWith('.enabled'))
+const database = await startPostgres()
+const cluster = new TestCluster(database.url, plane)
+const nodes: RunningApp[] = []
+/** Every other door, also one that is added later, has to demand a certificate. */
+const withSecret = new Set(['http', 'observe', 'config', 'mq', 'job', 'nacos', 'rocketmq', 'xxl'])
+const portAt = (node: RunningApp, door: string) =>
+  portOf(node.doors.find(({ name }) => name === door)!)
+const urlAt = (node: RunningApp, door = 'http') => `https://${host}:${portAt(node, door)}`
+const allDoors = () =>
+  nodes.flatMap((node) => node.doors.map((door) => ({ node, ...door, port: portOf(door) })))
+
+before(async () => {
+  for (const index of [0, 1]) {
+    const settings = {
+      ...authority.settingsOf(`node-${index}`),
+      ...Object.fromEntries(switches.map((key) => [key, 'true'])),
+      host: '0.0.0.0',
+      token,
+      'xxl.token': token,
+      'cluster.advertise': host,
+      'cluster.lease': '60s',
+      'gate.handshake-limit': '60s',
+      'log.level': 'error',
+    }
+    nodes.push(await cluster.start(index, settings))
+    await cluster.leader()
+  }
+})
+
+after(async () => {
+  await cluster[Symbol.asyncDispose]()
+  await database.stop()
+  authority.remove()
+})
+
+test('--host moves every door, and none answers plaintext', async () => {
+  assert.ok(allDoors().length >= 24)
+  for (const { node, name, address, port } of allDoors()) {
+    assert.match(address, /0\.0\.0\.0:/, name)
+    const refusals = refusalsOf(node)
+    assert.equal(await closed(connect(port, host).end('GET /health HTTP/1.0\r\n\r\n')), '', name)
+    assert.ok(refusals.includes('plaintext'), name)
+  }
+})
+
+test('a door without a secret refuses no certificate, a foreign and an expired one', async () => {
+  const issuer = createCertificate('authority', { isAuthority: true })
+  const shown = [{}, authority.issue('x', { issuer }), authority.issue('x', { expiresAt: 1000 })]
+  for (const { node, name, port } of allDoors().filter((door) => !withSecret.has(door.name))) {
+    for (const certificate of shown) {
+      const refusals = refusalsOf(node)
+      assert.equal(await closed(connectTls({ host, port, ca, ...certificate })), '', name)
+      await until(() => refusals.includes('certificate') || refusals.includes('handshake'))
+    }
+  }
+})
+
+test('without the secret the doors of HTTP give nothing but health', async () => {
+  for (const node of nodes) {
+    for (const guess of [{}, { authorization: 'Bearer x', 'xxl-job-access-token': 'x' }]) {
+      const ask = (door: string, path: string, method = 'GET') =>
+        anonymous.fetch(urlAt(node, door) + path, { method, headers: guess })
+      assert.equal((await ask('http', '/health')).status, 200)
+      assert.equal((await ask('http', '/api/v1/system/overview')).status, 401)
+      assert.equal((await ask('http', '/metrics')).status, 401)
+      assert.equal((await ask('observe', '/v1/traces', 'POST')).status, 401)
+      assert.equal((await ask('nacos', '/nacos/v1/cs/configs?dataId=a&group=b')).status, 403)
+      assert.match(await (await ask('xxl', '/api/registry', 'POST')).text(), /token is wrong/)
+    }
+  }
+})
+
+test('gRPC has HTTP/2 also through a follower, and asks for its secret', async () => {
+  for (const node of nodes) {
+    assert.match(await askForRoute(node), /^h2 .*secret key is wrong/s)
+  }
+})
+
+test('who listens in at any door sees no secret', async () => {
+  for (const { name, port } of allDoors()) {
+    const relay = await eavesdrop(port)
+    const socket = certified.connect({ host, port: relay.port })
+    void closed(socket.end(token, () => socket.destroy()))
+    const sent = await relay.sent
+    assert.ok(sent.length > token.length && !sent.includes(token), name)
+  }
+})
+
+test('what a node has said to another is of no use a second time', async () => {
+  const [leader, follower] = nodes.map(({ house }) => house.cluster!)
+  let count = 0
+  leader!.serve('probe', (socket) => socket.resume().end(String(++count)))
+  const port = portAt(nodes[0]!, 'cluster')
+  const relay = await eavesdrop(port)
+  const peer = { id: leader!.self.id, address: `${host}:${relay.port}` }
+  assert.equal(await closed((await follower!.connect(peer, 'probe')).resume()), '1')
+  const said = await relay.sent
+  assert.ok(!said.includes('probe'))
+  await closed(connect(port, host).end(said, 'latin1'))
+  assert.equal(count, 1)
+})
+
+test('the leader judges who comes through a tunnel, and not the node that brings them', async () => {
+  const refusals = refusalsOf(nodes[0]!)
+  const stranger = { remoteAddress: '192.0.2.1', remotePort: 1, entry: '' }
+  for (const origin of [stranger, { ...stranger, isSecure: true }]) {
+    await closed((await nodes[1]!.house.cluster!.tunnel('registry', origin)).resume())
+  }
+  assert.ok(refusals.includes('plaintext') && refusals.includes('certificate'))
+})
+
+for (const [index, name] of ['leader', 'follower'].entries()) {
+  test(`a service and the command line do all their work over TLS at a ${name}`, async (t) => {
+    const url = urlAt(nodes[index]!)
+    const echo = defineContract(`${name}.Echo`, {
+      say: method<string, string>({ timeoutMs: 60_000 }),
+    })
+    const [news, chore] = [topic<string>(name), job<string>(name)]
+    const done = new Set<unknown>()
+    const app = await createApp({ name })
+      .use(serve(echo, { say: (text) => text }))
+      .use(consume(news, (body) => void done.add(body)))
+      .use(schedule(chore, {}, ({ payload }) => void done.add(payload)))
+      .start({ argv: flagsOf({ ...service, url, token, 'log.level': 'error' }) })
+    t.after(() => app.stop())
+    const long = 'x'.repeat(500_000)
+    await transactions(app.house).run({ name }, async () => {
+      assert.ok((await client(app.house, echo).say(long)) === long)
+      await producer(app.house).send(news, 'message')
+      await jobs(app.house).enqueue(chore, 'run')
+    })
+    await until(() => done.size === 2)
+    const headers = { authorization: `Bearer ${token}` }
+    const ask = () => anonymous.fetch(`${url}/api/v1/config/applications`, { headers })
+    await until(async () => (await (await ask()).text()).includes(`"${name}"`))
+    await until(async () =>
+      JSON.stringify(await Promise.all(nodes.map(mapOf))).includes(`"${name}"`),
+    )
+    const refusals = refusalsOf(app)
+    await closed(anonymous.connect({ host, port: portOf(app.doors[0]!) }))
+    assert.ok(refusals.includes('certificate'))
+    const ended = await runSettee([
+      'needs',
+      ...flagsOf({ url, token, 'tls.ca': service['tls.ca']! }),
+    ])
+    assert.equal(ended.stderr, '')
+  })
+}
+
+test('guesses are limited at each door that has a secret', async (t) => {
+  const ports = Object.keys(plane.settings).filter((key) => key.endsWith('.port'))
+  const node = await plane.start({
+    argv: [
+      ...flagsOf({
+        ...service,
+        token,
+        'xxl.token': token,
+        'gate.max-failures': '1',
+        'log.level': 'error',
+      }),
+      ...ports.map((key) => `--${key}=0`),
+      ...switches.map((key) => `--${key}`),
+    ],
+  })
+  t.after(() => node.stop())
+  const shut = new Set<string>()
+  ;(node.house.gate as StrictGate).onRefused = (why, door) =>
+    void (why === 'failures' && shut.add(door))
+  // The node itself tells its ports only to who has the token.
+  await using signpost = createServer(authority.issue('signpost'), (_request, response) =>
+    response.setHeader('connection', 'close').end(JSON.stringify({ doors: node.doors })),
+  )
+  await once(signpost.listen(0, host), 'listening')
+  const url = `https://${host}:${(signpost.address() as AddressInfo).port}`
+  const guesser = await createApp({ name: 'guesser' })
+    .use(consume(topic('any'), () => {}))
+    .use(schedule(job('any'), {}, () => {}))
+    .start({
+      argv: flagsOf({ 'tls.ca': service['tls.ca']!, url, token: 'x', 'log.level': 'error' }),
+    })
+  t.after(() => guesser.stop())
+  const paths = {
+    http: '/api/v1/x',
+    observe: '/v1/traces',
+    nacos: '/nacos/v1/auth/login',
+    xxl: '/',
+  }
+  const guess = { method: 'POST', headers: { authorization: 'Bearer x' } }
+  await until(async () => {
+    await Promise.allSettled([
+      askForRoute(node),
+      ...Object.entries(paths).map(([door, path]) =>
+        anonymous.fetch(urlAt(node, door) + path, guess),
+      ),
+    ])
+    return shut.isSupersetOf(withSecret)
+  })
+})
+
+/** Who has sent traces to the store of this very node. */
+async function mapOf({ house }: RunningApp): Promise<unknown> {
+  const { part } = house.parts.find(({ module }) => module.name === 'observe')!
+  return (part.handlers as { map(request: object): unknown }).map({ minutes: 15 })
+}
+
+/** The protocol that was agreed on, and the answer of RocketMQ's door. */
+async function askForRoute(node: RunningApp): Promise<string> {
+  const session = connectHttp2(urlAt(node, 'rocketmq'), { ca }).on('error', () => {})
+  const call = session.request({
+    ':method': 'POST',
+    ':path': '/apache.rocketmq.v2.MessagingService/QueryRoute',
+    'content-type': 'application/grpc',
+  })
+  const answer = await closed(call.end(Buffer.alloc(5)))
+  session.destroy()
+  return `${session.alpnProtocol} ${answer}`
+}

@@ -1,0 +1,93 @@
+/** Certificates in files, and the tools of somebody on the same network. */
+import { once } from 'node:events'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { pipeline, type Duplex } from 'node:stream'
+import type { RunningApp } from '@settee/boot'
+import { sleep } from '@settee/kit'
+import {
+  createCertificate,
+  type Certificate,
+  type CertificateOptions,
+  type Refusal,
+  type StrictGate,
+} from '@settee/wire/secure'
+
+export const host = '127.0.0.1'
+const maxWaitMs = 60_000
+
+export class TestAuthority {
+  readonly root: Certificate = createCertificate('authority', { isAuthority: true })
+  readonly dir: string = mkdtempSync(join(tmpdir(), 'settee-tls-'))
+
+  issue(name: string, options: CertificateOptions = {}): Certificate {
+    return createCertificate(name, { issuer: this.root, hosts: [host], ...options })
+  }
+
+  /** @returns a new folder for {@link filesIn}. */
+  write({ cert, key }: Certificate): string {
+    const dir = mkdtempSync(join(this.dir, 'files-'))
+    for (const [name, text] of Object.entries({ cert, key, ca: this.root.cert })) {
+      writeFileSync(join(dir, name), text)
+    }
+    return dir
+  }
+
+  settingsOf(name: string, options?: CertificateOptions): Record<string, string> {
+    return filesIn(this.write(this.issue(name, options)))
+  }
+
+  remove(): void {
+    rmSync(this.dir, { recursive: true })
+  }
+}
+
+export function filesIn(dir: string): Record<string, string> {
+  return Object.fromEntries(['cert', 'key', 'ca'].map((name) => [`tls.${name}`, join(dir, name)]))
+}
+
+export function flagsOf(settings: Readonly<Record<string, string>>): string[] {
+  return Object.entries(settings).map(([key, value]) => `--${key}=${value}`)
+}
+
+export function portOf({ address }: { readonly address: string }): number {
+  return Number(address.split(':').at(-1))
+}
+
+export function closed(socket: Duplex): Promise<string> {
+  let heard = ''
+  socket.on('error', () => {}).on('data', (chunk: Buffer) => (heard += chunk.toString('latin1')))
+  return new Promise((resolve) => socket.once('close', () => resolve(heard)))
+}
+
+export async function until(holds: () => unknown): Promise<void> {
+  for (const endMs = performance.now() + maxWaitMs; !(await holds()); await sleep(10)) {
+    if (performance.now() > endMs) throw new Error(`it never holds: ${String(holds)}`)
+  }
+}
+
+/** Grows with each connection that the process refuses. */
+export function refusalsOf({ house }: RunningApp): Refusal[] {
+  const gate = house.gate as StrictGate
+  const tell = gate.onRefused
+  const all: Refusal[] = []
+  gate.onRefused = (reason, ...rest) => {
+    all.push(reason)
+    tell(reason, ...rest)
+  }
+  return all
+}
+
+/** Passes one connection on to `port`, and keeps what its client has sent. */
+export async function eavesdrop(port: number): Promise<{ port: number; sent: Promise<string> }> {
+  const server = createServer().listen(0, host)
+  await once(server, 'listening')
+  const sent = once(server, 'connection').then(([client]: Socket[]) => {
+    server.close()
+    pipeline(client!, connect(port, host), client!, () => client!.destroy())
+    return closed(client!)
+  })
+  return { port: (server.address() as AddressInfo).port, sent }
+}

@@ -1,0 +1,66 @@
+/** What each address has used of each door: leaky buckets, so that every limit heals by itself. */
+import type { Socket } from 'node:net'
+import type { Clock } from '@settee/kit'
+
+/** For one address at one door; 0 is no limit. */
+export interface AddressLimits {
+  readonly maxConnections: number
+  readonly maxConnectsPerSecond: number
+  /** Wrong tokens and passwords. */
+  readonly maxFailuresPerMinute: number
+}
+
+export interface Account {
+  /** Those of the handshake too. */
+  connectionCount: number
+  connectCount: number
+  failureCount: number
+  seenMs: number
+  /** Connections without a certificate, on which secrets could be guessed. */
+  readonly anonymous: Set<Socket>
+}
+
+/** When so many were added, all without a connection are forgotten: a full table must refuse nobody. */
+const maxIdleAccounts = 20_000
+
+export class Accounts {
+  readonly #all = new Map<string, Account>()
+  readonly #limits: AddressLimits
+  readonly #clock: Clock
+  #sweepAtSize = maxIdleAccounts
+
+  constructor(limits: AddressLimits, clock: Clock) {
+    this.#limits = limits
+    this.#clock = clock
+  }
+
+  /** As it stands now. */
+  of(door: string, ip: string): Account {
+    const nowMs = this.#clock.monotonic()
+    const account = this.#all.get(`${door} ${ip}`) ?? this.#add(`${door} ${ip}`, nowMs)
+    const { maxConnectsPerSecond, maxFailuresPerMinute } = this.#limits
+    const seconds = (nowMs - account.seenMs) / 1000
+    account.connectCount = Math.max(0, account.connectCount - seconds * maxConnectsPerSecond)
+    account.failureCount = Math.max(0, account.failureCount - (seconds / 60) * maxFailuresPerMinute)
+    account.seenMs = nowMs
+    return account
+  }
+
+  #add(key: string, seenMs: number): Account {
+    if (this.#all.size >= this.#sweepAtSize) {
+      for (const [old, { connectionCount, anonymous }] of this.#all) {
+        if (connectionCount + anonymous.size === 0) this.#all.delete(old)
+      }
+      this.#sweepAtSize = this.#all.size + maxIdleAccounts
+    }
+    const anonymous = new Set<Socket>()
+    const account = { connectionCount: 0, connectCount: 0, failureCount: 0, seenMs, anonymous }
+    this.#all.set(key, account)
+    return account
+  }
+}
+
+/** Whether one more would be too many. */
+export function isFull(count: number, limit: number): boolean {
+  return limit > 0 && count + 1 > limit
+}

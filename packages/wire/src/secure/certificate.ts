@@ -1,0 +1,93 @@
+/** Makes certificates, for tests and for clients that check none: RFC 5280 in DER, which Node only reads. */
+import { generateKeyPairSync, randomBytes, sign, X509Certificate } from 'node:crypto'
+import { isIPv4 } from 'node:net'
+
+/** A certificate and its key, as PEM. */
+export interface Certificate {
+  readonly name: string
+  readonly cert: string
+  readonly key: string
+}
+
+/** What {@link createCertificate} takes. */
+export interface CertificateOptions {
+  /** Default: itself, which hides the traffic and proves nothing. */
+  readonly issuer?: Certificate
+  /** Whether it may issue others. Default false. */
+  readonly isAuthority?: boolean
+  /** Names and IPv4 addresses. Default: its name. */
+  readonly hosts?: readonly string[]
+  /** In ms since 1970. Default: never. */
+  readonly expiresAt?: number
+}
+
+const tags = {
+  boolean: 1,
+  integer: 2,
+  bits: 3,
+  bytes: 4,
+  id: 6,
+  text: 12,
+  utcTime: 23,
+  time: 24,
+  sequence: 48,
+  set: 49,
+  dnsName: 130,
+  ip: 135,
+  version: 160,
+  extensions: 163,
+}
+const ids = {
+  ecdsaWithSha256: '2a8648ce3d040302',
+  name: '550403',
+  subjectAltName: '551d11',
+  basicConstraints: '551d13',
+}
+const never = Date.UTC(9999, 11, 31, 23, 59, 59)
+
+/** A new key (P-256) and its certificate. */
+export function createCertificate(name: string, options: CertificateOptions = {}): Certificate {
+  const { issuer, isAuthority = false, hosts = [name], expiresAt = never } = options
+  const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
+  const end = new Date(expiresAt).toISOString().replaceAll(/[-:T]|[.][0-9]+/g, '')
+  const names = hosts.map((host) =>
+    isIPv4(host) ? der('ip', Buffer.from(host.split('.').map(Number))) : der('dnsName', host),
+  )
+  const extension = isAuthority
+    ? entry('basicConstraints', der('bytes', der('sequence', der('boolean', Buffer.of(255)))))
+    : entry('subjectAltName', der('bytes', der('sequence', ...names)))
+  const algorithm = entry('ecdsaWithSha256')
+  const signed = der(
+    'sequence',
+    der('version', der('integer', Buffer.of(2))),
+    der('integer', Buffer.of(1), randomBytes(15)),
+    algorithm,
+    subjectOf(issuer?.name ?? name),
+    der('sequence', der('utcTime', '700101000000Z'), der('time', end)),
+    subjectOf(name),
+    publicKey.export({ type: 'spki', format: 'der' }),
+    der('extensions', der('sequence', extension)),
+  )
+  const signature = der('bits', Buffer.of(0), sign('sha256', signed, issuer?.key ?? privateKey))
+  return {
+    name,
+    key: privateKey.export({ type: 'pkcs8', format: 'pem' }),
+    cert: new X509Certificate(der('sequence', signed, algorithm, signature)).toString(),
+  }
+}
+
+function subjectOf(name: string): Buffer {
+  return der('sequence', der('set', entry('name', der('text', name))))
+}
+
+function entry(id: keyof typeof ids, ...values: readonly Buffer[]): Buffer {
+  return der('sequence', der('id', Buffer.from(ids[id], 'hex')), ...values)
+}
+
+function der(tag: keyof typeof tags, ...parts: readonly (Buffer | string)[]): Buffer {
+  const content = Buffer.concat(parts.map((part) => Buffer.from(part)))
+  const { length } = content
+  const digits = length < 256 ? [length] : [length >> 8, length & 255]
+  const size = length < 128 ? digits : [128 + digits.length, ...digits]
+  return Buffer.concat([Buffer.of(tags[tag], ...size), content])
+}

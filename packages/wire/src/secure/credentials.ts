@@ -1,0 +1,100 @@
+/**
+ * Certificate, key and authorities of a process, from PEM files. They are read again and compared,
+ * not watched: Kubernetes swaps a link above the files, of which a watcher hears nothing.
+ */
+import { createPrivateKey, X509Certificate } from 'node:crypto'
+import { readFile } from 'node:fs/promises'
+import { createSecureContext, type SecureContext } from 'node:tls'
+import { messageOf, systemClock } from '@settee/kit'
+import { badOption } from '../errors.ts'
+
+/** Paths; an empty one is not given. */
+export interface CredentialFiles {
+  /** The process's own certificate, and behind it those of intermediate authorities. */
+  readonly cert: string
+  readonly key: string
+  /** Whom these authorities have signed is trusted. Without it servers are checked as Node does. */
+  readonly ca: string
+}
+
+const names = ['cert', 'key', 'ca'] as const
+/** A certificate is overdue in the last fifth of its life, and at most so long before its end, in ms. */
+const maxNoticeMs = 14 * 86_400_000
+
+/** What the files held at one moment. */
+export class Credentials {
+  readonly context: SecureContext
+  /** Undefined for a mere client. */
+  readonly own: X509Certificate | undefined
+  /** When the first link of the chain ends, in ms since 1970; Infinity without files. */
+  readonly expiresAt: number
+  /** From then on a person should be told. */
+  readonly overdueAt: number
+  readonly #files: CredentialFiles
+  readonly #pem: Partial<CredentialFiles>
+
+  /** @throws SETTEE_WIRE_BAD_OPTION for files that are missing, cut off, out of date or no pair. */
+  static async read(files: CredentialFiles, known?: Credentials): Promise<Credentials> {
+    const given = names.filter((name) => files[name] !== '')
+    if (files.cert + files.key !== '' && given.length < names.length) {
+      throw badOption('--tls.cert, --tls.key and --tls.ca are needed together')
+    }
+    try {
+      const pem: Record<string, string> = {}
+      for (const name of given) pem[name] = await readFile(files[name], 'utf8')
+      const isSame = known !== undefined && given.every((name) => pem[name] === known.#pem[name])
+      return isSame ? known : new Credentials(files, pem)
+    } catch (error) {
+      const flags = given.map((name) => `--tls.${name} ${files[name]}`).join(', ')
+      throw badOption(`the files of TLS cannot be used (${flags}): ${messageOf(error)}`)
+    }
+  }
+
+  private constructor(files: CredentialFiles, pem: Partial<CredentialFiles>) {
+    const chain = certificatesIn(pem.cert)
+    this.own = chain[0]
+    if (this.own?.checkPrivateKey(createPrivateKey(pem.key!)) === false) {
+      throw new Error('the key is not that of the certificate')
+    }
+    // A bundle may keep a former authority beside the one that has signed.
+    const authority = certificatesIn(pem.ca)
+      .filter((one) => chain.at(-1)?.checkIssued(one) ?? true)
+      .toSorted((one, other) => Number(other.validToDate) - Number(one.validToDate))
+    if (this.own !== undefined && authority.length === 0) {
+      throw new Error('none of the authorities has issued the certificate')
+    }
+    const lives = [...chain, ...authority.slice(0, 1)].map(lifeOf)
+    this.expiresAt = Math.min(...lives.map(({ to }) => to))
+    this.overdueAt = Math.min(
+      ...lives.map(({ from, to }) => to - Math.min((to - from) / 5, maxNoticeMs)),
+    )
+    this.context = createSecureContext(pem)
+    this.#files = files
+    this.#pem = pem
+  }
+
+  /** The texts of the files, the private key among them. */
+  reveal(): Partial<CredentialFiles> {
+    return this.#pem
+  }
+
+  /** Itself while the files are the same. Throws as {@link read} does. */
+  reread(): Promise<Credentials> {
+    return Credentials.read(this.#files, this)
+  }
+}
+
+/** OpenSSL passes over what it cannot read, and Node takes an empty list for that of the public. */
+function certificatesIn(text: string | undefined): readonly X509Certificate[] {
+  if (text === undefined) return []
+  const blocks = text.split(/(?=-----BEGIN CERT)/).filter((one) => one.includes('-BEGIN CERT'))
+  if (blocks.length === 0) throw new Error('a file holds no certificate')
+  return blocks.map((block) => new X509Certificate(block))
+}
+
+function lifeOf(one: X509Certificate): { from: number; to: number } {
+  // The time of the machine, by which OpenSSL judges too.
+  const [from, now, to] = [Number(one.validFromDate), systemClock.now(), Number(one.validToDate)]
+  if (from <= now && now <= to) return { from, to }
+  throw new Error(`${one.subject} is valid from ${one.validFrom} to ${one.validTo}, and not now`)
+}

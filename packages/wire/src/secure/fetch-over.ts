@@ -1,0 +1,47 @@
+/** Node's `fetch` can be given neither authorities nor a certificate. */
+import { once } from 'node:events'
+import type { IncomingMessage } from 'node:http'
+import { Agent, request } from 'node:https'
+import { buffer } from 'node:stream/consumers'
+import type { TLSSocket } from 'node:tls'
+import { messageOf } from '@settee/kit'
+import { wireError } from '../errors.ts'
+import type { Gate, GateRequest } from '../gate.ts'
+
+/** An unused connection is closed after this time, as by Node's own agent, in ms. */
+const idleMs = 5000
+
+export function createAgent(gate: Gate): Agent {
+  const agent = new Agent({ keepAlive: true, timeout: idleMs })
+  agent.createConnection = ({ host, port }) => gate.connect({ host: host!, port: Number(port) })
+  return agent
+}
+
+/**
+ * Waits for the whole answer, and follows no redirect. When nothing can have been sent, the `cause`
+ * of its error is SETTEE_WIRE_CONNECT_FAILED.
+ */
+export async function fetchOver(
+  agent: Agent,
+  url: string,
+  { body, ...init }: GateRequest,
+): Promise<Response> {
+  const sent = request(url, { ...init, agent })
+  try {
+    sent.on('error', () => {}).end(body)
+    const [answer] = (await once(sent, 'response')) as [IncomingMessage]
+    const bytes = await buffer(answer)
+    return new Response(bytes.length === 0 ? null : bytes, {
+      status: answer.statusCode!,
+      headers: answer.headers as Record<string, string>,
+    })
+  } catch (error) {
+    init.signal?.throwIfAborted()
+    throw failure(error, (sent.socket as TLSSocket | null)?.authorized !== false)
+  }
+}
+
+function failure(cause: unknown, mayBeSent: boolean): TypeError {
+  const unsent = wireError('SETTEE_WIRE_CONNECT_FAILED', messageOf(cause), { cause })
+  return new TypeError('fetch failed', { cause: mayBeSent ? cause : unsent })
+}
