@@ -8,6 +8,8 @@ export const ServiceSummary = v.object({
   dataId: v.string(),
   group: v.string(),
   endpointCount: v.number(),
+  /** Those of the endpoints that mass-offline protection keeps. */
+  keptCount: v.number(),
   subscriberCount: v.number(),
   version: v.number(),
   changedAt: v.number(),
@@ -19,6 +21,8 @@ export const Endpoint = v.object({
   application: v.string(),
   zone: v.string(),
   registeredAt: v.number(),
+  /** It has vanished with many others, and may or may not live. */
+  isKept: v.boolean(),
   /** What the provider has announced besides, such as its weight. */
   attributes: v.record(v.string(), v.string()),
 })
@@ -40,6 +44,10 @@ export const ServiceDetail = v.object({
 })
 export type ServiceDetail = ShownBy<typeof ServiceDetail>
 
+const OfService = v.object({
+  dataId: v.pipe(v.string(), v.description('Its whole name, such as shop.Orders:1.0@DEFAULT.')),
+})
+
 export const registryApi = defineContract('settee.Registry', {
   services: method({
     http: 'GET /services',
@@ -50,9 +58,13 @@ export const registryApi = defineContract('settee.Registry', {
   service: method({
     http: 'GET /services/:dataId',
     summary: 'One service: who provides it and who uses it.',
-    request: v.object({
-      dataId: v.pipe(v.string(), v.description('Its whole name, such as shop.Orders:1.0@DEFAULT.')),
-    }),
+    request: OfService,
     response: ServiceDetail,
+  }),
+  release: method({
+    http: 'POST /services/:dataId/release',
+    summary: 'Drops the vanished endpoints that mass-offline protection keeps of a service.',
+    request: OfService,
+    response: v.object({ releasedCount: v.number() }),
   }),
 })

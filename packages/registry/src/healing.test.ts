@@ -325,16 +325,16 @@ describe('a registry that is away', () => {
     timers.advance(3000)
     const lists: (readonly string[])[] = []
     connectClient(t, server.address).subscribe('shop', (urls) => lists.push(urls))
-    const provider = connectClient(t, server.address)
-    const dead = connectClient(t, server.address)
-    await provider.publish('shop', 'comes back').acknowledged
-    await dead.publish('shop', 'stays away').acknowledged
+    const providers = await connectConsumer(t, server.port, 'other')
+    for (const data of ['comes back', 'stays away']) {
+      const register = { dataId: 'shop', registId: data, version: 1, dataList: [{ data }] }
+      await providers.ask(publisherTemplate, register)
+    }
     await until(() => lists.at(-1)?.length === 2)
     pausedMs = 60_000
     const before = lists.length
     // The first news after the pause are connections that were given up in the meantime.
-    provider.close()
-    dead.close()
+    providers.vanish()
     await until(() => server.connectionCount === 1)
     await connectClient(t, server.address).publish('shop', 'comes back').acknowledged
     await until(() => lists.length > before)

@@ -1,5 +1,6 @@
 /** What the registry measures. */
 import type { Histogram, Meter } from '@settee/kit'
+import { countKept } from './read-model.ts'
 import type { Datum, RegistryServer } from './server.ts'
 
 export function measureRegistry(meter: Meter, server: RegistryServer): void {
@@ -22,6 +23,8 @@ export function measureRegistry(meter: Meter, server: RegistryServer): void {
     providers,
     sum(({ publishers }) => publishers.size),
   )
+  const kept = { summary: 'Providers that have vanished and are kept by mass-offline protection.' }
+  meter.gauge('settee_registry_kept_providers', kept, sum(countKept))
   const consumers = { summary: 'Subscriptions to services.' }
   meter.gauge(
     'settee_registry_subscriptions',

@@ -1,10 +1,13 @@
 /** The registry as a part of the control plane. */
 import { bootError, defineModule, type Module } from '@settee/boot'
 import { hostSetting } from '@settee/kit'
+import * as v from 'valibot'
 import { registryApi } from './api.ts'
+import { defaultPatience } from './core/losses.ts'
 import { measureRegistry } from './metrics.ts'
 import {
   describeService,
+  explainProtection,
   findByBeginning,
   findMissingProviders,
   listServices,
@@ -29,17 +32,55 @@ export const registry: Module = defineModule({
       default: 50,
       summary: 'Least time between two pushes of one service.',
     },
+    hold: {
+      type: 'durationMs',
+      default: defaultPatience.holdMs,
+      isDynamic: true,
+      schema: v.pipe(v.number(), v.minValue(2000)),
+      summary: 'Time for the providers of a silent node to register at another.',
+    },
+    'protect-percent': {
+      type: 'integer',
+      default: defaultPatience.protectPercent,
+      isDynamic: true,
+      schema: v.pipe(v.number(), v.minValue(0), v.maxValue(100)),
+      summary: 'A list is kept when this share of it vanishes at once; 0 never keeps one.',
+    },
+    'protect-min': {
+      type: 'integer',
+      default: defaultPatience.protectMinEndpoints,
+      isDynamic: true,
+      summary: 'Lists with fewer endpoints are never kept.',
+    },
+    'protect-window': {
+      type: 'durationMs',
+      default: defaultPatience.protectWindowMs,
+      isDynamic: true,
+      summary: 'Endpoints that vanish within this time vanish at once.',
+    },
+    'protect-for': {
+      type: 'durationMs',
+      default: defaultPatience.protectForMs,
+      isDynamic: true,
+      summary: 'Longest time for which a list is kept.',
+    },
   },
   api: registryApi,
-  create(
-    { clock, allowRemote, gate, meter, log },
-    { host, port, 'warm-up': warmUpMs, 'push-pause': pushPauseMs },
-  ) {
+  create({ clock, cluster, allowRemote, gate, meter, log }, settings) {
+    const { host, port, 'warm-up': warmUpMs, 'push-pause': pushPauseMs } = settings
     const server = createRegistryServer({
       host,
       port,
       allowRemote,
       gate,
+      cluster,
+      patience: () => ({
+        holdMs: settings.hold,
+        protectPercent: settings['protect-percent'],
+        protectMinEndpoints: settings['protect-min'],
+        protectWindowMs: settings['protect-window'],
+        protectForMs: settings['protect-for'],
+      }),
       warmUpMs,
       pushPauseMs,
       clock,
@@ -57,10 +98,24 @@ export const registry: Module = defineModule({
         const { address, connectionCount } = server
         return [{ address, protocol: 'Bolt v1, v2', connectionCount }]
       },
-      needs: () => findMissingProviders(server.data),
+      needs: () => [
+        ...server.keptLists.map(explainProtection),
+        ...findMissingProviders(server.data),
+      ],
       story: (key) => tellRegistrations(server.data, key),
       handlers: {
         services: () => listServices(server.data),
+        release({ dataId }, { describe }) {
+          const releasedCount = server.release(dataId)
+          if (releasedCount === 0) {
+            throw bootError(
+              'SETTEE_HTTP_NOT_FOUND',
+              `no endpoint of ${dataId} is kept; see settee needs`,
+            )
+          }
+          describe({ sentence: `released the kept endpoints of ${dataId}` })
+          return { releasedCount }
+        },
         service({ dataId }) {
           const service = describeService(server.data, dataId)
           if (service !== undefined) return service

@@ -28,6 +28,8 @@ export interface PushesOptions {
   readonly wheel: TimerWheel
   /** Whether publishers may be missing still; see ReceivedData. */
   readonly isPartial: () => boolean
+  /** Whether nothing is to be pushed yet; the next look after that finds what is owed. */
+  readonly isWaiting: () => boolean
   /** Told when a subscriber has acknowledged a list. */
   readonly onPushed: () => void
   /** Told when it has all of a changed list, with the time of the oldest change that it lacked. */
@@ -111,7 +113,7 @@ export class Pushes {
   #push(subscription: Subscription): void {
     const { peer, session, isPartial } = this.#options
     // It may have been closed while the last push was under way.
-    if (!session.subscriptions.has(subscription)) return
+    if (!session.subscriptions.has(subscription) || this.#options.isWaiting()) return
     const call = new PushCall(this, subscription, isPartial)
     this.#underWay.set(subscription, call)
     peer.call(call)

@@ -1,6 +1,7 @@
 /** What people see of the registry, made from its state. */
 import type { Need, StoryLine } from '@settee/boot'
 import type { Endpoint, ServiceDetail, ServiceSummary } from './api.ts'
+import type { KeptList } from './core/presence.ts'
 import type { Datum, Publisher } from './core/registry.ts'
 
 type Data = ReadonlyMap<string, Datum>
@@ -54,6 +55,29 @@ export function findMissingProviders(data: Data): readonly Omit<Need, 'module'>[
     })
 }
 
+/** Why a list is kept, and what a person can do. */
+export function explainProtection({ protection, kept }: KeptList): Omit<Need, 'module'> {
+  const { dataId } = kept[0]!.register
+  const { healthyCount, since } = protection
+  return {
+    id: `registry:protected:${dataId}`,
+    kind: 'massOffline',
+    sentence:
+      `${kept.length} of ${healthyCount} endpoints of ${dataId} vanished at once without ` +
+      'unregistering; they stay listed until they are back or replaced, at most for ' +
+      'registry.protect-for. Check them and the network; if they are gone for good: ' +
+      `settee registry release ${dataId}`,
+    values: { dataId, keptCount: kept.length, healthyCount },
+    since,
+    page: `/services/${encodeURIComponent(dataId)}`,
+  }
+}
+
+/** Endpoints that are listed by mass-offline protection alone. */
+export function countKept({ publishers }: Datum): number {
+  return publishers.values().reduce((count, { isKept }) => count + Number(isKept), 0)
+}
+
 /** When providers of a service, or of an application, came. */
 export function tellRegistrations(data: Data, key: string): readonly StoryLine[] {
   return [...data.values()].flatMap(({ dataId, publishers }) =>
@@ -77,6 +101,7 @@ function summarize(datum: Datum): ServiceSummary {
     dataId,
     group,
     endpointCount: publishers.size,
+    keptCount: countKept(datum),
     subscriberCount: subscriptions.size,
     version,
     changedAt,
@@ -84,7 +109,7 @@ function summarize(datum: Datum): ServiceSummary {
 }
 
 /** What a publisher announces, such as `127.0.0.1:12200?app_name=stock&weight=100`. */
-function describeEndpoints({ register, registeredAt }: Publisher): Endpoint[] {
+function describeEndpoints({ register, registeredAt, isKept }: Publisher): Endpoint[] {
   return register.dataList.map(({ data }) => {
     const question = data.indexOf('?')
     const parameters = new URLSearchParams(question === -1 ? '' : data.slice(question + 1))
@@ -93,6 +118,7 @@ function describeEndpoints({ register, registeredAt }: Publisher): Endpoint[] {
       application: register.appName,
       zone: register.zone,
       registeredAt,
+      isKept,
       attributes: Object.fromEntries(parameters),
     }
   })

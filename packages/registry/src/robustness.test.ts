@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { connect } from 'node:net'
 import { afterEach, describe, test } from 'node:test'
 import { FrameEncoder, frameLength, type RequestTemplate } from '@settee/bolt'
-import { createManualClock, createSeededRandom, type Random } from '@settee/kit'
+import { createManualClock, createSeededRandom, isSetteeError, type Random } from '@settee/kit'
 import { ByteWriter, Listener } from '@settee/wire'
 import { createRegistryClient, type RegistryClient } from './client/registry-client.ts'
 import { publisherTemplate, subscriberTemplate } from './protocol/templates.ts'
@@ -100,7 +100,7 @@ describe('registry under bad company', () => {
   })
 
   test('100,000 mutated frames disturb nobody and leave nothing behind', async () => {
-    const server = await startServer()
+    const server = await startServer({ patience: () => ({ protectPercent: 0 }) })
     const provider = connectClient(server.address)
     await provider.publish('shop', '127.0.0.1:1').acknowledged
     const random = createSeededRandom(20_260_102)
@@ -121,7 +121,10 @@ describe('registry under bad company', () => {
     const client = createRegistryClient({
       application: 'test',
       address: server.address,
-      onWarning: (error) => refused.resolve(error as Error),
+      onWarning(error) {
+        // A busy machine may cause a warning of an outage first.
+        if (isSetteeError(error, 'SETTEE_REGISTRY_REFUSED')) refused.resolve(error)
+      },
     })
     cleanups.push(() => client.close())
     const all = Promise.withResolvers<void>()
@@ -215,9 +218,11 @@ describe('registry in order', () => {
       return count === 4 && data.every(({ subscriptions }) => subscriptions.size === 5)
     }
     while (!isBack()) await new Promise((resolve) => setTimeout(resolve, 5))
-    await Promise.all(
-      watched.map((one, i) => one.until((urls) => one.lists.length > before[i]! && isWhole(urls))),
-    )
+    const all = [...second.data.values()].flatMap(({ subscriptions }) => [
+      ...subscriptions.values(),
+    ])
+    while (all.some((one) => one.pushedVersion !== one.datum.version))
+      await new Promise(setImmediate)
     for (const [i, { lists }] of watched.entries()) {
       for (const urls of lists.slice(before[i])) assert.ok(isWhole(urls), urls.join())
     }

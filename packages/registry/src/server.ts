@@ -31,6 +31,11 @@ import {
   type RegistryLimits,
   type Session,
 } from './core/registry.ts'
+import { tickMs } from './core/ledgers.ts'
+import { defaultPatience, type Patience } from './core/losses.ts'
+import { Presence, type KeptList } from './core/presence.ts'
+import type { Gossip, GossipOptions } from './gossip.ts'
+import { explainProtection } from './read-model.ts'
 import { badOption } from './errors.ts'
 import {
   parseComparison,
@@ -59,6 +64,10 @@ export interface RegistryServerOptions {
   /** That of the process. Default: none. */
   readonly gate?: Gate | undefined
   readonly limits?: Partial<RegistryLimits>
+  /** The nodes with which endpoints are shared. Default: none. */
+  readonly cluster?: GossipOptions['cluster'] | undefined
+  /** Asked whenever it is needed, so it may change. Defaults: see {@link Patience}. */
+  readonly patience?: () => Partial<Patience>
   /**
    * Time after a start, or after a pause of the process, in which pushes are marked partial, in ms.
    * Default 5000; 0 is none.
@@ -82,6 +91,10 @@ export interface RegistryServer extends Service {
   readonly data: ReadonlyMap<string, Datum>
   /** Grows with every change of {@link data}. */
   readonly version: number
+  /** What mass-offline protection keeps at the moment. */
+  readonly keptLists: readonly KeptList[]
+  /** Drops what is kept of a service, on all nodes; returns how many endpoints that were. */
+  release(dataId: string): number
 }
 
 const numbers = {
@@ -96,13 +109,15 @@ const optionNames: OptionNames<RegistryServerOptions> = {
   allowRemote: true,
   gate: true,
   limits: true,
+  cluster: true,
+  patience: true,
   clock: true,
   log: true,
   meter: true,
 }
 
-/** How often what consumers have is compared with what they should have, in ms. */
-const checkPeriodMs = 1000
+/** A new node pushes nothing until its peers have informed it, or for so long, in ms. */
+const maxPeerWaitMs = 5000
 const consumersPerTurn = 20
 /**
  * A process that has not looked for so long was stopped: its clients may have given up their
@@ -137,6 +152,11 @@ class BoltRegistryServer implements RegistryServer {
   readonly #pushSeconds: Histogram
   /** Services that somebody provides, by dataInfoId. */
   readonly #provided = new Set<string>()
+  readonly #presence: Presence
+  readonly #cluster: RegistryServerOptions['cluster']
+  #gossip: Gossip | undefined
+  /** Services of which the log has said that they are protected, by dataId. */
+  #protected = new Set<string>()
   #version = 0
   #warmUp: Timer | undefined
   #nextCheck: Timer | undefined
@@ -150,6 +170,9 @@ class BoltRegistryServer implements RegistryServer {
     this.#pushSeconds = measurePushes(options.meter ?? silentMeter)
     this.#wheel = new TimerWheel({ clock: this.#clock })
     this.#registry = new Registry(options.limits)
+    this.#cluster = options.cluster
+    const patience = (): Patience => ({ ...defaultPatience, ...options.patience?.() })
+    this.#presence = new Presence(this.#registry, patience, options.cluster?.self.id)
     this.#pacer = createPushPacer(this.#clock, pushPauseMs)
     this.#warmUpMs = warmUpMs
     this.#listener = new Listener({
@@ -178,16 +201,42 @@ class BoltRegistryServer implements RegistryServer {
   get version(): number {
     return this.#version
   }
+  get keptLists(): readonly KeptList[] {
+    return this.#presence.keptLists
+  }
+  get #isInformed(): boolean {
+    return this.#cluster === undefined || this.#gossip?.isInformed === true
+  }
+
+  release(dataId: string): number {
+    const all = this.keptLists.flatMap(({ kept }) => kept)
+    const released = all.filter(({ register }) => register.dataId === dataId)
+    this.#onChanged(this.#presence.stepRelease(released, this.#clock.now()))
+    return released.length
+  }
 
   async start(): Promise<void> {
     await this.#listener.start()
     this.#beginWarmUp()
+    if (this.#cluster !== undefined) {
+      const { Gossip } = await import('./gossip.ts')
+      this.#gossip = new Gossip({
+        cluster: this.#cluster,
+        presence: this.#presence,
+        clock: this.#clock,
+        log: this.#log,
+        onChanged: (changed) => this.#onChanged(changed),
+        onInformed: () => this.#renew(),
+      })
+    }
     this.#check()
   }
 
   async stop(): Promise<void> {
     this.#warmUp?.cancel()
     this.#nextCheck?.cancel()
+    // First, so that the others hold the endpoints of this node while their providers move.
+    this.#gossip?.stop()
     await this.#listener.stop()
     this.#pacer.stop()
   }
@@ -198,15 +247,22 @@ class BoltRegistryServer implements RegistryServer {
     this.#warmUp?.cancel()
     this.#warmUp = this.#clock.after(this.#warmUpMs, () => {
       this.#warmUp = undefined
-      // From now on a list says everything, and that is news to all.
-      this.#registry.stepRenew(this.#clock.now())
-      void this.#checkAll()
+      this.#renew()
     })
+  }
+
+  /** From now on a list may say everything, and that is news to all. */
+  #renew(): void {
+    this.#registry.stepRenew(this.#clock.now())
+    void this.#checkAll()
   }
 
   readonly #check = (): void => {
     this.#noticePause()
-    this.#nextCheck = this.#clock.after(checkPeriodMs, this.#check)
+    this.#nextCheck = this.#clock.after(tickMs, this.#check)
+    this.#onChanged(this.#presence.stepTick(this.#clock.now()))
+    this.#gossip?.tick()
+    this.#tellProtections()
     void this.#checkAll()
   }
 
@@ -244,7 +300,8 @@ class BoltRegistryServer implements RegistryServer {
       peer,
       session,
       wheel: this.#wheel,
-      isPartial: () => this.#warmUp !== undefined,
+      isPartial: () => this.#warmUp !== undefined || !this.#isInformed,
+      isWaiting: () => !this.#isInformed && this.#presence.ledgers.ageMs <= maxPeerWaitMs,
       onPushed: () => this.#version++,
       onCaughtUp: (changedMs) =>
         this.#pushSeconds.record((this.#clock.monotonic() - changedMs) / 1000),
@@ -264,8 +321,25 @@ class BoltRegistryServer implements RegistryServer {
     this.#noticePause()
     this.#pushes.delete(session)
     this.#version++
-    for (const datum of this.#registry.stepDisconnect(session, this.#clock.now())) {
-      this.#pushToAll(datum)
+    this.#onChanged(this.#presence.stepDisconnect(session, this.#clock.now()))
+  }
+
+  #onChanged(changed: readonly Datum[]): void {
+    this.#version += changed.length
+    for (const datum of changed) this.#pushToAll(datum)
+    this.#gossip?.spread()
+  }
+
+  #tellProtections(): void {
+    const ended = this.#protected
+    this.#protected = new Set()
+    for (const { values, sentence } of this.keptLists.map(explainProtection)) {
+      const dataId = String(values['dataId'])
+      if (!ended.has(dataId)) this.#log.warn(sentence)
+      this.#protected.add(dataId)
+    }
+    for (const dataId of ended.difference(this.#protected)) {
+      this.#log.info(`${dataId} is protected no longer: only registered endpoints are listed`)
     }
   }
 
@@ -301,9 +375,9 @@ class BoltRegistryServer implements RegistryServer {
       if (frame.className === RegistryClass.publisherRegister) {
         const publisher = parsePublisherRegister(content)
         register = publisher
-        const changed = this.#registry.stepPublish(session, publisher, now)
+        const changed = this.#presence.stepPublish(session, publisher, now)
         answerRegister(frame, peer, register)
-        if (changed !== undefined) this.#pushToAll(changed)
+        this.#onChanged(changed)
       } else if (frame.className === RegistryClass.subscriberRegister) {
         const subscriber = parseSubscriberRegister(content)
         register = subscriber

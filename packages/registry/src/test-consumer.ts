@@ -17,6 +17,8 @@ export interface TestConsumer {
   readonly pushes: readonly ReceivedPush[]
   /** The next push, as soon as there is one. */
   next(): Promise<ReceivedPush>
+  /** Ends the connection without a word. */
+  vanish(): void
   /** Sends a request and resolves with its answer. */
   ask(template: RequestTemplate, content: unknown): Promise<unknown>
 }
@@ -60,6 +62,7 @@ export async function connectConsumer(
   return {
     pushes,
     ask,
+    vanish: () => dialer.close(),
     next: () =>
       new Promise((resolve) => {
         const ready = pushes.shift()

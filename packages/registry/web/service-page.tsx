@@ -8,7 +8,9 @@ import {
   Label,
   linkTo,
   Loaded,
+  NeedNotices,
   Panel,
+  ReasonDialog,
   RecordTable,
   useAnswer,
   useServerNow,
@@ -41,6 +43,7 @@ export function ServicePage({ fields }: PageProps): ReactNode {
           <Loaded query={query}>
             {(service) => (
               <>
+                {service.keptCount > 0 ? <Protection dataId={dataId} /> : null}
                 <ServiceFacts service={service} />
                 <Endpoints service={service} />
                 <Subscribers service={service} />
@@ -49,6 +52,26 @@ export function ServicePage({ fields }: PageProps): ReactNode {
           </Loaded>
         </>
       )}
+    </>
+  )
+}
+
+function Protection({ dataId }: { readonly dataId: string }): ReactNode {
+  const { t } = useWords(registryWords)
+  return (
+    <>
+      <NeedNotices fits={({ id }) => id === `registry:protected:${dataId}`} />
+      <div className="toolbar">
+        <ReasonDialog
+          api={registry}
+          method="release"
+          request={{ dataId }}
+          action={t('release')}
+          title={t('releaseTitle')}
+        >
+          <p>{t('releaseHint')}</p>
+        </ReasonDialog>
+      </div>
     </>
   )
 }
@@ -76,9 +99,10 @@ function Endpoints({ service }: { readonly service: ServiceDetail }): ReactNode 
       key: 'address',
       title: t('common.address'),
       place: 'lead',
-      render: ({ address, attributes }) => (
+      render: ({ address, attributes, isKept }) => (
         <span className="stacked">
           <code>{address}</code>
+          {isKept ? <Label tone="waiting">{t('kept')}</Label> : null}
           <Attributes attributes={attributes} />
         </span>
       ),

@@ -97,8 +97,14 @@ function useServiceColumns(): readonly Column<ServiceSummary>[] {
       key: 'endpoints',
       title: t('endpoints'),
       align: 'end',
-      render: ({ endpointCount }) =>
-        endpointCount === 0 ? <Label tone="waiting">0</Label> : format.count(endpointCount),
+      render: ({ endpointCount, keptCount }) =>
+        keptCount > 0 ? (
+          <Label tone="waiting">{t('keptCount', { kept: keptCount, all: endpointCount })}</Label>
+        ) : endpointCount === 0 ? (
+          <Label tone="waiting">0</Label>
+        ) : (
+          format.count(endpointCount)
+        ),
     },
     {
       key: 'subscribers',

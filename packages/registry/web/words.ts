@@ -21,6 +21,12 @@ export const registryWords = defineWords(
     startProvider:
       'Start a provider, or look why it has ended: callers learn of it at once. Until then they keep to the last addresses they know.',
     noSubscribers: 'Nobody uses this service now.',
+    kept: 'vanished, kept',
+    keptCount: '{kept} of {all} kept',
+    release: 'Release',
+    releaseTitle: 'Release the kept endpoints?',
+    releaseHint:
+      'Callers stop using them, even those that still answer. A provider that registers again is listed again.',
     zone: 'Zone',
     registered: 'Registered',
     attributes: 'Attributes',
@@ -47,6 +53,11 @@ export const registryWords = defineWords(
     startProvider:
       '请启动提供者，或查明它为何终止；调用方会立即得知。在此之前它们沿用最后已知的地址。',
     noSubscribers: '目前没有使用者。',
+    kept: '已失联，保留中',
+    keptCount: '{all} 个中保留 {kept} 个',
+    release: '解除保护',
+    releaseTitle: '移除保留的端点？',
+    releaseHint: '调用方将不再使用它们，即使它们仍能应答。重新注册的提供者会再次列出。',
     zone: '机房',
     registered: '注册时间',
     attributes: '属性',
@@ -56,6 +67,9 @@ export const registryWords = defineWords(
   },
   {
     'need.noProvider': '没有人提供 {dataId}，而 {callers} 正在调用它；请启动提供者',
+    'need.massOffline':
+      '{dataId} 的 {healthyCount} 个端点中有 {keptCount} 个未注销便同时失联；它们将保留至恢复或被替换，最长为 registry.protect-for。请检查它们和网络；若确已下线，请解除保护',
+    'change.release': '移除了 {dataId} 保留的端点',
     'story.provided': '{application} 开始提供',
   },
 )

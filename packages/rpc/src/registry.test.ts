@@ -61,6 +61,40 @@ describe('with a registry', () => {
     assert.equal(await rpc.client(contract).who(1, { timeoutMs: 10_000 }), 'good')
   })
 
+  test('providers that are only kept are called when no other is left', async (t) => {
+    const registry = await startRegistry(t)
+    const live = await startProvider(t, registry, 'live')
+    const unseen = createServer(t, {})
+    unseen.serve(contract, { who: () => 'kept' })
+    await unseen.start()
+    const consumer = join(t, registry, 'consumer')
+    const rpc = createClient(t, { registry: consumer, connectWaitMs: 10_000 })
+    const client = rpc.client(contract)
+    const who = (): Promise<string> => client.who(1, { timeoutMs: 10_000 })
+    const cut = Promise.withResolvers<void>()
+    const cable = createTcpServer((near) => {
+      const far = connect(registry.port, '127.0.0.1')
+      near.pipe(far).pipe(near)
+      for (const end of [near, far]) void cut.promise.then(() => end.destroy())
+      cable.close()
+    })
+    await once(cable.listen(0, '127.0.0.1'), 'listening')
+    const address = `127.0.0.1:${(cable.address() as AddressInfo).port}`
+    const lost = createRegistryClient({ address, application: 'lost', onWarning() {} })
+    t.after(() => lost.close())
+    const dataId = 'test.Who:1.0@DEFAULT'
+    for (const url of [unseen.address, '127.0.0.1:1']) await lost.publish(dataId, url).acknowledged
+    for (const seen = new Set(); seen.size < 2;) seen.add(await who())
+    cut.resolve()
+    const datum = [...registry.data.values()][0]!
+    const isTold = (): boolean =>
+      datum.subscriptions.values().every((one) => one.pushedVersion === datum.version)
+    while (registry.keptLists.length === 0 || !isTold()) await who()
+    for (let i = 0; i < 20; i++) assert.equal(await who(), 'live')
+    await live.stop()
+    assert.equal(await who(), 'kept')
+  })
+
   test('a service that nobody provides is named', async (t) => {
     const registry = await startRegistry(t)
     const consumer = join(t, registry, 'consumer')

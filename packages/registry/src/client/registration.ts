@@ -7,7 +7,8 @@
  *       ├──────────┼──(no answer)── after 0.2 to 5 s
  *       └─ refused ◄──(refused)──── after 5 s to 1 min: limits and versions of the registry change
  *
- * To withdraw is to tell as well: until the registry has taken it, or has lost the connection.
+ * To withdraw is to tell as well: until the registry has taken it. A subscription also ends with its
+ * connection; a publication may be held beyond it, and is withdrawn on the next one.
  */
 import type { BoltPeer, RequestTemplate } from '@settee/bolt'
 import {
@@ -25,7 +26,7 @@ import {
   type RegisterResponse,
   type SubscriberRegister,
 } from '../protocol/messages.ts'
-import { RegistryCall } from '../protocol/templates.ts'
+import { publisherTemplate, RegistryCall } from '../protocol/templates.ts'
 
 export interface RegistrationOptions {
   readonly template: RequestTemplate
@@ -56,6 +57,8 @@ export class Registration {
   #register: PublisherRegister | SubscriberRegister | undefined
   #retry: Timer | undefined
   #failureCount = 0
+  /** Connections over which it was published. Nodes know its last word by the higher version. */
+  #publishedCount = 0
   #isRefusalTold = false
 
   constructor(options: RegistrationOptions) {
@@ -82,8 +85,8 @@ export class Registration {
   /** Tells the registry, unless it has been told on this connection. */
   tell(peer: BoltPeer): void {
     if (this.#peer !== peer) {
-      // The registry has forgotten what came over an earlier connection.
-      if (this.#isWithdrawn) return this.end()
+      if (this.#isWithdrawn && this.#publishedCount === 0) return this.end()
+      if (this.#options.template === publisherTemplate) this.#publishedCount++
       this.#begin()
       this.#peer = peer
       this.#register = undefined
@@ -92,9 +95,10 @@ export class Registration {
     this.#retry?.cancel()
     const { template, describe } = this.#options
     const register = describe(peer.connection.localAddress.replace(/:\d+$/, ''))
+    const version = register.version + Math.max(this.#publishedCount - 1, 0)
     this.#register = this.#isWithdrawn
-      ? { ...register, eventType: 'UNREGISTER', version: register.version + 1 }
-      : register
+      ? { ...register, eventType: 'UNREGISTER', version: version + 1 }
+      : { ...register, version }
     this.#state = 'asked'
     const asked = this.#register
     peer.call(
@@ -108,19 +112,25 @@ export class Registration {
     )
   }
 
-  /** Takes it back; resolves when the registry knows, or after a second. */
+  /** Takes it back; resolves when the registry knows, is not connected, or after a second. */
   withdraw(): Promise<void> {
     if (!this.#isWithdrawn) {
       this.#isWithdrawn = true
       this.#acknowledged.reject(closedError())
       this.#begin()
-      // What was never told on this connection need not be taken back.
       const isTold = this.#register !== undefined && this.#peer?.connection.isOpen === true
       if (isTold) this.tell(this.#peer!)
+      else if (this.#publishedCount > 0) this.#over.resolve()
       else this.end()
     }
     const limit = this.#options.clock.after(withdrawalWaitMs, this.#over.resolve)
     return this.#over.promise.finally(() => limit.cancel())
+  }
+
+  /** Ends it with a last word, so that the registry does not take it for lost. */
+  leave(): void {
+    if (this.#publishedCount > 0) void this.withdraw()
+    this.end()
   }
 
   /** Stops telling. */

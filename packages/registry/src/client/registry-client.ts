@@ -94,8 +94,11 @@ export interface Subscription {
  */
 export type PublishedData = string | ((localHost: string) => string)
 
-/** Called with the full list whenever it changes; the first time when the first push arrives. */
-export type OnChange = (urls: readonly string[]) => void
+/**
+ * Called with the full list whenever it changes; the first time when the first push arrives.
+ * @param kept those of `urls` that vanished at once without unregistering: prefer the others.
+ */
+export type OnChange = (urls: readonly string[], kept: ReadonlySet<string>) => void
 
 export interface RegistryClient {
   readonly isConnected: boolean
@@ -104,7 +107,7 @@ export interface RegistryClient {
   /** Announces `data`, such as `127.0.0.1:12200?app_name=stock`, under `dataId`. */
   publish(dataId: string, data: PublishedData): Publication
   subscribe(dataId: string, onChange: OnChange): Subscription
-  /** Closes the connection; the server withdraws what was published. */
+  /** Withdraws what was published, without waiting for an answer, and closes the connection. */
   close(): void
 }
 
@@ -214,7 +217,7 @@ class BoltRegistryClient implements RegistryClient {
 
   close(): void {
     this.#isClosed = true
-    for (const registration of this.#registrations) registration.end()
+    for (const registration of this.#registrations) registration.leave()
     this.#watch.close()
     this.#dialer.close()
   }
@@ -305,9 +308,10 @@ class BoltRegistryClient implements RegistryClient {
   #take(push: ReceivedData): void {
     for (const registId of push.subscriberRegistIds) {
       const subscribed = this.#subscribed.get(registId)
-      if (subscribed === undefined || !subscribed.list.take(push)) continue
+      if (subscribed === undefined || !subscribed.list.take(push) || !subscribed.list.isNews)
+        continue
       try {
-        subscribed.onChange(subscribed.list.urls)
+        subscribed.onChange(subscribed.list.urls, subscribed.list.kept)
       } catch (error) {
         // A defect of the application; the list was taken, and other subscribers want theirs.
         this.#warn(

@@ -25,9 +25,12 @@ export function pushFor(subscription: Subscription, isPartial: boolean): Receive
   const canContinue = register.takesChanges && withdrawnVersion >= datum.forgottenVersion
   const since = canContinue ? subscription.pushedVersion : 0
   const withdrawn: number[] = []
+  const unregistered: number[] = []
   if (since > 0) {
-    for (const { version, at } of datum.withdrawals) {
-      if (at > withdrawnVersion && version <= since) withdrawn.push(version)
+    for (const { version, at, isUnregistered } of datum.withdrawals) {
+      if (at <= withdrawnVersion || version > since) continue
+      withdrawn.push(version)
+      if (isUnregistered) unregistered.push(version)
     }
   }
   const { data, version } = publishedSince(datum, since, register)
@@ -45,6 +48,7 @@ export function pushFor(subscription: Subscription, isPartial: boolean): Receive
     isComplete: version === datum.version,
     localZone: register.zone,
     isPartial,
+    ...(isPartial && { unregistered }),
   }
 }
 
@@ -57,11 +61,11 @@ function publishedSince(
   const data = Object.create(null) as Record<string, DataBox[]>
   let length = 0
   let lastVersion = 0
-  for (const { register, version } of datum.publishers.values()) {
+  for (const { register, version, isKept } of datum.publishers.values()) {
     if (version <= since || (scope === 'zone' && register.zone !== zone)) continue
     if (takesChanges && length >= partLength) return { data, version: lastVersion }
     for (const box of register.dataList) {
-      ;(data[register.zone] ??= []).push({ data: box.data, version })
+      ;(data[register.zone] ??= []).push({ data: box.data, version, ...(isKept && { isKept }) })
       length += box.data.length
     }
     lastVersion = version

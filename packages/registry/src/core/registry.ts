@@ -55,11 +55,17 @@ export interface Session {
   readonly subscriptions: Set<Subscription>
 }
 
-export interface Publisher {
-  readonly session: Session
-  readonly datum: Datum
+/** An entry of a list. */
+export interface Listing {
   readonly register: PublisherRegister
   readonly registeredAt: number
+}
+
+export interface Publisher extends Listing {
+  readonly session: Session
+  readonly datum: Datum
+  /** It has vanished, and is listed by mass-offline protection alone. */
+  readonly isKept: boolean
   /** The version of the list that brought what is published here; no other publisher has it. */
   readonly version: number
 }
@@ -80,6 +86,8 @@ interface Withdrawal {
   readonly version: number
   /** The version of the list that lacked it first. */
   readonly at: number
+  /** Whether its provider has said so. */
+  readonly isUnregistered: boolean
 }
 
 /** Everything about one published name. */
@@ -110,6 +118,8 @@ export class Registry {
   readonly #data = new Map<string, Datum>()
   #sessionCount = 0
   #lastVersion = 0
+  /** Has what is listed without a connection to this node; it is older than all connections. */
+  readonly #elsewhere = this.stepConnect('')
 
   /** @throws SETTEE_REGISTRY_BAD_OPTION for a limit that is no positive whole number. */
   constructor(limits: Partial<RegistryLimits> = {}) {
@@ -138,13 +148,31 @@ export class Registry {
     const known = datum.publishers.get(register.registId)
     if (known !== undefined && isLate(session, register, known)) return undefined
     if (register.eventType === 'UNREGISTER') {
-      if (known?.session !== session) return undefined
-      this.#changed(datum, now)
-      this.#withdraw(known)
-      return datum
+      return known?.session === session ? this.stepUnlist(register, now) : undefined
     }
     this.#checkCounts(session, datum, datum.publishers, known)
-    const isSame = known !== undefined && isSameForConsumers(known.register, register)
+    return this.#put({ session, datum, register, registeredAt: now, isKept: false }, now)
+  }
+
+  /** Lists what has no connection here. Limits were checked where it was registered. */
+  stepList({ register, registeredAt }: Listing, isKept: boolean, now: number): Datum | undefined {
+    const datum = this.#datumOf(register)
+    return this.#put({ session: this.#elsewhere, datum, register, registeredAt, isKept }, now)
+  }
+
+  /** Takes it from its list, whoever has put it there. */
+  stepUnlist(register: PublisherRegister, now: number): Datum | undefined {
+    const known = this.#datumOf(register).publishers.get(register.registId)
+    if (known === undefined) return undefined
+    this.#changed(known.datum, now)
+    this.#withdraw(known, register.eventType === 'UNREGISTER')
+    return known.datum
+  }
+
+  #put(entry: Omit<Publisher, 'version'>, now: number): Datum | undefined {
+    const { session, datum, register, isKept } = entry
+    const known = datum.publishers.get(register.registId)
+    const isSame = known?.isKept === isKept && isSameForConsumers(known.register, register)
     if (isSame) {
       known.session.publishers.delete(known)
     } else {
@@ -152,7 +180,7 @@ export class Registry {
       if (known !== undefined) this.#withdraw(known)
     }
     const { version } = isSame ? known : datum
-    const publisher: Publisher = { session, datum, register, registeredAt: now, version }
+    const publisher: Publisher = { ...entry, version }
     session.publishers.add(publisher)
     datum.publishers.set(register.registId, publisher)
     this.#data.set(datum.dataInfoId, datum)
@@ -209,11 +237,11 @@ export class Registry {
     datum.changedAt = now
   }
 
-  #withdraw(publisher: Publisher): void {
+  #withdraw(publisher: Publisher, isUnregistered = false): void {
     const { session, datum, register, version } = publisher
     session.publishers.delete(publisher)
     datum.publishers.delete(register.registId)
-    datum.withdrawals.push({ version, at: datum.version })
+    datum.withdrawals.push({ version, at: datum.version, isUnregistered })
     // Whoever lacks more changes than the list is long is better served with the list.
     if (datum.withdrawals.length > 2 * datum.publishers.size + keptWithdrawals) {
       const forgotten = datum.withdrawals.splice(0, datum.withdrawals.length >> 1)

@@ -55,6 +55,8 @@ export interface DataBox {
    * and comes again under another one. Settee's addition.
    */
   readonly version?: number
+  /** In a push: it has vanished with many others, and may or may not live. Settee's addition. */
+  readonly isKept?: true
 }
 
 export interface PublisherRegister extends BaseRegister {
@@ -106,6 +108,8 @@ export interface ReceivedData {
    * on using what it knew before as well.
    */
   readonly isPartial: boolean
+  /** With `isPartial`: those of `withdrawn` that have said so themselves, and leave all the same. */
+  readonly unregistered?: readonly number[]
 }
 
 export interface Result {
@@ -168,7 +172,11 @@ export function parseReceivedData(value: unknown): ReceivedData {
     if (!Array.isArray(boxes)) throw badField('data', 'lists by zone')
     byZone[zone] = boxes.map((box: unknown) => {
       const boxFields = asFields(box, 'DataBox')
-      return { data: readText(boxFields, 'data'), version: readNumber(boxFields, 'version', 0) }
+      return {
+        data: readText(boxFields, 'data'),
+        version: readNumber(boxFields, 'version', 0),
+        ...(boxFields['isKept'] === true && { isKept: true }),
+      }
     })
   }
   const registIds = fields['subscriberRegistIds']
@@ -189,6 +197,9 @@ export function parseReceivedData(value: unknown): ReceivedData {
     isComplete: fields['isComplete'] !== false,
     localZone: readText(fields, 'localZone', defaultZone),
     isPartial: fields['isPartial'] === true,
+    ...(Array.isArray(fields['unregistered']) && {
+      unregistered: fields['unregistered'].map(Number),
+    }),
   }
 }
 

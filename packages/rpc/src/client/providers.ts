@@ -23,6 +23,8 @@ export interface ServiceState {
   readonly clock: Clock
   /** By address. */
   readonly members: ReadonlyMap<string, Member>
+  /** URLs that the registry has lost sight of, and lists by mass-offline protection alone. */
+  readonly kept: ReadonlySet<string>
   /** Why an endpoint could not be reached, the last time. */
   readonly lastError: SetteeError | undefined
   readonly isClosed: boolean
@@ -43,7 +45,8 @@ export class Providers {
   readonly #service: ServiceState
   readonly #methodName: string
   readonly #waiters = new Set<Waiter>()
-  /** Those with a connection, in a list that the balancer can index. */
+  #connected: readonly Endpoint[] = []
+  /** What the balancer chooses from: of the connected, those that are known to live, if any. */
   #ready: readonly Endpoint[] = []
 
   constructor(service: ServiceState, methodName: string) {
@@ -63,7 +66,7 @@ export class Providers {
       if (endpoint !== avoid && endpoint.isReading) return endpoint
     }
     // Chance may have missed one that is good.
-    const connected = ready.filter((endpoint) => endpoint.peer !== undefined)
+    const connected = this.#connected.filter((endpoint) => endpoint.peer !== undefined)
     const others = connected.filter((endpoint) => endpoint !== avoid)
     const reading = others.find((endpoint) => endpoint.isReading)
     return reading ?? others.toSorted(byCalls)[0] ?? connected[0]
@@ -95,10 +98,13 @@ export class Providers {
 
   /** Something has changed in the service: callers that wait may go on, or fail if it is closed. */
   refresh(): void {
-    const { members, isClosed } = this.#service
-    this.#ready = [...members.values()]
-      .filter((member) => this.#hasMethod(member) && member.endpoint.peer !== undefined)
-      .map(({ endpoint }) => endpoint)
+    const { members, kept, isClosed } = this.#service
+    const connected = [...members.values()].filter(
+      (member) => this.#hasMethod(member) && member.endpoint.peer !== undefined,
+    )
+    const live = connected.filter(({ url }) => !kept.has(url)).map(({ endpoint }) => endpoint)
+    this.#connected = [...new Set([...live, ...connected.map(({ endpoint }) => endpoint)])]
+    this.#ready = live.length > 0 ? live : this.#connected
     for (const waiter of this.#waiters) {
       if (isClosed) this.#reject(waiter)
       const endpoint = this.pick()

@@ -133,8 +133,8 @@ export function createRpcClient(options: RpcClientOptions): RpcClient {
         `${serviceName} has neither addresses nor a registry to find them; pass one of the two`,
       )
     }
-    const subscription = options.registry.subscribe(dataIdOf(serviceName), (urls) => {
-      const [bad] = service.update(urls)
+    const subscription = options.registry.subscribe(dataIdOf(serviceName), (urls, kept) => {
+      const [bad] = service.update(urls, kept)
       if (bad !== undefined) warn(noAddress(serviceName, bad))
     })
     byService.set(key, { service, subscription })

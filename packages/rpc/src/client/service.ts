@@ -33,6 +33,7 @@ export class Service implements ServiceState {
   readonly retryBudget: RetryBudget = new RetryBudget()
   lastError: SetteeError | undefined
   isClosed = false
+  kept: ReadonlySet<ProviderUrl> = new Set()
   readonly #endpoints: Endpoints
   readonly #findOutage: () => SetteeError | undefined
   readonly #byMethod = new Map<string, Providers>()
@@ -63,7 +64,11 @@ export class Service implements ServiceState {
    * Takes over the new list: opens what is new, gives back what is gone, and learns what else has
    * changed. Returns what has no address in it, once; the others are not affected.
    */
-  update(urls: readonly ProviderUrl[]): readonly ProviderUrl[] {
+  update(
+    urls: readonly ProviderUrl[],
+    kept: ReadonlySet<ProviderUrl> = new Set(),
+  ): readonly ProviderUrl[] {
+    this.kept = kept
     const { good = [], bad = [] } = Object.groupBy(urls, (url) =>
       parseAddress(addressOf(url)) === undefined ? 'bad' : 'good',
     )

@@ -1,0 +1,62 @@
+import assert from 'node:assert/strict'
+import { describe, test } from 'node:test'
+import { TestNode } from './test-node.ts'
+
+/** `+a` registers, `+a2` is a new process at its address, `-a` unregisters, `!a` vanishes; seconds pass. */
+function play(node: TestNode, story: string): void {
+  const sessions = new Map<string, ReturnType<TestNode['register']>>()
+  for (const scene of story.split('; ')) {
+    const [steps = '', list = ''] = scene.split(/ = ?/)
+    for (const step of steps.split(' ')) {
+      const name = step.slice(1)
+      if (step[0] === '+') sessions.set(name, node.register(name, 1, name[0]))
+      else if (step[0] === '-') node.unregister(name, 2, sessions.get(name))
+      else if (step[0] === '!') node.lose(sessions.get(name)!)
+      else node.tick(Number(step))
+    }
+    assert.equal(node.list, list, scene)
+    assert.equal(node.presence.keptLists.length, list.includes('?') ? 1 : 0, scene)
+  }
+}
+
+describe('mass-offline protection', () => {
+  for (const [name, story] of Object.entries({
+    'leaves services of two alone': '+a +b !a = b; !b =',
+    'begins at half, with the whole list':
+      '+a +b +c +d !a = b c d; 10 !b = a? b? c d; !c = a? b? c? d',
+    'does not add up losses that are far apart': '+a +b +c +d !a 11 !b = c d',
+    'does not count who unregisters': '+a +b +c +d -a -b -c = d',
+    'honours who unregisters': '+a +b +c !a !b -c = a? b?; -a = b?; -b =',
+    'ends with its time': '+a +b +c !a !b 300 = a? b? c; 1 = c',
+    'ends when all are back': '+a +b +c !a !b !c +a +b = a b c?; +c = a b c; !a = b c',
+    'waits a while for the last': '+a +b +c !a !b 20 +a 10 = a b? c; 1 = a c',
+    'gives way to new providers': '+a +b +c !a !b +d = b? c d; +e = c d e',
+    'lists an address once': '+a +b +c !a !b +b2 = a? b c',
+    'does not count who was restarted': '+a +b +a2 +b2 !a !b = a b',
+  })) {
+    test(name, () => play(new TestNode(), story))
+  }
+
+  test('can be turned off', () => {
+    play(new TestNode(undefined, { protectPercent: 0 }), '+a +b +c !a !b = c')
+  })
+
+  test('lets providers of a cluster move first', () => {
+    play(new TestNode('n'), '+a +b +c !a !b 2 = a b c; 1 = a? b? c')
+    play(new TestNode('n', { protectWindowMs: 0 }), '+a !a 2 = a; 1 =')
+  })
+
+  test('is taken over by a new node, and released on all', () => {
+    const [old, young] = [new TestNode('old'), new TestNode('young')]
+    play(old, '+a +b +c +d !a !b !c 3 = a? b? c? d')
+    young.hear(old)
+    young.unregister('c')
+    young.presence.stepAdopt(old.presence.keptLists, 1)
+    assert.equal(young.list, 'a? b? d')
+    young.presence.stepRelease(young.presence.keptLists[0]!.kept, 1)
+    old.hear(young)
+    assert.deepEqual([old.list, young.list], ['d', 'd'])
+    old.register('a')
+    assert.equal(old.list, 'a d')
+  })
+})

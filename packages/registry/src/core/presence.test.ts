@@ -1,0 +1,179 @@
+import assert from 'node:assert/strict'
+import { describe, test } from 'node:test'
+import { createSeededRandom, type Random } from '@settee/kit'
+import { maxEnds, maxLedgers, memoryMs, tickMs } from './ledgers.ts'
+import type { Session } from './registry.ts'
+import { TestNode } from './test-node.ts'
+
+/** Three nodes; the first has the provider p, and the second knows. */
+function threeNodes(): [TestNode, TestNode, TestNode] {
+  const [a, b, c] = [new TestNode('a'), new TestNode('b'), new TestNode('c')]
+  a.register('p')
+  b.hear(a)
+  return [a, b, c]
+}
+
+describe('endpoints of other nodes', () => {
+  test('are held while their node is silent, also from hearsay, and come back with it', () => {
+    const [a, b, c] = threeNodes()
+    b.tick(30)
+    c.hear(b)
+    for (const node of [b, c]) {
+      node.tick(3)
+      assert.equal(node.list, 'p')
+      node.tick()
+      assert.equal(node.list, '')
+    }
+    a.tick()
+    b.hear(a)
+    b.tick(4)
+    c.hear(b)
+    assert.deepEqual([b.list, c.list], ['p', ''], 'old hearsay brings nobody back')
+  })
+
+  test('have the address that their provider has told last', () => {
+    const [a, b] = threeNodes()
+    b.register('p', 2, 'other')
+    a.hear(b)
+    a.register('p', 1)
+    assert.deepEqual([a.list, b.list], ['other', 'other'])
+  })
+
+  test('stay unregistered, also when that is forgotten and the old connection never ended', () => {
+    const [a, b, c] = threeNodes()
+    b.unregister('p')
+    b.tick(100)
+    a.tick()
+    c.hear(b)
+    c.hear(a)
+    a.hear(c)
+    assert.deepEqual([a.list, b.list, c.list], ['', '', ''])
+    c.tick(memoryMs / tickMs)
+    assert.equal(c.presence.ledgers.digest.size, 1)
+    a.tick(memoryMs / tickMs)
+    c.hear(a)
+    assert.equal(c.list, '')
+  })
+
+  test('are sent once, and whole when the checksum differs', () => {
+    const [a, b] = threeNodes()
+    const { digest } = b.presence.ledgers
+    a.register('q')
+    const [difference] = a.presence.ledgers.differencesTo(digest)
+    assert.equal(difference!.claims.length, 1)
+    assert.deepEqual(a.presence.ledgers.differencesTo(digest), [])
+    b.presence.stepTake([{ ...difference!, claims: [] }], 1)
+    b.hear(a)
+    assert.equal(b.list, 'p q')
+  })
+
+  test('are sent whole to who has missed more ends than are remembered', () => {
+    const [a, b] = threeNodes()
+    a.unregister('p')
+    for (let i = 0; i < maxEnds; i++) a.unregister(`q${i}`)
+    a.tick()
+    const [whole] = a.presence.ledgers.differencesTo(b.presence.ledgers.digest)
+    assert.deepEqual([whole!.since, whole!.claims.length], [0, maxEnds])
+    b.hear(a)
+    b.tick(3)
+    assert.equal(b.list, '')
+  })
+
+  test('do not pile up when a node starts again and again', () => {
+    const node = new TestNode('a')
+    for (let i = 0; i < 2 * maxLedgers; i++) {
+      const other = new TestNode(String(i))
+      other.tick()
+      node.hear(other)
+    }
+    node.tick(40)
+    assert.equal(node.presence.ledgers.digest.size, maxLedgers)
+  })
+})
+
+/** Nodes that are cut off in one direction or both, and restarted; providers that come, move and go. */
+class Estate {
+  readonly nodes = ['a', 'b', 'c'].map((id) => new TestNode(id))
+  readonly providers = new Map<string, { node: TestNode; session: Session; version: number }>()
+  readonly cuts = new Set<number>()
+  readonly #random: Random
+  /** Old copies of news, and ends of connections that are noticed late. */
+  readonly #late: (() => void)[] = []
+  #count = 0
+
+  constructor(seed: number) {
+    this.#random = createSeededRandom(seed)
+  }
+
+  disturb(): void {
+    const below = (bound: number): number => this.#random.below(bound)
+    const name = [...this.providers.keys()][below(this.providers.size)]
+    const dice = below(24)
+    if (name === undefined || dice < 4) return this.#connect(`p${this.#count++}`)
+    const { node, session, version } = this.providers.get(name)!
+    if (dice < 7) {
+      if (dice < 6) node.unregister(name, version + 1, session)
+      node.lose(session)
+      this.providers.delete(name)
+    } else if (dice < 11) {
+      this.#connect(name)
+      this.#late.push(() => node.lose(session))
+    } else if (dice < 16) this.cuts.add(below(9))
+    else if (dice === 16) {
+      this.nodes[this.nodes.indexOf(node)] = new TestNode(`n${this.#count++}`)
+      for (const [other, at] of this.providers) if (at.node === node) this.#connect(other)
+    }
+  }
+
+  second(look: (node: TestNode) => void): void {
+    for (const [i, node] of this.nodes.entries()) {
+      node.tick()
+      look(node)
+      for (const [j, other] of this.nodes.entries()) {
+        if (i === j || this.cuts.has(3 * i + j)) continue
+        const news = other.presence.ledgers.differencesTo(node.presence.ledgers.digest)
+        const take = (): void => void node.presence.stepTake(news, 1)
+        take()
+        look(node)
+        if (this.#random.below(10) === 0) this.#late.push(take)
+      }
+    }
+    this.#late.splice(this.#random.below(this.#late.length), 1)[0]?.()
+  }
+
+  #connect(name: string): void {
+    const node = this.nodes[this.#random.below(3)]!
+    const version = (this.providers.get(name)?.version ?? 0) + 1
+    this.providers.set(name, { node, version, session: node.register(name, version) })
+  }
+}
+
+test('after random partitions all nodes list what lives, and nothing flaps on the way', () => {
+  for (let seed = 1; seed <= 40; seed++) {
+    const estate = new Estate(seed)
+    const seen = new Map<TestNode, Set<string>>()
+    const look = (node: TestNode): void => {
+      const listed = new Set(node.list.match(/\w+/g))
+      for (const name of seen.get(node)?.difference(listed) ?? []) {
+        assert.ok(!estate.providers.has(name), `seed ${seed}: ${name} lives and was dropped`)
+      }
+      for (const name of listed) {
+        const verdict = node.presence.ledgers.verdict(
+          `${[...node.registry.data.keys()][0]}#@#${name}`,
+        )
+        assert.notEqual(verdict?.state, 'withdrawn', `seed ${seed}: ${name} has unregistered`)
+      }
+      seen.set(node, listed)
+    }
+    for (let i = 0; i < 100; i++) {
+      estate.disturb()
+      if (i < 30) estate.cuts.clear()
+      estate.second(i < 30 ? look : () => seen.clear())
+    }
+    estate.cuts.clear()
+    estate.second(() => {})
+    for (let i = 0; i < 340; i++) estate.second(i < 50 ? look : () => {})
+    const live = [...estate.providers.keys()].toSorted().join(' ')
+    for (const node of estate.nodes) assert.equal(node.list, live, `seed ${seed}`)
+  }
+})

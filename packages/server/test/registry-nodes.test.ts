@@ -1,0 +1,136 @@
+/** The registry on real nodes, with real clients. */
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
+import { after, test, type TestContext } from 'node:test'
+import { createApp, http, type RunningApp } from '@settee/boot'
+import { ask } from '@settee/boot/testing'
+import { cluster } from '@settee/cluster/module'
+import { TestCluster } from '@settee/cluster/testing'
+import { startPostgres } from '@settee/databases/postgres'
+import { sleep } from '@settee/kit'
+import { createRegistryClient } from '@settee/registry'
+import { registry } from '@settee/registry/module'
+import { parseAddress } from '@settee/wire'
+
+const database = await startPostgres()
+after(() => database.stop())
+const app = createApp({ name: 'nodes' })
+  .use(cluster)
+  .use(registry)
+  .use(http({ port: 0 }))
+const settings = { 'registry.warm-up': '0', 'registry.hold': '10m' }
+
+function doorOf(node: RunningApp, door: string): string {
+  return node.doors.find(({ name }) => name === door)!.address
+}
+
+/** A client behind a cable that the test plugs into a node, or pulls. */
+async function join(t: TestContext, first: RunningApp) {
+  let target: string | undefined = doorOf(first, 'registry')
+  const sockets: Socket[] = []
+  const cable = createServer((near) => {
+    if (target === undefined) return void near.destroy()
+    const far = connect(parseAddress(target)!).on('error', () => near.destroy())
+    near
+      .on('error', () => far.destroy())
+      .pipe(far)
+      .pipe(near)
+    sockets.push(near, far)
+  })
+  await once(cable.listen(0, '127.0.0.1'), 'listening')
+  const address = `127.0.0.1:${(cable.address() as AddressInfo).port}`
+  const client = createRegistryClient({ address, application: 'shop', onWarning() {} })
+  const plug = (node?: RunningApp): void => {
+    target = node && doorOf(node, 'registry')
+    for (const socket of sockets.splice(0)) socket.destroy()
+  }
+  t.after(() => (client.close(), plug(), void cable.close()))
+  const lists: string[] = []
+  client.subscribe('shop', (urls, kept) => {
+    lists.push(
+      urls
+        .map((url) => (kept.has(url) ? `${url}?` : url))
+        .toSorted()
+        .join(' '),
+    )
+  })
+  const sees = async (list: string): Promise<void> => {
+    for (let i = 0; i < 6000 && lists.at(-1) !== list; i++) await sleep(10)
+    assert.equal(lists.at(-1), list)
+  }
+  return { client, plug, lists, sees }
+}
+
+test('a consumer notices nothing of the end of its node, and an unregister at another counts', async (t) => {
+  await using nodes = new TestCluster(database.url, app)
+  const [a, b] = [await nodes.start(0, settings), await nodes.start(1, settings)]
+  const [moving, leaving, here, there] = await Promise.all([
+    join(t, a),
+    join(t, a),
+    join(t, a),
+    join(t, b),
+  ])
+  moving.client.publish('shop', 'm')
+  const publication = leaving.client.publish('shop', 'l')
+  await Promise.all([here.sees('l m'), there.sees('l m')])
+  here.lists.length = there.lists.length = 0
+  await a.stop()
+  for (const one of [moving, leaving, here]) one.plug()
+  await nodes.leader()
+  const young = await nodes.start(0, settings)
+  here.plug(young)
+  moving.plug(b)
+  await (await join(t, young)).sees('l m')
+  for (const one of [here, moving]) await one.client.publish('other', 'x').acknowledged
+  await publication.withdraw()
+  leaving.plug(young)
+  await Promise.all([here.sees('m'), there.sees('m')])
+  assert.deepEqual([here.lists, there.lists], [['m'], ['m']])
+})
+
+test('a list that vanishes is kept and explained, also by a new node, until it is released', async (t) => {
+  await using nodes = new TestCluster(database.url, app)
+  const a = await nodes.start(0, settings)
+  const [provider, here] = [await join(t, a), await join(t, a)]
+  for (const url of ['a', 'b', 'c']) provider.client.publish('shop', url)
+  await here.sees('a b c')
+  provider.plug()
+  await here.sees('a? b? c?')
+  const there = await join(t, await nodes.start(1, settings))
+  await there.sees('a? b? c?')
+  const url = doorOf(await nodes.leader(), 'http')
+  assert.match((await ask(url, '/api/v1/system/needs')).text, /3 of 3 endpoints of shop vanished/)
+  const post = {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: '{"by":"Ann","why":"gone"}',
+  }
+  const release = () => ask(url, '/api/v1/registry/services/shop/release', post)
+  assert.deepEqual((await release()).json(), { releasedCount: 3 })
+  await Promise.all([here.sees(''), there.sees('')])
+  assert.equal((await release()).status, 404)
+})
+
+test('an unregister counts while a node warms up, and closing a client is one', async (t) => {
+  await using nodes = new TestCluster(database.url, app)
+  const node = await nodes.start(0, { 'registry.warm-up': '10m' })
+  const [provider, consumer] = [await join(t, node), await join(t, node)]
+  for (const url of ['a', 'b', 'c']) provider.client.publish('shop', url)
+  await Promise.all([consumer.sees('a b c'), provider.sees('a b c')])
+  provider.client.close()
+  await consumer.sees('')
+})
+
+test('endpoints travel between nodes while the database is away', async (t) => {
+  await using nodes = new TestCluster(database.url, app)
+  const patient = { ...settings, 'cluster.lease': '60s' }
+  const provider = await join(t, await nodes.start(0, patient))
+  const consumer = await join(t, await nodes.start(1, patient))
+  const publication = provider.client.publish('shop', 'a')
+  await consumer.sees('a')
+  await database.stop()
+  provider.client.publish('shop', 'b\u2028')
+  await publication.withdraw()
+  await consumer.sees('b\u2028')
+})
