@@ -38,6 +38,8 @@ export interface ClusterPeer extends ClusterNode {
 /** What a module has of the other nodes, from its `start` on. */
 export interface Cluster {
   readonly self: ClusterNode
+  /** Where the journal is, without user and password. */
+  readonly database: string
   /** The others; one that has stopped in order, or was not heard for an hour, is left out. */
   readonly peers: readonly ClusterPeer[]
   /** Who has the lease, as far as this node knows; undefined when nobody. */

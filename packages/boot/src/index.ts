@@ -45,6 +45,7 @@ export {
   type Shared,
   type Traffic,
 } from './module.ts'
+export { leaderMeter } from './metrics.ts'
 export { describeApi } from './open-api.ts'
 export { contextHeaders, type Observer, type PropagationOptions } from './propagation/crossing.ts'
 export { grpcClientInterceptor, grpcServerInterceptor } from './propagation/grpc.ts'

@@ -39,7 +39,7 @@ export class LeaderParts {
       await running.standIn?.stop()
       await running.part.start?.()
       running.standIn = undefined
-      await running.part.open?.()
+      if (!this.#isClosed) await running.part.open?.()
     }
   }
 }

@@ -1,16 +1,42 @@
 /** What every process measures, whatever runs in it. */
-import type { Histogram } from '@settee/kit'
+import type { Histogram, Meter } from '@settee/kit'
 import type { JournalGroup } from '@settee/journal'
 import type { House } from './module.ts'
 
-/** @param countNeeds how many things wait for a person. */
-export function measureHouse({ meter, troubles }: House, countNeeds: () => number): void {
-  const ready = { summary: '1 when all parts can work, else 0.' }
-  meter.gauge('settee_ready', ready, () => (troubles().length === 0 ? 1 : 0))
-  meter.gauge('settee_needs', { summary: 'What waits for a person.' }, countNeeds)
+/**
+ * For the state that all nodes of a cluster have a copy of: its gauges are on the leader alone, so
+ * that a sum over all nodes is true. On a follower they are missing, not 0: a total would leap.
+ */
+export function leaderMeter({
+  meter,
+  cluster,
+}: Pick<House, 'meter'> & Partial<Pick<House, 'cluster'>>): Meter {
+  if (cluster === undefined) return meter
+  return {
+    counter: (name, options) => meter.counter(name, options),
+    histogram: (name, options) => meter.histogram(name, options),
+    gauge(name, options, read) {
+      const look = (): void => {
+        if (cluster.epoch === 0) return
+        end()
+        meter.gauge(name, options, read)
+      }
+      const end = cluster.onChange(look)
+      look()
+    },
+  }
 }
 
-export function measureJournal({ meter }: House, journals: JournalGroup): void {
+/** @param countNeeds how many things wait for a person. */
+export function measureHouse(house: House, countNeeds: () => number): void {
+  const { meter, troubles } = house
+  const ready = { summary: '1 when all parts can work, else 0.' }
+  meter.gauge('settee_ready', ready, () => (troubles().length === 0 ? 1 : 0))
+  leaderMeter(house).gauge('settee_needs', { summary: 'What waits for a person.' }, countNeeds)
+}
+
+export function measureJournal(house: House, journals: JournalGroup): void {
+  const meter = leaderMeter(house)
   journals.measure?.(meter)
   // Any stream: they share one log.
   const journal = journals.journal('changes')

@@ -166,6 +166,8 @@ export interface Part<Offered extends Methods = Methods> {
   isLocal?(path: string, query: URLSearchParams): boolean
   /** Whether another node would be the better leader for it; this one then claims a lease later. */
   isBehind?(): boolean
+  /** What would not work if this node had to lead, in one sentence; asked often. */
+  handicap?(): string | undefined
   /** Resolves when it can work. Rejects with a typed error and leaves nothing open. */
   start?(): Promise<void>
   /** Lets others in, when everything in the process has started: announces itself. */

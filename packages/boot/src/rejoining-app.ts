@@ -1,13 +1,16 @@
 /** A node of a cluster over its whole life: one {@link RunningProcess} after the other. */
-import { isSetteeError, messageOf, type SetteeError, type Timer } from '@settee/kit'
+import { isSetteeError, messageOf, runWithContext, type SetteeError, type Timer } from '@settee/kit'
 import type { ProcessConfig, RunningApp } from './app.ts'
 import { RunningProcess, type ProcessOptions } from './running-process.ts'
 
 /** Between attempts while the journal's database is away, in ms. */
 const pauseMs = 500
+/** Of a first start during which the cluster moves on, as by a checkpoint. */
+const maxFirstAttempts = 5
 
 export class RejoiningApp implements RunningApp {
-  #options: ProcessOptions
+  readonly #options: ProcessOptions
+  #config: ProcessConfig
   #process: RunningProcess
   /** Never rejects. */
   #change: Promise<void> = Promise.resolve()
@@ -15,8 +18,9 @@ export class RejoiningApp implements RunningApp {
   #isStopped = false
 
   constructor(options: ProcessOptions) {
-    this.#options = { ...options, onLeft: this.#onLeft }
-    this.#process = new RunningProcess(this.#options)
+    this.#options = options
+    this.#config = options.config
+    this.#process = this.#create()
   }
 
   get identity(): RunningApp['identity'] {
@@ -33,7 +37,7 @@ export class RejoiningApp implements RunningApp {
   }
 
   start(): Promise<void> {
-    const started = this.#process.start()
+    const started = this.#startFirst(1)
     this.#change = started.catch(() => void (this.#isStopped = true))
     return started
   }
@@ -45,14 +49,32 @@ export class RejoiningApp implements RunningApp {
     await this.#process.stop()
   }
 
-  readonly #onLeft = (reason: SetteeError): void => {
-    this.#change = this.#change.then(() => this.#startOver(reason))
+  #create(): RunningProcess {
+    const onLeft = (reason: SetteeError): void => {
+      // A life ends once, and the next is no part of the request that has ended it.
+      const end = async () => (life === this.#process ? this.#startOver(reason) : undefined)
+      this.#change = this.#change.then(() => runWithContext({}, end))
+    }
+    const life = new RunningProcess({ ...this.#options, config: this.#config, onLeft })
+    return life
+  }
+
+  async #startFirst(attempt: number): Promise<void> {
+    try {
+      await this.#process.start()
+    } catch (error) {
+      if (!isSetteeError(error, 'SETTEE_CLUSTER_OUTDATED') || attempt === maxFirstAttempts)
+        throw error
+      this.#process = this.#create()
+      await this.#startFirst(attempt + 1)
+    }
   }
 
   async #startOver({ message }: SetteeError): Promise<void> {
     if (this.#isStopped) return
     this.house.log.component('system').warn(`${message}; this node starts over as a follower`)
-    this.#options = { ...this.#options, config: keepPorts(this.#options.config, this.#process) }
+    this.#pause?.cancel()
+    this.#config = keepPorts(this.#config, this.#process)
     await this.#process.stop()
     await this.#attempt('')
   }
@@ -60,12 +82,17 @@ export class RejoiningApp implements RunningApp {
   /** @param told why the last one has failed. */
   async #attempt(told: string): Promise<void> {
     if (this.#isStopped) return
-    this.#pause?.cancel()
     try {
-      this.#process = new RunningProcess(this.#options)
+      this.#process = this.#create()
       await this.#process.start()
     } catch (error) {
       if (this.#isStopped) return
+      const { config } = this.#options
+      if (isSetteeError(error, 'SETTEE_WIRE_LISTEN_FAILED') && this.#config !== config) {
+        // The system may have given a port that was to be kept to somebody else.
+        this.#config = config
+        return this.#attempt(told)
+      }
       if (!isSetteeError(error) || !error.retryable) return this.#options.onFailed(error as Error)
       const why = messageOf(error)
       if (why !== told) this.house.log.component('system').warn(`${why}; it is tried again`)

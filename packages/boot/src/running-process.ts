@@ -1,6 +1,7 @@
 /** The modules of a process while it runs, and the {@link House} that each of them gets. */
 import { createReplica, type JournalGroup, type StateMachine } from '@settee/journal'
 import {
+  isSetteeError,
   messageOf,
   openGuard,
   processLogger,
@@ -116,15 +117,17 @@ export class RunningProcess implements RunningApp {
       url: config['journal'] as Secret,
       house: this.#houseOf(module),
       settings: this.#settings.of(module),
-      onLead: () => void (this.#phase === 'running' && this.#takeOver()),
+      onLead: () => void (this.#phase === 'running' && this.#takeOver().catch(onFailed)),
       onLeft,
     })
   }
 
-  /** What fails because the lead is lost again is mended by the start that follows. */
+  /** What fails because the lead is lost again, or for the moment, is mended by the start that follows. */
   #takeOver(): Promise<void> {
     return this.#leaderParts.takeOver().catch((error: unknown) => {
-      if (this.#journals.leader !== undefined) this.#options.onFailed(error as Error)
+      if (this.#journals.leader === undefined || this.#phase === 'stopping') return
+      if (!isSetteeError(error) || !error.retryable) throw error
+      this.#options.onLeft?.(error)
     })
   }
 
@@ -153,7 +156,11 @@ export class RunningProcess implements RunningApp {
       throw error
     }
     this.#phase = 'running'
-    if (membership !== undefined && membership.epoch > 0) await this.#takeOver()
+    if (membership === undefined || membership.epoch === 0) return
+    await this.#takeOver().catch(async (error: unknown) => {
+      await this.stop()
+      throw error
+    })
   }
 
   stop(): Promise<void> {

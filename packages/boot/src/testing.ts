@@ -1,5 +1,6 @@
 /** An HTTP client for tests that sends whatever it is told. */
 import { request, type IncomingHttpHeaders, type IncomingMessage } from 'node:http'
+import { sleep } from '@settee/kit'
 
 export interface Answer {
   readonly status: number
@@ -95,4 +96,13 @@ export async function follow(
     count: (topic) => seen.filter((event) => event.topic === topic).length,
     close: () => response.destroy(),
   }
+}
+
+/** Asks until the answer is truthy, for at most a minute. */
+export async function until<Value>(look: () => Value): Promise<NonNullable<Awaited<Value>>> {
+  for (const endMs = performance.now() + 60_000; performance.now() < endMs; await sleep(20)) {
+    const value = await look()
+    if (value) return value
+  }
+  throw new Error(`never: ${String(look)}`)
 }

@@ -14,6 +14,10 @@ export const clusterErrors = {
     retryable: true,
     summary: 'Another node cannot be reached, or does not serve what it was asked for.',
   },
+  SETTEE_CLUSTER_REFUSED: {
+    retryable: false,
+    summary: 'An order does not fit the state of the nodes.',
+  },
   SETTEE_CLUSTER_OUTDATED: {
     retryable: true,
     summary: 'The cluster has gone on without this node, which starts over as a follower.',
@@ -37,6 +41,10 @@ export const clusterErrors = {
 } as const
 
 export const clusterError: ErrorFactory<keyof typeof clusterErrors> = defineErrors(clusterErrors)
+
+export function refused(why: string): Error {
+  return clusterError('SETTEE_CLUSTER_REFUSED', why)
+}
 
 export function newerRelease(what: string, cause?: unknown): Error {
   return clusterError(

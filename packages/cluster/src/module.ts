@@ -1,5 +1,7 @@
 /** Several control planes as one. Nothing more of it is loaded without `--journal`. */
 import { defineModule, type Module } from '@settee/boot'
+import { clusterApi } from './api.ts'
+import { refused } from './errors.ts'
 import type { Node } from './server/node.ts'
 import { settings } from './settings.ts'
 
@@ -8,21 +10,30 @@ export const cluster: Module = defineModule({
   name: 'cluster',
   summary: 'Shares the work with other nodes, over a journal in a database.',
   settings,
+  api: clusterApi,
   async loadMembership() {
     const { Node } = await import('./server/node.ts')
     return (options) => new Node(options)
   },
   create(house) {
     const node = house.cluster as Node | undefined
-    if (node === undefined) return {}
+    if (node === undefined) {
+      const nodes = () => ({ journal: null, epoch: 0, seenBy: '', nodes: [] })
+      return { handlers: { nodes, stepDown: refuseAlone, forget: refuseAlone } }
+    }
     return {
+      ...node.createFront(),
       start: () => node.start(),
+      open: async () => void setImmediate(() => node.announce()),
       stop: () => node.stop(),
-      needs: () => node.risks.needs,
-      trouble: () => node.journals.trouble,
+      trouble: () => node.trouble,
       get doors() {
         return [node.channels.port.doorOf('between nodes')]
       },
     }
   },
 })
+
+function refuseAlone(): never {
+  throw refused('this control plane runs alone; nodes are started with --journal')
+}

@@ -11,6 +11,7 @@ import { findNeeds, tellVersions } from './server/read-model.ts'
 import { recordOf } from './server/record.ts'
 import { tickMs } from './server/rollouts.ts'
 import { createShell, type Shell } from './server/shell.ts'
+import { createStandby } from './server/standby.ts'
 import { isSettings } from './server/values.ts'
 
 export type { DocumentKey } from './core/store.ts'
@@ -26,7 +27,8 @@ export const config: Module = defineModule({
     key: {
       type: 'secret',
       default: '',
-      summary: 'Encrypts secrets; former keys follow after commas. Without it, a file in --data.',
+      summary:
+        'Encrypts secrets; former keys follow after commas. All nodes need the same; a lone one makes its own in --data.',
     },
   },
   api: configApi,
@@ -34,6 +36,13 @@ export const config: Module = defineModule({
     const shell = createShell(house, key)
     const { store, fleet, rollouts } = shell
     const door = createDoor(shell, host, port)
+    const follower = new Follower(house)
+    if (house.cluster !== undefined) {
+      house.share(Symbol('standby'), () => ({
+        value: follower,
+        part: createStandby(shell, follower),
+      }))
+    }
     const all = () => [...store.documents.values()]
     let timer: Timer | undefined
     const tick = (): void => {
@@ -45,7 +54,7 @@ export const config: Module = defineModule({
       documents: createDocuments(shell),
       leaderPorts: [{ name: 'config', host, port }],
       async start() {
-        await followOwnSettings(shell)
+        await followOwnSettings(shell, follower)
         await door.start()
       },
       open: async () => tick(),
@@ -75,8 +84,7 @@ export function documentsOf({ parts }: House): Documents {
 }
 
 /** The control plane is an instance like any other, without a socket in between. */
-async function followOwnSettings({ house, fleet }: Shell): Promise<void> {
-  const follower = new Follower(house)
+async function followOwnSettings({ fleet }: Shell, follower: Follower): Promise<void> {
   const answerer: Answerer = follower
   const link: Link = { ask: async (kind, request) => answerer[kind]!(request), close() {} }
   await fleet.welcome(fleet.join(follower.introduce(), '127.0.0.1', link))

@@ -1,3 +1,4 @@
+export { lockDir } from './dir-lock.ts'
 export { journalError, journalErrors } from './errors.ts'
 export { createFileJournal } from './file-journal.ts'
 export { createFileJournalGroup, type FileJournalGroupOptions } from './file-journal-group.ts'

@@ -1,5 +1,5 @@
 /** Sagas as a part of the control plane. It has no state: the scheduler keeps them. */
-import { defineModule, lazyHandlers, type Module } from '@settee/boot'
+import { defineModule, lazyHandlers, leaderMeter, type Module } from '@settee/boot'
 import { schedulerOf } from '@settee/scheduler/module'
 import { sagaApi } from './api.ts'
 import { Watch } from './people/watch.ts'
@@ -10,7 +10,7 @@ export const saga: Module = defineModule({
   summary: 'Shows sagas, and takes the orders of people.',
   api: sagaApi,
   create(house) {
-    const watch = new Watch(schedulerOf(house), house.meter)
+    const watch = new Watch(schedulerOf(house), leaderMeter(house))
     const serve = async () => (await import('./people/handlers.ts')).createHandlers(watch)
     return {
       ...lazyHandlers(sagaApi, 'SETTEE_SAGA_NOT_FOUND', serve),

@@ -1,5 +1,5 @@
 /** The scheduler as a part of the control plane. */
-import { defineModule, lazyHandlers, type House, type Module } from '@settee/boot'
+import { defineModule, lazyHandlers, leaderMeter, type House, type Module } from '@settee/boot'
 import { assert, type Config, type ConfigSchema, hostSetting } from '@settee/kit'
 import * as v from 'valibot'
 import { jobApi } from './api.ts'
@@ -56,7 +56,7 @@ export const scheduler: Module = defineModule({
   create(house, config) {
     const limits = limitsOf(config)
     config.onChange(() => Object.assign(limits, limitsOf(config)))
-    const engine = new Scheduler(house, limits)
+    const engine = new Scheduler({ ...house, meter: leaderMeter(house) }, limits)
     const door = createDoor(engine, house, config.host, config.port)
     const watch = new Watch(engine)
     const serve = async () => (await import('./people/handlers.ts')).createHandlers(engine, watch)

@@ -1,11 +1,18 @@
 import assert from 'node:assert/strict'
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { after, test } from 'node:test'
-import { createApp, type Overview } from '@settee/boot'
-import { follow } from '@settee/boot/testing'
+import { createApp, defineSettings, type App, type Overview, type RunningApp } from '@settee/boot'
+import { ask, follow, until } from '@settee/boot/testing'
 import { TestCluster } from '@settee/cluster/testing'
+import { dynamicSettings } from '@settee/config'
 import { startPostgres } from '@settee/databases/postgres'
+import { systemClock } from '@settee/kit'
+import { defineSaga, orchestrate, sagas } from '@settee/saga'
+import { schedule } from '@settee/scheduler'
+import { scheduler } from '@settee/scheduler/module'
 import { createControlPlane } from '../src/index.ts'
-import { call, doorOf, quiet, until } from './test-nodes.ts'
+import { call, doorOf, quiet } from './test-nodes.ts'
 
 const database = await startPostgres()
 after(() => database.stop())
@@ -30,4 +37,144 @@ test('a follower passes the API on, and applications go to whoever leads', async
   await until(async () => (await find().catch(() => {})) === doorOf(second, 'job'))
   assert.equal(await roleAt('?own=true'), 'leader')
   assert.deepEqual(nodes.failures, [])
+})
+
+const key = { ...quiet, 'config.key': 'k'.repeat(32) }
+const shop = defineSettings('shop', {
+  limit: { type: 'integer', default: 5, summary: 'Most pieces.' },
+  payKey: { type: 'secret', default: '', summary: 'Signs payments.' },
+})
+const startShop = (node: RunningApp) =>
+  createApp({ name: 'shop' })
+    .use(dynamicSettings)
+    .use(shop)
+    .start({ argv: [`--url=${doorOf(node)}`, '--config.required', '--config.wait=1m'] })
+const setPayKey = (node: RunningApp) =>
+  call(node, 'POST /config/applications/shop/set', { values: { 'shop.payKey': 'hush' } })
+
+test('settings, secrets and a rollout outlive the leader; a follower has its own settings', async (t) => {
+  await using nodes = new TestCluster(database.url, createControlPlane())
+  const [first, second] = [await nodes.start(0, key), await nodes.start(1, key)]
+  const app = await startShop(second)
+  t.after(() => app.stop())
+  await setPayKey(second)
+  await call(second, 'POST /config/applications/settee/set', { values: { 'job.max-jobs': 7 } })
+  await until(() => second.house.settings.of(scheduler)['max-jobs'] === 7)
+
+  const stranger = await nodes.start(2, { ...quiet, 'config.key': 'x'.repeat(32) })
+  await until(async () =>
+    JSON.stringify(await call(first, 'GET /cluster/nodes')).includes('another key'),
+  )
+  await stranger.stop()
+
+  await call(second, 'POST /config/applications/shop/rollout', {
+    values: { 'shop.limit': 9 },
+    manual: true,
+  })
+  await first.stop()
+  await nodes.leader()
+  await call(second, 'POST /config/applications/shop/advance', { all: true })
+  const late = await startShop(second)
+  t.after(() => late.stop())
+  const { limit, payKey } = shop.of(late.house)
+  assert.deepEqual([limit, payKey.reveal()], [9, 'hush'])
+  await call(second, 'POST /config/applications/shop/set', { values: { 'shop.limit': 2 } })
+  await until(() => shop.of(app.house).limit === 2)
+})
+
+test('a node neither makes nor uses a key for secrets that the others lack', async (t) => {
+  await using nodes = new TestCluster(database.url, createControlPlane())
+  const node = await nodes.start(0, quiet)
+  const app = await startShop(node)
+  t.after(() => app.stop())
+  await assert.rejects(setPayKey(node), /the same --config.key on all nodes/)
+  await writeFile(join(node.dataDir!, 'config.key'), 'k'.repeat(32))
+  await assert.rejects(nodes.start(0, quiet), /give them the text of/)
+})
+
+test('no time is lost or fired twice, and a saga goes on, when a node whose clock is behind takes the lead', async () => {
+  const plane = createControlPlane()
+  const clocks = [{ ...systemClock, now: () => Date.now() + 3000 }, systemClock]
+  const start: App['start'] = (options) => plane.start({ ...options, clock: clocks.shift()! })
+  await using nodes = new TestCluster(database.url, { ...plane, start })
+  const [first, second] = [await nodes.start(0, quiet), await nodes.start(1, quiet)]
+  const times: number[] = []
+  const bank = { ...Promise.withResolvers<void>(), callCount: 0 }
+  const payout = defineSaga<null>('payout').step('wire', {
+    kind: 'retriable',
+    async run() {
+      bank.callCount++
+      await bank.promise
+    },
+  })
+  const each = { cron: '* * * * * ?', timeZone: 'UTC', catchUp: 'all', overlap: 'queue' } as const
+  const app = await createApp({ name: 'billing' })
+    .use(schedule('tick', each, async ({ scheduledAt }) => void times.push(+scheduledAt)))
+    .use(orchestrate(payout))
+    .start({ argv: [`--url=${doorOf(first)},${doorOf(second)}`] })
+  await using stack = new AsyncDisposableStack()
+  stack.defer(() => app.stop())
+  stack.defer(bank.resolve)
+  await sagas(app.house).start(payout, null, { id: 'one' })
+  await until(() => times.length > 0 && bank.callCount > 0)
+
+  // Not by a stop: the first learns that it is deposed, and starts over.
+  const { id } = first.house.cluster!.self
+  ;(second.house.cluster as unknown as { onClosed(node: object): void }).onClosed({ id })
+  await until(() => first.house.cluster!.self.id !== id)
+  const count = times.length
+  await until(() => times.length >= count + 2)
+  bank.resolve()
+  await sagas(app.house).result(payout, 'one')
+  assert.deepEqual(
+    times,
+    times.map((_at, index) => times[0]! + 1000 * index),
+  )
+  assert.deepEqual([bank.callCount, nodes.failures], [1, []])
+})
+
+test('clients of Nacos, XXL-Job and OTLP are served at a follower, and state is measured once', async () => {
+  await using nodes = new TestCluster(database.url, createControlPlane())
+  const all = {
+    ...quiet,
+    'nacos.enabled': 'true',
+    'nacos.password': 'sesame',
+    'xxl.enabled': 'true',
+  }
+  const [first, second] = [await nodes.start(0, all), await nodes.start(1, all)]
+  const send = (door: string, path: string, body: string, type = 'json') =>
+    ask(doorOf(second, door).replace(/^(http:..)?/, 'http://'), path, {
+      method: 'POST',
+      headers: { 'content-type': `application/${type}` },
+      body,
+    })
+  const form = 'x-www-form-urlencoded'
+  const login = await send('nacos', '/nacos/v1/auth/login', 'username=nacos&password=sesame', form)
+  const { accessToken } = login.json<{ accessToken: string }>()
+  async function useAll(traceId: string): Promise<void> {
+    const path = `/nacos/v1/cs/configs?accessToken=${encodeURIComponent(accessToken)}`
+    assert.equal(
+      (await send('nacos', path, `dataId=a&group=b&content=${traceId}`, form)).text,
+      'true',
+    )
+    assert.match((await send('xxl', '/api/callback', '[]')).text, /"code":200/)
+    const at = `${Date.now()}000000`
+    const spans = [
+      { traceId, spanId: 'b'.repeat(16), name: 'pay', startTimeUnixNano: at, endTimeUnixNano: at },
+    ]
+    const body = JSON.stringify({ resourceSpans: [{ scopeSpans: [{ spans }] }] })
+    await until(async () => (await send('observe', '/v1/traces', body)).status === 200)
+    await call(second, `GET /observe/traces/${traceId}`)
+    await call(second, 'GET /guard/resources')
+  }
+  const ofState =
+    /^settee_(job_jobs|config_documents|saga_troubled|tx_active|needs|journal_bytes)\b/gm
+  const countGauges = async () =>
+    (await ask(doorOf(second), '/metrics')).text.match(ofState)?.length
+  await useAll('1'.repeat(32))
+  assert.equal(await countGauges(), undefined)
+  await first.stop()
+  await nodes.leader()
+  await useAll('2'.repeat(32))
+  assert.equal(await countGauges(), 6)
 })

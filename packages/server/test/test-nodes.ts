@@ -1,22 +1,12 @@
 /** What tests of several control planes share. */
 import assert from 'node:assert/strict'
 import type { RunningApp } from '@settee/boot'
-import { ask } from '@settee/boot/testing'
-import { sleep } from '@settee/kit'
+import { ask, until } from '@settee/boot/testing'
 
 export const quiet = { 'log.level': 'error' }
 
 export function doorOf({ doors }: RunningApp, part = 'http'): string {
   return doors.find(({ name }) => name === part)!.address
-}
-
-/** Asks until the answer is truthy, for at most a minute. */
-export async function until<Value>(look: () => Value): Promise<NonNullable<Awaited<Value>>> {
-  for (const endMs = performance.now() + 60_000; performance.now() < endMs; await sleep(20)) {
-    const value = await look()
-    if (value) return value
-  }
-  assert.fail(`never: ${String(look)}`)
 }
 
 /** Calls the API, again after 503; with `fields` it is a change. */

@@ -95,6 +95,7 @@ class NodeHttpServer implements HttpServer {
   readonly #server: Server
   #routes: Promise<Hono> | undefined
   #connectionCount = 0
+  #onEmpty: (() => void) | undefined
 
   constructor(options: HttpServerOptions) {
     const { clock, versionOf } = options
@@ -115,7 +116,7 @@ class NodeHttpServer implements HttpServer {
     this.#server.maxConnections = maxConnections
     this.#server.on('connection', (socket) => {
       this.#connectionCount++
-      socket.on('close', () => this.#connectionCount--)
+      socket.on('close', () => --this.#connectionCount === 0 && this.#onEmpty?.())
     })
   }
 
@@ -149,6 +150,8 @@ class NodeHttpServer implements HttpServer {
       this.#server.closeAllConnections(),
     )
     await closed
+    // The server does not wait for connections that another node has passed on.
+    if (this.#connectionCount > 0) await new Promise<void>((resolve) => (this.#onEmpty = resolve))
     grace.cancel()
   }
 

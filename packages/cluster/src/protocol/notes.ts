@@ -34,6 +34,12 @@ export interface Lead extends ClusterNode {
 export interface Status extends Pick<ClusterPeer, 'version' | 'batch' | 'doors'> {
   /** The epoch with which the node began to lead; 0 while it follows. */
   readonly epoch: number
+  /** Batches by which it is behind the leader. */
+  readonly lag: number
+  /** Why it is not fit to lead; empty when it is. */
+  readonly problem: string
+  /** Ids of lost nodes that a person has given up. */
+  readonly forgotten: readonly string[]
   readonly heard: readonly ClusterNode[]
   readonly isLeaving: boolean
 }

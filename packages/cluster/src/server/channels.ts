@@ -11,6 +11,8 @@ import { Port } from './port.ts'
 
 /** Time that a caller has to prove itself, in ms. */
 const greetingMs = 10_000
+/** Callers that have not yet; the oldest makes room, so that idle strangers keep no node out. */
+const maxUnproved = 1024
 
 export class Channels {
   readonly port: Port
@@ -18,6 +20,7 @@ export class Channels {
   readonly #house: House
   readonly #cluster: Cluster
   readonly #leaseMs: number
+  readonly #unproved = new Set<Socket>()
 
   constructor(house: House, cluster: Cluster, { host, port, lease }: ClusterSettings) {
     this.#house = house
@@ -58,7 +61,11 @@ export class Channels {
   async #accept(socket: Socket): Promise<void> {
     const nonce = randomUUID()
     writeNote(socket, nonce)
-    const [call, proof] = await readNote<[Call, string]>(socket)
+    const unproved = this.#unproved.add(socket)
+    if (unproved.size > maxUnproved) unproved.delete(unproved.values().next().value!.destroy())
+    const [call, proof] = await readNote<[Call, string]>(socket).finally(() =>
+      unproved.delete(socket),
+    )
     this.#check(proof, nonce, call)
     const refusal = this.#refusalOf(call)
     writeNote(socket, [refusal, proofOf(this.#cluster.secret, nonce, call, refusal)])

@@ -5,7 +5,7 @@ import { hostname } from 'node:os'
 import { extname } from 'node:path'
 import { doorsOf } from '@settee/boot'
 import type { ClusterNode, LeaderPort, Membership, MembershipOptions, StandIn } from '@settee/boot'
-import { runBeside } from '@settee/journal'
+import { lockDir, runBeside } from '@settee/journal'
 import { isSetteeError, Secret, sleep } from '@settee/kit'
 import { formatAddress, parseAddress, type Origin } from '@settee/wire'
 import { outdated } from '../core/reading.ts'
@@ -15,15 +15,20 @@ import { openEngine } from '../engine/sql-engine.ts'
 import { clusterError } from '../errors.ts'
 import { SharedJournal } from '../journal/shared-journal.ts'
 import { createFileWitness } from '../journal/witness.ts'
+import { createFront } from '../people/front.ts'
 import type { Lead, Status } from '../protocol/notes.ts'
 import type { ClusterSettings } from '../settings.ts'
 import { Channels } from './channels.ts'
-import { Peers, type Peer, type PeersOwner } from './peers.ts'
+import { Peers, roundsPerLease, type Peer, type PeersOwner } from './peers.ts'
 import { createStandIn } from './stand-in.ts'
 
 /** The repository runs the sources, a published package the compiled files. */
 const worker = new URL(`../journal/snapshot-worker${extname(import.meta.url)}`, import.meta.url)
 const tunnelRetryMs = 25
+/** Time for the answer to `stepDown` to leave, in ms. */
+const answerMs = 50
+/** A takeover is no trouble: a load balancer would else drop all nodes at each. */
+const leaderlessLeases = 3
 
 export class Node implements Membership, PeersOwner {
   readonly self = { id: randomBytes(8).toString('hex'), address: '' }
@@ -37,6 +42,9 @@ export class Node implements Membership, PeersOwner {
   readonly #listeners = new Set<() => void>()
   readonly #tunnels = new Set<Socket>()
   #lead: Lead = { id: '', address: '', epoch: 0 }
+  #leaderlessRounds = 0
+  #isSteppingDown = false
+  #unlock: (() => Promise<void>) | undefined
 
   constructor(options: MembershipOptions) {
     const { house, url, onLeft } = options
@@ -87,10 +95,47 @@ export class Node implements Membership, PeersOwner {
     return new Secret(this.journals.secret)
   }
 
+  get database(): string {
+    return this.engineAddress.shown
+  }
+
+  /** Why clients should go to another node. */
+  get trouble(): string | undefined {
+    const { leader, self, journals } = this
+    if (journals.trouble !== undefined) return journals.trouble
+    if (this.#leaderlessRounds <= leaderlessLeases * roundsPerLease) return undefined
+    if (leader === undefined) return 'no node leads'
+    if (leader.id === self.id) return "the journal's database does not confirm the lead in time"
+    const why = this.#leadingPeer?.problem ?? 'that is the address of this node too'
+    return `the leader cannot be reached at ${leader.address} (${why}); check its --cluster.host and --cluster.advertise`
+  }
+
+  get #leadingPeer(): Peer | undefined {
+    return this.peers.find(({ id }) => id === this.#lead.id)
+  }
+
+  /** Here, so that a lone control plane does not load it. */
+  createFront(): ReturnType<typeof createFront> {
+    return createFront(this.#options.house, this)
+  }
+
   async start(): Promise<void> {
     const { host, advertise } = this.#settings
     const { port } = this.channels
-    await port.start()
+    const { dataDir } = this.#options.house
+    if (
+      advertise !== '' &&
+      !parseAddress(advertise) &&
+      !parseAddress(formatAddress(advertise, 1))
+    ) {
+      const why = `--cluster.advertise is a name or host:port, not ${JSON.stringify(advertise)}`
+      throw clusterError('SETTEE_CLUSTER_BAD_OPTION', why)
+    }
+    if (dataDir !== null) this.#unlock = await lockDir(dataDir)
+    await port.start().catch(async (error: unknown) => {
+      await this.#unlock?.()
+      throw error
+    })
     const name = advertise || (/^[0:.]+$/.test(host) ? hostname() : host)
     this.self.address = parseAddress(name) === undefined ? formatAddress(name, port.port) : name
     this.#peers.start()
@@ -103,8 +148,27 @@ export class Node implements Membership, PeersOwner {
   async stop(): Promise<void> {
     this.risks.stop()
     await this.journals.stop()
+    // Or its next life might be the first to find the lease vacant.
+    const { clock } = this.#options.house
+    const untilMs = clock.monotonic() + (this.#isSteppingDown ? 2 * this.#settings.lease : 0)
+    const isAwaited = () => !this.#leadingPeer && this.peers.some(({ isHeard }) => isHeard)
+    while (clock.monotonic() < untilMs && isAwaited()) await sleep(tunnelRetryMs, clock)
     this.#peers.stop()
     this.channels.port.stop()
+    await this.#unlock?.()
+  }
+
+  /** Stops in order and starts over, once the record of this change is written. */
+  stepDown(): void {
+    const { house, onLeft } = this.#options
+    this.#isSteppingDown = true
+    const leave = () => onLeft(clusterError('SETTEE_CLUSTER_OUTDATED', 'it was told to step down'))
+    setImmediate(() => this.journals.confirm(() => void house.clock.after(answerMs, leave)))
+  }
+
+  /** Tells the others now how this node is. */
+  announce(): void {
+    this.#peers.announce()
   }
 
   standIn(ports: readonly LeaderPort[]): StandIn {
@@ -146,7 +210,19 @@ export class Node implements Membership, PeersOwner {
   status(): ReturnType<PeersOwner['status']> {
     const { house } = this.#options
     const { epoch, batch } = this.journals
-    return { version: house.identity.version, epoch, batch, doors: doorsOf(house) }
+    const lag = Math.max((this.#leadingPeer?.batch ?? 0) - batch, 0)
+    const problem =
+      house.troubles()[0]?.sentence ??
+      house.parts.map(({ part }) => part.handicap?.()).find(Boolean) ??
+      ''
+    return { version: house.identity.version, epoch, batch, lag, problem, doors: doorsOf(house) }
+  }
+
+  onRound(): void {
+    const before = this.trouble
+    const isServed = this.isCurrent || this.#leadingPeer?.isHeard === true
+    this.#leaderlessRounds = isServed ? 0 : this.#leaderlessRounds + 1
+    if (before === undefined && this.trouble) this.#options.house.log.warn(this.trouble)
   }
 
   /** So a node that the database does not reach learns of a new leader too. */
@@ -162,7 +238,7 @@ export class Node implements Membership, PeersOwner {
 
   tellChange(): void {
     // A leader that only this node cannot reach stays the leader, and would hold its clients.
-    if (this.peers.some(({ id, isSilent }) => isSilent && id === this.#lead.id)) {
+    if (this.#leadingPeer?.isSilent) {
       for (const socket of this.#tunnels) socket.destroy()
     }
     for (const listener of this.#listeners) listener()

@@ -9,10 +9,11 @@ import { messageOf, type Timer } from '@settee/kit'
 import { readNote, writeNote, type Status } from '../protocol/notes.ts'
 
 export interface PeersOwner extends Pick<Cluster, 'self' | 'connect' | 'serve'> {
-  status(): Omit<Status, 'heard' | 'isLeaving'>
+  status(): Omit<Status, 'heard' | 'forgotten' | 'isLeaving'>
   onStatus(node: ClusterNode, status: Status): void
-  /** It has closed the connection, as the system does for a process that has died. */
+  /** It has closed the connection and takes no new one, as a process that has died. */
   onClosed(node: ClusterNode): void
+  onRound(): void
   tellChange(): void
 }
 
@@ -24,7 +25,17 @@ export class Peer implements ClusterPeer {
   version = ''
   batch = 0
   doors: ClusterPeer['doors'] = []
-  /** Why it is not heard. */
+  lag = 0
+  /** Since when it is heard, or not, in ms since the Unix epoch. */
+  since = 0
+  /** Rounds since it has last asked this node. */
+  roundsSinceCall = Infinity
+  /** Has closed its connection, and has a round to answer on a new one. */
+  probation: Timer | undefined
+  isForgotten = false
+  /** By its own word. */
+  hasLeft = false
+  /** Why it is not heard, or what it says is wrong with it. */
   problem = ''
   silentRounds = 0
   socket: Socket | undefined
@@ -36,9 +47,13 @@ export class Peer implements ClusterPeer {
     this.id = id
     this.address = address
   }
+
+  get isCalling(): boolean {
+    return this.roundsSinceCall < roundsPerLease
+  }
 }
 
-const roundsPerLease = 6
+export const roundsPerLease = 6
 const forgetAfterMs = 3_600_000
 
 export class Peers {
@@ -68,6 +83,7 @@ export class Peers {
   stop(): void {
     this.#isLeaving = true
     this.#timer?.cancel()
+    for (const { probation } of this.#peers.values()) probation?.cancel()
     this.announce()
   }
 
@@ -79,14 +95,22 @@ export class Peers {
   meet(node: ClusterNode): void {
     if (this.#peers.has(node.id) || node.address === this.#owner.self.address) return
     const peer = new Peer(node)
+    peer.since = this.#house.clock.now()
     this.#peers.set(node.id, peer)
     void this.#ask(peer)
   }
 
   readonly #round = (): void => {
     this.#timer = this.#house.clock.after(this.#roundMs, this.#round)
+    this.#owner.onRound()
     for (const peer of this.#peers.values()) {
       const { socket } = peer
+      peer.roundsSinceCall++
+      if (peer.isCalling && peer.silentRounds === 2 * roundsPerLease) {
+        this.#house.log.warn(
+          `a node runs, but cannot be reached at ${peer.address} (${peer.problem}); check its --cluster.advertise and the firewall`,
+        )
+      }
       if (++peer.silentRounds * this.#roundMs > forgetAfterMs) this.#peers.delete(peer.id)
       else if (socket === undefined) void this.#ask(peer)
       else if (peer.silentRounds <= roundsPerLease) writeNote(socket, 0)
@@ -107,47 +131,77 @@ export class Peers {
       peer.silentRounds = 0
       for (;;) this.#hear(peer, await readNote<Status>(socket))
     } catch (error) {
-      peer.problem = messageOf(error)
+      peer.problem = messageOf((error as Error).cause ?? error)
     }
     const { socket, isHeard } = peer
     socket?.destroy()
     Object.assign(peer, { socket: undefined, isAsked: false, isHeard: false })
-    if (this.#isLeaving || !isHeard) return
+    if (this.#isLeaving) return
+    if (peer.probation !== undefined) this.#endProbation(peer)
+    if (!isHeard) return
+    peer.since = this.#house.clock.now()
     if (peer.isGone) this.#house.log.info(`the node at ${peer.address} has stopped`)
     else this.#house.log.warn(`the node at ${peer.address} is lost: ${peer.problem}`)
-    if (socket !== undefined) this.#owner.onClosed(peer)
+    if (peer.isGone) this.#owner.onClosed(peer)
+    else if (socket !== undefined) {
+      // A firewall closes connections too, as those of a node that was paused: that deposes nobody.
+      peer.probation = this.#house.clock.after(this.#roundMs, () => this.#endProbation(peer))
+      void this.#ask(peer)
+    }
     this.#owner.tellChange()
+  }
+
+  #endProbation(peer: Peer): void {
+    peer.probation?.cancel()
+    peer.probation = undefined
+    if (!peer.isHeard) this.#owner.onClosed(peer)
   }
 
   #hear(peer: Peer, status: Status): void {
     const { version, batch, doors, heard, isLeaving: isGone } = status
     const wasHeard = peer.isHeard
+    peer.hasLeft = isGone
     Object.assign(peer, { version, batch, doors, isGone, isHeard: true, silentRounds: 0 })
-    peer.isSilent = false
+    Object.assign(peer, {
+      lag: status.lag,
+      problem: status.problem,
+      isSilent: false,
+      isForgotten: false,
+    })
+    this.#endProbation(peer)
     for (const node of heard) this.meet(node)
     for (const other of this.#peers.values()) {
-      other.isGone ||= other.address === peer.address && !other.isHeard
+      other.isGone ||=
+        !other.isHeard && (other.address === peer.address || status.forgotten.includes(other.id))
     }
     this.#owner.onStatus(peer, status)
     if (wasHeard) return
+    peer.since = this.#house.clock.now()
     this.#house.log.info(`the node at ${peer.address} is there, with Settee ${version}`)
     this.#owner.tellChange()
   }
 
   async #answer(socket: Socket, from: ClusterNode): Promise<void> {
     this.#askers.add(socket)
-    const known = this.#peers.get(from.id)
-    if (known === undefined) this.meet(from)
-    else known.isGone = false
     try {
-      for (; ; await readNote(socket)) writeNote(socket, this.#status())
+      for (; ; await readNote(socket)) {
+        this.meet(from)
+        // Who asks is not gone, whatever was thought of it.
+        const known = this.#peers.get(from.id)
+        if (known !== undefined) known.roundsSinceCall = 0
+        if (known?.hasLeft === false) known.isGone = known.isForgotten = false
+        writeNote(socket, this.#status())
+      }
     } catch {
       this.#askers.delete(socket.destroy())
+      const known = this.#peers.get(from.id)
+      if (known !== undefined) known.roundsSinceCall = Infinity
     }
   }
 
   #status(): Status {
     const heard = this.all.filter((one) => one.isHeard).map(({ id, address }) => ({ id, address }))
-    return { ...this.#owner.status(), heard, isLeaving: this.#isLeaving }
+    const forgotten = [...this.#peers.values()].flatMap((one) => (one.isForgotten ? one.id : []))
+    return { ...this.#owner.status(), heard, forgotten, isLeaving: this.#isLeaving }
   }
 }

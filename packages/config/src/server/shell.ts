@@ -1,5 +1,5 @@
 /** What the server of config consists of. */
-import type { House } from '@settee/boot'
+import { leaderMeter, type House } from '@settee/boot'
 import type { Secret } from '@settee/kit'
 import { measureConfig } from '../metrics.ts'
 import { createDurableStore } from './durable-store.ts'
@@ -10,9 +10,9 @@ import { Vault } from './vault.ts'
 export type Shell = ReturnType<typeof createShell>
 
 export function createShell(house: House, key: Secret) {
-  const vault = new Vault(key, house.dataDir)
+  const vault = new Vault(key, house.dataDir, house.cluster !== undefined)
   const store = createDurableStore(house)
-  const metrics = measureConfig(house.meter, {
+  const metrics = measureConfig(leaderMeter(house), {
     documents: () => store.documents.size,
     instances: (state): number => fleet.count(state),
   })

@@ -1,6 +1,6 @@
 /** Secrets at rest: AES-256-GCM, each bound to its place, so that it opens under no other name. */
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from 'node:crypto'
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { messageOf, type Secret } from '@settee/kit'
 import { configError } from '../errors.ts'
@@ -18,16 +18,24 @@ export class Vault {
   #keys: readonly Buffer[] | undefined
   #making: Promise<void> | undefined
 
-  /** @param given keys, comma-separated. Without any, one is made in `dataDir` when it is needed. */
-  constructor(given: Secret, dataDir: string | null) {
+  /**
+   * @param given keys, comma-separated. Without any, one is made in `dataDir` when it is needed.
+   * @param isShared with other nodes, which would not have that file: then none is made or used.
+   */
+  constructor(given: Secret, dataDir: string | null, isShared = false) {
+    const path = dataDir === null ? undefined : join(dataDir, 'config.key')
     if (!given.isEmpty) this.#keys = deriveKeys(given.reveal())
-    else if (dataDir === null) this.#keys = [randomBytes(32)]
-    else this.#path = join(dataDir, 'config.key')
+    else if (isShared && path !== undefined && existsSync(path))
+      throw unshared(`the text of ${path}`)
+    else if (isShared) this.#keys = []
+    else if (path === undefined) this.#keys = [randomBytes(32)]
+    else this.#path = path
   }
 
   async seal(place: string, text: string): Promise<string> {
     if (this.#read().length === 0) {
-      this.#making ??= writeWhole(this.#path!, randomBytes(32).toString('hex'))
+      if (this.#path === undefined) throw unshared('one from openssl rand -hex 32')
+      this.#making ??= writeWhole(this.#path, randomBytes(32).toString('hex'))
     }
     await this.#making?.finally(() => (this.#making = undefined))
     const nonce = randomBytes(nonceBytes)
@@ -65,6 +73,11 @@ export class Vault {
       throw configError('SETTEE_CONFIG_BAD_KEY', message, { cause })
     }
   }
+}
+
+function unshared(key: string): Error {
+  const message = `secrets need the same --config.key on all nodes; give them ${key}`
+  return configError('SETTEE_CONFIG_BAD_KEY', message)
 }
 
 function deriveKeys(text: string): readonly Buffer[] {

@@ -81,8 +81,8 @@ export function LiveProvider(props: { readonly children: ReactNode }): ReactNode
   return <context.Provider value={live}>{props.children}</context.Provider>
 }
 
-/** Refusals that need not last: nobody has entered the token yet; there is no such thing yet. */
-const mayCome: ReadonlySet<number> = new Set([401, 404])
+/** Refusals that need not last: nobody has entered the token yet; there is no such thing, or no leader, yet. */
+const mayCome: ReadonlySet<number> = new Set([401, 404, 503])
 
 /** The addresses of all answers that are on the page, a line each. */
 function useFollowed(cache: QueryCache): string {

@@ -5,7 +5,13 @@
  * `server` insists on being told a folder, so that nobody keeps money in memory or by accident
  * somewhere.
  */
-import { defineModule, runUntilStopped, type App, type RunningApp } from '@settee/boot'
+import {
+  defineModule,
+  runUntilStopped,
+  type App,
+  type Cluster,
+  type RunningApp,
+} from '@settee/boot'
 import { createControlPlane, version } from '@settee/server'
 import { cliError } from '../errors.ts'
 import { formatTable } from '../table.ts'
@@ -36,7 +42,7 @@ export async function runControlPlane(
   await runUntilStopped(controlPlanes[mode](), argv, announce)
 }
 
-function announce({ doors, dataDir }: RunningApp): void {
+function announce({ doors, dataDir, house }: RunningApp): void {
   const rows = doors.map(({ name, address, protocol }) => [name, address, protocol])
   print(`
 Settee ${version} is ready ${Math.round(performance.now())} ms after its start
@@ -44,7 +50,15 @@ Settee ${version} is ready ${Math.round(performance.now())} ms after its start
 ${formatTable(['part', 'address', 'protocol'], rows)}
 
   console: ${doors.find(({ name }) => name === 'http')?.address}
-  state:   ${dataDir ?? 'in memory only; --data DIR keeps it'}
+  state:   ${describeState(dataDir, house.cluster)}
   stop:    Ctrl-C
 `)
+}
+
+function describeState(dataDir: string | null, cluster: Cluster | undefined): string {
+  if (cluster === undefined) return dataDir ?? 'in memory only; --data DIR keeps it'
+  const { database, self, leader, epoch } = cluster
+  const role = epoch > 0 ? 'leads' : leader ? `follows ${leader.address}` : 'waits for a leader'
+  return `${database}; messages and traces in ${dataDir ?? 'memory'}
+  node:    ${self.address} ${role}; settee cluster nodes shows all`
 }

@@ -1,0 +1,103 @@
+/** A node for people: its API, what waits for them, its metrics. */
+import type { ApiHandlers, House, Part } from '@settee/boot'
+import type { clusterApi, NodeRow, Nodes } from '../api.ts'
+import { refused } from '../errors.ts'
+import type { Node } from '../server/node.ts'
+import { findNeeds } from './needs.ts'
+
+type Offered = typeof clusterApi.methods
+
+export function createFront(house: House, node: Node): Part<Offered> {
+  const { clock } = house
+  const startedAt = clock.now()
+  const nodes = () => listNodes(node, startedAt)
+  let failsSince: number | undefined
+  measure(house, node)
+  return {
+    isLocal: (path) => path === '/nodes',
+    handlers: { nodes, ...createOrders(node) },
+    needs() {
+      if (node.epoch === 0) return node.risks.needs
+      const needs = [...node.risks.needs, ...findNeeds(nodes(), clock.now())]
+      const problem = node.journals.checkpoints.failure
+      if (problem === undefined) failsSince = undefined
+      else {
+        needs.push({
+          id: 'cluster/checkpoint',
+          kind: 'checkpoint',
+          sentence: `Checkpoints fail, so the journal grows and nodes start ever more slowly: ${problem}`,
+          values: { problem },
+          since: (failsSince ??= clock.now()),
+          page: '/nodes',
+        })
+      }
+      return needs
+    },
+  }
+}
+
+function createOrders(node: Node): Omit<ApiHandlers<Offered>, 'nodes'> {
+  return {
+    stepDown({ address: meant }, { describe }) {
+      const { address } = node.self
+      if (meant !== '' && meant !== address) throw refused(`${address} leads, not ${meant}`)
+      if (!node.peers.some(({ isHeard, problem }) => isHeard && problem === '')) {
+        throw refused('no other node is fit to take over; see settee cluster nodes')
+      }
+      node.stepDown()
+      describe({ sentence: `had the leader at ${address} step down` })
+      return { outcome: `${address} is handing over; settee cluster nodes says to whom` }
+    },
+    forget({ address }, { describe }) {
+      const lost = node.peers.filter((one) => one.address === address && !one.isHeard)
+      if (lost.length === 0) throw refused(`no node at ${address} is lost`)
+      for (const one of lost) one.isGone = one.isForgotten = true
+      node.tellChange()
+      describe({ sentence: `took the lost node at ${address} off the list` })
+      return { outcome: `${address} is forgotten; it may join again` }
+    },
+  }
+}
+
+function listNodes(node: Node, startedAt: number): Nodes {
+  const { self, leader } = node
+  const own = { ...self, ...node.status(), since: startedAt, isHeard: true, isCalling: true }
+  // Of several lives at one address the last one is shown.
+  const rows = new Map<string, NodeRow>()
+  for (const one of [...node.peers, own]) {
+    const { address, version, since, problem, isHeard } = one
+    const heard = one.id === leader?.id ? 'leader' : 'follower'
+    const role = isHeard ? heard : one.isCalling ? 'unreachable' : 'lost'
+    rows.set(address, { address, role, version, lag: isHeard ? one.lag : null, since, problem })
+  }
+  return {
+    journal: node.database,
+    epoch: leader?.epoch ?? 0,
+    seenBy: self.address,
+    nodes: [...rows.values()].toSorted((a, b) => (a.address < b.address ? -1 : 1)),
+  }
+}
+
+function measure({ meter }: House, node: Node): void {
+  const count = (isHeard: boolean) => node.peers.filter((one) => one.isHeard === isHeard).length
+  const gauges = [
+    [
+      'settee_cluster_leads',
+      '1 on the node that is sure of its lead, else 0.',
+      () => +node.isCurrent,
+    ],
+    [
+      'settee_cluster_epoch',
+      'Grows with each takeover; 0 is no leader.',
+      () => node.leader?.epoch ?? 0,
+    ],
+    [
+      'settee_cluster_nodes_heard',
+      'Nodes that this one hears, with itself.',
+      () => 1 + count(true),
+    ],
+    ['settee_cluster_nodes_lost', 'Nodes that it misses.', () => count(false)],
+    ['settee_cluster_lag_batches', 'By how much it is behind the leader.', () => node.status().lag],
+  ] as const
+  for (const [name, summary, read] of gauges) meter.gauge(name, { summary }, read)
+}

@@ -1,0 +1,36 @@
+/** Which nodes wait for a person. */
+import type { Need } from '@settee/boot'
+import type { NodeRow, Nodes } from '../api.ts'
+
+/** A node that is back sooner was restarted, in ms. */
+const restartMs = 15_000
+/** Time for a rolling upgrade, in ms. */
+const upgradeMs = 3_600_000
+
+export function findNeeds({ nodes, seenBy }: Nodes, now: number): Omit<Need, 'module'>[] {
+  const own = nodes.find(({ address }) => address === seenBy)!.version
+  return nodes.flatMap((node) => {
+    const { address, version, problem, since } = node
+    const kind = address === seenBy ? undefined : kindOf(node, own, now - since)
+    if (kind === undefined) return []
+    const what = {
+      lost: `is lost; start it again, or say: settee cluster forget ${address}`,
+      unreachable:
+        'runs, but cannot be reached there; check its --cluster.advertise and the firewall',
+      troubled: `is not fit to take over: ${problem}`,
+      versions: `runs Settee ${version}, the leader ${own}; finish the upgrade`,
+    }[kind]
+    const [sentence, values] = [
+      `The node at ${address} ${what}`,
+      { address, version, own, problem },
+    ]
+    return [{ id: `cluster/${kind}/${address}`, kind, sentence, values, since, page: '/nodes' }]
+  })
+}
+
+function kindOf({ role, problem, version }: NodeRow, own: string, ageMs: number) {
+  if (ageMs < restartMs) return undefined
+  if (role === 'lost' || role === 'unreachable') return role
+  if (problem !== '') return 'troubled'
+  return version !== own && ageMs >= upgradeMs ? 'versions' : undefined
+}

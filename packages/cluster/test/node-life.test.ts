@@ -1,0 +1,180 @@
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { connect } from 'node:net'
+import { after, test } from 'node:test'
+import { createApp, defineModule, http, type RunningApp } from '@settee/boot'
+import { ask, until } from '@settee/boot/testing'
+import { startPostgres } from '@settee/databases/postgres'
+import { defineContract, method } from '@settee/kit'
+import { parseAddress } from '@settee/wire'
+import * as v from 'valibot'
+import type { Nodes } from '../src/api.ts'
+import { clusterError } from '../src/errors.ts'
+import { cluster } from '../src/module.ts'
+import { readNote, writeNote } from '../src/protocol/notes.ts'
+import { TestCluster } from '../src/testing.ts'
+import type { Node } from '../src/server/node.ts'
+
+const database = await startPostgres()
+after(() => database.stop())
+
+const shape = { summary: '', request: v.object({}), response: v.string() }
+const api = defineContract('Desk', {
+  who: method({ http: 'GET /who', ...shape }),
+  hang: method({ http: 'POST /hang', ...shape }),
+})
+
+/** Nodes with a part that runs on the leader, and starts as the test says. */
+function stage() {
+  const desk = { start: async () => {}, startCount: 0, runningCount: 0, hangCount: 0 }
+  const module = defineModule({
+    name: 'desk',
+    summary: '',
+    api,
+    create: (house) => ({
+      leaderPorts: [],
+      async start() {
+        desk.startCount++
+        await desk.start()
+        desk.runningCount++
+      },
+      stop: async () => void desk.runningCount--,
+      handlers: {
+        who: () => house.cluster!.self.id,
+        hang: () => new Promise<string>(() => void desk.hangCount++),
+      },
+    }),
+  })
+  const app = createApp({ name: 'node' })
+    .use(cluster)
+    .use(module)
+    .use(http({ port: 0 }))
+  return Object.assign(new TestCluster(database.url, app), { desk })
+}
+
+const nodeOf = ({ house }: RunningApp) => house.cluster as Node
+const get = ({ doors }: RunningApp, path: string) => ask(doors.at(-1)!.address, path)
+const post = ({ doors }: RunningApp, path: string, fields = {}) =>
+  ask(doors.at(-1)!.address, `/api/v1${path}`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ by: 'ada', ...fields }),
+  })
+const rolesAt = async (app: RunningApp) =>
+  (await get(app, '/api/v1/cluster/nodes'))
+    .json<Nodes>()
+    .nodes.map(({ role }) => role)
+    .toSorted()
+    .join()
+const hasSpare = (app: RunningApp) => nodeOf(app).peers.some((one) => one.isHeard && !one.problem)
+
+test('a leader steps down when it is told to and another can lead, again and again', async () => {
+  await using nodes = stage()
+  let leader = await nodes.start(0)
+  assert.match((await post(leader, '/cluster/step-down')).text, /no other node is fit/)
+  let other = await nodes.start(1)
+  assert.equal((await post(other, '/cluster/step-down', { address: 'x:1' })).status, 409)
+  for (let round = 0; round < 4; round++) {
+    await until(() => hasSpare(leader))
+    const { id } = nodeOf(leader).self
+    assert.equal((await post(other, '/cluster/step-down')).status, 200)
+    await until(() => nodeOf(leader).self.id !== id)
+    assert.equal(await nodes.leader(), other)
+    ;[leader, other] = [other, leader]
+  }
+  assert.equal(leader.house.changes.list(1)[0]!.outcome, 'done')
+  assert.deepEqual([nodes.desk.runningCount, nodes.failures], [1, []])
+})
+
+test('a part that is taking over is not asked, and a stop meanwhile leaves nothing running', async () => {
+  await using nodes = stage()
+  const [first, second] = [await nodes.start(0), await nodes.start(1)]
+  const held = Promise.withResolvers<void>()
+  nodes.desk.start = () => held.promise
+  await first.stop()
+  await until(() => nodes.desk.startCount === 2)
+  const refusal = await get(second, '/api/v1/desk/who')
+  const stopped = second.stop()
+  held.resolve()
+  await stopped
+  assert.deepEqual([refusal.status, nodes.desk.runningCount, nodes.failures], [503, 0, []])
+})
+
+test('a takeover that is deposed, or fails for the moment, is begun anew', async () => {
+  await using nodes = stage()
+  const app = await nodes.start(0, { 'cluster.lease': '500ms' })
+  const mishaps = [
+    () => clusterError('SETTEE_CLUSTER_NODE_AWAY', 'away'),
+    () => {
+      nodeOf(app).journals.end(clusterError('SETTEE_CLUSTER_OUTDATED', 'deposed'))
+      return new Error('cut short')
+    },
+  ]
+  nodes.desk.start = async () => {
+    if (mishaps.length > 0) throw mishaps.shift()!()
+  }
+  nodeOf(app).stepDown()
+  await until(() => mishaps.length === 0)
+  await nodes.leader()
+  assert.deepEqual([nodes.desk.runningCount, nodes.failures], [1, []])
+})
+
+test('a change whose leader goes without an answer is not sent again', async () => {
+  await using nodes = stage()
+  const [first, second] = [await nodes.start(0), await nodes.start(1)]
+  const answer = post(second, '/desk/hang')
+  await until(() => nodes.desk.hangCount === 1)
+  await first.stop()
+  assert.deepEqual([(await answer).status, nodes.desk.hangCount], [502, 1])
+})
+
+test('neither strangers nor a broken connection depose a leader; its closed port does', async () => {
+  await using nodes = stage()
+  const patient = { 'cluster.lease': '10m' }
+  const [first, second] = [await nodes.start(0, patient), await nodes.start(1, patient)]
+  const { id, address } = nodeOf(first).self
+  const call = { from: { id: 'x', address: 'x:1' }, to: id, channel: 'status', nonce: '' }
+  for (const note of [null, [], [call, 7], [call, 'guess']]) {
+    const socket = connect(parseAddress(address)!)
+    await readNote(socket)
+    writeNote(socket, note)
+    await assert.rejects(readNote(socket))
+  }
+  const peer = await until(() => nodeOf(second).peers.find(({ isHeard }) => isHeard))
+  const broken = peer.socket!
+  await once(broken.destroy(), 'close')
+  await until(() => peer.isHeard && peer.socket !== broken)
+  assert.equal((await get(second, '/api/v1/desk/who')).json(), id)
+
+  // As a process that is killed.
+  nodeOf(first).channels.port.stop()
+  await until(async () => (await rolesAt(second)) === 'leader,lost')
+  assert.equal((await post(second, '/cluster/forget', { address })).status, 200)
+  assert.equal(await rolesAt(second), 'leader')
+})
+
+test('nodes with a wrong address say so, and still tell how they are', async () => {
+  await using nodes = stage()
+  const wrong = { 'cluster.advertise': '127.0.0.1:1', 'cluster.lease': '500ms' }
+  const both = [await nodes.start(0, wrong), await nodes.start(1, wrong)]
+  await until(async () => {
+    // With so short a lease either may lead, or be starting over.
+    const follower = both.find((one) => nodeOf(one).trouble?.includes('--cluster.advertise'))
+    const paths = ['/health', '/ready', '/api/v1/cluster/nodes', '/api/v1/desk/who']
+    const answers =
+      follower && (await Promise.all(paths.map((path) => get(follower, path))).catch(() => []))
+    return answers?.map(({ status }) => status).join() === '200,503,200,503'
+  })
+})
+
+test('a start is refused with a part that fails, a folder in use, or an address that is none', async () => {
+  await using nodes = stage()
+  nodes.desk.start = () => Promise.reject(new Error('broken'))
+  await assert.rejects(nodes.start(0), /broken/)
+  nodes.desk.start = async () => {}
+  const first = await nodes.start(0)
+  await assert.rejects(nodes.start(1, { data: first.dataDir! }), { code: 'SETTEE_JOURNAL_LOCKED' })
+  await assert.rejects(nodes.start(1, { 'cluster.advertise': 'http://a:1' }), /name or host:port/)
+  await nodes.start(1, { 'cluster.advertise': '127.0.0.1:1' })
+  await until(async () => (await rolesAt(first)) === 'leader,unreachable')
+})

@@ -1,0 +1,118 @@
+/** Who leads, who could, and who is missed. */
+import { Breakable, EmptyState, Facts, Label, Loaded, NeedNotices } from '@settee/console/web'
+import { PageHead, Panel, ReasonDialog, RecordTable } from '@settee/console/web'
+import { useAnswer, useServerNow, useWords, type Column } from '@settee/console/web'
+import { useEffect, type ReactNode } from 'react'
+import type { NodeRow, Nodes } from '../src/api.ts'
+import { cluster } from './api.ts'
+import { pageWords } from './page-words.ts'
+
+const tones = { leader: 'good', follower: 'calm', lost: 'bad', unreachable: 'bad' } as const
+/** Events need a leader. After so long without one the node itself is asked, in ms. */
+const askAfterMs = 3000
+
+export function NodesPage(): ReactNode {
+  const { t } = useWords(pageWords)
+  const query = useAnswer(cluster, 'nodes')
+  const { refetch, data } = query
+  const lastEventAt = useServerNow()
+  const isCluster = Boolean(data?.journal)
+  useEffect(() => {
+    if (!isCluster) return
+    const timer = setInterval(() => void refetch(), askAfterMs)
+    return () => clearInterval(timer)
+  }, [refetch, isCluster, lastEventAt])
+  return (
+    <>
+      <PageHead title={t('nav')} {...(isCluster && { hint: t('hint') })} />
+      <Loaded query={query}>
+        {(seen) =>
+          isCluster ? (
+            <NodeList {...seen} />
+          ) : (
+            <EmptyState title={t('lone')} hint={t('loneHint')}>
+              <code>settee server --data DIR --journal postgres://…</code>
+            </EmptyState>
+          )
+        }
+      </Loaded>
+    </>
+  )
+}
+
+function NodeList({ nodes, journal, epoch, seenBy }: Nodes): ReactNode {
+  const { t } = useWords(pageWords)
+  const hasLeader = nodes.some(({ role }) => role === 'leader')
+  const hasSpare = nodes.some(({ role, problem }) => role === 'follower' && problem === '')
+  const columns = useColumns(hasSpare)
+  return (
+    <>
+      <NeedNotices fits={({ module }) => module === cluster.module} />
+      {hasLeader && hasSpare ? null : (
+        <p className="toned-notice" data-tone={hasLeader ? 'waiting' : 'bad'}>
+          {t(hasLeader ? 'noSpare' : 'noLeader')}
+        </p>
+      )}
+      <RecordTable label={t('nav')} columns={columns} rows={nodes} rowKey={(one) => one.address} />
+      <Panel title={t('journal')}>
+        <Facts
+          facts={[
+            [t('database'), <Breakable key="journal" text={journal!} />],
+            [t('epoch'), epoch || null],
+            [t('seenBy'), seenBy],
+          ]}
+        />
+      </Panel>
+    </>
+  )
+}
+
+function useColumns(hasSpare: boolean): readonly Column<NodeRow>[] {
+  const { t, format } = useWords(pageWords)
+  const now = useServerNow()
+  return [
+    {
+      key: 'address',
+      title: t('address'),
+      place: 'lead',
+      render: ({ address, problem }) => (
+        <span className="stacked">
+          <strong className="breakable">{address}</strong>
+          {problem === '' ? null : <span className="quiet">{t.said(problem)}</span>}
+        </span>
+      ),
+    },
+    {
+      key: 'role',
+      title: t('role'),
+      place: 'mark',
+      render: ({ role }) => <Label tone={tones[role]}>{t(role)}</Label>,
+    },
+    { key: 'version', title: t('version'), render: ({ version }) => version || null },
+    { key: 'lag', title: t('lag'), align: 'end', render: ({ lag }) => lag },
+    { key: 'since', title: t('since'), render: ({ since }) => format.time(since, now) },
+    {
+      key: 'action',
+      title: t('action'),
+      place: 'wide',
+      isObvious: true,
+      render({ role, address }) {
+        if (role !== 'leader' && role !== 'lost') return null
+        const method = role === 'leader' ? 'stepDown' : 'forget'
+        return (
+          <ReasonDialog
+            key={method}
+            api={cluster}
+            method={method}
+            request={{ address }}
+            action={t(method)}
+            title={`${t(method)} · ${address}`}
+            isDisabled={role === 'leader' && !hasSpare}
+          >
+            <p>{t(`${method}Hint`)}</p>
+          </ReasonDialog>
+        )
+      },
+    },
+  ]
+}

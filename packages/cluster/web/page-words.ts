@@ -1,0 +1,60 @@
+/** The sentences that only the page of nodes says. */
+import { extendWords } from '@settee/console/words'
+import { clusterWords } from './words.ts'
+
+export const pageWords = extendWords(
+  clusterWords,
+  {
+    hint: 'One node leads and decides. The others pass their clients on, and take over when it fails.',
+    lone: 'This control plane runs alone',
+    loneHint:
+      'While it is away, no transaction begins or ends. For a spare, start two or three on one PostgreSQL or MySQL.',
+    noLeader: 'No leader is heard. Nothing is decided through this node until there is one.',
+    noSpare: 'No other node could take over. Start one with the same --journal.',
+    address: 'Address',
+    role: 'Role',
+    leader: 'Leader',
+    follower: 'Follower',
+    lost: 'Lost',
+    unreachable: 'Unreachable',
+    version: 'Version',
+    lag: 'Batches behind',
+    since: 'Seen so since',
+    action: 'Action',
+    journal: 'Journal',
+    database: 'Database',
+    epoch: 'Epoch',
+    seenBy: 'As seen by',
+    stepDown: 'Step down',
+    stepDownHint:
+      'Another node takes over, and this one follows. Calls that are under way may have to be tried again.',
+    forget: 'Forget',
+    forgetHint: 'It is no longer missed. If it comes back, it joins again.',
+  },
+  {
+    hint: '主节点负责决策；其他节点转发客户端的请求，并在主节点故障时接管。',
+    lone: '此控制平面单独运行',
+    loneHint:
+      '它停机期间，事务无法开始或结束。如需备用节点，请在同一个 PostgreSQL 或 MySQL 上启动两到三个。',
+    noLeader: '联系不到主节点。在此期间，无法通过此节点做出任何决策。',
+    noSpare: '没有其他节点可以接管。请用相同的 --journal 再启动一个。',
+    address: '地址',
+    role: '角色',
+    leader: '主节点',
+    follower: '从节点',
+    lost: '失联',
+    unreachable: '无法连接',
+    version: '版本',
+    lag: '落后批次',
+    since: '状态始于',
+    action: '操作',
+    journal: '日志',
+    database: '数据库',
+    epoch: '任期',
+    seenBy: '信息来自',
+    stepDown: '让位',
+    stepDownHint: '另一个节点将接管，此节点转为从节点。进行中的调用可能需要重试。',
+    forget: '移除',
+    forgetHint: '不再提示它失联。若它恢复，会重新加入。',
+  },
+)

@@ -1,0 +1,14 @@
+/** The nodes in the console. The overview tells of them only when one needs a person. */
+import { ClusterOutlined } from '@ant-design/icons'
+import { latePage, type Section } from '@settee/console/web'
+import { cluster } from './api.ts'
+import { clusterWords } from './words.ts'
+
+export const section: Section = {
+  api: cluster,
+  words: clusterWords,
+  icon: <ClusterOutlined />,
+  order: 60,
+  pages: { '/nodes': latePage(async () => (await import('./nodes-page.tsx')).NodesPage) },
+  Card: () => null,
+}

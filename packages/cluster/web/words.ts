@@ -1,0 +1,16 @@
+/** The sentences of nodes that the first page needs; the others are in `page-words.ts`. */
+import { defineWords } from '@settee/console/words'
+
+export const clusterWords = defineWords(
+  { nav: 'Nodes' },
+  {
+    nav: '节点',
+    'need.lost': '节点 {address} 已失联；请重新启动或将其移除',
+    'need.unreachable': '节点 {address} 在运行但无法连接；请检查 --cluster.advertise 和防火墙',
+    'need.troubled': '节点 {address} 无法接管：{problem}',
+    'need.versions': '节点 {address} 的版本为 {version}，主节点为 {own}；请完成升级',
+    'need.checkpoint': '检查点失败，日志持续增长：{problem}',
+    'change.stepDown': '要求主节点让位',
+    'change.forget': '移除了节点 {address}',
+  },
+)

@@ -1,0 +1,51 @@
+/** The page of nodes in a real Chromium. With `--keep-screenshots` it leaves pictures. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { TestCluster } from '@settee/cluster/testing'
+import { startPostgres } from '@settee/databases/postgres'
+import { createControlPlane } from '../src/index.ts'
+import {
+  assertNoHorizontalScrolling,
+  keepScreenshot,
+  narrow,
+  openTestBrowser,
+  wide,
+} from './test-browser.ts'
+import { doorOf, quiet } from './test-nodes.ts'
+
+test('the console of a follower shows the nodes, and stays live when the leader steps down', async (t) => {
+  const database = await startPostgres()
+  t.after(() => database.stop())
+  const browser = await openTestBrowser()
+  t.after(() => browser.close())
+  await using nodes = new TestCluster(database.url, createControlPlane())
+  await nodes.start(0, quiet)
+  const second = await nodes.start(1, quiet)
+  const astray = await nodes.start(2, { ...quiet, 'cluster.advertise': '127.0.0.1:1' })
+  const lone = await nodes.start(3, { ...quiet, journal: '' })
+  const page = await browser.openPage()
+  const chinese = await browser.openPage({ locale: 'zh-CN', colorScheme: 'dark' })
+  const views = [
+    ['lone', page, lone, 'runs alone'],
+    ['zh', chinese, second, '无法连接'],
+    ['en', page, second, 'Unreachable'],
+  ] as const
+  for (const [name, one, node, text] of views) {
+    await one.goto(`${doorOf(node)}/#/nodes`)
+    await one.getByText(text).first().waitFor()
+    for (const viewport of [narrow, wide]) {
+      await one.setViewportSize(viewport)
+      await assertNoHorizontalScrolling(one, name)
+      await keepScreenshot(one, `${viewport.width}-nodes-${name}`)
+    }
+  }
+  assert.deepEqual(browser.complaints, [])
+
+  await astray.stop()
+  await page.getByRole('button', { name: 'Step down' }).click()
+  await page.getByLabel('Your name').fill('Ada')
+  await page.locator('dialog textarea').fill('its machine is replaced')
+  await page.click('dialog [type=submit]')
+  const row = page.getByRole('row').filter({ hasText: second.house.cluster!.self.address })
+  await row.getByText('Leader', { exact: true }).waitFor()
+})
