@@ -10,6 +10,7 @@ export const clusterWords = defineWords(
     'need.troubled': '节点 {address} 无法接管：{problem}',
     'need.versions': '节点 {address} 的版本为 {version}，主节点为 {own}；请完成升级',
     'need.checkpoint': '检查点失败，日志持续增长：{problem}',
+    'need.takeover': '新的主节点尚未启动 {part}；请查看其日志',
     'change.stepDown': '要求主节点让位',
     'change.forget': '移除了节点 {address}',
   },

@@ -81,7 +81,7 @@ export const observeAll: Module = defineModule({
       async start() {
         assertMayServe({ ...house, host: settings.host })
         await thread.standBy()
-        if (house.gate.isStrict) await thread.openFront(house.gate, settings)
+        if (hasFront(house)) await thread.openFront(house, settings)
         await observed.start?.()
       },
       async open() {
@@ -132,10 +132,15 @@ interface StoreSettings {
   readonly 'max-days': number
 }
 
-function optionsOf({ dataDir, allowRemote, gate, token }: House, settings: StoreSettings) {
+function hasFront({ gate, cluster }: House): boolean {
+  return gate.isStrict || cluster !== undefined
+}
+
+function optionsOf(house: House, settings: StoreSettings) {
+  const { dataDir, allowRemote, token } = house
   return {
-    host: gate.isStrict ? '127.0.0.1' : settings.host,
-    port: gate.isStrict ? 0 : settings.port,
+    host: hasFront(house) ? '127.0.0.1' : settings.host,
+    port: hasFront(house) ? 0 : settings.port,
     allowRemote,
     token: token.reveal(),
     dir: dataDir === null ? undefined : join(dataDir, 'traces'),

@@ -1,5 +1,5 @@
 /** The coordinator as a part of the control plane. */
-import { bootError, defineModule, type Module } from '@settee/boot'
+import { bootError, defineModule, leaderMeter, type Module } from '@settee/boot'
 import { hostSetting } from '@settee/kit'
 import { txApi, type RepairChoice, type TransactionDetail } from './api.ts'
 import { countTransactions, describeTransaction, listTransactions } from './core/read-model.ts'
@@ -70,7 +70,7 @@ export const tx: Module = defineModule({
       clock,
       random,
     })
-    measureCoordinator(meter, server)
+    measureCoordinator(leaderMeter({ meter, cluster }), server)
     const throughput = new Throughput(() => server.state, clock)
     return {
       start: () => server.start().then(() => void (cluster ?? throughput.start())),

@@ -3,7 +3,7 @@ import type { ApiHandlers, House, Part } from '@settee/boot'
 import type { clusterApi, NodeRow, Nodes } from '../api.ts'
 import { refused } from '../errors.ts'
 import type { Node } from '../server/node.ts'
-import { findNeeds } from './needs.ts'
+import { findNeeds, restartMs } from './needs.ts'
 
 type Offered = typeof clusterApi.methods
 
@@ -12,6 +12,10 @@ export function createFront(house: House, node: Node): Part<Offered> {
   const startedAt = clock.now()
   const nodes = () => listNodes(node, startedAt)
   let failsSince: number | undefined
+  let leadsSince = Infinity
+  node.onChange(() => {
+    if (node.epoch > 0) leadsSince = Math.min(leadsSince, clock.now())
+  })
   measure(house, node)
   return {
     isLocal: (path) => path === '/nodes',
@@ -28,6 +32,19 @@ export function createFront(house: House, node: Node): Part<Offered> {
           sentence: `Checkpoints fail, so the journal grows and nodes start ever more slowly: ${problem}`,
           values: { problem },
           since: (failsSince ??= clock.now()),
+          page: '/nodes',
+        })
+      }
+      const part = house.parts.find(({ standIn }) => standIn)?.module.name
+      if (part !== undefined && clock.now() - leadsSince >= restartMs) {
+        const sentence = `The new leader has not started ${part} yet; see its log`
+        const [values, since] = [{ part }, leadsSince]
+        needs.push({
+          id: 'cluster/takeover',
+          kind: 'takeover',
+          sentence,
+          values,
+          since,
           page: '/nodes',
         })
       }

@@ -3,7 +3,7 @@ import type { Need } from '@settee/boot'
 import type { NodeRow, Nodes } from '../api.ts'
 
 /** A node that is back sooner was restarted, in ms. */
-const restartMs = 15_000
+export const restartMs = 15_000
 /** Time for a rolling upgrade, in ms. */
 const upgradeMs = 3_600_000
 

@@ -115,7 +115,8 @@ async function look(
       })),
     ),
   ]
-  return { readings, isPartial: others === undefined }
+  const unstarted = house.parts.flatMap(({ module, standIn }) => (standIn ? module.name : []))
+  return { readings, isPartial: others === undefined || unstarted.length > 0, unstarted }
 }
 
 function listOf(name: string, points: readonly Entry[]): Reading {

@@ -120,3 +120,13 @@ test('what fires comes first, and of that what is critical', () => {
     ['fire 6.667', 'warm 6.667', 'hot 6.667'],
   )
 })
+
+test('what waits in a part is not over because a new leader has not started that yet', () => {
+  const rules = [{ ...rule, condition: 'settee_need > 0', for: '0s' }]
+  const needs = ['mq', 'tx'].map((module) => ({ labels: { module }, value: 1 }))
+  let state = stepAlerts(empty, rules, sightOf(needs, false, 'settee_need'), 0)
+  const sight = { ...sightOf([], true, 'settee_need'), unstarted: ['mq'] }
+  for (const minute of [1, 2, 3]) state = stepAlerts(state, rules, sight, minute * minuteMs)
+  const firing = state.alerts.filter((alert) => alert.state === 'firing')
+  assert.equal(firing.map(({ labels }) => labels['module']).join(), 'mq')
+})

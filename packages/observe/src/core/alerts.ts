@@ -32,6 +32,8 @@ export interface Sight {
   readonly readings: readonly Reading[]
   /** Whether some could not be read. */
   readonly isPartial: boolean
+  /** Modules that a new leader has not started yet: the lists say nothing of them. */
+  readonly unstarted?: readonly string[]
 }
 
 /** Lists as metrics, with a 1 for each entry. What is not on a list is known to be over. */
@@ -105,7 +107,7 @@ function stepRule(
   rule: Rule,
   open: readonly KeptAlert[],
   measured: Measures,
-  { isPartial }: Sight,
+  { isPartial, unstarted = [] }: Sight,
   now: number,
 ): readonly KeptAlert[] {
   const { metric } = parseCondition(rule.condition)
@@ -143,7 +145,8 @@ function stepRule(
     const isKnown =
       isList ||
       (isAboutRule ? measured.size > 0 : !Number.isNaN(measured.get(key)?.value ?? Number.NaN))
-    if (!isKnown && isPartial) return [{ ...alert, fading: undefined }]
+    const isUnread = isList && unstarted.includes(alert.labels['module']!)
+    if (isUnread || (!isKnown && isPartial)) return [{ ...alert, fading: undefined }]
     return isFiring(alert) ? [fade(alert, isKnown ? 'recovered' : 'noData', now)] : []
   })
   return [...holding, ...others]

@@ -1,10 +1,12 @@
 /**
  * The port of the store behind a strict gate. A thread can be handed neither gate nor socket, so it
  * listens on loopback, where it asks for the token all the same, and the bytes pass through here.
+ * In a cluster they go on to the leader, whose store is the one that people see.
  */
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import { pipeline } from 'node:stream'
-import { formatAddress, listen, originOf, type Gate } from '@settee/wire'
+import type { House } from '@settee/boot'
+import { formatAddress, listen, originOf } from '@settee/wire'
 
 /** As many as the thread takes. */
 const maxConnections = 1000
@@ -16,14 +18,23 @@ export interface FrontPort {
 
 /** @throws SETTEE_WIRE_LISTEN_FAILED. */
 export async function openFrontPort(
-  gate: Gate,
+  { gate, cluster }: House,
   { host, port }: { readonly host: string; readonly port: number },
   threadPort: () => number,
 ): Promise<FrontPort> {
   const clients = new Set<Socket>()
   const server = createServer({ noDelay: true }, (client) => {
-    const store = connect({ host: '127.0.0.1', port: threadPort(), noDelay: true })
-    clients.add(client.once('close', () => clients.delete(client)))
+    clients.add(client.on('error', () => {}).once('close', () => clients.delete(client)))
+    if (cluster?.epoch !== 0) {
+      return join(client, connect({ host: '127.0.0.1', port: threadPort(), noDelay: true }))
+    }
+    cluster.tunnel('observe', originOf(client)).then(
+      (leader) => join(client, leader),
+      () => client.destroy(),
+    )
+  })
+  function join(client: Socket, store: Socket): void {
+    if (client.destroyed) return void store.destroy()
     store.on('data', (answers: Buffer) => {
       for (const _ of answers.toString('latin1').matchAll(/HTTP\/1\.1 401 /g)) {
         gate.countFailure('observe', originOf(client).remoteAddress)
@@ -31,7 +42,7 @@ export async function openFrontPort(
     })
     pipeline(client, store, () => {})
     pipeline(store, client, () => client.destroy())
-  })
+  }
   server.maxConnections = maxConnections
   await listen(server, 'observe', host, port, gate)
   server.on('error', () => {})

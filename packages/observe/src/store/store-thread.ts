@@ -5,8 +5,9 @@
  */
 import { extname } from 'node:path'
 import { Worker } from 'node:worker_threads'
+import type { House } from '@settee/boot'
 import type { Clock, Timer } from '@settee/kit'
-import { formatAddress, type Gate } from '@settee/wire'
+import { formatAddress } from '@settee/wire'
 import type { Reading } from '../core/readings.ts'
 import { observeError } from '../errors.ts'
 import type { formatMetrics } from '../metrics/prometheus-text.ts'
@@ -158,11 +159,11 @@ export class StoreThread {
     this.#isStandingBy = true
   }
 
-  /** Lets SDKs send through `gate`. Stops all when the port cannot be had. */
-  async openFront(gate: Gate, wanted: Pick<StoreThreadOptions, 'host' | 'port'>): Promise<void> {
+  /** Lets SDKs send through the gate. Stops all when the port cannot be had. */
+  async openFront(house: House, wanted: Pick<StoreThreadOptions, 'host' | 'port'>): Promise<void> {
     const { openFrontPort } = await import('./front-port.ts')
     try {
-      this.#front = await openFrontPort(gate, wanted, () => Number(new URL(this.#address).port))
+      this.#front = await openFrontPort(house, wanted, () => Number(new URL(this.#address).port))
     } catch (error) {
       await this.stop()
       throw error
