@@ -34,6 +34,7 @@ test('a follower passes the API on, and applications go to whoever leads', async
   await until(() => find().catch(() => {}))
   await first.stop()
   await stream.ended
+  await nodes.leader()
   await until(async () => (await find().catch(() => {})) === doorOf(second, 'job'))
   assert.equal(await roleAt('?own=true'), 'leader')
   assert.deepEqual(nodes.failures, [])
