@@ -26,6 +26,7 @@ it('a dropped batch must lie in the term of the leader that wrote it, as far as 
     contradicts(text, { history: 0, number, sum: 0, term: 30 }),
   )
   assert.deepEqual(judged, [false, false, false, true, true])
+  assert.equal(contradicts('', { history: 0, number: 1, sum: 0 }), false)
 })
 
 for (const sizes of [[], [3], [mebibyte], [mebibyte, 3]]) {
