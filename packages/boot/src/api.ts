@@ -86,6 +86,23 @@ export const Change = v.object({
 })
 export type Change = ShownBy<typeof Change>
 
+/** How the chain of hashes over the changes stands. */
+export const Chain = v.object({
+  /** `LINK:HASH`; kept elsewhere, it vouches for all before it. */
+  head: v.string(),
+  linkCount: v.number(),
+  /** The first link that does not fit, and a digest of all such. */
+  break: v.nullable(v.object({ link: v.number(), mark: v.string() })),
+})
+export type Chain = ShownBy<typeof Chain>
+
+/** The links that are kept, and the head before the first. */
+export const ChainExport = v.object({
+  base: v.object({ link: v.number(), hash: v.string() }),
+  lines: v.array(v.string()),
+})
+export type ChainExport = ShownBy<typeof ChainExport>
+
 /** An address that a module listens on. */
 export const Door = v.object({
   /** The module. */
@@ -109,6 +126,7 @@ export const Overview = v.object({
   /** Why parts cannot do their work, a sentence each. */
   troubles: v.array(v.object({ module: v.string(), sentence: v.string() })),
   needCount: v.number(),
+  hasLogin: v.optional(v.boolean()),
   /** Only in a cluster: who answers. */
   node: v.optional(
     v.object({
@@ -170,6 +188,7 @@ export function differenceOf(changes: readonly KeyChange[]): Record<'before' | '
 export const systemApi = defineContract('settee.System', {
   overview: method({
     http: 'GET /overview',
+    role: 'service',
     summary: 'How the process is: its ports, its troubles, what waits for a person.',
     request: v.object({
       own: flag('Of the node that is asked, not of its leader; counts no needs.'),
@@ -198,8 +217,29 @@ export const systemApi = defineContract('settee.System', {
   }),
   changes: method({
     http: 'GET /changes',
+    role: 'operator',
     summary: 'What people have changed by hand, the newest first.',
     request: v.object({ limit }),
     response: v.array(Change),
+  }),
+  chain: method({
+    http: 'GET /chain',
+    summary: 'The head of the chain of changes, to be kept elsewhere.',
+    request: nothing,
+    response: Chain,
+  }),
+  exportChanges: method({
+    http: 'GET /chain/export',
+    role: 'operator',
+    summary: 'The whole chain of changes, for settee verify FILE.',
+    request: nothing,
+    response: ChainExport,
+  }),
+  noteBreak: method({
+    http: 'POST /chain/note',
+    role: 'admin',
+    summary: 'Takes note of a break in the chain of changes.',
+    request: v.object({ mark: text('As settee needs shows it.') }),
+    response: Chain,
   }),
 })

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createMemoryJournal, createReplica, type MemoryJournal } from '@settee/journal'
 import { createManualClock } from '@settee/kit'
-import { ChangeMachine, createChangeLog, type ChangeLog } from './changes.ts'
+import { ChangeMachine } from './change-machine.ts'
+import { createChangeLog, type ChangeLog } from './changes.ts'
 
 const start = {
   by: 'ada',

@@ -6,10 +6,11 @@
  *                        ├─► refused
  *                        └─► lost      the process ended in between, or the end has no record
  */
-import type { Replica, StateMachine } from '@settee/journal'
-import { messageOf, processLogger, type Clock, type Say } from '@settee/kit'
-import type { Change } from './api.ts'
-import { JsonCommands } from './json-commands.ts'
+import type { AppendOptions, Replica } from '@settee/journal'
+import { messageOf, processLogger, type Clock, type Logger } from '@settee/kit'
+import type { Chain, ChainExport, Change } from './api.ts'
+import { formatHead, seal } from './change-chain.ts'
+import type { ChangeEntry, ChangeMachine } from './change-machine.ts'
 
 /** A change that begins. */
 export type ChangeStart = Pick<Change, 'by' | 'why' | 'module' | 'method' | 'request' | 'sentence'>
@@ -31,74 +32,60 @@ export interface ChangeLog {
   ): Promise<Result>
   /** The newest first. */
   list(limit: number): readonly Change[]
+  /** Each begin and each end is a link of it. */
+  readonly chain: Chain
+  export(): ChainExport
   /** Grows with each change. */
   readonly version: number
 }
 
-type ChangeCommand =
-  | { readonly kind: 'begin'; readonly at: number; readonly start: ChangeStart }
-  | { readonly kind: 'end'; readonly id: number; readonly end: ChangeEnd }
-
-/** How many changes are remembered. */
-const maxChanges = 10_000
-
-/** The record as a state machine; `apply` gives the id of the change. */
-export class ChangeMachine
-  extends JsonCommands<ChangeCommand>
-  implements StateMachine<ChangeCommand, number>
-{
-  readonly changes = new Map<number, Change>()
-  #lastId = 0
-
-  apply(command: ChangeCommand): number {
-    if (command.kind === 'end') {
-      const change = this.changes.get(command.id)
-      if (change !== undefined) this.changes.set(command.id, { ...change, ...command.end })
-      return command.id
-    }
-    const id = ++this.#lastId
-    const open = { before: '', after: '', outcome: 'underWay', refusal: '', undo: null } as const
-    this.changes.set(id, { id, at: command.at, ...command.start, ...open })
-    this.changes.delete(id - maxChanges)
-    return id
-  }
-  snapshot(): Uint8Array {
-    return Buffer.from(JSON.stringify([this.#lastId, ...this.changes.values()]))
-  }
-  restore(bytes: Uint8Array): void {
-    const [lastId, ...changes] = JSON.parse(Buffer.from(bytes).toString()) as [number, ...Change[]]
-    this.#lastId = lastId
-    this.changes.clear()
-    for (const change of changes) this.changes.set(change.id, change)
-  }
-}
-
 /**
  * @param machine the one behind `replica`.
- * @param warn told of a change whose record fails.
+ * @param log told of each new head, and of a change whose record fails.
  */
 export function createChangeLog(
   machine: ChangeMachine,
-  replica: Replica<ChangeCommand, number>,
+  replica: Replica<string, void>,
   clock: Clock,
-  warn: Say = processLogger.warn,
+  log: () => Logger = () => processLogger,
 ): ChangeLog {
   const running = new Set<number>()
+  /** The newest link on its way to the journal: the next follows it, and shares its flush. */
+  let pending: (ReturnType<typeof seal> & { readonly lastId: number }) | undefined
+  const lastId = (): number => (pending ?? machine).lastId
+
+  function append(entry: ChangeEntry, options?: AppendOptions): Promise<string> {
+    const link = { ...seal(pending ?? machine.head, entry), lastId: Math.max(lastId(), entry.id) }
+    return new Promise((resolve, reject) => {
+      let isSettled = false
+      const done = (error: Error | undefined): void => {
+        isSettled = true
+        if (pending === link) pending = undefined
+        if (error === undefined) resolve(formatHead(link))
+        else reject(error)
+      }
+      // A replica refuses either at once, or all that are on their way.
+      replica.propose(link.line, done, options)
+      if (!isSettled) pending = link
+    })
+  }
 
   /** Never rejects: what has happened has, whether that can be recorded or not. */
   async function finish(id: number, end: ChangeEnd): Promise<void> {
     try {
       // On a full disk there is space left for what has begun.
-      await replica.proposeAsync({ kind: 'end', id, end }, { reserve: true })
+      const head = await append({ kind: 'end', id, end }, { reserve: true })
+      log().info(`change ${id} is ${end.outcome}; the head of the chain is ${head}`)
     } catch (cause) {
       const what = `change ${id} was ${end.outcome}, but is shown as lost`
-      warn(new Error(`${what}: ${messageOf(cause)}`, { cause }))
+      log().warn(new Error(`${what}: ${messageOf(cause)}`, { cause }))
     }
   }
 
   return {
     async record(start, work) {
-      const id = await replica.proposeAsync({ kind: 'begin', at: clock.now(), start })
+      const id = lastId() + 1
+      await append({ kind: 'begin', id, at: clock.now(), start })
       running.add(id)
       try {
         const { result, end } = await work()
@@ -122,6 +109,10 @@ export function createChangeLog(
             ? { ...change, outcome: 'lost' }
             : change,
         ),
+    get chain() {
+      return machine.chain
+    },
+    export: () => machine.export(),
     get version() {
       return replica.stats().appliedIndex
     },

@@ -33,12 +33,14 @@ export const bootErrors = {
   },
   SETTEE_HTTP_FORBIDDEN: {
     retryable: false,
-    summary: 'The request came under a foreign host name, or from a page of another site.',
+    summary: 'The request came under a foreign host name, from another site, or without the role.',
   },
   SETTEE_HTTP_UNAUTHORIZED: {
     retryable: false,
     summary: 'The request came without the token, or with a wrong one.',
   },
+  SETTEE_HTTP_LOGIN_NEEDED: { retryable: false, summary: 'Only who has logged in may ask this.' },
+  SETTEE_HTTP_TOO_MANY_ATTEMPTS: { retryable: true, summary: 'Too many passwords were wrong.' },
   SETTEE_HTTP_TOKEN_NEEDED: {
     retryable: false,
     summary: 'The HTTP API would be reachable from other machines without a token.',

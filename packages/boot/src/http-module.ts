@@ -53,6 +53,7 @@ export function http(options: HttpModuleOptions): Module {
           passOn: async (...asked) =>
             (await import('./http/to-leader.ts')).passToLeader(house, ...asked),
         }),
+        login: () => house.parts.find(({ part }) => part.login)?.part.login,
         textAt: (path) => house.parts.find(({ part }) => part.texts?.[path])?.part.texts?.[path],
         site: siteDir === undefined ? undefined : openStaticSite(siteDir),
       })

@@ -17,6 +17,7 @@ export {
   type RunningApp,
   type StartOptions,
 } from './app.ts'
+export { ChangeMachine } from './change-machine.ts'
 export type { ChangeEnd, ChangeLog, ChangeStart } from './changes.ts'
 export {
   createControlPlaneAddresses,
@@ -25,6 +26,10 @@ export {
 export { bootError, bootErrors } from './errors.ts'
 export { openGate, tlsSettings } from './gate-settings.ts'
 export { http, type HttpModuleOptions } from './http-module.ts'
+export { readCookie } from './http/access.ts'
+export { sendJson } from './http/answers.ts'
+export { readJsonBody } from './http/json-body.ts'
+export { checkRole, type Caller, type Login } from './login.ts'
 export { JsonCommands } from './json-commands.ts'
 export { jsonSchemaOf, readTexts, type JsonSchema } from './json-schema.ts'
 export { lazyHandlers, type PeopleHandlers } from './lazy-handlers.ts'

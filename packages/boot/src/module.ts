@@ -28,6 +28,7 @@ import type { ChangeLog } from './changes.ts'
 import type { Cluster, CreateMembership, LeaderPort, StandIn } from './cluster.ts'
 import type { ControlPlaneAddresses } from './control-plane-addresses.ts'
 import { badOption } from './errors.ts'
+import type { Login } from './login.ts'
 import type { ProcessSettings, Settings } from './settings.ts'
 
 /** A part that can join a process; made by {@link defineModule}. */
@@ -153,6 +154,8 @@ export interface Part<Offered extends Methods = Methods> {
   readonly tracer?: Tracer
   /** Has the limits and circuit breakers of all modules that come after this one. */
   readonly guard?: Guard
+  /** Knows the people who ask at the HTTP port; with it, each method needs its role. */
+  readonly login?: Login
   /** Writes down what all modules that come after this one say. */
   readonly log?: LogWriter
   /** Texts for programs at the root of the HTTP port, by path, as `/metrics`; each is given `Accept`. */

@@ -20,7 +20,8 @@ import {
 import type { Gate } from '@settee/wire'
 import type { Door } from './api.ts'
 import type { ProcessConfig, RunningApp } from './app.ts'
-import { ChangeMachine, createChangeLog, type ChangeLog } from './changes.ts'
+import { ChangeMachine } from './change-machine.ts'
+import { createChangeLog, type ChangeLog } from './changes.ts'
 import type { CreateMembership, Membership } from './cluster.ts'
 import {
   createControlPlaneAddresses,
@@ -88,7 +89,7 @@ export class RunningProcess implements RunningApp {
         ? (this.#membership = this.#enrol(journals)).journals
         : journals
     const machine = new ChangeMachine()
-    this.#changes = createChangeLog(machine, this.#replicate('changes', machine), clock, this.#warn)
+    this.#changes = createChangeLog(machine, this.#replicate('changes', machine), clock, this.#log)
     this.house = this.#houseOf(nobody)
     try {
       for (const module of modules) {

@@ -9,6 +9,7 @@ import {
   type StoryLine,
 } from './api.ts'
 import type { AppOptions } from './app.ts'
+import { bootError } from './errors.ts'
 import { measureHouse } from './metrics.ts'
 import { defineModule, type House, type Module, type RunningPart } from './module.ts'
 
@@ -29,6 +30,7 @@ export function systemModule({ version = '' }: AppOptions): Module {
           measureHouse(house, () => needs().length)
         },
         isLocal: (path, query) => path === '/overview' && query.get('own') === 'true',
+        needs: () => findBreak(house, startedAt),
         handlers: {
           overview: ({ own }) => ({
             name: house.identity.name,
@@ -40,12 +42,20 @@ export function systemModule({ version = '' }: AppOptions): Module {
             dataDir: house.dataDir,
             doors: doorsOf(house),
             troubles: house.troubles(),
+            ...(house.parts.some(({ part }) => part.login) && { hasLogin: true }),
             needCount: own ? 0 : needs().length,
             node: nodeOf(house),
           }),
           needs,
           find: ({ key }) => storyOf(house, key, needs),
           changes: ({ limit }) => house.changes.list(limit),
+          chain: () => house.changes.chain,
+          exportChanges: () => house.changes.export(),
+          noteBreak({ mark }) {
+            const { chain } = house.changes
+            if (chain.break?.mark === mark) return chain
+            throw bootError('SETTEE_HTTP_NOT_FOUND', 'the chain has no break with this mark')
+          },
         },
       }
     },
@@ -61,6 +71,18 @@ function nodeOf({ cluster, troubles }: House): Overview['node'] {
     role: isCurrent ? 'leader' : hearsLeader && troubles().length === 0 ? 'follower' : 'waiting',
     silent: peers.filter(({ isSilent }) => isSilent).map(({ id }) => id),
   }
+}
+
+/** It waits until the record itself says that somebody has seen this very break. */
+function findBreak({ changes }: House, since: number): readonly Omit<Need, 'module'>[] {
+  const values = changes.chain.break
+  if (values === null) return []
+  const notes = changes
+    .list(Infinity)
+    .filter(({ method, outcome }) => method === 'noteBreak' && outcome === 'done')
+  if (notes.some(({ request }) => request['mark'] === values.mark)) return []
+  const sentence = `the record of changes was altered at link ${values.link}; compare it with a backup, find out who can write to the journal, then run settee note-break ${values.mark}`
+  return [{ id: 'chain', kind: 'chainBroken', sentence, values, since, page: '/changes' }]
 }
 
 /** What the process listens on. */

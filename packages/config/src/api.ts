@@ -243,6 +243,7 @@ export const configApi = defineContract('settee.Config', {
   }),
   difference: method({
     http: 'GET /documents/:dataId/difference',
+    role: 'operator',
     summary: 'What differs between two versions.',
     request: v.object({
       ...ofDocument,
@@ -265,6 +266,7 @@ export const configApi = defineContract('settee.Config', {
   }),
   document: method({
     http: 'GET /documents/:dataId',
+    role: 'operator',
     summary: 'The content of a document.',
     request: v.object({ ...ofDocument, atVersion: v.optional(whole('A former version.')) }),
     response: v.object({ ...DocumentRow.entries, content: v.string() }),

@@ -23,7 +23,9 @@ export interface Section {
   /** Pages by pattern, such as `/transactions/:xid`. The first is where the navigation leads. */
   readonly pages: Readonly<Record<string, ComponentType<PageProps>>>
   /** What the overview shows of it. */
-  readonly Card: ComponentType
+  readonly Card?: ComponentType
+  /** Of the login alone: stands for all pages while nobody is logged in. */
+  readonly Entrance?: ComponentType<PageProps>
   /** What takes longer than it should, but needs nobody: the overview is not green meanwhile. */
   readonly delays?: Delays
 }

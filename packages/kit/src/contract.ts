@@ -35,6 +35,21 @@ export type StandardSchemaResult<Output> =
 /** Where a method is over HTTP, below the path of its module; `:xid` is a field of the request. */
 export type HttpRoute = `${'GET' | 'POST' | 'PUT' | 'DELETE'} /${string}`
 
+const roles = ['service', 'viewer', 'operator', 'admin'] as const
+
+/** Where there is a login; each may do what those before it may. */
+export type Role = (typeof roles)[number]
+
+/** Whether `role` is `least` or above. A mistyped `least` lets nobody in. */
+export function hasRole(role: Role, least: Role): boolean {
+  return roles.includes(least) && roles.indexOf(role) >= roles.indexOf(least)
+}
+
+/** Who may call a method over HTTP where there is a login. */
+export function leastRoleOf({ role, http }: AnyMethod): Role {
+  return role ?? (http?.startsWith('GET ') ? 'viewer' : 'operator')
+}
+
 /** What {@link method} takes. */
 export interface MethodOptions<Request, Response> {
   /** True when a call may be carried out twice: only then is it ever sent again. Default false. */
@@ -47,6 +62,8 @@ export interface MethodOptions<Request, Response> {
   readonly response?: StandardSchema<Response>
   /** Set for what the HTTP API of a module offers. */
   readonly http?: HttpRoute
+  /** The least role that may call it there. Default `viewer` for GET, else `operator`. */
+  readonly role?: Role
   /** One sentence for references and `--help`. */
   readonly summary?: string
   /**
@@ -67,6 +84,7 @@ export interface Method<Request, Response> {
   readonly http: HttpRoute | undefined
   readonly summary: string
   readonly applies?: string | undefined
+  readonly role?: Role | undefined
   /** Carries the types; never set. */
   readonly types?: (request: Request) => Response
 }
@@ -120,6 +138,7 @@ const methodNames: OptionNames<MethodOptions<unknown, unknown>> = {
   response: true,
   http: true,
   applies: true,
+  role: true,
 }
 
 /**
@@ -154,6 +173,7 @@ export function method<Request, Response>(
     http,
     summary,
     applies: options.applies,
+    role: options.role,
   }
 }
 

@@ -204,12 +204,14 @@ export const mqApi = defineContract('settee.Mq', {
   }),
   messages: method({
     http: 'GET /topics/:topic/messages',
+    role: 'operator',
     summary: 'The newest messages of a topic, or those from a time on.',
     request: v.object({ ...ofTopic, from: v.optional(position), limit, bodyBytes: bodyBytes(200) }),
     response: MessageList,
   }),
   message: method({
     http: 'GET /topics/:topic/messages/:id',
+    role: 'operator',
     summary: 'One message, and what each group has done with it.',
     request: v.object({
       ...ofTopic,
@@ -246,6 +248,7 @@ export const mqApi = defineContract('settee.Mq', {
   }),
   dead: method({
     http: 'GET /topics/:topic/groups/:group/dead',
+    role: 'operator',
     summary: 'The dead letters of a group, the oldest first.',
     request: v.object({ ...ofGroup, from: v.optional(position), limit, bodyBytes: bodyBytes(200) }),
     response: v.object({ count: number, items: v.array(DeadLetter) }),
@@ -264,6 +267,7 @@ export const mqApi = defineContract('settee.Mq', {
   }),
   subscribe: method({
     http: 'POST /topics/:topic/groups/:group/subscribe',
+    role: 'admin',
     summary: 'Makes or changes a group; with a target the queue calls a service for it.',
     request: v.strictObject({ ...ofGroup, ...Terms.entries }),
     response: GroupView,
@@ -276,6 +280,7 @@ export const mqApi = defineContract('settee.Mq', {
   }),
   declare: method({
     http: 'POST /topics/:topic/declare',
+    role: 'admin',
     summary: 'Makes a topic and subscribes its "groups"; what is not named stays.',
     applies: 'topics',
     request: v.object({

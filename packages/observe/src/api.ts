@@ -151,6 +151,7 @@ export const observeApi = defineContract('settee.Observe', {
   }),
   trace: method({
     http: 'GET /traces/:traceId',
+    role: 'operator',
     summary: 'One trace with its logs.',
     request: v.object({ traceId: v.pipe(v.string(), v.description('As logs show it.')) }),
     response: Trace,

@@ -155,6 +155,7 @@ export const sagaApi = defineContract('settee.Saga', {
   }),
   show: method({
     http: 'GET /sagas/:saga/:id',
+    role: 'operator',
     summary: 'One saga: what it waits for, its ledger, what can be ordered.',
     request: v.object(ofSaga),
     response: SagaDetail,

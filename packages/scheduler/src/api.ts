@@ -267,12 +267,14 @@ export const jobApi = defineContract('settee.Job', {
   }),
   firing: method({
     http: 'GET /jobs/:job/firings/:firing',
+    role: 'operator',
     summary: 'One firing with its shards and attempts.',
     request: v.object({ ...ofJob, firing }),
     response: FiringDetail,
   }),
   log: method({
     http: 'GET /jobs/:job/log',
+    role: 'operator',
     summary: 'What an attempt has said; by default the last one of the newest firing.',
     request: v.object({
       ...ofJob,

@@ -7,6 +7,7 @@ import { cluster } from '@settee/cluster/module'
 import { xxl } from '@settee/scheduler/xxl'
 import { nacos } from '@settee/config/nacos'
 import { consoleDir } from '@settee/console'
+import { login } from '@settee/login/module'
 import { mq } from '@settee/mq/module'
 import { rocketmq } from '@settee/mq/rocketmq'
 import { alerts } from '@settee/observe/alerts'
@@ -22,6 +23,7 @@ export const services: readonly Module[] = [
   log,
   observeAll,
   cluster,
+  login,
   config,
   nacos,
   guard,

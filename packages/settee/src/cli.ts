@@ -21,6 +21,7 @@ const commands: Readonly<Record<string, Command>> = {
   server: (argv) => runControlPlane('server', argv),
   init: initProject,
   apply: applyFolder,
+  verify: async (argv) => (await import('./commands/verify.ts')).verifyChanges(argv),
   schema: async () =>
     print(JSON.stringify(configJsonSchema(createControlPlane().settings), undefined, 2)),
   help: async (argv) => print(helpText(argv)),
@@ -45,7 +46,9 @@ export async function runCli(argv: readonly string[]): Promise<void> {
     if (rest.includes('--help') || rest.includes('-h')) print(helpText(argv))
     else if (command !== undefined) await command(rest)
     else if (name === 'tx' && rest[0] === 'check') await runDatabaseCheck(rest.slice(1))
-    else if (!(await callApi(argv))) throw unknownCommand(given)
+    else if (name === 'login' && ['as', 'out'].includes(rest[0] ?? '')) {
+      await (await import('./commands/login.ts')).runLogin(rest)
+    } else if (!(await callApi(argv))) throw unknownCommand(given)
   } catch (error) {
     // Typed errors say what to do; anything else is a defect, whose stack helps whoever gets it.
     if (!isSetteeError(error)) throw error

@@ -12,6 +12,7 @@ export const cliErrors = {
     summary: 'A change was sent, but no answer came: it may have happened.',
   },
   SETTEE_CLI_REFUSED: { retryable: false, summary: 'The control plane refused what was asked.' },
+  SETTEE_CLI_UNVERIFIED: { retryable: false, summary: 'The record of changes cannot be trusted.' },
   SETTEE_CLI_FOLDER_EXISTS: {
     retryable: false,
     summary: 'The folder of a new project exists and is not empty.',

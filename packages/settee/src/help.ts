@@ -27,6 +27,12 @@ Run:
   tx check URL try AT and XA mode on your database, in a scratch schema
   schema       print the JSON schema of a file for --config, for your editor
 
+Log in and audit:
+  login as NAME  read a password, and print a token for SETTEE_TOKEN
+  login out      end the session or personal token of SETTEE_TOKEN
+  verify [FILE]  check the chain of changes, or an export of it;
+                 --head LINK:HASH also against a head noted earlier
+
 Look and change:
 ${describeCalls(calls)}
 

@@ -273,6 +273,7 @@ export const txApi = defineContract('settee.Tx', {
   }),
   transaction: method({
     http: 'GET /transactions/:xid',
+    role: 'operator',
     summary: 'One transaction in full: branches, locks, timeline.',
     request: v.object({ xid }),
     response: TransactionDetail,

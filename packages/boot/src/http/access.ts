@@ -117,7 +117,8 @@ function cookieName(request: IncomingMessage): string {
   return `settee-token-${request.socket.localPort}`
 }
 
-function readCookie(header: string | undefined, name: string): string | undefined {
+/** The first cookie of that name in a `cookie` header. */
+export function readCookie(header: string | undefined, name: string): string | undefined {
   const pair = header?.split(/;\s*/).find((one) => one.startsWith(`${name}=`))
   try {
     return pair === undefined ? undefined : decodeURIComponent(pair.slice(name.length + 1))

@@ -57,6 +57,8 @@ export function sendNotice(response: ServerResponse, sentence: string): void {
 const statusOf: Readonly<Record<string, 400 | 401 | 403 | 404 | 405 | 429 | 500 | 502 | 503>> = {
   SETTEE_HTTP_BAD_REQUEST: 400,
   SETTEE_HTTP_UNAUTHORIZED: 401,
+  SETTEE_HTTP_LOGIN_NEEDED: 401,
+  SETTEE_HTTP_TOO_MANY_ATTEMPTS: 429,
   SETTEE_HTTP_FORBIDDEN: 403,
   SETTEE_HTTP_NOT_FOUND: 404,
   SETTEE_HTTP_METHOD_NOT_ALLOWED: 405,

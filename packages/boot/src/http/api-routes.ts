@@ -12,14 +12,17 @@ import {
   type AnyMethod,
   type Histogram,
 } from '@settee/kit'
+import { leastRoleOf, type Role } from '@settee/kit/contract'
 import { Hono, type Context } from 'hono'
 import type { ChangeStart } from '../changes.ts'
 import { bootError } from '../errors.ts'
 import { jsonSchemaOf, readTexts } from '../json-schema.ts'
+import { checkRole, type Caller } from '../login.ts'
 import type { ApiCall, Difference, House, RunningPart } from '../module.ts'
 import { describeApi } from '../open-api.ts'
 import { measureRoute } from '../metrics.ts'
 import { explainError } from './answers.ts'
+import { badRequest, readJsonBody } from './json-body.ts'
 
 type Handler = (request: unknown, call: ApiCall) => unknown
 type Serve = (request: unknown, call: Call) => unknown
@@ -40,7 +43,6 @@ const queueing = {
     client?.hasLeft() ? badRequest('the client has left while its request waited') : undefined,
 }
 
-const maxBodyBytes = 64 * 1024
 const maxNameLength = 128
 const maxReasonLength = 1000
 
@@ -66,7 +68,7 @@ export function createRoutes(): Hono {
   return routes
 }
 
-/** The routes of all parts, without any check of who asks. */
+/** The routes of all parts. A role is checked at its route, so no spelling of a path gets around it. */
 export function createApiRoutes(house: House, version: string): Hono {
   const routes = createRoutes()
   const document = (): object =>
@@ -74,8 +76,18 @@ export function createApiRoutes(house: House, version: string): Hono {
       house.parts.map(({ module }) => module),
       version,
     )
+  const hasLogin = house.parts.some(({ part }) => part.login)
+  const only =
+    (least: Role, handle: (context: Context) => Response | Promise<Response>) =>
+    (context: Context) => {
+      if (hasLogin) checkRole(callerOf(context.env), least)
+      return handle(context)
+    }
   let openApi: object | undefined
-  routes.get('/api/v1/openapi.json', (context) => context.json((openApi ??= document())))
+  routes.get(
+    '/api/v1/openapi.json',
+    only('viewer', (context) => context.json((openApi ??= document()))),
+  )
   for (const running of house.parts) {
     const { module } = running
     for (const [name, method] of Object.entries(module.api?.methods ?? {})) {
@@ -87,14 +99,22 @@ export function createApiRoutes(house: House, version: string): Hono {
       const { around } = module.name === 'system' ? openGuard : house.guard
       const unguarded = createServe(house, running, name, method)
       const serve = around(`${verb}:${route}`, 'inbound', unguarded, queueing)
-      routes.on(verb, route, (context) =>
-        trace(context, house, route, () =>
-          time(house, secondsOf, () => answer(context, running, method, serve)),
+      routes.on(
+        verb,
+        route,
+        only(leastRoleOf(method), (context) =>
+          trace(context, house, route, () =>
+            time(house, secondsOf, () => answer(context, running, method, serve)),
+          ),
         ),
       )
     }
   }
   return routes
+}
+
+function callerOf(env: unknown): Caller | undefined {
+  return (env as { readonly caller?: Caller } | undefined)?.caller
 }
 
 function clientOf(env: unknown): Client | undefined {
@@ -162,12 +182,12 @@ async function answer(
     const request = await check(method, fields)
     return context.json((await serve(request, { client })) as object)
   }
-  const { by, why, ...fields } = await readBody(context)
+  const { by, why, ...fields } = await readJsonBody(context.req.raw.body)
   const request = (await check(method, { ...fields, ...inPath })) as Record<string, unknown>
   const recorded = part.recordOf === undefined ? request : part.recordOf(request)
   if (recorded === null) return context.json((await serve(request, { client })) as object)
   const record = {
-    by: readLine('by', by, maxNameLength),
+    by: callerOf(context.env)?.name ?? readLine('by', by, maxNameLength),
     why: readLine('why', why ?? '', maxReasonLength),
     request: recorded,
   }
@@ -212,34 +232,7 @@ async function check(method: AnyMethod, fields: unknown): Promise<unknown> {
   throw badRequest(checked.problem)
 }
 
-async function readBody(context: Context): Promise<Readonly<Record<string, unknown>>> {
-  const text = await readText(context.req.raw)
-  let body: unknown
-  try {
-    body = JSON.parse(text)
-  } catch {
-    throw badRequest('the body is no JSON')
-  }
-  if (typeof body === 'object' && body !== null && !Array.isArray(body)) return { ...body }
-  throw badRequest('the body must be a JSON object')
-}
-
-async function readText(request: Request): Promise<string> {
-  const chunks: Uint8Array[] = []
-  let length = 0
-  for await (const chunk of request.body ?? []) {
-    length += chunk.length
-    if (length > maxBodyBytes) throw badRequest(`the body is longer than ${maxBodyBytes} bytes`)
-    chunks.push(chunk)
-  }
-  return Buffer.concat(chunks).toString()
-}
-
 function readLine(name: string, value: unknown, maxLength: number): string {
   if (typeof value === 'string' && value.length <= maxLength) return value.trim()
   throw badRequest(`${name} must be a text of up to ${maxLength} characters`)
-}
-
-function badRequest(message: string): Error {
-  return bootError('SETTEE_HTTP_BAD_REQUEST', message)
 }

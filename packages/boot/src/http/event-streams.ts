@@ -23,9 +23,10 @@ export interface TopicSource {
 export interface EventStreams {
   /**
    * Turns the response into a stream of `topics`, which are checked already.
+   * @param isAllowed asked before anything is sent; false ends the stream.
    * @throws SETTEE_HTTP_TOO_MANY_STREAMS; SETTEE_HTTP_UNAVAILABLE when closed.
    */
-  open(response: ServerResponse, topics: ReadonlySet<string>): void
+  open(response: ServerResponse, topics: ReadonlySet<string>, isAllowed?: () => boolean): void
   /** Ends all streams and opens no more. */
   close(): void
 }
@@ -82,6 +83,7 @@ class Topic {
 interface Stream {
   readonly response: ServerResponse
   readonly topics: readonly Topic[]
+  readonly isAllowed: () => boolean
   readonly sent: Map<Topic, Buffer>
   quietPolls: number
   stalledPolls: number
@@ -128,13 +130,13 @@ export function createEventStreams(options: EventStreamOptions): EventStreams {
 
   function visit(stream: Stream): void {
     const { response, sent } = stream
+    if (!stream.isAllowed()) return void response.destroy()
     if (response.writableNeedDrain) {
       if (++stream.stalledPolls >= maxStalledPolls) response.destroy()
       return
     }
     stream.stalledPolls = 0
-    const news = stream.topics.filter(({ event }) => event !== undefined)
-    const unsent = news.filter((topic) => sent.get(topic) !== topic.event)
+    const unsent = stream.topics.filter((topic) => sent.get(topic) !== topic.event)
     for (const topic of unsent) sent.set(topic, topic.event!)
     if (unsent.length === 0 && ++stream.quietPolls < pollsPerComment) return
     stream.quietPolls = 0
@@ -142,7 +144,7 @@ export function createEventStreams(options: EventStreamOptions): EventStreams {
   }
 
   return {
-    open(response, names) {
+    open(response, names, isAllowed = () => true) {
       // Whoever has left while the topics were checked says so only once.
       if (response.destroyed) return
       if (isClosed) throw bootError('SETTEE_HTTP_UNAVAILABLE', 'the process is stopping; try again')
@@ -153,7 +155,7 @@ export function createEventStreams(options: EventStreamOptions): EventStreams {
         )
       }
       const followed = [...names].map(topicOf)
-      const stream = openStream(response, followed)
+      const stream = openStream(response, followed, isAllowed)
       streams.add(stream)
       response.on('close', () => streams.delete(stream))
       // Its first events do not wait for the next poll.
@@ -171,14 +173,18 @@ export function createEventStreams(options: EventStreamOptions): EventStreams {
   }
 }
 
-function openStream(response: ServerResponse, topics: readonly Topic[]): Stream {
+function openStream(
+  response: ServerResponse,
+  topics: readonly Topic[],
+  isAllowed: () => boolean,
+): Stream {
   response.writeHead(200, {
     'content-type': 'text/event-stream; charset=utf-8',
     'cache-control': 'no-store',
     'x-accel-buffering': 'no',
   })
   response.write(hello)
-  return { response, topics, sent: new Map(), quietPolls: 0, stalledPolls: 0 }
+  return { response, topics, isAllowed, sent: new Map(), quietPolls: 0, stalledPolls: 0 }
 }
 
 /** One packet for all events; the bytes are not copied. */

@@ -4,6 +4,7 @@
  *     request ─► name ─► /health, /ready
  *                     ─► /api/v1/events  origin ─► token ─► event streams
  *                     ─► /api/v1/…       origin ─► token ─► routes of the modules
+ *                     ─► /api/login/…    origin ─► the login, which then stands for the token
  *                     ─► /metrics        token ─► texts of the modules
  *                     ─► anything else   the files of the site
  */
@@ -21,6 +22,7 @@ import {
 import { listen, type Gate } from '@settee/wire'
 import type { Hono } from 'hono'
 import { badOption, bootError } from '../errors.ts'
+import { checkRole, type Caller, type Login } from '../login.ts'
 import type { PlainText } from '../module.ts'
 import {
   assertMayServe,
@@ -60,6 +62,8 @@ export interface HttpServerOptions {
     response: ServerResponse,
     url: URL,
   ) => Promise<boolean>
+  /** With one, the token is that of services, and people have roles. Default: none. */
+  readonly login?: () => Login | undefined
   readonly site?: StaticSite | undefined
   readonly streams?: Omit<EventStreamOptions, 'clock' | 'source'>
   /** Time in which a request must have arrived, in ms. Default 10,000. */
@@ -164,9 +168,7 @@ class NodeHttpServer implements HttpServer {
     const isReading = request.method === 'GET' || request.method === 'HEAD'
     if (url.pathname.startsWith('/api/')) {
       checkPage(request, host)
-      checkToken(request, url, token)
-      if (!isReading) checkJson(request)
-      return this.#answerApi(request, response, url)
+      return this.#enterApi(request, response, url)
     }
     if (!isReading) {
       throw bootError('SETTEE_HTTP_METHOD_NOT_ALLOWED', `${request.method} is not supported here`)
@@ -198,10 +200,34 @@ class NodeHttpServer implements HttpServer {
     throw bootError('SETTEE_HTTP_NOT_FOUND', `there is nothing at ${url.pathname}`)
   }
 
-  /** The name of the host has been checked, and is of no interest to the routes. */
-  async #answerApi(request: IncomingMessage, response: ServerResponse, url: URL): Promise<void> {
+  async #enterApi(request: IncomingMessage, response: ServerResponse, url: URL): Promise<void> {
+    const { token } = this.#options
+    const login = this.#options.login?.()
+    // With a login who answers decides: a follower may not know of a new session yet.
+    if (login === undefined) checkToken(request, url, token)
+    if (request.method !== 'GET' && request.method !== 'HEAD') checkJson(request)
     if (await this.#options.passOn?.(request, response, url)) return
     if (url.pathname === '/api/v1/events') return this.#openStream(request, response, url)
+    if (login && url.pathname.startsWith('/api/login/')) return login.answer(request, response, url)
+    return this.#answerApi(request, response, url)
+  }
+
+  /** Undefined without a login, and for a stranger. */
+  #identify(request: IncomingMessage, url: URL): Caller | undefined {
+    const { token } = this.#options
+    const login = this.#options.login?.()
+    const person = login?.identify(request)
+    if (login === undefined || person !== undefined) return person
+    try {
+      checkToken(request, url, token)
+      return { name: 'a service', role: 'service' }
+    } catch {
+      return undefined
+    }
+  }
+
+  /** The name of the host has been checked, and is of no interest to the routes. */
+  async #answerApi(request: IncomingMessage, response: ServerResponse, url: URL): Promise<void> {
     response.setHeader('cache-control', 'no-store')
     const { method = 'GET', socket } = request
     const hasBody = method !== 'GET' && method !== 'HEAD'
@@ -212,7 +238,10 @@ class NodeHttpServer implements HttpServer {
     }
     // Only who asks here is traced: what streams ask again and again is no request.
     const answer = await runWithContext(readTrace(request.headers), () =>
-      routes.request(url.href, init, { client: { hasLeft: () => socket.destroyed } }),
+      routes.request(url.href, init, {
+        caller: this.#identify(request, url),
+        client: { hasLeft: () => socket.destroyed },
+      }),
     )
     const body = Buffer.from(await answer.arrayBuffer())
     response.statusCode = answer.status
@@ -222,6 +251,9 @@ class NodeHttpServer implements HttpServer {
   }
 
   async #openStream(request: IncomingMessage, response: ServerResponse, url: URL): Promise<void> {
+    const login = this.#options.login?.()
+    const caller = login?.identify(request)
+    if (login !== undefined) checkRole(caller, 'viewer')
     const topics = new Set(url.searchParams.getAll('follow'))
     if (topics.size === 0 || topics.size > maxTopics) {
       throw bootError(
@@ -230,31 +262,41 @@ class NodeHttpServer implements HttpServer {
       )
     }
     for (const topic of topics) {
-      const answer = await askTopic(await this.#api, topic)
+      const answer = await askTopic(await this.#api, topic, caller)
       // What does not exist yet may come; any other refusal would last.
       if (answer.status === 503) continue
       if (answer.ok || (answer.status === 404 && this.#options.versionOf(topic) >= 0)) continue
       const { error } = (await answer.json()) as { error: { code: string; message: string } }
       throw bootError(
-        answer.status === 500 ? 'SETTEE_HTTP_INTERNAL' : 'SETTEE_HTTP_BAD_REQUEST',
+        topicErrors.get(answer.status) ?? 'SETTEE_HTTP_BAD_REQUEST',
         `${topic} cannot be followed: ${error.message}`,
       )
     }
     if (request.method === 'HEAD') response.end()
-    else this.#streams.open(response, topics)
+    else this.#streams.open(response, topics, () => login?.identify(request)?.role === caller?.role)
   }
 }
 
-async function askTopic(routes: Hono, topic: string): Promise<Response> {
+const topicErrors = new Map<number, Parameters<typeof bootError>[0]>([
+  [403, 'SETTEE_HTTP_FORBIDDEN'],
+  [500, 'SETTEE_HTTP_INTERNAL'],
+])
+
+async function askTopic(
+  routes: Hono,
+  topic: string,
+  caller: Caller | undefined,
+): Promise<Response> {
   const url = URL.parse(`http://localhost/api/v1${topic}`)
   if (url === null || !topic.startsWith('/')) {
     throw bootError('SETTEE_HTTP_BAD_REQUEST', `${JSON.stringify(topic)} is no address`)
   }
-  return routes.request(url.href)
+  return routes.request(url.href, {}, { caller })
 }
 
 async function readTopic(routes: Hono, topic: string): Promise<string | undefined> {
-  const answer = await askTopic(routes, topic)
+  // Read once for all streams; each was checked when it was opened.
+  const answer = await askTopic(routes, topic, { name: 'streams', role: 'admin' })
   return answer.ok ? answer.text() : undefined
 }
 

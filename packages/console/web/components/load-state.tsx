@@ -3,7 +3,8 @@ import type { UseQueryResult } from '@tanstack/react-query'
 import { Button, Skeleton } from 'antd'
 import type { ComponentProps, ReactNode } from 'react'
 import { useWords } from '../words/language.tsx'
-import { ApiError } from '../live/api.ts'
+import { ApiError, isForbidden } from '../live/api.ts'
+import { capitalize } from '../words/translate.ts'
 import { useLive } from '../live/live.tsx'
 
 export function PageSkeleton(): ReactNode {
@@ -23,6 +24,8 @@ export function Loaded<Value>(props: {
   const { connection } = useLive()
   const { data, error, refetch } = props.query
   if (data !== undefined) return props.children(data)
+  if (isForbidden(error))
+    return <EmptyState title={t('role.hidden')} hint={capitalize(t.said(error!.message))} />
   // While the control plane is away the notice below says so; the error adds nothing.
   if (connection.phase === 'waiting') {
     return <EmptyState title={t('live.unseenTitle')} hint={t('live.unseenHint')} />

@@ -3,12 +3,14 @@
  * asks who wants it and why. A `<dialog>` keeps the keyboard inside, ends with Escape and gives the
  * focus back to its button.
  */
+import { hasRole, leastRoleOf } from '@settee/kit/contract'
 import { Button, Input } from 'antd'
 import { useId, useLayoutEffect, useRef, useState, type ReactNode } from 'react'
 import type { Fields } from '../address.ts'
 import { useChange } from '../live/answers.ts'
 import { ApiError, type Api } from '../live/api.ts'
 import { readSetting, writeSetting } from '../settings.ts'
+import { usePerson } from '../use-person.ts'
 import { useTell } from '../use-sections.ts'
 import { useWords } from '../words/language.tsx'
 import { capitalize } from '../words/translate.ts'
@@ -31,8 +33,8 @@ export interface ReasonDialogProps {
   readonly children: ReactNode
   /** False while it cannot be sent, as before a check has answered. Default true. */
   readonly isReady?: boolean
-  /** Called when the change has been made. */
-  readonly onDone?: () => void
+  /** Called when the change has been made, with the last answer. */
+  readonly onDone?: (answer: unknown) => void
 }
 
 export function ReasonDialog(props: ReasonDialogProps): ReactNode {
@@ -57,6 +59,10 @@ export function ReasonDialog(props: ReasonDialogProps): ReactNode {
 
 function OpenDialog(props: ReasonDialogProps & { readonly onClosed: () => void }): ReactNode {
   const id = useId()
+  const { t } = useWords()
+  const person = usePerson()
+  const least = leastRoleOf(props.api.contract.methods[props.method]!)
+  const close = (): void => dialog.current?.close()
   const dialog = useRef<HTMLDialogElement>(null)
   useLayoutEffect(() => {
     dialog.current?.showModal()
@@ -66,8 +72,25 @@ function OpenDialog(props: ReasonDialogProps & { readonly onClosed: () => void }
   return (
     <dialog ref={dialog} aria-labelledby={id} onClose={props.onClosed}>
       <h2 id={id}>{props.title}</h2>
-      {props.children}
-      <ReasonForm {...props} onClose={() => dialog.current?.close()} />
+      {person === null || hasRole(person.role, least) ? (
+        <>
+          {props.children}
+          <ReasonForm {...props} onClose={close} />
+        </>
+      ) : (
+        <>
+          <p role="alert">
+            {t('role.tooLow', {
+              name: person.name,
+              role: t(`role.${person.role}`),
+              least: t(`role.${least}`),
+            })}
+          </p>
+          <div className="dialog-buttons">
+            <Button onClick={close}>{t('common.cancel')}</Button>
+          </div>
+        </>
+      )}
     </dialog>
   )
 }
@@ -76,16 +99,18 @@ function ReasonForm(props: ReasonDialogProps & { readonly onClose: () => void })
   const { t } = useWords()
   const tell = useTell()
   const { api, method, request, action, onClose } = props
-  const [by, setBy] = useState(() => readSetting('name') ?? '')
+  const person = usePerson()
+  const [claimed, setBy] = useState(() => readSetting('name') ?? '')
+  const by = person?.name ?? claimed
   const [why, setWhy] = useState('')
   const { mutate, isPending, error } = useChange(api, method, request)
 
   function send(event: React.FormEvent): void {
     event.preventDefault()
     writeSetting('name', by.trim())
-    const onSuccess = (): void => {
+    const onSuccess = (answer: unknown): void => {
       onClose()
-      props.onDone?.()
+      props.onDone?.(answer)
     }
     mutate({ by: by.trim(), why: why.trim() }, { onSuccess })
   }
@@ -97,6 +122,7 @@ function ReasonForm(props: ReasonDialogProps & { readonly onClose: () => void })
         <Input
           required
           value={by}
+          disabled={person !== null}
           maxLength={maxNameLength}
           autoComplete="name"
           onChange={({ target }) => setBy(target.value)}

@@ -6,11 +6,12 @@ import {
   TranslationOutlined,
 } from '@ant-design/icons'
 import { Button } from 'antd'
-import { useEffect, useRef, type ReactNode } from 'react'
+import { Suspense, useEffect, useRef, type ReactNode } from 'react'
 import { system, useAnswer } from '../live/answers.ts'
 import { useLive } from '../live/live.tsx'
 import { homeOf } from '../sections.ts'
 import { useAddress } from '../use-address.ts'
+import { PersonContext, useLoggedIn, usePerson } from '../use-person.ts'
 import { useSections } from '../use-sections.ts'
 import { useLanguage, useWords } from '../words/language.tsx'
 import { createTranslate } from '../words/translate.ts'
@@ -32,35 +33,42 @@ export function Shell(props: {
   const main = useFocusOnChange()
   const isStale = connection.phase === 'waiting'
   const needsToken = refusal?.status === 401
+  const person = useLoggedIn(data?.hasLogin === true && connection.phase === 'live')
+  const login = useSections().find((section) => section.Entrance)?.Entrance
+  const Entrance = (refusal?.code === 'SETTEE_HTTP_LOGIN_NEEDED' && login) || TokenForm
   return (
-    <div className="shell">
-      <a className="skip-link" href="#main" onClick={(event) => focusMain(event, main.current)}>
-        {t('app.skip')}
-      </a>
-      <header className="shell-side">
-        <Brand />
-        {needsToken ? null : (
-          <>
-            <FindField />
-            <Navigation pattern={props.pattern} needCount={data?.needCount ?? 0} />
-          </>
-        )}
-        <div className="shell-tools">
-          <LiveIndicator />
-          <LanguageSwitch />
-        </div>
-      </header>
-      <main ref={main} tabIndex={-1} data-stale={isStale || undefined}>
-        {needsToken ? (
-          <TokenForm />
-        ) : (
-          <>
-            <div className="page">{props.children}</div>
-            <StaleNotice />
-          </>
-        )}
-      </main>
-    </div>
+    <PersonContext value={person}>
+      <div className="shell">
+        <a className="skip-link" href="#main" onClick={(event) => focusMain(event, main.current)}>
+          {t('app.skip')}
+        </a>
+        <header className="shell-side">
+          <Brand />
+          {needsToken ? null : (
+            <>
+              <FindField />
+              <Navigation pattern={props.pattern} needCount={data?.needCount ?? 0} />
+            </>
+          )}
+          <div className="shell-tools">
+            <LiveIndicator />
+            <LanguageSwitch />
+          </div>
+        </header>
+        <main ref={main} tabIndex={-1} data-stale={isStale || undefined}>
+          {needsToken ? (
+            <Suspense>
+              <Entrance fields={{}} />
+            </Suspense>
+          ) : (
+            <>
+              <div className="page">{props.children}</div>
+              <StaleNotice />
+            </>
+          )}
+        </main>
+      </div>
+    </PersonContext>
   )
 }
 
@@ -87,17 +95,25 @@ function Navigation(props: {
     count,
     patterns: [to],
   })
+  const [sections, person] = [useSections(), usePerson()]
   const entries = [
     own('/', <DashboardOutlined />, t('overview.nav')),
     own('/needs', <BellOutlined />, t('needs.nav'), needCount),
-    ...useSections().map((section) => ({
-      to: homeOf(section),
-      icon: section.icon,
-      label: createTranslate(section.words, language)('nav'),
-      count: 0,
-      patterns: Object.keys(section.pages),
-    })),
+    ...sections
+      .filter(({ Entrance }) => !Entrance)
+      .map((section) => ({
+        to: homeOf(section),
+        icon: section.icon,
+        label: createTranslate(section.words, language)('nav'),
+        count: 0,
+        patterns: Object.keys(section.pages),
+      })),
     own('/changes', <HistoryOutlined />, t('changes.nav')),
+    ...sections.flatMap((one) =>
+      one.Entrance && person
+        ? own(homeOf(one), one.icon, `${person.name} · ${t(`role.${person.role}`)}`)
+        : [],
+    ),
   ]
   const list = useRef<HTMLElement>(null)
   useEffect(() => {

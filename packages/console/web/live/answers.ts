@@ -101,14 +101,18 @@ export function useChange(
   api: Api,
   name: string,
   requests: Fields | readonly Fields[],
-): UseMutationResult<void, Error, Reason> {
+): UseMutationResult<unknown, Error, Reason> {
   return useMutation({
     async mutationFn(reason: Reason) {
       const errors: unknown[] = []
+      let answer: unknown
       for (const request of [requests].flat()) {
-        await change(api, name, request, reason).catch((error: unknown) => errors.push(error))
+        answer = await change(api, name, request, reason).catch((error: unknown) =>
+          errors.push(error),
+        )
       }
       if (errors.length > 0) throw errors[0]
+      return answer
     },
   })
 }

@@ -32,10 +32,12 @@ export interface Reason {
 export class ApiError extends Error {
   override readonly name = 'ApiError'
   readonly status: number
+  readonly code: string
 
-  constructor(status: number, message: string) {
+  constructor(status: number, message: string, code = '') {
     super(message)
     this.status = status
+    this.code = code
   }
 }
 
@@ -91,6 +93,21 @@ export async function signIn(token: string): Promise<void> {
   if (!response.ok) throw await readError(response)
 }
 
+/** Asks the login; with a body it is a POST. */
+export async function askLogin<Answer>(word: string, body?: object): Promise<Answer> {
+  const init = {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify(body),
+  }
+  return (await open(`/../login/${word}`, body ? init : {})).json() as Promise<Answer>
+}
+
+/** Whether the role of the reader is too low for what was asked. */
+export function isForbidden(error: unknown): boolean {
+  return error instanceof ApiError && error.status === 403
+}
+
 function routeOf(method: AnyMethod | undefined): { verb: string; pattern: string } {
   const [verb, pattern] = method?.http?.split(' ') ?? []
   if (verb === undefined || pattern === undefined) throw new Error('this method is not on HTTP')
@@ -106,8 +123,8 @@ async function open(address: string, init: RequestInit): Promise<Response> {
 async function readError(response: Response): Promise<ApiError> {
   const { status, statusText } = response
   try {
-    const { error } = (await response.json()) as { error: { message: string } }
-    return new ApiError(status, error.message)
+    const { error } = (await response.json()) as { error: { message: string; code: string } }
+    return new ApiError(status, error.message, error.code)
   } catch {
     return new ApiError(status, `the control plane answered ${status} ${statusText}`)
   }

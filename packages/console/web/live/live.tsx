@@ -6,7 +6,7 @@
 import { notifyManager, useQueryClient, type QueryCache } from '@tanstack/react-query'
 import { createContext, useContext, useEffect, useMemo, useRef, useState } from 'react'
 import { useSyncExternalStore, type ReactNode } from 'react'
-import { ApiError, openEvents } from './api.ts'
+import { ApiError, isForbidden, openEvents } from './api.ts'
 import { createConnection, type Connection } from './connection.ts'
 import { followEvents } from './follow-events.ts'
 
@@ -68,7 +68,9 @@ export function LiveProvider(props: { readonly children: ReactNode }): ReactNode
         const isBack = latest.current.phase === 'waiting' && next.phase === 'live'
         latest.current = next
         setConnection(next)
-        if (isBack) void client.invalidateQueries()
+        // Asked again, what is forbidden would be followed again, and end the stream again.
+        if (isBack)
+          void client.invalidateQueries({ predicate: ({ state }) => !isForbidden(state.error) })
       },
     })
     return () => controller.abort()

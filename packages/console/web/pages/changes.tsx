@@ -18,6 +18,7 @@ export function ChangesPage(): ReactNode {
   return (
     <>
       <PageHead title={t('changes.nav')} hint={t('changes.hint')} />
+      <ChainHead />
       <Loaded query={useAnswer(system, 'changes')}>
         {(changes) =>
           changes.length === 0 ? (
@@ -36,6 +37,24 @@ export function ChangesPage(): ReactNode {
           )
         }
       </Loaded>
+    </>
+  )
+}
+
+function ChainHead(): ReactNode {
+  const { t } = useWords()
+  const { data } = useAnswer(system, 'chain')
+  if (data === undefined || data.linkCount === 0) return null
+  return (
+    <>
+      {data.break && (
+        <p className="error-text" role="alert">
+          {t('changes.broken', data.break)}
+        </p>
+      )}
+      <p className="quiet chain-head">
+        {t('changes.head')} <code>{data.head}</code>
+      </p>
     </>
   )
 }

@@ -29,9 +29,9 @@ export function OverviewPage(): ReactNode {
           <>
             <HealthBanner overview={overview} />
             <div className="cards">
-              {sections.map(({ api, Card: SectionCard }) => (
-                <SectionCard key={api.module} />
-              ))}
+              {sections.map(
+                ({ api, Card: SectionCard }) => SectionCard && <SectionCard key={api.module} />,
+              )}
               <ProcessCard overview={overview} />
             </div>
           </>

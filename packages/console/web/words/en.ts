@@ -34,6 +34,14 @@ export const en = {
   'token.wrong': 'This is not the token.',
   'token.enter': 'Enter',
 
+  'role.service': 'service',
+  'role.viewer': 'viewer',
+  'role.operator': 'operator',
+  'role.admin': 'admin',
+  'role.hidden': 'Your role does not show this',
+  'role.tooLow':
+    'This needs the role {least}. You are logged in as {name}, with the role {role}; an admin can change that.',
+
   'common.copy': 'Copy {what}',
   'common.copied': 'Copied',
   'common.loadFailed': 'This could not be loaded',
@@ -80,6 +88,8 @@ export const en = {
   'changes.hint': 'What people have changed by hand, here or on the command line.',
   'changes.none': 'Nobody has changed anything by hand',
   'changes.noneHint': 'Each change stays here with who made it, why, and how to take it back.',
+  'changes.head': 'Head of the chain, to be kept elsewhere:',
+  'changes.broken': 'This record was altered at link {link}. Compare it with a backup.',
   'changes.when': 'When',
   'changes.who': 'Who',
   'changes.what': 'What and why',

@@ -10,7 +10,11 @@ export const told = {
   'need.tlsExpiry': 'TLS 证书将于 {until} 到期，请续期',
   'need.tlsFiles': '新的 TLS 文件不可用，仍在使用原证书：“{problem}”',
   'need.unreadable': '无法读取 {module} 的待处理事项：“{problem}”。请查看它的页面，并报告此缺陷',
+  'need.chainBroken':
+    '变更记录在第 {link} 环被改动过。请与备份比对，查明谁能写入日志，再运行 settee note-break {mark}',
 
+  'said.this needs the role {least}, and {name} has the role {role}':
+    '需要 {least} 角色，而 {name} 的角色是 {role}',
   'said.{name} is starting': '{name} 正在启动',
   'said.{name} is stopping': '{name} 正在停止',
   'said.the control plane answered {status}': '控制面应答 {status}',

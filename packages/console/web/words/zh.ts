@@ -34,6 +34,13 @@ export const zh: Readonly<Record<keyof typeof en, string>> = {
   'token.wrong': '令牌不正确。',
   'token.enter': '进入',
 
+  'role.service': '服务',
+  'role.viewer': '查看者',
+  'role.operator': '操作员',
+  'role.admin': '管理员',
+  'role.hidden': '你的角色无权查看',
+  'role.tooLow': '此操作需要{least}角色。你以 {name} 登录，角色是{role}；管理员可以调整。',
+
   'common.copy': '复制 {what}',
   'common.copied': '已复制',
   'common.loadFailed': '加载失败',
@@ -79,6 +86,8 @@ export const zh: Readonly<Record<keyof typeof en, string>> = {
   'changes.hint': '人工作出的变更，来自控制台或命令行。',
   'changes.none': '还没有人工变更',
   'changes.noneHint': '每次变更都会留在这里：谁、为什么，以及如何撤回。',
+  'changes.head': '哈希链的链头，请另行保存：',
+  'changes.broken': '记录在第 {link} 环被改动过，请与备份比对。',
   'changes.when': '时间',
   'changes.who': '操作人',
   'changes.what': '内容与原因',

@@ -136,7 +136,7 @@ export function toWords(name: string): string {
   return name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
 }
 
-const connection = {
+export const connection = {
   url: processSettings.url,
   token: processSettings.token,
   ...tlsSettings,
@@ -228,7 +228,7 @@ export async function callApi(argv: readonly string[]): Promise<boolean> {
   }
   const answer = await sendAll(target, call, requests, reason)
   print(
-    json === true
+    json === true || call.method === systemApi.methods.exportChanges
       ? JSON.stringify(answer, undefined, 2)
       : (own?.renderers[call.name]?.(answer as never, requests.at(-1) as never) ??
           render(call, requests[0]!, String(url), answer)),
@@ -403,7 +403,7 @@ async function inOrder(
 
 /** Asks the first control plane that can be reached. */
 export async function send(
-  { urls, tls, token, timeoutMs }: Target,
+  target: Target,
   { module, method }: Call,
   fields: Record<string, unknown>,
 ): Promise<unknown> {
@@ -414,10 +414,16 @@ export async function send(
     return encodeURIComponent(value)
   })
   const query = verb === 'GET' ? `?${new URLSearchParams(fields as Record<string, string>)}` : ''
+  return sendTo(target, verb, `v1/${module.name}${path}${query}`, fields)
+}
+
+/** @param path below `/api/`. */
+export async function sendTo(target: Target, verb: string, path: string, fields = {}) {
+  const { urls, tls, token, timeoutMs } = target
   const failures: string[] = []
   const { gate, url: all } = await openGate({ ...tls, url: urls }, systemClock)
   for (const url of await inOrder(all, token, gate)) {
-    const address = `${url}/api/v1/${module.name}${path}${query}`
+    const address = `${url}/api/${path}`
     let response: Response
     let answer: { error?: { message: string } }
     try {
@@ -439,7 +445,7 @@ export async function send(
       failures.push(why)
       continue
     }
-    if (response.ok) return answer
+    if (response.ok) return answer as unknown
     const { status } = response
     if (status === 502 && verb !== 'GET') throw unanswered(`the leader behind ${url}`)
     throw cliError('SETTEE_CLI_REFUSED', answer.error?.message ?? `status ${status}`, {

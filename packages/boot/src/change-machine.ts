@@ -1,0 +1,149 @@
+/**
+ * The record of changes as a state machine. Records, snapshots and exports all hold the lines of the
+ * chain and nothing beside them, so whatever is shown has been checked on its way in.
+ */
+import { hash } from 'node:crypto'
+import type { StateMachine } from '@settee/journal'
+import type { ByteReader, ByteWriter } from '@settee/wire'
+import type { Chain, ChainExport, Change } from './api.ts'
+import { formatHead, origin, readLink, seal, type Head } from './change-chain.ts'
+
+/** What a line says. */
+export interface ChangeEntry {
+  readonly kind: 'begin' | 'end'
+  readonly id: number
+  readonly at?: number
+  readonly start?: Partial<Change>
+  readonly end?: Partial<Change>
+  /** Written before there was a chain, and sealed when it was read. */
+  readonly isFormer?: true
+}
+
+interface Link extends Head {
+  readonly line: string
+  /** The newest change when it was written. */
+  readonly lastId: number
+}
+
+const blank = {
+  by: '',
+  why: '',
+  module: '',
+  method: '',
+  request: {},
+  sentence: '',
+  before: '',
+  after: '',
+  outcome: 'underWay',
+  refusal: '',
+  undo: null,
+} as const
+
+/** A line that does not fit is reported and stops nothing: money must move all the same. */
+export class ChangeMachine implements StateMachine<string, void> {
+  readonly changes = new Map<number, Change>()
+  lastId = 0
+  readonly #maxChanges: number
+  #base = origin
+  #links: Link[] = []
+  #break: Chain['break'] = null
+  #takesFormer = true
+
+  /** @param maxChanges how many are remembered. */
+  constructor(maxChanges = 10_000) {
+    this.#maxChanges = maxChanges
+  }
+
+  get head(): Head {
+    return this.#links.at(-1) ?? this.#base
+  }
+  get chain(): Chain {
+    return { head: formatHead(this.head), linkCount: this.#links.length, break: this.#break }
+  }
+
+  encode(line: string, writer: ByteWriter): void {
+    writer.utf8(line)
+  }
+  decode(reader: ByteReader): string {
+    return reader.utf8(reader.remaining)
+  }
+  apply(line: string): void {
+    const former = this.#takesFormer && line.startsWith('{"kind"') ? readEntry(line) : undefined
+    if (former === undefined) this.#add(line)
+    else this.#addFormer({ ...former, id: former.id ?? this.lastId + 1 })
+  }
+  snapshot(): Uint8Array {
+    return Buffer.from(JSON.stringify(this.export()))
+  }
+  restore(bytes: Uint8Array): void {
+    const saved = JSON.parse(Buffer.from(bytes).toString()) as ChainExport | [number, ...Change[]]
+    if (!Array.isArray(saved)) return this.load(saved)
+    this.load({ base: origin, lines: [] })
+    const [, ...changes] = saved
+    for (const { id, at, ...start } of changes) this.#addFormer({ kind: 'begin', id, at, start })
+  }
+
+  export(): ChainExport {
+    return { base: this.#base, lines: this.#links.map(({ line }) => line) }
+  }
+  load({ base, lines }: ChainExport): void {
+    this.changes.clear()
+    this.lastId = 0
+    this.#base = base
+    this.#links = []
+    this.#break = null
+    this.#takesFormer = true
+    for (const line of lines) this.#add(line)
+    // Only the limit takes old links away.
+    const isCut = formatHead(base) !== formatHead(origin) && this.changes.size < this.#maxChanges
+    if (isCut) this.#noteBreak(base.link, base.hash)
+  }
+
+  /** Why it cannot be trusted, also in view of a head that was `noted`; undefined when it can. */
+  doubt(noted = ''): string | undefined {
+    if (this.#break !== null) return `it was altered at link ${this.#break.link}`
+    if (noted === '' || [this.#base, ...this.#links].some((one) => formatHead(one) === noted))
+      return undefined
+    const link = Number.parseInt(noted, 10)
+    if (link > this.head.link) return `it ends at link ${this.head.link}, before the noted head`
+    if (link < this.#base.link)
+      return 'the noted head is older than all that is kept; verify an export of that time'
+    return 'the noted head is not in it: it was written anew, or is another one'
+  }
+
+  #addFormer(entry: Partial<ChangeEntry>): void {
+    this.#add(seal(this.head, { ...entry, isFormer: true }).line)
+  }
+
+  #add(line: string): void {
+    const { fits, ...head } = readLink(this.head, line)
+    const { kind, id = 0, at = 0, start, end, isFormer } = readEntry(line) ?? {}
+    if (!fits) this.#noteBreak(head.link, line)
+    this.#takesFormer = isFormer === true
+    const known = this.changes.get(id)
+    if (kind === 'begin') {
+      // An altered id must neither replace a change nor push the others out.
+      this.lastId = fits ? id : this.lastId + 1
+      this.changes.set(this.lastId, { id: this.lastId, at, ...blank, ...start })
+      this.changes.delete(this.lastId - this.#maxChanges)
+    } else if (known !== undefined) this.changes.set(id, { ...known, ...end })
+    this.#links.push({ ...head, line, lastId: this.lastId })
+    while (this.#links[0]!.lastId <= this.lastId - this.#maxChanges) {
+      const oldest = this.#links.shift()!
+      this.#base = { link: oldest.link, hash: oldest.hash }
+    }
+  }
+
+  #noteBreak(link: number, line: string): void {
+    const mark = hash('sha256', `${this.#break?.mark ?? ''}${line}`).slice(0, 32)
+    this.#break = { link: this.#break?.link ?? link, mark }
+  }
+}
+
+function readEntry(line: string): Partial<ChangeEntry> | undefined {
+  try {
+    return JSON.parse(line) as Partial<ChangeEntry>
+  } catch {
+    return undefined
+  }
+}

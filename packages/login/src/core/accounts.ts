@@ -1,0 +1,90 @@
+/** Users and sessions. Of passwords and tokens it has hashes only: the journal lets nobody in. */
+import type { PersonRole } from '../api.ts'
+
+export interface User {
+  readonly name: string
+  readonly role: PersonRole
+  readonly passwordHash: string
+}
+
+export interface Session {
+  /** The hash of its token. */
+  readonly id: string
+  readonly name: string
+  readonly role: PersonRole
+  /** In ms since the Unix epoch. */
+  readonly expiresAt: number
+  readonly isPersonalToken: boolean
+}
+
+/** What was checked before a command was proposed, and must still hold when it is applied. */
+export interface Premise {
+  readonly user?: User
+  readonly sessionId?: string
+}
+
+export type Command = { readonly premise?: Premise } & (
+  | { readonly kind: 'add'; readonly user: User }
+  | { readonly kind: 'edit'; readonly name: string; readonly to: Partial<Omit<User, 'name'>> }
+  | { readonly kind: 'remove' | 'endAll'; readonly name: string }
+  | { readonly kind: 'open'; readonly session: Session; readonly at: number }
+  | { readonly kind: 'end'; readonly id: string }
+)
+
+export interface Accounts {
+  readonly users: Map<string, User>
+  /** The oldest first. */
+  readonly sessions: Map<string, Session>
+}
+
+const maxUsers = 1000
+/** Beyond these the oldest one ends. Logins and personal tokens of a person are counted apart. */
+const maxSessions = 50_000
+const maxSessionsEach = 20
+
+/** @returns why it is refused; undefined when it is done. */
+export function stepAccounts(accounts: Accounts, command: Command): string | undefined {
+  const { users, sessions } = accounts
+  if (!holds(accounts, command.premise ?? {})) return 'the user has changed meanwhile; try again'
+  switch (command.kind) {
+    case 'add':
+      if (users.has(command.user.name)) return `there is a user ${command.user.name} already`
+      if (users.size >= maxUsers) return `${maxUsers} local users are the limit; use OpenID Connect`
+      users.set(command.user.name, command.user)
+      return undefined
+    case 'open':
+      open(accounts, command.session, command.at)
+      return undefined
+    case 'end':
+      sessions.delete(command.id)
+      return undefined
+    case 'edit':
+      if (!users.has(command.name)) return `there is no local user ${command.name}`
+      users.set(command.name, { ...users.get(command.name)!, ...command.to })
+      break
+    case 'remove':
+      users.delete(command.name)
+      break
+    case 'endAll':
+      break
+  }
+  for (const { id, name } of sessions.values()) if (name === command.name) sessions.delete(id)
+  return undefined
+}
+
+function holds({ users, sessions }: Accounts, { user, sessionId }: Premise): boolean {
+  if (sessionId !== undefined && !sessions.has(sessionId)) return false
+  const now = user && users.get(user.name)
+  return now?.role === user?.role && now?.passwordHash === user?.passwordHash
+}
+
+function open({ sessions }: Accounts, session: Session, at: number): void {
+  for (const { id, expiresAt } of sessions.values()) if (expiresAt <= at) sessions.delete(id)
+  const own = [...sessions.values()].filter(({ name }) => name === session.name)
+  // A provider tells of another role only at a login.
+  for (const { id, role } of own) if (role !== session.role) sessions.delete(id)
+  const alike = own.filter(({ isPersonalToken }) => isPersonalToken === session.isPersonalToken)
+  if (alike.length >= maxSessionsEach) sessions.delete(alike[0]!.id)
+  if (sessions.size >= maxSessions) sessions.delete(sessions.keys().next().value!)
+  sessions.set(session.id, session)
+}

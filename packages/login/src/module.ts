@@ -1,0 +1,97 @@
+/** The login as a part of the control plane. While it is off, only its state is loaded. */
+import {
+  bootError,
+  defineModule,
+  JsonCommands,
+  lazyHandlers,
+  type Login,
+  type Module,
+} from '@settee/boot'
+import { loginApi } from './api.ts'
+import {
+  stepAccounts,
+  type Accounts,
+  type Command,
+  type Session,
+  type User,
+} from './core/accounts.ts'
+import { loginError } from './errors.ts'
+import type { Desk } from './server/desk.ts'
+import { settings } from './settings.ts'
+
+/** With `--login.enabled` people log in, and each method of the API asks for a role. */
+export const login: Module = defineModule({
+  name: 'login',
+  summary: 'Knows people and their roles.',
+  settings,
+  api: loginApi,
+  create(house, config) {
+    const { enabled } = config
+    if (!enabled && (config['admin-password-file'] !== '' || config['oidc-issuer'] !== '')) {
+      throw loginError(
+        'SETTEE_LOGIN_BAD_OPTION',
+        'settings of the login protect nothing without --login.enabled',
+      )
+    }
+    const accounts = new AccountMachine()
+    const replica = house.replicate<Command, string | undefined>(accounts)
+    let desk: Desk | undefined
+    let door: Login | undefined
+    const { handlers } = lazyHandlers(loginApi, 'SETTEE_LOGIN_NO_USER', async () => {
+      if (desk === undefined)
+        throw loginError('SETTEE_LOGIN_OFF', 'there is no login; start with --login.enabled')
+      return (await import('./server/users.ts')).serveUsers(desk)
+    })
+    if (!enabled) {
+      const warning = 'there are users, but nobody has to log in: --login.enabled is missing'
+      return {
+        handlers: handlers!,
+        open: async () => void (accounts.users.size > 0 && house.log.warn(warning)),
+      }
+    }
+    return {
+      handlers: handlers!,
+      login: {
+        identify: (request) => door?.identify(request),
+        async answer(request, response, url) {
+          if (door === undefined)
+            throw bootError('SETTEE_HTTP_UNAVAILABLE', 'the login is starting')
+          await door.answer(request, response, url)
+        },
+      },
+      async start() {
+        const [{ Desk }, { openDoor }] = await Promise.all([
+          import('./server/desk.ts'),
+          import('./server/door.ts'),
+        ])
+        desk = new Desk(house, config, accounts, (command) =>
+          // People must get in when the disk is full: that is when they are needed.
+          replica.proposeAsync(command, { reserve: true }),
+        )
+        door = await openDoor(desk)
+      },
+      async open() {
+        const hasAdmin = accounts.users.values().some(({ role }) => role === 'admin')
+        if (hasAdmin || config['admin-password-file'] !== '' || config['oidc-issuer'] !== '') return
+        house.log.warn('no admin can log in; start with --login.admin-password-file FILE')
+      },
+    }
+  },
+})
+
+class AccountMachine extends JsonCommands<Command> implements Accounts {
+  users = new Map<string, User>()
+  sessions = new Map<string, Session>()
+
+  apply(command: Command): string | undefined {
+    return stepAccounts(this, command)
+  }
+  snapshot(): Uint8Array {
+    return Buffer.from(JSON.stringify([[...this.users.values()], [...this.sessions.values()]]))
+  }
+  restore(bytes: Uint8Array): void {
+    const [users, sessions] = JSON.parse(Buffer.from(bytes).toString()) as [User[], Session[]]
+    this.users = new Map(users.map((user) => [user.name, user]))
+    this.sessions = new Map(sessions.map((session) => [session.id, session]))
+  }
+}

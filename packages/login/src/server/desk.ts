@@ -1,0 +1,158 @@
+/** The shell around the accounts: checks passwords, gives tokens out and knows them again. */
+import { createHmac } from 'node:crypto'
+import { readFileSync } from 'node:fs'
+import { bootError, type House } from '@settee/boot'
+import { isSetteeError, messageOf, Secret } from '@settee/kit'
+import { minPasswordLength } from '../api.ts'
+import type { Accounts, Command, Premise, Session, User } from '../core/accounts.ts'
+import { Throttle } from '../core/throttle.ts'
+import { loginError } from '../errors.ts'
+import type { LoginSettings } from '../settings.ts'
+import { Passwords, randomText } from './passwords.ts'
+
+/** Is there for as long as `--login.admin-password-file` is given. */
+export const firstAdmin = 'admin'
+
+/** A session as its owner gets it, once. */
+export interface Grant {
+  readonly token: string
+  readonly expiresAt: number
+}
+
+type Propose = (command: Command) => Promise<string | undefined>
+
+export class Desk {
+  readonly house: House
+  readonly config: LoginSettings
+  readonly accounts: Accounts
+  readonly passwords = new Passwords()
+  readonly #propose: Propose
+  readonly #throttle = new Throttle()
+  readonly #adminPassword: Secret
+
+  /** @throws SETTEE_LOGIN_BAD_OPTION. */
+  constructor(house: House, config: LoginSettings, accounts: Accounts, propose: Propose) {
+    this.house = house
+    this.config = config
+    this.accounts = accounts
+    this.#propose = propose
+    this.#adminPassword = readPassword(config['admin-password-file'])
+  }
+
+  /** @throws SETTEE_LOGIN_REFUSED, and what the journal throws. */
+  async commit(command: Command): Promise<void> {
+    const refusal = await this.#propose(command)
+    if (refusal !== undefined) throw loginError('SETTEE_LOGIN_REFUSED', refusal)
+  }
+
+  find(token: string): Session | undefined {
+    const { sessions } = this.accounts
+    const session =
+      sessions.get(this.#idOf(token, '')) ?? sessions.get(this.#idOf(token, firstAdmin))
+    return session !== undefined && session.expiresAt > this.house.clock.now() ? session : undefined
+  }
+
+  /** Sessions of the first admin end with the password that has opened them. */
+  #idOf(token: string, name: string): string {
+    return createHmac('sha256', token)
+      .update(name === firstAdmin ? this.#adminPassword.reveal() : '')
+      .digest('base64url')
+  }
+
+  /**
+   * @returns undefined for the first admin.
+   * @throws SETTEE_HTTP_UNAUTHORIZED, SETTEE_HTTP_TOO_MANY_ATTEMPTS, SETTEE_HTTP_UNAVAILABLE.
+   */
+  async checkPassword(name: string, password: string, address: string): Promise<User | undefined> {
+    const isFirst = name === firstAdmin && !this.#adminPassword.isEmpty
+    const forgive = this.#throttle.attempt(name, address, this.house.clock.monotonic(), isFirst)
+    if (typeof forgive === 'number') {
+      const minutes = Math.ceil(forgive / 60_000)
+      throw bootError(
+        'SETTEE_HTTP_TOO_MANY_ATTEMPTS',
+        `too many wrong passwords; try again in ${minutes} min`,
+      )
+    }
+    const user = this.accounts.users.get(name)
+    const isRight = isFirst
+      ? this.#adminPassword.matches(password)
+      : await this.passwords.matches(password, user?.passwordHash).catch((error: unknown) => {
+          if (isSetteeError(error)) forgive()
+          throw error
+        })
+    if (isRight && (isFirst || user !== undefined)) {
+      forgive()
+      return user
+    }
+    // What is no name may be a password in the wrong field.
+    this.house.log.warn(
+      `a wrong password for ${isFirst || user ? name : 'an unknown name'} came from ${address}`,
+    )
+    throw bootError('SETTEE_HTTP_UNAUTHORIZED', 'the name or the password is wrong')
+  }
+
+  async logIn(
+    { name, role }: Pick<Session, 'name' | 'role'>,
+    address: string,
+    premise: Premise = {},
+  ): Promise<Grant> {
+    const expiresAt = this.house.clock.now() + this.config['session-lifetime']
+    const grant = await this.#open({ name, role, expiresAt, isPersonalToken: false }, premise)
+    this.house.log.info(`${name} has logged in as ${role} from ${address}`)
+    return grant
+  }
+
+  /** Nobody tells us when a provider takes a role away: its people's tokens end with their login. */
+  async makeToken({ id, ...session }: Session): Promise<Grant> {
+    if (session.isPersonalToken)
+      throw bootError('SETTEE_HTTP_FORBIDDEN', 'a personal token makes no other; log in')
+    const isLocal = this.accounts.users.has(session.name)
+    const expiresAt = isLocal
+      ? this.house.clock.now() + this.config['token-lifetime']
+      : session.expiresAt
+    return this.#record(session.name, 'makeToken', 'made a personal token', () =>
+      this.#open({ ...session, expiresAt, isPersonalToken: true }, { sessionId: id }),
+    )
+  }
+
+  async changePassword(user: User, password: string): Promise<void> {
+    const to = { passwordHash: await this.passwords.hash(password) }
+    await this.#record(user.name, 'changePassword', 'changed their password', () =>
+      this.commit({ kind: 'edit', name: user.name, to, premise: { user } }),
+    )
+  }
+
+  async #open(rest: Omit<Session, 'id'>, premise: Premise): Promise<Grant> {
+    // The prefix is for scanners of leaked secrets.
+    const token = `settee_${randomText()}`
+    const session = { ...rest, id: this.#idOf(token, rest.name) }
+    await this.commit({ kind: 'open', session, at: this.house.clock.now(), premise })
+    return { token, expiresAt: rest.expiresAt }
+  }
+
+  #record<Result>(
+    by: string,
+    method: string,
+    sentence: string,
+    work: () => Promise<Result>,
+  ): Promise<Result> {
+    const start = { by, why: '', module: 'login', method, request: { name: by }, sentence }
+    const end = { sentence, before: '', after: '', undo: null }
+    return this.house.changes.record(start, async () => ({ result: await work(), end }))
+  }
+}
+
+function readPassword(path: string): Secret {
+  if (path === '') return new Secret('')
+  let problem = `it needs at least ${minPasswordLength} characters`
+  try {
+    const password = readFileSync(path, 'utf8').trim()
+    if (password.length >= minPasswordLength) return new Secret(password)
+  } catch (error) {
+    problem = messageOf(error)
+  }
+  throw loginError(
+    'SETTEE_LOGIN_BAD_OPTION',
+    `--login.admin-password-file gives no password: ${problem}`,
+  )
+}

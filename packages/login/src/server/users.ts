@@ -1,0 +1,91 @@
+/** Serves what admins do with users. */
+import type { PeopleHandlers } from '@settee/boot'
+import type { loginApi, Person } from '../api.ts'
+import type { User } from '../core/accounts.ts'
+import { loginError } from '../errors.ts'
+import { firstAdmin, type Desk } from './desk.ts'
+import { randomText } from './passwords.ts'
+
+const passwordBytes = 18
+
+export function serveUsers(desk: Desk): PeopleHandlers<typeof loginApi.methods> {
+  function find(name: string): User {
+    const user = desk.accounts.users.get(name)
+    if (user !== undefined) return user
+    throw loginError('SETTEE_LOGIN_NO_USER', `there is no local user ${name}`)
+  }
+  /** So the last admin stays. */
+  function findOther(name: string, by: string): User {
+    if (name !== by) return find(name)
+    throw loginError('SETTEE_LOGIN_REFUSED', 'nobody takes their own role away; ask another admin')
+  }
+  return {
+    story: () => [],
+    users: () => listPeople(desk),
+    async addUser({ name, role }, { describe }) {
+      if (name === firstAdmin) {
+        throw loginError(
+          'SETTEE_LOGIN_REFUSED',
+          'the name admin is kept for --login.admin-password-file',
+        )
+      }
+      const password = randomText(passwordBytes)
+      await desk.commit({
+        kind: 'add',
+        user: { name, role, passwordHash: await desk.passwords.hash(password) },
+      })
+      describe({ sentence: `added the user ${name}`, after: role })
+      return { name, password }
+    },
+    async setRole({ name, role }, { by, describe }) {
+      const user = findOther(name, by)
+      await desk.commit({ kind: 'edit', name, to: { role }, premise: { user } })
+      const undo = { method: 'setRole', request: { name, role: user.role } }
+      describe({ sentence: `changed the role of ${name}`, before: user.role, after: role, undo })
+      return listPeople(desk)
+    },
+    async resetPassword({ name }, { describe }) {
+      find(name)
+      const password = randomText(passwordBytes)
+      await desk.commit({
+        kind: 'edit',
+        name,
+        to: { passwordHash: await desk.passwords.hash(password) },
+      })
+      describe({ sentence: `reset the password of ${name}` })
+      return { name, password }
+    },
+    async removeUser({ name }, { by, describe }) {
+      const { role } = findOther(name, by)
+      await desk.commit({ kind: 'remove', name })
+      describe({ sentence: `removed the user ${name}`, before: role })
+      return listPeople(desk)
+    },
+    async endSessions({ name }, { describe }) {
+      // A mistyped name must not look as if somebody had been put out.
+      if (!listPeople(desk).some((one) => one.name === name)) {
+        throw loginError('SETTEE_LOGIN_NO_USER', `nobody is logged in as ${name}`)
+      }
+      await desk.commit({ kind: 'endAll', name })
+      describe({ sentence: `ended the sessions of ${name}` })
+      return listPeople(desk)
+    },
+  }
+}
+
+function listPeople({ accounts: { users, sessions }, house }: Desk): readonly Person[] {
+  const now = house.clock.now()
+  const open = Map.groupBy(
+    sessions.values().filter(({ expiresAt }) => expiresAt > now),
+    ({ name }) => name,
+  )
+  return [...new Set([...users.keys(), ...open.keys()])].toSorted().map((name) => {
+    const own = open.get(name) ?? []
+    return {
+      name,
+      role: (users.get(name) ?? own[0]!).role,
+      isLocal: users.has(name),
+      sessionCount: own.length,
+    }
+  })
+}

@@ -1,0 +1,161 @@
+/** Who is logged in and what they may; for an admin also all users. */
+import {
+  Choice,
+  Loaded,
+  PageHead,
+  Panel,
+  ReasonDialog,
+  RecordTable,
+  useAnswer,
+  usePerson,
+  useServerNow,
+  useWords,
+  type Column,
+} from '@settee/console/web'
+import { useState, type ReactNode } from 'react'
+import { minPasswordLength, personRoles, type Person } from '../src/api.ts'
+import { login } from './login-api.ts'
+import { Field, LoginForm, ShownOnce } from './login-form.tsx'
+import { words } from './page-words.ts'
+
+export function AccountPage(): ReactNode {
+  const { t, format } = useWords(words)
+  const [person, now] = [usePerson(), useServerNow()]
+  const [grant, setGrant] = useState<{ token: string; expiresAt: number }>()
+  if (person === null) return <PageHead title={t('account')} hint={t('off')} />
+  const { name, role } = person
+  return (
+    <>
+      <PageHead title={t('account')} hint={t(`may.${role}`)} />
+      <Panel title={name} aside={t(`role.${role}`)} className="login-stack">
+        <div className="login-row">
+          <LoginForm word="logout" action={t('logOut')} />
+          <LoginForm word="token" action={t('makeToken')} onDone={setGrant} />
+        </div>
+        {grant && (
+          <ShownOnce
+            hint={t('tokenHint', { time: format.time(grant.expiresAt, now) })}
+            what={t('token.field')}
+            text={grant.token}
+          />
+        )}
+      </Panel>
+      {role === 'admin' && <Users />}
+      {person.isLocal && (
+        <Panel title={t('changePassword')}>
+          <LoginForm word="password" action={t('changePassword')}>
+            <Field
+              label={t('password')}
+              name="password"
+              type="password"
+              autoComplete="current-password"
+            />
+            <Field
+              label={t('newPassword', { count: minPasswordLength })}
+              name="newPassword"
+              type="password"
+              autoComplete="new-password"
+              minLength={minPasswordLength}
+            />
+            <p className="quiet">{t('endsAll', { name })}</p>
+          </LoginForm>
+        </Panel>
+      )}
+    </>
+  )
+}
+
+const ofLocalUsers = ['setRole', 'resetPassword', 'endSessions', 'removeUser'] as const
+
+function Users(): ReactNode {
+  const { t } = useWords(words)
+  const self = usePerson()?.name
+  const [made, setMade] = useState<{ name: string; password?: string }>()
+  const onDone = (answer: unknown): void => setMade(answer as typeof made)
+  const actionsOf = (user: Person): ReactNode => (
+    <div className="login-row">
+      {(user.isLocal && user.name !== self ? ofLocalUsers : (['endSessions'] as const)).map(
+        (method) => (
+          <UserDialog key={method} method={method} user={user} onDone={onDone} />
+        ),
+      )}
+    </div>
+  )
+  const columns: readonly Column<Person>[] = [
+    { key: 'name', title: t('name'), place: 'lead', render: ({ name }) => name },
+    { key: 'role', title: t('role'), render: ({ role }) => t(`role.${role}`) },
+    { key: 'sessions', title: t('sessions'), render: ({ sessionCount }) => sessionCount },
+    { key: 'actions', title: t('actions'), place: 'wide', isObvious: true, render: actionsOf },
+  ]
+  return (
+    <Panel title={t('users')} className="login-stack">
+      <div>
+        <UserDialog method="addUser" onDone={onDone} />
+      </div>
+      {made?.password && (
+        <ShownOnce
+          hint={t('passwordHint', { name: made.name })}
+          what={t('password')}
+          text={made.password}
+        />
+      )}
+      <Loaded query={useAnswer(login, 'users')}>
+        {(rows) => (
+          <RecordTable
+            label={t('users')}
+            columns={columns}
+            rows={rows}
+            rowKey={({ name }) => name}
+          />
+        )}
+      </Loaded>
+    </Panel>
+  )
+}
+
+function UserDialog({
+  method,
+  user,
+  onDone,
+}: {
+  readonly method: (typeof ofLocalUsers)[number] | 'addUser'
+  readonly user?: Person
+  readonly onDone: (answer: unknown) => void
+}): ReactNode {
+  const { t } = useWords(words)
+  const first: Record<'name' | 'role', string> = {
+    name: user?.name ?? '',
+    role: user?.role ?? 'viewer',
+  }
+  const [{ name, role }, set] = useState(first)
+  return (
+    <ReasonDialog
+      api={login}
+      method={method}
+      request={{ name, role }}
+      action={t(method)}
+      title={t(method)}
+      isReady={name !== ''}
+      onOpen={() => set(first)}
+      onDone={onDone}
+    >
+      {user ? (
+        <p>{t('endsAll', { name })}</p>
+      ) : (
+        <Field
+          label={t('name')}
+          value={name}
+          onChange={({ target }) => set({ name: target.value, role })}
+        />
+      )}
+      {(method === 'addUser' || method === 'setRole') && (
+        <Choice
+          label={t('role')}
+          value={role}
+          options={personRoles.map((one) => [one, t(`role.${one}`)])}
+          onChange={(next) => set({ name, role: next })}
+        />
+      )}
+    </ReasonDialog>
+  )
+}

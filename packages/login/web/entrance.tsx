@@ -1,0 +1,39 @@
+/** Stands for every page while nobody is logged in. */
+import { askLogin, useTitle, useWords } from '@settee/console/web'
+import { Button } from 'antd'
+import { useEffect, useState, type ReactNode } from 'react'
+import type { Me } from '../src/api.ts'
+import { Field, LoginForm } from './login-form.tsx'
+import { words } from './page-words.ts'
+
+export function Entrance(): ReactNode {
+  const { t } = useWords(words)
+  const [me, setMe] = useState<Me>()
+  useTitle(t('logIn'))
+  useEffect(() => void askLogin<Me>('me').then(setMe, () => {}), [])
+  const outcome = new URLSearchParams(location.search).get('login')
+  return (
+    <div className="panel token-form">
+      <h1>{t('title')}</h1>
+      {(outcome === 'noRole' || outcome === 'failed') && (
+        <p className="error-text" role="alert">
+          {t(outcome)}
+        </p>
+      )}
+      {me?.oidcUrl && (
+        <Button type="primary" onClick={() => location.assign(me.oidcUrl!)}>
+          {t('oidc')}
+        </Button>
+      )}
+      <LoginForm word="cookie" action={t('logIn')} isPrimary={!me?.oidcUrl}>
+        <Field label={t('name')} name="name" autoComplete="username" autoFocus />
+        <Field
+          label={t('password')}
+          name="password"
+          type="password"
+          autoComplete="current-password"
+        />
+      </LoginForm>
+    </div>
+  )
+}

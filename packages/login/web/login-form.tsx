@@ -1,0 +1,71 @@
+/** What the pages of the login are made of. */
+import { askLogin, CopyButton, useWords } from '@settee/console/web'
+import { Button, Input, type InputProps } from 'antd'
+import { useState, type ReactNode } from 'react'
+import { words } from './page-words.ts'
+import './login.css'
+
+/** Sends its fields to `/api/login/WORD`. */
+export function LoginForm(props: {
+  readonly word: string
+  readonly action: string
+  readonly isPrimary?: boolean
+  /** Default: the console is loaded anew, so that nothing stays of what another has seen. */
+  readonly onDone?: (answer: never) => void
+  readonly children?: ReactNode
+}): ReactNode {
+  const { t } = useWords(words)
+  const [problem, setProblem] = useState('')
+  const [isPending, setPending] = useState(false)
+  function send(event: React.FormEvent<HTMLFormElement>): void {
+    event.preventDefault()
+    setPending(true)
+    setProblem('')
+    void askLogin<never>(props.word, Object.fromEntries(new FormData(event.currentTarget)))
+      .then(props.onDone ?? reload, (error: Error) => setProblem(error.message))
+      .finally(() => setPending(false))
+  }
+  return (
+    <form className="login-stack" method="post" onSubmit={send}>
+      {props.children}
+      {problem && (
+        <p className="error-text" role="alert">
+          {t.said(problem)}
+        </p>
+      )}
+      <div>
+        <Button
+          type={props.isPrimary ? 'primary' : 'default'}
+          htmlType="submit"
+          loading={isPending}
+        >
+          {props.action}
+        </Button>
+      </div>
+    </form>
+  )
+}
+
+function reload(): void {
+  history.replaceState(null, '', location.pathname + location.hash)
+  location.reload()
+}
+
+export function Field({ label, ...input }: InputProps & { readonly label: string }): ReactNode {
+  return (
+    <label>
+      {label}
+      <Input required {...input} />
+    </label>
+  )
+}
+
+export function ShownOnce(props: Readonly<Record<'hint' | 'what' | 'text', string>>): ReactNode {
+  return (
+    <p className="login-row" role="status">
+      {props.hint}
+      <code>{props.text}</code>
+      <CopyButton what={props.what} text={props.text} />
+    </p>
+  )
+}

@@ -1,0 +1,43 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { createApp, http } from '@settee/boot'
+import { follow } from '@settee/boot/testing'
+import { cluster } from '@settee/cluster/module'
+import { TestCluster } from '@settee/cluster/testing'
+import { startPostgres } from '@settee/databases/postgres'
+import { login } from '@settee/login/module'
+import { log } from '@settee/observe/log'
+import { loginSettings, urlOf, Visitor } from './test-login.ts'
+
+test('a session holds on each node, under a new leader and without any; the chain goes on', async () => {
+  await using stack = new AsyncDisposableStack()
+  const database = stack.adopt(await startPostgres(), (one) => one.stop())
+  const settings = loginSettings(stack)
+  const app = createApp({ name: 'settee' })
+    .use(log)
+    .use(cluster)
+    .use(login)
+    .use(http({ port: 0 }))
+  const nodes = stack.use(new TestCluster(database.url, app))
+  const first = await nodes.start(0, settings)
+  await nodes.leader()
+  const second = await nodes.start(1, settings)
+  const admin = await new Visitor(urlOf(second)).logIn()
+  const vera = await admin.add('vera', 'viewer')
+  assert.equal(await new Visitor(urlOf(first), vera.headers).status(), 200)
+  assert.equal(await vera.status('v1/login/users'), 403)
+
+  await first.stop()
+  await nodes.leader()
+  admin.url = urlOf(await nodes.start(0, settings))
+  const stream = await follow(admin.url, '/system/needs', { headers: vera.headers })
+  await stream.until('/system/needs')
+  assert.equal(await admin.status('v1/login/users/vera/remove', {}), 200)
+  await stream.ended
+  assert.partialDeepStrictEqual(second.house.changes.chain, { linkCount: 4, break: null })
+
+  await database.stop()
+  await second.stop()
+  assert.equal(await admin.status('v1/cluster/nodes'), 200)
+  assert.equal(await new Visitor(admin.url).status('v1/cluster/nodes'), 401)
+})

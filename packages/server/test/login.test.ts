@@ -1,0 +1,190 @@
+/** The login of a whole control plane, as an attacker tries it. */
+import assert from 'node:assert/strict'
+import { globSync, readFileSync, writeFileSync } from 'node:fs'
+import { after, test } from 'node:test'
+import { ask, follow } from '@settee/boot/testing'
+import { createManualClock } from '@settee/kit'
+import { leastRoleOf } from '@settee/kit/contract'
+import {
+  adminPassword,
+  cookiesOf,
+  loginSettings,
+  startPlane,
+  urlOf,
+  Visitor,
+} from './test-login.ts'
+
+const stack = new AsyncDisposableStack()
+after(() => stack.disposeAsync())
+const plane = await startPlane(stack, loginSettings(stack))
+const url = urlOf(plane)
+const bearer = (token: string) => new Visitor(url, { authorization: `Bearer ${token}` })
+const [stranger, service] = [new Visitor(url), bearer('of-services')]
+const admin = await stranger.logIn()
+const [viewer, operator] = [await admin.add('vera', 'viewer'), await admin.add('otto', 'operator')]
+const credentials = { name: 'admin', password: adminPassword }
+
+test('every method refuses all below its role, also as a stream, and takes that role', async () => {
+  const callers = Object.entries({ stranger, service, viewer, operator, admin })
+  for (const { module } of plane.house.parts) {
+    for (const method of Object.values(module.api?.methods ?? {})) {
+      const [verb, route] = method.http!.split(' ')
+      const path = `/${module.name}${route!.replaceAll(/:\w+/g, 'x')}`
+      const least = callers.findIndex(([role]) => role === leastRoleOf(method))
+      assert.ok(least >= (verb === 'GET' ? 2 : 3) || path === '/system/overview', path)
+      assert.ok(least === 4 || !/^\/login|backup|restore/.test(path), path)
+      for (const [rank, [role, caller]] of callers.slice(0, least + 1).entries()) {
+        const { status } = await caller.ask(`v1${path}`, verb === 'GET' ? undefined : {}, verb)
+        const where = `${role}: ${verb} ${path}`
+        if (rank === least) assert.ok(status !== 401 && status !== 403, where)
+        else assert.equal(status, rank < 2 ? 401 : 403, where)
+        if (rank === least || verb !== 'GET') continue
+        assert.equal((await follow(url, path, { headers: caller.headers })).status, status, where)
+      }
+    }
+  }
+  assert.equal(await viewer.status('v1/mq/topics/x/messages'), 403)
+  assert.equal((await ask(url, '/metrics', { headers: service.headers })).status, 200)
+  assert.equal((await ask(url, '/metrics')).status, 401)
+})
+
+test('no spelling of a path gets around the role, while an admin follows the same', async () => {
+  const watching = await follow(url, '/login/users', { headers: admin.headers })
+  await watching.until('/login/users')
+  const paths =
+    '/login/users /login/%75sers /login/users/ //login/users /LOGIN/users /system/overview/../../login/users /system/%2e%2e/login/users /login%2fusers /login\\users /../login/../v1/login/users /login/users?/system/overview'
+  for (const path of paths.split(' ')) {
+    for (const caller of [stranger, operator]) {
+      for (const verb of ['GET', 'HEAD'])
+        assert.ok((await caller.ask(`v1${path}`, undefined, verb)).status >= 400, path)
+      const stream = await follow(url, `${path},/system/needs`, { headers: caller.headers })
+      if (stream.status === 200) await stream.until('/system/needs')
+      assert.equal(stream.count(path), 0, path)
+      stream.close()
+    }
+  }
+  watching.close()
+})
+
+test('the record has the name of who is logged in, whatever they claim', async () => {
+  await operator.ask('v1/job/jobs/x/pause', { by: 'vera' })
+  assert.partialDeepStrictEqual(plane.house.changes.list(1), [{ by: 'otto', method: 'pause' }])
+})
+
+test('a page of another site can neither act, nor log in or out', async () => {
+  for (const [header, status] of [
+    [{ origin: 'https://evil.example' }, 403],
+    [{ origin: 'null' }, 403],
+    [{ 'sec-fetch-site': 'same-site' }, 403],
+    [{ 'content-type': 'text/plain' }, 400],
+  ] as const) {
+    for (const path of ['login/cookie', 'login/logout', 'login/token', 'v1/login/users/vera/end']) {
+      assert.equal(
+        await new Visitor(url, { ...admin.headers, ...header }).status(path, credentials),
+        status,
+      )
+    }
+  }
+  assert.equal(await admin.status('login/logout'), 404)
+})
+
+test('a cookie that was forged, or planted before the login, is worth nothing', async () => {
+  const cookies = ['', '%', 'of-services', '__proto__'].map((one) => `settee-session=${one}`)
+  for (const cookie of [
+    ...cookies,
+    admin.headers['cookie']!.slice(0, -1),
+    (await stranger.logIn()).headers['cookie'],
+  ]) {
+    const planted = new Visitor(url, { cookie })
+    assert.equal(await (await planted.logIn()).status(), 200)
+    assert.equal(await planted.status(), 401)
+  }
+})
+
+test('logout, another role and removal end sessions, personal tokens and open streams', async () => {
+  const { token } = (await operator.ask('login/token', {})).json<{ token: string }>()
+  assert.equal(await bearer(token).status('login/token', {}), 403)
+  const leaving = await stranger.logIn()
+  for (const [who, by, path] of [
+    [leaving, leaving, 'login/logout'],
+    [bearer(token), admin, 'v1/login/users/otto/role'],
+    [viewer, admin, 'v1/login/users/vera/remove'],
+  ] as const) {
+    const stream = await follow(url, '/system/needs', { headers: who.headers })
+    await stream.until('/system/needs')
+    assert.equal(await by.status(path, { role: 'viewer' }), 200)
+    assert.equal(await who.status(), 401)
+    await stream.ended
+  }
+  assert.equal(await operator.status(), 401)
+  await assert.rejects(stranger.logIn('vera', viewer.password), /name or the password is wrong/)
+})
+
+test('guessing is throttled and heals; a session expires; behind TLS its cookie says so', async () => {
+  const clock = createManualClock(Date.now())
+  const settings = {
+    ...loginSettings(stack),
+    'login.session-lifetime': '15m',
+    'login.url': 'https://settee.example',
+  }
+  const guest = new Visitor(urlOf(await startPlane(stack, settings, clock)))
+  const answer = await guest.ask('login/cookie', credentials)
+  assert.match(answer.headers['set-cookie']![0]!, /^__Host-.*HttpOnly.*SameSite=Strict; Secure$/)
+  const early = new Visitor(guest.url, { cookie: cookiesOf(answer) })
+  const guesses = await Promise.all(
+    Array.from({ length: 9 }, () =>
+      guest.status('login/cookie', { name: 'Admin ', password: 'x' }),
+    ),
+  )
+  assert.equal(guesses.filter((status) => status === 401).length, 5)
+  assert.deepEqual(
+    [await guest.status('login/bearer', credentials), await early.status()],
+    [429, 200],
+  )
+  clock.advance(15 * 60_000)
+  assert.deepEqual(
+    [await guest.status('login/bearer', credentials), await early.status()],
+    [200, 401],
+  )
+})
+
+test('sessions outlive a restart, but not their password, and the journal has neither', async () => {
+  const settings = loginSettings(stack)
+  const file = settings['login.admin-password-file']
+  const data = `${file}-data`
+  const first = await startPlane(stack, { ...settings, data })
+  const root = await new Visitor(urlOf(first)).logIn()
+  const ada = await root.add('ada', 'admin')
+  await first.stop()
+  writeFileSync(file, 'another way to get in')
+  root.url = ada.url = urlOf(await startPlane(stack, { ...settings, data }))
+  assert.deepEqual([await root.status(), await ada.status()], [401, 200])
+  assert.equal(await ada.status('v1/login/users/ada/remove', {}), 409)
+  const newPassword = 'of her own choice'
+  assert.equal(await ada.status('login/password', { password: 'wrong', newPassword }), 401)
+  assert.equal(await ada.status('login/password', { password: ada.password, newPassword }), 200)
+  assert.equal(await ada.status(), 401)
+  await ada.logIn('ada', newPassword)
+  const journal = Buffer.concat(globSync(`${data}/journal/*.log`).map((path) => readFileSync(path)))
+  assert.ok(journal.includes('scrypt$'))
+  for (const secret of [
+    adminPassword,
+    ada.password,
+    newPassword,
+    ada.headers['cookie']!.slice(-40),
+  ])
+    assert.ok(!journal.includes(secret))
+})
+
+test('settings that would protect nothing are refused', async () => {
+  for (const [key, value] of Object.entries({
+    enabled: 'false',
+    'admin-password-file': 'missing',
+    'oidc-issuer': 'http://id.example',
+  })) {
+    await assert.rejects(
+      startPlane(stack, { ...loginSettings(stack), [`login.${key}`]: value }),
+      new RegExp(`--login.${key}`),
+    )
+  }
+})

@@ -1,0 +1,28 @@
+/** `settee login as NAME` and `settee login out`. A password is typed or piped, never an argument. */
+import { createInterface } from 'node:readline'
+import { cliError } from '../errors.ts'
+import { print } from '../terminal.ts'
+import { connection, readOptions, sendTo } from './call-api.ts'
+
+export async function runLogin([verb, ...argv]: readonly string[]): Promise<void> {
+  const { config, positional, target } = readOptions(connection, argv)
+  if (positional.length !== (verb === 'as' ? 1 : 0)) {
+    throw cliError('SETTEE_CLI_USAGE', 'usage: settee login as NAME, or settee login out')
+  }
+  if (verb === 'out') return void (await sendTo(target, 'POST', 'login/logout'))
+  const credentials = { name: positional[0], password: await readPassword() }
+  const grant = (await sendTo(target, 'POST', 'login/bearer', credentials)) as { token: string }
+  print(config['json'] === true ? JSON.stringify(grant) : grant.token)
+}
+
+async function readPassword(): Promise<string> {
+  const { stdin, stderr } = process
+  // A terminal without an output shows nothing of what is typed.
+  const lines = createInterface({ input: stdin, terminal: stdin.isTTY })
+  if (stdin.isTTY) stderr.write('Password: ')
+  const first = await lines[Symbol.asyncIterator]().next()
+  lines.close()
+  if (stdin.isTTY) stderr.write('\n')
+  if (first.done === true) throw cliError('SETTEE_CLI_USAGE', 'type the password, or pipe it in')
+  return first.value
+}

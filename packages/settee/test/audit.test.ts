@@ -1,0 +1,61 @@
+/** An auditor at the command line, and somebody who edits the journal with right checksums. */
+import assert from 'node:assert/strict'
+import { mkdtempDisposableSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { ChangeMachine, type Need } from '@settee/boot'
+import { ask } from '@settee/boot/testing'
+import { createFileJournalGroup, createReplica } from '@settee/journal'
+import { createControlPlane } from '@settee/server'
+import { anyPorts, runSettee, startSettee } from './process.ts'
+
+test('an export is verified offline; an edited journal needs a person and fails for good', async () => {
+  await using stack = new AsyncDisposableStack()
+  const { path } = stack.use(mkdtempDisposableSync(join(tmpdir(), 'settee-audit-')))
+  async function start(...flags: string[]) {
+    const plane = await createControlPlane().start({
+      argv: [...anyPorts, '--log.level=off', ...flags],
+    })
+    stack.defer(() => plane.stop())
+    return { plane, url: plane.doors.find(({ name }) => name === 'http')!.address }
+  }
+  const file = join(path, 'file')
+  writeFileSync(file, 'the first way in')
+  const first = await start('--login.enabled', `--login.admin-password-file=${file}`)
+  const login = startSettee(['login', 'as', 'admin', '--url', first.url], { stdio: 'pipe' })
+  login.child.stdin!.end('the first way in\n')
+  const where = ['--url', first.url, '--token', (await login.ended).stdout.trim()]
+  assert.match(
+    (await runSettee(['login', 'add-user', 'eve', 'admin', ...where])).stdout,
+    /password\W+[\w-]{20}/,
+  )
+  writeFileSync(file, (await runSettee(['export-changes', ...where])).stdout)
+  const { changes } = first.plane.house
+  await first.plane.stop()
+  assert.match(
+    (await runSettee(['verify', file, '--head', changes.chain.head])).stdout,
+    /^2 links fit; so does/,
+  )
+
+  const journals = createFileJournalGroup({ dir: join(path, 'journal') })
+  const replica = createReplica({
+    journal: journals.journal('changes'),
+    machine: new ChangeMachine(),
+  })
+  await journals.start()
+  await replica.start()
+  for (const line of changes.export().lines) await replica.proposeAsync(line.replace('eve', 'eva'))
+  await replica.stop()
+  await journals.stop()
+
+  const { url } = await start(`--data=${path}`)
+  const needs = async () =>
+    (await ask(url, '/api/v1/system/needs')).json<Need[]>().filter(({ id }) => id === 'chain')
+  const [need] = await needs()
+  await runSettee(['note-break', String(need!.values['mark']), '--by=ada', '--url', url])
+  assert.deepEqual(await needs(), [])
+  const { code, stderr } = await runSettee(['verify', '--url', url])
+  assert.equal(code, 1)
+  assert.match(stderr, /altered at link 1/)
+})
