@@ -5,7 +5,7 @@
  *                                           announces      withdraws, drains
  */
 import { checkOptionNames } from '@settee/kit'
-import type { Journal, Replica, ReplicaOptions, StateMachine } from '@settee/journal'
+import type { Journal, JournalCut, Replica, ReplicaOptions, StateMachine } from '@settee/journal'
 import type {
   Clock,
   Config,
@@ -264,6 +264,8 @@ export interface House {
   readonly userDir: string | null
   /** The stream of this module in the one journal of the process. */
   readonly journal: Journal
+  /** The streams of all modules at one instant, for a backup. */
+  readonly cutJournal: () => Promise<JournalCut>
   /**
    * State that survives: a deterministic machine behind {@link House.journal}. It is started and
    * stopped by the process. At most one for a module.

@@ -269,6 +269,7 @@ export class RunningProcess implements RunningApp {
       get journal() {
         return journals.journal(name)
       },
+      cutJournal: () => journals.cut(),
       replicate: (machine, options) => this.#replicate(name, machine, options),
       settings: this.#settings,
       changes: this.#changes,

@@ -3,8 +3,10 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { inspect } from 'node:util'
 import { createApp, needsOf } from '@settee/boot'
+import { writeCut } from '../src/backup.ts'
 import { decodeCheckpoint } from '../src/core/checkpoint.ts'
 import { batchBehind } from '../src/core/reading.ts'
+import { openEngine } from '../src/engine/sql-engine.ts'
 import { cluster } from '../src/module.ts'
 import { TestCluster } from '../src/testing.ts'
 import { away, batchOf, Bench, insist, origin, until } from './test-bench.ts'
@@ -159,7 +161,7 @@ function checkCommits({ url }: Subject): void {
 }
 
 function checkCheckpoints({ url }: Subject): void {
-  test('a thread takes them in parts under load; old rows go, and a slow follower starts over', async () => {
+  test('a thread takes them in parts under load; old rows go, a slow follower ends, a backup has all', async () => {
     await using bench = new Bench(url)
     const { a, b, counts } = await bench.leader({ checkpointBytes: 2 ** 20 })
     const pause = Promise.withResolvers<void>()
@@ -187,6 +189,15 @@ function checkCheckpoints({ url }: Subject): void {
     const fresh = await bench.node()
     await until(() => fresh.a.words.join() === a.words.join())
     assert.deepEqual(fresh.b.words, ['quiet'])
+
+    await using restored = new Bench(url)
+    const target = restored.adopt(await openEngine(restored.url), (one) => one.close())
+    const cut = await fresh.journal.cut()
+    await writeCut(target, 'secret', cut)
+    const twin = await restored.node()
+    assert.ok(twin.a.words.join() === a.words.join())
+    assert.equal(await twin.b.add('more'), 2)
+    await assert.rejects(writeCut(target, 'another', cut), /rows of another journal/)
 
     await (
       await bench.sql()

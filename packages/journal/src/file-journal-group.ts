@@ -14,6 +14,7 @@
  */
 import type { Meter, SetteeError } from '@settee/kit'
 import { ByteReader, ByteWriter } from '@settee/wire'
+import { JournalCut } from './cut.ts'
 import { FileJournal } from './file-journal.ts'
 import { resolveOptions, type FileJournalOptions } from './file-journal-options.ts'
 import { checkStreamName, soleLeader, type JournalGroup } from './journal-group.ts'
@@ -96,6 +97,14 @@ class FileJournalGroup implements JournalGroup, JournalOwner, SharedLog {
   journal(stream: string): Journal {
     checkStreamName(stream)
     return this.#stream(stream)
+  }
+
+  async cut(): Promise<JournalCut> {
+    const cut = new JournalCut()
+    const reads = Array.from(this.#streams, ([name, stream]) => stream.planCut(cut.of(name)))
+    // One at a time, for flushes need the threads of the pool too.
+    for (const read of reads) await read()
+    return cut
   }
 
   async start(): Promise<void> {

@@ -162,6 +162,11 @@ export class FileJournal implements Journal {
     return this.#state === 'full' && isNextOfAll && next.tail.segment === undefined
   }
 
+  get flushedEnd(): { readonly segment: number; readonly position: number } | undefined {
+    if (this.#tails.length === 0) return undefined
+    return { segment: this.#flushed.tail.sequence, position: this.#flushed.end }
+  }
+
   /** The oldest segment that a restart reads. */
   get firstReplayedSegment(): number {
     return this.#tails[0]?.sequence ?? 0

@@ -1,4 +1,5 @@
 export { lockDir } from './dir-lock.ts'
+export { JournalCut, unpack } from './cut.ts'
 export { journalError, journalErrors } from './errors.ts'
 export { createFileJournal } from './file-journal.ts'
 export { createFileJournalGroup, type FileJournalGroupOptions } from './file-journal-group.ts'

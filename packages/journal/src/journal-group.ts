@@ -10,6 +10,7 @@
  * `createFileJournalGroup` keeps it on the disk, `createMemoryJournalGroup` serves tests.
  */
 import type { Meter, Service } from '@settee/kit'
+import type { JournalCut } from './cut.ts'
 import { badOption } from './errors.ts'
 import type { Journal, Leader } from './journal.ts'
 
@@ -27,6 +28,11 @@ export interface JournalGroup extends Service {
    * their records and so grows: refuse a start when its modules leave streams behind.
    */
   readonly unclaimed: readonly string[]
+  /**
+   * What is durable in all streams at one instant, read into memory while work goes on. Rejects when a
+   * snapshot has replaced what it was reading: try again.
+   */
+  cut(): Promise<JournalCut>
   /** From now on measures time and size of its flushes; absent where nothing is flushed. */
   measure?(meter: Meter): void
 }

@@ -4,6 +4,7 @@
  */
 import path from 'node:path'
 import { assert, isSetteeError, messageOf, Queue, type SetteeError } from '@settee/kit'
+import type { StreamCut } from './cut.ts'
 import { journalError } from './errors.ts'
 import { corrupt } from './file-format.ts'
 import type { FileJournal } from './file-journal.ts'
@@ -183,6 +184,16 @@ export class LogStream implements Journal {
   }
 
   // ---- for the group --------------------------------------------------------------------------
+
+  /** Notes what is durable now, and gives what reads it. */
+  planCut(cut: StreamCut): () => Promise<void> {
+    const { dir, files } = this.#shared.options
+    const [index, records] = [this.#snapshotIndex, this.#recordsSinceSnapshot()]
+    return async () => {
+      if (index > 0) cut.onSnapshot(index, await readStreamSnapshot(files, this.#dir, index))
+      await readStreamRecords(files, dir, records, (_index, record) => cut.add(record))
+    }
+  }
 
   /** At the start: the newest snapshot that counts. */
   onSnapshot(index: number): void {

@@ -2,6 +2,7 @@
  * The group in memory, for tests and simulations: each stream is a journal in memory, and what
  * happens to the machine happens to all of them.
  */
+import { JournalCut } from './cut.ts'
 import { checkStreamName, soleLeader, type JournalGroup } from './journal-group.ts'
 import type { Leader } from './journal.ts'
 import {
@@ -51,6 +52,12 @@ class InMemoryGroup implements MemoryJournalGroup {
     const journal = createMemoryJournal(this.#options)
     this.#journals.set(stream, journal)
     return journal
+  }
+
+  async cut(): Promise<JournalCut> {
+    const cut = new JournalCut()
+    for (const [name, journal] of this.#journals) journal.copyTo(cut.of(name))
+    return cut
   }
 
   start(): Promise<void> {

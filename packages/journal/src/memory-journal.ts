@@ -4,6 +4,7 @@
  * loses power.
  */
 import { assert, numberOption, sizeRange } from '@settee/kit'
+import type { StreamCut } from './cut.ts'
 import { badOption, journalError } from './errors.ts'
 import { soleLeader } from './journal-group.ts'
 import type {
@@ -33,6 +34,8 @@ export interface MemoryJournal extends Journal {
   follow(leader?: Leader): void
   /** Leads again. */
   lead(epoch: number): void
+  /** Hands over what is durable. */
+  copyTo(cut: StreamCut): void
   /** Turns full, or open again. */
   setFull(isFull: boolean): void
 }
@@ -82,6 +85,11 @@ export class InMemoryJournal implements MemoryJournal {
     }
     this.lead(soleLeader.epoch)
     return Promise.resolve()
+  }
+
+  copyTo(cut: StreamCut): void {
+    if (this.#snapshot !== undefined) cut.onSnapshot(this.#snapshotIndex, this.#snapshot)
+    for (const one of this.#records.slice(0, this.#durableIndex - this.#snapshotIndex)) cut.add(one)
   }
 
   isCurrent(): boolean {

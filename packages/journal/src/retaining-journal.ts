@@ -31,6 +31,8 @@ export interface RecordPlace {
 export interface RetainingJournal extends Journal {
   /** Place of the record that was appended last, or that `onRecord` is being given. */
   readonly last: Omit<RecordPlace, 'sizeBytes'>
+  /** Where the durable records end, while it is open on a disk. */
+  readonly flushedEnd?: Omit<RecordPlace, 'sizeBytes'> | undefined
   /** The oldest segment that a restart reads; a snapshot moves it on. */
   readonly firstReplayedSegment: number
   /**

@@ -15,6 +15,7 @@ import { log } from '@settee/observe/log'
 import { observeAll } from '@settee/observe/store'
 import { registry } from '@settee/registry/module'
 import { tx } from '@settee/tx/module'
+import { backup } from './backup/module.ts'
 import { guard } from './guard-rules.ts'
 import { version } from './version.ts'
 
@@ -33,6 +34,7 @@ export const services: readonly Module[] = [
   xxl,
   saga,
   alerts,
+  backup,
   // Last, for a new leader may take longest to read its log.
   mq,
   rocketmq,

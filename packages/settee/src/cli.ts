@@ -6,6 +6,7 @@ import { exitCodeOf } from '@settee/boot'
 import { configJsonSchema, isSetteeError, nearestOf } from '@settee/kit'
 import { createControlPlane, version } from '@settee/server'
 import { applyFolder } from './commands/apply.ts'
+import { runBackup } from './commands/backup.ts'
 import { callApi, listCalls } from './commands/call-api.ts'
 import { runDatabaseCheck } from './commands/check-database.ts'
 import { runControlPlane } from './commands/control-plane.ts'
@@ -21,6 +22,8 @@ const commands: Readonly<Record<string, Command>> = {
   server: (argv) => runControlPlane('server', argv),
   init: initProject,
   apply: applyFolder,
+  backup: (argv) => runBackup('backup', argv),
+  restore: (argv) => runBackup('restore', argv),
   verify: async (argv) => (await import('./commands/verify.ts')).verifyChanges(argv),
   schema: async () =>
     print(JSON.stringify(configJsonSchema(createControlPlane().settings), undefined, 2)),

@@ -1,5 +1,8 @@
 /** How the HTTP server answers: headers, JSON, errors, and a page while there is no console. */
+import { once } from 'node:events'
 import type { ServerResponse } from 'node:http'
+import { Readable } from 'node:stream'
+import { pipeline } from 'node:stream/promises'
 import { isSetteeError, messageOf } from '@settee/kit'
 import type { PlainText } from '../module.ts'
 
@@ -41,6 +44,25 @@ export function sendError(response: ServerResponse, error: unknown): void {
   if (status === 405) response.setHeader('allow', 'GET, HEAD')
   if (status === 401) response.setHeader('www-authenticate', 'Bearer')
   sendJson(response, body)
+}
+
+/** Of an answer for which a handler has given a `ReadableStream`. */
+export const bytesType = 'application/octet-stream'
+/** Who takes nothing of it for so long is sent away, in ms. */
+const maxStallMs = 60_000
+
+/** What fails before the first byte rejects with nothing sent. */
+export async function sendBytes(
+  response: ServerResponse,
+  bytes: AsyncIterable<Uint8Array>,
+): Promise<void> {
+  const source = Readable.from(bytes, { objectMode: false })
+  try {
+    await once(source, 'readable')
+    await pipeline(source, response.setHeader('content-type', bytesType).setTimeout(maxStallMs))
+  } finally {
+    source.destroy()
+  }
 }
 
 /** A page for people where there is no site. */

@@ -21,7 +21,7 @@ import { checkRole, type Caller } from '../login.ts'
 import type { ApiCall, Difference, House, RunningPart } from '../module.ts'
 import { describeApi } from '../open-api.ts'
 import { measureRoute } from '../metrics.ts'
-import { explainError } from './answers.ts'
+import { bytesType, explainError } from './answers.ts'
 import { badRequest, readJsonBody } from './json-body.ts'
 
 type Handler = (request: unknown, call: ApiCall) => unknown
@@ -192,7 +192,10 @@ async function answer(
     request: recorded,
   }
   if (record.by === '') throw badRequest('by must say who asks')
-  return context.json(((await serve(request, { client, record })) ?? null) as object)
+  const result = await serve(request, { client, record })
+  return result instanceof ReadableStream
+    ? context.body(result, 200, { 'content-type': bytesType })
+    : context.json((result ?? null) as object)
 }
 
 /** The handler with its record of the change: what a guard refuses costs the journal nothing. */

@@ -33,7 +33,15 @@ import {
   readHost,
   tokenCookie,
 } from './access.ts'
-import { sendError, sendJson, sendNotice, sendText, setSecurityHeaders } from './answers.ts'
+import {
+  bytesType,
+  sendBytes,
+  sendError,
+  sendJson,
+  sendNotice,
+  sendText,
+  setSecurityHeaders,
+} from './answers.ts'
 import { createEventStreams, type EventStreamOptions, type EventStreams } from './event-streams.ts'
 import type { StaticSite } from './static-site.ts'
 
@@ -243,6 +251,7 @@ class NodeHttpServer implements HttpServer {
         client: { hasLeft: () => socket.destroyed },
       }),
     )
+    if (answer.headers.get('content-type') === bytesType) return sendBytes(response, answer.body!)
     const body = Buffer.from(await answer.arrayBuffer())
     response.statusCode = answer.status
     for (const [name, value] of answer.headers) response.setHeader(name, value)

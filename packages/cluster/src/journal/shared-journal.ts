@@ -4,7 +4,7 @@
  *     start ─► streams open ─► join ─► following ─► open ─► closed, failed
  */
 import { checkStreamName, journalError, measureFlushes } from '@settee/journal'
-import type { JournalGroup, JournalState, Leader } from '@settee/journal'
+import type { JournalCut, JournalGroup, JournalState, Leader } from '@settee/journal'
 import { isSetteeError, type Meter, type SetteeError } from '@settee/kit'
 import { contradicts, decodeCheckpoint, readSnapshot } from '../core/checkpoint.ts'
 import type { Batch, Engine, Mark, Sight } from '../core/engine.ts'
@@ -86,6 +86,12 @@ export class SharedJournal implements JournalGroup, StreamLog {
       this.#streams.set(name, new Stream(name, this))
     }
     return this.#streams.get(name)!
+  }
+
+  async cut(): Promise<JournalCut> {
+    const { readCut } = await import('../backup.ts')
+    const engine = await this.#options.openEngine()
+    return readCut(engine, this.#known).finally(() => engine.close())
   }
 
   async start(): Promise<void> {

@@ -26,9 +26,9 @@ export interface FolderOptions {
 
 type Work = { [Verb in keyof Verbs]: (request: Verbs[Verb][0]) => Promise<Verbs[Verb][1]> }
 
-const labelName = 'copy.json'
+export const labelName = 'copy.json'
 const labelBytes = 512
-const repairName = 'repair'
+export const repairName = 'repair'
 const maxSumsAtOnce = 16
 
 export function isLogFile(name: string): boolean {

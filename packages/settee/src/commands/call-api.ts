@@ -74,12 +74,19 @@ const ownCommands: Readonly<Record<string, () => Promise<OwnCommands>>> = {
   saga: () => import('../render-sagas.ts'),
 }
 
+const backupWords = {
+  words: 'backup',
+  usage: 'backup FILE',
+  summary: 'Writes all state into a new file, while work goes on.',
+}
+
 /** What can be asked or changed from the command line. */
 export function listCalls(): readonly Call[] {
   return createControlPlane().modules.flatMap((module) =>
     Object.entries(module.api?.methods ?? {})
       .filter(([, { http }]) => http !== undefined)
       .map(([name, method]) => describeCall(module, name, method))
+      .map((call) => (module.name === 'backup' ? { ...call, ...backupWords } : call))
       .flatMap((call) => (call.method === mqApi.methods.messages ? [call, tailOf(call)] : call))
       .flatMap((call) => (call.method === jobApi.methods.add ? [call, importOf(call)] : call))
       .flatMap((call, i) => (module.name === 'saga' && i === 0 ? [checkOf(call), call] : call)),
@@ -244,7 +251,7 @@ export function readOptions(options: ConfigSchema, argv: readonly string[]) {
   const parsed = parseConfig(options, { argv, env, otherKeys })
   const config: Readonly<Record<string, unknown>> = parsed.config
   const { by, url, token, timeout } = config
-  if ('why' in options && by === '')
+  if ('why' in options && by === '' && config['offline'] !== true)
     throw cliError('SETTEE_CLI_USAGE', 'say who asks, with --by NAME')
   const tls = Object.fromEntries(
     Object.keys(tlsSettings).map((key) => [key, (config[key] ?? '') as string]),
@@ -436,6 +443,7 @@ export async function sendTo(target: Target, verb: string, path: string, fields 
         },
         ...(verb !== 'GET' && { body: JSON.stringify(fields) }),
       })
+      if (response.ok && module.name === 'backup') return response.body
       answer = (await response.json()) as typeof answer
     } catch (error) {
       const { cause, name, message } = error as Error

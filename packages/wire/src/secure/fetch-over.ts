@@ -18,8 +18,8 @@ export function createAgent(gate: Gate): Agent {
 }
 
 /**
- * Waits for the whole answer, and follows no redirect. When nothing can have been sent, the `cause`
- * of its error is SETTEE_WIRE_CONNECT_FAILED.
+ * Waits for the whole answer unless it is a file, and follows no redirect. When nothing can have been
+ * sent, the `cause` of its error is SETTEE_WIRE_CONNECT_FAILED.
  */
 export async function fetchOver(
   agent: Agent,
@@ -30,8 +30,9 @@ export async function fetchOver(
   try {
     sent.on('error', () => {}).end(body)
     const [answer] = (await once(sent, 'response')) as [IncomingMessage]
-    const bytes = await buffer(answer)
-    return new Response(bytes.length === 0 ? null : bytes, {
+    const isFile = answer.headers['content-type'] === 'application/octet-stream'
+    const bytes = isFile ? ReadableStream.from<Buffer>(answer) : await buffer(answer)
+    return new Response('length' in bytes && bytes.length === 0 ? null : bytes, {
       status: answer.statusCode!,
       headers: answer.headers as Record<string, string>,
     })

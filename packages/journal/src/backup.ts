@@ -1,0 +1,87 @@
+/** What backup and restore need of the journals on the disk. */
+import { open, readdir, type FileHandle } from 'node:fs/promises'
+import { join } from 'node:path'
+import { ByteWriter } from '@settee/wire'
+import { unpack, type JournalCut } from './cut.ts'
+import { journalError } from './errors.ts'
+import { createFileJournal } from './file-journal.ts'
+import { nodeFiles } from './files.ts'
+import type { RetainingJournal } from './retaining-journal.ts'
+import { parseSegmentName } from './segment.ts'
+import { noLogStart, parseSnapshotName, writeSnapshot } from './snapshot-file.ts'
+import { encodeStreamRecord, encodeStreamSnapshots, groupHead } from './stream-format.ts'
+import { streamDir } from './stream-reader.ts'
+
+/** Makes the files of a group in a new directory. Rejects as a journal does. */
+export async function writeFileJournalGroup(dir: string, cut: JournalCut): Promise<void> {
+  // A pack of tiny records grows manifold by their heads.
+  const log = createFileJournal({ dir, maxQueuedBytes: 2 ** 30 })
+  let flush = Promise.withResolvers<void>()
+  const onFailed = (error: Error): void => flush.reject(error)
+  const flushed = (): Promise<void> => (flush = Promise.withResolvers()).promise
+  await log.open({
+    onSnapshot() {},
+    onRecord() {},
+    onDurable: (index) => void (index === log.stats().lastIndex && flush.resolve()),
+    onFull: () => onFailed(journalError('SETTEE_JOURNAL_FULL', `the disk of ${dir} is full`)),
+    onFailed,
+  })
+  try {
+    log.append(groupHead)
+    await flushed()
+    const [writer, snapshots] = [new ByteWriter(), new Map<string, number>()]
+    for (const [stream, { index, snapshot: bytes, packs }] of cut) {
+      let last = index
+      for (const pack of packs) {
+        for (const one of unpack(pack)) log.append(encodeStreamRecord(writer, stream, ++last, one))
+        await flushed()
+      }
+      if (index === 0) continue
+      await nodeFiles.makeDir(streamDir(dir, stream))
+      await writeSnapshot(nodeFiles, streamDir(dir, stream), { index, bytes, logStart: noLogStart })
+      snapshots.set(stream, index)
+    }
+    await log.saveSnapshot(1, encodeStreamSnapshots([...snapshots]))
+  } finally {
+    await log.close()
+  }
+}
+
+/** An open file, which can be read even when retention removes it. */
+export interface HeldFile {
+  readonly name: string
+  readonly handle: FileHandle
+  /** From here on it counts as zeros, whatever is written meanwhile. */
+  readonly endsAt: number
+}
+
+/**
+ * The files of a retaining journal as a crash right after its last flush would leave them.
+ * Rejects when files have come or gone just then: try again.
+ *
+ * @param running the journal, unless the caller has locked `dir`.
+ * @param held closes the files.
+ */
+export async function holdLogFiles(
+  dir: string,
+  running: RetainingJournal | undefined,
+  held: AsyncDisposableStack,
+): Promise<readonly HeldFile[]> {
+  // Snapshots come last: while one is there, no segment was removed that it needs.
+  const names = (await readdir(dir)).toSorted()
+  const end = running?.flushedEnd
+  const isWhole =
+    names.some((name) => parseSegmentName(name) === end?.segment) &&
+    names.some((name) => parseSnapshotName(name) !== undefined)
+  if (running !== undefined && (end === undefined || !isWhole)) {
+    throw journalError('SETTEE_JOURNAL_BUSY', `the log in ${dir} is not ready; try again`)
+  }
+  const files: HeldFile[] = []
+  for (const name of names) {
+    const segment = parseSnapshotName(name) === undefined ? parseSegmentName(name) : 0
+    if (segment === undefined || segment > (end?.segment ?? Infinity)) continue
+    const endsAt = segment === end?.segment ? end.position : Infinity
+    files.push({ name, handle: held.use(await open(join(dir, name))), endsAt })
+  }
+  return files
+}

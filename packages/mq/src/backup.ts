@@ -1,0 +1,26 @@
+/** What a backup of stopped nodes has to know of the queue's copies. */
+import { readdir, readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { unpack, type JournalCut } from '@settee/journal'
+import { ByteReader } from '@settee/wire'
+import { labelName, repairName } from './copies/folder.ts'
+import { RosterMachine } from './copies/roster-machine.ts'
+import { includes, type Label } from './core/roster.ts'
+import { mqError } from './errors.ts'
+
+/** @throws SETTEE_MQ_REFUSED unless the journal names the folder `dir` as a complete copy. */
+export async function checkCopy(dir: string, cut: JournalCut): Promise<void> {
+  const [machine, { snapshot, packs }] = [new RosterMachine(), cut.of('mq')]
+  machine.restore(snapshot)
+  for (const record of packs.flatMap((pack) => [...unpack(pack)])) {
+    machine.apply(machine.decode(new ByteReader(record)))
+  }
+  const [members, names] = [machine.recorded?.members ?? [], await readdir(dir)]
+  if (members.length === 0) return
+  if (names.includes(labelName) && !names.includes(repairName)) {
+    const { id } = JSON.parse(await readFile(join(dir, labelName), 'utf8')) as Label
+    if (includes(members, id)) return
+  }
+  const why = `${dir} may lack messages; take the folder of the node at ${members[0]!.address}`
+  throw mqError('SETTEE_MQ_REFUSED', why)
+}

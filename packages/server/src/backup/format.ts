@@ -1,0 +1,115 @@
+/**
+ * The file of a backup. Big-endian.
+ *
+ *     "settee backup 1\n" | entry … | SHA-256 of all before
+ *     entry: | size of head (u32) | size of body (u32) | head as JSON | body |
+ */
+import { createHash } from 'node:crypto'
+import { open, type FileHandle } from 'node:fs/promises'
+import { serverError } from '../errors.ts'
+import { version } from '../version.ts'
+
+interface About {
+  readonly kind: 'about'
+  readonly version: string
+  /** In ms since the Unix epoch. */
+  readonly at: number
+  readonly hasQueue: boolean
+}
+
+/** `about` is the first. Neighbours of one name are pieces of one thing. */
+type Head =
+  | About
+  | { readonly kind: 'snapshot'; readonly name: string; readonly index: number }
+  | { readonly kind: 'records'; readonly name: string }
+  /** Zeros fill the body up to its size. */
+  | { readonly kind: 'queue'; readonly name: string; readonly sizeBytes: number }
+
+export type Entry = readonly [head: Head, body: Uint8Array]
+
+/** What a whole backup says of itself. */
+export interface Summary extends Omit<About, 'kind'> {
+  readonly sizeBytes: number
+  readonly checksum: string
+}
+
+/** So much is hashed between two turns of the event loop. */
+export const pieceBytes: number = 2 ** 20
+const family = 'settee backup '
+const firstLine = `${family}1\n`
+const sizesBytes = 8
+const checksumBytes = 32
+
+export async function* encodeBackup(entries: AsyncIterable<Entry>): AsyncGenerator<Uint8Array> {
+  const hash = createHash('sha256')
+  // With the first entry: until then a failure can be answered as one.
+  let before = firstLine
+  for await (const [head, body] of entries) {
+    const [sizes, json] = [Buffer.alloc(sizesBytes), Buffer.from(JSON.stringify(head))]
+    sizes.writeUint32BE(json.length)
+    sizes.writeUint32BE(body.length, 4)
+    const bytes = Buffer.concat([Buffer.from(before), sizes, json, body])
+    before = ''
+    hash.update(bytes)
+    yield bytes
+    await new Promise(setImmediate)
+  }
+  yield hash.digest()
+}
+
+/** Reads all of a file. @throws SETTEE_BACKUP_UNREADABLE, and what the file system does. */
+export async function checkBackup(path: string): Promise<Summary> {
+  await using file = await open(path)
+  return await checkFile(file)
+}
+
+export async function checkFile(file: FileHandle): Promise<Summary> {
+  const { size } = await file.stat()
+  const line = (await read(file, 0, firstLine.length)).toString()
+  if (!line.startsWith(family)) throw unreadable('is no backup of Settee')
+  if (line !== firstLine) throw unreadable('was made by a newer release; use that one')
+  const [hash, end] = [createHash('sha256'), Math.max(size - checksumBytes, 0)]
+  for (let at = 0; at < end; at += pieceBytes) {
+    hash.update(await read(file, at, Math.min(pieceBytes, end - at)))
+  }
+  const checksum = hash.digest('hex')
+  if (checksum !== (await read(file, end, checksumBytes)).toString('hex')) throw damaged()
+  const [head] = (await readEntries(file).next()).value ?? []
+  if (head?.kind !== 'about') throw damaged()
+  if (head.version.localeCompare(version, 'en', { numeric: true }) > 0) {
+    throw unreadable(`was made by the newer release ${head.version}; use that one`)
+  }
+  return { version: head.version, at: head.at, hasQueue: head.hasQueue, sizeBytes: size, checksum }
+}
+
+/** Of a file that was checked. */
+export async function* readEntries(file: FileHandle): AsyncGenerator<Entry, undefined> {
+  const end = (await file.stat()).size - checksumBytes
+  for (let at = firstLine.length; at < end;) {
+    const sizes = await read(file, at, sizesBytes)
+    const [headBytes, start] = [sizes.readUint32BE(), at + sizesBytes]
+    at = start + headBytes + sizes.readUint32BE(4)
+    if (at > end) throw damaged()
+    const bytes = await read(file, start, at - start)
+    const head = JSON.parse(bytes.toString('utf8', 0, headBytes)) as Head
+    // A checksum is no signature, and names become paths.
+    if (head.kind !== 'about' && !/^\w[\w.-]*$/.test(head.name)) throw damaged()
+    yield [head, bytes.subarray(headBytes)]
+  }
+}
+
+/** Fewer bytes only at the end of the file. */
+export async function read(file: FileHandle, at: number, sizeBytes: number): Promise<Buffer> {
+  const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(sizeBytes), 0, sizeBytes, at)
+  const bytes = buffer.subarray(0, bytesRead)
+  if (bytesRead === 0 || bytesRead === sizeBytes) return bytes
+  return Buffer.concat([bytes, await read(file, at + bytesRead, sizeBytes - bytesRead)])
+}
+
+function damaged(): Error {
+  return unreadable('is cut off or changed; take another backup')
+}
+
+function unreadable(why: string): Error {
+  return serverError('SETTEE_BACKUP_UNREADABLE', `the file ${why}`)
+}

@@ -1,0 +1,101 @@
+/**
+ * Takes a backup: first the cut of the journal, then the files of the queue. A message on its way from
+ * the coordinator to the queue is thus in one of them, or in both.
+ */
+import { readdir } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { House } from '@settee/boot'
+import { openEngine, readCut } from '@settee/cluster/backup'
+import { createFileJournalGroup, nodeFiles, type JournalCut } from '@settee/journal'
+import { holdLogFiles, type HeldFile } from '@settee/journal/backup'
+import { checkCopy } from '@settee/mq/backup'
+import { brokerOf } from '@settee/mq/module'
+import { serverError } from '../errors.ts'
+import { version } from '../version.ts'
+import { encodeBackup, pieceBytes, read, type Entry } from './format.ts'
+import { refuseHalfRestored } from './mark.ts'
+
+/** A snapshot can replace what is being read. */
+const maxAttempts = 4
+const none = new Uint8Array(0)
+
+export async function* takeOnline(house: House): AsyncGenerator<Uint8Array> {
+  await using held = new AsyncDisposableStack()
+  const [{ dataDir }, at] = [house, house.clock.now()]
+  const cut = await attempt(() => house.cutJournal())
+  const hold = () => holdLogFiles(join(dataDir!, 'mq'), brokerOf(house).store.journal, held)
+  const queue = dataDir === null ? undefined : await attempt(hold)
+  // The queue of a leader that was replaced is older than the journal.
+  await new Promise<void>((resolve, reject) => {
+    if (house.journal.confirm === undefined) resolve()
+    else house.journal.confirm((error) => (error ? reject(error) : resolve()))
+  })
+  yield* encodeBackup(entriesOf(at, cut, queue))
+}
+
+/**
+ * The bytes of a backup, without a control plane.
+ *
+ * @param dir `--data` of one that is stopped; empty leaves the queue out.
+ * @param url `--journal`; empty takes the journal in `dir`.
+ * @throws SETTEE_BACKUP_REFUSED, SETTEE_JOURNAL_LOCKED, and what a start would.
+ */
+export async function* takeOffline(dir: string, url: string): AsyncGenerator<Uint8Array> {
+  await using held = new AsyncDisposableStack()
+  if (dir !== '') refuseHalfRestored(dir)
+  const cut = await (url === '' ? cutFolder(dir, held) : cutDatabase(url, held))
+  if (dir !== '') held.defer(await nodeFiles.lockDir(join(dir, 'mq')))
+  if (dir !== '' && url !== '') await checkCopy(join(dir, 'mq'), cut)
+  const queue = dir === '' ? undefined : await holdLogFiles(join(dir, 'mq'), undefined, held)
+  yield* encodeBackup(entriesOf(Date.now(), cut, queue))
+}
+
+async function cutFolder(dir: string, held: AsyncDisposableStack): Promise<JournalCut> {
+  const names = await readdir(dir)
+  // A folder that has become a node's may still have the journal of before.
+  if (!names.includes('journal') || names.includes('witness')) {
+    throw serverError(
+      'SETTEE_BACKUP_REFUSED',
+      `${dir} has no journal of its own; for a node add --journal`,
+    )
+  }
+  const group = createFileJournalGroup({ dir: join(dir, 'journal') })
+  await group.start()
+  held.defer(() => group.stop())
+  return group.cut()
+}
+
+async function cutDatabase(url: string, held: AsyncDisposableStack): Promise<JournalCut> {
+  const engine = held.adopt(await openEngine(url), (one) => one.close())
+  if (await engine.findSecret()) return attempt(() => readCut(engine))
+  throw serverError('SETTEE_BACKUP_REFUSED', 'the database of --journal has no such journal')
+}
+
+function attempt<Result>(work: () => Promise<Result>, left = maxAttempts): Promise<Result> {
+  return left === 1 ? work() : work().catch(() => attempt(work, left - 1))
+}
+
+async function* entriesOf(
+  at: number,
+  cut: JournalCut,
+  queue?: readonly HeldFile[],
+): AsyncGenerator<Entry> {
+  yield [{ kind: 'about', version, at, hasQueue: Boolean(queue?.length) }, none]
+  for (const [name, { index, snapshot, packs }] of cut) {
+    for (let start = 0; start <= snapshot.length; start += pieceBytes) {
+      yield [{ kind: 'snapshot', name, index }, snapshot.subarray(start, start + pieceBytes)]
+    }
+    for (const pack of packs) yield [{ kind: 'records', name }, pack]
+  }
+  cut.clear()
+  const zeros = Buffer.alloc(pieceBytes)
+  for (const { name, handle, endsAt } of queue ?? []) {
+    const { size } = await handle.stat()
+    for (let start = 0; start < size; start += pieceBytes) {
+      const sizeBytes = Math.min(pieceBytes, size - start)
+      const body = await read(handle, start, Math.max(Math.min(sizeBytes, endsAt - start), 0))
+      yield [{ kind: 'queue', name, sizeBytes }, body.equals(zeros) ? none : body]
+    }
+    await handle.close()
+  }
+}

@@ -1,0 +1,180 @@
+/** `settee backup` and `settee restore` as real processes, with control planes in this one. */
+import assert from 'node:assert/strict'
+import { AsyncLocalStorage } from 'node:async_hooks'
+import { hash } from 'node:crypto'
+import {
+  existsSync,
+  mkdtempDisposableSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, test } from 'node:test'
+import type { RunningApp } from '@settee/boot'
+import { freePort } from '@settee/databases/free-port'
+import { startPostgres } from '@settee/databases/postgres'
+import { startRelay } from '@settee/databases/relay'
+import { sleep } from '@settee/kit'
+import { createControlPlane, version } from '@settee/server'
+import { restoreBackup, takeOffline } from '@settee/server/backup'
+import { consume, createApp, producer, topic, transactions } from '../src/index.ts'
+import { anyPorts, runSettee, startSettee } from './process.ts'
+
+const dir = mkdtempDisposableSync(join(tmpdir(), 'settee-backup-'))
+const at = (name: string) => join(dir.path, name)
+const database = await startPostgres()
+after(() => database.stop().then(dir.remove))
+const quiet = ['--log.level=error', '--observe.traces=false']
+const outside = AsyncLocalStorage.snapshot()
+const orders = topic<string>('orders')
+const urlOf = ({ doors }: RunningApp) => doors.find(({ name }) => name === 'http')!.address
+
+async function startPlane(held: AsyncDisposableStack, ...flags: string[]): Promise<RunningApp> {
+  const argv = [
+    ...anyPorts,
+    '--log.level=error',
+    '--mq.min-free=0',
+    '--cluster.port=0',
+    '--cluster.lease=30s',
+    ...flags,
+  ]
+  return held.adopt(await createControlPlane().start({ argv }), (one) => one.stop())
+}
+
+async function run(line: string, expectedCode = 0): Promise<string> {
+  const { code, stdout, stderr } = await runSettee(line.split(' '), { cwd: dir.path })
+  assert.equal(code, expectedCode, stderr)
+  return stdout + stderr
+}
+
+async function ask(plane: RunningApp, path: string, change?: object): Promise<Buffer> {
+  const body = JSON.stringify({ ...change, by: 'ada' })
+  const post = { method: 'POST', headers: { 'content-type': 'application/json' }, body }
+  const response = await fetch(`${urlOf(plane)}/api/v1${path}`, change && post)
+  const bytes = Buffer.from(await response.arrayBuffer())
+  if (response.status === 503) return sleep(20).then(() => ask(plane, path, change))
+  assert.ok(response.ok, String(bytes))
+  return bytes
+}
+
+const publish = (plane: RunningApp) =>
+  ask(plane, '/config/documents/fees/publish', { group: 'bank', content: 'seven cents' })
+const checkDocument = async (plane: RunningApp) =>
+  assert.match(String(await ask(plane, '/config/documents/fees?group=bank')), /seven cents/)
+
+async function receive(plane: RunningApp, count: number): Promise<string[]> {
+  const got = new Set<string>()
+  const app = await createApp({ name: 'mail' })
+    .use(consume(orders, (order) => void got.add(order)))
+    .start({ argv: [`--url=${urlOf(plane)}`, ...quiet] })
+  while (got.size < count) await sleep(10)
+  await app.stop()
+  return [...got].toSorted()
+}
+
+test('a transaction begins on a folder and commits on PostgreSQL; all comes back through a follower', async () => {
+  await using held = new AsyncDisposableStack()
+  const [port, journal] = [`--http.port=${await freePort()}`, `--journal=${database.url}`]
+  const old = await startPlane(held, port, `--data=${at('old')}`)
+  await publish(old)
+  await ask(old, '/job/jobs/settle/add', { app: 'bank', cron: '7 2 * * *' })
+  await receive(old, 0)
+  const shop = await createApp({ name: 'shop' }).start({ argv: [`--url=${urlOf(old)}`, ...quiet] })
+  held.defer(() => shop.stop())
+  const { send } = producer(shop.house)
+  await send(orders, 'before')
+  const tx = transactions(shop.house)
+  const leader = await tx.run({ name: 'pay', timeoutMs: 3_600_000 }, async () => {
+    await send(orders, 'open')
+    await assert.rejects(takeOffline(at('old'), '').next(), { code: 'SETTEE_JOURNAL_LOCKED' })
+    await old.stop()
+    await run('backup move --offline --data old')
+    assert.match(await run(`restore move --data new ${journal}`), /restored.*with the queue/s)
+    return outside(() => startPlane(held, port, journal, `--data=${at('new')}`))
+  })
+  while (!(await ask(leader, '/mq/topics/orders/messages')).includes('open')) await sleep(10)
+  const follower = await startPlane(held, journal, `--data=${at('second')}`)
+  await run(`backup nightly --url ${urlOf(follower)} --by bob`)
+  assert.equal(statSync(at('nightly')).mode & 0o077, 0)
+  await restoreBackup(at('nightly'), at('back'), '')
+  for (const plane of [leader, await startPlane(held, `--data=${at('back')}`)]) {
+    await checkDocument(plane)
+    assert.match(String(await ask(plane, '/job/jobs/settle')), /7 2 \* \* \*/)
+    assert.deepEqual(await receive(plane, 2), ['before', 'open'])
+    assert.partialDeepStrictEqual(plane.house.changes.list(1), [{ by: 'bob', outcome: 'done' }])
+  }
+  await held.disposeAsync()
+  await Array.fromAsync(takeOffline(at('new'), database.url))
+  await assert.rejects(takeOffline(at('old'), database.url).next(), /may lack messages/)
+  await assert.rejects(restoreBackup(at('move'), at('old'), ''), /is not empty/)
+  await assert.rejects(
+    restoreBackup(at('move'), at('third'), database.url),
+    /has a journal already/,
+  )
+})
+
+async function backUpMemory(name: string): Promise<Buffer> {
+  await using held = new AsyncDisposableStack()
+  const plane = await startPlane(held)
+  await publish(plane)
+  writeFileSync(at(name), await ask(plane, '/backup/file', {}))
+  return readFileSync(at(name))
+}
+
+test('a file that is cut off, changed or newer is refused before anything is written', async () => {
+  const whole = await backUpMemory('whole')
+  assert.match(await run('restore whole --verify'), /is whole.*WITHOUT the queue/s)
+  const change = (from: string, to: string) =>
+    Buffer.from(whole.toString('latin1').replace(from, to), 'latin1')
+  const forge = (from: string, to: string) => {
+    const bytes = change(from, to).subarray(0, -32)
+    return Buffer.concat([bytes, hash('sha256', bytes, 'buffer')])
+  }
+  for (const [bytes, sentence] of [
+    [Buffer.alloc(0), /is no backup/],
+    [whole.subarray(0, 20), /cut off or changed/],
+    [whole.subarray(0, -1), /cut off or changed/],
+    [change('seven', 'Seven'), /cut off or changed/],
+    [forge('backup 1', 'backup 2'), /newer release/],
+    [forge(version, `9${version.slice(1)}`), /newer release 9/],
+  ] as const) {
+    writeFileSync(at('bad'), bytes)
+    await assert.rejects(restoreBackup(at('bad'), at('never'), ''), sentence)
+  }
+  assert.equal(existsSync(at('never')), false)
+  writeFileSync(at('bad'), forge('"changes"', '"../../x"'))
+  await assert.rejects(restoreBackup(at('bad'), at('never'), ''), /cut off or changed/)
+  assert.match(await run('backup typo --offline --data nowhere', 1), /nowhere/)
+  assert.doesNotMatch(readdirSync(dir.path).join(), /typo|nowhere/)
+})
+
+for (const [when, passing] of [
+  ['before', 0],
+  ['after', 1],
+] as const) {
+  test(`a restore that is killed ${when} its commit starts nothing, and can be run again`, async () => {
+    await using held = new AsyncDisposableStack()
+    await backUpMemory('small')
+    const relay = held.adopt(await startRelay(database.port), (one) => one.close())
+    const [url, data] = [`${database.url}?cluster=${when}`, `--data=${at(when)}`]
+    const relayed = url.replace(`:${database.port}/`, `:${relay.port}/`)
+    const { child, ended } = startSettee(['restore', at('small'), data, `--journal=${relayed}`])
+    let count = 0
+    relay.cutWhen(
+      (bytes) => bytes.includes('COMMIT') && count++ === passing && child.kill('SIGKILL'),
+      'end',
+    )
+    assert.equal((await ended).code, null)
+    const read = Array.fromAsync(takeOffline('', url)).then(
+      (all) => String(Buffer.concat(all)),
+      String,
+    )
+    assert.match(await read, when === 'before' ? /no such journal/ : /seven cents/)
+    await assert.rejects(startPlane(held, data, `--journal=${url}`), /restore .* has not ended/)
+    await restoreBackup(at('small'), at(when), url)
+    await checkDocument(await startPlane(held, data, `--journal=${url}`))
+  })
+}
