@@ -11,6 +11,8 @@ export const clusterWords = defineWords(
     'need.versions': '节点 {address} 的版本为 {version}，主节点为 {own}；请完成升级',
     'need.checkpoint': '检查点失败，日志持续增长：{problem}',
     'need.takeover': '新的主节点尚未启动 {part}；请查看其日志',
+    'need.unflushed': '数据库断电时可能丢失决定；请修改 {setting}',
+    'need.asynchronous': '备库提升时可能丢失决定；请修改 {setting}',
     'change.stepDown': '要求主节点让位',
     'change.forget': '移除了节点 {address}',
   },

@@ -40,6 +40,8 @@ export interface Dialect {
   readonly isPrimary: string
   /** The code of the driver's error. */
   readonly noSuchTable: string
+  /** The least or greatest `number`, in the form that reads one entry of the index. */
+  selectEnd(end: 'MIN' | 'MAX', from: string): string
   createSession(url: URL): Session
   findRisks(line: Line): Promise<readonly Risk[]>
 }

@@ -22,6 +22,7 @@ export const mysqlDialect: Dialect = {
   // It does not keep an administrator from writing.
   isPrimary: "CONCAT(@@read_only) IN ('0', 'OFF')",
   noSuchTable: 'ER_NO_SUCH_TABLE',
+  selectEnd: (end, from) => `SELECT ${end}(number) ${from}`,
   createSession,
   findRisks,
 }

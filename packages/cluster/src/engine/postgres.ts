@@ -45,6 +45,8 @@ export const postgres: Dialect = {
   unlessThere: 'ON CONFLICT DO NOTHING',
   isPrimary: 'NOT pg_is_in_recovery()',
   noSuchTable: '42P01',
+  selectEnd: (end, from) =>
+    `SELECT number ${from} ORDER BY number ${end === 'MIN' ? 'ASC' : 'DESC'} LIMIT 1`,
   createSession,
   findRisks: async (line: Line) => (await line.query(risks)).rows as unknown as Risk[],
 }

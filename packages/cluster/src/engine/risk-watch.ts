@@ -50,7 +50,7 @@ export class RiskWatch {
   }
 
   #needOf({ kind, setting }: Risk): Omit<Need, 'module'> {
-    const known = this.needs.find(({ id }) => id === setting)
+    const known = this.needs.find(({ id }) => id === `cluster/${setting}`)
     if (known !== undefined) return known
     const { clock, log } = this.#house
     const sentence =
@@ -58,12 +58,12 @@ export class RiskWatch {
       `Change that, or start with --cluster.accept-risks ${kind}.`
     log.warn(sentence)
     return {
-      id: setting,
+      id: `cluster/${setting}`,
       kind,
       sentence,
       values: { setting },
       since: clock.now(),
-      page: '/cluster',
+      page: '/nodes',
     }
   }
 }

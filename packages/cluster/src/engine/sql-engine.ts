@@ -24,10 +24,6 @@ const fenced = 'cluster = ? AND epoch = ? AND leader = ?'
 const vacate = "epoch = epoch + 1, leader = '', address = ''"
 const batches = 'FROM settee_batch WHERE cluster = ?'
 const range = `${batches} AND number > ? AND number <= ? ORDER BY number`
-const sight = `epoch, leader, address, beat, acknowledged, checkpoint, history, loss,
-  (SELECT number ${batches} AND number >= ? ORDER BY number LIMIT 1) AS first,
-  (SELECT number ${batches} ORDER BY number DESC LIMIT 1) AS last,
-  (SELECT checksum ${batches} AND number = ?) AS checksum FROM settee_lease WHERE cluster = ?`
 
 /** Loads the driver; connects at the first call. @throws SETTEE_CLUSTER_BAD_OPTION. */
 export async function openEngine(url: string): Promise<SqlEngine> {
@@ -72,7 +68,11 @@ export class SqlEngine implements Engine {
       SELECT l.cluster, b.number + 1, l.epoch, ?, ?
       FROM settee_lease l JOIN settee_batch b ON b.cluster = l.cluster AND b.number = ?
       WHERE l.cluster = ? AND l.epoch = ? AND l.leader = ? AND ${dialect.isPrimary} ${dialect.forShare}`
-    this.#look = `SELECT ${dialect.isPrimary} AS is_primary, ${sight}`
+    this.#look = `SELECT ${dialect.isPrimary} AS is_primary,
+      epoch, leader, address, beat, acknowledged, checkpoint, history, loss,
+      (${dialect.selectEnd('MIN', `${batches} AND number >= ?`)}) AS first,
+      (${dialect.selectEnd('MAX', batches)}) AS last,
+      (SELECT checksum ${batches} AND number = ?) AS checksum FROM settee_lease WHERE cluster = ?`
   }
 
   async prepare(secret: string): Promise<string> {
