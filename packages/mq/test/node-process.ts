@@ -1,4 +1,4 @@
-/** A node with a queue, in a process of its own. It answers each message with how it stands. */
+/** A node with a queue, in a process of its own. It tells again and again how it stands. */
 import { createApp } from '@settee/boot'
 import { cluster } from '@settee/cluster/module'
 import type { CopyView } from '../src/api.ts'
@@ -14,10 +14,10 @@ async function tell(): Promise<void> {
   const copies = leads ? await (part.handlers!['copies'] as () => Promise<CopyView[]>)() : []
   process.send!({
     address: node.doors.find(({ name }) => name === 'mq')?.address ?? '',
+    epoch: node.house.cluster!.epoch,
     copyCount: copies.filter(({ state }) => state === 'complete').length,
   })
 }
 
-process.on('message', () => void tell())
+setInterval(() => void tell(), 50)
 process.on('disconnect', () => process.exit())
-await tell()

@@ -1,0 +1,10 @@
+/** `npm run sim -- copies`: the queue on three nodes under every fault, many seeds on all cores. */
+import { runStories } from '@settee/sim/seed-run'
+import type { SimulationOptions } from '@settee/sim/simulation'
+import { simulateSeed } from './copies/simulate.ts'
+
+/** Whether all seeds passed. */
+export async function run(options: SimulationOptions): Promise<boolean> {
+  const worker = new URL('./copies/seed-worker.ts', import.meta.url)
+  return runStories({ ...options, name: 'copies', worker }, simulateSeed)
+}

@@ -1,0 +1,106 @@
+/** Three processes on PostgreSQL, killed and paused while messages flow. */
+import assert from 'node:assert/strict'
+import { rm } from 'node:fs/promises'
+import { test } from 'node:test'
+import { startPostgres } from '@settee/databases/postgres'
+import { sleep } from '@settee/kit'
+import { ack, type Delivery, type Engine } from '../src/protocol/engine.ts'
+import { blankEnvelope } from '../src/protocol/message.ts'
+import { NodeProcesses, until } from './test-nodes.ts'
+
+const topic = 'orders'
+const bodyOf = (id: string): Buffer => Buffer.alloc(2000, id)
+
+/** Sends and consumes until it is stopped, and notes what the queue has said. */
+class Books {
+  /** The offsets of what was answered or delivered, by ids. */
+  readonly offsets = new Map<string, number>()
+  readonly finished = new Set<string>()
+  readonly repeated: string[] = []
+  isStopped = false
+  readonly #engine: Engine
+
+  constructor(engine: Engine) {
+    this.#engine = engine
+  }
+
+  async produce(name: string): Promise<void> {
+    for (let i = 0; !this.isStopped; await sleep(10)) {
+      const id = `${name}-${i++}`
+      const sent = this.#engine.send({ ...blankEnvelope, topic, id, body: bodyOf(id) })
+      const stored = await sent.catch(() => {})
+      if (stored) this.#note(id, stored.offset)
+    }
+  }
+
+  async consume(): Promise<void> {
+    const finish = async (delivery: Delivery): Promise<void> => {
+      const { id } = delivery.message
+      if (this.finished.has(id)) this.repeated.push(id)
+      this.#note(id, delivery.offset)
+      await this.#engine.settle('shipping', delivery, ack)
+      this.finished.add(id)
+    }
+    while (!this.isStopped) await Promise.allSettled((await this.receive('shipping')).map(finish))
+  }
+
+  receive(group: string): Promise<readonly Delivery[]> {
+    const terms = { tags: [], maxAttempts: 0, startsAtEnd: false, leaseMs: 60_000, waitMs: 200 }
+    return this.#engine
+      .receive({ topic, group, maxCount: 500, ...terms }, new AbortController().signal)
+      .catch(() => sleep(10).then(() => []))
+  }
+
+  async goesOn(): Promise<void> {
+    const count = this.offsets.size + 50
+    const finishedCount = this.finished.size + 20
+    await until(() => this.offsets.size >= count && this.finished.size >= finishedCount)
+  }
+
+  #note(id: string, offset: number): void {
+    if (!this.offsets.has(id)) this.offsets.set(id, offset)
+  }
+}
+
+test('no answered message is lost, and no acknowledged one comes again', async (t) => {
+  const database = await startPostgres()
+  t.after(() => database.stop())
+  await using nodes = new NodeProcesses(database.url)
+  await nodes.start(0)
+  await Promise.all([nodes.start(1), nodes.start(2)])
+  await nodes.leader(3)
+  const engine = nodes.connect()
+  const books = new Books(engine)
+  t.after(() => void (books.isStopped = true))
+  const traffic = [books.consume(), ...['a', 'b', 'c'].map((name) => books.produce(name))]
+  await books.goesOn()
+
+  for (const fate of ['leader paused', 'follower paused', 'leader killed', 'two killed']) {
+    const leader = await nodes.leader(3)
+    const follower = nodes.all[(leader.index + 1) % 3]!
+    const victim = fate === 'follower paused' ? follower : leader
+    const dead = { 'leader killed': [leader], 'two killed': [leader, follower] }[fate] ?? []
+    if (dead.length === 0) victim.child.kill('SIGSTOP')
+    await Promise.all(dead.map((node) => nodes.kill(node)))
+    await nodes.leader(3 - Math.max(dead.length, 1))
+    await books.goesOn()
+    if (dead.length === 0) victim.child.kill('SIGCONT')
+    if (dead.length === 1) await rm(victim.dir, { recursive: true })
+    await Promise.all(dead.map(({ index }) => nodes.start(index)))
+  }
+
+  books.isStopped = true
+  await Promise.all(traffic)
+  const missing = new Map(books.offsets)
+  await until(async () => {
+    const deliveries = await books.receive('audit')
+    for (const { offset, message } of deliveries) {
+      assert.equal(offset, missing.get(message.id) ?? offset)
+      assert.ok(bodyOf(message.id).equals(message.body))
+      missing.delete(message.id)
+    }
+    await Promise.allSettled(deliveries.map((one) => engine.settle('audit', one, ack)))
+    return missing.size === 0
+  })
+  assert.deepEqual(books.repeated, [])
+})
