@@ -1,6 +1,6 @@
 /** The queue on nodes that come and go in order, as an operator sees it. */
 import assert from 'node:assert/strict'
-import { rm } from 'node:fs/promises'
+import { rm, truncate } from 'node:fs/promises'
 import path from 'node:path'
 import { after, test } from 'node:test'
 import { createApp, needsOf, type RunningApp } from '@settee/boot'
@@ -85,4 +85,22 @@ test('a person accepts the loss, and the copy that was given up is not overwritt
   await nodes.start(0, patient)
   await hasCopies(second, 2)
   assert.deepEqual(nodes.failures, [])
+})
+
+test('a new leader whose log is damaged gives way, and is mended from another copy', async () => {
+  await using nodes = new TestCluster(database.url, app)
+  const first = await nodes.start(0, patient)
+  await ask(await nodes.leader(), 'send', { body: 'early' })
+  const second = await nodes.start(1, patient)
+  await hasCopies(first, 2)
+  await truncate(path.join(folderOf(second), 'segment-0000000000000001.log'), 9)
+  await first.stop()
+  assert.match((await until(() => nodes.failures[0])).message, /is damaged/)
+  await second.stop()
+  const back = await nodes.start(0, patient)
+  await nodes.leader()
+  await nodes.start(1, patient)
+  await hasCopies(back, 2)
+  await back.stop()
+  assert.deepEqual(await bodiesOf(await nodes.leader()), ['early'])
 })

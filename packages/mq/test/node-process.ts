@@ -15,6 +15,7 @@ async function tell(): Promise<void> {
   process.send!({
     address: node.doors.find(({ name }) => name === 'mq')?.address ?? '',
     epoch: node.house.cluster!.epoch,
+    isWaiting: leads && part.needs!().some(({ kind }) => kind === 'noCopy'),
     copyCount: copies.filter(({ state }) => state === 'complete').length,
   })
 }

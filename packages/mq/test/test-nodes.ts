@@ -8,11 +8,14 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { processLogger, Secret, sleep, systemClock, systemRandom } from '@settee/kit'
 import { FrameEngine } from '../src/client/frame-engine.ts'
+import type { Delivery, Engine } from '../src/protocol/engine.ts'
 
 const patienceMs = 90_000
 
 /** The first value of `find` that is true. */
-export async function until<Value>(find: () => Value | Promise<Value>): Promise<NonNullable<Value>> {
+export async function until<Value>(
+  find: () => Value | Promise<Value>,
+): Promise<NonNullable<Value>> {
   for (const endMs = performance.now() + patienceMs; performance.now() < endMs; await sleep(20)) {
     const found = await find()
     if (found) return found
@@ -20,12 +23,29 @@ export async function until<Value>(find: () => Value | Promise<Value>): Promise<
   return assert.fail(`never ${String(find)}`)
 }
 
+/** None when the queue is not reached. */
+export function receiveSome(
+  engine: Engine,
+  topic: string,
+  group: string,
+): Promise<readonly Delivery[]> {
+  const terms = { tags: [], maxAttempts: 0, startsAtEnd: false, leaseMs: 60_000, waitMs: 200 }
+  return engine
+    .receive({ topic, group, maxCount: 500, ...terms }, new AbortController().signal)
+    .catch(() => sleep(10).then(() => []))
+}
+
 export interface NodeProcess {
   readonly index: number
   readonly dir: string
   readonly child: ChildProcess
   /** As it has last told; `copyCount` is 0 unless it leads. */
-  told: { readonly address: string; readonly copyCount: number; readonly epoch: number }
+  told: {
+    readonly address: string
+    readonly copyCount: number
+    readonly epoch: number
+    readonly isWaiting?: boolean
+  }
 }
 
 export class NodeProcesses {

@@ -155,8 +155,15 @@ export class Node {
     } satisfies CopyOptions['cluster'])
     let recorded = world.recorded
     return {
-      dir, files: this.files, blockBytes: 1024, random: world.chance.random,
-      cluster, clusterId: 'new', timeoutMs: 400, clock: this.process.clock, log: this.#log,
+      dir,
+      files: this.files,
+      blockBytes: 1024,
+      random: world.chance.random,
+      cluster,
+      clusterId: 'new',
+      timeoutMs: 400,
+      clock: this.process.clock,
+      log: this.#log,
       journal: {
         // Nothing but an accepted loss may rest on the lease.
         isCurrent: () => true,

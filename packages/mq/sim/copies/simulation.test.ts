@@ -3,7 +3,12 @@ import { it } from 'node:test'
 import { simulateSeed } from './simulate.ts'
 
 it('three copies lose nothing that was answered, and end up equal', async () => {
-  const unmet = new Set(['repairs', 'lost disks', 'leaders that were behind', 'runs with retention'])
+  const unmet = new Set([
+    'repairs',
+    'lost disks',
+    'leaders that were behind',
+    'runs with retention',
+  ])
   for (let seed = 1; seed <= 10; seed++) {
     const result = await simulateSeed(seed)
     assert.equal(result.story, '', `npm run sim -- copies --seed ${seed}`)

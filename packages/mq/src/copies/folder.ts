@@ -49,6 +49,7 @@ export class Folder implements Copy {
   #written: { readonly name: string; readonly file: JournalFile } | undefined
   #unlock: (() => Promise<void>) | undefined
   #last: Promise<unknown> = Promise.resolve()
+  #isLent = false
   #isClosed = false
 
   constructor(options: FolderOptions) {
@@ -64,7 +65,7 @@ export class Folder implements Copy {
         if (this.known === undefined) await this.#open()
         return await this.#work[verb](request)
       } catch (error) {
-        if (verb !== 'read' && verb !== 'sums') this.known = undefined
+        if (verb !== 'read' && verb !== 'sums' && !this.#isLent) this.known = undefined
         throw error
       }
     })
@@ -87,12 +88,18 @@ export class Folder implements Copy {
   async close(): Promise<void> {
     this.#isClosed = true
     await this.#last
-    await this.release()
+    await this.#release()
     await this.#unlock?.().catch(() => {})
   }
 
-  /** Closes the file that was written last, which would keep its space when another removes it. */
-  async release(): Promise<void> {
+  /** From now on a journal writes here, beside which opening it again would undo records. */
+  lend(): Promise<void> {
+    this.#isLent = true
+    return this.#release()
+  }
+
+  /** Closes the file that was written last, which would keep its space when it is removed. */
+  async #release(): Promise<void> {
     const written = this.#written
     this.#written = undefined
     await written?.file.close().catch(() => {})
@@ -135,6 +142,7 @@ export class Folder implements Copy {
 
   async #open(): Promise<void> {
     const { files, dir, random } = this.#options
+    if (this.#isLent) throw new Error(`${dir} of the leader was emptied; restart that node`)
     this.#sums.clear()
     await files.makeDir(dir)
     this.#unlock ??= await files.lockDir(dir)
@@ -194,7 +202,7 @@ export class Folder implements Copy {
 
   async #changeNames(published: readonly string[], removed: readonly string[]): Promise<void> {
     const { files, dir } = this.#options
-    await this.release()
+    await this.#release()
     for (const name of published) {
       await files.rename(this.#pathOf(name + stagedSuffix), this.#pathOf(name))
       this.onChanged(name + stagedSuffix)
@@ -211,7 +219,7 @@ export class Folder implements Copy {
 
   async #write(name: string, bytes: Uint8Array, at: number): Promise<void> {
     if (this.#written?.name !== name) {
-      await this.release()
+      await this.#release()
       this.#written = { name, file: await this.#options.files.open(this.#pathOf(name)) }
     }
     await flush(this.#written.file, bytes, at)

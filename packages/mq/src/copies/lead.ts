@@ -89,7 +89,7 @@ export class Lead implements MirrorOwner {
     this.#enter('starting')
     this.#tick()
     await this.#becomeMember()
-    await this.#folder.release()
+    await this.#folder.lend()
     await recover().catch((error: unknown) => this.#giveUp(error))
     this.mirror.owner = this
     await this.mirror.atRest(async () => {

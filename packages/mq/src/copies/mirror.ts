@@ -74,7 +74,7 @@ export class Mirror {
 
   async #write(file: JournalFile, { name, at, bytes }: Verbs['write'][0]): Promise<void> {
     const folder = this.#folder
-    const label = folder.known ?? (await folder.ask('look', {}))
+    const label = folder.known!
     const openSegment = parseSegmentName(name)!
     this.isFlushing = true
     try {
