@@ -26,13 +26,20 @@ const api = defineContract('Desk', {
 
 /** Nodes with a part that runs on the leader, and starts as the test says. */
 function stage() {
-  const desk = { start: async () => {}, startCount: 0, runningCount: 0, hangCount: 0 }
+  const desk = {
+    start: async () => {},
+    startCount: 0,
+    runningCount: 0,
+    hangCount: 0,
+    isBehind: false,
+  }
   const module = defineModule({
     name: 'desk',
     summary: '',
     api,
     create: (house) => ({
       leaderPorts: [],
+      isBehind: () => desk.isBehind,
       async start() {
         desk.startCount++
         await desk.start()
@@ -177,4 +184,20 @@ test('a start is refused with a part that fails, a folder in use, or an address 
   await assert.rejects(nodes.start(1, { 'cluster.advertise': 'http://a:1' }), /name or host:port/)
   await nodes.start(1, { 'cluster.advertise': '127.0.0.1:1' })
   await until(async () => (await rolesAt(first)) === 'leader,unreachable')
+})
+
+test('a follower is ready when it has caught up, and its cookie lets a browser in at the leader', async () => {
+  await using nodes = stage()
+  const token = 't'.repeat(32)
+  await nodes.start(0, { token })
+  nodes.desk.isBehind = true
+  const second = await nodes.start(1, { token })
+  await until(async () => (await get(second, '/ready')).status === 503)
+  nodes.desk.isBehind = false
+  assert.equal((await get(second, '/ready')).status, 200)
+  const cookie = (await get(second, `/?token=${token}`)).headers['set-cookie']![0]!.split(';')[0]!
+  const answer = await ask(second.doors.at(-1)!.address, '/api/v1/desk/who', {
+    headers: { cookie },
+  })
+  assert.deepEqual([answer.status, (await get(second, '/api/v1/desk/who')).status], [200, 401])
 })

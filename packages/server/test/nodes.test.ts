@@ -12,14 +12,14 @@ import { defineSaga, orchestrate, sagas } from '@settee/saga'
 import { schedule } from '@settee/scheduler'
 import { scheduler } from '@settee/scheduler/module'
 import { createControlPlane } from '../src/index.ts'
-import { call, doorOf, quiet } from './test-nodes.ts'
+import { call, doorOf, quiet, startPair } from './test-nodes.ts'
 
 const database = await startPostgres()
 after(() => database.stop())
 
 test('a follower passes the API on, and applications go to whoever leads', async (t) => {
   await using nodes = new TestCluster(database.url, createControlPlane())
-  const [first, second] = [await nodes.start(0, quiet), await nodes.start(1, quiet)]
+  const [first, second] = await startPair(nodes)
   const roleAt = async (query: string) =>
     (await call<Overview>(second, `GET /system/overview${query}`)).node?.role
   assert.equal(await roleAt(''), 'leader')
@@ -55,7 +55,7 @@ const setPayKey = (node: RunningApp) =>
 
 test('settings, secrets and a rollout outlive the leader; a follower has its own settings', async (t) => {
   await using nodes = new TestCluster(database.url, createControlPlane())
-  const [first, second] = [await nodes.start(0, key), await nodes.start(1, key)]
+  const [first, second] = await startPair(nodes, key)
   const app = await startShop(second)
   t.after(() => app.stop())
   await setPayKey(second)
@@ -98,7 +98,7 @@ test('no time is lost or fired twice, and a saga goes on, when a node whose cloc
   const clocks = [{ ...systemClock, now: () => Date.now() + 3000 }, systemClock]
   const start: App['start'] = (options) => plane.start({ ...options, clock: clocks.shift()! })
   await using nodes = new TestCluster(database.url, { ...plane, start })
-  const [first, second] = [await nodes.start(0, quiet), await nodes.start(1, quiet)]
+  const [first, second] = await startPair(nodes)
   const times: number[] = []
   const bank = { ...Promise.withResolvers<void>(), callCount: 0 }
   const payout = defineSaga<null>('payout').step('wire', {
@@ -142,7 +142,7 @@ test('clients of Nacos, XXL-Job and OTLP are served at a follower, and state is 
     'nacos.password': 'sesame',
     'xxl.enabled': 'true',
   }
-  const [first, second] = [await nodes.start(0, all), await nodes.start(1, all)]
+  const [first, second] = await startPair(nodes, all)
   const send = (door: string, path: string, body: string, type = 'json') =>
     ask(doorOf(second, door).replace(/^(http:..)?/, 'http://'), path, {
       method: 'POST',

@@ -2,11 +2,19 @@
 import assert from 'node:assert/strict'
 import type { RunningApp } from '@settee/boot'
 import { ask, until } from '@settee/boot/testing'
+import type { TestCluster } from '@settee/cluster/testing'
 
 export const quiet = { 'log.level': 'error' }
 
 export function doorOf({ doors }: RunningApp, part = 'http'): string {
   return doors.find(({ name }) => name === part)!.address
+}
+
+/** Two nodes, of which the first leads and the second could. */
+export async function startPair(nodes: TestCluster, settings: Record<string, string> = quiet) {
+  const pair = [await nodes.start(0, settings), await nodes.start(1, settings)] as const
+  await until(() => pair[1].house.troubles().length === 0)
+  return pair
 }
 
 /** Calls the API, again after 503; with `fields` it is a change. */

@@ -9,7 +9,7 @@
 import type { IncomingMessage } from 'node:http'
 import { isIPv4 } from 'node:net'
 import type { Secret } from '@settee/kit'
-import { assertMayBind, isLoopback } from '@settee/wire'
+import { assertMayBind, isLoopback, originOf } from '@settee/wire'
 import { bootError } from '../errors.ts'
 
 export interface AccessOptions {
@@ -114,7 +114,7 @@ export function tokenCookie(request: IncomingMessage, token: Secret): string {
 
 /** Cookies are shared by all ports of a host, so that each process there needs its own. */
 function cookieName(request: IncomingMessage): string {
-  return `settee-token-${request.socket.localPort}`
+  return `settee-token-${originOf(request.socket).entry.split(':').at(-1)}`
 }
 
 /** The first cookie of that name in a `cookie` header. */

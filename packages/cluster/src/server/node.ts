@@ -103,7 +103,12 @@ export class Node implements Membership, PeersOwner {
   get trouble(): string | undefined {
     const { leader, self, journals } = this
     if (journals.trouble !== undefined) return journals.trouble
-    if (this.#leaderlessRounds <= leaderlessLeases * roundsPerLease) return undefined
+    // So a rolling restart waits until this node could take over.
+    const behind =
+      this.#leadingPeer && this.#options.house.parts.find(({ part }) => part.isBehind?.())
+    if (this.#leaderlessRounds <= leaderlessLeases * roundsPerLease) {
+      return behind && `${behind.module.name} is still catching up with the leader`
+    }
     if (leader === undefined) return 'no node leads'
     if (leader.id === self.id) return "the journal's database does not confirm the lead in time"
     const why = this.#leadingPeer?.problem ?? 'that is the address of this node too'
