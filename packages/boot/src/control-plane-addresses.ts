@@ -137,7 +137,7 @@ function findAddress({ url, doors }: Told, part: string): string {
   // What speaks HTTP is announced for browsers.
   const parsed = parseAddress(address.replace(/^https?:\/\//, ''))
   if (parsed === undefined) {
-    const why = `the control plane at ${url} runs no part "${part}"; correct SETTEE_URL`
+    const why = `the control plane at ${url} runs no part "${part}", or not yet`
     throw bootError('SETTEE_BOOT_CONTROL_PLANE_UNREACHABLE', why)
   }
   // What it calls its own machine is where we found it.

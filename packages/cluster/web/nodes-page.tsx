@@ -31,7 +31,7 @@ export function NodesPage(): ReactNode {
             <NodeList {...seen} />
           ) : (
             <EmptyState title={t('lone')} hint={t('loneHint')}>
-              <code>settee server --data DIR --journal postgres://…</code>
+              <code>settee server --journal postgres://…</code>
             </EmptyState>
           )
         }

@@ -19,7 +19,7 @@ export const pageWords = extendWords(
     unreachable: 'Unreachable',
     version: 'Version',
     lag: 'Batches behind',
-    since: 'Seen so since',
+    since: 'Since',
     action: 'Action',
     journal: 'Journal',
     database: 'Database',
