@@ -9,7 +9,7 @@ import { connect as connectTls, createServer as createTlsServer } from 'node:tls
 import { createApp, defineModule, http, openGate } from '@settee/boot'
 import { createManualClock, systemClock } from '@settee/kit'
 import { log } from '@settee/observe/log'
-import { listen, originOf } from '@settee/wire'
+import { Connection, listen, originOf } from '@settee/wire'
 import { createCertificate, type Certificate } from '@settee/wire/secure'
 import {
   closed,
@@ -138,6 +138,27 @@ test('a session that was begun without a certificate gets none by being resumed'
   const [session] = (await once(first, 'session')) as [Buffer]
   first.destroy()
   assert.equal(await ask(connectTls({ ...at, ca, session })), '')
+})
+
+test('under TLS a peer is behind when it does not read, and not after each write', async () => {
+  await using server = createTlsServer(authority.issue('deaf'))
+  await once(server.listen(0, host), 'listening')
+  const socket = ada.connect({ host, port: (server.address() as AddressInfo).port })
+  const [deaf] = (await once(server, 'secureConnection')) as [Socket]
+  const handler = { onFrame() {}, onClose() {} }
+  const connection = new Connection(
+    socket,
+    () => 0,
+    () => handler,
+    { isAccepted: true },
+  )
+  let count = 0
+  for (; count < 10_000 && !connection.isCongested; count++) {
+    connection.send((writer) => writer.raw(Buffer.alloc(4096)), undefined)
+    await new Promise((resolve) => queueMicrotask(() => process.nextTick(resolve)))
+  }
+  deaf.destroy()
+  assert.ok(count > 1 && count < 10_000, String(count))
 })
 
 test('floods and silence are cut off, and forgiven', async (t) => {

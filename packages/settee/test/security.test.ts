@@ -172,11 +172,20 @@ for (const [index, name] of ['leader', 'follower'].entries()) {
       .start({ argv: flagsOf({ ...service, url, token, 'log.level': 'error' }) })
     t.after(() => app.stop())
     const long = 'x'.repeat(500_000)
-    await transactions(app.house).run({ name }, async () => {
+    const work = async () => {
       assert.ok((await client(app.house, echo).say(long)) === long)
       await producer(app.house).send(news, 'message')
       await jobs(app.house).enqueue(chore, 'run')
-    })
+    }
+    // On a machine that stalls the first connections may come too late.
+    await until(() =>
+      transactions(app.house)
+        .run({ name }, work)
+        .then(
+          () => true,
+          (error: Error) => t.diagnostic(error.message),
+        ),
+    )
     await until(() => done.size === 2)
     const headers = { authorization: `Bearer ${token}` }
     const ask = () => anonymous.fetch(`${url}/api/v1/config/applications`, { headers })

@@ -346,8 +346,10 @@ export class Connection {
       this.#writeParts()
       return
     }
-    this.#socket.write(this.#writer.bytes())
-    if (this.#socket.writableLength === 0) {
+    // TLS ends each write a turn later, so a little that waits there says nothing of the peer.
+    const isTls = 'encrypted' in this.#socket
+    this.#socket.write(isTls ? Buffer.from(this.#writer.bytes()) : this.#writer.bytes())
+    if (this.#socket.writableLength <= (isTls ? partBytes : 0)) {
       // It took everything at once: the arena is free again.
       this.#writer.release()
       this.#hasAnswers = false
