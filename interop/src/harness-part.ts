@@ -17,6 +17,8 @@ export interface Part {
 }
 
 export interface PartOptions {
+  /** Includes what waits for the timers of peers. */
+  readonly all: boolean
   readonly capture: boolean
   /** Folder with clones of the drivers whose own tests are run; empty when none was named. */
   readonly suites: string

@@ -5,6 +5,7 @@
  *
  * `--only TEXT` runs the checks whose `group: name` contains TEXT. `--capture` writes what the
  * originals put on the wire and into the databases as fixtures, which `npm test` replays.
+ * `--all` adds to `cluster` what takes minutes.
  * `--jaeger FILE` names a binary of Jaeger 2, which then takes part in `observe`.
  */
 import '../../scripts/answer-help.ts'
@@ -25,6 +26,7 @@ async function main(): Promise<number> {
   const { values, positionals } = parseArgs({
     options: {
       only: { type: 'string', default: '' },
+      all: { type: 'boolean', default: false },
       capture: { type: 'boolean', default: false },
       jaeger: { type: 'string', default: '' },
       suites: { type: 'string', default: '' },

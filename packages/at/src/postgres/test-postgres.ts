@@ -3,6 +3,7 @@ import { startPostgres } from '@settee/databases/postgres'
 import pg from 'pg'
 
 export interface TestPostgres {
+  readonly url: string
   readonly port: number
   readonly user: string
   readonly password: string
@@ -35,6 +36,7 @@ export async function startTestPostgres(options: TestPostgresOptions = {}): Prom
   const administration = openPool('postgres', { max: 1 })
 
   return {
+    url: server.url,
     port,
     user,
     password,

@@ -12,12 +12,16 @@ export { seataServerVersion }
 /**
  * File store with its asynchronous flush, and the JVM's own choice of compiler and collector.
  * @param isQuiet logs warnings only; as delivered it writes lines for each transaction.
+ * @param store the settings of another store.
  * @throws when there is no Java, no Maven, or no network to fetch the server's jars.
  */
-export async function startJavaServer(isQuiet: boolean): Promise<BenchProcess> {
+export async function startJavaServer(
+  isQuiet: boolean,
+  store: Readonly<Record<string, string>> = {},
+): Promise<BenchProcess> {
   const server = await startSeataServer({
     jvmOptions: ['-Xmx1g', '-Xms1g'],
-    properties: isQuiet ? { 'logging.level.root': 'warn' } : {},
+    properties: { ...store, ...(isQuiet && { 'logging.level.root': 'warn' }) },
   }).catch((error: unknown) => {
     throw new Error(
       `The peer of this bench, seata-server ${seataServerVersion}, cannot run: ${messageOf(error)}`,

@@ -11,7 +11,9 @@ import { checkRestart } from './restart-checks.ts'
 import { openScene, type Scene } from './scene.ts'
 
 /** Of the newest run; git ignores it. */
-const logFolder = fileURLToPath(new URL('../../java/seata-client/target/logs', import.meta.url))
+export const logFolder = fileURLToPath(
+  new URL('../../java/seata-client/target/logs', import.meta.url),
+)
 
 export async function runPart(report: Report, options: PartOptions): Promise<void> {
   for (const version of clientVersions) buildJavaClient(version)
@@ -37,13 +39,19 @@ export async function runPart(report: Report, options: PartOptions): Promise<voi
   }
 }
 
-async function checkRelease(report: Report, scene: Scene): Promise<void> {
+/** @param waitsForTimers includes the checks that take a minute. */
+export async function checkRelease(
+  report: Report,
+  scene: Scene,
+  waitsForTimers = true,
+): Promise<void> {
   const { version } = scene
   for (const database of Object.values(scene.databases)) {
     await checkAt(report.group(`${version} ${database.kind}`), scene, database)
   }
   const group = report.group(version)
   await checkClient(group, scene)
+  if (!waitsForTimers) return
   await checkHeartbeats(group, scene)
   await checkRestart(group, scene)
 }

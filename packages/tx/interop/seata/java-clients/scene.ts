@@ -4,7 +4,11 @@
  */
 import assert from 'node:assert/strict'
 import { createDatabase, type TestDatabase, type TestDatabases } from '@settee/interop/databases'
-import { startCoordinator, type TestCoordinator } from '@settee/interop/coordinator'
+import {
+  startCoordinator,
+  type CoordinatorOptions,
+  type TestCoordinator,
+} from '@settee/interop/coordinator'
 import { eventually } from '@settee/interop/report'
 import { openTap, type Tap } from '@settee/interop/tap'
 import { JavaClient, type ClientVersion } from './java-client.ts'
@@ -22,10 +26,11 @@ export async function openScene(
   version: ClientVersion,
   servers: TestDatabases,
   logFolder: string,
+  start: (options: CoordinatorOptions) => Promise<TestCoordinator> = startCoordinator,
 ): Promise<Scene> {
   let coordinatorAddress = ''
   const tap = await openTap(() => coordinatorAddress)
-  const coordinator = await startCoordinator({ advertisedAddress: tap.address })
+  const coordinator = await start({ advertisedAddress: tap.address })
   coordinatorAddress = coordinator.address
   const name = `seata_${version.replaceAll('.', '_')}`
   const [mariadb, postgres] = await Promise.all([

@@ -109,13 +109,14 @@ function argumentsOf(
   own: { readonly folder: string; readonly port: number; readonly consolePort: number },
 ): string[] {
   const { target } = buildJava(project, seataServerVersion)
+  const mode = properties['store.mode'] ?? 'file'
   const all = {
     'user.home': own.folder,
     'user.timezone': 'UTC',
     'server.port': String(own.consolePort),
     'seata.config.type': 'file',
     'seata.registry.type': 'file',
-    'seata.store.mode': 'file',
+    'seata.store.mode': mode,
     ...properties,
   }
   return [
@@ -127,7 +128,7 @@ function argumentsOf(
     '-p',
     String(own.port),
     '-m',
-    'file',
+    mode,
     '-h',
     '127.0.0.1',
     '-n',

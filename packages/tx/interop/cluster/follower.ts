@@ -1,0 +1,43 @@
+/**
+ * The checks of `seata java-clients` with a client that knows only a follower. `--all` takes every
+ * release, and the checks that wait for Java's timers; there the follower is what is killed.
+ */
+import type { CoordinatorOptions, TestCoordinator } from '@settee/interop/coordinator'
+import { startDatabases } from '@settee/interop/databases'
+import type { PartOptions } from '@settee/interop/part'
+import type { Report } from '@settee/interop/report'
+import { checkWire } from '../seata/java-clients/client-checks.ts'
+import { buildJavaClient, clientVersions } from '../seata/java-clients/java-client.ts'
+import { checkRelease, logFolder } from '../seata/java-clients/part.ts'
+import { openScene, type Scene } from '../seata/java-clients/scene.ts'
+import { startNodes } from './nodes.ts'
+
+export async function runPart(report: Report, { all }: PartOptions): Promise<void> {
+  const versions = all ? clientVersions : clientVersions.slice(0, 1)
+  for (const version of versions) buildJavaClient(version)
+  await using stack = new AsyncDisposableStack()
+  const servers = stack.adopt(await startDatabases(), (one) => one.stop())
+
+  async function startFollower(options: CoordinatorOptions): Promise<TestCoordinator> {
+    const flags = [`--tx.advertise=${options.advertisedAddress}`, '--cluster.lease=20s']
+    const follower = (await startNodes(stack, 2, servers.postgres.url, flags))[1]!
+    const kill = (): Promise<void> => follower.suffer('kill')
+    // A whole server does not tell of bad peers; the tap still checks each frame.
+    return {
+      address: follower.address,
+      badPeers: [],
+      kill,
+      restart: () => follower.run(),
+      stop: kill,
+    }
+  }
+
+  const scenes: Scene[] = []
+  for (const version of versions) {
+    report.peer('seata-all', `${version}, through a follower`)
+    const scene = await openScene(version, servers, logFolder, startFollower)
+    scenes.push(stack.adopt(scene, () => scene.stop()))
+  }
+  await Promise.all(scenes.map((scene) => checkRelease(report, scene, all)))
+  for (const scene of scenes) await checkWire(report.group(scene.version), scene)
+}

@@ -1,0 +1,61 @@
+/**
+ * Java clients with both nodes in their grouplist while the leader hangs, is killed and is stopped.
+ * The node comes back as soon as the other has served. With `--all` it stays away until Java has
+ * given it up by its own timer. The lease is 5 s, so that a busy machine changes no leader.
+ */
+import { startDatabases } from '@settee/interop/databases'
+import type { PartOptions } from '@settee/interop/part'
+import type { Report } from '@settee/interop/report'
+import { buildJavaClient, clientVersions } from '../seata/java-clients/java-client.ts'
+import { Bank, patienceMs } from './bank.ts'
+import { byLead, signals, startNodes, whenReplaced, type Fate } from './nodes.ts'
+
+export async function runPart(report: Report, { all }: PartOptions): Promise<void> {
+  for (const version of clientVersions) buildJavaClient(version)
+  await using stack = new AsyncDisposableStack()
+  const servers = stack.adopt(await startDatabases(), (one) => one.stop())
+  const nodes = await startNodes(stack, 2, servers.postgres.url, ['--cluster.lease=5s'])
+  const grouplist = nodes.map(({ address }) => address).join(';')
+  const banks = await Promise.all(
+    clientVersions.map(async (version) => {
+      report.peer('seata-all', version)
+      return stack.adopt(await Bank.open(version, servers, grouplist), ({ client }) =>
+        client.stop(),
+      )
+    }),
+  )
+  const checkEach = (name: string, run: (bank: Bank, index: number) => Promise<string>) =>
+    Promise.all(
+      banks.map((bank, i) =>
+        report.group(bank.client.version).check(name, () => run(bank, i), 2 * patienceMs),
+      ),
+    )
+
+  const loads: Promise<void>[] = []
+  for (const fate of Object.keys(signals) as Fate[]) {
+    const [leader, follower] = byLead(nodes)
+    const atFollower = await Promise.all(banks.map((bank) => bank.openAt(follower.address)))
+    const busy = stack.adopt(new AbortController(), (one) => one.abort())
+    loads.push(...banks.map((bank) => bank.keepBusy(busy.signal)))
+    const atLeader = await Promise.all(banks.map((bank) => bank.openAt(leader.address)))
+    const startMs = performance.now()
+    const gone = leader.suffer(fate)
+    // Until then it would answer itself.
+    if (fate === 'proper stop') await whenReplaced(nodes, leader)
+    await checkEach(`${fate}: what began at the follower goes on`, (bank, i) =>
+      bank.finish(atFollower[i]!, startMs),
+    )
+    await whenReplaced(nodes, leader)
+    busy.abort()
+    await gone
+    if (!all) await leader.run()
+    await checkEach(`${fate}: what began at the leader goes on`, (bank, i) =>
+      bank.finish(atLeader[i]!, startMs),
+    )
+    if (all) await leader.run()
+  }
+  await Promise.all(loads)
+  await checkEach('all money is where its manager was told', (bank) =>
+    bank.audit((xid) => nodes[0]!.statusOf(xid)),
+  )
+}
