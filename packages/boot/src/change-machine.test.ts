@@ -100,3 +100,8 @@ test('what was written without hashes is sealed by the first link, and none is t
   honest.apply(begin)
   assert.match(honest.doubt()!, /link 5/)
 })
+
+test('a sound link of a newer release is refused, not passed over', () => {
+  const { line } = seal(new ChangeMachine().head, { kind: 'sign' })
+  assert.throws(() => replay([line]), /newer release/)
+})

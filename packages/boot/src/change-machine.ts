@@ -119,6 +119,8 @@ export class ChangeMachine implements StateMachine<string, void> {
     const { fits, ...head } = readLink(this.head, line)
     const { kind, id = 0, at = 0, start, end, isFormer } = readEntry(line) ?? {}
     if (!fits) this.#noteBreak(head.link, line)
+    else if (kind !== 'begin' && kind !== 'end')
+      throw new Error(`a newer release has written link ${head.link}`)
     this.#takesFormer = isFormer === true
     const known = this.changes.get(id)
     if (kind === 'begin') {

@@ -305,6 +305,7 @@ export const mqApi = defineContract('settee.Mq', {
   }),
   acceptLoss: method({
     http: 'POST /copies/accept-loss',
+    role: 'admin',
     summary: 'Gives up the copies that the queue waits for; it goes on with what the leader has.',
     request: v.object({}),
     response: v.array(CopyView),

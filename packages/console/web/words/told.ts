@@ -14,7 +14,9 @@ export const told = {
     '变更记录在第 {link} 环被改动过。请与备份比对，查明谁能写入日志，再运行 settee note-break {mark}',
 
   'said.this needs the role {least}, and {name} has the role {role}':
-    '需要 {least} 角色，而 {name} 的角色是 {role}',
+    '需要{least}角色，而 {name} 的角色是{role}',
+  'least.operator': '操作员',
+  'least.admin': '管理员',
   'said.{name} is starting': '{name} 正在启动',
   'said.{name} is stopping': '{name} 正在停止',
   'said.the control plane answered {status}': '控制面应答 {status}',
