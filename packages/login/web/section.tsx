@@ -10,8 +10,6 @@ const told = {
   'change.resetPassword': '重置 {name} 的密码',
   'change.removeUser': '删除用户 {name}',
   'change.endSessions': '结束 {name} 的会话',
-  'change.changePassword': '修改密码',
-  'change.makeToken': '创建个人令牌',
 }
 
 export const section: Section = {

@@ -43,7 +43,9 @@ test('every method refuses all below its role, also as a stream, and takes that 
       }
     }
   }
-  assert.equal(await viewer.status('v1/mq/topics/x/messages'), 403)
+  for (const path of ['mq/topics/x/messages', 'tx/orphans', 'tx/transactions/x']) {
+    assert.equal(await viewer.status(`v1/${path}`), 403)
+  }
   assert.equal((await ask(url, '/metrics', { headers: service.headers })).status, 200)
   assert.equal((await ask(url, '/metrics')).status, 401)
 })
@@ -68,6 +70,8 @@ test('no spelling of a path gets around the role, while an admin follows the sam
 
 test('the record has the name of who is logged in, whatever they claim', async () => {
   await operator.ask('v1/job/jobs/x/pause', { by: 'vera' })
+  // A viewer adds nothing to it.
+  assert.equal(await viewer.status('login/token', {}), 200)
   assert.partialDeepStrictEqual(plane.house.changes.list(1), [{ by: 'otto', method: 'pause' }])
 })
 

@@ -290,6 +290,7 @@ export const txApi = defineContract('settee.Tx', {
   }),
   orphans: method({
     http: 'GET /orphans',
+    role: 'operator',
     summary: 'Undo logs and prepared XA branches whose transactions nobody knows any more.',
     request: v.object({}),
     response: v.array(OrphanedBranch),

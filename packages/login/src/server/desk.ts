@@ -110,16 +110,19 @@ export class Desk {
     const expiresAt = isLocal
       ? this.house.clock.now() + this.config['token-lifetime']
       : session.expiresAt
-    return this.#record(session.name, 'makeToken', 'made a personal token', () =>
-      this.#open({ ...session, expiresAt, isPersonalToken: true }, { sessionId: id }),
+    const grant = await this.#open(
+      { ...session, expiresAt, isPersonalToken: true },
+      { sessionId: id },
     )
+    // Not among the changes: a viewer could push all others out of the record.
+    this.house.log.info(`${session.name} has made a personal token`)
+    return grant
   }
 
   async changePassword(user: User, password: string): Promise<void> {
     const to = { passwordHash: await this.passwords.hash(password) }
-    await this.#record(user.name, 'changePassword', 'changed their password', () =>
-      this.commit({ kind: 'edit', name: user.name, to, premise: { user } }),
-    )
+    await this.commit({ kind: 'edit', name: user.name, to, premise: { user } })
+    this.house.log.info(`${user.name} has changed their password`)
   }
 
   async #open(rest: Omit<Session, 'id'>, premise: Premise): Promise<Grant> {
@@ -128,17 +131,6 @@ export class Desk {
     const session = { ...rest, id: this.#idOf(token, rest.name) }
     await this.commit({ kind: 'open', session, at: this.house.clock.now(), premise })
     return { token, expiresAt: rest.expiresAt }
-  }
-
-  #record<Result>(
-    by: string,
-    method: string,
-    sentence: string,
-    work: () => Promise<Result>,
-  ): Promise<Result> {
-    const start = { by, why: '', module: 'login', method, request: { name: by }, sentence }
-    const end = { sentence, before: '', after: '', undo: null }
-    return this.house.changes.record(start, async () => ({ result: await work(), end }))
   }
 }
 
