@@ -117,7 +117,7 @@ describe('a control plane with transactions of every state', () => {
     const { doors } = (await ask(url, '/api/v1/system/overview')).json<Overview>()
     assert.deepEqual(
       doors.map(({ name }) => name),
-      ['observe', 'config', 'registry', 'tx', 'mq', 'job', 'http'],
+      ['observe', 'config', 'registry', 'tx', 'job', 'mq', 'http'],
     )
   })
 
