@@ -3,8 +3,8 @@ import { defineWords } from '@settee/console/words'
 
 export const clusterWords = defineWords(
   { nav: 'Nodes' },
+  { nav: '节点' },
   {
-    nav: '节点',
     'need.lost': '节点 {address} 已失联；请重新启动或将其移除',
     'need.unreachable': '节点 {address} 在运行但无法连接；请检查 --cluster.advertise 和防火墙',
     'need.troubled': '节点 {address} 无法接管：{problem}',

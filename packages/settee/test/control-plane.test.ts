@@ -70,7 +70,7 @@ test('it tells its parent its addresses, and stops when the channel to it closes
   const addresses = new Map(ready.doors.map(({ name, address }) => [name, address]))
   assert.deepEqual(
     [...addresses.keys()],
-    ['observe', 'config', 'registry', 'tx', 'mq', 'job', 'http'],
+    ['observe', 'config', 'registry', 'tx', 'job', 'mq', 'http'],
   )
   // Ctrl-C reaches the whole group, and the parent decides who stops when.
   dev.child.kill('SIGINT')
