@@ -91,6 +91,7 @@ test('a transaction begins on a folder and commits on PostgreSQL; all comes back
     await send(orders, 'open')
     await assert.rejects(takeOffline(at('old'), '').next(), { code: 'SETTEE_JOURNAL_LOCKED' })
     await old.stop()
+    await assert.rejects(startPlane(held, journal, `--data=${at('old')}`), /a journal of its own/)
     await run('backup move --offline --data old')
     assert.match(await run(`restore move --data new ${journal}`), /restored.*with the queue/s)
     return outside(() => startPlane(held, port, journal, `--data=${at('new')}`))
@@ -106,6 +107,7 @@ test('a transaction begins on a folder and commits on PostgreSQL; all comes back
     assert.deepEqual(await receive(plane, 2), ['before', 'open'])
     assert.partialDeepStrictEqual(plane.house.changes.list(1), [{ by: 'bob', outcome: 'done' }])
   }
+  await assert.rejects(startPlane(held, `--data=${at('new')}`), /needs its --journal/)
   await held.disposeAsync()
   await Array.fromAsync(takeOffline(at('new'), database.url))
   await assert.rejects(takeOffline(at('old'), database.url).next(), /may lack messages/)

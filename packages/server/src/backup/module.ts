@@ -2,7 +2,7 @@
 import { defineModule, type Module } from '@settee/boot'
 import { defineContract, method } from '@settee/kit'
 import { serverError } from '../errors.ts'
-import { refuseHalfRestored } from './mark.ts'
+import { refuseHalfRestored, refuseOtherKind } from './folder.ts'
 
 const api = defineContract('backup', {
   take: method<{}, unknown>({
@@ -17,7 +17,10 @@ export const backup: Module = defineModule({
   summary: 'Gives all state as one file.',
   api,
   create(house) {
-    if (house.dataDir !== null) refuseHalfRestored(house.dataDir)
+    if (house.dataDir !== null) {
+      refuseHalfRestored(house.dataDir)
+      refuseOtherKind(house.dataDir, house.cluster !== undefined)
+    }
     let isBusy = false
     /** Begins when the change is recorded, so that the backup has its record whole. */
     async function* read(): AsyncGenerator<Uint8Array> {

@@ -23,7 +23,7 @@ import { JournalCut, nodeFiles, unpack } from '@settee/journal'
 import { writeFileJournalGroup } from '@settee/journal/backup'
 import { serverError } from '../errors.ts'
 import { checkFile, readEntries, type Summary } from './format.ts'
-import { markName } from './mark.ts'
+import { markName } from './folder.ts'
 
 /** What a new disk, a person or the lock may have put into a folder that counts as empty. */
 const harmless = ['lost+found', 'config.key', 'owner', 'owner.json']

@@ -13,7 +13,7 @@ import { brokerOf } from '@settee/mq/module'
 import { serverError } from '../errors.ts'
 import { version } from '../version.ts'
 import { encodeBackup, pieceBytes, read, type Entry } from './format.ts'
-import { refuseHalfRestored } from './mark.ts'
+import { refuseHalfRestored } from './folder.ts'
 
 /** A snapshot can replace what is being read. */
 const maxAttempts = 4
@@ -51,9 +51,7 @@ export async function* takeOffline(dir: string, url: string): AsyncGenerator<Uin
 }
 
 async function cutFolder(dir: string, held: AsyncDisposableStack): Promise<JournalCut> {
-  const names = await readdir(dir)
-  // A folder that has become a node's may still have the journal of before.
-  if (!names.includes('journal') || names.includes('witness')) {
+  if (!(await readdir(dir)).includes('journal')) {
     throw serverError(
       'SETTEE_BACKUP_REFUSED',
       `${dir} has no journal of its own; for a node add --journal`,

@@ -1,0 +1,22 @@
+/** Folders of `--data` that must not be taken for all the state that there is. */
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { bootError } from '@settee/boot'
+import { serverError } from '../errors.ts'
+
+/** A file in the folder of `--data`, from the first write of a restore to its last. */
+export const markName = 'restoring'
+
+export function refuseHalfRestored(dir: string): void {
+  if (!existsSync(join(dir, markName))) return
+  const why = `a restore into ${dir} has not ended; run the same settee restore again`
+  throw serverError('SETTEE_BACKUP_HALF_RESTORED', why)
+}
+
+/** Who only adds or drops `--journal` would begin with nothing, beside all that was decided. */
+export function refuseOtherKind(dir: string, isNode: boolean): void {
+  if (!existsSync(join(dir, isNode ? 'journal' : 'witness'))) return
+  const whose = isNode ? 'has a journal of its own' : 'is of a node, and needs its --journal'
+  const remedy = 'to move its state, take settee backup --offline and settee restore'
+  throw bootError('SETTEE_BOOT_FORGOTTEN_STATE', `${dir} ${whose}; ${remedy}`)
+}
