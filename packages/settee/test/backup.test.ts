@@ -12,6 +12,7 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
 import { after, test } from 'node:test'
 import type { RunningApp } from '@settee/boot'
 import { freePort } from '@settee/databases/free-port'
@@ -26,7 +27,7 @@ import { anyPorts, runSettee, startSettee } from './process.ts'
 const dir = mkdtempDisposableSync(join(tmpdir(), 'settee-backup-'))
 const at = (name: string) => join(dir.path, name)
 const database = await startPostgres()
-after(() => database.stop().then(dir.remove))
+after(() => database.stop().then(() => dir.remove()))
 const quiet = ['--log.level=error', '--observe.traces=false']
 const outside = AsyncLocalStorage.snapshot()
 const orders = topic<string>('orders')
@@ -109,7 +110,7 @@ test('a transaction begins on a folder and commits on PostgreSQL; all comes back
   }
   await assert.rejects(startPlane(held, `--data=${at('new')}`), /needs its --journal/)
   await held.disposeAsync()
-  await Array.fromAsync(takeOffline(at('new'), database.url))
+  await text(takeOffline(at('new'), database.url))
   await assert.rejects(takeOffline(at('old'), database.url).next(), /may lack messages/)
   await assert.rejects(restoreBackup(at('move'), at('old'), ''), /is not empty/)
   await assert.rejects(
@@ -170,10 +171,7 @@ for (const [when, passing] of [
       'end',
     )
     assert.equal((await ended).code, null)
-    const read = Array.fromAsync(takeOffline('', url)).then(
-      (all) => String(Buffer.concat(all)),
-      String,
-    )
+    const read = text(takeOffline('', url)).catch(String)
     assert.match(await read, when === 'before' ? /no such journal/ : /seven cents/)
     await assert.rejects(startPlane(held, data, `--journal=${url}`), /restore .* has not ended/)
     await restoreBackup(at('small'), at(when), url)

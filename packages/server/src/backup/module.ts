@@ -39,7 +39,7 @@ export const backup: Module = defineModule({
       handlers: {
         take(_request, { describe }) {
           describe({ sentence: 'asked for a backup' })
-          return ReadableStream.from(read())
+          return process.getBuiltinModule('node:stream/web').ReadableStream.from(read())
         },
       },
     }

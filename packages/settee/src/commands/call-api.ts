@@ -443,7 +443,8 @@ export async function sendTo(target: Target, verb: string, path: string, fields 
         },
         ...(verb !== 'GET' && { body: JSON.stringify(fields) }),
       })
-      if (response.ok && module.name === 'backup') return response.body
+      if (response.ok && response.headers.get('content-type') === 'application/octet-stream')
+        return response.body
       answer = (await response.json()) as typeof answer
     } catch (error) {
       const { cause, name, message } = error as Error

@@ -2,6 +2,7 @@
 import { once } from 'node:events'
 import type { IncomingMessage } from 'node:http'
 import { Agent, request } from 'node:https'
+import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import type { TLSSocket } from 'node:tls'
 import { messageOf } from '@settee/kit'
@@ -31,7 +32,7 @@ export async function fetchOver(
     sent.on('error', () => {}).end(body)
     const [answer] = (await once(sent, 'response')) as [IncomingMessage]
     const isFile = answer.headers['content-type'] === 'application/octet-stream'
-    const bytes = isFile ? ReadableStream.from<Buffer>(answer) : await buffer(answer)
+    const bytes = isFile ? (Readable.toWeb(answer) as ReadableStream) : await buffer(answer)
     return new Response('length' in bytes && bytes.length === 0 ? null : bytes, {
       status: answer.statusCode!,
       headers: answer.headers as Record<string, string>,
