@@ -143,7 +143,7 @@ export class Node {
   #createOptions(): CopyOptions {
     const world = this.#world
     const others = this.#all.filter((one) => one !== this)
-    const cluster = (this.#view = {
+    const cluster = {
       self: this.self,
       leader: world.leader,
       epoch: 0,
@@ -152,7 +152,8 @@ export class Node {
       },
       serve: (_channel, accept) => void (this.#accept = accept),
       connect: (node) => this.#connect(node),
-    } satisfies CopyOptions['cluster'])
+    } satisfies CopyOptions['cluster']
+    this.#view = cluster
     let recorded = world.recorded
     return {
       dir,
