@@ -45,15 +45,16 @@ async function compare(
     address: string,
     processes: readonly (typeof ofDatabase)[],
     names: Omit<Finding, 'case' | 'figures'>,
-    firstWarmUpMs: number,
+    warmUpRounds: number,
   ): Promise<void> {
     const load = await connectLoad(address)
     try {
-      for (const inFlight of options.quick ? [64] : [64, 256, 1]) {
-        const times = { durationMs: 8000, ...(inFlight === 64 && { warmUpMs: firstWarmUpMs }) }
+      // Warm-up in rounds, between which the original catches up with its phase two.
+      const warmUps = Array.from({ length: options.quick ? 0 : warmUpRounds }, () => 64)
+      const rounds = options.quick ? [64] : [...warmUps, 64, 256, 1]
+      for (const [round, inFlight] of rounds.entries()) {
         const figures = await measure(
           {
-            ...(!options.quick && times),
             inFlight,
             processes,
             ownCpu: false,
@@ -62,7 +63,8 @@ async function compare(
           },
           options,
         )
-        report.add({ case: `${inFlight} in flight`, ...names, figures })
+        if (round >= warmUps.length)
+          report.add({ case: `${inFlight} in flight`, ...names, figures })
       }
     } finally {
       load.close()
@@ -77,10 +79,10 @@ async function compare(
     const processes = nodes.map(({ pid }) => ({ cpuUs: async () => cpuUsOf(pid) }))
     if (isShared) processes.push(ofDatabase)
     const names = { system, version: manifest.version, ours: count === 3 && entry === 0 }
-    await measureAt(nodes[entry]!.address, processes, names, 8000)
+    await measureAt(nodes[entry]!.address, processes, names, 1)
   }
   const java = await startJavaServer(true, await createSeataStore(database))
   const names = { system: 'seata-server, db', version: seataServerVersion, ours: false }
   // At its pace the JVM takes so long to compile what is hot.
-  await measureAt(String(java.ready), [java, ofDatabase], names, 40_000).finally(() => java.stop())
+  await measureAt(String(java.ready), [java, ofDatabase], names, 5).finally(() => java.stop())
 }

@@ -20,7 +20,11 @@ const ddl = `
     gmt_create TIMESTAMP(0), gmt_modified TIMESTAMP(0));
   CREATE INDEX ON lock_table (branch_id);
   CREATE INDEX ON lock_table (xid);
-  CREATE INDEX ON lock_table (status)`
+  CREATE INDEX ON lock_table (status);
+  CREATE TABLE distributed_lock (lock_key VARCHAR(20) PRIMARY KEY, lock_value VARCHAR(64) NOT NULL,
+    expire BIGINT NOT NULL);
+  INSERT INTO distributed_lock VALUES ('AsyncCommitting', ' ', 0), ('RetryCommitting', ' ', 0),
+    ('RetryRollbacking', ' ', 0), ('TxTimeoutCheck', ' ', 0)`
 
 /** Makes the tables. @returns the settings of a server that uses them. */
 export async function createSeataStore(server: DatabaseServer): Promise<Record<string, string>> {
