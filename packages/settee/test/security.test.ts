@@ -45,7 +45,8 @@ const service = authority.settingsOf('service')
 const { gate: anonymous } = await openGate({ 'tls.ca': service['tls.ca']! }, systemClock)
 const { gate: certified } = await openGate(service, systemClock)
 const plane = createControlPlane()
-const switches = Object.keys(plane.settings).filter((key) => key.endsWith('.enabled'))
+/** Those of further doors. With a login the token of services would not read the API. */
+const switches = Object.keys(plane.settings).filter((key) => /^(?!login).*\.enabled$/.test(key))
 const database = await startPostgres()
 const cluster = new TestCluster(database.url, plane)
 const nodes: RunningApp[] = []
