@@ -11,7 +11,7 @@ import type { Metrics } from './metrics/metrics.ts'
 import { formatMetrics } from './metrics/prometheus-text.ts'
 import { observe } from './module.ts'
 import { StoreThread } from './store/store-thread.ts'
-import { tellTraces } from './store/story.ts'
+import { tellTraces, type TraceFinder } from './store/story.ts'
 
 /** What {@link observeAll} makes, as alerts use it. */
 export interface StorePart extends Part<(typeof observeApi)['methods']> {
@@ -64,6 +64,10 @@ export const observeAll: Module = defineModule({
     const meter = observed.meter as Metrics
     measureStore(meter, thread)
     const ask: StoreThread['ask'] = (...question) => thread.ask(...question)
+    let finder: TraceFinder = {
+      trace: (id) => ask('trace', id),
+      traces: (query) => ask('traces', query),
+    }
     return {
       ...observed,
       meter,
@@ -82,6 +86,9 @@ export const observeAll: Module = defineModule({
         assertMayServe({ ...house, host: settings.host })
         await thread.standBy()
         if (hasFront(house)) await thread.openFront(house, settings)
+        if (house.cluster) {
+          finder = (await import('./store/all-stores.ts')).joinStores(house.cluster, finder)
+        }
         await observed.start?.()
       },
       async open() {
@@ -96,17 +103,10 @@ export const observeAll: Module = defineModule({
         const { address, figures } = thread
         return [{ address, protocol: 'OTLP', connectionCount: figures.connectionCount }]
       },
-      story: (key) => tellTraces(ask, key),
+      story: (key) => tellTraces(finder, key),
       handlers: {
-        traces: (query) => ask('traces', query),
-        async trace({ traceId }) {
-          const trace = await ask('trace', traceId)
-          if (trace !== null) return trace
-          throw bootError(
-            'SETTEE_HTTP_NOT_FOUND',
-            `there is no trace ${traceId}; it may be too old, or was not kept`,
-          )
-        },
+        traces: (query) => finder.traces(query),
+        trace: async ({ traceId }) => (await finder.trace(traceId)) ?? refuseUnknown(traceId),
         map: ({ minutes }) => ask('map', minutes),
         operations: ({ service, minutes, limit }) => ask('operations', service, minutes, limit),
         series: ({ service, name, minutes }) => ask('series', service, name, minutes),
@@ -130,6 +130,11 @@ interface StoreSettings {
   readonly slow: number
   readonly 'max-size': number
   readonly 'max-days': number
+}
+
+function refuseUnknown(traceId: string): never {
+  const why = 'it may be too old, or was not kept'
+  throw bootError('SETTEE_HTTP_NOT_FOUND', `there is no trace ${traceId}; ${why}`)
 }
 
 function hasFront({ gate, cluster }: House): boolean {

@@ -179,3 +179,28 @@ test('clients of Nacos, XXL-Job and OTLP are served at a follower, and state is 
   await useAll('2'.repeat(32))
   assert.equal(await countGauges(), 6)
 })
+
+test('a trace that has met a takeover is found whole', async () => {
+  await using nodes = new TestCluster(database.url, createControlPlane())
+  const [first, second] = await startPair(nodes)
+  const traceId = '3'.repeat(32)
+  async function send(digit: string): Promise<void> {
+    const at = `${Date.now()}000000`
+    const span = { traceId, spanId: digit.repeat(16), name: 'pay' }
+    const spans = [{ ...span, startTimeUnixNano: at, endTimeUnixNano: at }]
+    const body = JSON.stringify({ resourceSpans: [{ scopeSpans: [{ spans }] }] })
+    const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body }
+    await until(
+      async () => (await ask(doorOf(second, 'observe'), '/v1/traces', request)).status === 200,
+    )
+  }
+  await send('a')
+  await first.stop()
+  await nodes.leader()
+  await send('b')
+  await nodes.start(0, quiet)
+  await until(async () => {
+    const found = await call<{ spanCount: number }[]>(second, 'GET /observe/traces?name=pay')
+    return found.length === 1 && found[0]!.spanCount === 2
+  })
+})

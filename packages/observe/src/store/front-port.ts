@@ -1,7 +1,7 @@
 /**
  * The port of the store behind a strict gate. A thread can be handed neither gate nor socket, so it
  * listens on loopback, where it asks for the token all the same, and the bytes pass through here.
- * In a cluster they go on to the leader, whose store is the one that people see.
+ * In a cluster they go on to the leader, whose figures are those that people see.
  */
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import { pipeline } from 'node:stream'

@@ -1,7 +1,13 @@
 /** What traces add to the story of a key: that they exist, what was logged, where was waited. */
 import type { StoryLine } from '@settee/boot'
 import type { Trace, TraceSummary } from '../api.ts'
-import type { StoreThread } from './store-thread.ts'
+import type { TraceQuery } from './pieces.ts'
+
+/** One store, or those of all nodes. */
+export interface TraceFinder {
+  trace(traceId: string): Promise<Trace | null>
+  traces(query: TraceQuery): Promise<readonly TraceSummary[]>
+}
 
 const maxTraces = 20
 /** The newest traces are told with what happened in them; the others have a line each. */
@@ -9,14 +15,11 @@ const maxOpenedTraces = 3
 /** Log lines of one trace, and as many waits. */
 const maxLines = 20
 
-export async function tellTraces(
-  ask: StoreThread['ask'],
-  key: string,
-): Promise<readonly StoryLine[]> {
+export async function tellTraces(finder: TraceFinder, key: string): Promise<readonly StoryLine[]> {
   const query = { service: '', name: '', minDurationMs: 0, onlyFailed: false, before: 0 }
-  const found = await ask('traces', { ...query, key, limit: maxTraces })
+  const found = await finder.traces({ ...query, key, limit: maxTraces })
   const opened = await Promise.all(
-    found.slice(0, maxOpenedTraces).map(({ traceId }) => ask('trace', traceId)),
+    found.slice(0, maxOpenedTraces).map(({ traceId }) => finder.trace(traceId)),
   )
   return [
     ...found.map(tellTrace),
