@@ -4,6 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isSetteeError } from '@settee/kit'
+import { Faults } from './nodes/faults.ts'
 import { makePurchase } from './purchases.ts'
 import type { Shop, Victim } from './shop.ts'
 import type { ProgressLine } from './terminal.ts'
@@ -22,6 +23,7 @@ export async function runDemo(
   signal: AbortSignal,
 ): Promise<void> {
   const seed = Date.now() % 1_000_000
+  const faults = new Faults(shop.controlPlane, progress, signal)
   let nextNumber = 0
   let boughtCount = 0
   let failedCount = 0
@@ -30,9 +32,11 @@ export async function runDemo(
   async function buyer(): Promise<void> {
     while (!signal.aborted) {
       const purchase = makePurchase(nextNumber++, seed)
+      const begunMs = performance.now()
       try {
         await shop.orders.purchase(purchase, { signal })
         boughtCount++
+        faults.gaps.note(begunMs)
       } catch (error) {
         if (signal.aborted) return
         failedCount++
@@ -51,6 +55,11 @@ export async function runDemo(
       await pause(killPeriodMs, signal)
       if (signal.aborted) return
       const victim = victims[turn % victims.length]!
+      if (victim === 'server' && shop.controlPlane.nodes.length > 1) {
+        await faults.killEach()
+        await faults.pauseLeader()
+        continue
+      }
       progress.log(`  ✗ SIGKILL to ${victim}`)
       await shop.killAndRestart(victim)
       progress.log(`  ✓ ${victim} is back`)

@@ -1,6 +1,7 @@
 /** Waits until nothing is in doubt: no transaction is open, no row locked, no message unhandled. */
 import { sleep } from '@settee/kit'
 import type { TransactionOverview } from '@settee/tx/api'
+import { callApi } from './call-api.ts'
 import { consumerNames } from './contracts.ts'
 
 export interface Doubt {
@@ -33,8 +34,7 @@ export async function waitOutDoubt(
 }
 
 export async function readDoubt(httpUrl: string): Promise<Doubt> {
-  const response = await fetch(`${httpUrl}/api/v1/tx/overview`)
-  const { counts } = (await response.json()) as TransactionOverview
+  const { counts } = await callApi<TransactionOverview>(httpUrl, 'tx/overview')
   const { activeCount, retryingCount, failedCount, lockCount } = counts
   // Asked second: a transaction that has ended has sent its message.
   return {
@@ -46,8 +46,10 @@ export async function readDoubt(httpUrl: string): Promise<Doubt> {
 }
 
 async function readLag(httpUrl: string): Promise<Pick<Doubt, 'lag' | 'deadCount'>> {
-  const response = await fetch(`${httpUrl}/api/v1/mq/lag`)
-  const groups = (await response.json()) as { group: string; lag: number; deadCount: number }[]
+  const groups = await callApi<{ group: string; lag: number; deadCount: number }[]>(
+    httpUrl,
+    'mq/lag',
+  )
   const total = { lag: 0, deadCount: 0 }
   for (const name of consumerNames) {
     // A group that has never asked is behind as well.

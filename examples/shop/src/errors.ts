@@ -8,6 +8,7 @@ export const shopErrors = {
   SHOP_REFUSED: { retryable: false, summary: 'The bank or the couriers have said no.' },
   SHOP_NO_ANSWER: { retryable: false, summary: 'Nobody knows what bank or couriers have done.' },
   SHOP_NOT_SETTLED: { retryable: false, summary: 'The job that pays the sellers is stuck.' },
+  SHOP_NOT_RECOVERED: { retryable: false, summary: 'The nodes have not got over a fault.' },
 } as const
 
 export const shopError: ErrorFactory<keyof typeof shopErrors> = defineErrors(shopErrors)

@@ -7,11 +7,13 @@
  *     npm start -- --once                    a bounded run, an audit, a JSON line
  *     npm start -- --db postgres             a real PostgreSQL instead of SQLite; or a URL
  *     npm start -- --db mixed                one transaction over PostgreSQL and MariaDB
+ *     npm start -- --once --nodes 3          three control planes: killed, paused, cut off
  */
-import { describeConfig, isSetteeError, parseConfig } from '@settee/kit'
+import { describeConfig, isSetteeError, parseConfig, type Config } from '@settee/kit'
 import { createControlPlane } from '@settee/server'
 import { formatTable } from 'settee/table'
 import { runDemo } from './demo.ts'
+import { maxSeats } from './nodes/network.ts'
 import { runOnce } from './once.ts'
 import { ProcessFailure } from './processes.ts'
 import { startShop, type Shop, type ShopOptions } from './shop.ts'
@@ -24,7 +26,22 @@ const schema = {
     default: 'sqlite',
     summary: 'sqlite, postgres, mariadb, mixed (both), or a postgres:// or mysql:// URL.',
   },
-  purchases: { type: 'integer', default: 400, summary: 'Purchases of --once.' },
+  nodes: { type: 'integer', default: 1, summary: 'Control planes; several share a PostgreSQL.' },
+  rolling: {
+    type: 'boolean',
+    default: false,
+    summary: 'The only fault is a rolling restart of the nodes.',
+  },
+  standby: {
+    type: 'string',
+    default: '',
+    summary: "sync or async: the nodes' PostgreSQL is killed, and such a standby promoted.",
+  },
+  purchases: {
+    type: 'integer',
+    default: 400,
+    summary: 'Purchases of --once; with nodes, the least.',
+  },
   concurrency: { type: 'integer', default: 16, summary: 'Purchases at a time of --once.' },
   seed: { type: 'integer', default: 1, summary: 'Chooses what is bought by --once.' },
   'http.port': { type: 'port', default: 7091, summary: 'Port of the console.' },
@@ -32,6 +49,8 @@ const schema = {
   'registry.port': { type: 'port', default: 9600, summary: 'Port of the registry.' },
   'observe.port': { type: 'port', default: 4318, summary: 'Port that takes traces (OTLP).' },
 } as const
+
+const standbyKinds = ['sync', 'async'] as const
 
 /** What a shell reports for a process that was interrupted. */
 const interruptedExitCode = 130
@@ -48,10 +67,16 @@ async function main(argv: readonly string[]): Promise<number> {
     otherKeys: Object.keys(createControlPlane().settings),
   })
   if (positional.length > 0) return fail(`unknown argument ${positional[0]}; --help lists options`)
-  const isOnce = config['once']
+  const { once: isOnce, nodes, rolling } = config
+  const standby = standbyKinds.find((kind) => kind === config.standby)
+  const mistake = findMistake(config)
+  if (mistake !== undefined) return fail(mistake)
   const progress = createProgressLine()
   const options: ShopOptions = {
     db: config['db'],
+    nodeCount: nodes,
+    standby,
+    wantsNetwork: isOnce && nodes > 1 && !rolling && standby === undefined,
     // A bounded run must not be in the way of anything that runs already.
     ports: isOnce
       ? { http: 0, tx: 0, registry: 0, observe: 0 }
@@ -63,14 +88,14 @@ async function main(argv: readonly string[]): Promise<number> {
         },
     // The one is killed at the worst moment; the other settles slowly enough to be watched.
     ...(isOnce
-      ? { isShippingStuck: true }
+      ? { isShippingStuck: !rolling }
       : { settlementCron: '*/10 * * * * ?', bankAnswerMs: 1200 }),
     onProgress: (sentence) => progress.log(`  ${sentence}`),
   }
   const signal = whenStopRequested(() => progress.log('  Stopping everything'))
   const run = async (shop: Shop): Promise<boolean> =>
     isOnce
-      ? runOnce(shop, { ...config, signal }, progress)
+      ? runOnce(shop, { ...config, standby, signal }, progress)
       : runDemo(shop, progress, signal).then(() => true)
   try {
     return (await runShop({ ...options, signal }, run)) ? 0 : 1
@@ -79,6 +104,14 @@ async function main(argv: readonly string[]): Promise<number> {
     if (!signal.aborted) throw error
     return interruptedExitCode
   }
+}
+
+function findMistake({ once, nodes, rolling, standby }: Config<typeof schema>): string | undefined {
+  if (nodes < 1 || nodes > maxSeats) return `--nodes is ${nodes}, but must be 1 to ${maxSeats}`
+  if (!['', ...standbyKinds].includes(standby)) return '--standby must be sync or async'
+  if (rolling && standby !== '') return '--rolling and --standby are two runs; choose one'
+  const lacksNodes = (rolling || standby !== '') && !(once && nodes > 1)
+  return lacksNodes ? '--rolling and --standby need --once and --nodes 2 or more' : undefined
 }
 
 async function runShop(

@@ -2,38 +2,21 @@
  * `npm start -- --once`: a bounded number of purchases while processes are killed, then the audit.
  * Its last line is one JSON object for machines; it succeeds only if every invariant holds.
  */
-import { runWithContext, sleep, traceWork } from '@settee/kit'
 import { formatTable } from 'settee/table'
 import { auditSettlement, auditWhenQuiet, type Audit, type SettlementAudit } from './audit.ts'
 import { serviceNames } from './databases.ts'
-import { codeOf } from './errors.ts'
+import { Buying, wrongPrice, type BuyingOptions } from './buying.ts'
+import { harmAlone, harmNodes, type NodeHarmOptions } from './harm.ts'
+import { Faults } from './nodes/faults.ts'
 import { auditDeliveries, auditPayments, waitOutDeliveries } from './outside-audit.ts'
-import { makePurchase, salePriceOf } from './purchases.ts'
-import { refused, Sale, type Check } from './sale.ts'
-import { readDoubt, waitOutDoubt, type Doubt } from './doubt.ts'
-import type { Shop, Victim } from './shop.ts'
-import { checkTakeover, settleAll, whenMidRun, type MidRun } from './takeover.ts'
-import { bar, type ProgressLine } from './terminal.ts'
-import { auditTraces, type Bought, type TraceAudit } from './trace-audit.ts'
+import { refused, Sale, type Check, type Verdict } from './sale.ts'
+import { waitOutDoubt, type Doubt } from './doubt.ts'
+import type { Shop } from './shop.ts'
+import { checkTakeover, settleAll } from './takeover.ts'
+import type { ProgressLine } from './terminal.ts'
+import { auditTraces, type TraceAudit } from './trace-audit.ts'
 
-export interface OnceOptions {
-  readonly purchases: number
-  readonly concurrency: number
-  readonly seed: number
-  /** The run is rejected with its reason when it aborts. */
-  readonly signal: AbortSignal
-}
-
-/** Who is killed when which share of the purchases is through. */
-const kills: readonly { readonly victim: Victim; readonly share: number }[] = [
-  { victim: 'account', share: 0.3 },
-  { victim: 'shipping', share: 0.6 },
-  { victim: 'server', share: 0.6 },
-]
-
-/** The sale begins when this share of the purchases has begun: before anybody is killed. */
-const saleShare = 0.2
-const wrongPrice = 'a wrong price'
+export interface OnceOptions extends BuyingOptions, NodeHarmOptions {}
 
 const doubtLimitMs = 120_000
 
@@ -45,11 +28,14 @@ export async function runOnce(
 ): Promise<boolean> {
   const startedMs = performance.now()
   const sale = new Sale(shop, options.signal)
-  const { outcomes, killed, bought, inFlight, midRun, ...changed } = await buy(
-    shop,
-    sale,
-    options,
-    progress,
+  const buying = new Buying(shop, sale, options, progress)
+  const { controlPlane } = shop
+  const nodes = controlPlane.nodes.length
+  const faults = nodes > 1 ? new Faults(controlPlane, progress, options.signal) : undefined
+  await faults?.whenWhole()
+  const { harm, ...changed } = await buying.during(
+    faults ? harmNodes(buying, faults, options) : harmAlone(buying),
+    faults?.gaps,
   )
   progress.update('rolling out a wrong rule')
   const rollout = await sale.rollOutHarm()
@@ -65,22 +51,27 @@ export async function runOnce(
   await settleAll(shop, options.signal)
   const settlement = {
     ...(await auditSettlement(shop.databases)),
-    takeover: await checkTakeover(shop, midRun),
+    takeover: harm.midRun ? await checkTakeover(shop, harm.midRun) : [],
   }
   const audit = await auditWhenQuiet(shop.databases, ({ undoRowCount }) =>
     tell(`${undoRowCount} undo rows are being deleted`),
   )
   tell('the last couriers are on their way')
   const outside = await checkOutside(shop, options.signal)
-  const traces = await auditTraces(shop.httpUrl, bought, audit, (count) =>
+  const traces = await auditTraces(shop.httpUrl, buying.bought, audit, (count) =>
     tell(`${count} traces are on their way`),
   )
   progress.end()
   return report({
-    options,
-    outcomes,
-    killed,
-    inFlight,
+    buying,
+    harm: {
+      checks: [...harm.checks, ...(faults?.checks ?? [])],
+      counts: {
+        ...(faults && { nodes, ...faults.counts, longestGapMs: faults.gaps.longestMs }),
+        ...harm.counts,
+      },
+    },
+    omissions: faults?.omissions ?? [],
     doubt,
     audit,
     settlement,
@@ -91,112 +82,7 @@ export async function runOnce(
   })
 }
 
-/** Number of purchases by what their caller was told: `ok` or an error code. */
-type Outcomes = Map<string, number>
-
-interface Buying {
-  readonly outcomes: Outcomes
-  readonly killed: readonly Victim[]
-  readonly bought: readonly Bought[]
-  readonly inFlight: Check
-  readonly midRun: MidRun
-  readonly price: Check
-  readonly burst: Check
-}
-
-async function buy(
-  shop: Shop,
-  sale: Sale,
-  options: OnceOptions,
-  progress: ProgressLine,
-): Promise<Buying> {
-  const { purchases, concurrency, seed, signal } = options
-  const outcomes: Outcomes = new Map()
-  const killed: Victim[] = []
-  const killing: Promise<void>[] = []
-  const bought: Bought[] = []
-  let nextNumber = 0
-  let doneCount = 0
-  let inFlight: Promise<Check> | undefined
-  let midRun: Promise<MidRun> | undefined
-  let price: Promise<Check> | undefined
-  let burst: Promise<Check> | undefined
-
-  async function kill(victim: Victim): Promise<void> {
-    // The settlement begins at the first kill, so that the later ones need not wait for it.
-    midRun ??= whenInFlight(shop, signal).then(() => whenMidRun(shop, signal))
-    midRun.catch(() => {})
-    if (victim !== 'account') await (inFlight ??= midRun.then(() => whenInFlight(shop, signal)))
-    progress.log(`  ✗ SIGKILL to ${victim} after ${doneCount} purchases`)
-    await shop.killAndRestart(victim)
-    killed.push(victim)
-    for (const one of bought) one.killed.push(victim)
-    progress.log(`  ✓ ${victim} is back`)
-  }
-
-  async function lane(): Promise<void> {
-    while (nextNumber < purchases) {
-      const purchase = makePurchase(nextNumber++, seed)
-      // Those under way may pay either price; who begins after the acknowledgement pays the new one.
-      const isOnSale = nextNumber > saleShare * purchases
-      if (isOnSale) {
-        await (price ??= sale.begin())
-        burst ??= sale.burst()
-      }
-      const saleAmount = salePriceOf(purchase.productId) * purchase.quantity
-      const span = shop.tracer.open('internal', 'buy', undefined)!
-      bought.push({ orderId: purchase.orderId, traceId: span.traceId, killed: [] })
-      const answer = runWithContext({ span }, () => shop.orders.purchase(purchase, { signal }))
-      const outcome = await traceWork(span, answer).then(
-        ({ amount }) => (isOnSale && amount !== saleAmount ? wrongPrice : 'ok'),
-        codeOf,
-      )
-      signal.throwIfAborted()
-      outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1)
-      doneCount++
-      progress.update(`buying   ${bar(doneCount, purchases)}`)
-      for (const due of kills.slice(killing.length)) {
-        if (doneCount < due.share * purchases) break
-        killing.push(kill(due.victim))
-        // Awaited below, unless something else fails before.
-        killing.at(-1)!.catch(() => {})
-      }
-    }
-  }
-
-  await Promise.all(Array.from({ length: concurrency }, lane))
-  await Promise.all(killing)
-  return {
-    outcomes,
-    killed,
-    bought,
-    inFlight: await inFlight!,
-    midRun: await midRun!,
-    price: await price!,
-    burst: await burst!,
-  }
-}
-
-/** The printer leaves the first shipments unanswered: once there is one, its message must come again. */
-async function whenInFlight(shop: Shop, signal: AbortSignal): Promise<Check> {
-  const name = 'messages in flight at the kill'
-  const endMs = performance.now() + doubtLimitMs
-  while ((await shop.databases.query('shipping', 'SELECT 1 FROM shipments LIMIT 1')).length === 0) {
-    signal.throwIfAborted()
-    if (performance.now() > endMs) return [name, 'nothing was shipped', false]
-    await sleep(50)
-  }
-  const { lag } = await readDoubt(shop.httpUrl)
-  return [name, String(lag), lag > 0]
-}
-
-interface Outside {
-  readonly checks: readonly Check[]
-  /** For the JSON line. */
-  readonly counts: Readonly<Record<string, number>>
-}
-
-async function checkOutside(shop: Shop, signal: AbortSignal): Promise<Outside> {
+async function checkOutside(shop: Shop, signal: AbortSignal): Promise<Verdict> {
   const { databases, bank, couriers } = shop
   const openSagas = await waitOutDeliveries(shop.httpUrl, signal)
   const { counts, wronglyCharged } = await auditPayments(databases, bank.books)
@@ -228,32 +114,31 @@ function checkNone(name: string, value: number | string, wrong: readonly string[
 }
 
 interface Findings {
-  readonly options: OnceOptions
-  readonly outcomes: Outcomes
-  readonly killed: readonly Victim[]
-  readonly inFlight: Check
+  readonly buying: Buying
+  readonly harm: Verdict
+  readonly omissions: readonly string[]
   readonly doubt: Doubt
   readonly audit: Audit
   readonly settlement: SettlementAudit & { readonly takeover: readonly Check[] }
-  readonly outside: Outside
+  readonly outside: Verdict
   readonly traces: TraceAudit
   readonly settings: { price: Check; burst: Check; rollout: Check; appliedCount: number }
   readonly startedMs: number
 }
 
 function report(findings: Findings): boolean {
-  const { options, outcomes, killed, doubt, audit, traces, startedMs } = findings
+  const { doubt, audit, traces, startedMs } = findings
+  const { outcomes, killed, bought, confirmed } = findings.buying
   const { price, burst, rollout, appliedCount } = findings.settings
   const harmedCount = (outcomes.get(refused) ?? 0) + (outcomes.get(wrongPrice) ?? 0)
-  const { purchases } = options
+  const purchases = bought.length
   const committed = audit.xidOfOrder.size
-  const told = outcomes.get('ok') ?? 0
   const checks: readonly Check[] = [
     ['purchases', String(purchases), true],
     ['committed', String(committed), committed > 0],
     ['rolled back', String(purchases - committed), true],
     // A caller that was told "bought" must find its order.
-    ['told "bought"', String(told), told <= committed],
+    ['told "bought"', String(confirmed.size), confirmed.isSubsetOf(audit.xidOfOrder)],
     ['transactions in doubt', String(doubt.openCount), doubt.openCount === 0],
     ['transactions that need a person', String(doubt.failedCount), doubt.failedCount === 0],
     ['orders half done', audit.halfDone.join(', ') || '0', audit.halfDone.length === 0],
@@ -264,25 +149,15 @@ function report(findings: Findings): boolean {
     ...checkSettlement(findings),
     ...findings.outside.checks,
     ['complete traces', describeTraces(traces), traces.completeCount === purchases],
-    ['killed and restarted', killed.join(', '), killed.length === kills.length],
+    ['killed and restarted', killed.join(', ') || 'nobody', true],
     price,
     ['instances that acknowledged', String(appliedCount), appliedCount === serviceNames.length],
     burst,
     ['buyers limited or overcharged', String(harmedCount), harmedCount === 0],
     rollout,
+    ...findings.harm.checks,
   ]
-  const rows = checks.map(([name, value, holds]) => [holds ? '✓' : '✗', name, value])
-  print(`\n${formatTable(['', 'check', 'value'], rows)}\n`)
-  const failures = [...outcomes]
-    .filter(([code]) => code !== 'ok')
-    .map(([code, n]) => [code, `${n}`])
-  if (failures.length > 0) print(`${formatTable(['what buyers were told', 'times'], failures)}\n`)
-  if (audit.defenceRowCount > 0) {
-    print(
-      `  ${audit.defenceRowCount} defence rows keep late work of killed processes out; ` +
-        'they hold no data\n  and are deleted after seven days\n',
-    )
-  }
+  printForPeople(checks, findings)
   print(
     JSON.stringify({
       purchases,
@@ -300,18 +175,34 @@ function report(findings: Findings): boolean {
       rolloutTakenBack: rollout[2],
       burstContained: burst[2] && !outcomes.has(refused),
       killed,
+      ...findings.harm.counts,
       seconds: Number(((performance.now() - startedMs) / 1000).toFixed(1)),
     }),
   )
   return checks.every(([, , holds]) => holds)
 }
 
-function checkMessages({ audit, doubt, inFlight }: Findings): readonly Check[] {
+function printForPeople(checks: readonly Check[], { buying, audit, omissions }: Findings): void {
+  const rows = checks.map(([name, value, holds]) => [holds ? '✓' : '✗', name, value])
+  print(`\n${formatTable(['', 'check', 'value'], rows)}\n`)
+  const failures = [...buying.outcomes]
+    .filter(([code]) => code !== 'ok')
+    .map(([code, n]) => [code, `${n}`])
+  if (failures.length > 0) print(`${formatTable(['what buyers were told', 'times'], failures)}\n`)
+  if (audit.defenceRowCount > 0) {
+    print(
+      `  ${audit.defenceRowCount} defence rows keep late work of killed processes out; ` +
+        'they hold no data\n  and are deleted after seven days\n',
+    )
+  }
+  for (const sentence of omissions) print(`  ${sentence}\n`)
+}
+
+function checkMessages({ audit, doubt }: Findings): readonly Check[] {
   const { shippedCount, wronglyShipped: wrong } = audit
   const leftCount = doubt.lag + doubt.deadCount
   return [
     checkNone('shipped, once for each order', shippedCount, wrong),
-    inFlight,
     ['messages left or dead', String(leftCount), leftCount === 0],
   ]
 }

@@ -9,6 +9,8 @@ export interface ProcessOptions {
   readonly script: string
   readonly args?: readonly string[]
   readonly env?: Readonly<Record<string, string>>
+  /** A command that becomes Node in another place, such as a namespace. */
+  readonly enter?: readonly string[]
   /** Told of each warning and error in its log. */
   readonly onTrouble: (sentence: string) => void
 }
@@ -20,8 +22,12 @@ export interface RunningProcess {
   readonly doors: readonly Door[]
   /** Ends it without a chance to clean up, as a power cut would. */
   kill(): Promise<void>
-  /** Asks it to stop; kills it when it does not within five seconds. */
-  stop(): Promise<void>
+  /** SIGSTOP, as a machine that hangs. @returns lets it go on. */
+  pause(): () => void
+  /** Asks it to stop; kills it when it does not within `limitMs`, by default five seconds. */
+  stop(limitMs?: number): Promise<void>
+  /** What it has said last; undefined until it has ended. */
+  readonly lastLine: string | undefined
 }
 
 const readyLimitMs = 30_000
@@ -29,10 +35,12 @@ const stopLimitMs = 5000
 
 /** Starts a process and waits until it says that it is ready. Throws with its last words. */
 export async function startProcess(options: ProcessOptions): Promise<RunningProcess> {
-  const { name, script, args = [], env = {}, onTrouble } = options
+  const { name, script, args = [], env = {}, enter = [], onTrouble } = options
+  const [execPath, ...before] = [...enter, process.execPath]
   const child = fork(script, [...args], {
     env: { ...ownEnvironment(), ...env },
-    execArgv: ['--conditions=@settee/source', '--disable-warning=ExperimentalWarning'],
+    execPath,
+    execArgv: [...before, '--conditions=@settee/source', '--disable-warning=ExperimentalWarning'],
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     // Ctrl-C reaches all of a terminal's processes, and would end one that is just starting.
     detached: true,
@@ -45,7 +53,9 @@ export async function startProcess(options: ProcessOptions): Promise<RunningProc
   })
   const doors = await whenReady(child, name, () => lastWords)
   const exited = once(child, 'exit')
+  let lastLine: string | undefined
   child.once('close', (code, signal) => {
+    lastLine = lastWords.trim().split('\n').at(-1)
     if (!child.killed) onTrouble(`${name} has ended by itself (${code ?? signal}): ${lastWords}`)
   })
   return {
@@ -56,10 +66,23 @@ export async function startProcess(options: ProcessOptions): Promise<RunningProc
       child.kill('SIGKILL')
       await exited
     },
-    async stop() {
+    get lastLine() {
+      return lastLine
+    },
+    pause() {
+      const resume = (): void => {
+        process.off('exit', resume)
+        if (child.exitCode === null && child.signalCode === null)
+          process.kill(child.pid!, 'SIGCONT')
+      }
+      // Or it would never notice that its parent is gone.
+      process.on('exit', resume).kill(child.pid!, 'SIGSTOP')
+      return resume
+    },
+    async stop(limitMs = stopLimitMs) {
       if (child.exitCode !== null || child.signalCode !== null) return
       child.kill('SIGTERM')
-      const limit = setTimeout(() => child.kill('SIGKILL'), stopLimitMs)
+      const limit = setTimeout(() => child.kill('SIGKILL'), limitMs)
       await exited
       clearTimeout(limit)
     },

@@ -14,6 +14,12 @@ import type { Shop } from './shop.ts'
 
 export type Check = readonly [name: string, value: string, holds: boolean]
 
+export interface Verdict {
+  readonly checks: readonly Check[]
+  /** For the JSON line. */
+  readonly counts: Readonly<Record<string, number>>
+}
+
 export const refused = 'SETTEE_GUARD_REFUSED'
 
 const hot = released['guard.param-flow'][0]!.paramFlowItemList[0]!

@@ -15,6 +15,7 @@ import { sagas } from 'settee'
 import released from '../deploy/settings/stock.json' with { type: 'json' }
 import { changeSettings } from './call-api.ts'
 import { consumerNames, orderContract, stockContract, type ServiceName } from './contracts.ts'
+import { ControlPlane, type ControlPlaneOptions } from './control-plane.ts'
 import { createDatabases, serviceNames, type Databases, type ServerName } from './databases.ts'
 import { openCardBank, type Hold } from './outside/card-bank.ts'
 import { openCouriers, type Booking } from './outside/couriers.ts'
@@ -23,11 +24,9 @@ import { startProcess, type RunningProcess } from './processes.ts'
 import { seedSql } from './purchases.ts'
 import { arrived, delivery } from './services/delivery.ts'
 
-export interface ShopOptions {
+export interface ShopOptions extends ControlPlaneOptions {
   /** `sqlite`, `postgres`, `mariadb`, `mixed` or a URL. */
   readonly db: string
-  /** 0 takes any free port. */
-  readonly ports: Readonly<Record<'http' | 'tx' | 'registry' | 'observe', number>>
   /** Whether the stock service runs twice, on one database. Default false. */
   readonly hasSecondStock?: boolean
   /** Services whose database takes part by XA instead of AT; not on SQLite. Default none. */
@@ -40,10 +39,6 @@ export interface ShopOptions {
   readonly settlementCron?: string
   /** How long the bank takes for each seller, in ms. Default 0. */
   readonly bankAnswerMs?: number
-  /** Told what is being done. */
-  readonly onProgress: (sentence: string) => void
-  /** Gives up the start when it aborts; later {@link Shop.stop} is for that. */
-  readonly signal?: AbortSignal
 }
 
 /** A process of a service. */
@@ -53,6 +48,7 @@ export type Victim = 'server' | Instance | ServerName
 
 export interface Shop {
   readonly databases: Databases
+  readonly controlPlane: ControlPlane
   readonly bank: Firm<Hold>
   readonly couriers: Firm<Booking>
   readonly orders: ClientOf<(typeof orderContract)['methods']>
@@ -68,8 +64,6 @@ export interface Shop {
   stop(): Promise<void>
 }
 
-const settee = fileURLToPath(new URL('bin.ts', import.meta.resolve('settee')))
-
 export async function startShop(options: ShopOptions): Promise<Shop> {
   const folder = await mkdtemp(join(tmpdir(), 'settee-shop-'))
   const shop = new RunningShop(options, folder)
@@ -83,13 +77,14 @@ export async function startShop(options: ShopOptions): Promise<Shop> {
 }
 
 class RunningShop implements Shop {
+  readonly controlPlane: ControlPlane
   bank!: Firm<Hold>
   couriers!: Firm<Booking>
   readonly #firms = new AsyncDisposableStack()
   readonly #options: ShopOptions
   readonly #folder: string
   readonly #instances: readonly Instance[]
-  readonly #processes = new Map<'server' | Instance, RunningProcess>()
+  readonly #processes = new Map<Instance, RunningProcess>()
   readonly #restarts = new Set<Promise<void>>()
   #databases: Databases | undefined
   #buyer: RunningApp | undefined
@@ -99,6 +94,7 @@ class RunningShop implements Shop {
   constructor(options: ShopOptions, folder: string) {
     this.#options = options
     this.#folder = folder
+    this.controlPlane = new ControlPlane(options, folder)
     const names = [...serviceNames, ...consumerNames]
     this.#instances = options.hasSecondStock === true ? [...names, 'stock-2'] : names
   }
@@ -116,7 +112,7 @@ class RunningShop implements Shop {
     return this.#buyer!.house.tracer
   }
   get httpUrl(): string {
-    return this.#addressOf('http')
+    return this.controlPlane.urls[0]!
   }
 
   async start(): Promise<void> {
@@ -125,7 +121,7 @@ class RunningShop implements Shop {
     this.#databases = await createDatabases(db, this.#folder, seedSql)
     signal?.throwIfAborted()
     onProgress('Starting the control plane')
-    await this.#startServer()
+    await this.controlPlane.start()
     // As `settee apply deploy --undeclared`: the limit is there before the service that it protects.
     const opening = { values: released, undeclared: true, why: 'the shop opens' }
     await changeSettings(this.httpUrl, 'stock/replace', opening)
@@ -137,20 +133,27 @@ class RunningShop implements Shop {
     this.#buyer = await createApp({ name: 'buyer' })
       .use(observe)
       .use(jobSettings)
-      .start({ argv: ['--url', this.httpUrl] })
+      .start({ env: this.controlPlane.env })
     this.#orders = client(this.#buyer.house, orderContract)
   }
 
   components(): readonly (readonly string[])[] {
-    return ['server' as const, ...this.#instances].flatMap((instance) => {
-      const { doors, pid } = this.#processes.get(instance)!
-      if (doors.length === 0) return [[`${instance} service`, '', 'consumer', `process ${pid}`]]
-      return doors.map(({ name, address, protocol }) => [
-        instance === 'server' ? name : `${instance} service`,
-        address,
-        protocol,
-        `process ${pid}`,
-      ])
+    const { nodes } = this.controlPlane
+    const services = this.#instances.map((instance) => this.#processes.get(instance)!)
+    return [...nodes, ...services].flatMap((one) => {
+      const runsIn = `process ${one.pid}`
+      if (one.doors.length === 0) return [[one.name, '', 'consumer', runsIn]]
+      const isAlone = nodes.length === 1 && one === nodes[0]
+      // Applications ask there for the other ports of a node.
+      const isShown = (name: string) => isAlone || !nodes.includes(one) || name === 'http'
+      return one.doors
+        .filter(({ name }) => isShown(name))
+        .map(({ name, address, protocol }) => [
+          isAlone ? name : one.name,
+          address,
+          protocol,
+          runsIn,
+        ])
     })
   }
 
@@ -164,9 +167,17 @@ class RunningShop implements Shop {
     if (victim === 'postgres' || victim === 'mariadb') {
       return this.databases.killAndRestart(victim)
     }
-    await this.#processes.get(victim)!.kill()
-    if (victim === 'server') await this.#startServer()
-    else await this.#startService(victim)
+    if (victim === 'server') {
+      await this.controlPlane.nodes[0]!.kill()
+      return this.controlPlane.startNode(0)
+    }
+    const doomed = this.#processes.get(victim)!
+    // Who runs several nodes has a second of what each purchase needs; a gap would else be its start.
+    if (victim === 'account' && this.controlPlane.nodes.length > 1) {
+      return this.#startService(victim).finally(() => doomed.kill())
+    }
+    await doomed.kill()
+    await this.#startService(victim)
   }
 
   async stop(): Promise<void> {
@@ -177,7 +188,7 @@ class RunningShop implements Shop {
     await Promise.all(
       this.#instances.map(async (instance) => this.#processes.get(instance)?.stop()),
     )
-    await this.#processes.get('server')?.stop()
+    await this.controlPlane.stop()
     await this.#firms.disposeAsync()
     await this.#databases?.close()
     await rm(this.#folder, { recursive: true, force: true })
@@ -192,32 +203,6 @@ class RunningShop implements Shop {
     )
   }
 
-  async #startServer(): Promise<void> {
-    const { ports } = this.#options
-    // Started again it is where it was.
-    const last = this.#processes.get('server')
-    const portOf = (name: keyof typeof ports): string =>
-      last === undefined ? String(ports[name]) : this.#addressOf(name).replace(/^.*:/, '')
-    const server = await startProcess({
-      name: 'control plane',
-      onTrouble: this.#options.onProgress,
-      script: settee,
-      args: [
-        'server',
-        `--data=${join(this.#folder, 'control-plane')}`,
-        `--http.port=${portOf('http')}`,
-        `--tx.port=${portOf('tx')}`,
-        `--registry.port=${portOf('registry')}`,
-        `--observe.port=${portOf('observe')}`,
-        // Every order is to be found, however fast the machine buys.
-        '--observe.traces-per-second=100000',
-        // A scheduler that dies with a worker sees no connection break, and would wait 30 s for it.
-        '--job.worker-timeout=5s',
-      ],
-    })
-    this.#processes.set('server', server)
-  }
-
   async #startService(instance: Instance): Promise<void> {
     const name = instance === 'stock-2' ? 'stock' : instance
     const { isShippingStuck = false, settlementCron = '', bankAnswerMs = 0 } = this.#options
@@ -227,7 +212,9 @@ class RunningShop implements Shop {
       onTrouble: this.#options.onProgress,
       script: fileURLToPath(new URL(`services/${name}.ts`, import.meta.url)),
       env: {
-        SETTEE_URL: this.httpUrl,
+        ...this.controlPlane.env,
+        // All callers are on this machine, even where the registry is not.
+        ...(serviceNames.some((one) => one === name) && { SETTEE_RPC_ADVERTISE: '127.0.0.1' }),
         SETTEE_CONFIG_COPY_DIR: join(this.#folder, 'copies', instance),
         DATABASE_URL: name === 'mail' ? '' : this.#databases!.urlOf(name),
         DATABASE_MODE: this.#options.xaServices?.some((one) => one === name) ? 'xa' : 'at',
@@ -243,9 +230,5 @@ class RunningShop implements Shop {
       },
     })
     this.#processes.set(instance, service)
-  }
-
-  #addressOf(part: string): string {
-    return this.#processes.get('server')!.doors.find(({ name }) => name === part)!.address
   }
 }

@@ -5,6 +5,7 @@
 import { sleep } from '@settee/kit'
 import type { Trace, TraceSpan } from '@settee/observe/api'
 import type { Audit } from './audit.ts'
+import { askApi } from './call-api.ts'
 import { consumerNames } from './contracts.ts'
 import { serviceNames } from './databases.ts'
 
@@ -62,7 +63,7 @@ export async function auditTraces(
 }
 
 async function readSpans(httpUrl: string, traceId: string): Promise<readonly TraceSpan[]> {
-  const response = await fetch(`${httpUrl}/api/v1/observe/traces/${traceId}`)
+  const response = await askApi(httpUrl, `observe/traces/${traceId}`)
   const body: unknown = await response.json()
   if (response.ok) return (body as Trace).spans
   // Not there yet, or the store is busy.
