@@ -26,7 +26,7 @@ export interface RunningProcess {
   pause(): () => void
   /** Asks it to stop; kills it when it does not within `limitMs`, by default five seconds. */
   stop(limitMs?: number): Promise<void>
-  /** What it has said last; undefined until it has ended. */
+  /** What it has said last beside its log; undefined until it has ended. */
   readonly lastLine: string | undefined
 }
 
@@ -46,16 +46,18 @@ export async function startProcess(options: ProcessOptions): Promise<RunningProc
     detached: true,
   })
   let lastWords = ''
+  let besideLog = ''
   createInterface({ input: child.stderr! }).on('line', (line) => {
     const { level, message } = readLogLine(line)
     if (level === 'warn' || level === 'error') onTrouble(`${name}: ${message}`)
+    if (level === undefined) besideLog = message
     if (level !== 'info') lastWords = `${lastWords}${message}\n`.slice(-2000)
   })
   const doors = await whenReady(child, name, () => lastWords)
   const exited = once(child, 'exit')
   let lastLine: string | undefined
   child.once('close', (code, signal) => {
-    lastLine = lastWords.trim().split('\n').at(-1)
+    lastLine = besideLog
     if (!child.killed) onTrouble(`${name} has ended by itself (${code ?? signal}): ${lastWords}`)
   })
   return {
