@@ -135,6 +135,8 @@ export const Overview = v.object({
       role: v.picklist(['leader', 'follower', 'waiting']),
       /** Ids of nodes that have stopped answering without closing their connections. */
       silent: v.array(v.string()),
+      /** Parts that a new leader has not started yet: their doors are about to change. */
+      starting: v.optional(v.array(v.string())),
     }),
   ),
 })

@@ -25,3 +25,19 @@ test('a slow control plane is given up only when the clock of the application ha
   clock.advance(1000)
   await silent
 })
+
+test('a part that a new leader is starting is waited for, and no other', async (t) => {
+  let askedCount = 0
+  const server = createServer((_, response) => {
+    const starting = ++askedCount < 4 ? ['mq'] : []
+    const doors = ['tx', 'mq'].map((name) => ({ name, address: `127.0.0.1:${askedCount}` }))
+    response.end(JSON.stringify({ doors, node: { id: 'a', role: 'leader', silent: [], starting } }))
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  t.after(() => server.close().closeAllConnections())
+  const argv = [`--url=http://127.0.0.1:${(server.address() as AddressInfo).port}`]
+  const app = await createApp({ name: 'shop' }).start({ argv, clock: createManualClock() })
+  t.after(() => app.stop())
+  assert.equal(await app.house.controlPlane.addressOf('tx')(), '127.0.0.1:1')
+  assert.equal(await app.house.controlPlane.addressOf('mq')(), '127.0.0.1:4')
+})

@@ -4,7 +4,14 @@
  * away. All clients of a process use one node of a cluster. That is watched, for one that hangs
  * closes no connection; when it is given up, they all move at once.
  */
-import { runWithContext, systemClock, type Clock, type Secret, type Timer } from '@settee/kit'
+import {
+  runWithContext,
+  sleep,
+  systemClock,
+  type Clock,
+  type Secret,
+  type Timer,
+} from '@settee/kit'
 import { formatAddress, isLoopback, parseAddress, type AddressFinder, Gate } from '@settee/wire'
 import type { Overview } from './api.ts'
 import { chooseNode, type Told } from './choose-node.ts'
@@ -29,6 +36,9 @@ export interface ControlPlaneAddresses {
 const askTimeoutMs = 1000
 /** How often the node of a cluster is asked whether it still serves, in ms. */
 const watchMs = 500
+/** How often a new leader is asked for a part that it is starting, and the pause between, in ms. */
+const maxLooks = 40
+const lookMs = 50
 
 /** @param url HTTP addresses, comma-separated. */
 export function createControlPlaneAddresses(
@@ -87,8 +97,7 @@ export function createControlPlaneAddresses(
       return isAway
     },
     findUrl: async () => (await find()).url,
-    addressOf: (part) =>
-      Object.assign(async () => findAddress(await find(), part), { onMove, gate }),
+    addressOf: (part) => Object.assign(() => findStarted(find, part), { onMove, gate }),
   }
 }
 
@@ -130,6 +139,15 @@ async function askForDoors(
   const body = (await response.json()) as Overview & { error?: { message: string } }
   if (body.error !== undefined) throw new Error(body.error.message)
   return { url, doors: body.doors, node: body.node }
+}
+
+/** A client that failed at a part that is starting would be deep in its backoff when that runs. */
+async function findStarted(find: () => Promise<Told>, part: string): Promise<string> {
+  for (let looks = 1; ; looks++) {
+    const told = await find()
+    if (looks === maxLooks || !told.node?.starting?.includes(part)) return findAddress(told, part)
+    await sleep(lookMs)
+  }
 }
 
 function findAddress({ url, doors }: Told, part: string): string {

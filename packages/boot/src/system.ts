@@ -62,7 +62,7 @@ export function systemModule({ version = '' }: AppOptions): Module {
   })
 }
 
-function nodeOf({ cluster, troubles }: House): Overview['node'] {
+function nodeOf({ cluster, troubles, parts }: House): Overview['node'] {
   if (cluster === undefined) return undefined
   const { self, leader, peers, isCurrent } = cluster
   const hearsLeader = peers.some(({ id, isHeard }) => isHeard && id === leader?.id)
@@ -70,6 +70,7 @@ function nodeOf({ cluster, troubles }: House): Overview['node'] {
     id: self.id,
     role: isCurrent ? 'leader' : hearsLeader && troubles().length === 0 ? 'follower' : 'waiting',
     silent: peers.filter(({ isSilent }) => isSilent).map(({ id }) => id),
+    starting: isCurrent ? parts.flatMap(({ module, standIn }) => (standIn ? module.name : [])) : [],
   }
 }
 
