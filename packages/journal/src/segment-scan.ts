@@ -28,6 +28,8 @@ import { zeros, type Segment } from './segment.ts'
 
 /** Bytes that a scan holds at a time; a larger batch makes it hold that. */
 const windowBytes = 2 ** 20
+/** Of one read behind the end of the log: each waits a turn, which is long on a new leader. */
+const strideBytes = 8 * windowBytes
 
 /** Gets every record, in order, with its offset in the file; `payload` is valid in the call only. */
 export type RecordVisitor = (index: number, payload: Uint8Array, at: number) => void
@@ -155,11 +157,14 @@ export async function isBlank(files: JournalFiles, path: string): Promise<boolea
 
 /** The pieces of a file from `from` on that are not all zeros. */
 async function* readWritten(file: JournalFile, from: number): AsyncGenerator<ViewedBytes> {
-  const window = Buffer.allocUnsafeSlow(Math.min(windowBytes, Math.max(file.sizeBytes - from, 0)))
-  const view = new DataView(window.buffer)
+  const window = Buffer.allocUnsafeSlow(Math.min(strideBytes, Math.max(file.sizeBytes - from, 0)))
   for (let at = from; at < file.sizeBytes; at += window.length) {
-    const bytes = window.subarray(0, await readFully(file, window, at))
-    if (Buffer.compare(bytes, zeros.subarray(0, bytes.length)) !== 0) yield { bytes, view }
+    const read = window.subarray(0, await readFully(file, window, at))
+    for (let start = 0; start < read.length; start += windowBytes) {
+      const bytes = read.subarray(start, start + windowBytes)
+      if (bytes.equals(zeros.subarray(0, bytes.length))) continue
+      yield { bytes, view: new DataView(window.buffer, start) }
+    }
   }
 }
 

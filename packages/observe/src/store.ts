@@ -92,8 +92,8 @@ export const observeAll: Module = defineModule({
         await observed.start?.()
       },
       async open() {
-        // Traces of earlier runs grow old, whether or not new ones come.
-        if (options.dir !== undefined && existsSync(options.dir)) thread.wake()
+        // Traces of earlier runs grow old, whether or not new ones come; a takeover has no time for it.
+        if (options.dir !== undefined && (house.cluster || existsSync(options.dir))) thread.wake()
       },
       async stop() {
         await observed.stop?.()

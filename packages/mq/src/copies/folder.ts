@@ -228,16 +228,18 @@ export class Folder implements Copy {
 
   async #sumsOf(file: JournalFile, name: string, from: number): Promise<Sums> {
     const { blockBytes } = this.#options
-    const sums: string[] = []
+    const sums: Promise<string>[] = []
     for (let at = from; at < file.sizeBytes && sums.length < maxSumsAtOnce; at += blockBytes) {
       // It is noted before it is read, so that a write in between takes it away again.
       const known = this.#sums.get(name)
       const sum = known?.get(at) ?? this.#read(file, { at, sizeBytes: blockBytes }).then(sumOf)
       known?.set(at, sum)
       sum.catch(() => known?.delete(at))
-      sums.push(await sum)
+      sums.push(sum)
     }
-    return { sizeBytes: file.sizeBytes, sums }
+    // Side by side, for a takeover waits for them; the file is closed only after the last.
+    await Promise.allSettled(sums)
+    return { sizeBytes: file.sizeBytes, sums: await Promise.all(sums) }
   }
 
   async #read(file: JournalFile, { at, sizeBytes }: Omit<Block, 'name'>): Promise<Uint8Array> {
