@@ -204,3 +204,13 @@ test('a trace that has met a takeover is found whole', async () => {
     return found.length === 1 && found[0]!.spanCount === 2
   })
 })
+
+test('the second node of a new cluster is not ready before it has the queue', async () => {
+  await using nodes = new TestCluster(database.url, createControlPlane())
+  const [first] = await startPair(nodes, { ...quiet, 'mq.copy-timeout': '1m' })
+  const copies = await call<{ state: string }[]>(first, 'GET /mq/copies')
+  assert.deepEqual(
+    copies.map(({ state }) => state),
+    ['complete', 'complete'],
+  )
+})

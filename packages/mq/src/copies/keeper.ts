@@ -39,8 +39,10 @@ export class Keeper {
   }
 
   get isBehind(): boolean {
-    const { clusterId, recorded } = this.#options
+    const { cluster, clusterId, recorded } = this.#options
     const { known } = this.folder
+    // A follower reads the first roster up to a beat after the queue has begun to take messages.
+    if (recorded() === undefined && cluster.epoch === 0 && cluster.leader) return true
     return known === undefined || !isComplete(known, clusterId, recorded())
   }
 
