@@ -1,10 +1,14 @@
 /** What `settee NOUN VERB` does, for a program. */
 import { randomUUID } from 'node:crypto'
+import { setTimeout as pause } from 'node:timers/promises'
 import type { ApplicationView, Release } from '@settee/config/api'
 import type { ServiceName } from './contracts.ts'
 
 /** Of nodes that listen beyond loopback; others ask for none. */
 export const token: string = randomUUID()
+
+const maxAttempts = 60
+const pauseMs = 250
 
 export function showSettings(httpUrl: string, name: ServiceName): Promise<ApplicationView> {
   return callApi(httpUrl, `config/applications/${name}`)
@@ -36,8 +40,22 @@ export async function callApi<Answer>(
   return (await response.json()) as Answer
 }
 
-/** The answer as it is. @param path below `/api/v1/`, unless it begins with a slash. */
-export function askApi(httpUrl: string, path: string, init?: RequestInit): Promise<Response> {
+/**
+ * The answer as it is. A machine that stalls may change the leader at any time: so it asks again after
+ * 503, which says that nothing was done, and after a question that got no answer.
+ */
+export async function askApi(
+  httpUrl: string,
+  path: string,
+  change?: RequestInit,
+): Promise<Response> {
   const headers = { 'content-type': 'application/json', authorization: `Bearer ${token}` }
-  return fetch(new URL(path, `${httpUrl}/api/v1/`), { ...init, headers })
+  const ask = () => fetch(`${httpUrl}/api/v1/${path}`, { ...change, headers })
+  for (let attempt = 1; attempt < maxAttempts; attempt++) {
+    const response = await (change ? ask() : ask().catch(() => undefined))
+    if (response !== undefined && response.status !== 503) return response
+    await response?.body?.cancel()
+    await pause(pauseMs, undefined, { ref: false })
+  }
+  return ask()
 }

@@ -72,6 +72,7 @@ async function main(argv: readonly string[]): Promise<number> {
   const mistake = findMistake(config)
   if (mistake !== undefined) return fail(mistake)
   const progress = createProgressLine()
+  let isOver = false
   const options: ShopOptions = {
     db: config['db'],
     nodeCount: nodes,
@@ -90,12 +91,13 @@ async function main(argv: readonly string[]): Promise<number> {
     ...(isOnce
       ? { isShippingStuck: !rolling }
       : { settlementCron: '*/10 * * * * ?', bankAnswerMs: 1200 }),
-    onProgress: (sentence) => progress.log(`  ${sentence}`),
+    // Nodes that stop miss each other, and the JSON line has to be the last.
+    onProgress: (sentence) => void (isOver || progress.log(`  ${sentence}`)),
   }
   const signal = whenStopRequested(() => progress.log('  Stopping everything'))
   const run = async (shop: Shop): Promise<boolean> =>
     isOnce
-      ? runOnce(shop, { ...config, standby, signal }, progress)
+      ? runOnce(shop, { ...config, standby, signal }, progress).finally(() => (isOver = true))
       : runDemo(shop, progress, signal).then(() => true)
   try {
     return (await runShop({ ...options, signal }, run)) ? 0 : 1

@@ -30,7 +30,8 @@ export interface RunningProcess {
   readonly lastLine: string | undefined
 }
 
-const readyLimitMs = 30_000
+/** A node reads its journal while the shop sells. */
+const readyLimitMs = 90_000
 const stopLimitMs = 5000
 
 /** Starts a process and waits until it says that it is ready. Throws with its last words. */

@@ -1,7 +1,7 @@
 /** What can happen to the nodes. Each fault lasts until the shop sells again, and is then mended. */
 import type { Nodes } from '@settee/cluster/api'
 import { sleep } from '@settee/kit'
-import { askApi, callApi } from '../call-api.ts'
+import { callApi } from '../call-api.ts'
 import type { ControlPlane } from '../control-plane.ts'
 import { shopError } from '../errors.ts'
 import { ProcessFailure } from '../processes.ts'
@@ -160,7 +160,7 @@ export class Faults {
 
 /** Undefined while that node is not ready. */
 async function askForLeader(url: string): Promise<string | undefined> {
+  if (!(await fetch(`${url}/ready`, { method: 'HEAD' })).ok) return undefined
   const { nodes } = await callApi<Nodes>(url, 'cluster/nodes')
-  const { ok } = await askApi(url, '/ready', { method: 'HEAD' })
-  return ok ? nodes.find(({ role }) => role === 'leader')?.address : undefined
+  return nodes.find(({ role }) => role === 'leader')?.address
 }
