@@ -4,16 +4,19 @@
  * its manifest: it references what the package depends on, and leaves out what is not published.
  */
 import { spawnSync } from 'node:child_process'
-import { mkdirSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { openRepository, workspacesOf, type Workspace } from './tidy/repository.ts'
+import { globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join, sep } from 'node:path'
+import { workspacesOf, type Workspace } from './tidy/repository.ts'
 import { rootDirectory, toolCommand } from './tool.ts'
 
 const projectsDirectory = join(rootDirectory, 'node_modules', '.cache', 'settee-build')
 
-const packages = workspacesOf(openRepository(rootDirectory)).filter(({ directory }) =>
-  directory.startsWith('packages/'),
-)
+// Git is not asked: an image is built without it.
+const manifests = globSync('packages/*/package.json', { cwd: rootDirectory })
+const packages = workspacesOf({
+  files: manifests.map((path) => path.replaceAll(sep, '/')).toSorted(),
+  read: (path) => readFileSync(join(rootDirectory, path), 'utf8'),
+})
 const projects = new Map(
   packages.map(({ directory, manifest }) => [
     manifest.name,

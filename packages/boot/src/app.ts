@@ -13,6 +13,7 @@ import {
 } from '@settee/journal'
 import {
   checkOptionNames,
+  isSetteeError,
   messageOf,
   parseConfig,
   systemClock,
@@ -32,7 +33,7 @@ import { defaultUrl, gateSettings, openGate } from './gate-settings.ts'
 import type { House, Module } from './module.ts'
 import { RejoiningApp } from './rejoining-app.ts'
 import { RunningProcess } from './running-process.ts'
-import { runUntilStopped } from './run-until-stopped.ts'
+import { exitCodeOf, runUntilStopped } from './run-until-stopped.ts'
 import { systemModule } from './system.ts'
 
 /** Who the process is, as far as its code knows. Each can be set from outside as well. */
@@ -310,6 +311,9 @@ const exitDelayMs = 200
 /** Never goes on after a failed flush: what is on disk is unknown until the restart reads it. */
 function endProcess(error: Error): void {
   process.stderr.write(`settee: ${error.message}; this process ends now\n`)
-  process.exitCode = 1
-  setTimeout(() => process.exit(1), exitDelayMs)
+  // Damaged files are for the next start to judge: a node takes the queue's from another.
+  const isKnown = isSetteeError(error) && error.code !== 'SETTEE_JOURNAL_CORRUPT'
+  const code = isKnown ? exitCodeOf(error) : 1
+  process.exitCode = code
+  setTimeout(() => process.exit(code), exitDelayMs)
 }

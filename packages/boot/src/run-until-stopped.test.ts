@@ -23,3 +23,19 @@ test('run() has a folder of the user, and start() has none', async () => {
   const { stdout } = await promisify(execFile)(process.execPath, args, { env: { HOME: '/ada' } })
   assert.deepEqual(stdout.split('\n', 2), ['null', '/ada/.local/state/settee'])
 })
+
+test('state that needs a person ends a process with 3, at its start and later', async () => {
+  for (const fail of ['throw error', 'house.fail(error)']) {
+    const script = `
+      const { createApp, defineModule } = await import(${JSON.stringify(import.meta.resolve('./index.ts'))})
+      const { bootError } = await import(${JSON.stringify(import.meta.resolve('./errors.ts'))})
+      const error = bootError('SETTEE_BOOT_FORGOTTEN_STATE', 'look at it')
+      const create = (house) => ({ async start() { ${fail} } })
+      await createApp({ name: 'a' }).use(defineModule({ name: 'b', summary: '', create })).run()`
+    const args = ['--conditions=@settee/source', '--input-type=module', '--eval', script]
+    await assert.rejects(promisify(execFile)(process.execPath, args), {
+      code: 3,
+      stderr: /look at it/,
+    })
+  }
+})

@@ -68,9 +68,17 @@ function sayReady({ house, identity, doors }: RunningApp): void {
   process.stdout.write(`${identity.name} is ready${open}${alone}; Ctrl-C stops it\n`)
 }
 
-/** 2 when the process was called in a wrong way, else 1. */
+/** State that each new start would refuse as well. */
+const refusedState =
+  /_(CLUSTER_(COMMITS_LOST|OTHER_JOURNAL|CORRUPT|NEWER_RELEASE)|JOURNAL_(FORMAT|CORRUPT)|FORGOTTEN_STATE)$/
+
+/**
+ * 2 when the process was called in a wrong way, 3 when its state needs a person, else 1: only then
+ * can a restart help.
+ */
 export function exitCodeOf({ code }: SetteeError): number {
-  return /^SETTEE_CONFIG_|_USAGE$|_BAD_OPTION$/.test(code) ? 2 : 1
+  if (refusedState.test(code)) return 3
+  return /^SETTEE_CONFIG_|_USAGE$|_BAD_OPTION$|_HTTP_TOKEN_NEEDED$/.test(code) ? 2 : 1
 }
 
 interface StopRequest {

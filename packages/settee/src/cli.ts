@@ -40,7 +40,7 @@ const aliases: Readonly<Record<string, string>> = {
 
 const longestEchoChars = 40
 
-/** Sets the exit code of the process: 2 for wrong usage, 1 for other failures. */
+/** Sets the exit code of the process, as {@link exitCodeOf} has it. */
 export async function runCli(argv: readonly string[]): Promise<void> {
   const [given = 'help', ...rest] = argv
   try {

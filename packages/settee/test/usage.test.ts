@@ -286,7 +286,7 @@ describe('what stands in the way is one sentence with the fix, and exit code 1',
       '--http.host=0.0.0.0',
       '--allow-plaintext=all=10.0.0.0/8',
     ])
-    assertSentence(ended, 1, /whoever reaches 0\.0\.0\.0 .* set one with SETTEE_TOKEN/)
+    assertSentence(ended, 2, /whoever reaches 0\.0\.0\.0 .* set one with SETTEE_TOKEN/)
   })
 
   test('a change that got no answer is not sent to another control plane', async (t) => {

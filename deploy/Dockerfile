@@ -1,0 +1,28 @@
+# From the root of the repository: docker build -f deploy/Dockerfile -t settee:0.1.0 .
+ARG BASE=node:26-slim
+
+FROM $BASE AS build
+WORKDIR /src
+COPY . .
+RUN npm ci --ignore-scripts
+RUN sh deploy/build.sh /opt/settee
+
+FROM $BASE
+COPY --from=build /opt/settee /opt/settee
+RUN echo settee:x:10001:10001::/var/lib/settee:/usr/sbin/nologin >> /etc/passwd \
+ && echo settee:x:10001: >> /etc/group \
+ && install -d -o 10001 -g 10001 -m 700 /var/lib/settee
+USER 10001:10001
+# On this host nothing starts without TLS and a token. The state is one folder down, for the top of
+# a volume is seldom empty.
+ENV PATH=/opt/settee/node_modules/.bin:$PATH \
+    SETTEE_HOST=0.0.0.0 \
+    SETTEE_DATA=/var/lib/settee/data \
+    SETTEE_CONFIG_PORT=7093 \
+    SETTEE_JOB_PORT=7094 \
+    SETTEE_MQ_PORT=7095
+VOLUME /var/lib/settee
+EXPOSE 4318 7091 7092 7093 7094 7095 8091 9600
+HEALTHCHECK --interval=10s --timeout=10s --start-period=60s CMD ["node", "/opt/settee/probe.js", "ready"]
+ENTRYPOINT ["settee"]
+CMD ["server"]

@@ -1,0 +1,113 @@
+/** Holds the files of deploy/, and the pages about them, against a real control plane. */
+import assert from 'node:assert/strict'
+import { globSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { TestCluster } from '@settee/cluster/testing'
+import { startPostgres } from '@settee/databases/postgres'
+import { parseConfig } from '@settee/kit'
+import { createControlPlane } from '@settee/server'
+import { helpText } from '../src/help.ts'
+import { createApp, defineContract, serve } from '../src/index.ts'
+import { start } from './process.ts'
+import { portOf, TestAuthority, until } from './test-authority.ts'
+
+const root = join(import.meta.dirname, '..', '..', '..')
+const pages = read('docs/{,zh/}{deploy,size,monitor,upgrade,failures}.md')
+const all = pages + read('deploy/{Dockerfile,*.*,kubernetes/*,systemd/*}')
+const { settings } = createControlPlane()
+
+function read(pattern: string): string {
+  const paths = globSync(pattern, { cwd: root })
+  return paths.map((path) => readFileSync(join(root, path), 'utf8')).join('\n')
+}
+
+/** The groups of each match. A pattern that finds nothing would check nothing. */
+function find(text: string, pattern: RegExp): [string, string][] {
+  const found = [...text.matchAll(pattern)].map((match) => match.slice(1) as [string, string])
+  assert.notEqual(found.length, 0, `nothing matches ${pattern}`)
+  return found
+}
+
+function configOf(...files: readonly string[]): Readonly<Record<string, unknown>> {
+  const text = files.map((file) => read(`deploy/${file}`)).join('\n')
+  const env = Object.fromEntries(find(text, /(SETTEE_\w+)(?:=|: |, value: )'?([^\s']+)/g))
+  return parseConfig(settings, { env }).config
+}
+
+const deployments = [
+  configOf('secrets.sh', 'Dockerfile', 'compose.yaml'),
+  configOf('secrets.sh', 'Dockerfile', 'kubernetes/nodes.yaml'),
+  configOf('secrets.sh', 'systemd/settee.service'),
+]
+
+test('every variable, flag and command that is named exists', () => {
+  const variables = Object.keys(settings).map((key) => key.replaceAll(/[.-]/g, '_').toUpperCase())
+  for (const [name] of find(all, /SETTEE_(\w+)/g)) assert.ok(variables.includes(name), name)
+
+  const application = createApp({ name: 'a' }).use(serve(defineContract('a.A', {}), {}))
+  const ofOthers = /\b(docker|kubectl|systemctl|npm|tar|HEALTHCHECK|COPY) [^`\n]*/g
+  for (const [key] of find(all.replaceAll(ofOthers, ''), /[\s`]--([a-z][\w.-]*\w)/g)) {
+    assert.ok(key in settings || key in application.settings, `--${key}`)
+  }
+
+  const help = helpText([])
+  for (const [words] of find(pages, /(?:`|npx )settee ([a-z]+(?: [a-z][a-z-]*)?)/g)) {
+    assert.match(help, new RegExp(`^  ${words}\\s`, 'm'))
+  }
+})
+
+test('each deployment is closed, has the ports that are named, and time to stop', () => {
+  const named = find(all, /(?:`|name: )([a-z]+)(?:`|, port:|, containerPort:) (\d{4})\b/g)
+  for (const config of deployments) {
+    assert.ok(
+      config['tls.cert'] && config['tls.key'] && config['tls.ca'] && config['login.enabled'],
+    )
+    assert.equal(config['allow-plaintext'], '')
+    for (const [door, port] of named) assert.equal(config[`${door}.port`], Number(port), door)
+    for (const [port] of find(all, /(?:https:\/\/[\w.]+|127\.0\.0\.1:\d+):(\d+)/g)) {
+      assert.equal(config['http.port'], Number(port))
+    }
+    for (const [port] of find(all, /(?:TX_ADVERTISE|grouplist=).*:(\d+)/g)) {
+      assert.equal(config['tx.port'], Number(port))
+    }
+    for (const [seconds] of find(all, /(?:grace_period: |GracePeriodSeconds: |StopSec=)(\d+)/g)) {
+      assert.ok(Number(seconds) * 1000 > Number(config['stop-limit']))
+    }
+  }
+})
+
+test('a node has the doors and metrics that are named, and lives without its database', async (t) => {
+  const database = await startPostgres()
+  const authority = new TestAuthority()
+  t.after(() => database.stop())
+  t.after(() => authority.remove())
+  await using nodes = new TestCluster(database.url, createControlPlane())
+  const tls = authority.settingsOf('node')
+  const node = await nodes.start(0, { ...tls, token: 'secret', 'log.level': 'error' })
+  await nodes.leader()
+  const http = node.doors.find(({ name }) => name === 'http')!
+  const env = { SETTEE_TLS_CERT: tls['tls.cert'], SETTEE_HTTP_PORT: String(portOf(http)) }
+  const probe = (what: string) =>
+    start(process.execPath, [join(root, 'deploy/probe.js'), what], { env }).ended
+  await until(async () => (await probe('ready')).code === 0)
+
+  const doors = new Set(node.doors.map(({ name }) => name))
+  assert.deepEqual(new Set(find(all, /name: (\w+), containerPort/g).flat()), doors)
+  assert.deepEqual(new Set(find(all, /- port: (\w+)/g).flat()), doors)
+  const ports = [...doors].map((door) => String(deployments[0]![`${door}.port`]))
+  assert.deepEqual(find(all, /^EXPOSE (.*)/gm), [[ports.toSorted().join(' ')]])
+
+  const headers = { authorization: 'Bearer secret' }
+  const metrics = await (await node.house.gate.fetch(`${http.address}/metrics`, { headers })).text()
+  // That one is the network of Compose.
+  for (const [name] of find(all, /\b(settee_(?!default)\w+)/g)) {
+    assert.ok(new RegExp(`^${name}[ {]`, 'm').test(metrics), name)
+  }
+
+  await database.stop()
+  await until(async () => (await probe('ready')).code === 1)
+  await until(async () => (await probe('alive')).code === 0)
+  await node.stop()
+  await until(async () => (await probe('alive')).code === 0)
+})
