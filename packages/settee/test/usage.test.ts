@@ -241,7 +241,7 @@ test('answers fit into 100 columns, and what a person copies stays whole', async
   }
 })
 
-describe('what stands in the way is one sentence with the fix, and exit code 1', () => {
+describe('what stands in the way is one sentence with the fix, and an exit code', () => {
   test('a port in use names the port and the option', async () => {
     const holder = createServer().listen(0, '127.0.0.1')
     await once(holder, 'listening')
