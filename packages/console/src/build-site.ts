@@ -86,7 +86,7 @@ async function compressSite(): Promise<void> {
   await Promise.all(
     paths.map(async (path) => {
       const text = await readFile(join(consoleDir, path))
-      const params = { [constants.BROTLI_PARAM_QUALITY]: 10 }
+      const params = { [constants.BROTLI_PARAM_QUALITY]: constants.BROTLI_MAX_QUALITY }
       await writeFile(join(consoleDir, `${path}.br`), await compress(text, { params }))
     }),
   )
