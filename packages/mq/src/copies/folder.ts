@@ -61,6 +61,7 @@ export class Folder implements Copy {
   ask<Verb extends keyof Verbs>(verb: Verb, request: Verbs[Verb][0]): Promise<Verbs[Verb][1]> {
     const answer = this.#last.then(async () => {
       if (this.#isClosed) throw new Error('it is stopping')
+      checkNames(request)
       try {
         if (this.known === undefined) await this.#open()
         return await this.#work[verb](request)
@@ -271,6 +272,15 @@ export class Folder implements Copy {
   #pathOf(name: string): string {
     assert(name === path.basename(name), 'a file of a copy lies in its folder')
     return path.join(this.#options.dir, name)
+  }
+}
+
+/** They come from a peer. A repair that was written down and cannot be done would fail at each start. */
+function checkNames(request: Partial<Block & Repair>): void {
+  const { name, patches = [], published = [], removed = [] } = request
+  for (const one of [name, ...patches.map((patch) => patch.name), ...published, ...removed]) {
+    if (one === undefined || isLogFile(one.replace(/\.(staged|tmp)$/, ''))) continue
+    throw new Error(`${JSON.stringify(one)} is no file of the queue`)
   }
 }
 

@@ -78,3 +78,15 @@ it('what a failed flush has left is on the disk before it is compared', async ()
     assert.equal(await describe(files), seen)
   }
 })
+
+it('a peer reaches no file but those of the log, and a repair that names one leaves no trace', async () => {
+  const files = await createDisk('a', 1, ['x'])
+  const folder = open(files)
+  const label = await folder.ask('look', {})
+  for (const name of ['../witness', '/witness', '..', '', 'owner.json', 'copy.json']) {
+    const repair = { patches: [], bytes: new Uint8Array(0), published: [], removed: [name], label }
+    await assert.rejects(folder.ask('remove', { name }))
+    await assert.rejects(folder.ask('repair', repair))
+    assert.equal(await describe(files), 'a x')
+  }
+})
