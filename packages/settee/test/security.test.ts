@@ -4,8 +4,9 @@ import { once } from 'node:events'
 import { connect as connectHttp2 } from 'node:http2'
 import { createServer } from 'node:https'
 import { connect, type AddressInfo } from 'node:net'
+import { pipeline } from 'node:stream'
 import { after, before, test } from 'node:test'
-import { connect as connectTls } from 'node:tls'
+import { connect as connectTls, createServer as createTlsServer } from 'node:tls'
 import { openGate, type RunningApp } from '@settee/boot'
 import { TestCluster } from '@settee/cluster/testing'
 import { startPostgres } from '@settee/databases/postgres'
@@ -147,6 +148,21 @@ test('what a node has said to another is of no use a second time', async () => {
   assert.ok(!said.includes('probe'))
   await closed(connect(port, host).end(said, 'latin1'))
   assert.equal(count, 1)
+})
+
+test('a service that gets between two nodes with its own certificate is found out', async () => {
+  const [leader, follower] = nodes.map(({ house }) => house.cluster!)
+  leader!.serve('between', (socket) => socket.resume().end())
+  await using between = createTlsServer(authority.issue('service'), (caller) => {
+    const callee = certified.connect({ host, port: portAt(nodes[0]!, 'cluster') })
+    pipeline(caller, callee, caller, () => caller.destroy())
+  })
+  await once(between.listen(0, host), 'listening')
+  const peer = {
+    id: leader!.self.id,
+    address: `${host}:${(between.address() as AddressInfo).port}`,
+  }
+  await assert.rejects(follower!.connect(peer, 'between').then((socket) => socket.destroy()))
 })
 
 test('the leader judges who comes through a tunnel, and not the node that brings them', async () => {

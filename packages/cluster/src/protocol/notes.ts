@@ -8,9 +8,12 @@
  *       | <========  bytes of the channel  =======> |
  *
  * A proof is an HMAC with the cluster's secret over all that was said, so the secret never travels.
+ * With TLS it covers the session too (RFC 9266): a service has a valid certificate, and could else
+ * stand between two nodes, pass their proofs on, and go on in their place.
  */
 import { createHmac } from 'node:crypto'
 import type { Socket } from 'node:net'
+import type { TLSSocket } from 'node:tls'
 import type { ClusterNode, ClusterPeer } from '@settee/boot'
 import type { Secret } from '@settee/kit'
 import type { Origin } from '@settee/wire'
@@ -44,8 +47,18 @@ export interface Status extends Pick<ClusterPeer, 'version' | 'batch' | 'doors'>
   readonly isLeaving: boolean
 }
 
-export function proofOf(secret: Secret, ...said: readonly unknown[]): string {
-  return createHmac('sha256', secret.reveal()).update(JSON.stringify(said)).digest('base64')
+const bindingBytes = 32
+
+export function proofOf(secret: Secret, socket: Socket, ...said: readonly unknown[]): string {
+  const session = (socket as Partial<TLSSocket>).exportKeyingMaterial?.(
+    bindingBytes,
+    'EXPORTER-Channel-Binding',
+    Buffer.alloc(0),
+  )
+  return createHmac('sha256', secret.reveal())
+    .update(session ?? '')
+    .update(JSON.stringify(said))
+    .digest('base64')
 }
 
 export function writeNote(socket: Socket, note: unknown): void {

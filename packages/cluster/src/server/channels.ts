@@ -52,9 +52,9 @@ export class Channels {
 
   async #greet(socket: Socket, call: Call): Promise<void> {
     const nonce = await readNote<string>(socket)
-    writeNote(socket, [call, proofOf(this.#cluster.secret, nonce, call)])
+    writeNote(socket, [call, proofOf(this.#cluster.secret, socket, nonce, call)])
     const [refusal, proof] = await readNote<[string, string]>(socket)
-    this.#check(proof, nonce, call, refusal)
+    this.#check(proof, socket, nonce, call, refusal)
     if (refusal !== '') throw new Error(refusal)
   }
 
@@ -66,9 +66,9 @@ export class Channels {
     const [call, proof] = await readNote<[Call, string]>(socket).finally(() =>
       unproved.delete(socket),
     )
-    this.#check(proof, nonce, call)
+    this.#check(proof, socket, nonce, call)
     const refusal = this.#refusalOf(call)
-    writeNote(socket, [refusal, proofOf(this.#cluster.secret, nonce, call, refusal)])
+    writeNote(socket, [refusal, proofOf(this.#cluster.secret, socket, nonce, call, refusal)])
     if (refusal !== '') socket.destroySoon()
     else if (call.client === undefined) this.served.get(call.channel)!(socket, call.from)
     else this.#house.gate.enter(call.channel, socket, call.client)
@@ -85,8 +85,8 @@ export class Channels {
     return this.#house.gate.isOpen(channel) ? '' : 'it has no such port'
   }
 
-  #check(proof: string, ...said: readonly unknown[]): void {
-    if (new Secret(proofOf(this.#cluster.secret, ...said)).matches(proof)) return
+  #check(proof: string, socket: Socket, ...said: readonly unknown[]): void {
+    if (new Secret(proofOf(this.#cluster.secret, socket, ...said)).matches(proof)) return
     throw new Error('it is no node of this cluster')
   }
 
