@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { renameSync, symlinkSync } from 'node:fs'
-import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
+import { connect, createServer, Socket, type AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { after, test, type TestContext } from 'node:test'
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls'
@@ -192,6 +192,30 @@ test('who guesses is shut out for a while, but no holder of a certificate beside
   assert.deepEqual([await statusOf('right'), await statusOf('right', ada)], [0, 200])
   clock.advance(21_000)
   assert.equal(await statusOf('right'), 200)
+})
+
+test('guesses are counted under one name of their address, however a door writes it', async (t) => {
+  const settings = { ...files, host: '0.0.0.0', token: 'right', 'gate.max-failures': '1' }
+  const { app, refusals } = await start(t, settings)
+  for (const remoteAddress of ['2001:db8::1', '::ffff:192.0.2.1']) {
+    app.house.gate.countFailure('who', `[${remoteAddress}]`)
+    app.house.gate.enter('who', new Socket(), { remoteAddress, remotePort: 1, entry: '' })
+  }
+  assert.deepEqual(refusals, ['failures', 'failures'])
+})
+
+test('one connection cannot have many requests under way, which no limit would count', async (t) => {
+  const { app, refusals } = await start(t, { ...files, token: 'right' })
+  const socket = anonymous.connect({ host, port: portOf(app.doors[0]!) })
+  await ask(socket, 'GET /api/v1/system/needs?token=x HTTP/1.1\r\nhost: a\r\n\r\n'.repeat(50))
+  socket.destroy()
+  assert.deepEqual(refusals, ['pipelining'])
+})
+
+test('a browser that got the token over TLS never sends it without', async (t) => {
+  const { url } = await start(t, { ...files, token: 'right' })
+  const { headers } = await anonymous.fetch(`${url}/?token=right`, {})
+  assert.match(headers.get('set-cookie')!, /; Secure$/)
 })
 
 test('files are renewed under load, bad ones are passed over, and a person is told', async (t) => {

@@ -104,6 +104,8 @@ export class Connection {
   readonly localAddress: string
   /** Largest frame that is accepted, in bytes; what is sent should not be larger either. */
   readonly maxFrameBytes: number
+  /** For a listener with `hasGreeting`: set by the protocol when the peer has shown its secret. */
+  isKnown = false
   readonly #socket: Socket
   readonly #writer: ByteWriter
   readonly #splitter: FrameSplitter

@@ -15,6 +15,7 @@ import {
 import { badOption, wireError } from './errors.ts'
 import type { FrameLength } from './frame-splitter.ts'
 import type { Gate } from './gate.ts'
+import { Strangers } from './strangers.ts'
 
 export interface ListenerOptions extends ConnectionLimits {
   /** What listens, for messages: `registry`, `tx`. */
@@ -29,6 +30,8 @@ export interface ListenerOptions extends ConnectionLimits {
   readonly gate?: Gate | undefined
   /** Most connections at once; further ones are closed on arrival. Default 10,000. */
   readonly maxConnections?: number
+  /** Whether little is taken of a connection until it `isKnown`. Default false. */
+  readonly hasGreeting?: boolean
   readonly frameLength: FrameLength
   /** Makes the handler of a new connection. */
   readonly accept: (connection: Connection) => ConnectionHandler
@@ -38,6 +41,7 @@ export class Listener {
   readonly #options: ListenerOptions
   readonly #connectionOptions: ConnectionOptions
   readonly #connections = new Set<Connection>()
+  readonly #strangers = new Strangers()
   readonly #server: Server
   readonly #host: string
   #starting: Promise<void> | undefined
@@ -110,7 +114,8 @@ export class Listener {
 
   #onSocket(socket: Socket): void {
     const { accept, frameLength } = this.#options
-    void new Connection(socket, frameLength, accept, this.#connectionOptions)
+    const connection = new Connection(socket, frameLength, accept, this.#connectionOptions)
+    if (this.#options.hasGreeting) this.#strangers.watch(socket, connection)
   }
 }
 

@@ -65,8 +65,8 @@ export function createExchangeDoor<All extends Exchanges>(options: DoorOptions<A
   }
   const hall = { ...options, wheel: new TimerWheel({ clock }), visitors: new Map() } as Hall
   const accept = (connection: Connection) => new Visitor(hall, connection).peer
-  const { maxFrameBytes } = protocol
-  return new Listener({ name, host, port, allowRemote, gate, maxFrameBytes, frameLength, accept })
+  const limits = { allowRemote, gate, maxFrameBytes: protocol.maxFrameBytes, hasGreeting: true }
+  return new Listener({ name, host, port, ...limits, frameLength, accept })
 }
 
 class Visitor {
@@ -146,6 +146,7 @@ class Visitor {
     }
     this.#visit = welcome(client, this.peer.connection)
     this.#client = client
+    this.peer.connection.isKnown = true
     visitors.set(client, this)
     this.#helloTimer.cancel()
   }

@@ -109,7 +109,8 @@ export function checkToken(request: IncomingMessage, url: URL, token: Secret): v
 /** The cookie that lets the console's own requests in, once it was opened with the token. */
 export function tokenCookie(request: IncomingMessage, token: Secret): string {
   const value = encodeURIComponent(token.reveal())
-  return `${cookieName(request)}=${value}; Path=/; HttpOnly; SameSite=Strict`
+  const secure = originOf(request.socket).isSecure ? '; Secure' : ''
+  return `${cookieName(request)}=${value}; Path=/; HttpOnly; SameSite=Strict${secure}`
 }
 
 /** Cookies are shared by all ports of a host, so that each process there needs its own. */

@@ -19,7 +19,7 @@ export function createDoor(shell: Shell, host: string, port: number): Listener {
   }
   const wheel = new TimerWheel({ clock })
   const accept = (connection: Connection) => new Visitor(shell, connection, wheel).link.peer
-  const limits = { allowRemote, gate, maxConnections, maxFrameBytes }
+  const limits = { allowRemote, gate, maxConnections, maxFrameBytes, hasGreeting: true }
   return new Listener({ name: 'config', host, port, ...limits, frameLength, accept })
 }
 
@@ -48,6 +48,7 @@ class Visitor implements Answerer {
       throw refused('the token is wrong; set SETTEE_TOKEN to that of the control plane')
     }
     if (this.#session !== undefined) throw refused('hello is said once')
+    this.link.peer.connection.isKnown = true
     this.#session = fleet.join(hello, ip, this.link)
     this.#helloTimer?.cancel()
     this.#helloTimer = undefined

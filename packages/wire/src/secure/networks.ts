@@ -8,11 +8,9 @@ export class Networks {
   /** @throws SETTEE_WIRE_BAD_OPTION. */
   constructor(text: string) {
     for (const entry of text.split(/[\s,]+/).filter(Boolean)) {
-      const [, door = '', ip = '', bits] = /^([\w-]+)=([^/]+)(?:\/(\d+))?$/.exec(entry) ?? []
+      const [, door = '', network = ''] = /^([\w-]+)=(.*)$/.exec(entry) ?? []
       const list = this.#byDoor.get(door) ?? new BlockList()
-      try {
-        list.addSubnet(ip, Number(bits ?? (isIPv6(ip) ? 128 : 32)), familyOf(ip))
-      } catch {
+      if (!addNetwork(list, network)) {
         throw badOption(`--allow-plaintext takes a list like tx=10.1.0.0/16, not "${entry}"`)
       }
       this.#byDoor.set(door, list)
@@ -30,8 +28,24 @@ export class Networks {
 
   /** Under this very word. */
   names(word: string, ip: string): boolean {
-    return this.#byDoor.get(word)?.check(ip, familyOf(ip)) === true
+    return isListed(this.#byDoor.get(word), ip)
   }
+}
+
+/** @returns false for a text that is neither an address nor like `10.1.0.0/16`. */
+export function addNetwork(list: BlockList, text: string): boolean {
+  const [, ip = '', bits] = /^([^/]+)(?:\/(\d+))?$/.exec(text) ?? []
+  try {
+    list.addSubnet(ip, Number(bits ?? (isIPv6(ip) ? 128 : 32)), familyOf(ip))
+    return true
+  } catch {
+    return false
+  }
+}
+
+/** For an address of either family. */
+export function isListed(list: BlockList | undefined, ip: string): boolean {
+  return list?.check(ip, familyOf(ip)) === true
 }
 
 function familyOf(ip: string): 'ipv4' | 'ipv6' {

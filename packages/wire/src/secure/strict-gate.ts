@@ -22,6 +22,7 @@ export const refusals = {
   connections: 'it has too many connections; see --gate.max-connections',
   rate: 'it connects too often; see --gate.max-connects',
   failures: 'it has given too many wrong tokens or passwords; see --gate.max-failures',
+  pipelining: 'it sends requests of HTTP without waiting for their answers',
   slow: 'its handshake takes too long; see --gate.handshake-limit',
   handshake: 'its handshake has failed; does it trust our authority, and call us by our name?',
   plaintext: 'it speaks no TLS, and is not listed in --allow-plaintext',
@@ -57,6 +58,8 @@ interface Post {
 
 /** Of one event: TLS and a pipeline in each direction are more than the ten at which Node warns. */
 const maxListeners = 20
+/** Of a connection: one that is just leaving, and the next. At a follower each costs a tunnel. */
+const maxOpenAnswers = 2
 const tlsHandshake = 0x16
 /** The door at which one address brings the clients of a whole node. */
 const nodesDoor = 'cluster'
@@ -69,6 +72,7 @@ export class StrictGate extends Gate {
   readonly #networks: Networks
   readonly #accounts: Accounts
   readonly #posts = new Map<string, Post>()
+  readonly #answers = new WeakMap<Socket, Set<ServerResponse>>()
   /** By both ends of the connection: Node does not tell which socket it has wrapped. */
   readonly #handshakes = new Map<string, (socket: TLSSocket) => void>()
   /** Browsers offer both protocols and get the first; gRPC offers the second alone. */
@@ -138,7 +142,7 @@ export class StrictGate extends Gate {
     this.#posts.set(door, post)
     // In the place of the event, so that no listener, whenever it was added, gets a raw socket.
     server.emit = (event: string, ...values: unknown[]) => {
-      if (event === 'request') this.#watchAnswer(door, values[1] as ServerResponse)
+      if (event === 'request' && !this.#watchAnswer(door, values[1] as ServerResponse)) return true
       if (event !== 'connection') return emit(event, ...values)
       this.#arrive(post, values[0] as Socket)
       return true
@@ -163,11 +167,24 @@ export class StrictGate extends Gate {
     for (const socket of account.anonymous) this.#refuse('failures', door, socket, ip)
   }
 
-  #watchAnswer(door: string, response: ServerResponse): void {
-    const { remoteAddress = '' } = response.req.socket
-    response.once('finish', () => {
-      if (response.statusCode === 401) this.countFailure(door, remoteAddress)
-    })
+  /** @returns whether the request is to be served. */
+  #watchAnswer(door: string, response: ServerResponse): boolean {
+    const { socket } = response.req
+    const ip = plainIp(socket.remoteAddress ?? '')
+    if (socket.destroyed) return false
+    const open = this.#answers.get(socket) ?? new Set<ServerResponse>()
+    const settle = (one: ServerResponse): void => {
+      if (open.delete(one) && one.statusCode === 401) this.countFailure(door, ip)
+    }
+    // A guess counts also when its answer never leaves: a right one would have had its effect.
+    if (!this.#answers.has(socket))
+      this.#answers.set(
+        socket.once('close', () => open.forEach(settle)),
+        open,
+      )
+    open.add(response.once('finish', () => settle(response)))
+    if (open.size > maxOpenAnswers) this.#refuse('pipelining', door, socket, ip)
+    return !socket.destroyed
   }
 
   #arrive(post: Post, socket: Socket): void {
@@ -323,9 +340,9 @@ function endsOf({ remoteAddress, remotePort, localAddress, localPort }: Socket):
   return `${remoteAddress} ${remotePort} ${localAddress} ${localPort}`
 }
 
-/** A port on `::` sees the clients of IPv4 in disguise. */
+/** A port on `::` sees the clients of IPv4 in disguise, and some doors write IPv6 in brackets. */
 function plainIp(address: string): string {
-  return address.replace(/^::ffff:(?=\d+\.)/, '')
+  return address.replaceAll(/[[\]]/g, '').replace(/^::ffff:(?=\d+\.)/, '')
 }
 
 function ignore(): void {}
