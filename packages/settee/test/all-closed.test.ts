@@ -1,0 +1,107 @@
+/** TLS, a login and several nodes at once, as in production, with an application at work. */
+import assert from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { after, test } from 'node:test'
+import { openGate, type RunningApp } from '@settee/boot'
+import { TestCluster } from '@settee/cluster/testing'
+import { startPostgres } from '@settee/databases/postgres'
+import { systemClock } from '@settee/kit'
+import { createControlPlane } from '@settee/server'
+import * as settee from '../src/index.ts'
+import { flagsOf, host, portOf, TestAuthority, until } from './test-authority.ts'
+
+const [token, password] = ['a-long-secret-of-services', 'the first way in']
+const stack = new AsyncDisposableStack()
+after(() => stack.disposeAsync())
+const authority = stack.adopt(new TestAuthority(), (one) => one.remove())
+const database = stack.adopt(await startPostgres(), (one) => one.stop())
+const cluster = stack.use(new TestCluster(database.url, createControlPlane()))
+const common = { token, 'tls.name': 'member', 'gate.handshake-limit': '1m', 'log.level': 'error' }
+const filesOf = (name: string) => authority.settingsOf(name, { hosts: ['member'] })
+const trust = { 'tls.ca': filesOf('person')['tls.ca']!, 'tls.name': 'member' }
+const { gate } = await openGate(trust, systemClock)
+const urlOf = ({ doors }: RunningApp) =>
+  `https://${host}:${portOf(doors.find(({ name }) => name === 'http')!)}`
+const file = join(authority.dir, 'password')
+writeFileSync(file, password)
+
+async function startNode(index: number): Promise<RunningApp> {
+  const node = await cluster.start(index, {
+    ...common,
+    ...filesOf(`node-${index}`),
+    'cluster.lease': '30s',
+    'mq.copy-timeout': '1m',
+    'mq.min-free': '0',
+    'login.enabled': 'true',
+    'login.admin-password-file': file,
+  })
+  await until(() => node.house.troubles().length === 0)
+  return node
+}
+
+/** Again while no leader answers. */
+async function ask(node: RunningApp, bearer: string, path: string, fields?: object) {
+  const headers = { authorization: `Bearer ${bearer}`, 'content-type': 'application/json' }
+  const init = { headers, ...(fields && { method: 'POST', body: JSON.stringify(fields) }) }
+  let answer: Response | undefined
+  await until(async () => {
+    answer = await gate.fetch(`${urlOf(node)}/api/${path}`, init).catch(() => undefined)
+    return answer !== undefined && answer.status < 502
+  })
+  return answer!
+}
+
+test('an application and a person go on through a takeover, and the token gains nothing', async (t) => {
+  const nodes = [await startNode(0), ...(await Promise.all([startNode(1), startNode(2)]))] as const
+  const [last, url] = [nodes[2], nodes.map(urlOf).join()]
+  const grant = await ask(last, '', 'login/bearer', { name: 'admin', password })
+  const { token: admin } = (await grant.json()) as { token: string }
+  const echo = settee.defineContract('shop.Echo', { say: settee.method<string, string>({}) })
+  const [news, chore] = [settee.topic<string>('news'), settee.job<string>('chore')]
+  const shop = settee.defineSettings('shop', { word: { type: 'string', default: '', summary: '' } })
+  const done = new Set<string>()
+  const app = await settee
+    .createApp({ name: 'shop' })
+    .use(shop)
+    .use(settee.serve(echo, { say: (text) => text }))
+    .use(settee.consume(news, (body) => void done.add(`message ${body}`)))
+    .use(settee.schedule(chore, {}, ({ payload }) => void done.add(`run ${payload}`)))
+    .start({ argv: flagsOf({ ...common, ...filesOf('shop'), url }) })
+  const { house } = stack.adopt(app, (one) => one.stop())
+  let moveCount = 0
+  stack.defer(house.controlPlane.addressOf('tx').onMove!(() => moveCount++))
+
+  async function useAll(word: string): Promise<void> {
+    const work = async () => {
+      await settee.producer(house).send(news, await settee.client(house, echo).say(word))
+      await settee.jobs(house).enqueue(chore, word)
+      return true
+    }
+    const tell = (error: Error) => t.diagnostic(error.message)
+    await until(() => settee.transactions(house).run({ name: word }, work).catch(tell))
+    await until(() => done.has(`message ${word}`) && done.has(`run ${word}`))
+    const set = (who: string) =>
+      ask(last, who, 'v1/config/applications/shop/set', { values: { 'shop.word': word } })
+    assert.equal((await set(token)).status, 401)
+    assert.equal((await ask(last, token, 'v1/backup/file', {})).status, 401)
+    await until(async () => (await set(admin)).ok)
+    await until(() => shop.of(house).word === word)
+    await until(async () => {
+      // Spans may be lost with a node.
+      house.tracer.open('server', word, undefined)?.end()
+      return (await (await ask(last, admin, 'v1/observe/traces')).text()).includes(word)
+    })
+  }
+
+  await useAll('earlier')
+  const home = await house.controlPlane.findUrl().catch(() => '')
+  const mustMove = home === urlOf(nodes[0])
+  await nodes[0].stop()
+  await cluster.leader()
+  await useAll('afterwards')
+  // After a stall it may have settled on a follower.
+  assert.ok(moveCount > 0 || !mustMove)
+  assert.match(await (await ask(last, admin, 'v1/backup/file', {})).text(), /^settee backup/)
+  assert.deepEqual(cluster.failures, [])
+})
