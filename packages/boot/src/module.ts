@@ -155,7 +155,7 @@ export interface Part<Offered extends Methods = Methods> {
   /** Has the limits and circuit breakers of all modules that come after this one. */
   readonly guard?: Guard
   /** Knows the people who ask at the HTTP port; with it, each method needs its role. */
-  readonly login?: Login
+  readonly login?: Login | undefined
   /** Writes down what all modules that come after this one say. */
   readonly log?: LogWriter
   /** Texts for programs at the root of the HTTP port, by path, as `/metrics`; each is given `Accept`. */

@@ -19,6 +19,9 @@ import { loginError } from './errors.ts'
 import type { Desk } from './server/desk.ts'
 import { settings } from './settings.ts'
 
+const forgotten =
+  'the journal has a login, so it stays on; give --login.enabled, or --login.abandoned'
+
 /** With `--login.enabled` people log in, and each method of the API asks for a role. */
 export const login: Module = defineModule({
   name: 'login',
@@ -26,7 +29,9 @@ export const login: Module = defineModule({
   settings,
   api: loginApi,
   create(house, config) {
-    const { enabled } = config
+    const { enabled, abandoned } = config
+    if (enabled && abandoned)
+      throw loginError('SETTEE_LOGIN_BAD_OPTION', 'give --login.enabled or --login.abandoned')
     if (!enabled && (config['admin-password-file'] !== '' || config['oidc-issuer'] !== '')) {
       throw loginError(
         'SETTEE_LOGIN_BAD_OPTION',
@@ -42,35 +47,38 @@ export const login: Module = defineModule({
         throw loginError('SETTEE_LOGIN_OFF', 'there is no login; start with --login.enabled')
       return (await import('./server/users.ts')).serveUsers(desk)
     })
-    if (!enabled) {
-      const warning = 'there are users, but nobody has to log in: --login.enabled is missing'
-      return {
-        handlers: handlers!,
-        open: async () => void (accounts.users.size > 0 && house.log.warn(warning)),
-      }
+    // A forgotten option must not give the token of services all rights.
+    const isOn = (): boolean => enabled || (accounts.wasUsed && !abandoned)
+    async function load(): Promise<void> {
+      if (!enabled) house.log.warn(forgotten)
+      const [{ Desk }, { openDoor }] = await Promise.all([
+        import('./server/desk.ts'),
+        import('./server/door.ts'),
+      ])
+      desk = new Desk(house, config, accounts, (command) =>
+        // People must get in when the disk is full: that is when they are needed.
+        replica.proposeAsync(command, { reserve: true }),
+      )
+      door = await openDoor(desk)
+    }
+    const entrance: Login = {
+      identify: (request) => door?.identify(request),
+      async answer(request, response, url) {
+        if (door === undefined) throw bootError('SETTEE_HTTP_UNAVAILABLE', 'the login is starting')
+        await door.answer(request, response, url)
+      },
     }
     return {
       handlers: handlers!,
-      login: {
-        identify: (request) => door?.identify(request),
-        async answer(request, response, url) {
-          if (door === undefined)
-            throw bootError('SETTEE_HTTP_UNAVAILABLE', 'the login is starting')
-          await door.answer(request, response, url)
-        },
+      get login() {
+        return isOn() ? entrance : undefined
       },
       async start() {
-        const [{ Desk }, { openDoor }] = await Promise.all([
-          import('./server/desk.ts'),
-          import('./server/door.ts'),
-        ])
-        desk = new Desk(house, config, accounts, (command) =>
-          // People must get in when the disk is full: that is when they are needed.
-          replica.proposeAsync(command, { reserve: true }),
-        )
-        door = await openDoor(desk)
+        if (isOn()) await load()
+        else if (!abandoned) accounts.onFirstUse = () => void load().catch(house.fail)
       },
       async open() {
+        if (!isOn()) return
         const hasAdmin = accounts.users.values().some(({ role }) => role === 'admin')
         if (hasAdmin || config['admin-password-file'] !== '' || config['oidc-issuer'] !== '') return
         house.log.warn('no admin can log in; start with --login.admin-password-file FILE')
@@ -82,15 +90,30 @@ export const login: Module = defineModule({
 class AccountMachine extends JsonCommands<Command> implements Accounts {
   users = new Map<string, User>()
   sessions = new Map<string, Session>()
+  /** Of people who come through a provider nothing else may be left. */
+  wasUsed = false
+  onFirstUse: (() => void) | undefined
 
+  #noteUse(): void {
+    if (!this.wasUsed) this.onFirstUse?.()
+    this.wasUsed = true
+  }
   apply(command: Command): string | undefined {
+    this.#noteUse()
     return stepAccounts(this, command)
   }
   snapshot(): Uint8Array {
-    return Buffer.from(JSON.stringify([[...this.users.values()], [...this.sessions.values()]]))
+    return Buffer.from(
+      JSON.stringify([[...this.users.values()], [...this.sessions.values()], this.wasUsed]),
+    )
   }
   restore(bytes: Uint8Array): void {
-    const [users, sessions] = JSON.parse(Buffer.from(bytes).toString()) as [User[], Session[]]
+    const [users, sessions, wasUsed] = JSON.parse(Buffer.from(bytes).toString()) as [
+      User[],
+      Session[],
+      boolean,
+    ]
+    if (wasUsed) this.#noteUse()
     this.users = new Map(users.map((user) => [user.name, user]))
     this.sessions = new Map(sessions.map((session) => [session.id, session]))
   }

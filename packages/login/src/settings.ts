@@ -11,6 +11,12 @@ export const settings = {
     default: false,
     summary: 'People log in and have roles; --token is then for services alone.',
   },
+  abandoned: {
+    type: 'boolean',
+    default: false,
+    summary: 'Does without a login, though the journal has had one.',
+  },
+  proxies: text('', 'Proxies whose X-Forwarded-For is believed, as 10.1.0.0/16,10.2.0.7.'),
   'admin-password-file': text(
     '',
     'File with the password of "admin": the first way in, and the last.',

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createApp, http } from '@settee/boot'
-import { follow } from '@settee/boot/testing'
+import { follow, until } from '@settee/boot/testing'
 import { cluster } from '@settee/cluster/module'
 import { TestCluster } from '@settee/cluster/testing'
 import { startPostgres } from '@settee/databases/postgres'
@@ -21,20 +21,26 @@ test('a session holds on each node, under a new leader and without any; the chai
   const nodes = stack.use(new TestCluster(database.url, app))
   const first = await nodes.start(0, settings)
   await nodes.leader()
-  const second = await nodes.start(1, settings)
-  const admin = await new Visitor(urlOf(second)).logIn()
+  // Its option was forgotten, and it has answered before there was any user.
+  const second = await nodes.start(1, { token: settings.token, 'log.level': 'off' })
+  const service = new Visitor(urlOf(second), { authorization: `Bearer ${settings.token}` })
+  await service.status('v1/cluster/nodes')
+  const admin = await (await new Visitor(urlOf(first)).logIn()).add('ada', 'admin')
+  admin.url = urlOf(second)
+  await until(async () => (await admin.status('v1/cluster/nodes')) === 200)
   const vera = await admin.add('vera', 'viewer')
   assert.equal(await new Visitor(urlOf(first), vera.headers).status(), 200)
   assert.equal(await vera.status('v1/login/users'), 403)
 
   await first.stop()
   await nodes.leader()
+  assert.equal(await service.status(), 401)
   admin.url = urlOf(await nodes.start(0, settings))
   const stream = await follow(admin.url, '/system/needs', { headers: vera.headers })
   await stream.until('/system/needs')
   assert.equal(await admin.status('v1/login/users/vera/remove', {}), 200)
   await stream.ended
-  assert.partialDeepStrictEqual(second.house.changes.chain, { linkCount: 4, break: null })
+  assert.partialDeepStrictEqual(second.house.changes.chain, { linkCount: 6, break: null })
 
   await database.stop()
   await second.stop()

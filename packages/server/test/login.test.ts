@@ -46,6 +46,7 @@ test('every method refuses all below its role, also as a stream, and takes that 
   for (const path of ['mq/topics/x/messages', 'tx/orphans', 'tx/transactions/x']) {
     assert.equal(await viewer.status(`v1/${path}`), 403)
   }
+  assert.equal(await operator.status('v1/backup/file', {}), 403)
   assert.equal((await ask(url, '/metrics', { headers: service.headers })).status, 200)
   assert.equal((await ask(url, '/metrics')).status, 401)
 })
@@ -180,9 +181,63 @@ test('sessions outlive a restart, but not their password, and the journal has ne
     assert.ok(!journal.includes(secret))
 })
 
+test('behind a proxy a guesser shuts out nobody else, and only the proxy is believed', async () => {
+  for (const [proxies, status] of [
+    ['10.0.0.1,127.0.0.0/8', 200],
+    ['10.0.0.1', 429],
+  ] as const) {
+    const at = urlOf(await startPlane(stack, { ...loginSettings(stack), 'login.proxies': proxies }))
+    const from = (hops: string, password = adminPassword) =>
+      new Visitor(at, { 'x-forwarded-for': hops }).status('login/bearer', {
+        name: 'admin',
+        password,
+      })
+    for (let i = 0; i < 5; i++) await from(`198.51.100.${i}, 192.0.2.1, 10.0.0.1`, 'wrong')
+    assert.deepEqual([await from('192.0.2.1'), await from('192.0.2.2')], [429, status])
+  }
+})
+
+test('through Nacos the token of services reads, and only a password of its own writes', async () => {
+  for (const [own, answer] of [
+    ['', /--nacos.password/],
+    ['sesame', /^true$/],
+  ] as const) {
+    const settings = { ...loginSettings(stack), 'nacos.enabled': 'true', 'nacos.password': own }
+    const { doors } = await startPlane(stack, settings)
+    const at = `http://${doors.find(({ name }) => name === 'nacos')!.address}`
+    const path = `/nacos/v1/cs/configs?dataId=a&group=b&content=c&username=nacos&password=${own || settings.token}`
+    assert.equal((await ask(at, path)).status, 404)
+    for (const method of ['POST', 'DELETE'])
+      assert.match((await ask(at, path, { method })).text, answer)
+  }
+})
+
+test('a login that was used stays on without its option, until it is abandoned', async () => {
+  const settings = loginSettings(stack)
+  const bare = {
+    token: settings.token,
+    'log.level': 'off',
+    data: `${settings['login.admin-password-file']}-data`,
+  }
+  const first = await startPlane(stack, { ...settings, ...bare })
+  // No user and no session is left, as with a provider.
+  await (await new Visitor(urlOf(first)).logIn()).ask('login/logout', {})
+  await first.stop()
+  for (const [more, status] of [
+    [{}, 401],
+    [{ 'login.abandoned': 'true' }, 200],
+  ] as const) {
+    const next = await startPlane(stack, { ...bare, ...more })
+    assert.equal(await new Visitor(urlOf(next), service.headers).status(), status)
+    await next.stop()
+  }
+})
+
 test('settings that would protect nothing are refused', async () => {
   for (const [key, value] of Object.entries({
     enabled: 'false',
+    abandoned: 'true',
+    proxies: '10.0.0.0/',
     'admin-password-file': 'missing',
     'oidc-issuer': 'http://id.example',
   })) {

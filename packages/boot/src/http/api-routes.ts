@@ -76,11 +76,11 @@ export function createApiRoutes(house: House, version: string): Hono {
       house.parts.map(({ module }) => module),
       version,
     )
-  const hasLogin = house.parts.some(({ part }) => part.login)
   const only =
     (least: Role, handle: (context: Context) => Response | Promise<Response>) =>
     (context: Context) => {
-      if (hasLogin) checkRole(callerOf(context.env), least)
+      // Each time: a node may learn of a login from the journal.
+      if (house.parts.some(({ part }) => part.login)) checkRole(callerOf(context.env), least)
       return handle(context)
     }
   let openApi: object | undefined

@@ -281,8 +281,10 @@ class NodeHttpServer implements HttpServer {
         `${topic} cannot be followed: ${error.message}`,
       )
     }
+    const holds = () =>
+      this.#options.login?.() === login && login?.identify(request)?.role === caller?.role
     if (request.method === 'HEAD') response.end()
-    else this.#streams.open(response, topics, () => login?.identify(request)?.role === caller?.role)
+    else this.#streams.open(response, topics, holds)
   }
 }
 

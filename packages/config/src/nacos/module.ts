@@ -5,6 +5,7 @@ import type { ConfigStore, NacosServer } from '@settee/nacos/server'
 import { formatAddress } from '@settee/wire'
 import { hostSetting } from '@settee/kit'
 import { idOf } from '../core/store.ts'
+import { refused } from '../errors.ts'
 import { documentsOf, type DocumentKey, type Documents } from '../module.ts'
 
 /** Stands behind `config`, whose checks, record and hiding of secrets hold here too. */
@@ -22,6 +23,10 @@ export const nacos: Module = defineModule({
     if (!enabled) return {}
     const { clock, log, allowRemote, gate, token } = house
     const password = own.isEmpty ? token : own
+    const checkWriter = (): void => {
+      if (!own.isEmpty || !house.parts.some(({ part }) => part.login)) return
+      throw refused('with a login the token of services only reads; writers need --nacos.password')
+    }
     let server: NacosServer | undefined
     const doorOf = (protocol: string, one: NacosServer['http']) => ({
       address: formatAddress(host, one.port),
@@ -35,7 +40,7 @@ export const nacos: Module = defineModule({
       ],
       async start() {
         const { serveConfigs, startNacosServer } = await import('@settee/nacos/server')
-        const services = [serveConfigs(storeOf(documentsOf(house)), clock)]
+        const services = [serveConfigs(storeOf(documentsOf(house), checkWriter), clock)]
         server = await startNacosServer({
           services,
           host,
@@ -56,11 +61,14 @@ export const nacos: Module = defineModule({
   },
 })
 
-function storeOf(documents: Documents): ConfigStore {
+function storeOf(documents: Documents, checkWriter: () => void): ConfigStore {
   return {
     idOf: (key) => idOf(keyOf(key)),
     read: (key) => documents.read(keyOf(key)),
-    write: (key, content, options) => documents.write(keyOf(key), content, options),
+    async write(key, content, options) {
+      checkWriter()
+      return documents.write(keyOf(key), content, options)
+    },
     onChange: (listener) => documents.onChange((key) => listener(idOf(key))),
   }
 }

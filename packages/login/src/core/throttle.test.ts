@@ -16,3 +16,10 @@ for (const [name, count, attemptOf] of attacks) {
     assert.equal(all.filter((one) => typeof one === 'function').length, count)
   })
 }
+
+test('attempts that are taken back push no count out', () => {
+  const throttle = new Throttle()
+  for (let i = 0; i < 5; i++) throttle.attempt('ada', 'a', 0)
+  for (let i = 0; i < 50_010; i++) (throttle.attempt(`n${i}`, 'a', 0) as () => void)()
+  assert.equal(typeof throttle.attempt('ada', 'a', 0), 'number')
+})

@@ -40,7 +40,10 @@ export class Throttle {
       this.#counters.set(key, counter)
     }
     return () => {
-      for (const { counter } of all) counter.count--
+      // Empty ones cost a guesser nothing, and would push the full ones out.
+      for (const { key, counter } of all) {
+        if (--counter.count === 0 && this.#counters.get(key) === counter) this.#counters.delete(key)
+      }
     }
   }
 }

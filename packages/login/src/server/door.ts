@@ -6,9 +6,11 @@
  *     GET  oidc, callback   to the provider       POST logout, password, token
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import { BlockList, isIP } from 'node:net'
 import { bootError, checkRole, readCookie, readJsonBody, sendJson, type Login } from '@settee/boot'
 import { checkQuietly, isSetteeError, messageOf, type StandardSchema } from '@settee/kit'
 import { originOf } from '@settee/wire'
+import { addNetwork, isListed } from '@settee/wire/secure'
 import * as v from 'valibot'
 import { minPasswordLength, type Me } from '../api.ts'
 import type { Session } from '../core/accounts.ts'
@@ -35,11 +37,16 @@ export async function openDoor(desk: Desk): Promise<Login> {
 
 class Door implements Login {
   readonly #desk: Desk
+  readonly #proxies = new BlockList()
   readonly #provider: Provider | undefined
 
   constructor(desk: Desk, provider: Provider | undefined) {
     this.#desk = desk
     this.#provider = provider
+    for (const network of desk.config.proxies.split(/[\s,]+/).filter(Boolean)) {
+      if (addNetwork(this.#proxies, network)) continue
+      throw loginError('SETTEE_LOGIN_BAD_OPTION', `"${network}" of --login.proxies is no network`)
+    }
   }
 
   identify(request: IncomingMessage): Session | undefined {
@@ -104,14 +111,14 @@ class Door implements Login {
   }
 
   async #logIn(request: IncomingMessage): Promise<Grant> {
-    const address = addressOf(request)
+    const address = this.#addressOf(request)
     const given = await read(request, Credentials)
     const user = await this.#desk.checkPassword(given.name, given.password, address)
     return this.#desk.logIn(user ?? { name: given.name, role: 'admin' }, address, user && { user })
   }
 
   async #changePassword(request: IncomingMessage, name: string): Promise<void> {
-    const address = addressOf(request)
+    const address = this.#addressOf(request)
     const given = await read(request, NewPassword)
     if (given.newPassword.length < minPasswordLength) {
       throw bootError(
@@ -137,7 +144,10 @@ class Door implements Login {
       throw loginError('SETTEE_LOGIN_REFUSED', 'this browser has not begun it, or too long ago')
     this.#setCookie(response, 'flow', '', 0)
     const person = await provider.finish(seed, url.search)
-    await this.#replaceSession(response, await this.#desk.logIn(person, addressOf(response.req)))
+    await this.#replaceSession(
+      response,
+      await this.#desk.logIn(person, this.#addressOf(response.req)),
+    )
     return provider.homeUrl
   }
 
@@ -180,10 +190,16 @@ class Door implements Login {
     ]
     response.appendHeader('set-cookie', parts.join('; '))
   }
-}
 
-function addressOf({ socket }: IncomingMessage): string {
-  return originOf(socket).remoteAddress
+  /** From the right, where proxies add: what stands further left, the client may have written. */
+  #addressOf({ socket, headers }: IncomingMessage): string {
+    const hops = String(headers['x-forwarded-for'])
+      .split(',')
+      .map((hop) => hop.trim())
+    let address = originOf(socket).remoteAddress
+    while (isListed(this.#proxies, address) && isIP(hops.at(-1) ?? '') !== 0) address = hops.pop()!
+    return address
+  }
 }
 
 async function read<Value>(
