@@ -17,7 +17,7 @@ after(() => stack.disposeAsync())
 const authority = stack.adopt(new TestAuthority(), (one) => one.remove())
 const database = stack.adopt(await startPostgres(), (one) => one.stop())
 const cluster = stack.use(new TestCluster(database.url, createControlPlane()))
-const common = { token, 'tls.name': 'member', 'gate.handshake-limit': '1m', 'log.level': 'error' }
+const forAll = { token, 'tls.name': 'member', 'gate.handshake-limit': '1m', 'log.level': 'error' }
 const filesOf = (name: string) => authority.settingsOf(name, { hosts: ['member'] })
 const trust = { 'tls.ca': filesOf('person')['tls.ca']!, 'tls.name': 'member' }
 const { gate } = await openGate(trust, systemClock)
@@ -28,7 +28,7 @@ writeFileSync(file, password)
 
 async function startNode(index: number): Promise<RunningApp> {
   const node = await cluster.start(index, {
-    ...common,
+    ...forAll,
     ...filesOf(`node-${index}`),
     'cluster.lease': '30s',
     'mq.copy-timeout': '1m',
@@ -67,7 +67,7 @@ test('an application and a person go on through a takeover, and the token gains 
     .use(settee.serve(echo, { say: (text) => text }))
     .use(settee.consume(news, (body) => void done.add(`message ${body}`)))
     .use(settee.schedule(chore, {}, ({ payload }) => void done.add(`run ${payload}`)))
-    .start({ argv: flagsOf({ ...common, ...filesOf('shop'), url }) })
+    .start({ argv: flagsOf({ ...forAll, ...filesOf('shop'), url }) })
   const { house } = stack.adopt(app, (one) => one.stop())
   let moveCount = 0
   stack.defer(house.controlPlane.addressOf('tx').onMove!(() => moveCount++))

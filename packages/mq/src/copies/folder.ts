@@ -276,8 +276,8 @@ export class Folder implements Copy {
 }
 
 /** They come from a peer. A repair that was written down and cannot be done would fail at each start. */
-function checkNames(request: Partial<Block & Repair>): void {
-  const { name, patches = [], published = [], removed = [] } = request
+function checkNames(request: object): void {
+  const { name, patches = [], published = [], removed = [] } = request as Partial<Block & Repair>
   for (const one of [name, ...patches.map((patch) => patch.name), ...published, ...removed]) {
     if (one === undefined || isLogFile(one.replace(/\.(staged|tmp)$/, ''))) continue
     throw new Error(`${JSON.stringify(one)} is no file of the queue`)
