@@ -26,3 +26,9 @@ it('more than 4096 ids in one ms borrow from the next', () => {
   for (let i = 1; i < 5000; i++) ids.next(now)
   assert.equal(ids.next(now + 1), first + 5000)
 })
+
+it('a clock that is beyond all ids gives none twice, and none that no journal can read', () => {
+  const ids = new IdSequence(0)
+  const [first, absurd] = [ids.next(now), Date.UTC(2099, 0)]
+  assert.deepEqual([ids.next(absurd), ids.next(absurd)], [first + 1, first + 2])
+})

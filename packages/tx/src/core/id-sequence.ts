@@ -12,6 +12,8 @@
 /** Instant at which the ids start, in ms since the Unix epoch. */
 const firstInstantMs = 1_588_435_200_000
 const idsPerMs = 4096
+/** In 2089. A clock beyond it is not followed: its ids would repeat, and their records be unreadable. */
+const maxIdByClock = 2 ** 53 - 2 ** 46
 
 export class IdSequence {
   #last: number
@@ -23,7 +25,8 @@ export class IdSequence {
 
   /** A new id. @param now wall time in ms. */
   next(now: number): number {
-    this.#last = Math.max(this.#last + 1, (now - firstInstantMs) * idsPerMs)
+    const byClock = (now - firstInstantMs) * idsPerMs
+    this.#last = Math.max(this.#last + 1, byClock > maxIdByClock ? 0 : byClock)
     return this.#last
   }
 }
