@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createManualClock, type SetteeError } from '@settee/kit'
 import type { ByteReader, ByteWriter } from '@settee/wire'
+import type { JournalOwner } from './journal.ts'
 import { createMemoryJournal, type MemoryJournal } from './memory-journal.ts'
 import { createReplica, type Replica, type ReplicaOptions, type StateMachine } from './replica.ts'
 
@@ -120,6 +121,8 @@ test('a machine that throws fails the replica: nothing is applied behind the def
     ['fulfilled', 'rejected', 'rejected'],
   )
   assert.deepEqual(machine.applied, [1])
+  const owner = replica as Partial<JournalOwner>
+  assert.throws(() => owner.machine!.snapshot(), { code: 'SETTEE_JOURNAL_APPLY_FAILED' })
   assert.deepEqual(
     failures.map((error) => error.code),
     ['SETTEE_JOURNAL_APPLY_FAILED'],

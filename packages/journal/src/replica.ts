@@ -179,8 +179,9 @@ class JournaledReplica<Command, Result> implements Replica<Command, Result>, Jou
     )
   }
 
-  /** For the journal. */
+  /** For the journal. Throws after a failure: a snapshot would hand a broken state to all nodes. */
   get machine(): StateMachine<Command, Result> {
+    if (this.#failure !== undefined) throw this.#failure
     return this.#machine
   }
 
