@@ -40,7 +40,7 @@ export interface Cluster {
   readonly self: ClusterNode
   /** Where the journal is, without user and password. */
   readonly database: string
-  /** The others; one that has stopped in order, or was not heard for an hour, is left out. */
+  /** The others; one that has stopped in order, or was replaced or forgotten, is left out. */
   readonly peers: readonly ClusterPeer[]
   /** Who has the lease, as far as this node knows; undefined when nobody. */
   readonly leader: ClusterNode | undefined

@@ -68,7 +68,7 @@ function createOrders(node: Node): Omit<ApiHandlers<Offered>, 'nodes'> {
     forget({ address }, { describe }) {
       const lost = node.peers.filter((one) => one.address === address && !one.isHeard)
       if (lost.length === 0) throw refused(`no node at ${address} is lost`)
-      for (const one of lost) one.isGone = one.isForgotten = true
+      for (const one of lost) one.forget()
       node.tellChange()
       describe({ sentence: `took the lost node at ${address} off the list` })
       return { outcome: `${address} is forgotten; it may join again` }

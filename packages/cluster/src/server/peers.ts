@@ -51,10 +51,18 @@ export class Peer implements ClusterPeer {
   get isCalling(): boolean {
     return this.roundsSinceCall < roundsPerLease
   }
+
+  /** By a person's word, which the others need time to hear. */
+  forget(): void {
+    this.isGone = this.isForgotten = true
+    this.silentRounds = 0
+  }
 }
 
 export const roundsPerLease = 6
+/** For one that is gone; a lost one waits for a person, unless there are more than `maxKept`. */
 const forgetAfterMs = 3_600_000
+const maxKept = 16
 
 export class Peers {
   readonly #house: House
@@ -111,7 +119,8 @@ export class Peers {
           `a node runs, but cannot be reached at ${peer.address} (${peer.problem}); check its --cluster.advertise and the firewall`,
         )
       }
-      if (++peer.silentRounds * this.#roundMs > forgetAfterMs) this.#peers.delete(peer.id)
+      const isOld = ++peer.silentRounds * this.#roundMs > forgetAfterMs
+      if (isOld && (peer.isGone || this.all.length > maxKept)) this.#peers.delete(peer.id)
       else if (socket === undefined) void this.#ask(peer)
       else if (peer.silentRounds <= roundsPerLease) writeNote(socket, 0)
       else {
