@@ -20,3 +20,19 @@ export function write(text: string): Promise<boolean> {
     )
   })
 }
+
+const stopSignals = ['SIGINT', 'SIGTERM'] as const
+/** What a shell reports for a process that was interrupted. */
+const interruptedExitCode = 130
+
+/** Has Ctrl-C and SIGTERM run `tidy` before they end the process. @returns ends that. */
+export function onInterrupt(tidy: () => void): () => void {
+  const giveUp = (): void => {
+    tidy()
+    process.exit(interruptedExitCode)
+  }
+  for (const signal of stopSignals) process.once(signal, giveUp)
+  return () => {
+    for (const signal of stopSignals) process.off(signal, giveUp)
+  }
+}

@@ -178,3 +178,16 @@ for (const [when, passing] of [
     await checkDocument(await startPlane(held, data, `--journal=${url}`))
   })
 }
+
+test('a backup that is interrupted leaves no file', async (t) => {
+  const relay = await startRelay(database.port)
+  t.after(() => relay.close())
+  const asked = relay.silence()
+  const url = `--url=http://127.0.0.1:${relay.port}`
+  const { child, ended } = startSettee(['backup', at('interrupted'), url, '--by=ada'])
+  await asked
+  child.kill('SIGINT')
+  const { code } = await ended
+  assert.doesNotMatch(readdirSync(dir.path).join(), /interrupted/)
+  assert.equal(code, 130)
+})

@@ -1,5 +1,5 @@
 /** `settee backup FILE` and `settee restore FILE`. */
-import { existsSync } from 'node:fs'
+import { existsSync, rmSync } from 'node:fs'
 import { rename, rm, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { nodeFiles } from '@settee/journal'
@@ -12,7 +12,7 @@ import {
 } from '@settee/kit'
 import type { Summary } from '@settee/server/backup'
 import { cliError } from '../errors.ts'
-import { print } from '../terminal.ts'
+import { onInterrupt, print } from '../terminal.ts'
 import { findCall, listCalls, optionsOf, readOptions, send } from './call-api.ts'
 
 type Verb = 'backup' | 'restore'
@@ -78,6 +78,7 @@ async function backUp(path: string, { config, target }: Given): Promise<Summary>
   if (existsSync(path)) throw usage(`${path} is there already; a backup replaces nothing`)
   const draft = `${path}.${process.pid}.partial`
   await writeFile(draft, '', { flag: 'wx', mode: 0o600 })
+  const release = onInterrupt(() => rmSync(draft, { force: true }))
   try {
     const bytes = offline ? takeOffline(dir, url) : await send(target, callOf(), { by, why })
     await writeFile(draft, bytes as AsyncIterable<Uint8Array>, { flush: true })
@@ -87,6 +88,7 @@ async function backUp(path: string, { config, target }: Given): Promise<Summary>
     return summary
   } finally {
     await rm(draft, { force: true })
+    release()
   }
 }
 

@@ -11,16 +11,12 @@ import { basename, join, resolve, sep } from 'node:path'
 import { messageOf, parseConfig } from '@settee/kit'
 import { version } from '@settee/server'
 import { cliError } from '../errors.ts'
-import { print } from '../terminal.ts'
+import { onInterrupt, print } from '../terminal.ts'
 import { packCheckout } from './pack-checkout.ts'
 
 const packageDir = join(import.meta.dirname, '..', '..')
 const templateDir = join(packageDir, 'templates', 'two-services')
 const isInstalled = packageDir.split(sep).includes('node_modules')
-
-const stopSignals = ['SIGINT', 'SIGTERM'] as const
-/** What a shell reports for a process that was interrupted. */
-const interruptedExitCode = 130
 
 /** Files that npm would leave out of the package under their own names. */
 const hiddenFiles: readonly string[] = ['gitignore', 'npmrc']
@@ -42,18 +38,14 @@ export async function initProject(argv: readonly string[]): Promise<void> {
   checkName(name)
   const isNew = await prepareFolder(folder)
   // Half a project would be in the way of the next attempt.
-  const giveUp = (): void => {
-    removeProject(folder, isNew)
-    process.exit(interruptedExitCode)
-  }
-  for (const signal of stopSignals) process.once(signal, giveUp)
+  const release = onInterrupt(() => removeProject(folder, isNew))
   try {
     await writeProject(folder, name)
   } catch (error) {
     removeProject(folder, isNew)
     throw error
   } finally {
-    for (const signal of stopSignals) process.off(signal, giveUp)
+    release()
   }
   print(`
 Wrote ${name}: the services inventory and orders, and a transaction over both. Next:
