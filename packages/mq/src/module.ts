@@ -67,6 +67,12 @@ const settings = {
     schema: v.pipe(v.number(), v.minValue(100, 'must be at least 100ms')),
     summary: 'Silence of another node after which the queue goes on without its copy.',
   },
+  'disk-timeout': {
+    type: 'durationMs',
+    default: 20_000,
+    schema: v.pipe(v.number(), v.minValue(1000, 'must be at least 1s')),
+    summary: 'Silence of its own disk after which a leader ends, if another has a copy.',
+  },
 } as const satisfies ConfigSchema
 
 /** The message queue. */
@@ -193,6 +199,7 @@ function shareCopy(
   const given = {
     dir: path.join(house.dataDir!, 'mq'),
     timeoutMs: config['copy-timeout'],
+    diskTimeoutMs: config['disk-timeout'],
     recorded: () => machine.recorded,
     record: replica.proposeAsync.bind(replica),
   }

@@ -7,6 +7,7 @@ import { createApp, needsOf, type RunningApp } from '@settee/boot'
 import { cluster } from '@settee/cluster/module'
 import { TestCluster } from '@settee/cluster/testing'
 import { startPostgres } from '@settee/databases/postgres'
+import { nodeFiles } from '@settee/journal'
 import type { CopyView, MessageList } from '../src/api.ts'
 import { mq } from '../src/module.ts'
 import { until } from './test-nodes.ts'
@@ -103,4 +104,31 @@ test('a new leader whose log is damaged gives way, and is mended from another co
   await hasCopies(back, 2)
   await back.stop()
   assert.deepEqual(await bodiesOf(await nodes.leader()), ['early'])
+})
+
+test('a leader whose disk hangs says so, and ends if another has a copy', async (t) => {
+  await using nodes = new TestCluster(database.url, app)
+  const real = { ...nodeFiles }
+  let hang: PromiseWithResolvers<void> | undefined
+  using held = new DisposableStack()
+  held.defer(() => hang?.resolve())
+  t.mock.method(nodeFiles, 'open', async (name: string) => {
+    const file = await real.open(name)
+    const isOfFirst = name.includes(path.join(path.sep, '0', 'mq'))
+    return isOfFirst ? Object.assign(file, { sync: async () => hang?.promise }) : file
+  })
+  const first = await nodes.start(0, { ...patient, 'mq.disk-timeout': '1s' })
+  await ask(await nodes.leader(), 'send', { body: 'early' })
+  const sendUntil = async (body: string, seen: () => Promise<unknown>): Promise<void> => {
+    hang = Promise.withResolvers()
+    await Promise.all([ask(first, 'send', { body }), seen().then(() => hang!.resolve())])
+  }
+  await sendUntil('alone', () => needOf(first, 'copyFails'))
+  assert.equal(nodes.failures.length, 0)
+  await nodes.start(1, patient)
+  await hasCopies(first, 2)
+  await sendUntil('late', () => until(() => nodes.failures[0]))
+  assert.match(nodes.failures[0]!.message, /disk has not answered/)
+  await first.stop()
+  assert.deepEqual(await bodiesOf(await nodes.leader()), ['early', 'alone', 'late'])
 })

@@ -1,13 +1,14 @@
 /** The queue on a node of a cluster: when it runs, and what people see of its copies. */
 import { hash } from 'node:crypto'
 import type { House, Need } from '@settee/boot'
-import { nodeFiles } from '@settee/journal'
+import { journalError, nodeFiles } from '@settee/journal'
 import type { Timer } from '@settee/kit'
 import type { CopyView } from '../api.ts'
 import { includes } from '../core/roster.ts'
 import { mqError } from '../errors.ts'
 import { pageOf } from '../people/watch.ts'
 import { defaultBlockBytes } from '../protocol/copying.ts'
+import { DiskWatch } from './disk-watch.ts'
 import { Keeper, type CopyOptions } from './keeper.ts'
 import { Lead } from './lead.ts'
 
@@ -20,17 +21,23 @@ export interface QueueSteps {
   halt(): Promise<void>
 }
 
-type Given = Pick<CopyOptions, 'dir' | 'recorded' | 'record' | 'timeoutMs'>
+interface Given extends Pick<CopyOptions, 'dir' | 'recorded' | 'record' | 'timeoutMs'> {
+  readonly diskTimeoutMs: number
+}
 
 /** So long the parts behind the queue wait for it at a takeover, in ms. */
 const maxStartMs = 2000
+const diskTickMs = 250
 
 export class CopiedQueue {
   readonly keeper: Keeper
   readonly lead: Lead
   readonly #house: House
   readonly #steps: QueueSteps
-  readonly #timeoutMs: number
+  readonly #given: Given
+  readonly #disk = new DiskWatch(nodeFiles)
+  #diskTimer: Timer | undefined
+  #diskProblem = ''
   #starting: Promise<void> = Promise.resolve()
   #halted: Promise<void> | undefined
   #lastCall: Timer | undefined
@@ -41,13 +48,14 @@ export class CopiedQueue {
     const { clock, random, log, journal, meter } = house
     const cluster = house.cluster!
     const clusterId = hash('sha256', `mq ${cluster.secret.reveal()}`).slice(0, 16)
-    const disk = { files: nodeFiles, blockBytes: defaultBlockBytes }
+    const disk = { files: this.#disk.files, blockBytes: defaultBlockBytes }
     const options = { ...given, ...disk, cluster, clusterId, clock, random, log, journal }
     this.#house = house
     this.#steps = steps
-    this.#timeoutMs = given.timeoutMs
+    this.#given = given
     this.keeper = new Keeper(options)
     this.lead = new Lead(this.keeper.folder, options, () => {
+      this.#diskTimer?.cancel()
       this.#halted = this.#starting.then(() => steps.halt()).catch(log.warn)
     })
     for (const [name, summary, read] of [
@@ -67,6 +75,7 @@ export class CopiedQueue {
   async start(): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>()
     const timer = this.#house.clock.after(maxStartMs, resolve)
+    this.#watchDisk()
     this.#starting = this.lead
       .start(() => this.#steps.recover())
       .then(() => this.#steps.serve())
@@ -80,7 +89,7 @@ export class CopiedQueue {
   /** The process begins to stop, and does not wait long for a database that is away. */
   async close(): Promise<void> {
     if (this.lead.phase !== 'serving') this.lead.end()
-    this.#lastCall = this.#house.clock.after(3 * this.#timeoutMs, () => this.lead.end())
+    this.#lastCall = this.#house.clock.after(3 * this.#given.timeoutMs, () => this.lead.end())
     await this.#starting
   }
 
@@ -121,7 +130,8 @@ export class CopiedQueue {
       else show(node.address, 'away')
     }
     const lacking = phase === 'fetching' ? 'copying' : 'behind'
-    show(this.#house.cluster!.self.address, this.keeper.isBehind ? lacking : 'complete')
+    const own = this.keeper.isBehind ? lacking : 'complete'
+    show(this.#house.cluster!.self.address, own, this.#diskProblem)
     return [...views.values()]
   }
 
@@ -134,6 +144,23 @@ export class CopiedQueue {
     this.#since = new Map(needs.map(({ id, since }) => [id, since]))
     return needs
   }
+
+  /** The process ends, as after a failed flush: a write that hangs could land in its next life. */
+  readonly #watchDisk = (): void => {
+    const { clock, cluster, fail } = this.#house
+    const { dir, diskTimeoutMs } = this.#given
+    const hangs = this.#disk.tick(diskTickMs) > diskTimeoutMs
+    this.#diskProblem = hangs ? `its disk has not answered within ${diskTimeoutMs} ms` : ''
+    const hasSuccessor = this.lead.roster.members.some(({ address }) =>
+      cluster!.peers.some((one) => one.isHeard && one.address === address),
+    )
+    if (hangs && hasSuccessor) {
+      const why = `${dir} cannot be used: ${this.#diskProblem} (--mq.disk-timeout)`
+      fail(journalError('SETTEE_JOURNAL_FAILED', why))
+    } else if (this.lead.phase !== 'ended') {
+      this.#diskTimer = clock.after(diskTickMs, this.#watchDisk)
+    }
+  };
 
   *#troubles(): Generator<[kind: string, values: Need['values'], sentence: string]> {
     const { phase, roster, followers } = this.lead
@@ -151,7 +178,8 @@ export class CopiedQueue {
     // A first failure is mended before anybody has read of it.
     const failing = [...followers.values()].filter(({ failureCount }) => failureCount > 2)
     for (const { node, problem } of this.views()) {
-      if (problem === '' || !failing.some((one) => one.node.address === node)) continue
+      const isOwn = node === this.#house.cluster!.self.address
+      if (problem === '' || !(isOwn || failing.some((one) => one.node.address === node))) continue
       const sentence = `the copy of the queue at ${node} cannot be used: ${problem}`
       yield ['copyFails', { node, problem }, sentence]
     }

@@ -1,0 +1,42 @@
+/** Notices a disk that hangs: it gives no error, and the lease, which needs no disk, goes on. */
+import type { JournalFile, JournalFiles } from '@settee/journal'
+
+export class DiskWatch {
+  /** Those that were given, watched. */
+  readonly files: JournalFiles
+  /** When each call that is under way was made, the oldest first. */
+  readonly #calls = new Map<Promise<unknown>, number>()
+  /** The sum of its ticks, so that a pause of the process is none of the disk. */
+  #nowMs = 0
+
+  constructor(files: JournalFiles) {
+    this.files = {
+      ...files,
+      list: (dir) => this.#watch(files.list(dir)),
+      create: (path) => this.#watch(files.create(path)).then(this.#wrap),
+      open: (path) => this.#watch(files.open(path)).then(this.#wrap),
+      rename: (from, to) => this.#watch(files.rename(from, to)),
+      remove: (path) => this.#watch(files.remove(path)),
+      syncDir: (dir) => this.#watch(files.syncDir(dir)),
+    }
+  }
+
+  /** @returns how long the oldest call has waited, in ms. */
+  tick(tickMs: number): number {
+    this.#nowMs += tickMs
+    return this.#nowMs - (this.#calls.values().next().value ?? this.#nowMs)
+  }
+
+  readonly #wrap = (file: JournalFile): JournalFile => ({
+    sizeBytes: file.sizeBytes,
+    read: (into, at) => this.#watch(file.read(into, at)),
+    write: (bytes, at) => this.#watch(file.write(bytes, at)),
+    sync: () => this.#watch(file.sync()),
+    close: () => this.#watch(file.close()),
+  })
+
+  #watch<Result>(call: Promise<Result>): Promise<Result> {
+    this.#calls.set(call, this.#nowMs)
+    return call.finally(() => this.#calls.delete(call))
+  }
+}
