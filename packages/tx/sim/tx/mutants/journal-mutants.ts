@@ -116,7 +116,7 @@ export const journalMutants: readonly Mutant[] = [
       },
       {
         path: `${core}/id-sequence.ts`,
-        from: `Math.max(this.#last + 1, (now - firstInstantMs) * idsPerMs)`,
+        from: `Math.max(this.#last + 1, byClock > maxIdByClock ? 0 : byClock)`,
         to: `Math.max(this.#last + 1, 0 * now)`,
       },
       {
