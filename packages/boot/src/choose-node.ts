@@ -7,6 +7,7 @@
  * waited for: who went to a follower meanwhile would move twice, or pay the hop for ever.
  */
 import { messageOf, systemClock, type Timer } from '@settee/kit'
+import { adviseOnTls } from '@settee/wire'
 import type { Overview } from './api.ts'
 import { bootError } from './errors.ts'
 
@@ -57,7 +58,8 @@ export function chooseNode(
     }
     for (const timer of timers) timer.cancel()
     if (chosen !== undefined) return resolve(chosen)
-    const why = `the control plane does not answer (${failures.join('; ')}); start it, or correct SETTEE_URL`
+    const remedy = adviseOnTls(failures.join()) ?? 'start it, or correct SETTEE_URL'
+    const why = `the control plane does not answer (${failures.join('; ')}); ${remedy}`
     reject(bootError('SETTEE_BOOT_CONTROL_PLANE_UNREACHABLE', why))
   }
 

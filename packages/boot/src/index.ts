@@ -67,3 +67,4 @@ export type {
   MembershipOptions,
   StandIn,
 } from './cluster.ts'
+export { adviseOnTls } from '@settee/wire'

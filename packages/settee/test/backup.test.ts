@@ -95,6 +95,7 @@ test('a transaction begins on a folder and commits on PostgreSQL; all comes back
     await assert.rejects(startPlane(held, journal, `--data=${at('old')}`), /a journal of its own/)
     await run('backup move --offline --data old')
     assert.match(await run(`restore move --data new ${journal}`), /restored.*with the queue/s)
+    await assert.rejects(startPlane(held, `--data=${at('new')}`), /needs its --journal/)
     return outside(() => startPlane(held, port, journal, `--data=${at('new')}`))
   })
   while (!(await ask(leader, '/mq/topics/orders/messages')).includes('open')) await sleep(10)

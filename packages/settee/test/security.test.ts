@@ -27,7 +27,7 @@ import {
   topic,
   transactions,
 } from '../src/index.ts'
-import { runSettee } from './process.ts'
+import { runSettee, startSettee } from './process.ts'
 import {
   closed,
   eavesdrop,
@@ -220,6 +220,21 @@ for (const [index, name] of ['leader', 'follower'].entries()) {
     assert.equal(ended.stderr, '')
   })
 }
+
+test('a command names what was forgotten: https, the authority, the login', async () => {
+  const url = urlAt(nodes[0]!)
+  for (const [flags, remedy] of [
+    [{ url: url.replace('https', 'http') }, /use https:/],
+    [{ url }, /with --tls\.ca/],
+    [{ url, token, 'tls.ca': service['tls.ca']! }, /--login\.enabled/],
+  ] as const) {
+    const { child, ended } = startSettee(['login', 'as', 'ada', ...flagsOf(flags)], {
+      stdio: 'pipe',
+    })
+    child.stdin!.end('a password\n')
+    assert.match((await ended).stderr, remedy)
+  }
+})
 
 test('guesses are limited at each door that has a secret', async (t) => {
   const ports = Object.keys(plane.settings).filter((key) => key.endsWith('.port'))

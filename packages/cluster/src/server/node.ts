@@ -7,7 +7,7 @@ import { doorsOf } from '@settee/boot'
 import type { ClusterNode, LeaderPort, Membership, MembershipOptions, StandIn } from '@settee/boot'
 import { lockDir, runBeside } from '@settee/journal'
 import { isSetteeError, Secret, sleep } from '@settee/kit'
-import { formatAddress, parseAddress, type Origin } from '@settee/wire'
+import { adviseOnTls, formatAddress, parseAddress, type Origin } from '@settee/wire'
 import { outdated } from '../core/reading.ts'
 import { parseEngineAddress, type EngineAddress } from '../engine/address.ts'
 import { RiskWatch } from '../engine/risk-watch.ts'
@@ -112,7 +112,8 @@ export class Node implements Membership, PeersOwner {
     if (leader === undefined) return 'no node leads'
     if (leader.id === self.id) return "the journal's database does not confirm the lead in time"
     const why = this.#leadingPeer?.problem ?? 'that is the address of this node too'
-    return `the leader cannot be reached at ${leader.address} (${why}); check its --cluster.host and --cluster.advertise`
+    const remedy = adviseOnTls(why) ?? 'check its --cluster.host and --cluster.advertise'
+    return `the leader cannot be reached at ${leader.address} (${why}); ${remedy}`
   }
 
   get #leadingPeer(): Peer | undefined {

@@ -27,7 +27,7 @@ import { markName } from './folder.ts'
 
 /** What a new disk, a person or the lock may have put into a folder that counts as empty. */
 const harmless = ['lost+found', 'config.key', 'owner', 'owner.json']
-const written = ['mq', 'journal']
+const written = ['mq', 'journal', 'witness']
 
 /**
  * Writes all of a backup, or nothing that can be started.
@@ -51,7 +51,10 @@ export async function restoreBackup(path: string, dir: string, url: string): Pro
     await writeFile(join(dir, markName), mark, { mode: 0o600, flush: true })
     await nodeFiles.syncDir(dir)
     for (const name of written) await rm(join(dir, name), { recursive: true, force: true })
-    for (const name of url === '' ? written : ['mq']) await mkdir(join(dir, name), 0o700)
+    await mkdir(join(dir, 'mq'), 0o700)
+    // By these a start knows whether the folder needs `--journal`. An empty witness has seen nothing.
+    if (url === '') await mkdir(join(dir, 'journal'), 0o700)
+    else await writeFile(join(dir, 'witness'), '', { mode: 0o600 })
     const cut = await unpackFile(file, join(dir, 'mq'))
     await nodeFiles.syncDir(dir)
     if (url === '') await writeFileJournalGroup(join(dir, 'journal'), cut)

@@ -8,6 +8,7 @@
  */
 import { userInfo } from 'node:os'
 import {
+  adviseOnTls,
   createControlPlaneAddresses,
   jsonSchemaOf,
   openGate,
@@ -461,11 +462,9 @@ export async function sendTo(target: Target, verb: string, path: string, fields 
       details: { status },
     })
   }
-  throw cliError(
-    'SETTEE_CLI_UNREACHABLE',
-    `no control plane answers (${failures.join('; ')}); start one with settee dev, or say where it ` +
-      'is with --url',
-  )
+  const why = failures.join('; ')
+  const remedy = adviseOnTls(why) ?? 'start one with settee dev, or say where it is with --url'
+  throw cliError('SETTEE_CLI_UNREACHABLE', `no control plane answers (${why}); ${remedy}`)
 }
 
 /** Failures to connect: nobody can have carried out what was asked. */
@@ -486,10 +485,8 @@ function wasNeverSent(cause: unknown): boolean {
 
 /** A change that may have happened is not tried elsewhere, or it would happen twice. */
 function unanswered(why: string): Error {
-  return cliError(
-    'SETTEE_CLI_UNANSWERED',
-    `no answer came from ${why}; settee changes says whether it has happened`,
-  )
+  const remedies = [adviseOnTls(why) ?? [], 'settee changes says whether it has happened'].flat()
+  return cliError('SETTEE_CLI_UNANSWERED', `no answer came from ${why}; ${remedies.join('; ')}`)
 }
 
 /** Empty where the user has no name, as in containers that run under a mere number. */

@@ -1,5 +1,6 @@
 /** `settee login as NAME` and `settee login out`. A password is typed or piped, never an argument. */
 import { createInterface } from 'node:readline'
+import { isSetteeError } from '@settee/kit'
 import { cliError } from '../errors.ts'
 import { print } from '../terminal.ts'
 import { connection, readOptions, sendTo } from './call-api.ts'
@@ -11,8 +12,16 @@ export async function runLogin([verb, ...argv]: readonly string[]): Promise<void
   }
   if (verb === 'out') return void (await sendTo(target, 'POST', 'login/logout'))
   const credentials = { name: positional[0], password: await readPassword() }
-  const grant = (await sendTo(target, 'POST', 'login/bearer', credentials)) as { token: string }
+  const grant = (await sendTo(target, 'POST', 'login/bearer', credentials).catch(explain)) as {
+    token: string
+  }
   print(config['json'] === true ? JSON.stringify(grant) : grant.token)
+}
+
+function explain(error: unknown): never {
+  if (!isSetteeError(error, 'SETTEE_CLI_REFUSED') || error.details?.['status'] !== 404) throw error
+  const why = 'this control plane has no login; start it with --login.enabled, or correct --url'
+  throw cliError('SETTEE_CLI_REFUSED', why)
 }
 
 async function readPassword(): Promise<string> {
