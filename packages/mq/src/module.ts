@@ -91,7 +91,7 @@ export const mq: Module = defineModule({
     const looks = lookEachSecond(broker, house, watch)
     const entrances = new Entrances(door)
     const steps: QueueSteps = {
-      recover: () => broker.start(),
+      recover: () => broker.start().then(() => broker.store.journal),
       async serve() {
         await entrances.start()
         await looks.open()

@@ -1,6 +1,6 @@
 /** The queue on nodes that come and go in order, as an operator sees it. */
 import assert from 'node:assert/strict'
-import { rm, truncate } from 'node:fs/promises'
+import { cp, rename, rm, truncate } from 'node:fs/promises'
 import path from 'node:path'
 import { after, test } from 'node:test'
 import { createApp, needsOf, type RunningApp } from '@settee/boot'
@@ -104,6 +104,24 @@ test('a new leader whose log is damaged gives way, and is mended from another co
   await hasCopies(back, 2)
   await back.stop()
   assert.deepEqual(await bodiesOf(await nodes.leader()), ['early'])
+})
+
+test('an older image of a complete copy does not pass for it', async () => {
+  await using nodes = new TestCluster(database.url, app)
+  const first = await nodes.start(0, patient)
+  const [folder, image] = [folderOf(first), `${folderOf(first)}-image`]
+  await ask(await nodes.leader(), 'send', { body: 'early' })
+  await cp(folder, image, { recursive: true })
+  await ask(first, 'send', { body: 'late' })
+  const second = await nodes.start(1, patient)
+  await hasCopies(first, 2)
+  await second.stop()
+  await first.stop()
+  await rm(folder, { recursive: true })
+  await rename(image, folder)
+  await nodes.start(0, eager)
+  assert.match((await until(() => nodes.failures[0])).message, /put back from an image/)
+  await needOf(await nodes.start(0, eager), 'noCopy')
 })
 
 test('a leader whose disk hangs says so, and ends if another has a copy', async (t) => {

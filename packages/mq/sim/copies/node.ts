@@ -85,7 +85,7 @@ export class Node {
     const lead = new Lead(this.keeper!.folder, this.#options, () => {})
     const broker = this.createBroker(lead.mirror.files)
     try {
-      await lead.start(() => broker.start())
+      await lead.start(() => broker.start().then(() => broker.store.journal))
       this.broker = broker
     } catch (error) {
       if (lead.phase !== 'ended') this.#fail(error)

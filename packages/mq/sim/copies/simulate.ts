@@ -56,7 +56,7 @@ class Nodes {
     await broker.start()
     for (let i = 0; i < 20; i++) await this.#send(broker)
     await broker.stop()
-    this.#world.recorded = { history: 'old:0', members: [{ id: 'gone', address: 'z' }] }
+    this.#world.recorded = { history: 'old:0', members: [{ id: 'gone', address: 'z' }], index: 0 }
   }
 
   #elect(): void {

@@ -1,7 +1,7 @@
 /** The queue on a node of a cluster: when it runs, and what people see of its copies. */
 import { hash } from 'node:crypto'
 import type { House, Need } from '@settee/boot'
-import { journalError, nodeFiles } from '@settee/journal'
+import { journalError, nodeFiles, type Journal } from '@settee/journal'
 import type { Timer } from '@settee/kit'
 import type { CopyView } from '../api.ts'
 import { includes } from '../core/roster.ts'
@@ -14,7 +14,7 @@ import { Lead } from './lead.ts'
 
 /** The steps of the queue's life, which a lone process takes one after the other. */
 export interface QueueSteps {
-  recover(): Promise<void>
+  recover(): Promise<Journal>
   /** Lets clients in. */
   serve(): Promise<void>
   /** Sends them away, and closes the log; at any step, and more than once. */

@@ -9,6 +9,7 @@
  */
 import { isDeepStrictEqual, promisify } from 'node:util'
 import type { ClusterNode } from '@settee/boot'
+import { journalError, type Journal } from '@settee/journal'
 import { backoffMs, isSetteeError, messageOf, type Timer } from '@settee/kit'
 import { awaitsMember, includes, isComplete, isForeign } from '../core/roster.ts'
 import { mayAnswer, rosterIn, type Look, type Member, type Roster } from '../core/roster.ts'
@@ -63,6 +64,9 @@ export class Lead implements MirrorOwner {
   /** Who may have become a member by a command that was not answered yet. */
   #proposed: readonly Member[] = []
   #isRecording = false
+  #recordedAtMs = 0
+  /** Once it is recovered. */
+  #log: Journal | undefined
   #news = Promise.withResolvers<void>()
   #timer: Timer | undefined
   /** The sum of its ticks. */
@@ -85,12 +89,12 @@ export class Lead implements MirrorOwner {
    * @param recover opens the journal on `mirror.files`.
    * @throws SETTEE_JOURNAL_CLOSED after {@link end}; what `recover` and the own disk throw.
    */
-  async start(recover: () => Promise<void>): Promise<void> {
+  async start(recover: () => Promise<Journal>): Promise<void> {
     this.#enter('starting')
     this.#tick()
     await this.#becomeMember()
     await this.#folder.lend()
-    await recover().catch((error: unknown) => this.#giveUp(error))
+    await this.#recover(recover).catch((error: unknown) => this.#giveUp(error))
     this.mirror.owner = this
     await this.mirror.atRest(async () => {
       const untilMs = this.#nowMs + this.#options.timeoutMs
@@ -137,19 +141,19 @@ export class Lead implements MirrorOwner {
 
   async #becomeMember(): Promise<void> {
     const { clusterId, cluster, recorded, record } = this.#options
-    let { history, members } = this.roster
+    let { history, members, index } = this.roster
     if (!isComplete(await this.#folder.ask('look', {}), clusterId, recorded())) {
       this.#enter('waiting')
       while (this.#id === '' && !(this.isLossAccepted && this.phase === 'waiting')) {
         await this.#next()
       }
       this.#enter('starting')
-      if (this.#id === '') [history, members] = [`${clusterId}:${cluster.epoch}`, []]
+      if (this.#id === '') [history, members, index] = [`${clusterId}:${cluster.epoch}`, [], 0]
     }
     const { id, history: former } = await this.#folder.ask('look', {})
     this.#id = id
     if (!includes(members, id)) {
-      await this.#insist(() => record({ history, members: [...members, ...this.#equal()] }))
+      await this.#insist(() => record({ history, index, members: [...members, ...this.#equal()] }))
     }
     if (former !== history) await this.#folder.ask('label', { id, history, openSegment: 0 })
     for (const one of this.followers.values()) one.nextAttemptMs = one.failureCount = 0
@@ -175,10 +179,22 @@ export class Lead implements MirrorOwner {
     }
   }
 
-  /** A damaged copy stops being a member, so that another leads and mends it. */
+  async #recover(recover: () => Promise<Journal>): Promise<void> {
+    this.#log = await recover()
+    const [{ lastIndex }, { index }] = [this.#log.stats(), this.roster]
+    if (lastIndex >= index) return
+    throw journalError(
+      'SETTEE_JOURNAL_CORRUPT',
+      `${this.#options.dir} ends at record ${lastIndex}, but has had ${index}, as when a disk is ` +
+        'put back from an image; start this node again, and it takes the copy of another',
+    )
+  }
+
+  /** A damaged or outdated copy stops being a member, so that another leads and mends it. */
   async #giveUp(error: unknown): Promise<never> {
     const { history, members } = this.roster
-    if (isSetteeError(error, 'SETTEE_JOURNAL_CORRUPT') && members.length > 1) {
+    const isOutdated = this.#log !== undefined
+    if (isOutdated || (isSetteeError(error, 'SETTEE_JOURNAL_CORRUPT') && members.length > 1)) {
       await this.#folder.ask('label', { id: drawId(this.#options.random), history, openSegment: 0 })
       this.#options.log.warn(
         'the copy of the queue is damaged; the next start mends it from another',
@@ -291,7 +307,10 @@ export class Lead implements MirrorOwner {
     this.#news = Promise.withResolvers()
     if (['waiting', 'gathering', 'serving'].includes(this.phase)) this.#callPeers()
     if (this.phase !== 'serving' || this.#isRecording) return
-    if (!isDeepStrictEqual(this.roster.members, this.#equal())) this.#record().catch(() => {})
+    const { members, index } = this.roster
+    const isDue = this.#nowMs >= this.#recordedAtMs + lookEveryMs
+    const hasGrown = isDue && this.#log!.stats().durableIndex > index
+    if (hasGrown || !isDeepStrictEqual(members, this.#equal())) this.#record().catch(() => {})
   }
 
   #callPeers(): void {
@@ -311,7 +330,9 @@ export class Lead implements MirrorOwner {
   async #record(): Promise<void> {
     this.#isRecording = true
     const members = (this.#proposed = this.#equal())
-    await this.#insist(() => this.#options.record({ history: this.roster.history, members }))
+    const roster = { history: this.roster.history, members, index: this.#log!.stats().durableIndex }
+    await this.#insist(() => this.#options.record(roster))
+    this.#recordedAtMs = this.#nowMs
     this.#proposed = []
     this.#isRecording = false
     this.#review()

@@ -1,14 +1,18 @@
 /** The stream of the queue in the journal of the process: that there is a queue, and its copies. */
 import type { StateMachine } from '@settee/journal'
-import { list, struct, text } from '@settee/kit/fields'
+import { list, struct, text, uint } from '@settee/kit/fields'
 import { ByteReader, ByteWriter } from '@settee/wire'
 import type { Roster } from '../core/roster.ts'
 import { mqError } from '../errors.ts'
 
-export const loneRoster: Roster = { history: '', members: [] }
+export const loneRoster: Roster = { history: '', members: [], index: 0 }
 
 const kinds = { lone: 1, copied: 2 }
-const fields = struct<Roster>({ history: text, members: list(struct({ id: text, address: text })) })
+const fields = struct<Roster>({
+  history: text,
+  members: list(struct({ id: text, address: text })),
+  index: uint,
+})
 
 /** Each command is the whole roster. */
 export class RosterMachine implements StateMachine<Roster, void> {

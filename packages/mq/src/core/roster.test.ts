@@ -3,7 +3,7 @@ import { it } from 'node:test'
 import { awaitsMember, isComplete, isForeign, mayAnswer, type Look } from './roster.ts'
 
 const some = (ids: string) => Array.from(ids, (id) => ({ id, address: '' }))
-const roster = { history: 'ours:0', members: some('abc') }
+const roster = { history: 'ours:0', members: some('abc'), index: 0 }
 const member: Look = { id: 'a', history: 'ours:0', openSegment: 1, lastSegment: 1, names: [] }
 const former = { ...member, id: 'x' }
 const restored = { ...former, history: '', openSegment: 0 }

@@ -18,6 +18,8 @@ export interface Roster {
   readonly history: string
   /** That of the leader first. */
   readonly members: readonly Member[]
+  /** A record of the log that each of them has: an older image of a disk has the id, but not that. */
+  readonly index: number
 }
 
 /** What a folder says of itself. It lies in the folder, so that an emptied disk is no member. */
@@ -41,7 +43,7 @@ export interface Look extends Label {
 export function rosterIn(cluster: string, recorded: Roster | undefined): Roster {
   return recorded?.history.startsWith(`${cluster}:`)
     ? recorded
-    : { history: `${cluster}:0`, members: [] }
+    : { history: `${cluster}:0`, members: [], index: 0 }
 }
 
 export function includes(members: readonly Member[], id: string | undefined): boolean {
