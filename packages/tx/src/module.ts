@@ -39,6 +39,11 @@ export const tx: Module = defineModule({
       default: 100_000,
       summary: 'Transactions that may begin within a second.',
     },
+    'max-begins-each': {
+      type: 'integer',
+      default: 100_000,
+      summary: 'Transactions that one application may begin within a second.',
+    },
     history: {
       type: 'integer',
       default: 2000,
@@ -62,6 +67,7 @@ export const tx: Module = defineModule({
       journal,
       ...(advertise !== '' && { advertisedAddress: advertise }),
       maxBeginsPerSecond: settings['max-begins'],
+      maxBeginsPerApplication: settings['max-begins-each'],
       limits: { maxFinishedTransactions: settings['history'] },
       undoLogSaveDays: settings['undo-log-days'],
       onFailed: fail,

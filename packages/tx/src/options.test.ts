@@ -34,6 +34,7 @@ describe('a bad value is refused by its name', () => {
   const serverNumbers = [
     'port',
     'maxBeginsPerSecond',
+    'maxBeginsPerApplication',
     'snapshotEveryBytes',
     'undoLogSaveDays',
     'limits.maxActiveTransactions',

@@ -81,6 +81,8 @@ export interface TxServerOptions {
   readonly lockQueue?: LockQueueOptions
   /** Transactions that may begin within a second; more are refused. Default 100,000. */
   readonly maxBeginsPerSecond?: number
+  /** The same for one application. Default 100,000. */
+  readonly maxBeginsPerApplication?: number | undefined
   /** Growth of the journal after which the state is written anew. Default 64 MiB. */
   readonly snapshotEveryBytes?: number
   /** Age at which defence rows of rolled back branches are deleted, in days. Default 7. */
@@ -157,6 +159,7 @@ const optionNames: OptionNames<TxServerOptions> = {
   phaseTwo: true,
   lockQueue: true,
   maxBeginsPerSecond: true,
+  maxBeginsPerApplication: true,
   snapshotEveryBytes: true,
   clock: true,
   random: true,
@@ -225,6 +228,7 @@ class SeataTxServer implements TxServer {
       ...(options.limits !== undefined && { core: options.limits }),
       ...(options.phaseTwo !== undefined && { phaseTwo: options.phaseTwo }),
       ...(options.lockQueue !== undefined && { lockQueue: options.lockQueue }),
+      maxBeginsPerApplication: options.maxBeginsPerApplication,
       ...(options.maxBeginsPerSecond !== undefined && {
         maxBeginsPerSecond: options.maxBeginsPerSecond,
       }),

@@ -4,15 +4,32 @@ import { ExceptionCode } from '../protocol/status.ts'
 import { BeginRate } from './begin-rate.ts'
 
 it('transactions may begin as often as the limit says, on average over a second', () => {
-  const rate = new BeginRate(10)
+  const rate = new BeginRate(10, 10)
   const countAt = (now: number): number =>
-    Array.from({ length: 20 }, () => rate.refusalOf('x', now)).filter((refusal) => refusal === null)
-      .length
+    Array.from({ length: 20 }, () => rate.refusalOf('x', 'a', now)).filter(
+      (refusal) => refusal === null,
+    ).length
   assert.equal(countAt(1000), 10)
   assert.equal(countAt(1000), 0)
   assert.equal(countAt(1300), 3)
   assert.equal(countAt(9000), 10)
-  const refusal = rate.refusalOf('x', 9000)
+  const refusal = rate.refusalOf('x', 'b', 9000)
   assert.equal(refusal?.code, ExceptionCode.BeginFailed)
   assert.match(refusal.explanation, /^10 transactions began .* maxBeginsPerSecond/)
+})
+
+it('an application beyond its own limit takes nothing from the others', () => {
+  const rate = new BeginRate(3, 2)
+  const limits = ['a', 'a', 'a', 'a', 'b', 'b'].map(
+    (name) => /maxBeginsPer(\w+)/.exec(rate.refusalOf('x', name, 0)?.explanation ?? '')?.[1] ?? '',
+  )
+  assert.deepEqual(limits, ['', '', 'Application', 'Application', '', 'Second'])
+})
+
+it('at most 10,000 applications are remembered', () => {
+  const rate = new BeginRate(20_000, 1)
+  for (let i = 0; i < 10_000; i++) rate.refusalOf('x', String(i), 0)
+  assert.notEqual(rate.refusalOf('x', '0', 0), null)
+  rate.refusalOf('x', 'one more', 0)
+  assert.equal(rate.refusalOf('x', '0', 0), null)
 })

@@ -4,31 +4,59 @@
  */
 import { beginRefusal, type Refusal } from './refusal.ts'
 
-export class BeginRate {
-  readonly #maxPerSecond: number
-  #tokens: number
+/** Names come from clients. With more, all begin anew with full buckets. */
+const maxApplications = 10_000
+
+class Bucket {
+  readonly perSecond: number
+  tokens: number
   #filledAt = -Infinity
 
-  constructor(maxPerSecond: number) {
-    this.#maxPerSecond = maxPerSecond
-    this.#tokens = maxPerSecond
+  constructor(perSecond: number) {
+    this.perSecond = perSecond
+    this.tokens = perSecond
+  }
+
+  isEmptyAt(now: number): boolean {
+    if (now > this.#filledAt) {
+      const earned = ((now - this.#filledAt) / 1000) * this.perSecond
+      this.tokens = Math.min(this.tokens + earned, this.perSecond)
+      this.#filledAt = now
+    }
+    return this.tokens < 1
+  }
+}
+
+export class BeginRate {
+  readonly #all: Bucket
+  readonly #maxEach: number
+  readonly #byApplication = new Map<string, Bucket>()
+
+  /** Within a second: of all applications together, and of one. */
+  constructor(maxPerSecond: number, maxEach: number) {
+    this.#all = new Bucket(maxPerSecond)
+    this.#maxEach = maxEach
   }
 
   /** Why no transaction may begin now; null when one may, which is counted. */
-  refusalOf(xid: string, now: number): Refusal | null {
-    if (now > this.#filledAt) {
-      const earned = ((now - this.#filledAt) / 1000) * this.#maxPerSecond
-      this.#tokens = Math.min(this.#tokens + earned, this.#maxPerSecond)
-      this.#filledAt = now
-    }
-    if (this.#tokens < 1) {
-      return beginRefusal(
-        xid,
-        `${this.#maxPerSecond} transactions began within a second, the limit maxBeginsPerSecond; ` +
-          'try again later',
-      )
-    }
-    this.#tokens--
+  refusalOf(xid: string, application: string, now: number): Refusal | null {
+    if (this.#all.isEmptyAt(now)) return refuse(xid, this.#all, 'maxBeginsPerSecond')
+    const own = this.#byApplication.get(application) ?? this.#add(application)
+    if (own.isEmptyAt(now)) return refuse(xid, own, 'maxBeginsPerApplication')
+    own.tokens--
+    this.#all.tokens--
     return null
   }
+
+  #add(application: string): Bucket {
+    if (this.#byApplication.size === maxApplications) this.#byApplication.clear()
+    const bucket = new Bucket(this.#maxEach)
+    this.#byApplication.set(application, bucket)
+    return bucket
+  }
+}
+
+function refuse(xid: string, { perSecond }: Bucket, limit: string): Refusal {
+  const why = `${perSecond} transactions began within a second, the limit ${limit}; try again later`
+  return beginRefusal(xid, why)
 }

@@ -76,6 +76,8 @@ export interface CoordinatorShellOptions {
   readonly lockQueue?: LockQueueOptions
   /** Transactions that may begin within a second. Default 100,000. */
   readonly maxBeginsPerSecond?: number
+  /** The same for one application. Default 100,000. */
+  readonly maxBeginsPerApplication?: number | undefined
   /** Longest wait of a transaction manager for the end of phase two, in ms. Default 10,000. */
   readonly settleWaitMs?: number
   /** Growth of the journal after which the state is written anew. Default 64 MiB. */
@@ -84,6 +86,7 @@ export interface CoordinatorShellOptions {
 
 const limitTable = {
   maxBeginsPerSecond: [100_000, countRange],
+  maxBeginsPerApplication: [100_000, countRange],
   settleWaitMs: [10_000, durationOrZeroRange],
   snapshotEveryBytes: [64 * 2 ** 20, sizeRange],
 } as const
@@ -148,7 +151,7 @@ export class CoordinatorShell implements Service {
       onWait: () => this.#pump(),
     }
     this.#registrar = new Registrar(this.#machine.state, ports, options.lockQueue)
-    this.#beginRate = new BeginRate(limits.maxBeginsPerSecond)
+    this.#beginRate = new BeginRate(limits.maxBeginsPerSecond, limits.maxBeginsPerApplication)
     this.#settleWaiters = new SettleWaiters({
       clock: options.clock,
       limitMs: limits.settleWaitMs,
@@ -222,7 +225,8 @@ export class CoordinatorShell implements Service {
       now,
     }
     // What is refused anyhow needs no record: who asks too much must not fill the journal.
-    const refusal = refusalOf(this.state, command) ?? this.#beginRate.refusalOf(xid, now)
+    const refusal =
+      refusalOf(this.state, command) ?? this.#beginRate.refusalOf(xid, applicationId, now)
     const done: Reply = (error, result) => {
       this.#metrics?.begun(startMs, result?.refusal ?? null, error)
       reply(result, error, xid)
