@@ -92,12 +92,30 @@ function fileOf(name: FixtureName): string {
   return join(packages, owner, 'test/fixtures/seata', `${name}.jsonl`)
 }
 
-/** A zip archive holds the time at which it was made, and ids that are not replaced. */
+/** A line for each release, without what differs from one run of it to the next. */
 function comparable(text: string): string[] {
-  const lines = text.split('\n').map((line) => line.replace(/("rollbackInfo":)"UEsD[^"]*"/, '$1""'))
-  return [...new Set(lines.map((line) => (isZip(line) ? line.replace(/\[[^\]]*\]/, '') : line)))]
+  const lines = text.split('\n').filter((line) => line !== '')
+  return lines.flatMap((line) => {
+    const { versions = [''], rollbackInfo = '', ...rest } = readExactly(line) as Line
+    // A zip archive holds the time at which it was made, and ids that are not replaced.
+    const undo = rollbackInfo.startsWith('{') ? readExactly(rollbackInfo) : ''
+    return versions.map((version) => JSON.stringify([version, rest, undo]))
+  })
 }
 
-function isZip(line: string): boolean {
-  return line.includes('compressorType=ZIP')
+interface Line {
+  readonly versions?: readonly string[]
+  readonly rollbackInfo?: string
+}
+
+/**
+ * Numbers stay as they are written. Keys are sorted: Jackson writes getters without a field, as
+ * `seconds` and `null` of PGInterval, in the order of reflection, which no JVM promises.
+ */
+function readExactly(json: string): unknown {
+  return JSON.parse(json, (_key, value: unknown, context?: { source: string }) => {
+    if (typeof value === 'number') return { number: context!.source }
+    if (typeof value !== 'object' || value === null || Array.isArray(value)) return value
+    return Object.fromEntries(Object.entries(value).toSorted(([a], [b]) => (a < b ? -1 : 1)))
+  })
 }
