@@ -97,7 +97,10 @@ function refusedBranch(code: ExceptionCode, msg = 'TransactionException[no]'): R
 }
 
 describe('registering a branch', () => {
-  test('sends the locks and how long it may wait for them', async () => {
+  test('sends the locks and how long it may wait for them', async (t) => {
+    // What a busy machine lets pass would be taken off the wait.
+    const nowMs = Math.ceil(systemClock.monotonic())
+    t.mock.method(systemClock, 'monotonic', () => nowMs)
     const { coordinator, manager } = await setUp()
     manager.add(createResource())
     assert.equal(await manager.registerBranch({ ...registration, lockWaitMs: 300 }), 1)
@@ -110,10 +113,7 @@ describe('registering a branch', () => {
       resourceId: 'jdbc:db',
       lockKey: 'account:1',
     })
-    assert.match(
-      applicationData,
-      /^\{"autoCommit":false,"skipCheckLock":false,"lockWaitMs":(300|29\d)\}$/,
-    )
+    assert.match(applicationData, /^\{"autoCommit":false,"skipCheckLock":false,"lockWaitMs":300\}$/)
     await manager.registerBranch({ ...registration, holdsRowLocks: false })
     assert.equal(
       coordinator.ofType(MessageType.BranchRegister)[1]!.applicationData,
