@@ -30,7 +30,10 @@ it('a seed that fails says which rule was broken, shows events and how to run it
 
 it('what it does not know is refused with what there is', () => {
   const mistakes = [
-    [['nothing'], /npm run sim does not know "nothing"; choose one of: cluster, .*, tx/],
+    [
+      ['nothing'],
+      /npm run sim does not know "nothing"; choose one of: cluster, copies, mq, saga, scheduler, tx/,
+    ],
     [['tx', '--mutant', 'nothing'], /no mutant is called nothing; there are .*commit-keeps-locks/],
     [['tx', '--seeds', '0'], /--seeds must be a whole number from 1 on, not 0/],
   ] as const
