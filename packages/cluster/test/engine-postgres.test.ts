@@ -3,11 +3,12 @@ import { connect, createServer, type AddressInfo } from 'node:net'
 import { once } from 'node:events'
 import { after, test } from 'node:test'
 import { createApp } from '@settee/boot'
+import { until } from '@settee/boot/testing'
 import { startPostgres } from '@settee/databases/postgres'
 import { startPostgresPair } from '@settee/databases/standby'
 import { cluster } from '../src/module.ts'
 import { TestCluster } from '../src/testing.ts'
-import { batchOf, Bench, origin, until } from './test-bench.ts'
+import { batchOf, Bench, origin } from './test-bench.ts'
 import { checkRules } from './test-rules.ts'
 
 const server = await startPostgres()

@@ -4,6 +4,7 @@ import { randomUUID } from 'node:crypto'
 import { mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { until } from '@settee/boot/testing'
 import { startRelay } from '@settee/databases/relay'
 import { createReplica, runBeside } from '@settee/journal'
 import { isSetteeError, processLogger, sleep, systemClock, type Logger } from '@settee/kit'
@@ -23,14 +24,6 @@ const ignore = { value() {} }
 const quiet = Object.create(processLogger, { info: ignore, warn: ignore }) as Logger
 export const origin: Mark = { number: 0, sum: 0 }
 export const away = { code: 'SETTEE_CLUSTER_ENGINE_AWAY', retryable: true }
-
-export async function until(isSo: () => unknown): Promise<void> {
-  const endMs = performance.now() + 60_000
-  while (!(await isSo())) {
-    assert.ok(performance.now() < endMs, `never true: ${String(isSo)}`)
-    await sleep(5)
-  }
-}
 
 /** Repeats what is refused for now, as on a machine that stalls. */
 export async function insist<Result>(work: () => Promise<Result>): Promise<Result> {

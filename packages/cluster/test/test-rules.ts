@@ -3,13 +3,14 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { inspect } from 'node:util'
 import { createApp, needsOf } from '@settee/boot'
+import { until } from '@settee/boot/testing'
 import { writeCut } from '../src/backup.ts'
 import { decodeCheckpoint } from '../src/core/checkpoint.ts'
 import { batchBehind } from '../src/core/reading.ts'
 import { openEngine } from '../src/engine/sql-engine.ts'
 import { cluster } from '../src/module.ts'
 import { TestCluster } from '../src/testing.ts'
-import { away, batchOf, Bench, insist, origin, until } from './test-bench.ts'
+import { away, batchOf, Bench, insist, origin } from './test-bench.ts'
 
 export interface Subject {
   /** Of an administrator. */

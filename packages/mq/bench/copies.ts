@@ -9,9 +9,10 @@ import { randomBytes, randomUUID } from 'node:crypto'
 import { createReport, fromAsync, measure, quantilesOf, versionOf } from '@settee/bench'
 import type { BenchOptions, Row } from '@settee/bench'
 import { cpuUsOf } from '@settee/bench/usage'
+import { until } from '@settee/boot/testing'
 import { startPostgres } from '@settee/databases/postgres'
 import { blankEnvelope } from '../src/protocol/message.ts'
-import { NodeProcesses, receiveSome, until } from '../test/test-nodes.ts'
+import { NodeProcesses, receiveSome } from '../test/test-nodes.ts'
 
 export async function run(options: BenchOptions): Promise<Row[]> {
   const report = createReport('copies', options)

@@ -2,11 +2,12 @@
 import assert from 'node:assert/strict'
 import { rm } from 'node:fs/promises'
 import { test } from 'node:test'
+import { until } from '@settee/boot/testing'
 import { startPostgres } from '@settee/databases/postgres'
 import { sleep } from '@settee/kit'
 import { ack, type Delivery, type Engine } from '../src/protocol/engine.ts'
 import { blankEnvelope } from '../src/protocol/message.ts'
-import { NodeProcesses, receiveSome, until } from './test-nodes.ts'
+import { NodeProcesses, receiveSome } from './test-nodes.ts'
 
 const topic = 'orders'
 const bodyOf = (id: string): Buffer => Buffer.alloc(2000, id)

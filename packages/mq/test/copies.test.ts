@@ -4,13 +4,13 @@ import { cp, rename, rm, truncate } from 'node:fs/promises'
 import path from 'node:path'
 import { after, test } from 'node:test'
 import { createApp, needsOf, type RunningApp } from '@settee/boot'
+import { until } from '@settee/boot/testing'
 import { cluster } from '@settee/cluster/module'
 import { TestCluster } from '@settee/cluster/testing'
 import { startPostgres } from '@settee/databases/postgres'
 import { nodeFiles } from '@settee/journal'
 import type { CopyView, MessageList } from '../src/api.ts'
 import { mq } from '../src/module.ts'
-import { until } from './test-nodes.ts'
 
 const database = await startPostgres()
 after(() => database.stop())

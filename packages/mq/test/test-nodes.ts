@@ -1,27 +1,16 @@
 /** Nodes in processes of their own, and clients that find them. */
-import assert from 'node:assert/strict'
 import { fork, type ChildProcess } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { until } from '@settee/boot/testing'
 import { processLogger, Secret, sleep, systemClock, systemRandom } from '@settee/kit'
 import { FrameEngine } from '../src/client/frame-engine.ts'
 import type { Delivery, Engine } from '../src/protocol/engine.ts'
 
 const patienceMs = 90_000
-
-/** The first value of `find` that is true. */
-export async function until<Value>(
-  find: () => Value | Promise<Value>,
-): Promise<NonNullable<Value>> {
-  for (const endMs = performance.now() + patienceMs; performance.now() < endMs; await sleep(20)) {
-    const found = await find()
-    if (found) return found
-  }
-  return assert.fail(`never ${String(find)}`)
-}
 
 /** None when the queue is not reached. */
 export function receiveSome(

@@ -4,12 +4,13 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { openGate, type RunningApp } from '@settee/boot'
+import { until } from '@settee/boot/testing'
 import { TestCluster } from '@settee/cluster/testing'
 import { startPostgres } from '@settee/databases/postgres'
 import { systemClock } from '@settee/kit'
 import { createControlPlane } from '@settee/server'
 import * as settee from '../src/index.ts'
-import { flagsOf, host, portOf, TestAuthority, until } from './test-authority.ts'
+import { flagsOf, host, portOf, TestAuthority } from './test-authority.ts'
 
 const [token, password] = ['a-long-secret-of-services', 'the first way in']
 const stack = new AsyncDisposableStack()

@@ -15,10 +15,10 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { after, test } from 'node:test'
 import type { RunningApp } from '@settee/boot'
+import { until } from '@settee/boot/testing'
 import { freePort } from '@settee/databases/free-port'
 import { startPostgres } from '@settee/databases/postgres'
 import { startRelay } from '@settee/databases/relay'
-import { sleep } from '@settee/kit'
 import { createControlPlane, version } from '@settee/server'
 import { restoreBackup, takeOffline } from '@settee/server/backup'
 import { consume, createApp, producer, topic, transactions } from '../src/index.ts'
@@ -54,11 +54,13 @@ async function run(line: string, expectedCode = 0): Promise<string> {
 async function ask(plane: RunningApp, path: string, change?: object): Promise<Buffer> {
   const body = JSON.stringify({ ...change, by: 'ada' })
   const post = { method: 'POST', headers: { 'content-type': 'application/json' }, body }
-  const response = await fetch(`${urlOf(plane)}/api/v1${path}`, change && post)
-  const bytes = Buffer.from(await response.arrayBuffer())
-  if (response.status === 503) return sleep(20).then(() => ask(plane, path, change))
-  assert.ok(response.ok, String(bytes))
-  return bytes
+  return await until(async () => {
+    const response = await fetch(`${urlOf(plane)}/api/v1${path}`, change && post)
+    const bytes = Buffer.from(await response.arrayBuffer())
+    if (response.status === 503) return undefined
+    assert.ok(response.ok, String(bytes))
+    return bytes
+  })
 }
 
 const publish = (plane: RunningApp) =>
@@ -71,7 +73,7 @@ async function receive(plane: RunningApp, count: number): Promise<string[]> {
   const app = await createApp({ name: 'mail' })
     .use(consume(orders, (order) => void got.add(order)))
     .start({ argv: [`--url=${urlOf(plane)}`, ...quiet] })
-  while (got.size < count) await sleep(10)
+  await until(() => got.size >= count)
   await app.stop()
   return [...got].toSorted()
 }
@@ -98,7 +100,7 @@ test('a transaction begins on a folder and commits on PostgreSQL; all comes back
     await assert.rejects(startPlane(held, `--data=${at('new')}`), /needs its --journal/)
     return outside(() => startPlane(held, port, journal, `--data=${at('new')}`))
   })
-  while (!(await ask(leader, '/mq/topics/orders/messages')).includes('open')) await sleep(10)
+  await until(async () => (await ask(leader, '/mq/topics/orders/messages')).includes('open'))
   const follower = await startPlane(held, journal, `--data=${at('second')}`)
   await run(`backup nightly --url ${urlOf(follower)} --by bob`)
   assert.equal(statSync(at('nightly')).mode & 0o077, 0)

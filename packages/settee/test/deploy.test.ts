@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { until } from '@settee/boot/testing'
 import { TestCluster } from '@settee/cluster/testing'
 import { startPostgres } from '@settee/databases/postgres'
 import { parseConfig } from '@settee/kit'
@@ -10,7 +11,7 @@ import { createControlPlane } from '@settee/server'
 import { helpText } from '../src/help.ts'
 import { createApp, defineContract, serve } from '../src/index.ts'
 import { start } from './process.ts'
-import { portOf, TestAuthority, until } from './test-authority.ts'
+import { portOf, TestAuthority } from './test-authority.ts'
 
 const root = join(import.meta.dirname, '..', '..', '..')
 const pages = read('docs/{,zh/}{deploy,size,monitor,upgrade,failures}.md')

@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { after, test, type TestContext } from 'node:test'
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls'
 import { createApp, defineModule, http, openGate } from '@settee/boot'
+import { until } from '@settee/boot/testing'
 import { createManualClock, systemClock } from '@settee/kit'
 import { log } from '@settee/observe/log'
 import { Connection, listen, originOf } from '@settee/wire'
@@ -19,7 +20,6 @@ import {
   portOf,
   refusalsOf,
   TestAuthority,
-  until,
 } from './test-authority.ts'
 
 const authority = new TestAuthority()

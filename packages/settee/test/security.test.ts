@@ -8,6 +8,7 @@ import { pipeline } from 'node:stream'
 import { after, before, test } from 'node:test'
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls'
 import { openGate, type RunningApp } from '@settee/boot'
+import { until } from '@settee/boot/testing'
 import { TestCluster } from '@settee/cluster/testing'
 import { startPostgres } from '@settee/databases/postgres'
 import { systemClock } from '@settee/kit'
@@ -36,7 +37,6 @@ import {
   portOf,
   refusalsOf,
   TestAuthority,
-  until,
 } from './test-authority.ts'
 
 const token = 'a-long-secret-of-services'

@@ -6,7 +6,6 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pipeline, type Duplex } from 'node:stream'
 import type { RunningApp } from '@settee/boot'
-import { sleep } from '@settee/kit'
 import {
   createCertificate,
   type Certificate,
@@ -16,7 +15,6 @@ import {
 } from '@settee/wire/secure'
 
 export const host = '127.0.0.1'
-const maxWaitMs = 60_000
 
 export class TestAuthority {
   readonly root: Certificate = createCertificate('authority', { isAuthority: true })
@@ -60,12 +58,6 @@ export function closed(socket: Duplex): Promise<string> {
   let heard = ''
   socket.on('error', () => {}).on('data', (chunk: Buffer) => (heard += chunk.toString('latin1')))
   return new Promise((resolve) => socket.once('close', () => resolve(heard)))
-}
-
-export async function until(holds: () => unknown): Promise<void> {
-  for (const endMs = performance.now() + maxWaitMs; !(await holds()); await sleep(10)) {
-    if (performance.now() > endMs) throw new Error(`it never holds: ${String(holds)}`)
-  }
 }
 
 /** Grows with each connection that the process refuses. */

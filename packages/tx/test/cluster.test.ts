@@ -2,10 +2,11 @@
 import assert from 'node:assert/strict'
 import { after, afterEach, test } from 'node:test'
 import { createApp, type App, type RunningApp } from '@settee/boot'
+import { until } from '@settee/boot/testing'
 import { cluster } from '@settee/cluster/module'
 import { TestCluster } from '@settee/cluster/testing'
 import { startPostgres } from '@settee/databases/postgres'
-import { sleep, systemClock, type Clock } from '@settee/kit'
+import { systemClock, type Clock } from '@settee/kit'
 import { tx } from '../src/module.ts'
 import { BranchType } from '../src/protocol/index.ts'
 import { cleanUpAll, connectClient, stockResource } from '../src/server/test-clients.ts'
@@ -90,7 +91,7 @@ for (const [how, skewMs] of Object.entries({ ahead: hourMs, behind: -hourMs })) 
     assert.equal(await before.statusOf(long), 'Begin')
     await second.stop()
     const client = await connect(await nodes.start(2))
-    while ((await client.statusOf(short)) !== 'TimeoutRollbacked') await sleep(50)
+    await until(async () => (await client.statusOf(short)) === 'TimeoutRollbacked')
     assert.equal(await client.commit(long), 'Committed')
     const [old, fresh] = [short, await client.begin()].map((xid) => Number(xid.split(':')[2]))
     assert.ok(fresh! > old!)

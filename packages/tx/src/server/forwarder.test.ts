@@ -3,8 +3,8 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { after, test } from 'node:test'
+import { until } from '@settee/boot/testing'
 import { createMemoryJournal, journalError, type Journal } from '@settee/journal'
-import { sleep } from '@settee/kit'
 import { parseAddress } from '@settee/wire'
 import { ExceptionCode, GlobalStatus, MessageType } from '../protocol/index.ts'
 import { failedAnswer } from './failures.ts'
@@ -34,7 +34,7 @@ test('of what is in flight when the leader is lost, only begin and branch fail, 
   socket.pause()
   const failing = [client.askBegin(), client.askBranch(running, 'stock:1')]
   const repeated = [client.statusOf(running), client.commit(ending)]
-  while (server.state.committedTotal === 0) await sleep(1)
+  await until(() => server.state.committedTotal > 0)
   socket.destroy()
   for (const answer of failing) assert.equal((await answer).exceptionCode, ExceptionCode.IO)
   follower.clock.advance(100)
