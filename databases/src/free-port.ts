@@ -9,11 +9,16 @@ const lowestPort = 15_000
 const highestPort = 32_000
 const portAttempts = 100
 
+/** Their servers may not listen yet. */
+const given = new Set<number>()
+
 /** A port that is free, and that no outgoing connection takes while its server is restarted. */
 export async function freePort(): Promise<number> {
   for (let attempts = 0; attempts < portAttempts; attempts++) {
     const port = randomInt(lowestPort, highestPort)
-    if (await isFree(port)) return port
+    if (given.has(port) || !(await isFree(port))) continue
+    given.add(port)
+    return port
   }
   throw new Error(`no port from ${lowestPort} to ${highestPort} is free on ${host}`)
 }

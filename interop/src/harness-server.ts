@@ -1,11 +1,13 @@
 /** An original server that speaks HTTP, as a child process. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { createServer, type AddressInfo } from 'node:net'
+import { messageOf } from '@settee/kit'
 import { eventually } from './harness-report.ts'
 
 /** Its first start on a busy machine takes most of a minute. */
 const startTimeoutMs = 120_000
+const answerTimeoutMs = 20_000
+const keptCharacters = 4000
 
 /** Resolves when `healthUrl` answers; the process ends with `stack`. */
 export async function startServer(
@@ -14,7 +16,11 @@ export async function startServer(
   program: string,
   argv: readonly string[],
 ): Promise<void> {
-  const child = spawn(program, argv, { stdio: 'ignore' })
+  const child = spawn(program, argv, { stdio: ['ignore', 'pipe', 'pipe'] })
+  let said = ''
+  for (const stream of [child.stdout, child.stderr]) {
+    stream.on('data', (chunk: Buffer) => (said = (said + chunk.toString()).slice(-keptCharacters)))
+  }
   await once(child, 'spawn')
   const exited = once(child, 'exit')
   const kill = (): void => void child.kill('SIGKILL')
@@ -28,22 +34,17 @@ export async function startServer(
     if (child.exitCode !== null) throw new Error(`it has ended: ${program} ${argv.join(' ')}`)
     return isUp(healthUrl)
   }
-  await eventually(`${healthUrl} answers`, isReady, startTimeoutMs)
+  try {
+    await eventually(`${healthUrl} answers`, isReady, startTimeoutMs)
+  } catch (cause) {
+    throw new Error(`${messageOf(cause)}. It has said last:\n${said}`, { cause })
+  }
 }
 
 async function isUp(url: string): Promise<boolean> {
   try {
-    return (await fetch(url)).ok
+    return (await fetch(url, { signal: AbortSignal.timeout(answerTimeoutMs) })).ok
   } catch {
     return false
   }
-}
-
-export async function freePort(): Promise<number> {
-  const probe = createServer().listen(0, '127.0.0.1')
-  await once(probe, 'listening')
-  const { port } = probe.address() as AddressInfo
-  probe.close()
-  await once(probe, 'close')
-  return port
 }

@@ -1,7 +1,7 @@
 /** Controls queue-process.ts. */
 import { join } from 'node:path'
+import { freePort } from '@settee/databases/free-port'
 import { startProgram, type JavaProgram } from '@settee/interop/java'
-import { freePort } from '@settee/interop/server'
 
 export const secret = 'night-shift'
 /** For what is installed, and for logs. */

@@ -6,8 +6,8 @@
 import { mkdtempDisposable, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { freePort } from '@settee/databases/free-port'
 import { buildJava, startJava } from '@settee/interop/java'
-import { freePort } from '@settee/interop/server'
 
 export const rocketMqVersion = '5.5.0'
 

@@ -1,7 +1,8 @@
 /** The original servers of Zipkin and Jaeger as child processes, with their traces in memory. */
 import { join } from 'node:path'
+import { freePort } from '@settee/databases/free-port'
 import { buildJava } from '@settee/interop/java'
-import { freePort, startServer } from '@settee/interop/server'
+import { startServer } from '@settee/interop/server'
 
 export const zipkinVersion = '3.6.1'
 

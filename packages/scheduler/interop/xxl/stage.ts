@@ -2,8 +2,8 @@
 import { appendFileSync, globSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
+import { freePort } from '@settee/databases/free-port'
 import { startProgram, type JavaProgram, type JsonObject } from '@settee/interop/java'
-import { freePort } from '@settee/interop/server'
 import { token, until, type Seen } from '../../src/xxl/test-peers.ts'
 
 export interface Peer {

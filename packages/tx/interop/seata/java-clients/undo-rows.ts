@@ -214,5 +214,7 @@ async function dump(database: TestDatabase, table: string, columnCount: number):
 /** The last cause, without what differs from run to run. */
 function reasonOf(error: unknown): string {
   if (!(error instanceof JavaError)) throw error
-  return (error.chain.split(' <- ').at(-1) ?? '').slice(0, 200)
+  // Jackson names the first getter that it cannot write, in the order of reflection.
+  const cause = error.chain.split(' <- ').at(-1) ?? ''
+  return cause.replace(/(No serializer found) for class .*/s, '$1').slice(0, 200)
 }

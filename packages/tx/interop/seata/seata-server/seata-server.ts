@@ -7,9 +7,10 @@ import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { openSync, readFileSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
-import { connect, createServer, type AddressInfo } from 'node:net'
+import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { freePort } from '@settee/databases/free-port'
 import { buildJava } from '@settee/interop/java'
 
 /** The newest server on Maven Central; each release is a profile of the pom. */
@@ -49,7 +50,7 @@ export async function startSeataServer(options: SeataServerOptions = {}): Promis
   buildJava(project, seataServerVersion)
   const folder = await mkdtemp(join(tmpdir(), 'settee-seata-server-'))
   const logFile = join(folder, 'out.log')
-  const [port, consolePort] = await freePorts(2)
+  const [port, consolePort] = [await freePort(), await freePort()]
   const log = (): string => readFileSync(logFile, 'utf8')
   let child: ChildProcess | undefined
   const killAtExit = (): void => void child?.kill('SIGKILL')
@@ -59,7 +60,7 @@ export async function startSeataServer(options: SeataServerOptions = {}): Promis
     const output = openSync(logFile, 'a')
     child = spawn(
       'java',
-      argumentsOf(options, { folder, port: port!, consolePort: consolePort! }),
+      argumentsOf(options, { folder, port, consolePort }),
       {
         cwd: folder,
         stdio: ['ignore', output, output],
@@ -67,7 +68,7 @@ export async function startSeataServer(options: SeataServerOptions = {}): Promis
     )
     // Told by `whenListening`, which sees that the process is gone.
     child.on('error', () => {})
-    await whenListening(child, port!).catch(async (error: unknown) => {
+    await whenListening(child, port).catch(async (error: unknown) => {
       await kill()
       throw new Error(`the Seata server did not start:\n${log().slice(-4000)}`, { cause: error })
     })
@@ -158,13 +159,4 @@ function isListening(port: number): Promise<boolean> {
 
 function isGone(child: ChildProcess): boolean {
   return child.exitCode !== null || child.signalCode !== null
-}
-
-/** All bound at the same time, so that they differ. */
-async function freePorts(count: number): Promise<number[]> {
-  const probes = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'))
-  await Promise.all(probes.map((probe) => once(probe, 'listening')))
-  const ports = probes.map((probe) => (probe.address() as AddressInfo).port)
-  await Promise.all(probes.map((probe) => new Promise((resolve) => probe.close(resolve))))
-  return ports
 }
