@@ -1,3 +1,4 @@
+export { Accounts, isFull } from './accounts.ts'
 export { createCertificate, type Certificate, type CertificateOptions } from './certificate.ts'
 export { Credentials, type CredentialFiles } from './credentials.ts'
 export { addNetwork, isListed } from './networks.ts'
