@@ -1,25 +1,27 @@
 /**
- * What `settee dbproxy audit` hears from the processes of a test suite. Each engine appends to one
- * file, a line of JSON for a kind of statement: when it is first seen, and its count when the
- * process ends. Lines are written before the call returns, because test runners kill their workers.
+ * What `settee dbproxy audit` hears from the processes of a test suite. Each engine appends a line
+ * of JSON for each statement to one file, before the statement runs: test runners kill their workers.
  */
-import { appendFileSync } from 'node:fs'
+import { appendFileSync, statSync } from 'node:fs'
 import type { Finding } from '../engine/options.ts'
 
-/** Names the file. */
-export const auditVariable = 'SETTEE_DBPROXY_AUDIT'
+/** Names the file. Not `SETTEE_…`: an application refuses those that are no setting of its own. */
+export const auditVariable = 'DBPROXY_AUDIT_FILE'
 
-export interface CountedFinding extends Finding {
-  readonly count: number
-}
-
-/** Kinds of statements of one process. Further ones are counted under one text for each verdict. */
-const maxKindCount = 2000
-const maxTextLength = 1000
+/** Nothing is added to a file of this size, and the report says that it is incomplete. */
+export const maxAuditBytes: number = 128 * 2 ** 20
+const maxTextLength = 2000
 
 /** For an engine without `onStatement`; undefined unless this process runs under an audit. */
 export function auditListener(): ((finding: Finding) => void) | undefined {
   const file = process.env[auditVariable]
-  if (file === undefined || file === '') return undefined
-  return (finding) => appendFileSync(file, JSON.stringify({ ...finding, count: 1 }) + '\n')
+  return file === undefined || file === '' ? undefined : (finding) => record(file, finding)
+}
+
+function record(file: string, { text, verdict, reason }: Finding): void {
+  // A process may outlive its audit, which has then removed the file.
+  const size = statSync(file, { throwIfNoEntry: false })?.size
+  if (size === undefined || size >= maxAuditBytes) return
+  const line = { verdict, text: verdict === 'one' ? '' : text.slice(0, maxTextLength), reason }
+  appendFileSync(file, `${JSON.stringify(line)}\n`)
 }
