@@ -1,0 +1,96 @@
+/**
+ * Who may write. Each shard has a row for each moving table that its triggers read, and only the
+ * holder of a shard's advisory lock changes it. The lock is taken on every shard that is touched,
+ * not on the first alone: a statement of a mover that is thought dead may still be on its way.
+ */
+import type { RunSql, Side } from '../engine/parts.ts'
+import { readState, shardsOf, writeState, type Move } from './state.ts'
+
+/** The advisory lock of PostgreSQL that writers share until they end, also while prepared. */
+export const writersLock = '1936028788, 1'
+
+const lockSql = {
+  postgres: 'SELECT pg_try_advisory_lock(1936028788, 2)::int',
+  // These names are the server's, not the database's.
+  mysql: "SELECT GET_LOCK(CONCAT('settee_move ', LEFT(SHA2(DATABASE(), 256), 32)), 0)",
+}
+
+/** Waits for locks are short, because the application queues behind them. */
+const sessionSql = {
+  // A little more than deadlock_timeout, after which an autovacuum gives way.
+  postgres: [
+    "SET lock_timeout = 1100; SET default_transaction_isolation = 'read committed'; SET settee.mover = 'on'",
+  ],
+  mysql: [
+    'SET autocommit = 1, lock_wait_timeout = 1, innodb_lock_wait_timeout = 1, @settee_mover = 1',
+    'SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED',
+  ],
+}
+
+/** Connections of one's own, by the index of their shard. Triggers let them pass. */
+export class Crew implements AsyncDisposable {
+  readonly #move: Move
+  readonly #connections = new Map<number, { run: RunSql; close(): unknown }>()
+
+  constructor(move: Move) {
+    this.#move = move
+  }
+
+  /** Connects and takes the locks; false when somebody else has one. */
+  async lock(indexes: readonly number[]): Promise<boolean> {
+    const { shards, dialect } = this.#move
+    for (const index of indexes) {
+      if (!this.#connections.has(index)) {
+        await shards[index]!.ready()
+        this.#connections.set(index, await shards[index]!.primary.connect())
+        for (const text of sessionSql[dialect]) await this.on(index)(text)
+      }
+      const [row] = await this.on(index)(lockSql[dialect])
+      if (row![0] !== '1') return false
+    }
+    return true
+  }
+
+  on(index: number): RunSql {
+    return (text) => this.#connections.get(index)!.run(text)
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.allSettled([...this.#connections.values()].map(async (one) => one.close()))
+  }
+}
+
+/** Like Promise.all, but nothing is under way any more when it rejects. */
+export async function together<Item, Result>(
+  items: readonly Item[],
+  work: (item: Item) => Promise<Result>,
+): Promise<Result[]> {
+  const works = items.map(work)
+  await Promise.allSettled(works)
+  return Promise.all(works)
+}
+
+/** Closing waits for the transactions that have written, and rejects when they take too long. */
+export async function setFences(move: Move, crew: Crew, side: Side, isOpen: boolean) {
+  await together(shardsOf(move, side), (index) => {
+    const here = move.tables.filter((table) => table[side].shards.includes(index))
+    const marks = here.map(({ mark }) => `'${mark}'`).join(', ')
+    const wait =
+      move.dialect === 'postgres' && !isOpen ? `SELECT pg_advisory_xact_lock(${writersLock}); ` : ''
+    // Writers hold a row that is open; to open it again must not wait for them.
+    const where = `mark IN (${marks}) AND is_open <> ${isOpen}`
+    return crew.on(index)(`${wait}UPDATE settee_move_fence SET is_open = ${isOpen} WHERE ${where}`)
+  })
+}
+
+/**
+ * Ends a pause, if there is one and its mover is gone or is the caller. The side changes only while
+ * both are fenced, so that it is enough to open the one that the state names, and the other may be down.
+ */
+export async function endPause(move: Move, crew: Crew): Promise<void> {
+  if (!(await crew.lock([0]))) return
+  const state = await readState(move, crew.on(0))
+  if (state?.stage !== 'paused' || !(await crew.lock(shardsOf(move, state.side)))) return
+  await setFences(move, crew, state.side, true)
+  await writeState(move, crew.on(0), { side: state.side, stage: 'copied' })
+}

@@ -1,0 +1,102 @@
+/** Where a move stands: one row of `settee_move` on the first shard, which every process reads. */
+import { createHash } from 'node:crypto'
+import type { SetteeError } from '@settee/kit'
+import type { CompiledRules, Table } from '../core/layout.ts'
+import type { RunSql, Shard, Side } from '../engine/parts.ts'
+import type { DialectName } from '../engine/ports.ts'
+import { dbproxyError } from '../errors.ts'
+
+/** What a process has read holds so long from when it has asked, in ms. A switch waits that out. */
+export const leaseMs = 300
+
+export interface MoveTarget {
+  readonly dialect: DialectName
+  /** All of its tables that have `from` move together. */
+  readonly rules: CompiledRules
+  /** In the order of `rules.shards`. */
+  readonly shards: readonly Shard[]
+}
+
+const stages = ['installing', 'copying', 'copied', 'paused', 'finished'] as const
+
+export interface MoveState {
+  readonly side: Side
+  /** `copied`: the other side lacks only what the logs name; so it is after a switch, too. */
+  readonly stage: (typeof stages)[number]
+}
+
+export interface MovingTable extends Readonly<Record<Side, Table>> {
+  /** Stands for its name in those of triggers and logs, which have little room. */
+  readonly mark: string
+}
+
+export interface Move extends MoveTarget {
+  /** Of the name of the rules. */
+  readonly owner: string
+  /** Of that and both placements. */
+  readonly id: string
+  readonly tables: readonly MovingTable[]
+}
+
+export function describeMove({ dialect, rules, shards }: MoveTarget): Move {
+  const names = rules.moving.map((name) => name.toLowerCase()).toSorted()
+  const tables = names.map((name) => {
+    return { mark: markOf(name), from: rules.from!.get(name)!, to: rules.to.get(name)! }
+  })
+  const placeOf = (table: Table) => [table.key, table.shards.map((index) => rules.shards[index])]
+  const places = tables.map(({ mark, from, to }) => [mark, placeOf(from), placeOf(to)])
+  const id = markOf([rules.name, places])
+  return { dialect, rules, shards, tables, id, owner: markOf(rules.name) }
+}
+
+function markOf(value: unknown): string {
+  return createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 16)
+}
+
+export function otherSide(side: Side): Side {
+  return side === 'from' ? 'to' : 'from'
+}
+
+/** The shards on which that side has a table, ascending. */
+export function shardsOf(move: Move, ...sides: Side[]): number[] {
+  const indexes = move.tables.flatMap((table) => sides.flatMap((side) => table[side].shards))
+  return [...new Set(indexes)].toSorted((a, b) => a - b)
+}
+
+/** Undefined before the first run of a mover. Rejects when that is not known. */
+export async function readState(move: Move, run: RunSql): Promise<MoveState | undefined> {
+  // PostgreSQL would write the error about a missing table to its log, ten times a second.
+  if (move.dialect === 'postgres') {
+    const [found] = await run("SELECT to_regclass('settee_move')")
+    if (found![0] === null) return undefined
+  }
+  const [row] = await run(`SELECT side, stage FROM settee_move WHERE id = '${move.id}'`).catch(
+    (error: unknown) => {
+      if (hasCode(error, [1146])) return []
+      throw error
+    },
+  )
+  if (row === undefined) return undefined
+  const stage = stages.find((name) => name === row[1])
+  if (stage !== undefined && (row[0] === 'from' || row[0] === 'to')) return { side: row[0], stage }
+  throw moveFailed(`settee_move says "${row.join(', ')}", which this version does not know`)
+}
+
+export async function writeState(move: Move, run: RunSql, state: MoveState): Promise<void> {
+  const set = `side = '${state.side}', stage = '${state.stage}'`
+  const upsert = move.dialect === 'postgres' ? 'CONFLICT (id) DO' : 'DUPLICATE KEY'
+  await run(
+    `INSERT INTO settee_move VALUES ('${move.id}', '${move.owner}', '${state.side}', '${state.stage}')
+     ON ${upsert} UPDATE ${move.dialect === 'postgres' ? 'SET' : ''} ${set}`,
+  )
+}
+
+/** @param codes SQLSTATEs of PostgreSQL, numbers of MySQL. */
+export function hasCode(error: unknown, codes: readonly (string | number)[]): boolean {
+  const { code, errno } = Object(error) as { code?: string; errno?: number }
+  return codes.some((wanted) => wanted === code || wanted === errno)
+}
+
+export function moveFailed(message: string, cause?: unknown): SetteeError {
+  return dbproxyError('SETTEE_DBPROXY_MOVE_FAILED', message, { cause })
+}

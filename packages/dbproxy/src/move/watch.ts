@@ -1,0 +1,124 @@
+/**
+ * What a process knows of a move. It asks again and again, and believes an answer for a lease: so a
+ * mover that has announced a pause knows, one lease later, that nobody begins on the old side.
+ */
+import { messageOf, type Clock } from '@settee/kit'
+import type { MoveWatch, Side } from '../engine/parts.ts'
+import { dbproxyError } from '../errors.ts'
+import { Crew, endPause } from './fence.ts'
+import { describeMove, leaseMs, readState } from './state.ts'
+import type { Move, MoveState, MoveTarget } from './state.ts'
+
+const pollMs = 100
+/** While statements wait. */
+const eagerPollMs = 20
+/** So often during a pause, its mover is looked for. */
+const healMs = 1000
+const longestWaitMs = 10_000
+
+export function watchMove(options: MoveTarget & { readonly clock: Clock }): MoveWatch {
+  return new Watch(describeMove(options), options.clock)
+}
+
+class Watch implements MoveWatch {
+  readonly #move: Move
+  readonly #clock: Clock
+  readonly #waiters = new Set<() => void>()
+  #state: MoveState | undefined
+  #knownUntil = -Infinity
+  #healAt = Infinity
+  #failure: unknown
+  #timer: NodeJS.Timeout | undefined
+  #polling: Promise<void> | undefined
+  #healing: Promise<void> | undefined
+  #isClosed = false
+
+  constructor(move: Move, clock: Clock) {
+    this.#move = move
+    this.#clock = clock
+    this.#pollNow()
+  }
+
+  side(isUnderWay: boolean): Side | undefined {
+    if (this.#clock.monotonic() >= this.#knownUntil) return undefined
+    if (this.#state?.stage === 'paused' && !isUnderWay) return undefined
+    return this.#state?.side ?? 'from'
+  }
+
+  wait(): Promise<void> {
+    if (this.side(false) !== undefined) return Promise.resolve()
+    if (this.#isClosed) return Promise.reject(this.#whyUnknown())
+    if (this.#waiters.size === 0) this.#pollNow()
+    return new Promise((resolve, reject) => {
+      const end = () => {
+        timer.cancel()
+        this.#waiters.delete(end)
+        if (this.#isClosed || isLate) reject(this.#whyUnknown())
+        else resolve()
+      }
+      let isLate = false
+      const timer = this.#clock.after(longestWaitMs, () => {
+        isLate = true
+        end()
+      })
+      this.#waiters.add(end)
+    })
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true
+    clearTimeout(this.#timer)
+    for (const end of this.#waiters) end()
+    await this.#polling
+    await this.#healing
+  }
+
+  #whyUnknown(): Error {
+    let why = `${this.#move.rules.shards[0]} takes more than ${leaseMs} ms to say where they are`
+    if (this.#state?.stage === 'paused') why = 'their switch has not ended'
+    if (this.#failure !== undefined) why = messageOf(this.#failure)
+    if (this.#isClosed) why = 'the pool has ended'
+    const message = `${this.#move.rules.moving.join(', ')} cannot be used now, during a move: ${why}`
+    return dbproxyError('SETTEE_DBPROXY_MOVING', message, { cause: this.#failure })
+  }
+
+  #pollNow(): void {
+    clearTimeout(this.#timer)
+    this.#polling ??= this.#poll().then(() => {
+      this.#polling = undefined
+      if (this.#isClosed || this.#knownUntil === Infinity) return
+      // Not a timer of the clock, which would keep the process alive.
+      const delayMs = this.#waiters.size > 0 ? eagerPollMs : pollMs
+      this.#timer = setTimeout(() => this.#pollNow(), delayMs).unref()
+    })
+  }
+
+  async #poll(): Promise<void> {
+    const home = this.#move.shards[0]!
+    try {
+      await home.ready()
+      const askedAt = this.#clock.monotonic()
+      const state = await readState(this.#move, (text) => home.primary.ask(text))
+      const isFinal = state?.stage === 'finished' && state.side === 'to'
+      this.#state = state
+      this.#knownUntil = isFinal ? Infinity : askedAt + leaseMs
+      if (state?.stage === 'paused') this.#healIfDue(askedAt)
+      else [this.#healAt, this.#failure] = [Infinity, undefined]
+    } catch (error) {
+      this.#failure = error
+    }
+    if (this.side(false) !== undefined) for (const end of this.#waiters) end()
+  }
+
+  #healIfDue(now: number): void {
+    this.#healAt = Math.min(this.#healAt, now + healMs)
+    if (now < this.#healAt || this.#isClosed) return
+    this.#healAt = Infinity
+    this.#healing ??= this.#heal().then(() => (this.#healing = undefined))
+  }
+
+  async #heal(): Promise<void> {
+    await using crew = new Crew(this.#move)
+    await endPause(this.#move, crew).catch((error: unknown) => (this.#failure = error))
+  }
+}
