@@ -4,6 +4,8 @@ import type { Long } from '@settee/wire'
 export interface XaBranch {
   readonly xid: string
   readonly branchId: Long
+  /** MySQL: the name under which its work began, when that was before there was an xid. */
+  readonly alias?: string | undefined
 }
 
 /** What the row of a branch says. Who writes it first has decided. */

@@ -6,7 +6,10 @@
  *     format 9752, gtrid = xid, bqual = "-" and the id of the branch
  *     PostgreSQL   9752_<gtrid in base64>_<bqual in base64>
  *     MySQL        0x<gtrid>,0x<bqual>,0x2618
+ *
+ * An alias is ours alone: `settee-` and 32 hexadecimal digits, as the gtrid of MySQL's default format.
  */
+import { randomUUID } from 'node:crypto'
 import { txError } from '@settee/tx/resource'
 import type { XaBranch } from './database.ts'
 
@@ -35,7 +38,17 @@ export function encodeGid(branch: XaBranch): string {
 
 /** For MySQL, as SQL. */
 export function encodeXid(branch: XaBranch): string {
+  if (branch.alias !== undefined) return `'${branch.alias}'`
   return [...encodeParts(branch, 'hex'), formatId.toString(16)].map((hex) => `0x${hex}`).join(',')
+}
+
+export function createAlias(): string {
+  return `settee-${randomUUID().replaceAll('-', '')}`
+}
+
+/** What passes needs no escaping between quotes. */
+export function isAlias(text: string): boolean {
+  return /^settee-[\da-f]{32}$/.test(text)
 }
 
 /** Undefined for that of another transaction manager. */

@@ -1,3 +1,7 @@
-/** The protocol without a driver, for the simulation of this repository; no promise of stability. */
+/** For the shards of `dbproxy` and the simulation of this repository; no promise of stability. */
 export type { Ending, XaBranch, XaDatabase, XaWork } from './database.ts'
+export { keepSuccess, limitsOf } from './environment.ts'
+export { createAlias } from './identifier.ts'
+export { Errno, MysqlDatabase } from './mysql/database.ts'
+export { PostgresDatabase } from './postgres/database.ts'
 export { XaResource } from './resource.ts'

@@ -1,11 +1,15 @@
 /**
  * The row of a branch in `settee_barrier`: its `name` is `xa XID BRANCH`, its `attempt` says
  * `committed` or `rolled back`. No value has a character that means something to SQL.
+ *
+ * A branch with an alias has a second row, found by the alias, whose `name` is `xa GID`. While it is
+ * prepared, that alone says whose it is when the coordinator does not.
  */
 import { hash } from 'node:crypto'
 import { mysqlBarrierDdl, postgresBarrierDdl } from '@settee/tx'
 import { badOption, txError } from '@settee/tx/resource'
 import type { Ending, XaBranch } from './database.ts'
+import { encodeGid } from './identifier.ts'
 
 /** Tells them from the rows of barriers, which are not ours to delete. */
 export const isOfBranch = "name LIKE 'xa %'"
@@ -20,6 +24,16 @@ export function insertRow(table: string, branch: XaBranch, ending: Ending, now: 
   const name = `xa ${branch.xid.replaceAll(/[^\w.:-]/g, '_')} ${branch.branchId}`
   const values = `'${rowIdOf(branch)}', '${name}', '${ending}', ${now}`
   return `INSERT INTO ${table} (id, name, attempt, created_at) VALUES (${values})`
+}
+
+export function aliasRowIdOf(alias: string): string {
+  return hash('sha256', `xa ${alias}`)
+}
+
+/** Goes behind {@link insertRow} of a branch that is being prepared. */
+export function andAliasRow(branch: XaBranch, now: string): string {
+  if (branch.alias === undefined) return ''
+  return `, ('${aliasRowIdOf(branch.alias)}', 'xa ${encodeGid(branch)}', 'alias', ${now})`
 }
 
 export function selectRow(table: string, branch: XaBranch): string {

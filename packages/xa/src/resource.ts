@@ -18,7 +18,7 @@ import { BranchStatus, BranchType, txError } from '@settee/tx/resource'
 import type { BranchPort, Resource, ResourceHost, UndoLogKey } from '@settee/tx/resource'
 import type { Long } from '@settee/wire'
 import type { Ending, XaBranch, XaDatabase, XaWork } from './database.ts'
-import { checkGtrid, encodeGid } from './identifier.ts'
+import { checkGtrid, encodeGid, isAlias } from './identifier.ts'
 
 export interface XaResourceOptions {
   readonly resourceId: string
@@ -52,9 +52,10 @@ export class XaResource implements Resource {
 
   /**
    * Makes a branch known; {@link prepare} or {@link withdraw} must follow.
+   * @param alias of work that has begun already; the coordinator keeps it for phase two.
    * @throws SETTEE_TX_XA_UNAVAILABLE, and what the coordinator says.
    */
-  async register(xid: string): Promise<XaBranch> {
+  async register(xid: string, alias?: string): Promise<XaBranch> {
     // For what no coordinator sees, a registration that fails, and for Seata's, which commits anyway.
     const release = this.#options.holdCommit?.(xid, `an XA branch of ${this.resourceId}`)
     checkGtrid(xid)
@@ -67,8 +68,9 @@ export class XaResource implements Resource {
       lockWaitMs: 0,
       holdsRowLocks: false,
       reportsPhaseOne: true,
+      ...(alias !== undefined && { actionContext: { alias } }),
     })
-    const branch = { xid, branchId }
+    const branch = { xid, branchId, ...(alias !== undefined && { alias }) }
     this.#releases.set(branch, release)
     return branch
   }
@@ -143,7 +145,8 @@ export class XaResource implements Resource {
     const preparing = this.#preparing.get(encodeGid(branch))?.catch(() => {})
     if (preparing !== undefined)
       await Promise.race([preparing, sleep(prepareWaitMs, this.#options.clock)])
-    await this.#endOwn(branch, wanted)
+    const alias = /"alias":"([^"]*)"/.exec(applicationData)?.[1] ?? ''
+    await this.#endOwn(isAlias(alias) ? { ...branch, alias } : branch, wanted)
     return true
   }
 

@@ -3,7 +3,8 @@ export { analyzeMysql, parseStatements, questionIn } from './analyze-sql.ts'
 export { modeOf } from './at-connection.ts'
 export { errnoOf, queryCatalog } from './catalog.ts'
 export { interceptMysql, isMysqlTarget, type Mysql2PoolLike } from './driver/intercept.ts'
-export { isIntercepted } from './driver/mysql2-pool.ts'
+export type { Mysql2Pool } from './driver/mysql2-driver.ts'
+export { isIntercepted, sourceBeside } from './driver/mysql2-pool.ts'
 export type {
   ApplicationSession,
   AtConnection,

@@ -11,8 +11,9 @@ import type { MysqlSession, MysqlSource } from '@settee/at/internal/mysql'
 import { txError } from '@settee/tx/resource'
 import type { Ending, PreparedBranch, XaBranch, XaDatabase, XaWork } from '../database.ts'
 import { claimWaitMs, keepSuccess, ownConnectionCount } from '../environment.ts'
-import { decodeXid, encodeXid } from '../identifier.ts'
-import { endingIn, insertRow, isOfBranch, rowIdOf, selectRow, tableMissing } from '../proof-row.ts'
+import { decodeGid, decodeXid, encodeXid, isAlias } from '../identifier.ts'
+import { aliasRowIdOf, andAliasRow, endingIn, insertRow, isOfBranch } from '../proof-row.ts'
+import { rowIdOf, selectRow, tableMissing } from '../proof-row.ts'
 import { tooLate } from '../resource.ts'
 
 export const Errno = {
@@ -59,7 +60,7 @@ export class MysqlDatabase implements XaDatabase {
   }
 
   /** @throws SETTEE_TX_XA_UNAVAILABLE, SETTEE_TX_BARRIER_MISSING. */
-  readonly ready: () => Promise<void> = keepSuccess(() =>
+  readonly ready: () => Promise<{ readonly isMariadb: boolean }> = keepSuccess(() =>
     runOutside(() =>
       withSession(this.#own, async (session) => {
         await checkDetaches(session)
@@ -67,6 +68,7 @@ export class MysqlDatabase implements XaDatabase {
           WHERE TABLE_SCHEMA = ? AND TABLE_NAME = 'settee_barrier' AND ENGINE = 'InnoDB'`
         const found = await queryCatalog(session, sql, [this.#name])
         if (found.length === 0) throw tableMissing('mysql')
+        return session.state()
       }),
     ),
   )
@@ -74,7 +76,6 @@ export class MysqlDatabase implements XaDatabase {
   /** Begins a branch on a connection of the application. */
   async start(session: MysqlSession, branch: XaBranch, lockWaitMs: number): Promise<XaWork> {
     const xid = encodeXid(branch)
-    const { isMariadb } = await session.state()
     const wait = 'innodb_lock_wait_timeout'
     const restore = `${set} ${wait} = @settee_lock_wait`
     const discard = async (): Promise<void> => {
@@ -87,19 +88,7 @@ export class MysqlDatabase implements XaDatabase {
         session.destroy()
       }
     }
-    const prepare = async (): Promise<boolean> => {
-      try {
-        await session.run(insertRow(this.#table, branch, 'committed', now))
-      } catch (error) {
-        if (errnoOf(error) === Errno.readOnly) return false
-        throw errnoOf(error) === Errno.duplicateEntry ? tooLate(branch, error) : error
-      }
-      await session.run(restore)
-      await session.run(`XA END ${xid}`)
-      const detached = isMariadb ? `${set} STATEMENT pseudo_slave_mode = 1 FOR ` : ''
-      await session.run(`${detached}XA PREPARE ${xid}`)
-      return true
-    }
+    const prepare = (): Promise<boolean> => this.prepare((sql) => session.run(sql), branch, restore)
     const seconds = Math.ceil(lockWaitMs / 1000)
     await session.run(`${set} @settee_lock_wait = @@${wait}, ${wait} = ${seconds}`)
     await session.run(`XA START ${xid}`).catch(async (error: unknown) => {
@@ -109,7 +98,38 @@ export class MysqlDatabase implements XaDatabase {
     return { prepare, discard }
   }
 
-  end(branch: XaBranch, ending: Ending): Promise<boolean> {
+  /**
+   * As `XaWork.prepare`, for work that `run` has begun with XA START.
+   * @param last a statement that goes behind the proof.
+   */
+  async prepare(
+    run: (sql: string) => Promise<unknown>,
+    branch: XaBranch,
+    last?: string,
+  ): Promise<boolean> {
+    const xid = encodeXid(branch)
+    const { isMariadb } = await this.ready()
+    try {
+      await run(insertRow(this.#table, branch, 'committed', now) + andAliasRow(branch, now))
+    } catch (error) {
+      if (errnoOf(error) === Errno.readOnly) return false
+      throw errnoOf(error) === Errno.duplicateEntry ? tooLate(branch, error) : error
+    }
+    if (last !== undefined) await run(last)
+    await run(`XA END ${xid}`)
+    const detached = isMariadb ? `${set} STATEMENT pseudo_slave_mode = 1 FOR ` : ''
+    await run(`${detached}XA PREPARE ${xid}`)
+    return true
+  }
+
+  async end(branch: XaBranch, ending: Ending): Promise<boolean> {
+    if (await this.#end(branch, ending)) return true
+    // Who ends an orphan does not know of an alias.
+    const found = branch.alias === undefined ? await this.#find(branch) : undefined
+    return found?.alias !== undefined && this.#end(found, ending)
+  }
+
+  #end(branch: XaBranch, ending: Ending): Promise<boolean> {
     return withSession(this.#own, async (session) => {
       try {
         await session.run(
@@ -140,7 +160,7 @@ export class MysqlDatabase implements XaDatabase {
   }
 
   async isPrepared(branch: XaBranch): Promise<boolean> {
-    return (await this.#recover()).map(encodeXid).includes(encodeXid(branch))
+    return (await this.#find(branch)) !== undefined
   }
 
   /** The server's list says neither database nor age; the proof rows, not yet committed, do. */
@@ -169,11 +189,28 @@ export class MysqlDatabase implements XaDatabase {
     this.#own.close()
   }
 
+  async #find(branch: XaBranch): Promise<XaBranch | undefined> {
+    return (await this.#recover()).find((one) => rowIdOf(one) === rowIdOf(branch))
+  }
+
   async #recover(): Promise<readonly XaBranch[]> {
-    return (await this.#rowsOf('XA RECOVER')).flatMap(([format, gtridLength, , both]) => {
+    const rows = await this.#rowsOf('XA RECOVER')
+    const named = rows.flatMap(([format, gtridLength, , both]) => {
       const bytes = Buffer.from(both ?? '')
       const border = Number(gtridLength)
       return decodeXid(Number(format), bytes.subarray(0, border), bytes.subarray(border)) ?? []
+    })
+    const aliases = rows.map((row) => String(row[3])).filter(isAlias)
+    return aliases.length === 0 ? named : [...named, ...(await this.#branchesOf(aliases))]
+  }
+
+  /** Those of other databases have no row here. */
+  async #branchesOf(aliases: readonly string[]): Promise<readonly XaBranch[]> {
+    const byId = new Map(aliases.map((alias) => [aliasRowIdOf(alias), alias]))
+    const sql = `SELECT id, name FROM ${this.#table} WHERE id IN ('${[...byId.keys()].join("', '")}')`
+    return (await this.#select('READ UNCOMMITTED', sql)).flatMap(([id, name]) => {
+      const branch = decodeGid(String(name).slice('xa '.length))
+      return branch === undefined ? [] : [{ ...branch, alias: byId.get(String(id)) }]
     })
   }
 

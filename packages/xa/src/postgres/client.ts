@@ -152,7 +152,8 @@ export class XaClient implements ClientMode {
       .ready()
       .then(() => resource.register(xid))
       .catch(this.#discardAfter)
-    const prepare = (): Promise<boolean> => database.prepare(this.#session, branch)
+    const prepare = (): Promise<boolean> =>
+      database.prepare((text) => this.#session.query({ text }), branch)
     await resource.prepare(branch, { prepare, discard: this.#discard })
   }
 

@@ -61,10 +61,10 @@ export class PostgresDatabase implements XaDatabase {
   })
 
   /** As `XaWork.prepare`, in one trip. */
-  async prepare(session: Connection, branch: XaBranch): Promise<boolean> {
+  async prepare(run: (text: string) => Promise<unknown>, branch: XaBranch): Promise<boolean> {
     const proof = insertRow(await this.ready(), branch, 'committed', now)
     try {
-      await session.query({ text: `${proof}; PREPARE TRANSACTION '${encodeGid(branch)}'` })
+      await run(`${proof}; PREPARE TRANSACTION '${encodeGid(branch)}'`)
       return true
     } catch (error) {
       // A deferred constraint of the application fails here too.

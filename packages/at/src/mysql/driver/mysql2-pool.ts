@@ -59,10 +59,15 @@ export function interceptPool(pool: Mysql2Pool, connectAt: ConnectAt): MysqlSour
   }
 
   replaceMethods(pool, { getConnection: take, releaseConnection: giveBack })
-  const { connectionConfig } = pool.config
-  const source = sourceOf(connectionConfig, () => openBeside(pool, ownConfig(connectionConfig)))
+  const source = sourceBeside(pool)
   installed.set(pool, source)
   return source
+}
+
+/** Connections like those of a pool with callbacks, which stays as it is. */
+export function sourceBeside(pool: Mysql2Pool): MysqlSource {
+  const { connectionConfig } = pool.config
+  return sourceOf(connectionConfig, () => openBeside(pool, ownConfig(connectionConfig)))
 }
 
 /** Has the pool of each node intercepted before a connection of it is taken. */
