@@ -1,0 +1,66 @@
+/** Numbers that only grow, in the table `settee_sequence` of the first shard. */
+import { errnoOf } from '@settee/at/internal/mysql'
+import { sqlState } from '@settee/at/internal/postgres'
+import { messageOf } from '@settee/kit'
+import type { Shard } from '../engine/parts.ts'
+import type { DialectName } from '../engine/ports.ts'
+import { dbproxyError } from '../errors.ts'
+
+/** Resolves with the first of `count` numbers that nobody else gets, `least` or above. */
+export type Advance = (name: string, least: bigint, count: bigint) => Promise<bigint>
+
+const noSuchTable = { postgres: '42P01', mysql: 1146 } as const
+
+export function sequenceDdl(dialect: DialectName): string {
+  const [name, engine] = dialect === 'mysql' ? ['VARBINARY(600)', ' ENGINE = InnoDB'] : ['text', '']
+  const columns = `name ${name} PRIMARY KEY, next_value BIGINT NOT NULL`
+  return `CREATE TABLE IF NOT EXISTS settee_sequence (${columns})${engine}`
+}
+
+export function openCounters(dialect: DialectName, home: Shard): Advance {
+  const advance: Advance = async (name, least, count) => {
+    const texts = advanceSql(dialect, Buffer.from(name).toString('hex'), least, count)
+    const [[end] = []] = await home.primary.ask(...texts)
+    return BigInt(end!) - count
+  }
+  const isMissing = (error: unknown): boolean =>
+    (dialect === 'mysql' ? errnoOf(error) : sqlState(error)) === noSuchTable[dialect]
+
+  return async (...args) => {
+    await home.ready()
+    try {
+      return await advance(...args)
+    } catch (error) {
+      if (!isMissing(error)) throw error
+    }
+    const ddl = sequenceDdl(dialect)
+    // It also fails when another process makes it at the same moment.
+    const refusal = await home.primary.ask(ddl).then(() => 'it is gone again', messageOf)
+    return advance(...args).catch((cause: unknown) => {
+      if (!isMissing(cause)) throw cause
+      const sentence = `${home.primary.name} lacks a table that cannot be made (${refusal}); run:\n${ddl}`
+      throw dbproxyError('SETTEE_DBPROXY_NO_ID', sentence, { cause })
+    })
+  }
+}
+
+/** @param hex the name, which so needs no escaping under any setting. */
+function advanceSql(dialect: DialectName, hex: string, least: bigint, count: bigint): string[] {
+  const insert = 'INSERT INTO settee_sequence (name, next_value) VALUES'
+  const grown = `GREATEST(settee_sequence.next_value, ${least}) + ${count}`
+  if (dialect === 'mysql') {
+    // As a sum, it fails beyond 63 bits whatever sql_mode says.
+    return [
+      `${insert} (X'${hex}', LAST_INSERT_ID(${least} + ${count}))
+        ON DUPLICATE KEY UPDATE next_value = LAST_INSERT_ID(${grown})`,
+      'SELECT LAST_INSERT_ID()',
+    ]
+  }
+  // A crash must not take a block back, nor a stricter default refuse two processes at once.
+  return [
+    `SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+      SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off';
+      ${insert} (convert_from(decode('${hex}', 'hex'), 'UTF8'), ${least + count})
+      ON CONFLICT (name) DO UPDATE SET next_value = ${grown} RETURNING next_value`,
+  ]
+}

@@ -1,0 +1,113 @@
+/**
+ * A shard before the coordinator: one XA resource, whose phase two goes to the current primary.
+ *
+ * A `Tx` keeps a resource for its life, and is told to end branches until then. So the resource
+ * outlives the shard, and the next shard of that name takes it over.
+ */
+import { sourceBeside, type Mysql2Pool } from '@settee/at/internal/mysql'
+import type { PgPool } from '@settee/at/internal/postgres'
+import type { ResourceHost } from '@settee/tx/resource'
+import { limitsOf, MysqlDatabase, PostgresDatabase, XaResource } from '@settee/xa/internal'
+import type { XaDatabase } from '@settee/xa/internal'
+import type { Shard } from '../engine/parts.ts'
+import type { DialectName, Server } from '../engine/ports.ts'
+import { badOption } from '../errors.ts'
+
+export interface Branches {
+  readonly resource: XaResource
+  /** That of the primary. */
+  database(): Promise<PostgresDatabase | MysqlDatabase>
+  close(): Promise<void>
+}
+
+export interface BranchesOptions {
+  readonly dialect: DialectName
+  readonly resourceId: string
+  readonly servers: readonly Server[]
+  readonly shard: Pick<Shard, 'primary' | 'ready'>
+}
+
+interface User extends Omit<Branches, 'resource'> {
+  readonly place: string
+}
+
+interface Entry {
+  readonly resource: XaResource
+  readonly open: Set<User>
+  /** One that is open, while there is any. */
+  current: User
+}
+
+const entriesOf = new WeakMap<ResourceHost, Map<string, Entry>>()
+
+/** @throws SETTEE_DBPROXY_BAD_OPTION when the id stands for other servers in this process. */
+export function joinBranches(host: ResourceHost, options: BranchesOptions): Branches {
+  const { resourceId } = options
+  const user = createUser(host, options)
+  const entries = entriesOf.get(host) ?? new Map<string, Entry>()
+  entriesOf.set(host, entries)
+  const entry = entries.get(resourceId) ?? addResource(host, resourceId, user)
+  entries.set(resourceId, entry)
+  if (entry.open.size === 0) {
+    void entry.current.close()
+    entry.current = user
+  } else if (entry.current.place !== user.place) {
+    throw badOption(
+      `${resourceId} is ${entry.current.place} in this process and cannot be ${user.place} too: ` +
+        'its transactions would be ended in the wrong place; give these rules another name',
+    )
+  }
+  entry.open.add(user)
+  const close = (): Promise<void> => {
+    entry.open.delete(user)
+    entry.current = entry.open.values().next().value ?? entry.current
+    return user.close()
+  }
+  return { resource: entry.resource, database: user.database, close }
+}
+
+function createUser(host: ResourceHost, { dialect, servers, shard }: BranchesOptions): User {
+  const { answers } = limitsOf(host, {})
+  const databases = new Map<Server, PostgresDatabase | MysqlDatabase>()
+  const open = ({ pool, name }: Server): PostgresDatabase | MysqlDatabase => {
+    if (dialect === 'postgres') return new PostgresDatabase(pool as PgPool, answers)
+    const source = sourceBeside(pool as Mysql2Pool)
+    const database = source.address?.database
+    if (database === undefined) throw badOption(`the pool of ${name} must name its database`)
+    return new MysqlDatabase(source, database, answers)
+  }
+  const names = servers.map(({ name }) => name)
+  return {
+    place: names.toSorted().join(', '),
+    async database() {
+      await shard.ready()
+      const { primary } = shard
+      if (!databases.has(primary)) databases.set(primary, open(primary))
+      return databases.get(primary)!
+    },
+    async close() {
+      const closing = [...databases.values()].map((database) => database.close())
+      databases.clear()
+      await Promise.allSettled(closing)
+    },
+  }
+}
+
+function addResource(host: ResourceHost, resourceId: string, user: User): Entry {
+  const current = (): Promise<XaDatabase> => entry.current.database()
+  const database: XaDatabase = {
+    end: async (branch, ending) => (await current()).end(branch, ending),
+    claim: async (branch, ending) => (await current()).claim(branch, ending),
+    read: async (branch) => (await current()).read(branch),
+    isPrepared: async (branch) => (await current()).isPrepared(branch),
+    // What nobody has ordered is left to those who still use the shard.
+    listPrepared: async () => (entry.open.size === 0 ? [] : (await current()).listPrepared()),
+    forget: async (days, limit) =>
+      entry.open.size === 0 ? 0 : (await current()).forget(days, limit),
+    close: () => entry.current.close(),
+  }
+  const resource = new XaResource(database, { ...host, ...limitsOf(host, {}), resourceId })
+  const entry: Entry = { resource, open: new Set(), current: user }
+  host.add(resource)
+  return entry
+}

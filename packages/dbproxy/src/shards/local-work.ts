@@ -1,0 +1,95 @@
+/**
+ * A local transaction that may become a branch of XA when it ends. Until then no coordinator knows.
+ *
+ *                  begin            alone                          as a branch
+ *     PostgreSQL   BEGIN            COMMIT                         register, proof, PREPARE TRANSACTION
+ *     MySQL        XA START alias   XA END, XA COMMIT ONE PHASE    register alias, proof, XA END, XA PREPARE
+ */
+import { runOutside } from '@settee/at/internal'
+import { errnoOf } from '@settee/at/internal/mysql'
+import { assert } from '@settee/kit'
+import { createAlias, Errno } from '@settee/xa/internal'
+import type { LocalWork, RunSql } from '../engine/parts.ts'
+import type { DialectName } from '../engine/ports.ts'
+import type { Branches } from './branches.ts'
+
+/** Whatever `completion_type` says. */
+const plainEnd = ' AND NO CHAIN NO RELEASE'
+/** XA_RBTIMEOUT and XA_RBDEADLOCK beside these: all say that it is gone. */
+const goneErrnos: ReadonlySet<unknown> = new Set([Errno.unknownXid, Errno.rolledBack, 1613, 1614])
+
+/** Without `branches` its statements stay in the caller's context, where `at()` or `xa()` see them. */
+export async function beginWork(
+  dialect: DialectName,
+  branches: Branches | undefined,
+  run: RunSql,
+  begin: string,
+): Promise<LocalWork> {
+  const isMysql = dialect === 'mysql'
+  const alias = isMysql && branches !== undefined ? createAlias() : undefined
+  if (alias !== undefined) await run(`XA START '${alias}'`)
+  else await run(isMysql ? 'START TRANSACTION' : begin)
+  return new Work(run, branches, alias, isMysql ? plainEnd : '')
+}
+
+class Work implements LocalWork {
+  readonly #run: RunSql
+  readonly #branches: Branches | undefined
+  readonly #alias: string | undefined
+  readonly #suffix: string
+  /** Once it is prepared, only the coordinator may end it. */
+  #hasEnded = false
+
+  constructor(
+    run: RunSql,
+    branches: Branches | undefined,
+    alias: string | undefined,
+    suffix: string,
+  ) {
+    this.#run = run
+    this.#branches = branches
+    this.#alias = alias
+    this.#suffix = suffix
+  }
+
+  async commit(): Promise<void> {
+    if (this.#alias === undefined) await this.#run(`COMMIT${this.#suffix}`)
+    else {
+      await this.#run(`XA END '${this.#alias}'`)
+      await this.#run(`XA COMMIT '${this.#alias}' ONE PHASE`)
+    }
+    this.#hasEnded = true
+  }
+
+  async rollback(): Promise<void> {
+    if (this.#hasEnded) return
+    if (this.#alias === undefined) await this.#run(`ROLLBACK${this.#suffix}`)
+    else {
+      // It has ended already after a deadlock, or a commit that failed.
+      await this.#run(`XA END '${this.#alias}'`).catch(() => {})
+      await this.#run(`XA ROLLBACK '${this.#alias}'`).catch((error: unknown) => {
+        if (!goneErrnos.has(errnoOf(error))) throw error
+      })
+    }
+    this.#hasEnded = true
+  }
+
+  async prepare(xid: string): Promise<void> {
+    assert(this.#branches !== undefined, 'only a shard with a coordinator prepares')
+    const { resource } = this.#branches
+    // A link under at() or xa() would make a branch of its own of what it sees in the xid's context.
+    const run: RunSql = (text) => runOutside(() => this.#run(text))
+    if (this.#alias === undefined) {
+      const [[written] = []] = await run('SELECT pg_catalog.txid_current_if_assigned()')
+      if (written === null) return runOutside(() => this.commit())
+    }
+    const database = await this.#branches.database()
+    await database.ready()
+    const branch = await resource.register(xid, this.#alias)
+    return resource.prepare(branch, {
+      prepare: async () => (this.#hasEnded = await database.prepare(run, branch)),
+      // When this fails, so does the engine's own, and it gives the link up.
+      discard: () => runOutside(() => this.rollback()).catch(() => {}),
+    })
+  }
+}

@@ -1,0 +1,247 @@
+/**
+ * The servers of a shard that has several: which takes writes, and which may be read.
+ *
+ * Everybody reads their own writes, and all others that were acknowledged, by a read index as in
+ * Raft: a read asks the primary where it is, and goes to a replica that has been there. So nothing
+ * has to travel with a request. We promote nobody; we follow what an operator has done.
+ */
+import { runOutside } from '@settee/at/internal'
+import { messageOf, sleep, systemClock, type Clock, type Logger, type Timer } from '@settee/kit'
+import type { Server } from '../engine/ports.ts'
+import { dbproxyError } from '../errors.ts'
+import { covers, decodePosition, type Position, type Questions } from './positions.ts'
+
+export interface ReplicaSetOptions {
+  readonly name: string
+  /** The presumed primary first. `probe` has connections that no long question takes. */
+  readonly servers: readonly { readonly server: Server; readonly probe: Server }[]
+  readonly questions: Questions
+  readonly replicaWaitMs: number
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+interface Role {
+  readonly isWritable: boolean
+  readonly system: string
+  readonly timeline: string
+}
+
+interface Member {
+  readonly server: Server
+  readonly probe: Server
+  readonly askWritten: () => Promise<Position | undefined>
+  readonly askReplayed: () => Promise<unknown>
+  /** Undefined when it did not answer the last look, for the reason in `failure`. */
+  role?: Role | undefined
+  failure?: string
+  replayed?: Position | undefined
+  /** A `deposed` primary that is seen to take writes has a history of its own, and is `banned`. */
+  past?: 'deposed' | 'banned' | undefined
+  isReadable?: boolean
+  /** What the log has said of it last. */
+  trouble?: string | undefined
+}
+
+/** Between two looks, in ms. A replica that lacks what the last one found is left out. */
+const lookPeriodMs = 1000
+/** The same after a client's failure, however many fail. */
+const suspectPauseMs = 20
+const pollPauseMs = 1
+
+export class ReplicaSet {
+  readonly #options: ReplicaSetOptions
+  readonly #members: readonly Member[]
+  readonly #look = shareNext(() => this.#lookAtAll())
+  #primary: Member
+  /** Of the primary, when it was last seen to take writes. */
+  #role: Role | undefined
+  #written: Position | undefined
+  #timer: Timer | undefined
+  #isHurried = false
+  #turn = 0
+  #isClosed = false
+
+  constructor(options: ReplicaSetOptions) {
+    this.#options = options
+    const { written, replayed } = options.questions
+    this.#members = options.servers.map(({ server, probe }) => {
+      const member: Member = {
+        server,
+        probe,
+        askWritten: shareNext(() => askPosition(probe, written)),
+        askReplayed: shareNext(async () => (member.replayed = await askPosition(probe, replayed))),
+      }
+      return member
+    })
+    this.#primary = this.#members[0]!
+  }
+
+  get primary(): Server {
+    return this.#primary.server
+  }
+
+  async ready(): Promise<void> {
+    if (this.#role === undefined) await this.#look()
+    if (this.#role !== undefined) return
+    const writers = this.#members.filter(({ role }) => role?.isWritable === true)
+    const sentence =
+      writers.length > 1
+        ? `${writers.map(({ server }) => server.name).join(' and ')} all take writes; ` +
+          'make all but the primary read-only'
+        : `no server of ${this.#options.name} takes writes: ` +
+          this.#members.map((one) => one.failure ?? `${one.server.name} is read-only`).join('; ')
+    throw dbproxyError('SETTEE_DBPROXY_UNAVAILABLE', sentence)
+  }
+
+  async findReplica(): Promise<Server | undefined> {
+    if (this.#role === undefined) await this.#look()
+    if (!this.#members.some(({ isReadable }) => isReadable)) return undefined
+    const primary = this.#primary
+    const wanted = await primary.askWritten()
+    if (wanted === undefined) return undefined
+    const readable = this.#members.filter(({ isReadable }) => isReadable)
+    const known = readable.filter(({ replayed }) => covers(replayed, wanted))
+    const found =
+      known.length > 0 ? known[this.#turn++ % known.length] : await this.#await(readable, wanted)
+    return primary === this.#primary ? found?.server : undefined
+  }
+
+  /** The first that reaches `wanted` in time. */
+  #await(members: readonly Member[], wanted: Position): Promise<Member | undefined> {
+    const { clock, replicaWaitMs } = this.#options
+    return new Promise((resolve) => {
+      let isOver = false
+      const end = (found?: Member): void => {
+        isOver = true
+        timer.cancel()
+        resolve(found)
+      }
+      const timer = clock.after(replicaWaitMs, end)
+      const poll = async (member: Member): Promise<void> => {
+        await member.askReplayed()
+        if (covers(member.replayed, wanted)) return end(member)
+        await sleep(pollPauseMs, clock)
+        if (!isOver && member.replayed !== undefined) void poll(member)
+      }
+      for (const member of members) void poll(member)
+    })
+  }
+
+  suspect(server: Server): void {
+    for (const member of this.#members) if (member.server === server) member.isReadable = false
+    if (!this.#isHurried) this.#lookLater(suspectPauseMs)
+    this.#isHurried = true
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#timer?.cancel()
+  }
+
+  #lookLater(delayMs: number): void {
+    this.#timer?.cancel()
+    if (this.#isClosed) return
+    this.#timer = runOutside(() => afterIdly(this.#options.clock, delayMs, () => void this.#look()))
+  }
+
+  async #lookAtAll(): Promise<void> {
+    this.#isHurried = false
+    const roles = await Promise.all(this.#members.map((member) => this.#askRole(member)))
+    if (this.#isClosed) return
+    for (const [index, member] of this.#members.entries()) {
+      member.role = roles[index]
+      if (member.past === 'deposed' && member.role !== undefined)
+        member.past = member.role.isWritable ? 'banned' : undefined
+    }
+    this.#choosePrimary()
+    if (this.#role !== undefined) for (const member of this.#members) this.#judge(member)
+    this.#written = this.#primary.role && (await this.#primary.askWritten())
+    if (!this.#isHurried) this.#lookLater(lookPeriodMs)
+  }
+
+  async #askRole(member: Member): Promise<Role | undefined> {
+    try {
+      const [[writes, system, timeline] = []] = await member.probe.ask(this.#options.questions.role)
+      delete member.failure
+      if (writes !== '1') await member.askReplayed()
+      return { isWritable: writes === '1', system: String(system), timeline: String(timeline) }
+    } catch (error) {
+      member.failure = messageOf(error)
+      return undefined
+    }
+  }
+
+  #choosePrimary(): void {
+    const known = this.#role
+    const old = this.#primary
+    const writers = this.#members.filter(
+      ({ role, past }) =>
+        role?.isWritable === true && !past && role.system === (known ?? role).system,
+    )
+    const stays = known !== undefined && writers.includes(old)
+    if (!stays && writers.length !== 1) return
+    this.#primary = stays ? old : writers[0]!
+    this.#role = this.#primary.role
+    if (this.#primary === old) return
+    // Also at the start: the one that was given as the primary may only be away.
+    if (old.role?.isWritable !== false) old.past = 'deposed'
+    this.#written = undefined
+    this.#options.logger.warn(`${this.primary.name} takes the writes, not ${old.server.name}`)
+  }
+
+  #judge(member: Member): void {
+    const trouble = this.#troubleOf(member)
+    member.isReadable = trouble === undefined && member !== this.#primary
+    if (trouble === member.trouble) return
+    member.trouble = trouble
+    const { logger } = this.#options
+    if (trouble === undefined) logger.info(`${member.server.name} is in use again`)
+    else logger.warn(`${member.server.name} ${trouble}`, { reason: member.failure })
+  }
+
+  #troubleOf(member: Member): string | undefined {
+    const { role, past, replayed } = member
+    if (past === 'banned')
+      return 'was replaced and takes writes again; this process will not use it'
+    if (role === undefined) return 'does not answer'
+    if (role.system !== this.#role!.system) return 'belongs to another system; it is not used'
+    if (member === this.#primary) return role.isWritable ? undefined : 'takes no writes'
+    if (role.isWritable) return 'takes writes beside the primary; it is not read'
+    if (role.timeline !== this.#role!.timeline) return 'is on another timeline; it is not read'
+    if (replayed === undefined) return 'does not say what it has replayed; it is not read'
+    const isBehind = this.#written !== undefined && !covers(replayed, this.#written)
+    return isBehind ? 'is far behind; it is not read until it has caught up' : undefined
+  }
+}
+
+async function askPosition(server: Server, question: string): Promise<Position | undefined> {
+  const rows = await server.ask(question).catch(() => undefined)
+  return decodePosition(rows?.[0]?.[0])
+}
+
+/**
+ * One `ask` at a time, shared by all who have waited for it. Nobody gets the answer to one that began
+ * before their call, for that may lack what they have written.
+ * @param ask never rejects.
+ */
+export function shareNext<Answer>(ask: () => Promise<Answer>): () => Promise<Answer> {
+  let last: Promise<unknown> = Promise.resolve()
+  let next: Promise<Answer> | undefined
+  const begin = (): Promise<Answer> => {
+    next = undefined
+    return ask()
+  }
+  return () => {
+    next ??= last.then(begin)
+    last = next
+    return next
+  }
+}
+
+/** As `clock.after`, but keeps no process alive. */
+function afterIdly(clock: Clock, delayMs: number, callback: () => void): Timer {
+  if (clock !== systemClock) return clock.after(delayMs, callback)
+  const handle = setTimeout(callback, delayMs).unref()
+  return { cancel: () => clearTimeout(handle) }
+}
