@@ -33,8 +33,8 @@ export interface ProxyOptions {
   readonly users: Readonly<Record<string, string>>
   /** Asked for each handshake. With it, only loopback may log in without TLS. */
   readonly tls?: () => SecureContext
-  /** Lets other machines log in without TLS. Default false. */
-  readonly allowPlaintext?: boolean
+  /** Lets other machines log in without TLS: all, or by their address. Default false. */
+  readonly allowPlaintext?: boolean | ((ip: string) => boolean)
   /** Most clients that are logged in; further ones are told so. Default 1,000. */
   readonly maxConnections?: number
   /** Largest message of a client, in bytes. Default 64 MiB. */
@@ -54,6 +54,8 @@ export interface ProxyPort {
   /** `host:port` as bound. */
   readonly address: string
   readonly port: number
+  /** Those that are logged in. */
+  readonly clientCount: number
   /** Ends each client when it is idle, or after `drainMs`. Leaves the engine open. */
   stop(): Promise<void>
 }
@@ -168,7 +170,14 @@ export async function openPort(
     await empty
     timer.cancel()
   }
-  return { address: formatAddress(host, port), port, stop: () => (stopped ??= drain()) }
+  return {
+    address: formatAddress(host, port),
+    port,
+    get clientCount() {
+      return house.admittedCount
+    },
+    stop: () => (stopped ??= drain()),
+  }
 }
 
 function checkAccess(name: string, host: string, options: ProxyOptions): void {
@@ -178,7 +187,7 @@ function checkAccess(name: string, host: string, options: ProxyOptions): void {
     if (typeof password === 'string' && password !== '') continue
     throw badOption(`the user "${user}" of ${name} needs a password`)
   }
-  if (isLoopback(host) || options.tls !== undefined || options.allowPlaintext === true) return
+  if (isLoopback(host) || options.tls !== undefined || options.allowPlaintext) return
   throw badOption(
     `${name} would listen on ${host}, where other machines can read its rows; ` +
       'give it `tls`, listen on 127.0.0.1, or allow it with `allowPlaintext`',
@@ -202,7 +211,9 @@ class Arrival implements Guest {
   }
 
   get mayLogIn(): boolean {
-    return this.isSecure || isLoopback(this.#ip) || this.#house.options.allowPlaintext === true
+    if (this.isSecure || isLoopback(this.#ip)) return true
+    const { allowPlaintext: allowed } = this.#house.options
+    return typeof allowed === 'function' ? allowed(this.#ip) : allowed === true
   }
 
   startTls(head?: Buffer): Socket {

@@ -1,6 +1,6 @@
 export { Accounts, isFull } from './accounts.ts'
 export { createCertificate, type Certificate, type CertificateOptions } from './certificate.ts'
 export { Credentials, type CredentialFiles } from './credentials.ts'
-export { addNetwork, isListed } from './networks.ts'
+export { addNetwork, isListed, Networks } from './networks.ts'
 export { proxyHeaderLength } from './proxy-header.ts'
 export { refusals, StrictGate, type Refusal, type StrictGateOptions } from './strict-gate.ts'
