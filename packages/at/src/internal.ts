@@ -1,7 +1,7 @@
 /** For XA mode and the simulation of this repository; no promise of stability. */
 export type { AnswerLimit } from './answer-limit.ts'
 export { otherTransaction } from './branch.ts'
-export { runOutside } from './caller-context.ts'
+export { keepContext, override, runOutside, trackStatement } from './caller-context.ts'
 export { refuse } from './refuse.ts'
 export { answerLimitOf } from './resource.ts'
 export { createWatch, inDriver, watchStatement } from './watch.ts'

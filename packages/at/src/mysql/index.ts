@@ -17,3 +17,16 @@ export { rollbackSql } from './local-branch.ts'
 export { createPlanner, resourceIdOf } from './mysql-resource.ts'
 export { createOwnConnections } from './own-connections.ts'
 export { withSession } from './undo-dialect.ts'
+export { isExecute, isPrepare, isQuery } from './driver/mysql2-driver.ts'
+export type {
+  ExecuteCommand,
+  Mysql2Command,
+  Mysql2Connection,
+  Mysql2Packet,
+  Mysql2Pool,
+  QueryCommand,
+  QueryFactory,
+  ResultHeader,
+} from './driver/mysql2-driver.ts'
+export { asSent } from './driver/mysql2-text.ts'
+export { defaultQuoting, writeLiteral, writeValues } from './driver/sql-literals.ts'

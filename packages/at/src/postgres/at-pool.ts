@@ -80,6 +80,11 @@ export function addTransaction<Pool extends PgPool>(
 
 const intercepted = new WeakSet<PgPool>()
 
+/** Whether a pool is under global transactions already. */
+export function isIntercepted(pool: object): boolean {
+  return intercepted.has(pool as PgPool)
+}
+
 /**
  * Puts AT mode on a pool and on all of its connections.
  * @throws SETTEE_TX_BAD_OPTION when it has it already.
@@ -228,6 +233,14 @@ function asPromiseOf(pool: DriverPool, running: Promise<unknown>): Promise<unkno
   })
 }
 
+/** {@link AtPool.transaction} for a pool whose clients have no AT mode themselves: `work` runs once. */
+export function runOnce(
+  pool: PgPool,
+  work: (client: PgClient) => Promise<unknown>,
+): Promise<unknown> {
+  return attempt(pool, work, false).then((end) => ('result' in end ? end.result : undefined))
+}
+
 async function runTransaction(
   environment: LockEnvironment,
   pool: PgPool,
@@ -235,8 +248,7 @@ async function runTransaction(
 ): Promise<unknown> {
   const xid = branchXid()
   if (xid !== undefined) return retryOnConflict(environment, xid, () => attempt(pool, work, true))
-  const outcome = await attempt(pool, work, false)
-  return 'result' in outcome ? outcome.result : undefined
+  return runOnce(pool, work)
 }
 
 function attempt(

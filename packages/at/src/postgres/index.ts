@@ -15,3 +15,7 @@ export {
   transactionPlan,
   type TransactionPlan,
 } from './statement-kinds.ts'
+export { isIntercepted, runOnce } from './at-pool.ts'
+export { keepCalls, queryClassOf, queueOf } from './pg-internals.ts'
+export type { DriverClient, DriverQuery, PlainQuery, PlainQueryClass } from './pg-internals.ts'
+export type { PgModuleLike } from './pg-module.ts'

@@ -49,7 +49,7 @@ function beforeFormat(
 }
 
 /** A value in the form in which the server gets it: dates and objects as their text. */
-function asSent(value: unknown, connection: Mysql2Connection): unknown {
+export function asSent(value: unknown, connection: Mysql2Connection): unknown {
   if (value === undefined) return null
   if (value instanceof Date) return connection.escape(value).slice(1, -1)
   if (isScalar(value)) return value
