@@ -1,0 +1,104 @@
+/**
+ * Many PostgreSQL databases as one, in the process, through `pg`.
+ *
+ * ```ts
+ * import { sharded } from '@settee/dbproxy/postgres'
+ *
+ * const pool = sharded({ rules, pools: { s0: new pg.Pool(first), s1: new pg.Pool(second) }, tx })
+ * await pool.query('SELECT * FROM orders WHERE customer = $1', [7])
+ * ```
+ */
+import {
+  isDriverPool,
+  queryClassOf,
+  type AtPool,
+  type PgModuleLike,
+  type PgPool,
+} from '@settee/at/internal/postgres'
+import { ignore, mapPools } from './driver/pools.ts'
+import { createEngine } from './engine/engine.ts'
+import type { EngineOptions } from './engine/options.ts'
+import { badOption } from './errors.ts'
+import { postgresDialect } from './postgres/dialect.ts'
+import { extendClient, extendPool } from './postgres/driver/classes.ts'
+import type { ClientClass, DriverPool, PoolClass } from './postgres/driver/classes.ts'
+
+/** The Pool of `pg`, with `transaction(fn)`: BEGIN, `fn` once, and COMMIT, or ROLLBACK when it throws. */
+export type ShardedPool<Pool extends PgPool> = AtPool<Pool>
+
+/**
+ * A Pool of `pg` over the pools of the shards, which are its own from now on: `end()` ends them.
+ *
+ * It has the settings of the first shard's pool (`types`, timeouts, `allowExitOnIdle`), and as many
+ * clients as the smallest pool; each client keeps the connections that it has used. A connection
+ * that dies while idle is replaced, and never ends the process. For global transactions put the
+ * pools of the shards under `at()` or `xa()`, not this one.
+ *
+ * @throws SETTEE_DBPROXY_BAD_OPTION, SETTEE_DBPROXY_BAD_RULES.
+ */
+export function sharded<Pool extends PgPool, Shard extends string>(
+  options: EngineOptions<Pool, Shard>,
+): ShardedPool<Pool> {
+  const { engine, given, maxSize, end } = open(options)
+  const home = engine.shards[0]!.primary.pool as DriverPool
+  const Client = extendClient(home.Client, engine)
+  const Pool = extendPool(home.constructor as PoolClass, Client, maxSize, end)
+  // These two have run on each connection already.
+  const pool = new Pool({ ...home.options, onConnect: undefined, verify: undefined })
+  for (const one of given) one.on('error', (...args) => pool.emit('error', ...args))
+  return pool as unknown as ShardedPool<Pool>
+}
+
+/**
+ * The module `pg` with sharded clients and pools, for an ORM that makes its own: `driver` of TypeORM,
+ * `_driver` of Knex, `dialectModule` of Sequelize. Where they are told to connect to is ignored. An
+ * ORM must not keep more clients than the smallest pool of a shard has, or the last waits in vain.
+ * Call `end()` of the result when the ORM is closed: it ends the pools of the shards.
+ *
+ * @throws SETTEE_DBPROXY_BAD_OPTION, SETTEE_DBPROXY_BAD_RULES.
+ */
+export function shardedDriver<Module extends PgModuleLike, Shard extends string>(
+  module: Module,
+  options: EngineOptions<PgPool, Shard>,
+): Module & { end(): Promise<void> } {
+  if (!('Client' in module && 'Pool' in module)) {
+    throw badOption('shardedDriver() of @settee/dbproxy/postgres takes the module of pg')
+  }
+  const { engine, maxSize, end } = open(options)
+  const Client = extendClient(module.Client as unknown as ClientClass, engine)
+  const Pool = extendPool(module.Pool as unknown as PoolClass, Client, maxSize, async () => {})
+  // Through `native` and `default` an ORM would get past the shards.
+  const driver = { ...module, Client, Pool, native: null, end }
+  return 'default' in module ? Object.assign(driver, { default: driver }) : driver
+}
+
+interface Opened {
+  readonly engine: ReturnType<typeof createEngine>
+  readonly given: ReadonlySet<DriverPool>
+  readonly maxSize: number
+  readonly end: () => Promise<void>
+}
+
+function open(options: EngineOptions<PgPool>): Opened {
+  const given = new Set<DriverPool>()
+  mapPools(options.pools, (pool) => given.add(checkPool(pool)))
+  const engine = createEngine(postgresDialect, options)
+  for (const pool of given) pool.on('error', ignore)
+  return {
+    engine,
+    given,
+    maxSize: Math.min(...[...given].map((pool) => pool.options.max)),
+    async end() {
+      await engine.close()
+      await Promise.all([...given].map(async (pool) => pool.ending || (await pool.end())))
+    },
+  }
+}
+
+function checkPool(pool: unknown): DriverPool {
+  const isPool = typeof pool === 'object' && pool !== null && isDriverPool(pool)
+  const known = pool as DriverPool
+  // That of pg-native has another queue.
+  if (isPool && queryClassOf(new known.Client()) !== undefined) return known
+  throw badOption('each of `pools` must be a Pool of pg 8, or `{ primary, replicas }` of such')
+}
