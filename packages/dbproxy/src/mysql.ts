@@ -1,0 +1,127 @@
+/**
+ * Many MySQL or MariaDB databases as one, in the process, through `mysql2`.
+ *
+ * ```ts
+ * import { sharded } from '@settee/dbproxy/mysql'
+ *
+ * const pools = { s0: mysql.createPool(first), s1: mysql.createPool(second) }
+ * await sharded({ rules, pools, tx }).execute('SELECT * FROM orders WHERE customer = ?', [7])
+ * ```
+ */
+import type { Mysql2PoolLike } from '@settee/at/internal/mysql'
+import { ignore, mapPools } from './driver/pools.ts'
+import { createEngine, type Engine } from './engine/engine.ts'
+import type { EngineOptions } from './engine/options.ts'
+import { badOption } from './errors.ts'
+import { mysqlDialect } from './mysql/dialect.ts'
+import {
+  adoptConnection,
+  createPoolLike,
+  unplugged,
+  type DriverPool,
+} from './mysql/driver/adopt.ts'
+import { copyWith, type Connection } from './mysql/driver/link.ts'
+
+/** The module `mysql2`, not `mysql2/promise`. */
+export interface Mysql2ModuleLike {
+  createConnection(...args: never[]): object
+  createPool(...args: never[]): object
+}
+
+/**
+ * A pool of `mysql2` over the pools of the shards, which are its own from now on: `end()` ends them.
+ *
+ * It has the API (callbacks or promises) and the settings of the first shard's pool, and as many
+ * connections as the smallest pool; each keeps those to the shards that it has used. One that dies
+ * while idle is replaced, and never ends the process. For global transactions put the pools of the
+ * shards under `at()` or `xa()`, not this one. `changeUser` and the binary log are refused.
+ *
+ * @throws SETTEE_DBPROXY_BAD_OPTION, SETTEE_DBPROXY_BAD_RULES.
+ */
+export function sharded<Pool extends Mysql2PoolLike, Shard extends string>(
+  options: EngineOptions<Pool, Shard>,
+): Pool {
+  const { engine, given, maxSize, end } = open(options)
+  const home = engine.shards[0]!.primary.pool as DriverPool
+  const pool = createPoolLike(home, engine, maxSize, end)
+  const first = given.get(home) as { readonly Promise?: unknown }
+  return (first === home ? pool : pool.promise(first.Promise)) as Pool
+}
+
+/**
+ * The module `mysql2` with sharded connections and pools, for an ORM that makes its own: `driver` of
+ * TypeORM, `_driver` of Knex, `dialectModule` of Sequelize. Where they are told to connect to is
+ * ignored, how they are to read rows is not. An ORM must not keep more connections than the smallest
+ * pool of a shard has, or the last waits in vain. Call `end()` of the result when the ORM is closed:
+ * it ends the pools of the shards.
+ *
+ * @throws SETTEE_DBPROXY_BAD_OPTION, SETTEE_DBPROXY_BAD_RULES.
+ */
+export function shardedDriver<Module extends Mysql2ModuleLike, Shard extends string>(
+  module: Module,
+  options: EngineOptions<Mysql2PoolLike, Shard>,
+): Module & { end(): Promise<void> } {
+  if (!('createPoolPromise' in module)) {
+    throw badOption('shardedDriver() of @settee/dbproxy/mysql takes the module mysql2 (callbacks)')
+  }
+  const { engine, maxSize, end } = open(options)
+  const { Connection, ConnectionConfig } = module as unknown as {
+    Connection: new (options: object) => Connection
+    ConnectionConfig: new (settings: unknown) => object
+  }
+  function createConnection(settings: unknown = {}): Connection {
+    const config = copyWith(new ConnectionConfig(settings), unplugged)
+    const connection = new Connection({ config })
+    adoptConnection(connection, engine)
+    return connection
+  }
+  function createPool(settings: unknown = {}): DriverPool {
+    // The driver reads the settings; a pool opens nothing before it is asked to.
+    const like = module.createPool(settings as never) as DriverPool
+    like.end(ignore)
+    return createPoolLike(like, engine, maxSize, async () => {})
+  }
+  // Through these an ORM would get past the shards.
+  const others = Object.keys(module).filter((name) => /^(create|connect$|default$)/.test(name))
+  const closed = Object.fromEntries(others.map((name) => [name, undefined]))
+  return { ...module, ...closed, createConnection, createPool, end }
+}
+
+interface Opened {
+  readonly engine: Engine
+  /** Each pool with callbacks, and what was given for it. */
+  readonly given: ReadonlyMap<DriverPool, unknown>
+  readonly maxSize: number
+  readonly end: () => Promise<void>
+}
+
+function open(options: EngineOptions<Mysql2PoolLike>): Opened {
+  const given = new Map<DriverPool, unknown>()
+  const pools = mapPools(options.pools, (one) => {
+    const pool = coreOf(one)
+    given.set(pool, one)
+    return pool
+  })
+  const engine = createEngine(mysqlDialect, { ...options, pools })
+  const all = [...given.keys()]
+  return {
+    engine,
+    given,
+    maxSize: Math.min(...all.map((pool) => pool.config.connectionLimit || Infinity)),
+    async end() {
+      await engine.close()
+      // One whose server is gone has ended too.
+      const open = all.filter((pool) => !pool._closed)
+      await Promise.all(open.map((pool) => new Promise((resolve) => pool.end(resolve))))
+    },
+  }
+}
+
+/** The promise API wraps a pool with callbacks. */
+function coreOf(given: unknown): DriverPool {
+  const pool: unknown = (given as { pool?: unknown } | undefined)?.pool ?? given
+  if (typeof pool === 'object' && pool !== null && '_allConnections' in pool) {
+    return pool as DriverPool
+  }
+  throw badOption('each of `pools` must be a pool of mysql2, or `{ primary, replicas }` of such')
+}

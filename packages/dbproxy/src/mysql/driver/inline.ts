@@ -1,0 +1,32 @@
+/** The values of an `execute` as the engine reads them, and as literals. */
+import {
+  asSent,
+  defaultQuoting,
+  writeLiteral,
+  writeValues,
+  type Mysql2Connection,
+} from '@settee/at/internal/mysql'
+
+export function readValue(value: unknown, connection: Mysql2Connection): unknown {
+  const sent = asSent(value, connection)
+  if (typeof sent === 'boolean') return Number(sent)
+  return sent instanceof Uint8Array ? undefined : sent
+}
+
+/** `text` with a literal for each `?`, which means the same under any sql_mode. */
+export function inlineValues(
+  text: string,
+  values: readonly unknown[],
+  connection: Mysql2Connection,
+): string {
+  return writeValues(text, values, defaultQuoting, (value) => {
+    const sent = asSent(value, connection)
+    // What a backslash means depends on the mode, so that none is written.
+    const literal =
+      typeof sent === 'string' && sent.includes('\\')
+        ? `_utf8mb4 X'${Buffer.from(sent).toString('hex')}'`
+        : writeLiteral(sent as never, defaultQuoting)
+    // A `?` needs no space around it, as in `LIMIT?`.
+    return ` ${literal} `
+  })
+}
