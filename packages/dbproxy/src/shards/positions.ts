@@ -45,6 +45,17 @@ export function covers(have: Position | undefined, wanted: Position | undefined)
     )
 }
 
+/**
+ * Whether `replayed` has what `written`, which was asked later, has not: then it follows another
+ * primary. Copies of one image have the same names for their origins; those of MySQL are unique.
+ */
+export function isAhead(replayed: Position, written: Position): boolean {
+  return written.entries().some(([origin, [own]]) => {
+    const [from, to] = own!
+    return from === 0n && (replayed.get(origin)?.[0]![1] ?? 0n) > to
+  })
+}
+
 export interface Questions {
   /** One row: 1 if it takes writes, the id of its system, and its timeline. */
   readonly role: string

@@ -9,7 +9,7 @@ import { runOutside } from '@settee/at/internal'
 import { messageOf, sleep, systemClock, type Clock, type Logger, type Timer } from '@settee/kit'
 import type { Server } from '../engine/ports.ts'
 import { dbproxyError } from '../errors.ts'
-import { covers, decodePosition, type Position, type Questions } from './positions.ts'
+import { covers, decodePosition, isAhead, type Position, type Questions } from './positions.ts'
 
 export interface ReplicaSetOptions {
   readonly name: string
@@ -25,13 +25,14 @@ interface Role {
   readonly isWritable: boolean
   readonly system: string
   readonly timeline: string
+  readonly replayed: Position | undefined
 }
 
 interface Member {
   readonly server: Server
   readonly probe: Server
   readonly askWritten: () => Promise<Position | undefined>
-  readonly askReplayed: () => Promise<unknown>
+  readonly askReplayed: () => Promise<Position | undefined>
   /** Undefined when it did not answer the last look, for the reason in `failure`. */
   role?: Role | undefined
   failure?: string
@@ -155,8 +156,9 @@ export class ReplicaSet {
         member.past = member.role.isWritable ? 'banned' : undefined
     }
     this.#choosePrimary()
-    if (this.#role !== undefined) for (const member of this.#members) this.#judge(member)
-    this.#written = this.#primary.role && (await this.#primary.askWritten())
+    const written = this.#primary.role && (await this.#primary.askWritten())
+    if (this.#role !== undefined) for (const member of this.#members) this.#judge(member, written)
+    this.#written = written
     if (!this.#isHurried) this.#lookLater(lookPeriodMs)
   }
 
@@ -164,8 +166,9 @@ export class ReplicaSet {
     try {
       const [[writes, system, timeline] = []] = await member.probe.ask(this.#options.questions.role)
       delete member.failure
-      if (writes !== '1') await member.askReplayed()
-      return { isWritable: writes === '1', system: String(system), timeline: String(timeline) }
+      const isWritable = writes === '1'
+      const replayed = isWritable ? undefined : await member.askReplayed()
+      return { isWritable, system: String(system), timeline: String(timeline), replayed }
     } catch (error) {
       member.failure = messageOf(error)
       return undefined
@@ -190,8 +193,8 @@ export class ReplicaSet {
     this.#options.logger.warn(`${this.primary.name} takes the writes, not ${old.server.name}`)
   }
 
-  #judge(member: Member): void {
-    const trouble = this.#troubleOf(member)
+  #judge(member: Member, written: Position | undefined): void {
+    const trouble = this.#troubleOf(member, written)
     member.isReadable = trouble === undefined && member !== this.#primary
     if (trouble === member.trouble) return
     member.trouble = trouble
@@ -200,8 +203,8 @@ export class ReplicaSet {
     else logger.warn(`${member.server.name} ${trouble}`, { reason: member.failure })
   }
 
-  #troubleOf(member: Member): string | undefined {
-    const { role, past, replayed } = member
+  #troubleOf(member: Member, written: Position | undefined): string | undefined {
+    const { role, past } = member
     if (past === 'banned')
       return 'was replaced and takes writes again; this process will not use it'
     if (role === undefined) return 'does not answer'
@@ -209,7 +212,10 @@ export class ReplicaSet {
     if (member === this.#primary) return role.isWritable ? undefined : 'takes no writes'
     if (role.isWritable) return 'takes writes beside the primary; it is not read'
     if (role.timeline !== this.#role!.timeline) return 'is on another timeline; it is not read'
+    const { replayed } = role
     if (replayed === undefined) return 'does not say what it has replayed; it is not read'
+    if (written !== undefined && isAhead(replayed, written))
+      return 'has more than the primary, so belongs to another system; it is not read'
     const isBehind = this.#written !== undefined && !covers(replayed, this.#written)
     return isBehind ? 'is far behind; it is not read until it has caught up' : undefined
   }

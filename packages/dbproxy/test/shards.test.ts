@@ -1,0 +1,61 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { until } from '@settee/boot/testing'
+import { startPostgres } from '@settee/databases/postgres'
+import { startPostgresPair } from '@settee/databases/standby'
+import { postgresBarrierDdl } from '@settee/tx'
+import { beginOn, prepareAll, readOwnWrites, shardOn, testShards } from './test-shards.ts'
+
+const estateOf = testShards('postgres')
+
+test('a standby is read when it has all, and takes over with what was prepared', async (t) => {
+  const { tx, urls } = estateOf()
+  const pair = await startPostgresPair({ isSynchronous: false })
+  t.after(() => pair.stop())
+  const both = [pair.primary.url, pair.standby.url]
+  const writer = shardOn(t, [both[0]!])
+  await writer.primary.ask('CREATE TABLE note AS SELECT 0 AS n', postgresBarrierDdl())
+  const shard = shardOn(t, both, { tx, name: 'pair' })
+  await readOwnWrites(writer, shard)
+
+  const swapped = shardOn(t, both.toReversed())
+  await swapped.ready()
+  assert.equal(swapped.primary.name, writer.primary.name)
+  await assert.rejects(shardOn(t, [both[0]!, urls['s0']!]).ready(), /all take writes/)
+  // Servers of one test run may be copies, with one identifier: then only their positions tell.
+  const other = await startPostgres()
+  t.after(() => other.stop())
+  for (const _ of [1, 2])
+    await writer.primary.ask('UPDATE note SET n = 0', 'SELECT pg_switch_wal()')
+  await readOwnWrites(writer, shard)
+  const stranger = shardOn(t, [other.url, both[1]!])
+  assert.equal(await stranger.findReplica(), undefined)
+  assert.match(stranger.said.join(), /belongs to another system/)
+
+  await pair.holdBack()
+  await writer.primary.ask('UPDATE note SET n = -1')
+  assert.equal(await shard.findReplica(), undefined)
+  await until(() => shard.said.at(-1)?.includes('far behind'))
+  await pair.resume()
+  shard.suspect(shard.primary)
+  await readOwnWrites(writer, shard)
+
+  const old = shard.primary
+  await prepareAll(tx, [await beginOn(shard, 'UPDATE note SET n = -2')], async () => {
+    await pair.holdBack()
+    await pair.failOver()
+    shard.suspect(old)
+    await until(() => shard.primary !== old)
+  })
+  await until(async () => String(await shard.primary.ask('SELECT n FROM note')) === '-2')
+  assert.equal(await shard.findReplica(), undefined)
+
+  const promoted = shard.primary
+  await pair.primary.killAndRestart()
+  await until(() => shard.said.some((line) => line.includes('this process will not use it')))
+  await pair.standby.kill()
+  shard.suspect(promoted)
+  await until(() => shard.said.includes(`${promoted.name} does not answer`))
+  assert.equal(shard.primary, promoted)
+  assert.equal(shard.said.filter((line) => line.includes('will not use it')).length, 1)
+})
