@@ -3,7 +3,6 @@ export { analyzeMysql, parseStatements, questionIn } from './analyze-sql.ts'
 export { modeOf } from './at-connection.ts'
 export { errnoOf, queryCatalog } from './catalog.ts'
 export { interceptMysql, isMysqlTarget, type Mysql2PoolLike } from './driver/intercept.ts'
-export type { Mysql2Pool } from './driver/mysql2-driver.ts'
 export { isIntercepted, sourceBeside } from './driver/mysql2-pool.ts'
 export type {
   ApplicationSession,
@@ -17,7 +16,7 @@ export { rollbackSql } from './local-branch.ts'
 export { createPlanner, resourceIdOf } from './mysql-resource.ts'
 export { createOwnConnections } from './own-connections.ts'
 export { withSession } from './undo-dialect.ts'
-export { isExecute, isPrepare, isQuery } from './driver/mysql2-driver.ts'
+export { isExecute, isPrepare, isQuery, readsBinaryLog } from './driver/mysql2-driver.ts'
 export type {
   ExecuteCommand,
   Mysql2Command,

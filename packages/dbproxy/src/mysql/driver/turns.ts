@@ -12,6 +12,7 @@ import {
   isIntercepted,
   isPrepare,
   isQuery,
+  readsBinaryLog,
   type ExecuteCommand,
   type Mysql2Command,
   type Mysql2Pool,
@@ -190,13 +191,17 @@ export class Turns {
         const { query = 'SELECT 1' } = command as { query?: string }
         return this.#pass(await this.session.linkToDescribe(query))
       }
-      if ('resetConnectionResponse' in command) this.session.reset()
-      else if (command.constructor.name === 'Quit') this.#connection.close()
-      else throw refuse(0, 'a change of user, or the binary log', 'use a connection to one shard')
+      if ('currentConfig' in command || readsBinaryLog(command)) {
+        throw refuse(0, 'a change of user, or the binary log', 'use a connection to one shard')
+      }
     } catch (error) {
       return this.#answer([error])
     }
-    this.#answer([command.constructor.name === 'Quit' ? undefined : null])
+    // Only RESET and QUIT are left.
+    const isReset = 'resetConnectionResponse' in command
+    if (isReset) this.session.reset()
+    else this.#connection.close()
+    this.#answer([isReset ? null : undefined])
   }
 
   /** In a tick of its own: what a callback throws is the process's to handle. */
