@@ -4,6 +4,7 @@
  * not on the first alone: a statement of a mover that is thought dead may still be on its way.
  */
 import type { RunSql, Side } from '../engine/parts.ts'
+import type { HeldConnection } from '../engine/ports.ts'
 import { readState, shardsOf, writeState, type Move } from './state.ts'
 
 /** The advisory lock of PostgreSQL that writers share until they end, also while prepared. */
@@ -28,9 +29,9 @@ const sessionSql = {
 }
 
 /** Connections of one's own, by the index of their shard. Triggers let them pass. */
-export class Crew implements AsyncDisposable {
+export class Crew implements Disposable {
   readonly #move: Move
-  readonly #connections = new Map<number, { run: RunSql; close(): unknown }>()
+  readonly #connections = new Map<number, HeldConnection>()
 
   constructor(move: Move) {
     this.#move = move
@@ -55,8 +56,8 @@ export class Crew implements AsyncDisposable {
     return (text) => this.#connections.get(index)!.run(text)
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.allSettled([...this.#connections.values()].map(async (one) => one.close()))
+  [Symbol.dispose](): void {
+    for (const connection of this.#connections.values()) connection.close()
   }
 }
 
@@ -72,14 +73,15 @@ export async function together<Item, Result>(
 
 /** Closing waits for the transactions that have written, and rejects when they take too long. */
 export async function setFences(move: Move, crew: Crew, side: Side, isOpen: boolean) {
-  await together(shardsOf(move, side), (index) => {
+  await together(shardsOf(move, side), async (index) => {
     const here = move.tables.filter((table) => table[side].shards.includes(index))
-    const marks = here.map(({ mark }) => `'${mark}'`).join(', ')
+    const where = `mark IN (${here.map(({ mark }) => `'${mark}'`).join(', ')}) AND is_open <> ${isOpen}`
+    // Writers hold a row that is open, and MySQL would wait for them even to leave it so.
+    const wrong = await crew.on(index)(`SELECT mark FROM settee_move_fence WHERE ${where}`)
+    if (wrong.length === 0) return
     const wait =
       move.dialect === 'postgres' && !isOpen ? `SELECT pg_advisory_xact_lock(${writersLock}); ` : ''
-    // Writers hold a row that is open; to open it again must not wait for them.
-    const where = `mark IN (${marks}) AND is_open <> ${isOpen}`
-    return crew.on(index)(`${wait}UPDATE settee_move_fence SET is_open = ${isOpen} WHERE ${where}`)
+    await crew.on(index)(`${wait}UPDATE settee_move_fence SET is_open = ${isOpen} WHERE ${where}`)
   })
 }
 

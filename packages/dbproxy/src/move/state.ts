@@ -39,11 +39,11 @@ export interface Move extends MoveTarget {
 }
 
 export function describeMove({ dialect, rules, shards }: MoveTarget): Move {
-  const names = rules.moving.map((name) => name.toLowerCase()).toSorted()
+  const names = rules.moving.toSorted()
   const tables = names.map((name) => {
     return { mark: markOf(name), from: rules.from!.get(name)!, to: rules.to.get(name)! }
   })
-  const placeOf = (table: Table) => [table.key, table.shards.map((index) => rules.shards[index])]
+  const placeOf = (table: Table) => [table.key, table.distribution]
   const places = tables.map(({ mark, from, to }) => [mark, placeOf(from), placeOf(to)])
   const id = markOf([rules.name, places])
   return { dialect, rules, shards, tables, id, owner: markOf(rules.name) }
@@ -63,13 +63,24 @@ export function shardsOf(move: Move, ...sides: Side[]): number[] {
   return [...new Set(indexes)].toSorted((a, b) => a - b)
 }
 
-/** Undefined before the first run of a mover. Rejects when that is not known. */
-export async function readState(move: Move, run: RunSql): Promise<MoveState | undefined> {
-  // PostgreSQL would write the error about a missing table to its log, ten times a second.
-  if (move.dialect === 'postgres') {
-    const [found] = await run("SELECT to_regclass('settee_move')")
-    if (found![0] === null) return undefined
-  }
+const existsSql = {
+  postgres: "SELECT 1 WHERE to_regclass('settee_move') IS NOT NULL",
+  mysql: `SELECT 1 FROM information_schema.TABLES
+    WHERE TABLE_SCHEMA = DATABASE() AND TABLE_NAME = 'settee_move'`,
+}
+
+/**
+ * Undefined before the first run of a mover. Rejects when that is not known.
+ * @param wasAbsent so it was last time. MySQL hides a table from who may not read it, so that its
+ *   catalogue is believed only then; an error ten times a second would cost a connection each.
+ */
+export async function readState(
+  move: Move,
+  run: RunSql,
+  wasAbsent = false,
+): Promise<MoveState | undefined> {
+  const asksCatalog = wasAbsent || move.dialect === 'postgres'
+  if (asksCatalog && (await run(existsSql[move.dialect])).length === 0) return undefined
   const [row] = await run(`SELECT side, stage FROM settee_move WHERE id = '${move.id}'`).catch(
     (error: unknown) => {
       if (hasCode(error, [1146])) return []

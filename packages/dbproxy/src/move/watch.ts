@@ -98,7 +98,8 @@ class Watch implements MoveWatch {
     try {
       await home.ready()
       const askedAt = this.#clock.monotonic()
-      const state = await readState(this.#move, (text) => home.primary.ask(text))
+      const wasAbsent = this.#state === undefined && this.#knownUntil > -Infinity
+      const state = await readState(this.#move, (text) => home.primary.ask(text), wasAbsent)
       const isFinal = state?.stage === 'finished' && state.side === 'to'
       this.#state = state
       this.#knownUntil = isFinal ? Infinity : askedAt + leaseMs
@@ -118,7 +119,7 @@ class Watch implements MoveWatch {
   }
 
   async #heal(): Promise<void> {
-    await using crew = new Crew(this.#move)
+    using crew = new Crew(this.#move)
     await endPause(this.#move, crew).catch((error: unknown) => (this.#failure = error))
   }
 }

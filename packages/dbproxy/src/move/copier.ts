@@ -1,0 +1,242 @@
+/**
+ * One table on its way. Copying, repeating and comparing are the same step with other keys:
+ * {@link Copier.equalize} makes the target have what the source has for them, now. What changes
+ * afterwards has an entry in a log, and an entry is deleted only after the step that it has caused.
+ */
+import { sleep } from '@settee/kit'
+import type { Table } from '../core/layout.ts'
+import type { Cell } from '../engine/ports.ts'
+import { listOf, logOf, type MoveDialect, type Shape } from './dialect.ts'
+import { together, type Crew } from './fence.ts'
+import { hasCode, moveFailed } from './state.ts'
+
+export interface CopierOptions {
+  readonly sql: MoveDialect
+  readonly crew: Crew
+  readonly shape: Shape
+  readonly mark: string
+  readonly source: Table
+  readonly target: Table
+  readonly shardNames: readonly string[]
+  readonly batchRows: number
+  readonly batchBytes: number
+  readonly signal: AbortSignal | undefined
+}
+
+/** The literals of a primary key. */
+type Key = readonly string[]
+
+/** A row as it was seen on a shard. */
+interface Sighting {
+  readonly shard: number
+  readonly key: Key
+  readonly digest: Cell
+  readonly shardKey: Cell
+  readonly sizeBytes: number
+  /** The literals of its columns, if they were asked for. */
+  readonly values: readonly string[]
+}
+
+const uniqueViolations = ['23505', '23P01', 1062, 1586]
+
+export class Copier {
+  /** Why a row has last been put back into the log. */
+  conflict: unknown
+  readonly #options: CopierOptions
+  readonly #shape: Shape
+  readonly #copied: Shape['columns']
+  readonly #keyTexts: string
+  readonly #shardKey: string
+
+  constructor(options: CopierOptions) {
+    const { shape, target, sql } = options
+    this.#options = options
+    this.#shape = shape
+    this.#copied = shape.columns.filter(({ isGenerated }) => !isGenerated)
+    this.#keyTexts = shape.key.map(({ read }) => read).join(', ')
+    const column = findColumn(shape, target.key)
+    this.#shardKey = column === undefined ? 'NULL' : sql.asText(column.quoted)
+  }
+
+  /** Equalizes every key that one side has. @returns how many were seen, and how many rows differed. */
+  async scan(side: 'source' | 'target'): Promise<{ seen: number; changed: number }> {
+    const { crew, sql, batchRows } = this.#options
+    const { quoted, key } = this.#shape
+    const counts = { seen: 0, changed: 0 }
+    for (const shard of this.#options[side].shards) {
+      for (let where = 'TRUE'; ;) {
+        const rows = await crew.on(shard)(`SELECT ${this.#keyTexts} FROM ${quoted} t WHERE ${where}
+          ORDER BY ${listOf(key, 't.')} LIMIT ${batchRows}`)
+        const keys = rows.map((row) => this.#keyOf(row))
+        counts.seen += keys.length
+        counts.changed += await this.equalize(keys)
+        if (keys.length < batchRows) break
+        where = sql.after(key, keys.at(-1)!)
+      }
+    }
+    return counts
+  }
+
+  /**
+   * Works off what the logs have now. Entries commit in any order, so that none is skipped for its
+   * number. @returns how many there were.
+   */
+  async repeat(): Promise<number> {
+    const { crew, source, mark, batchRows } = this.#options
+    const log = logOf(mark)
+    let count = 0
+    for (const shard of source.shards) {
+      const run = crew.on(shard)
+      const last = (await run(`SELECT MAX(settee_entry) FROM ${log}`))[0]![0]
+      for (let isMore = last !== null; isMore;) {
+        const rows = await run(`SELECT ${this.#keyTexts}, settee_entry FROM ${log}
+          WHERE settee_entry <= ${last} ORDER BY settee_entry LIMIT ${batchRows}`)
+        await this.equalize(rows.map((row) => this.#keyOf(row)))
+        const entries = rows.map((row) => row.at(-1)!)
+        if (rows.length > 0) await run(this.#options.sql.deleteEntries(log, entries.join(', ')))
+        count += rows.length
+        isMore = rows.length === batchRows
+      }
+    }
+    return count
+  }
+
+  /** @returns the number of keys whose rows differed. */
+  async equalize(keys: readonly Key[]): Promise<number> {
+    const { crew, target, signal, batchBytes } = this.#options
+    signal?.throwIfAborted()
+    if (keys.length === 0) return 0
+    const wanted = await this.#lookAtSource(keys)
+    const present = await this.#look(target.shards, keys)
+    const wantedNames = new Set(wanted.map((row) => nameOf(row, this.#placeOf(row))))
+    const presentNames = new Set(present.map((row) => nameOf(row, row.shard)))
+    const stale = present.filter((row) => !wantedNames.has(nameOf(row, row.shard)))
+    const missing = wanted.filter((row) => !presentNames.has(nameOf(row, this.#placeOf(row))))
+    await together([...Map.groupBy(stale, ({ shard }) => shard)], ([shard, rows]) =>
+      crew.on(shard)(`DELETE FROM ${this.#shape.quoted} WHERE ${this.#among(keysOf(rows))}`),
+    )
+    for (const [shard, rows] of Map.groupBy(missing, (row) => row.shard)) {
+      for (const batch of cutBySize(rows, batchBytes)) {
+        const whole = await this.#look([shard], keysOf(batch), true)
+        const places = Map.groupBy(whole, (row) => this.#placeOf(row))
+        await together([...places], ([place, part]) => this.#insert(place, part))
+      }
+    }
+    return new Set([...stale, ...missing].map(({ key }) => key.join())).size
+  }
+
+  /** A row that goes from shard to shard in a transaction is on both for a moment. */
+  async #lookAtSource(keys: readonly Key[]): Promise<Sighting[]> {
+    const { source, shardNames } = this.#options
+    for (let attempt = 1; ; attempt++) {
+      const rows = await this.#look(source.shards, keys)
+      const twins = [...Map.groupBy(rows, ({ key }) => key.join()).values()].find(
+        (same) => same.length > 1,
+      )
+      if (twins === undefined) return rows
+      if (attempt === 5) {
+        const places = twins.map(({ shard }) => shardNames[shard]).join(' and ')
+        throw moveFailed(
+          `${this.#describe(twins[0]!)} is on ${places}; a primary key must be unique over all shards`,
+        )
+      }
+      await sleep(100)
+    }
+  }
+
+  async #look(shards: readonly number[], keys: readonly Key[], isWhole = false) {
+    const { quoted, digest, size, key } = this.#shape
+    const columns = isWhole ? this.#copied : []
+    const list = [this.#keyTexts, digest, this.#shardKey, size, ...columns.map(({ read }) => read)]
+    const text = `SELECT ${list.join(', ')} FROM ${quoted} WHERE ${this.#among(keys)}`
+    const parts = await together(shards, async (shard) => {
+      const rows = await this.#options.crew.on(shard)(text)
+      return rows.map((row): Sighting => {
+        const [hash = null, shardKey = null, bytes, ...cells] = row.slice(key.length)
+        const values = cells.map((cell, at) => (cell === null ? 'NULL' : columns[at]!.write(cell)))
+        const sizeBytes = Number(bytes)
+        return { shard, key: this.#keyOf(row), digest: hash, shardKey, sizeBytes, values }
+      })
+    })
+    return parts.flat()
+  }
+
+  /**
+   * A unique value may still be with the copy of the row that had it before. That row is in the log,
+   * so this one gets in line behind it; nothing is overwritten.
+   */
+  async #insert(shard: number, rows: readonly Sighting[]): Promise<void> {
+    const { crew, sql, mark, shardNames } = this.#options
+    const values = rows.map((row) => `(${row.values.join(', ')})`).join(', ')
+    try {
+      await crew.on(shard)(
+        `INSERT INTO ${this.#shape.quoted} (${listOf(this.#copied)}) ${sql.overriding} VALUES ${values}`,
+      )
+    } catch (error) {
+      if (!hasCode(error, uniqueViolations)) throw error
+      if (rows.length > 1) {
+        await this.#insert(shard, rows.slice(0, rows.length >> 1))
+        return this.#insert(shard, rows.slice(rows.length >> 1))
+      }
+      this.conflict = error
+      await crew.on(rows[0]!.shard)(
+        `INSERT INTO ${logOf(mark)} (${listOf(this.#shape.key)}) VALUES (${rows[0]!.key.join(', ')})`,
+      )
+      return
+    }
+    const arrived = new Set((await this.#look([shard], keysOf(rows))).map(({ digest }) => digest))
+    const changed = rows.find(({ digest }) => !arrived.has(digest))
+    if (changed === undefined) return
+    throw moveFailed(
+      `${this.#describe(changed)} has not arrived on ${shardNames[shard]} as it was sent; look for what changes it there`,
+    )
+  }
+
+  #placeOf(row: Sighting): number {
+    const { target } = this.#options
+    if (target.key === undefined) return target.shards[0]!
+    // The session is in UTC, which MySQL does not say.
+    const zone = target.type === 'timestamptz' && !row.shardKey?.endsWith('+00') ? '+00' : ''
+    const shard = row.shardKey === null ? undefined : target.shardOf(row.shardKey + zone)
+    if (shard !== undefined) return shard
+    throw moveFailed(
+      `the rules have no shard for the ${target.key} of ${this.#describe(row)}; change or delete that row`,
+    )
+  }
+
+  #describe({ key }: Sighting): string {
+    return `the row (${key.join(', ')}) of ${this.#options.target.name}`
+  }
+
+  #keyOf(row: readonly Cell[]): Key {
+    return this.#shape.key.map((column, at) => column.write(row[at]!))
+  }
+
+  #among(keys: readonly Key[]): string {
+    const columns = this.#shape.key
+    if (columns.length === 1) return `${listOf(columns)} IN (${keys.join(', ')})`
+    const equal = (key: Key) => columns.map(({ quoted }, at) => `${quoted} = ${key[at]}`)
+    return keys.map((key) => `(${equal(key).join(' AND ')})`).join(' OR ')
+  }
+}
+
+export function findColumn({ columns }: Shape, name: string | undefined) {
+  return columns.find((column) => column.name.toLowerCase() === name?.toLowerCase())
+}
+
+const nameOf = ({ key, digest }: Sighting, shard: number) => `${shard} ${digest} ${key.join()}`
+const keysOf = (rows: readonly Sighting[]) => rows.map(({ key }) => key)
+
+function cutBySize(rows: readonly Sighting[], maxBytes: number): Sighting[][] {
+  const batches: Sighting[][] = []
+  let sizeBytes = Infinity
+  for (const row of rows) {
+    sizeBytes += row.sizeBytes
+    if (sizeBytes > maxBytes) {
+      batches.push([])
+      sizeBytes = row.sizeBytes
+    }
+    batches.at(-1)!.push(row)
+  }
+  return batches
+}

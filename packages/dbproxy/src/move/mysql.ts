@@ -1,0 +1,147 @@
+/** Moves in MySQL and MariaDB. Strings travel as their bytes, so that no character set is between. */
+import type { RunSql } from '../engine/parts.ts'
+import type { Cell } from '../engine/ports.ts'
+import { fenceSentence, listOf, logOf } from './dialect.ts'
+import type { MoveColumn, MoveDialect, Shape } from './dialect.ts'
+import { hasCode } from './state.ts'
+
+const events = { INSERT: ['NEW'], UPDATE: ['OLD', 'NEW'], DELETE: ['OLD'] }
+
+const quote = (name: string) => `\`${name.replaceAll('`', '``')}\``
+const literal = (text: string) => `'${text.replaceAll("'", "''")}'`
+
+/** @returns with `raw`, which has all of the value too and is no longer than it. */
+function columnOf(row: readonly Cell[]): MoveColumn & { readonly raw: string } {
+  const [name, kind, declared, , , extra] = row as readonly string[]
+  const [charset, collation] = [row[3], row[4]]
+  const quoted = quote(name!)
+  const type = collation === null ? declared! : `${declared} COLLATE ${collation}`
+  const column = { name: name!, quoted, type, isGenerated: /(VIRTUAL|STORED) GEN/.test(extra!) }
+  const plain = (read: string, write = (text: string) => text) => {
+    return { ...column, read, raw: read, write }
+  }
+  // The text of a FLOAT has six digits only.
+  if (/^(float|double)$/.test(kind!)) return plain(`${quoted} * 1e0`)
+  if (/^(bit|enum|set)$/.test(kind!)) return plain(`CAST(${quoted} AS UNSIGNED)`)
+  if (/^(\w*(?<!po)int|decimal|year)$/.test(kind!)) return plain(quoted)
+  if (/^(date|time|datetime|timestamp|uuid|inet\d)$/.test(kind!)) return plain(quoted, literal)
+  const isJson = kind === 'json'
+  const raw = `CAST(${quoted} AS ${isJson ? 'CHAR' : 'BINARY'})`
+  const prefix = `_${isJson ? 'utf8mb4' : (charset ?? 'binary')}`
+  return { ...column, raw, read: `HEX(${raw})`, write: (hex) => `${prefix} X'${hex}'` }
+}
+
+/** What keeps triggers from seeing every change, or has the copies do more than be there. */
+const objectionSql = (name: string) => `
+  SELECT 'it is no plain table of InnoDB; convert it' FROM information_schema.TABLES
+    WHERE TABLE_SCHEMA = DATABASE() AND TABLE_NAME = ${name} AND NOT (ENGINE <=> 'InnoDB' AND TABLE_TYPE = 'BASE TABLE')
+  UNION ALL SELECT CONCAT('its foreign key ', CONSTRAINT_NAME, ' changes rows, which no trigger sees; make it RESTRICT for the time of the move')
+    FROM information_schema.REFERENTIAL_CONSTRAINTS WHERE CONSTRAINT_SCHEMA = DATABASE() AND TABLE_NAME = ${name}
+    AND NOT (UPDATE_RULE IN ('RESTRICT', 'NO ACTION') AND DELETE_RULE IN ('RESTRICT', 'NO ACTION'))
+  UNION ALL SELECT CONCAT('its trigger ', TRIGGER_NAME, ' would run for the copies; put its body into IF @settee_mover IS NULL')
+    FROM information_schema.TRIGGERS WHERE EVENT_OBJECT_SCHEMA = DATABASE() AND EVENT_OBJECT_TABLE = ${name}
+    AND LOCATE('@settee_mover', ACTION_STATEMENT) = 0`
+
+async function describe(run: RunSql, wanted: string): Promise<Shape | undefined> {
+  const tables = await run(`SELECT TABLE_NAME FROM information_schema.TABLES
+    WHERE TABLE_SCHEMA = DATABASE() AND LOWER(TABLE_NAME) = LOWER(${literal(wanted)})`)
+  if (tables.length !== 1) return undefined
+  const name = literal(tables[0]![0]!)
+  const where = `WHERE TABLE_SCHEMA = DATABASE() AND TABLE_NAME = ${name}`
+  const rows = await run(`SELECT COLUMN_NAME, DATA_TYPE, COLUMN_TYPE, CHARACTER_SET_NAME,
+    COLLATION_NAME, EXTRA FROM information_schema.COLUMNS ${where} ORDER BY 1`)
+  const key = await run(`SELECT COLUMN_NAME FROM information_schema.STATISTICS ${where}
+    AND INDEX_NAME = 'PRIMARY' ORDER BY SEQ_IN_INDEX`)
+  const triggers = await run(`SELECT 1 FROM information_schema.TRIGGERS
+    WHERE EVENT_OBJECT_SCHEMA = DATABASE() AND EVENT_OBJECT_TABLE = ${name} AND TRIGGER_NAME LIKE 'settee_move_%'`)
+  const children = await run(`SELECT TABLE_NAME FROM information_schema.REFERENTIAL_CONSTRAINTS
+    WHERE CONSTRAINT_SCHEMA = DATABASE() AND UNIQUE_CONSTRAINT_SCHEMA = DATABASE()
+    AND REFERENCED_TABLE_NAME = ${name} AND TABLE_NAME NOT LIKE 'settee_move_%'`)
+  const [objection] = await run(objectionSql(name))
+  const columns = rows.map(columnOf)
+  const raws = columns.filter(({ isGenerated }) => !isGenerated).map(({ raw }) => raw)
+  return {
+    quoted: quote(tables[0]![0]!),
+    columns,
+    key: key.map(([column]) => columns.find((one) => one.name === column)!),
+    // Column by column, because a CONCAT beyond max_allowed_packet is NULL.
+    digest: `SHA2(CONCAT(${raws.map((raw) => `IFNULL(SHA2(${raw}, 256), '-')`).join(', ')}), 256)`,
+    size: raws.map((raw) => `IFNULL(2 * LENGTH(${raw}), 4)`).join(' + '),
+    hasAllTriggers: triggers.length === 3,
+    children: children.map(([child]) => child!),
+    objection: objection?.[0] ?? undefined,
+  }
+}
+
+async function install(run: RunSql, { quoted, key }: Shape, mark: string): Promise<void> {
+  const columns = key.map((column) => `${column.quoted} ${column.type} NULL`).join(', ')
+  await run(`CREATE TABLE ${logOf(mark)} (settee_entry BIGINT AUTO_INCREMENT PRIMARY KEY, ${columns})
+    ENGINE = InnoDB`)
+  // TRUNCATE runs no trigger, but is refused for a table that a foreign key points at.
+  await run(`CREATE TABLE settee_move_guard_${mark} (settee_entry INT PRIMARY KEY, ${columns},
+    FOREIGN KEY (${listOf(key)}) REFERENCES ${quoted} (${listOf(key)})) ENGINE = InnoDB`).catch(
+    (error: unknown) => {
+      // None can point at a partitioned table, or at a prefix.
+      if (!hasCode(error, [1005, 1170, 1215, 1506, 1822])) throw error
+    },
+  )
+  // Writers share this lock of InnoDB, and keep it while prepared and without a connection.
+  await run('SET autocommit = 0')
+  try {
+    await run(`LOCK TABLES ${quoted} WRITE`)
+    for (const [event, rows] of Object.entries(events)) {
+      await run(`CREATE TRIGGER settee_move_${mark}_${event} AFTER ${event} ON ${quoted} FOR EACH ROW
+        IF @settee_mover IS NULL THEN BEGIN ${triggerBody(key, mark, rows)} END; END IF`)
+    }
+  } finally {
+    await run('UNLOCK TABLES')
+    await run('SET autocommit = 1')
+  }
+}
+
+function triggerBody(key: readonly MoveColumn[], mark: string, rows: readonly string[]): string {
+  const [first, second] = rows.map((row) => `(${listOf(key, `${row}.`)})`)
+  const note = `INSERT INTO ${logOf(mark)} (${listOf(key)}) VALUES`
+  return `DECLARE may_write BOOL;
+    SELECT is_open INTO may_write FROM settee_move_fence WHERE mark = '${mark}' LOCK IN SHARE MODE;
+    IF may_write IS NOT TRUE THEN SIGNAL SQLSTATE '40001' SET MESSAGE_TEXT = '${fenceSentence}'; END IF;
+    ${note} ${first};
+    ${second === undefined ? '' : `IF NOT (${first} <=> ${second}) THEN ${note} ${second}; END IF;`}`
+}
+
+export const mysqlMoves: MoveDialect = {
+  async prepare(run) {
+    // Not strict: what a source holds, a target shall take. Every copy is read back.
+    await run(`SET NAMES utf8mb4, time_zone = '+00:00', foreign_key_checks = 0,
+      sql_mode = 'NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES,NO_BACKSLASH_ESCAPES'`)
+  },
+  describe,
+  install,
+  async remove(run, _shape, mark, keepsFence) {
+    await run(`DROP TABLE IF EXISTS settee_move_guard_${mark}`)
+    if (keepsFence) return
+    for (const event of Object.keys(events)) {
+      await run(`DROP TRIGGER IF EXISTS settee_move_${mark}_${event}`)
+    }
+    await run(`DROP TABLE IF EXISTS ${logOf(mark)}`)
+  },
+  // AUTO_INCREMENT follows the copies by itself.
+  carryCounters: () => Promise.resolve(),
+  // A comparison of rows would use no index.
+  after(key, literals) {
+    const tests = (operator: string) =>
+      key.map(({ quoted }, at) => `${quoted} ${operator} ${literals[at]}`)
+    const equal = tests('=')
+    return tests('>')
+      .map((greater, at) => `(${[...equal.slice(0, at), greater].join(' AND ')})`)
+      .join(' OR ')
+  },
+  deleteEntries: (log, numbers) =>
+    `DELETE ${log} FROM ${log} FORCE INDEX (PRIMARY) WHERE settee_entry IN (${numbers})`,
+  // A prepared transaction may have lost its shared lock on the fence, but not those on its entries.
+  awaitEntries: (run, log) => run(`SELECT COUNT(*) FROM ${log} LOCK IN SHARE MODE`),
+  asText: (quoted) => `CAST(${quoted} AS CHAR)`,
+  overriding: '',
+  tableOptions: 'ENGINE = InnoDB',
+  limitSilence: (seconds) => `SET wait_timeout = ${seconds ?? 'DEFAULT'}`,
+}

@@ -1,0 +1,143 @@
+/** Moves in PostgreSQL. Values travel in their text form, which is exact under these settings. */
+import type { RunSql } from '../engine/parts.ts'
+import { fenceSentence, listOf, logOf, type MoveDialect, type Shape } from './dialect.ts'
+import { writersLock } from './fence.ts'
+import { hasCode } from './state.ts'
+
+const settings = `SET DateStyle = 'ISO, YMD'; SET IntervalStyle = postgres; SET TimeZone = 'UTC';
+  SET extra_float_digits = 3; SET bytea_output = hex; SET lc_monetary = 'C'; SET xmloption = content;
+  SET standard_conforming_strings = on; SET array_nulls = on; SET row_security = off`
+
+const literal = (text: string) => `'${text.replaceAll("'", "''")}'`
+
+interface Entry {
+  readonly quoted: string
+  readonly columns: readonly { name: string; quoted: string; type: string; isGenerated: boolean }[]
+  readonly key: readonly string[]
+  readonly children: readonly string[]
+  readonly triggerCount: number
+  readonly hasHeirs: boolean
+  readonly wouldFire: boolean
+}
+
+const catalogSql = (name: string) => `SELECT json_build_object(
+  'quoted', quote_ident(c.relname),
+  'columns', ARRAY(SELECT json_build_object('name', attname, 'quoted', quote_ident(attname),
+      'type', format_type(atttypid, atttypmod), 'isGenerated', attgenerated <> '')
+    FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped ORDER BY attname),
+  'key', ARRAY(SELECT attname FROM pg_constraint, unnest(conkey) WITH ORDINALITY k (number, place), pg_attribute
+    WHERE conrelid = c.oid AND contype = 'p' AND attrelid = c.oid AND attnum = number ORDER BY place),
+  'children', ARRAY(SELECT r.relname FROM pg_constraint, pg_class r
+    WHERE confrelid = c.oid AND conparentid = 0 AND r.oid = conrelid),
+  'triggerCount', (SELECT count(*) FROM pg_trigger
+    WHERE tgrelid = c.oid AND tgname ^@ 'settee_move_' AND tgenabled = 'A'),
+  'hasHeirs', c.relkind = 'r' AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = c.oid),
+  'wouldFire', EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid AND NOT tgname ^@ 'settee_move_'
+    AND tgenabled IN ('A', CASE current_setting('session_replication_role') WHEN 'replica' THEN 'R' ELSE 'O' END)))
+FROM pg_class c WHERE lower(c.relname) = lower(${literal(name)}) AND c.relkind IN ('r', 'p') AND pg_table_is_visible(c.oid)`
+
+function objectionTo({ hasHeirs, wouldFire }: Entry): string | undefined {
+  if (hasHeirs) return 'other tables inherit from it; make it a partitioned table'
+  if (!wouldFire) return undefined
+  return (
+    'its triggers or foreign keys would run for the copies; have none enabled ALWAYS or REPLICA, ' +
+    'and GRANT SET ON PARAMETER session_replication_role to this user'
+  )
+}
+
+async function describe(run: RunSql, name: string): Promise<Shape | undefined> {
+  const rows = await run(catalogSql(name))
+  if (rows.length !== 1) return undefined
+  const entry = JSON.parse(rows[0]![0]!) as Entry
+  const columns = entry.columns.map((column) => {
+    return { ...column, read: column.quoted, write: literal }
+  })
+  const row = `ROW(${listOf(columns.filter(({ isGenerated }) => !isGenerated))})::text`
+  return {
+    quoted: entry.quoted,
+    columns,
+    key: entry.key.map((key) => columns.find((column) => column.name === key)!),
+    digest: `sha256(convert_to(${row}, 'UTF8'))`,
+    size: `octet_length(${row})`,
+    hasAllTriggers: entry.triggerCount === 2,
+    children: entry.children,
+    objection: objectionTo(entry),
+  }
+}
+
+/**
+ * The lock comes first, so that the fence is read after the wait for it. A transaction with an older
+ * snapshot cannot see the change, but fails when it locks the row.
+ */
+function triggerBody(schema: string, { key }: Shape, mark: string): string {
+  const fence = `SELECT is_open INTO may_write FROM ${schema}.settee_move_fence WHERE mark = '${mark}'`
+  const [before, after] = [listOf(key, 'OLD.'), listOf(key, 'NEW.')]
+  const note = `INSERT INTO ${schema}.${logOf(mark)} (${listOf(key)}) VALUES`
+  return `DECLARE may_write boolean; BEGIN
+    IF TG_OP = 'TRUNCATE' THEN
+      RAISE 'Settee is moving %: use DELETE, or finish the move first', TG_TABLE_NAME USING ERRCODE = '55006';
+    END IF;
+    PERFORM pg_advisory_xact_lock_shared(${writersLock});
+    IF current_setting('transaction_isolation') = 'read committed' THEN ${fence};
+    ELSE ${fence} FOR SHARE; END IF;
+    IF may_write IS NOT TRUE THEN RAISE '${fenceSentence}' USING ERRCODE = '40001'; END IF;
+    IF TG_OP <> 'INSERT' THEN ${note} (${before}); END IF;
+    IF TG_OP <> 'DELETE' AND ROW(${after})::text <> ROW(${before})::text THEN ${note} (${after}); END IF;
+    RETURN NULL;
+  END`
+}
+
+async function install(run: RunSql, shape: Shape, mark: string): Promise<void> {
+  const [found] = await run('SELECT quote_ident(current_schema())')
+  const { quoted, key } = shape
+  const call = `WHEN (current_setting('settee.mover', true) IS DISTINCT FROM 'on')
+    EXECUTE FUNCTION settee_move_${mark}()`
+  await run(`CREATE TABLE ${logOf(mark)} AS SELECT ${listOf(key)} FROM ${quoted} WITH NO DATA;
+    ALTER TABLE ${logOf(mark)} ADD settee_entry bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY;
+    CREATE FUNCTION settee_move_${mark}() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER
+      SET search_path = pg_catalog, pg_temp AS ${literal(triggerBody(found![0]!, shape, mark))};
+    REVOKE ALL ON FUNCTION settee_move_${mark}() FROM PUBLIC;
+    CREATE TRIGGER settee_move_row AFTER INSERT OR UPDATE OR DELETE ON ${quoted} FOR EACH ROW ${call};
+    CREATE TRIGGER settee_move_all BEFORE TRUNCATE ON ${quoted} ${call};
+    ALTER TABLE ${quoted} ENABLE ALWAYS TRIGGER settee_move_row, ENABLE ALWAYS TRIGGER settee_move_all`)
+}
+
+async function carryCounters(sources: readonly RunSql[], target: RunSql, shape: Shape) {
+  const table = literal(shape.quoted)
+  const sequences = `(SELECT attname, pg_get_serial_sequence(${table}, attname)::regclass AS counter
+    FROM pg_attribute WHERE attrelid = ${table}::regclass AND attnum > 0 AND NOT attisdropped) s`
+  for (const source of sources) {
+    const rows = await source(`SELECT attname, pg_sequence_last_value(counter) FROM ${sequences}`)
+    for (const [name, last] of rows.filter((row) => row[1] !== null)) {
+      await target(`SELECT setval(counter, ${last}) FROM ${sequences} WHERE attname = ${literal(name!)}
+        AND ${last} > COALESCE(pg_sequence_last_value(counter), 0)`)
+    }
+  }
+}
+
+export const postgresMoves: MoveDialect = {
+  async prepare(run) {
+    await run(settings)
+    // Without this right, tables that have no triggers and no foreign keys can still be moved.
+    await run('SET session_replication_role = replica').catch((error: unknown) => {
+      if (!hasCode(error, ['42501'])) throw error
+    })
+  },
+  describe,
+  install,
+  async remove(run, { quoted }, mark, keepsFence) {
+    await run(
+      keepsFence
+        ? `DROP TRIGGER IF EXISTS settee_move_all ON ${quoted}`
+        : `DROP FUNCTION IF EXISTS settee_move_${mark} CASCADE; DROP TABLE IF EXISTS ${logOf(mark)}`,
+    )
+  },
+  carryCounters,
+  after: (key, literals) => `(${listOf(key)}) > (${literals.join(', ')})`,
+  deleteEntries: (log, numbers) => `DELETE FROM ${log} WHERE settee_entry IN (${numbers})`,
+  awaitEntries: () => Promise.resolve(),
+  asText: (quoted) => `${quoted}::text`,
+  overriding: 'OVERRIDING SYSTEM VALUE',
+  tableOptions: '',
+  limitSilence: (seconds) => `SET idle_session_timeout = ${1000 * (seconds ?? 0)}`,
+}

@@ -1,0 +1,94 @@
+/** The moving tables on their shards: whether they can move, and the triggers that a move gives them. */
+import type { RunSql, Side } from '../engine/parts.ts'
+import { dbproxyError } from '../errors.ts'
+import { findColumn } from './copier.ts'
+import type { MoveDialect, Shape } from './dialect.ts'
+import { together, type Crew } from './fence.ts'
+import { hasCode, moveFailed, type Move, type MovingTable } from './state.ts'
+
+/** A table on one shard. */
+export interface Place {
+  readonly table: MovingTable
+  readonly side: Side
+  readonly run: RunSql
+  /** For people: `orders on s1`. */
+  readonly name: string
+  readonly shape: Shape | undefined
+}
+
+export async function findPlaces(move: Move, crew: Crew, sql: MoveDialect): Promise<Place[]> {
+  const places: Place[] = []
+  for (const table of move.tables) {
+    for (const side of ['from', 'to'] as const) {
+      const found = await together(table[side].shards, async (index) => {
+        const run = crew.on(index)
+        const name = `${table.to.name} on ${move.rules.shards[index]}`
+        return { table, side, run, name, shape: await sql.describe(run, table.to.name) }
+      })
+      places.push(...found)
+    }
+  }
+  return places
+}
+
+/** What must be equal on all shards, line by line. */
+export function linesOf({ quoted, key, columns }: Shape): string[] {
+  return [
+    `the name ${quoted}`,
+    `the primary key (${key.map(({ name }) => name).join(', ')})`,
+    ...columns.map((one) => `${one.quoted} ${one.type}${one.isGenerated ? ' (generated)' : ''}`),
+  ]
+}
+
+export function checkPlaces(move: Move, places: readonly Place[]): void {
+  const differs = (message: string) => dbproxyError('SETTEE_DBPROXY_SCHEMA_DIFFERS', message)
+  const moving = new Set(move.tables.map(({ to }) => to.name.toLowerCase()))
+  for (const { table, side, name, shape } of places) {
+    if (shape === undefined) throw differs(`there is no table ${name}; create it there`)
+    const first = places.find((place) => place.table === table)!
+    const [mine, theirs] = [linesOf(shape), linesOf(first.shape!)]
+    const extra = mine.find((line) => !theirs.includes(line))
+    const lacking = theirs.find((line) => !mine.includes(line))
+    if (extra !== undefined) throw differs(`${name} has ${extra}, but ${first.name} has not`)
+    if (lacking !== undefined) throw differs(`${first.name} has ${lacking}, but ${name} has not`)
+
+    const refuse = (reason: string) => moveFailed(`${name} cannot be moved: ${reason}`)
+    if (shape.key.length === 0) throw refuse('it has no primary key; add one')
+    const { key } = table[side]
+    if (key !== undefined && findColumn(shape, key) === undefined) {
+      throw refuse(`it has no column ${key}, which the rules name as its key`)
+    }
+    const child = shape.children.find((other) => !moving.has(other.toLowerCase()))
+    if (child !== undefined) {
+      throw refuse(`a foreign key of ${child} points at it; drop that, or move both tables`)
+    }
+    if (shape.objection !== undefined) throw refuse(shape.objection)
+  }
+}
+
+export async function checkEmpty(places: readonly Place[]): Promise<void> {
+  for (const { run, name, shape } of places) {
+    const rows = await run(`SELECT 1 FROM ${shape!.quoted} LIMIT 1`)
+    if (rows.length === 0) continue
+    throw moveFailed(`${name} has rows, which a move would delete; if none is needed, TRUNCATE it`)
+  }
+}
+
+/** Whatever an earlier run or move has left is replaced. */
+export async function install(sql: MoveDialect, place: Place, isOpen: boolean): Promise<void> {
+  const { run, table, shape } = place
+  await run(`CREATE TABLE IF NOT EXISTS settee_move_fence
+    (mark char(16) PRIMARY KEY, is_open boolean NOT NULL) ${sql.tableOptions}`)
+  await uninstall(sql, place)
+  await run(`INSERT INTO settee_move_fence VALUES ('${table.mark}', ${isOpen})`)
+  await sql.install(run, shape!, table.mark)
+}
+
+export async function uninstall(sql: MoveDialect, { run, table, shape }: Place): Promise<void> {
+  await sql.remove(run, shape!, table.mark, false)
+  await run(`DELETE FROM settee_move_fence WHERE mark = '${table.mark}'`).catch(
+    (error: unknown) => {
+      if (!hasCode(error, ['42P01', 1146])) throw error
+    },
+  )
+}
