@@ -129,7 +129,7 @@ export async function openPort(
 ): Promise<ProxyPort> {
   const { host = '127.0.0.1', clock = systemClock } = options
   const limits = numberOptions('', options, limitTable, badOption)
-  checkAccess(name, host, options)
+  checkAccess(name, options)
   const accounts = new Accounts({ ...limits, maxConnectsPerSecond: 0 }, clock)
   const house: House = { name, options, limits, clock, accounts, admittedCount: 0 }
   const visits = new Map<Arrival, Visit>()
@@ -180,7 +180,9 @@ export async function openPort(
   }
 }
 
-function checkAccess(name: string, host: string, options: ProxyOptions): void {
+/** Of users and host; `openPort` does it too. @throws SETTEE_DBPROXY_BAD_OPTION. */
+export function checkAccess(name: string, options: ProxyOptions): void {
+  const { host = '127.0.0.1' } = options
   const users = Object.entries(options.users ?? {})
   if (users.length === 0) throw badOption(`${name} needs at least one of \`users\``)
   for (const [user, password] of users) {
@@ -240,6 +242,8 @@ class Arrival implements Guest {
       }
       return 'password'
     }
+    // MySQL's clients may log in again, as another user.
+    if (this.isAdmitted) return undefined
     if (this.#house.admittedCount >= limits.maxConnections) return 'full'
     this.#house.admittedCount++
     this.isAdmitted = true
