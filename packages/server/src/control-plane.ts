@@ -7,6 +7,7 @@ import { cluster } from '@settee/cluster/module'
 import { xxl } from '@settee/scheduler/xxl'
 import { nacos } from '@settee/config/nacos'
 import { consoleDir } from '@settee/console'
+import { sharding } from '@settee/dbproxy/module'
 import { login } from '@settee/login/module'
 import { mq } from '@settee/mq/module'
 import { rocketmq } from '@settee/mq/rocketmq'
@@ -33,6 +34,7 @@ export const services: readonly Module[] = [
   scheduler,
   xxl,
   saga,
+  sharding,
   alerts,
   backup,
   // Last, for a new leader may take longest to read its log.

@@ -31,7 +31,8 @@ test('every method refuses all below its role, also as a stream, and takes that 
       const [verb, route] = method.http!.split(' ')
       const path = `/${module.name}${route!.replaceAll(/:\w+/g, 'x')}`
       const least = callers.findIndex(([role]) => role === leastRoleOf(method))
-      assert.ok(least >= (verb === 'GET' ? 2 : 3) || path === '/system/overview', path)
+      const isDiscovery = /^GET \/(system\/overview|sharding\/rules\/x)$/.test(`${verb} ${path}`)
+      assert.ok(least >= (verb === 'GET' ? 2 : 3) || isDiscovery, path)
       assert.ok(least === 4 || !/^\/login|backup|restore/.test(path), path)
       for (const [rank, [role, caller]] of callers.slice(0, least + 1).entries()) {
         const { status } = await caller.ask(`v1${path}`, verb === 'GET' ? undefined : {}, verb)

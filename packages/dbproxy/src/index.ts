@@ -1,0 +1,14 @@
+/** Rules, and what all doors share. The pools are in `./postgres` and `./mysql`. */
+export { defineRules } from './core/layout.ts'
+export type {
+  Distribution,
+  IdKind,
+  KeyLiteral,
+  KeyType,
+  Placement,
+  Rules,
+  TableRule,
+} from './core/rules.ts'
+export type { EngineOptions, Finding, ShardPools } from './engine/options.ts'
+export { dbproxyErrors, type DbproxyErrorCode } from './errors.ts'
+export { loadRules } from './sharding/load.ts'

@@ -1,0 +1,41 @@
+import assert from 'node:assert/strict'
+import { mkdtempDisposable } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { createApp, http } from '@settee/boot'
+import { ask } from '@settee/boot/testing'
+import { loadRules } from './index.ts'
+import { sharding } from './module.ts'
+
+const rulesOf = (...shards: string[]) => ({ name: 'shop', shards, tables: {} })
+
+test('rules outlive a restart, and of two changes to one version only one is taken', async () => {
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'settee-sharding-'))
+  await using stack = new AsyncDisposableStack()
+  const start = async () => {
+    const app = createApp({ name: 'plane', dataDir: folder.path }).use(sharding)
+    const plane = stack.adopt(await app.use(http({ port: 0 })).start(), (one) => one.stop())
+    return { plane, url: plane.doors[0]!.address }
+  }
+  const first = await start()
+  const set = (request: object) =>
+    ask(first.url, '/api/v1/sharding/rules/shop', {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ by: 'ada', ...request }),
+    })
+  assert.equal((await set({ values: rulesOf('z'), dryRun: true })).status, 200)
+  assert.equal(first.plane.house.changes.list(10).length, 0)
+  const rivals = [rulesOf('a', 'b'), rulesOf('a', 'c')]
+  const answers = await Promise.all(rivals.map((values) => set({ values, ifVersion: 0 })))
+  const statuses = answers.map(({ status }) => status)
+  assert.deepEqual(new Set(statuses), new Set([200, 409]))
+  await first.plane.stop()
+
+  const { url } = await start()
+  const app = await createApp({ name: 'order' }).start({ argv: ['--url', url] })
+  stack.defer(() => app.stop())
+  assert.deepEqual(await loadRules(app.house, 'shop'), rivals[statuses.indexOf(200)])
+  await assert.rejects(loadRules(app.house, 'bank'), /there are no rules "bank"; settee apply/)
+})

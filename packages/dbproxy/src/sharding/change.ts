@@ -1,0 +1,80 @@
+/**
+ * Whether new rules still find the rows that those in force have placed. Only rules are compared:
+ * what the databases hold is for a person to say, with `inPlace`.
+ */
+import type { KeyChange } from '@settee/boot/api'
+import { compileRules, type CompiledRules, type Layout } from '../core/layout.ts'
+import type { Rules } from '../core/rules.ts'
+import { dbproxyError } from '../errors.ts'
+
+export function badChange(message: string): Error {
+  return dbproxyError('SETTEE_DBPROXY_BAD_RULES', message)
+}
+
+/**
+ * @param inPlace tables, comma-separated, whose rows are said to be where `values` expects them.
+ * @throws SETTEE_DBPROXY_BAD_RULES with the way out.
+ */
+export function planChange(
+  name: string,
+  before: Rules | undefined,
+  values: unknown,
+  inPlace: string,
+): { readonly rules: Rules; readonly changes: readonly KeyChange[] } {
+  const next = compileRules(values)
+  if (next.name !== name) throw badChange(`the rules of "${name}" must have "name": "${name}"`)
+  const { shards, tables } = values as Rules
+  const rules = { name, shards, tables }
+  if (before !== undefined) refuseStranding(compileRules(before), next, inPlace)
+  const [old, now] = [textsOf(before), textsOf(rules)]
+  const changes = [...new Set([...old.keys(), ...now.keys()])]
+    .map((key) => ({ key, before: old.get(key) ?? null, after: now.get(key) ?? null }))
+    .filter((change) => change.before !== change.after)
+  return { rules, changes }
+}
+
+function textsOf(rules: Rules | undefined): ReadonlyMap<string, string> {
+  if (rules === undefined) return new Map()
+  const tables = Object.entries(rules.tables).map(
+    ([table, rule]) => [`tables.${table}`, JSON.stringify(rule)] as const,
+  )
+  return new Map([['shards', rules.shards.join(', ')], ...tables])
+}
+
+function refuseStranding(old: CompiledRules, next: CompiledRules, inPlace: string): void {
+  const [home] = old.shards
+  if (next.shards[0] !== home) {
+    throw badChange(
+      `the first shard must stay ${home}, which has the counters of ids and all tables without ` +
+        'a rule; to change its server, give the same name another address',
+    )
+  }
+  const excused = new Set(inPlace.toLowerCase().split(/[\s,]+/))
+  const problems = [...new Set([...old.to.keys(), ...next.to.keys()])].flatMap((table) => {
+    const problem = excused.has(table) ? undefined : findProblem(old, next, table)
+    return problem === undefined ? [] : `${table} ${problem}, apply with --in-place ${table}`
+  })
+  if (problems.length > 0) throw badChange(`this would strand rows: ${problems.join('. Also ')}`)
+}
+
+/** @returns a sentence up to the condition under which it is no problem. */
+function findProblem(old: CompiledRules, next: CompiledRules, table: string): string | undefined {
+  const placeIn = (layout: Layout): string => {
+    const { key = null, distribution = JSON.stringify(['shard', old.shards[0]]) } =
+      layout.get(table) ?? {}
+    return `${key} ${distribution}`
+  }
+  const isSameStart = placeIn(old.from ?? old.to) === placeIn(next.from ?? next.to)
+  if (old.moving.includes(table)) {
+    if (isSameStart && placeIn(old.to) === placeIn(next.to)) return undefined
+    return 'is being moved; when settee dbproxy move --finish has left it where the new rule says'
+  }
+  if (isSameStart) {
+    const added = next.shards.filter((shard) => !old.shards.includes(shard))
+    if (added.length === 0 || next.to.get(table)?.kind !== 'everywhere') return undefined
+    return `is everywhere, but not on ${added.join(', ')}; when you have copied it there`
+  }
+  if (!next.to.has(table)) return 'loses its rule; keep that, or if the table is empty or gone'
+  const from = old.to.has(table) ? 'its rule in force' : `{ "shard": "${old.shards[0]}" }`
+  return `changes its place; give it ${from} as "from" and run settee dbproxy move, or if it is new or empty`
+}

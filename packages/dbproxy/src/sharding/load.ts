@@ -1,0 +1,68 @@
+/** Rules from where people keep them: the control plane, or a file. */
+import { readFile } from 'node:fs/promises'
+import { resolve } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import type { House } from '@settee/boot'
+import { isSetteeError, messageOf } from '@settee/kit'
+import { defineRules } from '../core/layout.ts'
+import type { Rules } from '../core/rules.ts'
+import { dbproxyError } from '../errors.ts'
+
+type Asker = Pick<House, 'controlPlane' | 'gate' | 'token'>
+
+const askTimeoutMs = 10_000
+
+/**
+ * The rules that `settee apply` has brought into force, as they are now. Later versions are not
+ * followed, and no copy is kept for a start without the control plane: old rules lose rows.
+ *
+ * ```ts
+ * const pool = sharded({ rules: await loadRules(house, 'shop'), pools })
+ * ```
+ *
+ * @throws SETTEE_DBPROXY_NO_RULES when there are none, or no control plane answers within 10,000 ms.
+ */
+export async function loadRules(house: Asker, name: string): Promise<Rules> {
+  const { controlPlane, gate, token } = house
+  try {
+    const path = `/api/v1/sharding/rules/${encodeURIComponent(name)}`
+    const response = await gate.fetch((await controlPlane.findUrl()) + path, {
+      headers: token.isEmpty ? {} : { authorization: `Bearer ${token.reveal()}` },
+      signal: AbortSignal.timeout(askTimeoutMs),
+    })
+    const body = (await response.json()) as { rules: Rules; error?: { message: string } }
+    if (!response.ok) throw new Error(body.error?.message ?? `status ${response.status}`)
+    return defineRules(body.rules)
+  } catch (cause) {
+    const message = `the rules "${name}" cannot be had from the control plane: ${messageOf(cause)}`
+    throw dbproxyError('SETTEE_DBPROXY_NO_RULES', message, { cause })
+  }
+}
+
+/**
+ * What `--rules` names: a JSON file, a module that exports `rules`, or, without a dot or slash, an
+ * applied set.
+ */
+export async function findRules(house: Asker, source: string): Promise<Rules> {
+  if (source === '') {
+    const message = 'say which rules hold: --rules FILE, or --rules NAME after settee apply'
+    throw dbproxyError('SETTEE_DBPROXY_BAD_OPTION', message)
+  }
+  if (!/[./\\]/.test(source)) return loadRules(house, source)
+  try {
+    return defineRules(await readRules(source))
+  } catch (cause) {
+    const isRead = isSetteeError(cause, 'SETTEE_DBPROXY_BAD_RULES')
+    const message = `${source}${isRead ? '' : ' cannot be read'}: ${messageOf(cause)}`
+    throw dbproxyError(isRead ? 'SETTEE_DBPROXY_BAD_RULES' : 'SETTEE_DBPROXY_NO_RULES', message, {
+      cause,
+    })
+  }
+}
+
+async function readRules(path: string): Promise<Rules> {
+  if (!/\.[cm]?[jt]s$/.test(path)) return JSON.parse((await readFile(path, 'utf8')).trim()) as Rules
+  const { rules } = (await import(pathToFileURL(resolve(path)).href)) as { rules?: Rules }
+  if (rules === undefined) throw new Error('it needs export const rules = defineRules({ … })')
+  return rules
+}
