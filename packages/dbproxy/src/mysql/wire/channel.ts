@@ -1,0 +1,169 @@
+/** The socket of a client: one message at a time comes in, and none while replies are not taken. */
+import type { Socket } from 'node:net'
+import { FrameSplitter, type ByteReader } from '@settee/wire'
+import type { Guest } from '../../proxy/port.ts'
+import { encodeError, errorKind, ServerError, toServerError } from './error-packet.ts'
+import {
+  encodePackets,
+  fullPayloadBytes,
+  headerBytes,
+  Joiner,
+  packetCount,
+  packetLength,
+} from './packets.ts'
+
+export class Channel {
+  readonly guest: Guest
+  /** Of the next packet, whoever sends it. */
+  sequence = 0
+  isClosed = false
+  /** Gets the next command after each `awaitCommand`. */
+  onCommand: (message: Buffer) => void = () => {}
+  readonly #joiner = new Joiner()
+  #splitter = this.#createSplitter()
+  #answer: PromiseWithResolvers<Buffer> | undefined
+  #onDrain: (() => void) | undefined
+  #isPaused = false
+  /** All that has come before the second message, since TLS may begin in the chunk of the first. */
+  #early: Buffer[] | undefined = []
+
+  constructor(guest: Guest) {
+    this.guest = guest
+    this.#listen(guest.socket)
+    guest.socket.once('close', () => this.#onClose())
+  }
+
+  /** Returns false when the client should first take what waits for it. */
+  send(messages: readonly Buffer[]): boolean {
+    const bytes = encodePackets(messages, this.sequence)
+    for (const message of messages) this.sequence += packetCount(message)
+    return this.write(bytes)
+  }
+
+  /** As `send`, for whole packets whose numbers are right. */
+  write(packets: Buffer): boolean {
+    return this.isClosed || this.guest.socket.write(packets)
+  }
+
+  /** Calls back when the client has taken what waited, or has gone. Only the last caller hears. */
+  whenDrained(onDrain: () => void): void {
+    if (this.isClosed) onDrain()
+    else this.#onDrain = onDrain
+  }
+
+  awaitCommand(): void {
+    if (this.isClosed) return
+    if (this.guest.socket.writableNeedDrain) {
+      this.#onDrain = this.#takeCommand
+    } else this.#takeCommand()
+  }
+
+  /** Sends a message of the login, if any, and resolves to the next one of the client. */
+  ask(message?: Buffer): Promise<Buffer> {
+    const answer = (this.#answer = Promise.withResolvers())
+    if (message !== undefined) this.send([message])
+    if (this.isClosed) this.#onClose()
+    else this.#release()
+    return answer.promise
+  }
+
+  /** @param request the first message, which has asked for it. */
+  startTls(request: Buffer): void {
+    const head = Buffer.concat(this.#early ?? []).subarray(headerBytes + request.length)
+    this.guest.socket.off('data', this.#receive)
+    this.#splitter = this.#createSplitter()
+    this.#listen(this.guest.startTls(head))
+  }
+
+  /** Says why, if there is a reason, and ends the connection. */
+  end(error?: ServerError): void {
+    if (this.isClosed) return
+    if (error !== undefined) this.send([encodeError(error)])
+    this.#splitter.hold()
+    this.guest.socket.destroySoon()
+    this.#onClose()
+  }
+
+  #createSplitter(): FrameSplitter {
+    const measure = (bytes: Buffer, at: number, available: number): number => {
+      const length = packetLength(bytes, at, available)
+      if (length > 0) this.#check(length - headerBytes, bytes[at + 3]!)
+      return length
+    }
+    const maxBytes = headerBytes + fullPayloadBytes
+    const splitter = new FrameSplitter(measure, maxBytes, (reader) => this.#onPacket(reader))
+    splitter.hold()
+    return splitter
+  }
+
+  #check(size: number, sequence: number): void {
+    const { maxMessageBytes } = this.guest
+    const isInOrder = sequence === (this.sequence & 0xff)
+    if (isInOrder && this.#joiner.sizeBytes + size <= maxMessageBytes) return
+    this.sequence = sequence + 1
+    if (!isInOrder) throw new ServerError(errorKind.outOfOrder, 'Got packets out of order')
+    const problem = `a message is larger than ${maxMessageBytes} bytes (maxMessageBytes)`
+    throw new ServerError(errorKind.packetTooLarge, problem)
+  }
+
+  #listen(socket: Socket): void {
+    socket.on('data', this.#receive).on('drain', () => this.#drain())
+  }
+
+  readonly #receive = (chunk: Buffer): void => {
+    if (this.isClosed) return
+    this.#early?.push(chunk)
+    // Not before something comes: while the socket is read, it is noticed that a client has gone.
+    if (this.#splitter.isHolding) {
+      this.#isPaused = true
+      this.guest.socket.pause()
+    }
+    try {
+      this.#splitter.push(chunk)
+    } catch (error) {
+      this.end(toServerError(error))
+    }
+  }
+
+  #onPacket(reader: ByteReader): void {
+    this.sequence++
+    reader.skip(headerBytes)
+    const message = this.#joiner.add(reader.raw(reader.remaining))
+    if (message === undefined) return
+    this.#splitter.hold()
+    const answer = this.#answer
+    this.#answer = undefined
+    if (answer === undefined) this.onCommand(message)
+    else answer.resolve(message)
+  }
+
+  readonly #takeCommand = (): void => {
+    if (this.isClosed) return
+    this.sequence = 0
+    this.#release()
+  }
+
+  #release(): void {
+    if (this.sequence !== 1) this.#early = undefined
+    try {
+      this.#splitter.release()
+    } catch (error) {
+      this.end(toServerError(error))
+    }
+    if (!this.#isPaused || this.#splitter.isHolding) return
+    this.#isPaused = false
+    this.guest.socket.resume()
+  }
+
+  #drain(): void {
+    const onDrain = this.#onDrain
+    this.#onDrain = undefined
+    onDrain?.()
+  }
+
+  #onClose(): void {
+    this.isClosed = true
+    this.#answer?.reject(new ServerError(errorKind.badHandshake, 'the client has gone'))
+    this.#drain()
+  }
+}

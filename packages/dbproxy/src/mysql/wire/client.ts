@@ -1,0 +1,372 @@
+/**
+ * One client, from its login on: each command is answered to its end before the next is read.
+ *
+ *     statement ─► session.route ─► link ─► relay        the hot path: no promise, no row decoded
+ *                       └─► session.run ─► pass, read, or many
+ */
+import { systemClock } from '@settee/kit'
+import type { Door, Reader, Session } from '../../engine/ports.ts'
+import type { ProxyOptions, Visit } from '../../proxy/port.ts'
+import type { Channel } from './channel.ts'
+import { encodeError, errorKind, ServerError, toServerError } from './error-packet.ts'
+import { mayChangeReading, WireLink } from './link.ts'
+import type { Doorman, Login } from './login.ts'
+import {
+  capability,
+  command,
+  encodeCount,
+  encodeEof,
+  encodeOk,
+  Fields,
+  statusFlag,
+} from './packets.ts'
+import { inlineValues, readValue, type Value } from './parameters.ts'
+import type { Form, Head } from './reader.ts'
+import { Relay } from './relay.ts'
+import { nameAsPrepared } from './rows.ts'
+import { addressTo, prepareOn, Statements, type Execution } from './statements.ts'
+import { decodeText, encodeText, type Charset } from './text.ts'
+
+/** What the clients of a port share. */
+export interface House {
+  readonly options: ProxyOptions
+  /** By the connection id of their greeting. */
+  readonly clients: Map<number, Client>
+  readonly startedAt: number
+}
+
+const noValues: readonly Value[] = []
+
+/** The ids that a client knows are ours, and would mean somebody else to a server. */
+const aboutIds = /^\s*(?:kill\b|select\s+connection_id\b)/i
+const killPattern = /^\s*kill\s+(?:(query)\s+|connection\s+)?(\d+)\s*(?:;\s*)?$/i
+const ownIdPattern = /^\s*select\s+(connection_id\s*\(\s*\))(\s+(?:as\s+)?[\w`'"]+)?\s*(?:;\s*)?$/i
+
+export class Client implements Visit {
+  readonly #house: House
+  readonly #id: number
+  readonly #channel: Channel
+  readonly #doorman: Doorman
+  readonly #session: Session<Form, Buffer, Head, WireLink>
+  readonly #relay: Relay
+  readonly #statements: Statements
+  #login: Login
+  #charset: Charset = 'utf8'
+  #hasEscapes = true
+  #allowsMany = false
+  #isBusy = true
+  #isDraining = false
+
+  /** Ends the login with an OK, or with the reason why its database cannot be had. */
+  constructor(house: House, id: number, channel: Channel, doorman: Doorman, login: Login) {
+    this.#house = house
+    this.#id = id
+    this.#channel = channel
+    this.#doorman = doorman
+    this.#login = login
+    this.#relay = new Relay(channel)
+    this.#statements = new Statements(channel.guest.maxMessageBytes)
+    const door: Door<WireLink> = {
+      openLink: (server) => WireLink.open(server, this.#login),
+      readValue,
+    }
+    this.#session = house.options.engine.openSession(door)
+    channel.onCommand = (message) => this.#onCommand(message)
+    channel.guest.socket.once('close', () => this.#session.reset())
+    this.#finishWith(this.#enter(async () => login))
+  }
+
+  drain(): void {
+    this.#isDraining = true
+    if (!this.#isBusy && this.#session.status === 'I') this.#channel.end()
+  }
+
+  #onCommand(message: Buffer): void {
+    this.#isBusy = true
+    try {
+      if (message[0] === command.query) this.#onQuery(message)
+      else if (message[0] === command.execute) this.#onExecute(message)
+      else this.#finishWith(this.#answer(message))
+    } catch (error) {
+      this.#finish(error)
+    }
+  }
+
+  #onQuery(message: Buffer): void {
+    const text = decodeText(message, this.#charset, 1)
+    const link = aboutIds.test(text) ? undefined : this.#session.route(text, noValues)
+    if (link === undefined) return this.#finishWith(this.#run(text, undefined, false))
+    link.request([message], 'first', this.#relay.begin(link, this.#status(), this.#onPassed))
+  }
+
+  #onExecute(message: Buffer): void {
+    const execution = this.#statements.decodeExecution(message, this.#charset)
+    const { text } = execution.statement
+    const link = aboutIds.test(text) ? undefined : this.#session.route(text, execution.values)
+    if (link === undefined) this.#finishWith(this.#run(text, execution, false))
+    else if (!addressTo(link, execution)) this.#finishWith(this.#pass(link, text, execution, false))
+    else {
+      const relay = this.#relay.begin(link, this.#status(), this.#onPassed)
+      link.request(execution.messages, 'first', relay)
+    }
+  }
+
+  readonly #onPassed = (error: Error | undefined): void => {
+    if (error !== undefined) this.#session.fail(error)
+    this.#finish(error)
+  }
+
+  #finishWith(work: Promise<void>): void {
+    work.then(this.#finish, this.#finish)
+  }
+
+  readonly #finish = (error: unknown): void => {
+    const channel = this.#channel
+    this.#isBusy = false
+    // What was under way when the client went may have opened links since.
+    if (channel.isClosed) return this.#session.reset()
+    if (error !== undefined) channel.send([encodeError(explain(error, this.#house))])
+    if (this.#isDraining) this.drain()
+    channel.awaitCommand()
+  }
+
+  #status(hasMore = false): number {
+    return (
+      (this.#session.status === 'I' ? 0 : statusFlag.inTransaction) |
+      (this.#session.isAutocommit ? statusFlag.autocommit : 0) |
+      (this.#hasEscapes ? 0 : statusFlag.noBackslashEscapes) |
+      (hasMore ? statusFlag.moreResults : 0)
+    )
+  }
+
+  /** All commands but those that run a statement. */
+  async #answer(message: Buffer): Promise<void> {
+    const channel = this.#channel
+    switch (message[0] ?? -1) {
+      case command.quit:
+        return channel.end()
+      case command.prepare:
+        return this.#prepare(decodeText(message, this.#charset, 1))
+      case command.sendLongData:
+        return this.#statements.addLongData(message)
+      case command.closeStatement:
+        return this.#statements.close(message, this.#session.links)
+      case command.changeUser:
+        return this.#enter(() => this.#doorman.changeUser(message, this.#login))
+      case command.fieldList:
+        return this.#listFields(message)
+      case command.statistics:
+        return void channel.send([describeHouse(this.#house)])
+      case command.setOption:
+        this.#allowsMany = new Fields(message, 1).uint(2) === 0
+        return void channel.send([encodeEof(this.#status())])
+      case command.initDb:
+        await this.#use(decodeText(message, this.#charset, 1))
+        break
+      case command.resetStatement:
+        this.#statements.reset(message)
+        break
+      case command.resetConnection:
+        await this.#reset()
+        break
+      case command.processKill:
+        await this.#kill(new Fields(message, 1).uint(4), false)
+        break
+      case command.ping:
+        break
+      default:
+        throw new ServerError(errorKind.unknownCommand, 'Unknown command')
+    }
+    channel.send([encodeOk(this.#status())])
+  }
+
+  async #enter(logIn: () => Promise<Login>): Promise<void> {
+    try {
+      this.#login = await logIn()
+      this.#allowsMany = (this.#login.capabilities & capability.multiStatements) !== 0
+      await this.#reset()
+      if (this.#login.database !== '') await this.#use(this.#login.database)
+      this.#channel.send([encodeOk(this.#status())])
+    } catch (error) {
+      this.#channel.end(explain(error, this.#house))
+    }
+  }
+
+  async #reset(): Promise<void> {
+    this.#session.reset()
+    this.#statements.clear()
+    await this.#learnReading()
+  }
+
+  /** Clients escape by what they are told, so a guess would not do: without it, the connection ends. */
+  async #learnReading(): Promise<void> {
+    try {
+      const link = await this.#session.linkToDescribe('SELECT 1')
+      this.#charset = link.charset
+      this.#hasEscapes = link.hasEscapes
+    } catch (error) {
+      this.#channel.end(explain(error, this.#house))
+    }
+  }
+
+  async #use(database: string): Promise<void> {
+    const text = `USE ${quoteName(database)}`
+    const outcome = await this.#session.run({ text, values: noValues, form: 'text' })
+    if (outcome.kind === 'read') await outcome.reader.close()
+  }
+
+  async #prepare(text: string): Promise<void> {
+    const findLink = (): Promise<WireLink> =>
+      this.#session.linkToDescribe(aboutIds.test(text) ? 'SELECT 1' : text)
+    this.#channel.send(await this.#statements.prepare(text, findLink, encodeEof(this.#status())))
+  }
+
+  async #listFields(message: Buffer): Promise<void> {
+    const table = decodeText(new Fields(message, 1).terminated(), this.#charset)
+    const link = await this.#session.linkToDescribe(`SELECT * FROM ${quoteName(table)}`)
+    await this.#relayFrom(link, [message], 'rows', false)
+  }
+
+  /** @param hasMore another statement of the same text follows. */
+  async #run(text: string, execution: Execution | undefined, hasMore: boolean): Promise<void> {
+    if (this.#channel.isClosed) return
+    const values = execution?.values ?? noValues
+    const inline = (): string => inlineValues(text, values, this.#hasEscapes)
+    if (aboutIds.test(text)) {
+      const kill = killPattern.exec(values.length > 0 ? inline() : text)
+      if (kill !== null) {
+        await this.#kill(Number(kill[2]), kill[1] !== undefined)
+        return void this.#channel.send([encodeOk(this.#status(hasMore))])
+      }
+      const [, call, alias = ` AS \`${call}\``] = ownIdPattern.exec(text) ?? []
+      if (call !== undefined) return this.#tellId(alias, execution, hasMore)
+    }
+    const form = execution === undefined ? 'text' : 'binary'
+    const call = values.length > 0 ? { text, values, form, inline } : { text, values, form }
+    const outcome = await this.#session.run(call as typeof call & { form: Form })
+    if (outcome.kind === 'pass') return this.#pass(outcome.link, text, execution, hasMore)
+    if (outcome.kind === 'many') return this.#runMany(outcome.texts, execution, hasMore)
+    if (outcome.reader.head !== undefined || !mayChangeReading(text)) {
+      return this.#sendAll(outcome.reader, execution, hasMore)
+    }
+    await outcome.reader.close()
+    await this.#learnReading()
+    this.#channel.send([encodeOk(this.#status(hasMore))])
+  }
+
+  async #runMany(
+    texts: readonly string[],
+    execution: Execution | undefined,
+    hasMore: boolean,
+  ): Promise<void> {
+    if (!this.#allowsMany || execution !== undefined) {
+      const problem = 'the text has several statements, which this connection has not asked for'
+      throw new ServerError(errorKind.syntax, problem)
+    }
+    for (const [index, text] of texts.entries()) {
+      await this.#run(text, undefined, hasMore || index < texts.length - 1)
+      if (this.#channel.guest.socket.writableNeedDrain) await this.#drained()
+    }
+  }
+
+  async #pass(
+    link: WireLink,
+    text: string,
+    execution: Execution | undefined,
+    hasMore: boolean,
+  ): Promise<void> {
+    try {
+      if (execution !== undefined) await prepareOn(link, execution)
+      const messages = execution?.messages ?? [
+        encodeText(String.fromCharCode(command.query) + text, link.charset),
+      ]
+      await this.#relayFrom(link, messages, 'first', hasMore)
+    } catch (error) {
+      this.#session.fail(error)
+      throw error
+    }
+  }
+
+  #relayFrom(
+    link: WireLink,
+    messages: readonly Buffer[],
+    phase: 'first' | 'rows',
+    hasMore: boolean,
+  ): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const onEnd = (error: Error | undefined): void => (error ? reject(error) : resolve())
+      link.request(messages, phase, this.#relay.begin(link, this.#status(hasMore), onEnd))
+    })
+  }
+
+  async #sendAll(
+    reader: Reader<Buffer, Head>,
+    execution: Execution | undefined,
+    hasMore: boolean,
+  ): Promise<void> {
+    const channel = this.#channel
+    const { head } = reader
+    let waiting: readonly Buffer[] = []
+    try {
+      if (head !== undefined) {
+        const prepared = execution?.statement.columns ?? []
+        const columns = head.map((column, index) => nameAsPrepared(column, prepared[index]))
+        waiting = [encodeCount(head.length), ...columns, encodeEof(this.#status(hasMore))]
+      }
+      // The columns go with the first rows; an error before those is all that the client gets.
+      for (let rows = await reader.read(); rows.length > 0; rows = await reader.read()) {
+        if (!channel.send(waiting.concat(rows))) await this.#drained()
+        waiting = []
+        if (channel.isClosed) return this.#session.reset()
+      }
+    } finally {
+      await reader.close()
+    }
+    const status = this.#status(hasMore)
+    const { summary } = reader
+    const end = head ? encodeEof(status, summary.warningCount) : encodeOk(status, summary)
+    channel.send([...waiting, end])
+  }
+
+  #drained(): Promise<void> {
+    return new Promise((resolve) => this.#channel.whenDrained(resolve))
+  }
+
+  async #tellId(alias: string, execution: Execution | undefined, hasMore: boolean): Promise<void> {
+    const link = await this.#session.linkToDescribe('SELECT 1')
+    const text = `SELECT CAST(${this.#id} AS UNSIGNED)${alias}`
+    const form = execution === undefined ? 'text' : 'binary'
+    const reader = await link.open({ text, values: noValues }, { form, hiddenCount: 0 })
+    const read = async (): Promise<Buffer[]> => (await reader.read()).map(({ row }) => row)
+    const { head, summary } = reader
+    await this.#sendAll({ head, summary, read, close: () => reader.close() }, execution, hasMore)
+  }
+
+  async #kill(id: number, isQueryAlone: boolean): Promise<void> {
+    const victim = this.#house.clients.get(id)
+    if (victim === undefined || victim.#login.user !== this.#login.user) {
+      throw new ServerError(errorKind.unknownThread, `Unknown thread id: ${id}`)
+    }
+    // A server does not notice that a connection has ended while its statement runs.
+    const interrupted = Promise.all(victim.#session.links.map((link) => link.interrupt()))
+    if (!isQueryAlone) victim.#channel.guest.socket.destroy()
+    await interrupted
+  }
+}
+
+/** What a client is told of an error. Of a defect, only the log hears more. */
+export function explain(error: unknown, house: House): ServerError {
+  const known = toServerError(error)
+  if (known !== undefined) return known
+  house.options.log.error(error)
+  return new ServerError(errorKind.unknown, 'the proxy has failed; its log tells why')
+}
+
+function describeHouse({ options, clients, startedAt }: House): Buffer {
+  const uptime = Math.floor(((options.clock ?? systemClock).now() - startedAt) / 1000)
+  return Buffer.from(`Uptime: ${uptime}  Threads: ${clients.size}`)
+}
+
+function quoteName(name: string): string {
+  return `\`${name.replaceAll('`', '``')}\``
+}

@@ -1,0 +1,117 @@
+/** Logs in to a server: `mysql2` does it, with all that its pool was told, and hands the socket over. */
+import { connect, type Socket } from 'node:net'
+import type { Connection } from 'mysql2'
+import type { Server } from '../../engine/ports.ts'
+import { dbproxyError } from '../../errors.ts'
+import { capability, extendedMetadata, headerBytes, noBytes } from './packets.ts'
+
+/** What a client has asked for that changes replies, so that its links ask for the same. */
+export interface Wishes {
+  readonly capabilities: number
+  readonly collation: number
+  readonly hasExtendedMetadata: boolean
+}
+
+export interface Line {
+  readonly socket: Socket
+  readonly threadId: number
+  /** Gets what arrives, and may keep and change it. */
+  receive: (chunk: Buffer) => void
+}
+
+/** Of `ConnectionConfig` in `mysql2`. */
+interface DriverConfig {
+  readonly host: string
+  readonly port: number
+  readonly socketPath?: string
+  readonly stream?: Socket | ((options: object) => Socket)
+}
+
+interface Driver {
+  readonly Connection: new (options: object) => Connection & { readonly stream: Socket }
+}
+
+/** Neither files of the client nor several statements in a text, whatever the pool may. */
+const ownCapabilities =
+  capability.mysql |
+  capability.longFlag |
+  capability.connectWithDb |
+  capability.protocol41 |
+  capability.transactions |
+  capability.secureConnection |
+  capability.pluginAuth |
+  capability.connectAttributes |
+  capability.longAuthData
+
+export const mirroredCapabilities: number =
+  capability.foundRows |
+  capability.ignoreSpace |
+  capability.interactive |
+  capability.multiResults |
+  capability.preparedMultiResults
+
+/** All links read into it. A copy of a small reply costs less than a buffer for each read. */
+const readBuffer = Buffer.allocUnsafeSlow(64 * 1024)
+
+/** Within `connectTimeout` of the pool. */
+export async function dial(server: Server, wishes: Wishes): Promise<Line> {
+  // Whoever has only PostgreSQL need not install it.
+  const driver = (await import('mysql2')).default as unknown as Driver
+  const given = (server.pool as { config: { connectionConfig: DriverConfig } }).config
+    .connectionConfig
+  const line = { receive: (chunk: Buffer): void => void plain.emit('data', chunk) }
+  const plain = openSocket(given, (chunk) => line.receive(chunk))
+  if (!wishes.hasExtendedMetadata) hideExtendedMetadata(plain)
+  const config: unknown = Object.assign(Object.create(given), {
+    stream: plain,
+    compress: false,
+    charsetNumber: wishes.collation,
+    clientFlags: ownCapabilities | (wishes.capabilities & mirroredCapabilities),
+  })
+  const connection = new driver.Connection({ config })
+  try {
+    await new Promise((resolve, reject) => connection.on('error', reject).once('connect', resolve))
+    if (wishes.hasExtendedMetadata && !Reflect.get(connection, '_mariadbExtendedMetadata')) {
+      const problem = `${server.name} describes columns in another way than the first shard`
+      throw dbproxyError('SETTEE_DBPROXY_UNAVAILABLE', `${problem}; run one version on all`)
+    }
+  } catch (error) {
+    connection.stream.destroy()
+    throw error
+  }
+  const socket = connection.stream.removeAllListeners('data')
+  // TLS, and a stream of the pool's own, do not use the shared buffer.
+  if (socket !== plain || given.stream) socket.on('data', (chunk: Buffer) => line.receive(chunk))
+  return Object.assign(line, { socket, threadId: connection.threadId, receive: () => {} })
+}
+
+function openSocket(config: DriverConfig, receive: (chunk: Buffer) => void): Socket {
+  const { stream, socketPath, host, port } = config
+  if (stream) return typeof stream === 'function' ? stream({ config }) : stream
+  const callback = (size: number): boolean => {
+    const chunk = Buffer.allocUnsafe(size)
+    readBuffer.copy(chunk, 0, 0, size)
+    receive(chunk)
+    return true
+  }
+  const onread = { buffer: readBuffer, callback }
+  if (socketPath) return connect({ path: socketPath, onread })
+  return connect({ host, port, onread }).setNoDelay().setKeepAlive(true, 60_000)
+}
+
+/** From the end of the version in a greeting to MariaDB's own capabilities. */
+const extendedCapabilitiesOffset = 28
+
+/** `mysql2` has no option against it, and takes it whenever the greeting offers it. */
+function hideExtendedMetadata(socket: Socket): void {
+  let seen = noBytes
+  socket.prependListener('data', function hide(chunk: Buffer) {
+    const before = seen.length
+    seen = Buffer.concat([seen, chunk])
+    const versionEnd = seen.indexOf(0, headerBytes + 1)
+    const at = versionEnd + extendedCapabilitiesOffset
+    if (versionEnd < 0 || at >= seen.length) return
+    chunk[at - before]! &= ~extendedMetadata
+    socket.off('data', hide)
+  })
+}

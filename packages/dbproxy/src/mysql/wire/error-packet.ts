@@ -1,0 +1,81 @@
+/** Errors as the protocol has them: a number, an SQLSTATE and a message. */
+import { causesOf, isSetteeError, messageOf } from '@settee/kit'
+import { encodeUint, Fields, marker } from './packets.ts'
+import { decodeText, encodeText } from './text.ts'
+
+/** What a server has said, or would say in our place. */
+export class ServerError extends Error {
+  override readonly name = 'ServerError'
+  readonly errno: number
+  readonly sqlState: string
+
+  constructor([errno, sqlState]: Kind, message: string) {
+    super(message)
+    this.errno = errno
+    this.sqlState = sqlState
+  }
+}
+
+type Kind = readonly [errno: number, sqlState: string]
+
+export const errorKind = {
+  tooManyConnections: [1040, '08004'],
+  badHandshake: [1043, '08S01'],
+  accessDenied: [1045, '28000'],
+  unknownCommand: [1047, '08S01'],
+  syntax: [1064, '42000'],
+  unknownThread: [1094, 'HY000'],
+  unknown: [1105, 'HY000'],
+  unknownCharset: [1115, '42000'],
+  hostBlocked: [1129, 'HY000'],
+  packetTooLarge: [1153, '08S01'],
+  outOfOrder: [1156, '08S01'],
+  duringCommit: [1180, 'HY000'],
+  wrongArguments: [1210, 'HY000'],
+  rolledBack: [1213, '40001'],
+  unsupported: [1235, '0A000'],
+  unknownStatement: [1243, 'HY000'],
+  unreachable: [1429, 'HY000'],
+  tooManyStatements: [1461, '42000'],
+  malformed: [1835, 'HY000'],
+  insecure: [3159, 'HY000'],
+} as const
+
+const kindByCode: Readonly<Record<string, Kind>> = {
+  SETTEE_DBPROXY_REFUSED: errorKind.unsupported,
+  SETTEE_DBPROXY_TOO_LARGE: errorKind.unsupported,
+  SETTEE_DBPROXY_UNAVAILABLE: errorKind.unreachable,
+  SETTEE_DBPROXY_ROLLED_BACK: errorKind.rolledBack,
+  SETTEE_DBPROXY_MOVING: errorKind.rolledBack,
+  SETTEE_DBPROXY_IN_DOUBT: errorKind.duringCommit,
+  SETTEE_SQL_SYNTAX: errorKind.syntax,
+  SETTEE_WIRE_TRUNCATED: errorKind.malformed,
+}
+
+/** Undefined for what neither Settee nor a server has said: a defect. */
+export function toServerError(error: unknown): ServerError | undefined {
+  for (const cause of causesOf(error)) {
+    if (cause instanceof ServerError) return cause
+    if (isSetteeError(cause)) {
+      const other = cause.code.startsWith('SETTEE_SQL_') ? errorKind.unsupported : errorKind.unknown
+      return new ServerError(kindByCode[cause.code] ?? other, `${cause.code}: ${cause.message}`)
+    }
+    const { errno, sqlState } = cause as Partial<ServerError>
+    if (errno !== undefined && sqlState?.length === 5) {
+      return new ServerError([errno, sqlState], messageOf(cause))
+    }
+  }
+  return undefined
+}
+
+export function encodeError({ errno, sqlState, message }: ServerError): Buffer {
+  const text = encodeText(`#${sqlState}${message}`, 'utf8')
+  return Buffer.concat([Buffer.of(marker.error), encodeUint(errno, 2), text])
+}
+
+export function decodeError(payload: Buffer): ServerError {
+  const fields = new Fields(payload, 1)
+  const errno = fields.uint(2)
+  const sqlState = fields.take(6).toString('latin1', 1)
+  return new ServerError([errno, sqlState], decodeText(payload, 'utf8', fields.offset))
+}

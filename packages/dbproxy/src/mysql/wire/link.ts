@@ -1,0 +1,229 @@
+/**
+ * One connection to a server. It follows a reply only as far as it must to find its end, and hands
+ * the packets to a sink as they lie in the chunk that has brought them.
+ *
+ *     first ─┬─► OK ──────────────────────────────────┬─► more results? ─► first
+ *            ├─► count ─► columns ─► EOF ─► rows ─► EOF
+ *            └─► ERR, which may come at any point and ends all
+ */
+import { FrameSplitter, type ByteReader } from '@settee/wire'
+import type { Link, Server, Statement } from '../../engine/ports.ts'
+import { dbproxyError } from '../../errors.ts'
+import { dial, type Line, type Wishes } from './dial.ts'
+import { decodeError, errorKind, ServerError } from './error-packet.ts'
+import {
+  command,
+  encodePackets,
+  Fields,
+  fullPayloadBytes,
+  headerBytes,
+  marker,
+  packetLength,
+  statusFlag,
+} from './packets.ts'
+import { inlineValues, type Value } from './parameters.ts'
+import { RowReader, type Form, type Head, type Part, type ReplySink, type Shape } from './reader.ts'
+import { charsetOfName, encodeText, type Charset } from './text.ts'
+
+/** What the next packet is taken for; a reply begins in one of the first three. */
+type Phase = 'first' | 'prepared' | 'rows' | 'columns' | 'definitions' | 'done'
+
+export class WireLink implements Link<Form, Buffer, Head> {
+  readonly server: Server
+  /** The server's id of each statement that has been prepared here. */
+  readonly statementIds: WeakMap<object, number> = new WeakMap()
+  isClosed = false
+  /** In which the server reads statements. */
+  charset: Charset = 'utf8'
+  /** Whether a backslash escapes. */
+  hasEscapes = true
+  readonly #line: Line
+  readonly #splitter = new FrameSplitter(packetLength, headerBytes + fullPayloadBytes, (reader) =>
+    this.#onPacket(reader),
+  )
+  #sink: ReplySink | undefined
+  #phase: Phase = 'done'
+  #error: Error | undefined
+  #isContinued = false
+  /** Of parameters and of columns, in the reply to a prepare. */
+  #listCount = 0
+  #isPaused = false
+
+  static async open(server: Server, wishes: Wishes): Promise<WireLink> {
+    const link = new WireLink(server, await dial(server, wishes))
+    // A server may overrule the character set of the login.
+    await link.#learnCharset()
+    return link
+  }
+
+  private constructor(server: Server, line: Line) {
+    this.server = server
+    this.#line = line
+    line.receive = (chunk) => this.#receive(chunk)
+    line.socket.on('error', (cause) => this.#lose(cause)).on('close', () => this.#lose())
+  }
+
+  /** The sink hears of the end exactly once, and never during this call. */
+  request(messages: readonly Buffer[], phase: Phase, sink: ReplySink): void {
+    if (this.isClosed) return queueMicrotask(() => sink.end(this.#lost()))
+    this.#sink = sink
+    this.#phase = phase
+    for (const message of messages) this.tell(message)
+  }
+
+  /** For a command without a reply. */
+  tell(message: Buffer): void {
+    if (!this.isClosed) this.#line.socket.write(encodePackets([message], 0))
+  }
+
+  async open(statement: Statement, shape: Shape | undefined): Promise<RowReader> {
+    const { values } = statement
+    let { text } = statement
+    if (values.length > 0) text = inlineValues(text, values as readonly Value[], this.hasEscapes)
+    const reader = await this.#query(text, shape)
+    if (reader.head === undefined && mayChangeReading(text)) await this.#learnCharset()
+    return reader
+  }
+
+  /** Ends the statement that runs, if there is one. */
+  async interrupt(): Promise<void> {
+    if (this.#sink === undefined) return
+    await this.server.ask(`KILL QUERY ${this.#line.threadId}`).catch((error: unknown) => {
+      if (!this.isClosed) throw error
+    })
+  }
+
+  /** Lasts until `resume`, or the end of the reply. */
+  pause(): void {
+    this.#isPaused = true
+    this.#line.socket.pause()
+  }
+
+  resume(): void {
+    if (!this.#isPaused) return
+    this.#isPaused = false
+    this.#line.socket.resume()
+  }
+
+  close(): void {
+    // Else the server logs a warning.
+    if (this.#sink === undefined) this.tell(Buffer.of(command.quit))
+    this.#lose()
+  }
+
+  async #query(text: string, shape: Shape | undefined): Promise<RowReader> {
+    const reader = new RowReader(this, shape)
+    const message = encodeText(String.fromCharCode(command.query) + text, this.charset)
+    this.request([message], 'first', reader)
+    await reader.opened
+    return reader
+  }
+
+  async #learnCharset(): Promise<void> {
+    try {
+      const text = 'SELECT CAST(@@character_set_client AS BINARY) LIMIT 1'
+      const reader = await this.#query(text, undefined)
+      const name = (await reader.read())[0]?.hidden[0] ?? ''
+      await reader.close()
+      const charset = charsetOfName(name)
+      if (charset === undefined) {
+        const problem = `${this.server.name} reads statements in ${name}; use utf8mb4 or latin1`
+        throw new ServerError(errorKind.unknownCharset, problem)
+      }
+      this.charset = charset
+    } catch (error) {
+      this.close()
+      throw error
+    }
+  }
+
+  #receive(chunk: Buffer): void {
+    try {
+      this.#splitter.push(chunk)
+      this.#sink?.flush()
+    } catch (error) {
+      return this.#lose(error)
+    }
+    if (this.#phase === 'done') this.#end(this.#error)
+  }
+
+  #onPacket(reader: ByteReader): void {
+    const { chunk: bytes, offset: start } = reader
+    const end = start + reader.remaining
+    const sink = this.#sink
+    if (sink === undefined || this.#phase === 'done') throw new Error('a packet that is no reply')
+    const isContinued = this.#isContinued
+    const size = reader.remaining - headerBytes
+    this.#isContinued = size === fullPayloadBytes
+    if (isContinued) return sink.take(bytes, start, end, 'row', 0)
+    const at = start + headerBytes
+    if (size === 0) throw new Error('an empty packet')
+    if (bytes[at] === marker.error) {
+      this.#error = decodeError(bytes.subarray(at, end))
+      this.#phase = 'done'
+    } else if (bytes[at] === marker.eof && size === 5) {
+      sink.take(bytes, start, end, this.#onEof(bytes[at + 3]! | (bytes[at + 4]! << 8)), at + 3)
+    } else if (this.#phase === 'first' && bytes[at] === marker.ok) {
+      const fields = new Fields(bytes, at + 1)
+      fields.count()
+      fields.count()
+      this.#onStatus(fields.uint(2))
+      sink.take(bytes, start, end, 'ok', fields.offset - 2)
+    } else sink.take(bytes, start, end, this.#onOther(bytes, at), 0)
+  }
+
+  #onEof(status: number): Part {
+    if (this.#phase === 'rows') {
+      this.#onStatus(status)
+      return 'end'
+    }
+    if (this.#phase === 'columns') this.#phase = 'rows'
+    else if (--this.#listCount <= 0) this.#phase = 'done'
+    return 'eof'
+  }
+
+  #onStatus(status: number): void {
+    this.hasEscapes = (status & statusFlag.noBackslashEscapes) === 0
+    this.#phase = (status & statusFlag.moreResults) === 0 ? 'done' : 'first'
+  }
+
+  #onOther(bytes: Buffer, at: number): Part {
+    if (this.#phase === 'rows') return 'row'
+    if (this.#phase === 'first') {
+      // A client that got this would send any file that it can read.
+      if (bytes[at] === marker.null) throw new Error('the server has asked for a local file')
+      this.#phase = 'columns'
+      return 'count'
+    }
+    if (this.#phase !== 'prepared') return 'column'
+    this.#listCount = Math.sign(bytes.readUInt16LE(at + 5)) + Math.sign(bytes.readUInt16LE(at + 7))
+    this.#phase = this.#listCount === 0 ? 'done' : 'definitions'
+    return 'count'
+  }
+
+  #end(error: Error | undefined): void {
+    const sink = this.#sink
+    this.#sink = this.#error = undefined
+    this.resume()
+    sink?.end(error)
+  }
+
+  #lose(cause?: unknown): void {
+    if (this.isClosed) return
+    this.isClosed = true
+    this.#line.socket.destroy()
+    if (this.#sink !== undefined) this.#end(this.#error ?? this.#lost(cause))
+  }
+
+  #lost(cause?: unknown): Error {
+    const problem = `the connection to ${this.server.name} has ended`
+    const message = `${problem}; a statement outside of a transaction may have run`
+    return dbproxyError('SETTEE_DBPROXY_UNAVAILABLE', message, { cause })
+  }
+}
+
+/** Whether the server may read later statements in another character set, or with other escapes. */
+export function mayChangeReading(text: string): boolean {
+  if (/^\s*(?:insert|update|replace)\b/i.test(text)) return false
+  return /set/i.test(text) && /names|char|sql_mode/i.test(text)
+}

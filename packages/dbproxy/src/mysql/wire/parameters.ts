@@ -1,0 +1,127 @@
+/** The values of a prepared statement: read from their binary form, and written into its text. */
+import { refuse } from '../../errors.ts'
+import { errorKind, ServerError } from './error-packet.ts'
+import { Fields } from './packets.ts'
+import { fieldType, integerBytes, isDate } from './rows.ts'
+import { decodeText, type Charset } from './text.ts'
+
+/** Dates and times are texts, a Buffer is a blob. */
+export type Value = null | number | bigint | string | Buffer | { readonly decimal: string }
+
+const unsignedFlag = 0x8000
+
+/** @param type with its flag in the second byte. */
+export function decodeValue(fields: Fields, type: number, charset: Charset): Value {
+  const code = type & 0xff
+  const size = integerBytes[code]
+  const { bytes } = fields
+  if (size !== undefined) return decodeInteger(fields, size, (type & unsignedFlag) !== 0)
+  if (code === fieldType.null) return null
+  if (code === fieldType.float) return bytes.readFloatLE(fields.skip(4))
+  if (code === fieldType.double) return bytes.readDoubleLE(fields.skip(8))
+  if (code === fieldType.time) return decodeTime(fields.counted())
+  if (isDate(code)) return decodeDate(fields.counted(), code === fieldType.date)
+  return decodeBytes(fields.counted(), type, charset)
+}
+
+export function decodeBytes(bytes: Buffer, type: number, charset: Charset): Value {
+  const code = type & 0xff
+  if (code >= fieldType.tinyBlob && code <= fieldType.blob) return bytes
+  const text = decodeText(bytes, charset)
+  const isDecimal = code === fieldType.decimal || code === fieldType.newDecimal
+  return isDecimal && /^-?\d+(?:\.\d+)?(?:e[+-]?\d+)?$/i.test(text) ? { decimal: text } : text
+}
+
+function decodeInteger(fields: Fields, size: number, isUnsigned: boolean): number | bigint {
+  const { bytes } = fields
+  const at = fields.skip(size)
+  if (size < 8) return isUnsigned ? bytes.readUIntLE(at, size) : bytes.readIntLE(at, size)
+  const high = isUnsigned ? bytes.readUInt32LE(at + 4) : bytes.readInt32LE(at + 4)
+  const value = high * 2 ** 32 + bytes.readUInt32LE(at)
+  if (Number.isSafeInteger(value)) return value
+  return isUnsigned ? bytes.readBigUInt64LE(at) : bytes.readBigInt64LE(at)
+}
+
+function decodeDate(bytes: Buffer, isDayAlone: boolean): string {
+  // Zeros at the end are left out.
+  const fields = new Fields(Buffer.concat([bytes], 11))
+  const day = `${pad(fields.uint(2), 4)}-${pad(fields.uint(1))}-${pad(fields.uint(1))}`
+  return isDayAlone ? day : `${day} ${decodeClock(fields, 0)}`
+}
+
+function decodeTime(bytes: Buffer): string {
+  const fields = new Fields(Buffer.concat([bytes], 12))
+  return (fields.uint(1) === 0 ? '' : '-') + decodeClock(fields, fields.uint(4))
+}
+
+function decodeClock(fields: Fields, days: number): string {
+  const clock = `${pad(days * 24 + fields.uint(1))}:${pad(fields.uint(1))}:${pad(fields.uint(1))}`
+  const micros = fields.uint(4)
+  return micros === 0 ? clock : `${clock}.${pad(micros, 6)}`
+}
+
+function pad(value: number, width = 2): string {
+  return String(value).padStart(width, '0')
+}
+
+/** What a value means to the engine as a key. */
+export function readValue(value: unknown): unknown {
+  if (value === null || typeof value !== 'object') return value
+  return 'decimal' in value ? value.decimal : undefined
+}
+
+/** @param hasEscapes false under NO_BACKSLASH_ESCAPES, as the server has told. */
+export function inlineValues(text: string, values: readonly Value[], hasEscapes: boolean): string {
+  const places = findPlaces(text, hasEscapes)
+  if (places.length !== values.length) {
+    throw refuse(
+      0,
+      'the parameters cannot be told from the quotes and comments around them',
+      'write names in backticks, and no ? in a comment that is executed',
+    )
+  }
+  let inlined = ''
+  let from = 0
+  for (const [index, at] of places.entries()) {
+    const before = /[\w$'\x80-\uFFFF]/.test(text.charAt(at - 1)) ? ' ' : ''
+    const after = /[\w$'\x80-\uFFFF]/.test(text.charAt(at + 1)) ? ' ' : ''
+    inlined += text.slice(from, at) + before + toLiteral(values[index]!, hasEscapes) + after
+    from = at + 1
+  }
+  return inlined + text.slice(from)
+}
+
+function findPlaces(text: string, hasEscapes: boolean): number[] {
+  const places: number[] = []
+  const opening = /[?'"`#]|\/\*|--(?=[\0- \x7F])/g
+  for (let found = opening.exec(text); found !== null; found = opening.exec(text)) {
+    const [token] = found
+    if (token === '?') {
+      places.push(found.index)
+      continue
+    }
+    const closing = { '#': '\n', '--': '\n', '/*': '*/' }[token] ?? token
+    const skipsEscaped = hasEscapes && (token === "'" || token === '"')
+    let at = opening.lastIndex
+    while (at < text.length && !text.startsWith(closing, at)) {
+      at += skipsEscaped && text[at] === '\\' ? 2 : 1
+    }
+    opening.lastIndex = at + closing.length
+  }
+  return places
+}
+
+function toLiteral(value: Value, hasEscapes: boolean): string {
+  if (value === null) return 'NULL'
+  if (typeof value === 'string') {
+    // A doubled quote ends no string in any mode.
+    return `'${(hasEscapes ? value.replaceAll('\\', '\\\\') : value).replaceAll("'", "''")}'`
+  }
+  if (typeof value === 'object') {
+    return 'decimal' in value ? value.decimal : `X'${value.toString('hex')}'`
+  }
+  // Drivers for JavaScript send each number as a DOUBLE, keys and limits too.
+  if (typeof value === 'bigint' || Number.isSafeInteger(value)) return String(value)
+  if (Number.isFinite(value)) return value.toExponential()
+  throw new ServerError(errorKind.wrongArguments, `a parameter is ${value}, which SQL cannot say`)
+}

@@ -1,0 +1,135 @@
+/** Where the packets of a reply go, and the sink that makes rows of them for the engine. */
+import type { Column, LinkReader, LinkRow, Summary } from '../../engine/ports.ts'
+import { decodeOk, headerBytes, Joiner } from './packets.ts'
+import { decodeColumn, splitRow, type WireColumn } from './rows.ts'
+
+export type Form = 'text' | 'binary'
+
+/** The definitions of the columns, as a server has sent them. */
+export type Head = readonly Buffer[]
+
+export interface Shape {
+  readonly form: Form
+  readonly hiddenCount: number
+}
+
+/** `eof` stands behind columns, `end` behind rows. A row may take several packets. */
+export type Part = 'ok' | 'count' | 'column' | 'eof' | 'row' | 'end'
+
+export interface ReplySink {
+  /**
+   * A packet with its header, which the sink may change and keep.
+   * @param statusAt where its status flags are in `bytes`, or 0.
+   */
+  take(bytes: Buffer, start: number, end: number, part: Part, statusAt: number): void
+  /** No more packets for now. */
+  flush(): void
+  end(error: Error | undefined): void
+}
+
+export interface Source {
+  pause(): void
+  resume(): void
+}
+
+/** The server waits while so much is unread. */
+const maxUnreadBytes = 256 * 1024
+
+/** Of several results, as a procedure has them, it gives the first. */
+export class RowReader implements LinkReader<Buffer, Head>, ReplySink {
+  head: Head | undefined
+  hiddenColumns: readonly Column[] = []
+  summary: Summary = { command: '', count: undefined }
+  readonly #source: Source
+  readonly #shape: Shape | undefined
+  readonly #opened = Promise.withResolvers<void>()
+  readonly #ended = Promise.withResolvers<void>()
+  readonly #joiner = new Joiner()
+  readonly #definitions: Buffer[] = []
+  #columns: readonly WireColumn[] = []
+  #shownCount = 0
+  #rows: LinkRow<Buffer>[] = []
+  #unreadBytes = 0
+  #rowCount = 0
+  #isDropping = false
+  #isEnded = false
+  #error: Error | undefined
+  #wake: (() => void) | undefined
+
+  constructor(source: Source, shape: Shape | undefined) {
+    this.#source = source
+    this.#shape = shape
+  }
+
+  /** Resolves when the columns are known, or at the end if there are none. */
+  get opened(): Promise<void> {
+    return this.#opened.promise
+  }
+
+  async read(): Promise<readonly LinkRow<Buffer>[]> {
+    while (this.#rows.length === 0 && !this.#isEnded) {
+      await new Promise<void>((resolve) => (this.#wake = resolve))
+    }
+    if (this.#rows.length === 0 && this.#error !== undefined) throw this.#error
+    return this.#takeRows()
+  }
+
+  close(): Promise<void> {
+    this.#isDropping = true
+    this.#takeRows()
+    return this.#ended.promise
+  }
+
+  take(bytes: Buffer, start: number, end: number, part: Part): void {
+    if (this.#isDropping) return
+    const payload = bytes.subarray(start + headerBytes, end)
+    if (part === 'row') this.#addRow(payload)
+    else if (part === 'column') this.#definitions.push(payload)
+    else if (part === 'eof') this.#open()
+    else if (part === 'ok') this.summary = decodeOk(payload)
+    else if (part === 'end') {
+      this.summary = { command: '', count: this.#rowCount, warningCount: payload.readUInt16LE(1) }
+    }
+    this.#isDropping = part === 'ok' || part === 'end'
+  }
+
+  flush(): void {
+    if (this.#unreadBytes >= maxUnreadBytes) this.#source.pause()
+    this.#wake?.()
+  }
+
+  end(error: Error | undefined): void {
+    this.#isEnded = true
+    this.#error = error
+    if (error === undefined || this.head !== undefined) this.#opened.resolve()
+    else this.#opened.reject(error)
+    this.#ended.resolve()
+    this.#wake?.()
+  }
+
+  #open(): void {
+    this.#columns = this.#definitions.map(decodeColumn)
+    this.#shownCount = this.#shape ? this.#columns.length - this.#shape.hiddenCount : 0
+    this.head = this.#definitions.slice(0, this.#shownCount)
+    this.hiddenColumns = this.#columns.slice(this.#shownCount)
+    this.#opened.resolve()
+  }
+
+  #addRow(part: Buffer): void {
+    const payload = this.#joiner.add(part)
+    if (payload === undefined) return
+    const row = splitRow(payload, this.#columns, this.#shownCount, this.#shape?.form === 'binary')
+    this.#rows.push(row)
+    this.#rowCount++
+    this.#unreadBytes += row.sizeBytes
+  }
+
+  #takeRows(): readonly LinkRow<Buffer>[] {
+    const rows = this.#rows
+    this.#rows = []
+    this.#unreadBytes = 0
+    // Behind the end the link may serve somebody else.
+    if (!this.#isEnded) this.#source.resume()
+    return rows
+  }
+}

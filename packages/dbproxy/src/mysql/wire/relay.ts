@@ -1,0 +1,68 @@
+/**
+ * Passes the reply of one link to the client, a write for each chunk. Two things are changed in
+ * place: the numbers of the packets, and the flags that tell of the transaction, which is the
+ * session's and not the link's.
+ */
+import type { Channel } from './channel.ts'
+import { fullPayloadBytes, headerBytes, noBytes, statusFlag } from './packets.ts'
+import type { Part, ReplySink, Source } from './reader.ts'
+
+const sessionFlags = statusFlag.inTransaction | statusFlag.autocommit
+
+export type OnEnd = (error: Error | undefined) => void
+
+export class Relay implements ReplySink {
+  readonly #channel: Channel
+  #source: Source | undefined
+  #status = 0
+  #onEnd: OnEnd | undefined
+  /** The packets that have not been written: one stretch of one chunk. */
+  #bytes = noBytes
+  #start = 0
+  #end = 0
+  #isWithinRow = false
+
+  constructor(channel: Channel) {
+    this.#channel = channel
+  }
+
+  /** @param status of the session, with `moreResults` when another statement follows. */
+  begin(source: Source, status: number, onEnd: OnEnd): this {
+    this.#source = source
+    this.#status = status & (sessionFlags | statusFlag.moreResults)
+    this.#onEnd = onEnd
+    return this
+  }
+
+  take(bytes: Buffer, start: number, end: number, _part: Part, statusAt: number): void {
+    bytes[start + 3] = this.#channel.sequence++
+    if (statusAt !== 0) bytes[statusAt] = (bytes[statusAt]! & ~sessionFlags) | this.#status
+    if (bytes !== this.#bytes) {
+      this.flush()
+      this.#bytes = bytes
+      this.#start = start
+    }
+    this.#end = end
+    this.#isWithinRow = end - start === headerBytes + fullPayloadBytes
+  }
+
+  flush(): void {
+    const bytes = this.#bytes
+    if (bytes === noBytes) return
+    this.#bytes = noBytes
+    const isWhole = this.#end - this.#start === bytes.length
+    if (this.#channel.write(isWhole ? bytes : bytes.subarray(this.#start, this.#end))) return
+    this.#source?.pause()
+    this.#channel.whenDrained(this.#resume)
+  }
+
+  end(error: Error | undefined): void {
+    this.#source = undefined
+    this.flush()
+    // An error would be taken for the rest of the row.
+    if (this.#isWithinRow) this.#channel.end()
+    this.#onEnd?.(error)
+  }
+
+  readonly #resume = (): void => this.#source?.resume()
+}

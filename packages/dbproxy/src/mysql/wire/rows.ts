@@ -1,0 +1,154 @@
+/** Columns and rows. Links ask in text; a client that has prepared its statement wants binary rows. */
+import type { Cell, Column, LinkRow } from '../../engine/ports.ts'
+import { encodeCounted, encodeUint, Fields, marker } from './packets.ts'
+import { charsetOfCollation, decodeText, type Charset } from './text.ts'
+
+export const fieldType = {
+  decimal: 0,
+  tiny: 1,
+  short: 2,
+  long: 3,
+  float: 4,
+  double: 5,
+  null: 6,
+  timestamp: 7,
+  longlong: 8,
+  int24: 9,
+  date: 10,
+  time: 11,
+  datetime: 12,
+  year: 13,
+  newDecimal: 246,
+  tinyBlob: 249,
+  blob: 252,
+} as const
+
+/** The bytes of a whole number in binary, by its type. */
+export const integerBytes: Readonly<Record<number, number | undefined>> = {
+  [fieldType.tiny]: 1,
+  [fieldType.short]: 2,
+  [fieldType.year]: 2,
+  [fieldType.long]: 4,
+  [fieldType.int24]: 4,
+  [fieldType.longlong]: 8,
+}
+
+export function isDate(type: number): boolean {
+  return type === fieldType.date || type === fieldType.datetime || type === fieldType.timestamp
+}
+
+export interface WireColumn extends Column {
+  readonly charset: Charset
+}
+
+/** Stands behind catalog, database, table and the table's own name. */
+function fieldsAtName(definition: Buffer): Fields {
+  const fields = new Fields(definition)
+  for (let index = 0; index < 4; index++) fields.skip(fields.count())
+  return fields
+}
+
+export function decodeColumn(definition: Buffer): WireColumn {
+  const name = decodeText(fieldsAtName(definition).counted(), 'utf8')
+  // From the end, since MariaDB may put a field of its own before these.
+  const fields = new Fields(definition.subarray(-12))
+  const charset = charsetOfCollation(fields.uint(2)) ?? 'utf8'
+  fields.skip(4)
+  return { name, charset, type: fields.uint(1), flags: fields.uint(2), decimals: fields.uint(1) }
+}
+
+/** A column without an alias is named by its text, which has had `?` where a value stands now. */
+export function nameAsPrepared(definition: Buffer, prepared: Buffer | undefined): Buffer {
+  const name = prepared === undefined ? undefined : fieldsAtName(prepared).counted()
+  if (!name?.includes('?')) return definition
+  const fields = fieldsAtName(definition)
+  const before = definition.subarray(0, fields.offset)
+  fields.counted()
+  return Buffer.concat([before, encodeCounted(name), definition.subarray(fields.offset)])
+}
+
+/** What a row takes beside its bytes, by estimate. */
+const rowOverheadBytes = 160
+const noCells: readonly Cell[] = []
+
+/** Takes the columns from `shownCount` on out of a text row. */
+export function splitRow(
+  payload: Buffer,
+  columns: readonly WireColumn[],
+  shownCount: number,
+  isBinary: boolean,
+): LinkRow<Buffer> {
+  const sizeBytes = payload.length + rowOverheadBytes
+  if (shownCount === columns.length && !isBinary)
+    return { row: payload, hidden: noCells, sizeBytes }
+  const fields = new Fields(payload)
+  const row = isBinary ? toBinaryRow(fields, columns, shownCount) : takeCells(fields, shownCount)
+  const hidden: Cell[] = []
+  for (let index = shownCount; index < columns.length; index++) {
+    hidden.push(skipNull(fields) ? null : decodeText(fields.counted(), columns[index]!.charset))
+  }
+  return { row, hidden, sizeBytes }
+}
+
+function skipNull(fields: Fields): boolean {
+  if (fields.bytes[fields.offset] !== marker.null) return false
+  fields.skip(1)
+  return true
+}
+
+function takeCells(fields: Fields, count: number): Buffer {
+  const start = fields.offset
+  for (let index = 0; index < count; index++) if (!skipNull(fields)) fields.skip(fields.count())
+  return fields.bytes.subarray(start, fields.offset)
+}
+
+function toBinaryRow(fields: Fields, columns: readonly Column[], count: number): Buffer {
+  // A zero, then a bit for each NULL, from the third bit on.
+  const head = Buffer.allocUnsafe(1 + ((count + 9) >> 3)).fill(0)
+  const parts: Buffer[] = [head]
+  for (let index = 0; index < count; index++) {
+    if (skipNull(fields)) head[1 + ((index + 2) >> 3)]! |= 1 << ((index + 2) & 7)
+    else parts.push(toBinaryCell(fields, columns[index]!.type))
+  }
+  return Buffer.concat(parts)
+}
+
+function toBinaryCell(fields: Fields, type: number): Buffer {
+  const isFloating = type === fieldType.float || type === fieldType.double
+  const size = integerBytes[type]
+  if (size === undefined && !isFloating && !isDate(type) && type !== fieldType.time) {
+    return takeCells(fields, 1)
+  }
+  const text = fields.counted().toString('latin1')
+  if (size === undefined && !isFloating) return isDate(type) ? encodeDate(text) : encodeTime(text)
+  const bytes = Buffer.allocUnsafe(8)
+  if (type === fieldType.float) return bytes.subarray(0, bytes.writeFloatLE(Number(text)))
+  if (type === fieldType.double) bytes.writeDoubleLE(Number(text))
+  else bytes.writeBigUInt64LE(BigInt.asUintN(64, BigInt(text)))
+  return bytes.subarray(0, size)
+}
+
+/** The numbers of a date or a time, and its microseconds. */
+function readClock(text: string): [numbers: number[], micros: number] {
+  const [whole = '', fraction = ''] = text.split('.')
+  return [whole.match(/\d+/g)?.map(Number) ?? [], Number(fraction.padEnd(6, '0'))]
+}
+
+/** As short as a server makes it: drivers show what is there. */
+function encodeDate(text: string): Buffer {
+  const [[year = 0, month = 0, day = 0, hour = 0, minute = 0, second = 0], micros] = readClock(text)
+  let size = year + month + day > 0 ? 4 : 0
+  if (hour + minute + second > 0) size = 7
+  if (micros > 0) size = 11
+  const head = Buffer.of(size, year, year >> 8, month, day, hour, minute, second)
+  return Buffer.concat([head, encodeUint(micros, 4)], 1 + size)
+}
+
+function encodeTime(text: string): Buffer {
+  const [[hours = 0, minute = 0, second = 0], micros] = readClock(text)
+  let size = hours + minute + second > 0 ? 8 : 0
+  if (micros > 0) size = 12
+  const sign = text.startsWith('-') ? 1 : 0
+  const head = Buffer.of(size, sign, Math.floor(hours / 24), 0, 0, 0, hours % 24, minute, second)
+  return Buffer.concat([head, encodeUint(micros, 4)], 1 + size)
+}

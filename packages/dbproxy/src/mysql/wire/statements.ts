@@ -1,0 +1,227 @@
+/** The prepared statements of one client. Each is prepared on a link when it first goes there. */
+import { errorKind, ServerError } from './error-packet.ts'
+import type { WireLink } from './link.ts'
+import { command, encodeUint, Fields, headerBytes, noBytes } from './packets.ts'
+import { decodeBytes, decodeValue, type Value } from './parameters.ts'
+import type { Head, Part } from './reader.ts'
+import { encodeText, type Charset } from './text.ts'
+
+export interface Prepared {
+  readonly text: string
+  readonly parameterCount: number
+  readonly columns: Head
+  /** What it counts against the limit, without its long data. */
+  readonly sizeBytes: number
+  /** Two bytes for each parameter. A client sends them only when they change. */
+  types: Buffer | undefined
+  /** The messages that have brought values ahead of the execution; undefined after too many. */
+  longData: Buffer[] | undefined
+}
+
+export interface Execution {
+  readonly statement: Prepared
+  readonly values: readonly Value[]
+  /** For a link, once `addressTo` has given them its id of the statement. */
+  readonly messages: readonly Buffer[]
+}
+
+/** The default of the servers, for all of their clients together. */
+const maxStatements = 16_382
+/** MariaDB's name for the statement that was prepared last, so that a client need not wait. */
+const lastStatementId = 0xffff_ffff
+/** What a Buffer takes beside its bytes, by estimate. */
+const overheadBytes = 128
+const longDataStart = 7
+const nullsStart = 10
+
+export class Statements {
+  readonly #maxBytes: number
+  readonly #byId = new Map<number, Prepared>()
+  #lastId = 0
+  #statementBytes = 0
+  #longDataBytes = 0
+
+  /** @param maxBytes of all statements, and again of all long data. */
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes
+  }
+
+  /** Resolves to the reply for the client, with `status` in its EOFs. */
+  async prepare(text: string, findLink: () => Promise<WireLink>, eof: Buffer): Promise<Buffer[]> {
+    // Taken also if this fails, so that the one before is not run in its place.
+    do this.#lastId = (this.#lastId % (lastStatementId - 1)) + 1
+    while (this.#byId.has(this.#lastId))
+    if (this.#byId.size >= maxStatements || this.#statementBytes + text.length > this.#maxBytes) {
+      const limit = `${maxStatements} prepared statements and ${this.#maxBytes} bytes of them`
+      const problem = `a connection has at most ${limit}; close those that are not needed`
+      throw new ServerError(errorKind.tooManyStatements, problem)
+    }
+    const link = await findLink()
+    const [first = noBytes, ...definitions] = await requestPrepare(link, text)
+    const parameterCount = first.readUInt16LE(7)
+    const columns = definitions.splice(parameterCount)
+    // Only these are needed again; see `nameAsPrepared`.
+    const kept = columns.some((column) => column.includes('?')) ? columns : []
+    const sizeBytes = text.length + 2 * parameterCount + sizeOf(kept)
+    const statement: Prepared = {
+      text,
+      parameterCount,
+      columns: kept.map((column) => Buffer.from(column)),
+      sizeBytes,
+      types: undefined,
+      longData: [],
+    }
+    link.statementIds.set(statement, first.readUInt32LE(1))
+    first.writeUInt32LE(this.#lastId, 1)
+    this.#byId.set(this.#lastId, statement)
+    this.#statementBytes += sizeBytes
+    const lists = [definitions, columns].filter((list) => list.length > 0)
+    return [first, ...lists.flatMap((list) => [...list, eof])]
+  }
+
+  decodeExecution(message: Buffer, charset: Charset): Execution {
+    const statement = this.#find(message)
+    const longData = this.#takeLongData(statement)
+    if (longData === undefined) {
+      const problem = `the parameters are larger than ${this.#maxBytes} bytes (maxMessageBytes)`
+      throw new ServerError(errorKind.unknown, problem)
+    }
+    const fields = new Fields(message)
+    fields.skip(nullsStart)
+    // Without the flags that ask for a cursor: the reply tells that there is none.
+    message[5] = 0
+    const count = statement.parameterCount
+    if (count === 0) return { statement, values: [], messages: [message] }
+    fields.skip((count + 7) >> 3)
+    if (fields.uint(1) === 0) {
+      if (statement.types === undefined) throw wrongArguments('the parameters have no types')
+      // This link may not have seen them.
+      const before = message.subarray(0, fields.offset - 1)
+      message = Buffer.concat([
+        before,
+        Buffer.of(1),
+        statement.types,
+        message.subarray(fields.offset),
+      ])
+    } else {
+      const at = fields.skip(2 * count)
+      statement.types ??= Buffer.alloc(2 * count)
+      message.copy(statement.types, 0, at, fields.offset)
+    }
+    const values = decodeValues(fields, statement.types, longData, charset)
+    return { statement, values, messages: [...longData, message] }
+  }
+
+  /** The command has no reply: what is wrong with it is told at the execution. */
+  addLongData(message: Buffer): void {
+    const statement =
+      message.length < longDataStart ? undefined : this.#byId.get(this.#idOf(message))
+    if (statement?.longData === undefined) return
+    statement.longData.push(Buffer.from(message))
+    this.#longDataBytes += sizeOf([message])
+    if (this.#longDataBytes <= this.#maxBytes) return
+    this.#takeLongData(statement)
+    statement.longData = undefined
+  }
+
+  reset(message: Buffer): void {
+    this.#takeLongData(this.#find(message))
+  }
+
+  /** The command has no reply, also when the statement is unknown. */
+  close(message: Buffer, links: readonly WireLink[]): void {
+    const id = this.#idOf(message)
+    const statement = this.#byId.get(id)
+    if (statement === undefined) return
+    this.#byId.delete(id)
+    this.#statementBytes -= statement.sizeBytes
+    this.#takeLongData(statement)
+    for (const link of links) {
+      const idThere = link.statementIds.get(statement)
+      if (idThere === undefined) continue
+      link.tell(Buffer.concat([Buffer.of(command.closeStatement), encodeUint(idThere, 4)]))
+    }
+  }
+
+  /** For when the links have been closed. */
+  clear(): void {
+    this.#byId.clear()
+    this.#statementBytes = this.#longDataBytes = 0
+  }
+
+  #idOf(message: Buffer): number {
+    const id = message.length < 5 ? 0 : message.readUInt32LE(1)
+    return id === lastStatementId ? this.#lastId : id
+  }
+
+  #find(message: Buffer): Prepared {
+    const statement = this.#byId.get(this.#idOf(message))
+    if (statement !== undefined) return statement
+    throw new ServerError(errorKind.unknownStatement, 'Unknown prepared statement handler')
+  }
+
+  #takeLongData(statement: Prepared): readonly Buffer[] | undefined {
+    const { longData } = statement
+    if (longData?.length === 0) return longData
+    this.#longDataBytes -= sizeOf(longData ?? [])
+    statement.longData = []
+    return longData
+  }
+}
+
+function sizeOf(buffers: readonly Buffer[]): number {
+  return buffers.reduce((sum, buffer) => sum + buffer.length + overheadBytes, 0)
+}
+
+function wrongArguments(problem: string): ServerError {
+  return new ServerError(errorKind.wrongArguments, problem)
+}
+
+function decodeValues(
+  fields: Fields,
+  types: Buffer,
+  longData: readonly Buffer[],
+  charset: Charset,
+): Value[] {
+  const sentAhead =
+    longData.length === 0 ? undefined : Map.groupBy(longData, (part) => part.readUInt16LE(5))
+  const values: Value[] = []
+  for (let index = 0; index < types.length / 2; index++) {
+    const type = types.readUInt16LE(2 * index)
+    const parts = sentAhead?.get(index)?.map((part) => part.subarray(longDataStart))
+    const isNull = (fields.bytes[nullsStart + (index >> 3)]! & (1 << (index & 7))) !== 0
+    if (parts !== undefined) values.push(decodeBytes(Buffer.concat(parts), type, charset))
+    else values.push(isNull ? null : decodeValue(fields, type, charset))
+  }
+  return values
+}
+
+/** Gives the messages the link's id of the statement; false when it has none yet. */
+export function addressTo(link: WireLink, execution: Execution): boolean {
+  const id = link.statementIds.get(execution.statement)
+  if (id === undefined) return false
+  for (const message of execution.messages) message.writeUInt32LE(id, 1)
+  return true
+}
+
+export async function prepareOn(link: WireLink, execution: Execution): Promise<void> {
+  if (addressTo(link, execution)) return
+  const [first = noBytes] = await requestPrepare(link, execution.statement.text)
+  link.statementIds.set(execution.statement, first.readUInt32LE(1))
+  addressTo(link, execution)
+}
+
+/** The reply without its EOFs: the counts, the parameters, the columns. */
+function requestPrepare(link: WireLink, text: string): Promise<Buffer[]> {
+  const { promise, resolve, reject } = Promise.withResolvers<Buffer[]>()
+  const payloads: Buffer[] = []
+  const message = encodeText(String.fromCharCode(command.prepare) + text, link.charset)
+  link.request([message], 'prepared', {
+    take(bytes: Buffer, start: number, end: number, part: Part) {
+      if (part !== 'eof') payloads.push(bytes.subarray(start + headerBytes, end))
+    },
+    flush() {},
+    end: (error) => (error === undefined ? resolve(payloads) : reject(error)),
+  })
+  return promise
+}

@@ -1,0 +1,95 @@
+/**
+ * Bytes as text, and back without a loss. Drivers write blobs into string literals as they are, so
+ * a byte that is no UTF-8 becomes a lone surrogate, U+DC80 to U+DCFF, which UTF-8 never gives.
+ *
+ * Character sets in which a quote or a backslash can be part of another character (gbk, sjis, big5)
+ * are not spoken: the engine and the server would disagree on where a string ends.
+ */
+
+/** `utf8` stands for ascii and binary as well. */
+export type Charset = 'utf8' | 'latin1'
+
+const latin1Collations = new Set([5, 8, 15, 31, 47, 48, 49, 94, 1032, 1071])
+const utf8Collations = new Set([11, 33, 45, 46, 63, 65, 76, 83, 223])
+const utf8CollationRanges = [
+  [192, 215],
+  [224, 247],
+  [255, 323],
+] as const
+
+export function charsetOfCollation(id: number): Charset | undefined {
+  if (latin1Collations.has(id)) return 'latin1'
+  const isInRange = utf8CollationRanges.some(([first, last]) => id >= first && id <= last)
+  return isInRange || utf8Collations.has(id) ? 'utf8' : undefined
+}
+
+export function charsetOfName(name: string): Charset | undefined {
+  if (name === 'latin1') return name
+  return /^(?:utf8(?:mb[34])?|ascii|binary)$/.test(name) ? 'utf8' : undefined
+}
+
+/** The latin1 of MySQL is Windows-1252: these are its bytes from 0x80 to 0x9F. */
+const windowsCharacters = '€\x81‚ƒ„…†‡ˆ‰Š‹Œ\x8DŽ\x8F\x90‘’“”•–—˜™š›œ\x9DžŸ'
+const escapeBase = 0xdc00
+
+export function decodeText(bytes: Buffer, charset: Charset, start = 0): string {
+  if (charset === 'latin1') {
+    const text = bytes.toString('latin1', start)
+    return text.replaceAll(/[\x80-\x9F]/g, (char) => windowsCharacters[char.charCodeAt(0) - 0x80]!)
+  }
+  const text = bytes.toString('utf8', start)
+  return text.includes('\uFFFD') ? decodeWithEscapes(bytes.subarray(start)) : text
+}
+
+function decodeWithEscapes(bytes: Buffer): string {
+  const units = Buffer.allocUnsafe(bytes.length * 2)
+  let end = 0
+  for (let at = 0; at < bytes.length;) {
+    const point = pointAt(bytes, at)
+    if (point < 0) end = units.writeUInt16LE(escapeBase + bytes[at]!, end)
+    else if (point < 0x1_0000) end = units.writeUInt16LE(point, end)
+    else end += units.write(String.fromCodePoint(point), end, 'utf16le')
+    at += sizeOf(point)
+  }
+  return units.toString('utf16le', 0, end)
+}
+
+/** The code point whose shortest UTF-8 begins here, or -1. */
+function pointAt(bytes: Buffer, at: number): number {
+  const first = bytes[at]!
+  if (first < 0x80) return first
+  const size = Math.clz32(~first << 24)
+  if (size < 2 || size > 4 || at + size > bytes.length) return -1
+  let point = first & (0x7f >> size)
+  for (let next = at + 1; next < at + size; next++) {
+    if (bytes[next]! >> 6 !== 2) return -1
+    point = (point << 6) | (bytes[next]! & 0x3f)
+  }
+  const isSurrogate = point >= 0xd800 && point <= 0xdfff
+  return sizeOf(point) !== size || isSurrogate || point > 0x10_ffff ? -1 : point
+}
+
+function sizeOf(point: number): number {
+  if (point < 0x800) return point < 0x80 ? 1 : 2
+  return point < 0x1_0000 ? 3 : 4
+}
+
+export function encodeText(text: string, charset: Charset): Buffer {
+  if (charset === 'latin1') return Buffer.from(text.replaceAll(/[^\0-\xFF]/gu, toLatin1), 'latin1')
+  if (text.isWellFormed()) return Buffer.from(text)
+  const bytes = Buffer.allocUnsafe(Buffer.byteLength(text))
+  let end = 0
+  for (let at = 0; at < text.length; at++) {
+    const point = text.codePointAt(at)!
+    if (point < 0x80 || point >> 7 === (escapeBase + 0x80) >> 7) bytes[end++] = point
+    else end += bytes.write(String.fromCodePoint(point), end)
+    if (point > 0xffff) at++
+  }
+  return bytes.subarray(0, end)
+}
+
+function toLatin1(char: string): string {
+  const index = windowsCharacters.indexOf(char)
+  if (index >= 0) return String.fromCharCode(0x80 + index)
+  return /[\uDC80-\uDCFF]/u.test(char) ? String.fromCharCode(char.charCodeAt(0) - escapeBase) : '?'
+}
