@@ -1,0 +1,259 @@
+/**
+ * A client that has logged in. Its messages are taken in order, each when the one before is answered:
+ *
+ *     peer ─► pump ─► runner ─┬─ one shard: link ─► relay ─┬─► peer
+ *                             └─ else: session ─► cursor ──┘
+ */
+import { randomBytes } from 'node:crypto'
+import type { Server } from '../../engine/ports.ts'
+import type { ProxyOptions } from '../../proxy/port.ts'
+import { writeBytes } from './cursor.ts'
+import { dial } from './dial.ts'
+import {
+  clientGone,
+  encodeFields,
+  fieldsOf,
+  internalError,
+  protocolViolation,
+  sqlError,
+  type SqlError,
+} from './failures.ts'
+import { WireLink, type Form, type LinkOwner } from './link.ts'
+import { checkSetting } from './login.ts'
+import { fromClient, fromServer } from './messages.ts'
+import type { Peer } from './peer.ts'
+import { Runner, type WireSession, type Work } from './runner.ts'
+import { readValue } from './values.ts'
+
+export class Conversation implements LinkOwner {
+  readonly #peer: Peer
+  readonly #options: ProxyOptions
+  readonly #session: WireSession
+  readonly #runner: Runner
+  /** As the client has been told. */
+  readonly #parameters = new Map<string, string>()
+  /** Those that wait for the client to read. */
+  readonly #held = new Set<WireLink>()
+  #lastNotice: { readonly link: WireLink; readonly message: Buffer } | undefined
+  #isWaiting = true
+  #owesReady = true
+  /** Nothing has come since ReadyForQuery. */
+  #isAtRest = false
+  #isSkipping = false
+  #isDraining = false
+  /** Why the session cannot go on. */
+  #ruin: SqlError | undefined
+
+  /** @param settings of the startup message. */
+  constructor(
+    peer: Peer,
+    options: ProxyOptions,
+    settings: ReadonlyMap<string, string>,
+    maxBytes: number,
+  ) {
+    this.#peer = peer
+    this.#options = options
+    this.#session = options.engine.openSession<Form, Buffer, Buffer, WireLink>({
+      openLink: (server) => this.#openLink(server, settings),
+      readValue,
+    })
+    this.#runner = new Runner(peer, this.#session, maxBytes, (error) => {
+      if (error !== undefined) this.#fail(error)
+      this.#pump()
+    })
+    peer.onChange = () => this.#pump()
+  }
+
+  /** Connects to the first shard, and tells the client. @returns its key for a cancel, in hex. */
+  async greet(): Promise<string> {
+    const home = await this.#session.linkToDescribe('SELECT 1')
+    // With the id of that process, a client knows its own notifications.
+    const key = randomBytes(8)
+    key.writeInt32BE(home.backend.processId)
+    this.#peer.output.begin(fromServer.backendKey).raw(key)
+    this.#peer.output.end()
+    this.#isWaiting = false
+    this.#pump()
+    return key.toString('hex')
+  }
+
+  async cancel(): Promise<void> {
+    await Promise.all(this.#session.links.map((link) => link.cancel()))
+  }
+
+  drain(): void {
+    this.#isDraining = true
+    this.#pump()
+  }
+
+  onAside(link: WireLink, message: Buffer): void {
+    if (message[0] === fromServer.notice) {
+      // What all shards have to say of one statement is said once.
+      const last = this.#lastNotice
+      if (last !== undefined && last.link !== link && last.message.equals(message)) return
+      this.#lastNotice = { link, message: Buffer.from(message) }
+    }
+    this.#peer.output.copy(message)
+    this.#pour(link)
+  }
+
+  onParameter(link: WireLink, name: string, value: string): void {
+    this.#ruin ??= checkSetting(name, value)
+    if (!link.isHome || this.#parameters.get(name) === value) return
+    this.#parameters.set(name, value)
+    this.#peer.output.message(fromServer.parameterStatus, `${name}\0${value}`)
+  }
+
+  onChunkEnd(link: WireLink): void {
+    if (link === this.#runner.relay.link) this.#pour(link)
+  }
+
+  onLost(link: WireLink, error: SqlError): void {
+    // Locks, temporary tables and LISTEN have gone with it, and the client has to know.
+    if (link.isHome) this.#ruin ??= error
+    queueMicrotask(() => this.#pump())
+  }
+
+  async #openLink(server: Server, settings: ReadonlyMap<string, string>): Promise<WireLink> {
+    if (this.#peer.isClosed) throw clientGone()
+    const backend = await dial(server.pool, settings)
+    const isHome = server === this.#options.engine.shards[0]!.primary
+    const link = new WireLink(backend, server.name, isHome, this)
+    for (const [name, value] of backend.parameters) this.onParameter(link, name, value)
+    backend.socket.on('drain', () => this.#pump())
+    if (!this.#peer.isClosed && this.#ruin === undefined) return link
+    link.close()
+    throw this.#ruin ?? clientGone()
+  }
+
+  #pour(link: WireLink): void {
+    this.#peer.output.flush()
+    if (!this.#peer.isCongested) return
+    link.hold(this)
+    this.#held.add(link)
+  }
+
+  /** Does all that needs no wait, and then writes once. */
+  #pump(): void {
+    const peer = this.#peer
+    while (!peer.isClosed) {
+      try {
+        if (!this.#step()) break
+      } catch (error) {
+        this.#fail(error)
+      }
+      if (peer.output.sizeBytes > writeBytes) peer.output.flush()
+    }
+    if (peer.isClosed) return this.#runner.leave()
+    peer.output.flush()
+    if (this.#held.size === 0 || peer.isCongested) return
+    for (const link of this.#held) link.release(this)
+    this.#held.clear()
+  }
+
+  /** @returns false when there is nothing to do for now. */
+  #step(): boolean {
+    const { relay } = this.#runner
+    if (relay.link !== undefined) return relay.isCopying && this.#copy(relay.link)
+    if (this.#isWaiting) return false
+    if (this.#ruin !== undefined) throw this.#ruin
+    if (this.#isDraining && this.#isAtRest && this.#session.status === 'I') {
+      this.#peer.end(sqlError('57P01', 'the proxy is shutting down'))
+      return false
+    }
+    if (!this.#owesReady && (!this.#peer.isAsking || this.#peer.isCongested)) return false
+    const work = this.#owesReady ? this.#sayReady() : this.#take()
+    if (work !== undefined) void this.#waitFor(work)
+    return true
+  }
+
+  async #waitFor(work: Promise<void>): Promise<void> {
+    this.#isWaiting = true
+    try {
+      await work
+    } catch (error) {
+      this.#fail(error)
+    }
+    this.#isWaiting = false
+    this.#pump()
+  }
+
+  #take(): Work {
+    const peer = this.#peer
+    const runner = this.#runner
+    const { type } = peer.peek()!
+    this.#isAtRest = false
+    if (type === fromClient.terminate) return void peer.end()
+    if (type === fromClient.sync) {
+      this.#isSkipping = false
+      this.#owesReady = true
+    }
+    if (this.#isSkipping) return void peer.take()
+    switch (type) {
+      case fromClient.query:
+        this.#owesReady = true
+        return runner.query()
+      case fromClient.parse:
+        return runner.parse()
+      case fromClient.bind:
+        return runner.bind(false)
+      case fromClient.describe:
+        return runner.describe()
+      case fromClient.execute:
+        return runner.execute({})
+      case fromClient.close:
+        return runner.close()
+      case fromClient.functionCall:
+        peer.take()
+        this.#owesReady = true
+        throw sqlError('0A000', 'the proxy has no fast path for functions; call them with SELECT')
+      case fromClient.startup:
+      case fromClient.password:
+        return void peer.end(protocolViolation('the login is over'))
+    }
+    // Sync and Flush, and the rest of a COPY that has failed.
+    return void peer.take()
+  }
+
+  #sayReady(): Work {
+    const work = this.#runner.finish()
+    if (work !== undefined) return work
+    const { output } = this.#peer
+    output.begin(fromServer.ready).u8(this.#session.status.charCodeAt(0))
+    output.end()
+    this.#owesReady = false
+    this.#isAtRest = true
+    this.#lastNotice = undefined
+    return void this.#peer.rest()
+  }
+
+  #copy(link: WireLink): boolean {
+    const peer = this.#peer
+    const { relay } = this.#runner
+    while (relay.isCopying && peer.peek() !== undefined && !link.output.socket.writableNeedDrain) {
+      const { type, chunk, start, end } = peer.take()
+      if (type === fromClient.sync || type === fromClient.flush) continue
+      if (type === fromClient.copyDone || type === fromClient.copyFail) relay.isCopying = false
+      else if (type !== fromClient.copyData) {
+        peer.end(protocolViolation('this message has no place in a COPY'))
+        return false
+      }
+      link.output.copy(chunk, start, end)
+    }
+    link.output.flush()
+    return false
+  }
+
+  #fail(error: unknown): void {
+    if (this.#peer.isClosed) return
+    if (this.#ruin !== undefined) {
+      // That a commit is in doubt matters more than why.
+      return this.#peer.end(fieldsOf(error).code === '08007' ? error : this.#ruin)
+    }
+    const fields = fieldsOf(error)
+    if (fields.code === internalError) this.#options.log.error(error)
+    this.#runner.fail(error)
+    this.#peer.output.message(fromServer.error, encodeFields(fields, 'ERROR'))
+    this.#isSkipping = !this.#owesReady
+  }
+}

@@ -1,0 +1,93 @@
+/** Connects to a server as its pool would: `pg` logs in, and then gives up its socket. */
+import { connect, Socket, type SocketConstructorOpts } from 'node:net'
+import type { Client, ClientConfig } from 'pg'
+import { requests } from './messages.ts'
+
+export interface Backend {
+  readonly socket: Socket
+  readonly processId: number
+  /** What the server has said of itself at the login. */
+  readonly parameters: ReadonlyMap<string, string>
+  /** Gets all that comes from now on; a chunk is valid during the call. */
+  listen(onChunk: (chunk: Buffer) => void): void
+  /** Resolves when the server has taken the request, or cannot be reached. */
+  cancel(): Promise<void>
+}
+
+interface PoolInside {
+  readonly options: ClientConfig
+  readonly Client: new (config: ClientConfig) => Client & {
+    readonly processID: number
+    readonly secretKey: number
+    getStartupConf(): Record<string, string>
+  }
+}
+
+const timeoutMs = 10_000
+/** For all links: a read is handled before the next one begins, and costs no allocation. */
+const readBuffer = Buffer.allocUnsafeSlow(64 * 1024)
+
+/** @param settings of the client's own startup message. */
+export async function dial(pool: object, settings: ReadonlyMap<string, string>): Promise<Backend> {
+  const { options, Client } = pool as PoolInside
+  let plain: Socket | undefined
+  let onChunk = (chunk: Buffer): void => void plain!.emit('data', Buffer.from(chunk))
+  function callback(sizeBytes: number): boolean {
+    onChunk(readBuffer.subarray(0, sizeBytes))
+    return true
+  }
+  const onread = { buffer: readBuffer, callback }
+  const client = new Client({
+    keepAlive: true,
+    keepAliveInitialDelayMillis: 60_000,
+    stream: () => (plain = new Socket({ onread } as SocketConstructorOpts)),
+    ...options,
+    // The pool hides it from a spread.
+    password: options.password,
+    connectionTimeoutMillis: options.connectionTimeoutMillis || timeoutMs,
+  })
+  const own = client.getStartupConf()
+  const flags = `${own['options'] ?? ''} ${settings.get('options') ?? ''}`.trim()
+  const startup = { ...own, ...Object.fromEntries(settings) }
+  client.getStartupConf = () => (flags === '' ? startup : { ...startup, options: flags })
+  const parameters = new Map<string, string>()
+  client.connection.on(
+    'parameterStatus',
+    (status: Record<`parameter${'Name' | 'Value'}`, string>) =>
+      parameters.set(status.parameterName, status.parameterValue),
+  )
+  client.on('error', ignore)
+  try {
+    await client.connect()
+  } catch (error) {
+    client.connection.stream.destroy()
+    throw error
+  }
+  const socket = client.connection.stream as Socket
+  const { host, port, processID, secretKey } = client
+  // A name can stand for several servers.
+  const place = host.startsWith('/')
+    ? { path: `${host}/.s.PGSQL.${port}` }
+    : { host: socket.remoteAddress ?? host, port }
+  return {
+    socket,
+    processId: processID,
+    parameters,
+    listen(listener) {
+      socket.removeAllListeners('data')
+      if (socket === plain) onChunk = listener
+      else socket.on('data', listener)
+    },
+    cancel: () => sendCancel(connect(place), [16, requests.cancel, processID, secretKey]),
+  }
+}
+
+function sendCancel(socket: Socket, words: readonly number[]): Promise<void> {
+  const request = Buffer.alloc(16)
+  for (const [index, word] of words.entries()) request.writeInt32BE(word, index * 4)
+  socket.setTimeout(timeoutMs, () => socket.destroy())
+  socket.on('error', ignore).resume().write(request)
+  return new Promise((resolve) => socket.once('close', () => resolve()))
+}
+
+function ignore(): void {}

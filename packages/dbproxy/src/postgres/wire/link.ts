@@ -1,0 +1,285 @@
+/**
+ * A socket to a server. Each request ends with Sync or is a Query, so each exchange ends with
+ * ReadyForQuery, and between two of them the link is free for the door and the engine alike.
+ */
+import { assert, messageOf } from '@settee/kit'
+import { FrameSplitter, type ByteReader } from '@settee/wire'
+import type { Link, Statement } from '../../engine/ports.ts'
+import type { Backend } from './dial.ts'
+import { decodeError, sqlError, type SqlError } from './failures.ts'
+import {
+  formatAt,
+  fromClient,
+  fromServer,
+  measureMessage,
+  Output,
+  readText,
+  target,
+  visitColumns,
+} from './messages.ts'
+import { RowReader } from './row-reader.ts'
+import { firstOwnOid, type Parameter } from './values.ts'
+
+/** The formats of the columns, as in a Bind. */
+export type Form = readonly number[]
+
+/** A statement of the client, which each link parses when it first needs it. */
+export interface Prepared {
+  readonly name: string
+  readonly text: string
+  /** As the client has declared them. */
+  readonly types: readonly number[]
+  /** As a server has described them. */
+  foundTypes?: readonly number[]
+}
+
+/** Who waits for the answer to a request. */
+export interface Exchange {
+  /** @param reader stands at the body of the message that begins at `start` of its chunk. */
+  onMessage(type: number, reader: ByteReader, start: number): void
+  /** The link is free, or closed. */
+  onEnd(error: SqlError | undefined): void
+}
+
+/** The connection of the client. */
+export interface LinkOwner {
+  /** A notice or a notification; valid during the call. */
+  onAside(link: WireLink, message: Buffer): void
+  onParameter(link: WireLink, name: string, value: string): void
+  /** All of a read has been handed out. */
+  onChunkEnd(link: WireLink): void
+  /** It has ended without having been closed. */
+  onLost(link: WireLink, error: SqlError): void
+}
+
+/** No server sends more in one message. */
+const maxMessageBytes = 2 ** 30 + 1024
+
+export class WireLink implements Link<Form, Buffer, Buffer> {
+  isClosed = false
+  readonly output: Output
+  readonly backend: Backend
+  /** Clients look OIDs up in the catalog of the first shard; those of others would mislead them. */
+  readonly isHome: boolean
+  readonly #name: string
+  readonly #owner: LinkOwner
+  readonly #parsed = new Map<string, Prepared>()
+  #parsing: Prepared | undefined
+  #exchange: Exchange | undefined
+  #error: SqlError | undefined
+  /** Who cannot take more for now. */
+  readonly #holders = new Set<object>()
+  #cancelling: Promise<void> | undefined
+
+  constructor(backend: Backend, name: string, isHome: boolean, owner: LinkOwner) {
+    this.backend = backend
+    this.isHome = isHome
+    this.output = new Output(backend.socket)
+    this.#name = name
+    this.#owner = owner
+    const splitter = new FrameSplitter(measureMessage, maxMessageBytes, (reader) =>
+      this.#onMessage(reader),
+    )
+    backend.listen((chunk) => {
+      try {
+        splitter.push(chunk)
+      } catch (error) {
+        this.#lose(messageOf(error))
+      }
+      owner.onChunkEnd(this)
+    })
+    backend.socket.on('error', (error) => this.#lose(error.message))
+    backend.socket.on('close', () => this.#lose('the server has closed it'))
+  }
+
+  /** Sends what is in `output`. */
+  send(exchange: Exchange): void {
+    assert(this.#exchange === undefined, 'a link is given one statement at a time')
+    this.output.flush()
+    if (this.isClosed) queueMicrotask(() => exchange.onEnd(this.#lossOf('it was closed before')))
+    else this.#exchange = exchange
+  }
+
+  /** @param isWanted also when the server has it, for the answer. */
+  parse(statement: Prepared, isWanted: boolean): void {
+    const { name, text, types } = statement
+    if (!isWanted && this.#parsed.get(name) === statement) return
+    this.forget(name)
+    const writer = this.output.begin(fromClient.parse)
+    this.output.text(name)
+    this.output.text(text)
+    writer.u16(types.length)
+    for (const type of types) writer.u32(this.isHome || type < firstOwnOid ? type : 0)
+    this.output.end()
+    this.#parsing = statement
+  }
+
+  /** The server hears of it with the next request. */
+  forget(name: string): void {
+    if (!this.#parsed.delete(name) || name === '') return
+    this.output.about(fromClient.close, target.statement, name)
+  }
+
+  query(text: string): void {
+    this.forget('')
+    this.output.message(fromClient.query, text)
+  }
+
+  async open(
+    statement: Statement,
+    shape: { readonly form: Form; readonly hiddenCount: number } | undefined,
+  ): Promise<RowReader> {
+    const { text, values } = statement
+    if (shape === undefined && values.length === 0) {
+      this.query(text)
+      return this.#read(Infinity)
+    }
+    const { form = [], hiddenCount = Infinity } = shape ?? {}
+    const types = values.map((value) => (isParameter(value) ? value.type : 0))
+    const prepared = { name: '', text, types }
+    let formats = form.includes(1) ? form : []
+    if (formats.length > 0 && hiddenCount > 0) {
+      // Hidden columns are texts, so one format for all has to be spelled out.
+      const count =
+        form.length > 1 ? form.length : (await this.#countColumns(prepared)) - hiddenCount
+      formats = Array.from({ length: count + hiddenCount }, (_, index) =>
+        index < count ? formatAt(form, index) : 0,
+      )
+    }
+    this.parse(prepared, false)
+    this.#bind(values, formats)
+    this.output.about(fromClient.describe, target.portal, '')
+    this.output.execute('', 0)
+    this.output.message(fromClient.sync)
+    return this.#read(hiddenCount)
+  }
+
+  hold(holder: object): void {
+    this.#holders.add(holder)
+    this.backend.socket.pause()
+  }
+
+  release(holder: object): void {
+    if (this.#holders.delete(holder) && this.#holders.size === 0) this.backend.socket.resume()
+  }
+
+  /** Of the statement that runs, if any. Never rejects. */
+  async cancel(): Promise<void> {
+    if (this.#exchange === undefined) return
+    this.#cancelling ??= this.backend.cancel().finally(() => (this.#cancelling = undefined))
+    await this.#cancelling
+  }
+
+  close(): void {
+    if (this.isClosed) return
+    if (this.#exchange === undefined) {
+      this.output.message(fromClient.terminate)
+      this.output.flush()
+    }
+    this.#end(this.#lossOf('its session has been given up'))
+  }
+
+  async #countColumns(statement: Prepared): Promise<number> {
+    this.parse(statement, true)
+    this.output.about(fromClient.describe, target.statement, '')
+    this.output.message(fromClient.sync)
+    const reader = await this.#read(Infinity)
+    await reader.read()
+    return reader.hiddenColumns.length
+  }
+
+  #read(hiddenCount: number): Promise<RowReader> {
+    const reader = new RowReader(this, hiddenCount)
+    this.send(reader)
+    return reader.opened()
+  }
+
+  #bind(values: readonly unknown[], formats: Form): void {
+    const writer = this.output.begin(fromClient.bind)
+    // Neither the portal nor the statement has a name.
+    writer.u16(0)
+    writer.u16(values.length)
+    for (const value of values) writer.u16(isParameter(value) && value.isBinary ? 1 : 0)
+    writer.u16(values.length)
+    for (const value of values) {
+      if (isParameter(value)) {
+        const { chunk, offset, sizeBytes } = value
+        writer.u32(sizeBytes)
+        if (sizeBytes > 0) writer.raw(chunk.subarray(offset, offset + sizeBytes))
+      } else if (typeof value === 'string') {
+        writer.u32(Buffer.byteLength(value))
+        writer.utf8(value)
+      } else {
+        assert(value === null, 'the engine adds only texts')
+        writer.u32(-1)
+      }
+    }
+    writer.u16(formats.length)
+    for (const format of formats) writer.u16(format)
+    this.output.end()
+  }
+
+  #onMessage(reader: ByteReader): void {
+    if (this.isClosed) return
+    const start = reader.offset
+    const type = reader.u8()
+    reader.skip(4)
+    switch (type) {
+      case fromServer.ready:
+        return this.#finish(this.#error)
+      case fromServer.error:
+        this.#error = decodeError(reader.raw(reader.remaining))
+        return
+      case fromServer.notice:
+      case fromServer.notification:
+        return this.#owner.onAside(
+          this,
+          reader.chunk.subarray(start, reader.offset + reader.remaining),
+        )
+      case fromServer.parameterStatus:
+        return this.#owner.onParameter(this, readText(reader), readText(reader))
+      case fromServer.closeComplete:
+        return
+      case fromServer.parseComplete:
+        this.#parsed.set(this.#parsing!.name, this.#parsing!)
+        break
+      case fromServer.rowDescription:
+        if (!this.isHome) visitColumns(reader.chunk, start, hideTable)
+    }
+    if (this.#exchange === undefined) throw new Error('the server has answered unasked')
+    this.#exchange.onMessage(type, reader, start)
+  }
+
+  #finish(error: SqlError | undefined): void {
+    const exchange = this.#exchange
+    this.#exchange = this.#error = this.#parsing = undefined
+    exchange?.onEnd(error)
+  }
+
+  #lose(reason: string): void {
+    if (this.isClosed) return
+    // A server that is told to end says why.
+    const error = this.#error ?? this.#lossOf(reason)
+    this.isClosed = true
+    this.#owner.onLost(this, error)
+    this.#end(error)
+  }
+
+  #end(error: SqlError): void {
+    this.isClosed = true
+    this.backend.socket.destroy()
+    this.#finish(error)
+  }
+
+  #lossOf(reason: string): SqlError {
+    return sqlError('08006', `the connection to ${this.#name} is lost: ${reason}`)
+  }
+}
+
+function isParameter(value: unknown): value is Parameter {
+  return typeof value === 'object' && value !== null
+}
+
+function hideTable(bytes: Buffer, offset: number): void {
+  for (let index = 0; index < 6; index++) bytes[offset + index] = 0
+}

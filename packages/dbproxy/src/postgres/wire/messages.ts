@@ -1,0 +1,202 @@
+/**
+ * The messages of PostgreSQL's protocol 3.0 that the proxy reads or writes, towards both sides.
+ * Source: https://www.postgresql.org/docs/current/protocol-message-formats.html
+ *
+ *     type (1 byte) │ length (4, with itself) │ body          the first of a connection has no type
+ */
+import { isUtf8 } from 'node:buffer'
+import type { Socket } from 'node:net'
+import { ByteWriter, type ByteReader } from '@settee/wire'
+import { protocolViolation, sqlError } from './failures.ts'
+
+export const fromClient = {
+  startup: 0,
+  bind: 0x42,
+  close: 0x43,
+  describe: 0x44,
+  execute: 0x45,
+  functionCall: 0x46,
+  flush: 0x48,
+  parse: 0x50,
+  query: 0x51,
+  sync: 0x53,
+  terminate: 0x58,
+  copyDone: 0x63,
+  copyData: 0x64,
+  copyFail: 0x66,
+  password: 0x70,
+} as const
+
+export const fromServer = {
+  parseComplete: 0x31,
+  bindComplete: 0x32,
+  closeComplete: 0x33,
+  notification: 0x41,
+  commandComplete: 0x43,
+  dataRow: 0x44,
+  error: 0x45,
+  copyIn: 0x47,
+  emptyQuery: 0x49,
+  backendKey: 0x4b,
+  notice: 0x4e,
+  authentication: 0x52,
+  parameterStatus: 0x53,
+  rowDescription: 0x54,
+  ready: 0x5a,
+  noData: 0x6e,
+  suspended: 0x73,
+  parameterDescription: 0x74,
+  negotiateVersion: 0x76,
+} as const
+
+/** What Describe and Close mean. */
+export const target = { statement: 0x53, portal: 0x50 } as const
+
+/** In the place of a version. */
+export const requests = { cancel: 80_877_102, tls: 80_877_103, gss: 80_877_104 } as const
+
+export const headerBytes = 5
+/** Behind the name of a column: table (4), number (2), type (4), size (2), modifier (4), format (2). */
+export const columnBytes = 18
+/** A connection that has written more at once does not keep the room for it. */
+const maxKeptBytes = 8 * 1024
+
+/** The length of a message with a type, for a FrameSplitter. */
+export function measureMessage(bytes: Buffer, offset: number, available: number): number {
+  if (available < headerBytes) return 0
+  const length = bytes.readInt32BE(offset + 1)
+  if (length < 4) throw protocolViolation(`a message cannot have ${length} bytes`)
+  return length + 1
+}
+
+export function readText(reader: ByteReader): string {
+  const { chunk, offset } = reader
+  const sizeBytes = chunk[offset] === 0 ? 0 : chunk.indexOf(0, offset) - offset
+  const text = sizeBytes === 0 ? '' : reader.utf8(sizeBytes)
+  reader.skip(1)
+  return text
+}
+
+/** A statement that is rewritten would else go on with other characters than it came with. */
+export function readSql(reader: ByteReader): string {
+  const start = reader.offset
+  const text = readText(reader)
+  if (!text.includes('\ufffd') || isUtf8(reader.chunk.subarray(start, reader.offset))) return text
+  throw sqlError('22021', 'the statement has bytes that are no UTF-8')
+}
+
+/** A count and as many numbers of 16 or 32 bits. */
+export function readNumbers(reader: ByteReader, size: 'u16' | 'u32'): number[] {
+  const numbers: number[] = []
+  for (let count = reader.u16(); count > 0; count--) {
+    numbers.push(size === 'u16' ? reader.u16() : reader.u32())
+  }
+  return numbers
+}
+
+/** None means text, and one is for all. */
+export function formatAt(formats: readonly number[], index: number): number {
+  return formats[formats.length === 1 ? 0 : index] ?? 0
+}
+
+/** Calls `visit` with where the numbers of each column of the RowDescription at `start` are. */
+export function visitColumns(
+  bytes: Buffer,
+  start: number,
+  visit: (bytes: Buffer, offset: number, index: number) => void,
+): void {
+  const count = bytes.readUInt16BE(start + headerBytes)
+  for (let index = 0, offset = start + headerBytes + 2; index < count; index++) {
+    while (bytes[offset++]! > 0);
+    visit(bytes, offset, index)
+    offset += columnBytes
+  }
+}
+
+/** Gathers what goes to a socket, for one write. */
+export class Output {
+  socket: Socket
+  readonly #writer = new ByteWriter(0, 2 ** 32)
+  #lengthAt = 0
+  /** Neighbours in one chunk are copied together. */
+  #run: Buffer | undefined
+  #runStart = 0
+  #runEnd = 0
+
+  constructor(socket: Socket) {
+    this.socket = socket
+  }
+
+  get sizeBytes(): number {
+    return this.#writer.length + this.#runEnd - this.#runStart
+  }
+
+  /** The bytes must stay as they are until the next flush or `settle`. */
+  copy(bytes: Buffer, start = 0, end: number = bytes.length): void {
+    if (bytes !== this.#run || start !== this.#runEnd) {
+      this.settle()
+      this.#run = bytes
+      this.#runStart = start
+    }
+    this.#runEnd = end
+  }
+
+  /** Begins a message, whose body goes to the writer until {@link end}. */
+  begin(type: number): ByteWriter {
+    this.settle()
+    this.#writer.u8(type)
+    this.#lengthAt = this.#writer.length
+    this.#writer.u32(0)
+    return this.#writer
+  }
+
+  text(text: string): void {
+    if (text !== '') this.#writer.utf8(text)
+    this.#writer.u8(0)
+  }
+
+  end(): void {
+    this.#writer.patchU32(this.#lengthAt, this.#writer.length - this.#lengthAt)
+  }
+
+  /** A whole message, of one text or of nothing. */
+  message(type: number, text?: string): void {
+    this.begin(type)
+    if (text !== undefined) this.text(text)
+    this.end()
+  }
+
+  /** Describe or Close. */
+  about(type: number, kind: number, name: string): void {
+    this.begin(type).u8(kind)
+    this.text(name)
+    this.end()
+  }
+
+  execute(portal: string, maxRows: number): void {
+    const writer = this.begin(fromClient.execute)
+    this.text(portal)
+    writer.u32(maxRows)
+    this.end()
+  }
+
+  flush(): void {
+    this.settle()
+    const writer = this.#writer
+    if (writer.length === 0) return
+    if (this.socket.writable) this.socket.write(writer.bytes())
+    // What the system has not taken at once is still read from the arena.
+    if (this.socket.writableLength > 0 || writer.length > maxKeptBytes) writer.take(0)
+    else writer.reset()
+  }
+
+  /** Makes the copy that is owed, so that its source may change. */
+  settle(): void {
+    const run = this.#run
+    if (run === undefined) return
+    const isWhole = this.#runEnd - this.#runStart === run.length
+    this.#writer.raw(isWhole ? run : run.subarray(this.#runStart, this.#runEnd))
+    this.#run = undefined
+    this.#runStart = this.#runEnd = 0
+  }
+}

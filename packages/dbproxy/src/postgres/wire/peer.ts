@@ -1,0 +1,182 @@
+/** The socket of a client: its messages in a queue with a limit, and what goes back. */
+import type { Socket } from 'node:net'
+import { systemClock, type Clock } from '@settee/kit'
+import { ByteReader, FrameSplitter } from '@settee/wire'
+import type { Guest } from '../../proxy/port.ts'
+import { clientGone, encodeFields, fieldsOf, protocolViolation, sqlError } from './failures.ts'
+import { fromClient, fromServer, headerBytes, measureMessage, Output } from './messages.ts'
+
+export interface Message {
+  readonly type: number
+  readonly chunk: Buffer
+  readonly start: number
+  readonly end: number
+}
+
+/** With more than this waiting, nothing is read. */
+const maxWaiting = { bytes: 2 ** 20, count: 1024 }
+/** A socket that is closed with unread bytes is reset, and its last error would be lost. */
+const lingerMs = 1000
+const knownTypes = new Set<number>(Object.values(fromClient))
+
+export class Peer {
+  readonly output: Output
+  isClosed = false
+  /** Messages have come, the client reads again, or it has gone. */
+  onChange: () => void = () => {}
+  readonly #guest: Guest
+  readonly #clock: Clock
+  readonly #splitter: FrameSplitter
+  readonly #reader = new ByteReader()
+  #waiting: Message[] = []
+  #head = 0
+  #waitingBytes = 0
+  #askingCount = 0
+  #isPaused = false
+  #wake: (() => void) | undefined
+
+  constructor(guest: Guest, clock: Clock = systemClock) {
+    this.#guest = guest
+    this.#clock = clock
+    this.output = new Output(guest.socket)
+    this.#splitter = new FrameSplitter(
+      (bytes, offset, available) => this.#measure(bytes, offset, available),
+      2 ** 31,
+      ({ chunk, offset, remaining }) => {
+        const type = chunk[offset]!
+        this.#waiting.push({ type, chunk, start: offset, end: offset + remaining })
+        this.#waitingBytes += remaining
+        if (!isQuiet(type)) this.#askingCount++
+      },
+    )
+    guest.socket.once('close', () => this.#leave())
+    this.#listen(guest.socket)
+  }
+
+  /** Whether the client waits for an answer. Until then, more of its batch is worth waiting for. */
+  get isAsking(): boolean {
+    return this.#askingCount > 0 || this.#isFull
+  }
+
+  /** Whether the client reads more slowly than it is written to. */
+  get isCongested(): boolean {
+    return this.output.socket.writableNeedDrain
+  }
+
+  get #isFull(): boolean {
+    const count = this.#waiting.length - this.#head
+    return this.#waitingBytes > maxWaiting.bytes || count > maxWaiting.count
+  }
+
+  peek(index = 0): Message | undefined {
+    return this.#waiting[this.#head + index]
+  }
+
+  take(): Message {
+    const message = this.#waiting[this.#head++]!
+    if (this.#head === this.#waiting.length || this.#head > maxWaiting.count) {
+      this.#waiting = this.#waiting.slice(this.#head)
+      this.#head = 0
+    }
+    this.#waitingBytes -= message.end - message.start
+    if (!isQuiet(message.type)) this.#askingCount--
+    if (this.#isPaused && !this.#isFull) {
+      this.#isPaused = false
+      this.output.socket.resume()
+    }
+    return message
+  }
+
+  /** Valid until the next call. */
+  bodyOf({ type, chunk, start, end }: Message): ByteReader {
+    if (this.#reader.chunk !== chunk) this.#reader.load(chunk)
+    this.#reader.enter(start + (type === fromClient.startup ? 4 : headerBytes), end)
+    return this.#reader
+  }
+
+  /** Lets go of the last message, which may be large. */
+  rest(): void {
+    this.#reader.unload()
+  }
+
+  /** Sends what waits, and resolves when there is room for more. */
+  async pour(): Promise<void> {
+    this.output.flush()
+    if (this.isCongested && !this.isClosed) {
+      await new Promise<void>((resolve) => (this.#wake = resolve))
+    }
+    if (this.isClosed) throw clientGone()
+  }
+
+  startTls(): void {
+    // Whoever is on the way could have put them there, and they would count as encrypted.
+    if (this.peek() !== undefined || this.#splitter.carriedBytes > 0) {
+      throw protocolViolation('bytes have come before the handshake of TLS')
+    }
+    this.output.socket.removeAllListeners('data').write('S')
+    this.#listen(this.#guest.startTls())
+  }
+
+  /** @param error why, if the client has not asked for it. */
+  end(error?: unknown): void {
+    if (this.isClosed) return
+    if (error !== undefined) {
+      this.output.message(fromServer.error, encodeFields(fieldsOf(error), 'FATAL'))
+    }
+    this.output.flush()
+    const { socket } = this.output
+    if (!socket.destroyed) {
+      const timer = this.#clock.after(lingerMs, () => socket.destroy())
+      socket.once('close', () => timer.cancel())
+      socket.end().resume()
+    }
+    this.#leave()
+  }
+
+  #leave(): void {
+    if (this.isClosed) return
+    this.isClosed = true
+    this.#tell()
+  }
+
+  #tell(): void {
+    this.#wake?.()
+    this.onChange()
+  }
+
+  #listen(socket: Socket): void {
+    this.output.socket = socket
+    socket.on('drain', () => this.#tell())
+    socket.on('data', (chunk: Buffer) => {
+      if (this.isClosed) return
+      try {
+        this.#splitter.push(chunk)
+      } catch (error) {
+        return this.end(error)
+      }
+      this.onChange()
+      if (!this.#isFull || this.isClosed) return
+      this.#isPaused = true
+      socket.pause()
+    })
+  }
+
+  #measure(bytes: Buffer, offset: number, available: number): number {
+    const type = bytes[offset]!
+    if (!knownTypes.has(type)) throw protocolViolation(`no message has the type ${type}`)
+    if (available < headerBytes) return 0
+    // The first message is told by the first byte of its length.
+    const length =
+      type === fromClient.startup
+        ? Math.max(8, bytes.readInt32BE(offset))
+        : measureMessage(bytes, offset, available)
+    const limit = this.#guest.maxMessageBytes
+    if (length <= limit) return length
+    throw sqlError('54000', `a message of ${length} bytes is over the proxy's limit of ${limit}`)
+  }
+}
+
+/** Those whose answer a server may keep back until Sync or Flush. */
+function isQuiet(type: number): boolean {
+  return type === fromClient.parse || (type >= fromClient.bind && type <= fromClient.execute)
+}

@@ -1,0 +1,113 @@
+/** Passes the answer of one server to the client as the bytes that it is. Rows are not looked into. */
+import type { ByteReader } from '@settee/wire'
+import type { SqlError } from './failures.ts'
+import type { Exchange, Form, Prepared, WireLink } from './link.ts'
+import {
+  columnBytes,
+  formatAt,
+  fromServer,
+  readNumbers,
+  readText,
+  visitColumns,
+  type Output,
+} from './messages.ts'
+
+/** A link is often asked more than the client has asked, or has been answered already. */
+export interface View {
+  /** Whether ParseComplete is owed. */
+  readonly parse?: boolean
+  /** Whether BindComplete is owed. */
+  readonly bind?: boolean
+  /** What the client wants described; of a portal that is not bound yet, its statement is. */
+  readonly describe?: 'statement' | 'portal' | undefined
+  readonly formats?: Form
+  /** Gets the types of its parameters. */
+  readonly statement?: Prepared
+  /** A Query: it describes its rows unasked, and may copy. */
+  readonly isSimple?: boolean
+}
+
+export interface RelayOwner {
+  onParsed(): void
+  /** Only of those that drop prepared statements. */
+  onCommand(command: string): void
+  onCopyIn(): void
+}
+
+export class Relay implements Exchange {
+  /** While it answers. */
+  link: WireLink | undefined
+  /** While it waits for the rows of a COPY. */
+  isCopying = false
+  readonly #output: Output
+  readonly #owner: RelayOwner
+  #view: View = {}
+  #onEnd: ((error: SqlError | undefined) => void) | undefined
+
+  constructor(output: Output, owner: RelayOwner) {
+    this.#output = output
+    this.#owner = owner
+  }
+
+  /** Sends what is in the output of the link. */
+  start(link: WireLink, view: View, onEnd: (error: SqlError | undefined) => void): void {
+    this.link = link
+    this.#view = view
+    this.#onEnd = onEnd
+    link.send(this)
+  }
+
+  run(link: WireLink, view: View): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.start(link, view, (error) => (error === undefined ? resolve() : reject(error)))
+    })
+  }
+
+  onMessage(type: number, reader: ByteReader, start: number): void {
+    const end = reader.offset + reader.remaining
+    if (type !== fromServer.dataRow && !this.#isShown(type, reader, start)) return
+    this.#output.copy(reader.chunk, start, end)
+    if (type === fromServer.copyIn) this.#owner.onCopyIn()
+  }
+
+  onEnd(error: SqlError | undefined): void {
+    this.#output.settle()
+    this.link = undefined
+    this.isCopying = false
+    this.#onEnd!(error)
+  }
+
+  #isShown(type: number, reader: ByteReader, start: number): boolean {
+    const view = this.#view
+    switch (type) {
+      case fromServer.parseComplete:
+        this.#owner.onParsed()
+        return view.parse === true
+      case fromServer.bindComplete:
+        return view.bind === true
+      case fromServer.parameterDescription:
+        view.statement!.foundTypes = readNumbers(reader, 'u32')
+        return view.describe === 'statement'
+      case fromServer.rowDescription:
+        if (view.formats !== undefined) setFormats(reader.chunk, start, view.formats)
+        return view.isSimple === true || view.describe !== undefined
+      case fromServer.noData:
+        return view.describe !== undefined
+      case fromServer.commandComplete:
+        // DEALLOCATE ALL and DISCARD ALL begin with D.
+        if (reader.chunk[reader.offset] === 0x44) this.#owner.onCommand(readText(reader))
+        return true
+      case fromServer.copyIn:
+        // Nobody could tell whether the server has skipped the Sync that was sent behind it.
+        if (view.isSimple !== true) throw new Error('a prepared COPY must begin with that word')
+        this.isCopying = true
+    }
+    return true
+  }
+}
+
+function setFormats(message: Buffer, start: number, formats: Form): void {
+  visitColumns(message, start, (bytes, offset, index) => {
+    bytes.writeUInt16BE(formatAt(formats, index), offset + columnBytes - 2)
+  })
+}

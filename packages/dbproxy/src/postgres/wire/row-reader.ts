@@ -1,0 +1,134 @@
+/** The answer of one link for the engine. Rows stay the bytes of a DataRow, cut before the hidden cells. */
+import type { ByteReader } from '@settee/wire'
+import type { Cell, Column, LinkReader, LinkRow, Summary } from '../../engine/ports.ts'
+import type { SqlError } from './failures.ts'
+import { columnBytes, fromServer, headerBytes, readText } from './messages.ts'
+
+interface Valve {
+  hold(holder: object): void
+  release(holder: object): void
+}
+
+/** With more than this unread, the server has to wait. */
+const maxWaitingBytes = 256 * 1024
+/** What a row costs beside its bytes. */
+export const rowOverheadBytes = 128
+const noBytes = Buffer.alloc(0)
+
+export class RowReader implements LinkReader<Buffer, Buffer> {
+  head: Buffer | undefined
+  hiddenColumns: Column[] = []
+  summary: Summary = { command: '', count: undefined }
+  readonly #link: Valve
+  readonly #hiddenCount: number
+  #rows: LinkRow<Buffer>[] = []
+  #waitingBytes = 0
+  #isDescribed = false
+  #isDropped = false
+  #hasEnded = false
+  #error: SqlError | undefined
+  #change: PromiseWithResolvers<void> | undefined
+
+  /** @param hiddenCount Infinity for all. */
+  constructor(link: Valve, hiddenCount: number) {
+    this.#link = link
+    this.#hiddenCount = hiddenCount
+  }
+
+  async opened(): Promise<this> {
+    while (!this.#isDescribed && !this.#hasEnded) await this.#changed()
+    if (!this.#isDescribed && this.#error !== undefined) throw this.#error
+    return this
+  }
+
+  async read(): Promise<readonly LinkRow<Buffer>[]> {
+    while (this.#rows.length === 0 && !this.#hasEnded) await this.#changed()
+    if (this.#rows.length === 0 && this.#error !== undefined) throw this.#error
+    return this.#take()
+  }
+
+  async close(): Promise<void> {
+    this.#isDropped = true
+    this.#take()
+    while (!this.#hasEnded) await this.#changed()
+  }
+
+  onMessage(type: number, reader: ByteReader, start: number): void {
+    if (type === fromServer.dataRow) {
+      if (!this.#isDropped) this.#addRow(reader, start)
+    } else if (type === fromServer.rowDescription) {
+      this.#describe(reader, start)
+    } else if (type === fromServer.commandComplete) {
+      const [, command, count] = /^(.*?)(?: (\d+))*$/.exec(readText(reader))!
+      this.summary = { command: command!, count: count === undefined ? undefined : Number(count) }
+    } else if (type === fromServer.copyIn) {
+      throw new Error('COPY cannot be part of a statement for several shards')
+    }
+  }
+
+  onEnd(error: SqlError | undefined): void {
+    this.#hasEnded = true
+    this.#error = error
+    this.#link.release(this)
+    this.#wake()
+  }
+
+  #describe(reader: ByteReader, start: number): void {
+    const count = reader.u16()
+    const shownCount = Math.max(0, count - this.#hiddenCount)
+    for (let index = 0; index < shownCount; index++) {
+      readText(reader)
+      reader.skip(columnBytes)
+    }
+    this.head = cut(reader, start, shownCount)
+    this.hiddenColumns = []
+    while (reader.remaining > 0) {
+      const name = readText(reader)
+      this.hiddenColumns.push({ name, type: reader.raw(columnBytes).readUInt32BE(6) })
+    }
+    this.#isDescribed = true
+    this.#wake()
+  }
+
+  #addRow(reader: ByteReader, start: number): void {
+    const sizeBytes = reader.remaining
+    const shownCount = Math.max(0, reader.u16() - this.#hiddenCount)
+    for (let index = 0; index < shownCount; index++) reader.skip(Math.max(0, reader.i32()))
+    const row = this.#hiddenCount === Infinity ? noBytes : cut(reader, start, shownCount)
+    const hidden: Cell[] = []
+    while (reader.remaining > 0) {
+      const cellBytes = reader.i32()
+      hidden.push(cellBytes < 0 ? null : reader.utf8(cellBytes))
+    }
+    this.#rows.push({ row, hidden, sizeBytes })
+    this.#waitingBytes += sizeBytes + rowOverheadBytes
+    if (this.#waitingBytes > maxWaitingBytes) this.#link.hold(this)
+    this.#wake()
+  }
+
+  #take(): LinkRow<Buffer>[] {
+    const rows = this.#rows
+    this.#rows = []
+    this.#waitingBytes = 0
+    this.#link.release(this)
+    return rows
+  }
+
+  #changed(): Promise<void> {
+    return (this.#change ??= Promise.withResolvers()).promise
+  }
+
+  #wake(): void {
+    this.#change?.resolve()
+    this.#change = undefined
+  }
+}
+
+/** A copy of the message up to where the reader stands, which has `count` columns. */
+function cut(reader: ByteReader, start: number, count: number): Buffer {
+  const message = Buffer.allocUnsafe(reader.offset - start)
+  reader.chunk.copy(message, 0, start, reader.offset)
+  message.writeInt32BE(message.length - 1, 1)
+  message.writeUInt16BE(count, headerBytes)
+  return message
+}

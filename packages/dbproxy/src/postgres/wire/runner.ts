@@ -1,0 +1,330 @@
+/**
+ * Runs what the messages of a client ask for. A method returns a promise when it has to wait for the
+ * engine; on the hot path it returns nothing, and leaves the relay running.
+ *
+ * Parse, Bind, Describe and Execute that belong together are one request to the server that has the
+ * rows. A Parse or Describe by itself goes to any server that knows the tables.
+ */
+import type { Session } from '../../engine/ports.ts'
+import { Cursor, maxParkedBytes } from './cursor.ts'
+import { protocolViolation, sqlError, type SqlError } from './failures.ts'
+import type { Form, Prepared, WireLink } from './link.ts'
+import { fromClient, fromServer, readSql, readText, target } from './messages.ts'
+import type { Peer } from './peer.ts'
+import { Relay, type RelayOwner, type View } from './relay.ts'
+import { fillTypes, Shelf, type Portal } from './shelf.ts'
+
+export type WireSession = Session<Form, Buffer, Buffer, WireLink>
+export type Work = Promise<void> | undefined
+
+const none: readonly never[] = []
+const simple: View = { isSimple: true }
+/** The engine's statements would replace a portal without a name while it waits on a server. */
+const waitingPortal = 'settee portal'
+const deallocation = /^\s*deallocate\s+(?:prepare\s+)?(?:"([^"]+)"|([\w$]+))[\s;]*$/i
+
+export class Runner implements RelayOwner {
+  readonly relay: Relay
+  readonly #peer: Peer
+  readonly #session: WireSession
+  readonly #shelf: Shelf
+  readonly #goOn: (error?: SqlError) => void
+  /** It is forgotten if an error comes before its ParseComplete. */
+  #unchecked: Prepared | undefined
+  #cursor: Cursor | undefined
+  #isImplicit = false
+  /** BEGIN has made the implicit transaction an ordinary one. */
+  #hasBegun = false
+
+  /** @param goOn is called when the hot path has ended, or a COPY wants rows. */
+  constructor(
+    peer: Peer,
+    session: WireSession,
+    maxBytes: number,
+    goOn: (error?: SqlError) => void,
+  ) {
+    this.relay = new Relay(peer.output, this)
+    this.#peer = peer
+    this.#session = session
+    this.#shelf = new Shelf(() => session.links, maxBytes)
+    this.#goOn = goOn
+  }
+
+  query(): Work {
+    const text = readSql(this.#peer.bodyOf(this.#peer.take()))
+    this.#shelf.dropStatement('')
+    this.#shelf.dropPortal('')
+    const link = this.#route(text, none)
+    if (link === undefined) return this.#runText(text)
+    link.query(text)
+    return void this.relay.start(link, simple, this.#goOn)
+  }
+
+  parse(): Work {
+    const peer = this.#peer
+    const statement = this.#shelf.addStatement(peer.bodyOf(peer.take()))
+    this.#unchecked = statement
+    const next = peer.peek()
+    if (next?.type === fromClient.bind) {
+      const body = peer.bodyOf(next)
+      readText(body)
+      if (readText(body) === statement.name) return this.bind(true)
+    }
+    const isDescribed = this.#isNext(0, fromClient.describe, statement.name, target.statement)
+    if (isDescribed) peer.take()
+    return this.#ask(statement, { parse: true, describe: isDescribed ? 'statement' : undefined })
+  }
+
+  /** @param parse whether ParseComplete is owed. */
+  bind(parse: boolean): Work {
+    const peer = this.#peer
+    const portal = this.#shelf.addPortal(peer.bodyOf(peer.take()))
+    const isDescribed = this.#isNext(0, fromClient.describe, portal.name, target.portal)
+    if (this.#isNext(isDescribed ? 1 : 0, fromClient.execute, portal.name)) {
+      if (isDescribed) peer.take()
+      return this.execute({ parse, bind: true, describe: isDescribed ? 'portal' : undefined })
+    }
+    const acknowledge = (): void => peer.output.message(fromServer.bindComplete)
+    return parse ? this.#ask(portal.statement, { parse }).then(acknowledge) : void acknowledge()
+  }
+
+  describe(): Work {
+    const { kind, name } = this.#takeTarget()
+    if (kind === target.statement) {
+      return this.#ask(this.#shelf.statement(name), { describe: 'statement' })
+    }
+    const portal = this.#shelf.portals.get(name)
+    if (portal === undefined) return this.#describeDeclared(name)
+    return this.#ask(portal.statement, { describe: 'portal', formats: portal.formats })
+  }
+
+  /** @param view what is owed for the messages before it. */
+  execute(view: View): Work {
+    const body = this.#peer.bodyOf(this.#peer.take())
+    const name = readText(body)
+    const maxRows = Math.max(0, body.i32())
+    const portal = this.#shelf.portals.get(name)
+    if (portal === undefined) throw sqlError('34000', `portal "${name}" does not exist`)
+    if (portal.passed !== undefined || portal.cursor !== undefined) {
+      return this.#fetch(portal, maxRows)
+    }
+    if (!this.#isLastOfBatch()) this.#beginImplicit()
+    const link = fillTypes(portal) ? this.#route(portal.statement.text, portal.values) : undefined
+    if (link === undefined) return this.#runPortal(portal, maxRows, view)
+    return void this.relay.start(link, this.#request(link, portal, maxRows, view), this.#goOn)
+  }
+
+  close(): Work {
+    const { kind, name } = this.#takeTarget()
+    this.#peer.output.message(fromServer.closeComplete)
+    if (kind === target.statement) return void this.#shelf.dropStatement(name)
+    const cursor = this.#shelf.portals.get(name)?.cursor
+    this.#shelf.dropPortal(name)
+    return cursor?.close()
+  }
+
+  /** What has to be done before ReadyForQuery; to be called until it returns nothing. */
+  finish(): Work {
+    const isOver = this.#session.status === 'I' || (this.#isImplicit && !this.#hasBegun)
+    if (isOver && this.#cursor?.isOpen === true) return this.#cursor.close()
+    if (this.#isImplicit) {
+      this.#isImplicit = false
+      return this.#session.endImplicit()
+    }
+    if (isOver) this.#shelf.dropPortals()
+    if (isOver) this.#cursor = undefined
+    return undefined
+  }
+
+  fail(error: unknown): void {
+    if (this.#unchecked !== undefined) this.#shelf.dropStatement(this.#unchecked.name)
+    this.#unchecked = undefined
+    this.#session.fail(error)
+  }
+
+  /** The client has gone. */
+  leave(): void {
+    this.#session.reset()
+    void this.#cursor?.close()
+  }
+
+  onParsed(): void {
+    this.#unchecked = undefined
+  }
+
+  onCommand(command: string): void {
+    if (command === 'DEALLOCATE ALL' || command === 'DISCARD ALL') this.#shelf.dropStatements()
+    if (command === 'BEGIN' || command === 'START TRANSACTION') this.#hasBegun = true
+  }
+
+  onCopyIn(): void {
+    this.#goOn()
+  }
+
+  #route(text: string, values: readonly unknown[]): WireLink | undefined {
+    if (this.#cursor?.isOpen === true || deallocation.test(text)) return undefined
+    return this.#session.route(text, values)
+  }
+
+  async #runText(text: string): Promise<void> {
+    await this.#park()
+    if (this.#deallocate(text, simple)) return
+    const outcome = await this.#session.run({ text, values: none, form: none })
+    if (outcome.kind === 'pass') {
+      outcome.link.query(text)
+      await this.relay.run(outcome.link, simple)
+    } else if (outcome.kind === 'read') {
+      if (outcome.reader.head !== undefined) this.#peer.output.copy(outcome.reader.head)
+      await this.#send(new Cursor(outcome.reader), 0)
+    } else {
+      for (const part of outcome.texts) {
+        this.#beginImplicit()
+        await this.#runText(part)
+        await this.#peer.pour()
+      }
+    }
+  }
+
+  async #runPortal(portal: Portal, maxRows: number, owed: View): Promise<void> {
+    const { statement, values, formats } = portal
+    let view = owed
+    // A statement with a name outlives an error of its execution, so the two must be told apart.
+    if (!fillTypes(portal) || (view.parse === true && statement.name !== '')) {
+      await this.#ask(statement, { parse: view.parse === true })
+      fillTypes(portal)
+      view = { ...view, parse: false }
+    }
+    await this.#park()
+    if (this.#deallocate(statement.text, view)) return
+    const outcome = await this.#session.run({ text: statement.text, values, form: formats })
+    if (outcome.kind === 'many') {
+      throw sqlError('42601', 'cannot insert multiple commands into a prepared statement')
+    }
+    if (outcome.kind === 'pass') {
+      return this.relay.run(outcome.link, this.#request(outcome.link, portal, maxRows, view))
+    }
+    this.#acknowledge(view, outcome.reader.head)
+    portal.cursor = new Cursor(outcome.reader)
+    return this.#send(portal.cursor, maxRows)
+  }
+
+  /** Writes the request for a portal to its link; returns the view of the answer. */
+  #request(link: WireLink, portal: Portal, maxRows: number, view: View): View {
+    const { statement, bind } = portal
+    const name = portal.name === '' && maxRows > 0 ? waitingPortal : portal.name
+    portal.passed = { link, name }
+    if (portal.values.length === 0 && /^\s*copy\b/i.test(statement.text)) {
+      this.#acknowledge(view, undefined)
+      link.query(statement.text)
+      return simple
+    }
+    const { output } = link
+    link.parse(statement, view.parse === true)
+    const writer = output.begin(fromClient.bind)
+    output.text(name)
+    writer.raw(bind.chunk.subarray(bind.start, bind.end))
+    output.end()
+    if (view.describe !== undefined) output.about(fromClient.describe, target.portal, name)
+    output.execute(name, maxRows)
+    output.message(fromClient.sync)
+    return view
+  }
+
+  /** More of a portal that has run. */
+  async #fetch({ cursor, passed }: Portal, maxRows: number): Promise<void> {
+    if (this.#session.status === 'E') {
+      throw sqlError('25P02', 'the transaction has failed; roll it back')
+    }
+    if (cursor !== undefined) return this.#send(cursor, maxRows)
+    const { link, name } = passed!
+    if (name === '') return this.#peer.output.message(fromServer.commandComplete, 'SELECT 0')
+    await this.#park()
+    link.output.execute(name, maxRows)
+    link.output.message(fromClient.sync)
+    return this.relay.run(link, {})
+  }
+
+  async #send(cursor: Cursor, maxRows: number): Promise<void> {
+    if (cursor.isOpen) this.#cursor = cursor
+    const command = await cursor.send(this.#peer, maxRows)
+    if (command !== undefined) this.onCommand(command)
+  }
+
+  /** Has a server parse and describe a statement. */
+  async #ask(statement: Prepared, view: View): Promise<void> {
+    await this.#park()
+    const link = await this.#session.linkToDescribe(statement.text)
+    link.parse(statement, view.parse === true)
+    link.output.about(fromClient.describe, target.statement, statement.name)
+    link.output.message(fromClient.sync)
+    await this.relay.run(link, { ...view, statement })
+  }
+
+  /** A cursor of DECLARE is a portal too. */
+  async #describeDeclared(name: string): Promise<void> {
+    await this.#park()
+    const link = await this.#session.linkToDescribe('SELECT 1')
+    link.output.about(fromClient.describe, target.portal, name)
+    link.output.message(fromClient.sync)
+    await this.relay.run(link, { describe: 'portal' })
+  }
+
+  /** The session runs one statement at a time, so the rest of a portal that waits is read ahead. */
+  async #park(): Promise<void> {
+    const open = this.#cursor
+    if (open?.isOpen !== true) return
+    const cursors = Array.from(this.#shelf.portals.values(), ({ cursor }) => cursor)
+    const usedBytes = cursors.reduce((sum, cursor) => sum + (cursor?.parkedBytes ?? 0), 0)
+    await (cursors.includes(open) ? open.park(maxParkedBytes - usedBytes) : open.close())
+  }
+
+  /** Of one statement of the protocol, which not each server knows. */
+  #deallocate(text: string, view: View): boolean {
+    const [, quoted, bare] = deallocation.exec(text) ?? none
+    const name = quoted ?? bare?.toLowerCase()
+    if (name === undefined || !this.#shelf.has(name) || this.#session.status === 'E') return false
+    this.#shelf.dropStatement(name)
+    this.#acknowledge(view, undefined)
+    this.#peer.output.message(fromServer.commandComplete, 'DEALLOCATE')
+    return true
+  }
+
+  #acknowledge(view: View, head: Buffer | undefined): void {
+    const { output } = this.#peer
+    this.#unchecked = undefined
+    if (view.parse === true) output.message(fromServer.parseComplete)
+    if (view.bind === true) output.message(fromServer.bindComplete)
+    if (view.describe === undefined) return
+    if (head === undefined) output.message(fromServer.noData)
+    else output.copy(head)
+  }
+
+  #beginImplicit(): void {
+    if (this.#session.status !== 'I') return
+    this.#session.beginImplicit()
+    this.#isImplicit = true
+    this.#hasBegun = false
+  }
+
+  /** Then the statement needs no transaction around it, and may be one that allows none. */
+  #isLastOfBatch(): boolean {
+    for (let index = 0; ; index++) {
+      const type = this.#peer.peek(index)?.type
+      if (type !== fromClient.flush && type !== fromClient.close) return type === fromClient.sync
+    }
+  }
+
+  #isNext(index: number, type: number, name: string, kind?: number): boolean {
+    const message = this.#peer.peek(index)
+    if (message?.type !== type) return false
+    const body = this.#peer.bodyOf(message)
+    return (kind === undefined || body.u8() === kind) && readText(body) === name
+  }
+
+  #takeTarget(): { kind: number; name: string } {
+    const body = this.#peer.bodyOf(this.#peer.take())
+    const kind = body.u8()
+    if (kind === target.statement || kind === target.portal) return { kind, name: readText(body) }
+    throw protocolViolation('Describe and Close are for a statement or a portal')
+  }
+}

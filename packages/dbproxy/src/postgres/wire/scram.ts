@@ -1,0 +1,77 @@
+/** The server's side of SCRAM-SHA-256 (RFC 5802, RFC 7677), without channel binding. */
+import { createHash, createHmac, pbkdf2, randomBytes, timingSafeEqual } from 'node:crypto'
+import { promisify } from 'node:util'
+import { protocolViolation } from './failures.ts'
+
+export interface Verifier {
+  readonly salt: Buffer
+  readonly storedKey: Buffer
+  readonly serverKey: Buffer
+}
+
+export interface Challenge {
+  readonly text: string
+  /** The server's own proof, if the client's is right. */
+  check(answer: string): string | undefined
+}
+
+export const mechanism = 'SCRAM-SHA-256'
+const iterations = 4096
+
+/** A name that nobody has gets a verifier too, with a salt that stays, and no password fits it. */
+export async function createVerifiers(
+  users: Readonly<Record<string, string>>,
+): Promise<(user: string) => Verifier> {
+  const secret = randomBytes(32)
+  const saltOf = (user: string): Buffer => sign(secret, user).subarray(0, 16)
+  const nobody = { storedKey: randomBytes(32), serverKey: randomBytes(32) }
+  const keys = new Map<string, Omit<Verifier, 'salt'>>()
+  for (const [user, password] of Object.entries(users)) {
+    const salted = await promisify(pbkdf2)(
+      prepare(password),
+      saltOf(user),
+      iterations,
+      32,
+      'sha256',
+    )
+    keys.set(user, {
+      storedKey: hash(sign(salted, 'Client Key')),
+      serverKey: sign(salted, 'Server Key'),
+    })
+  }
+  return (user) => ({ salt: saltOf(user), ...(keys.get(user) ?? nobody) })
+}
+
+export function challenge({ salt, storedKey, serverKey }: Verifier, first: string): Challenge {
+  const [, header, bare, ownNonce] = /^([ny],,)(n=[^,]*,r=([!-+\--~]+)(?:,.*)?)$/.exec(first) ?? []
+  if (header === undefined) throw protocolViolation('the first message of SCRAM cannot be read')
+  const nonce = `${ownNonce}${randomBytes(18).toString('base64')}`
+  const text = `r=${nonce},s=${salt.toString('base64')},i=${iterations}`
+  function check(answer: string): string | undefined {
+    const proofAt = answer.lastIndexOf(',p=')
+    if (!answer.startsWith(`c=${btoa(header!)},r=${nonce},`) || proofAt < 0) return undefined
+    const said = `${bare},${text},${answer.slice(0, proofAt)}`
+    const proof = Buffer.from(answer.slice(proofAt + 3), 'base64')
+    const signature = sign(storedKey, said)
+    const clientKey = proof.map((byte, index) => byte ^ (signature[index] ?? 0))
+    if (!timingSafeEqual(hash(clientKey), storedKey)) return undefined
+    return `v=${sign(serverKey, said).toString('base64')}`
+  }
+  return { text, check }
+}
+
+/** What SASLprep (RFC 4013) changes in a password that it allows. */
+function prepare(password: string): string {
+  return password
+    .replace(/[\p{Zs}\u200b]/gu, ' ')
+    .replace(/[\u00ad\u1806\u2060\ufeff]|\u034f|\u200c|\u200d|[\u180b-\u180d]|[\ufe00-\ufe0f]/g, '')
+    .normalize('NFKC')
+}
+
+function sign(key: Buffer, text: string): Buffer {
+  return createHmac('sha256', key).update(text).digest()
+}
+
+function hash(bytes: Uint8Array): Buffer {
+  return createHash('sha256').update(bytes).digest()
+}

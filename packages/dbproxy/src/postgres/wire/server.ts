@@ -1,0 +1,49 @@
+/** The door for all that speaks the protocol of PostgreSQL. */
+import {
+  checkAccess,
+  openPort,
+  type Guest,
+  type ProxyOptions,
+  type ProxyPort,
+} from '../../proxy/port.ts'
+import { Conversation } from './conversation.ts'
+import { logIn, type Desk } from './login.ts'
+import { Peer } from './peer.ts'
+import { createVerifiers } from './scram.ts'
+
+/**
+ * Serves an engine whose pools are those of `pg`. Each client gets connections of its own, made
+ * with the settings of these pools and those of its startup message; the database that it names is
+ * ignored.
+ *
+ * @throws SETTEE_DBPROXY_BAD_OPTION, SETTEE_WIRE_LISTEN_FAILED.
+ */
+export async function listenPostgres(options: ProxyOptions): Promise<ProxyPort> {
+  const name = 'the proxy for PostgreSQL'
+  checkAccess(name, options)
+  const verifierOf = await createVerifiers(options.users)
+  const desk: Desk = { hasTls: options.tls !== undefined, verifierOf }
+  const byKey = new Map<string, Conversation>()
+
+  async function serve(guest: Guest, peer: Peer, visit: { drain(): void }): Promise<void> {
+    const wish = await logIn(peer, guest, desk)
+    if (wish.kind === 'cancel') {
+      // Clients take the end of this connection as the sign that their next statement is safe.
+      await byKey.get(wish.key)?.cancel()
+      return peer.end()
+    }
+    const conversation = new Conversation(peer, options, wish.settings, guest.maxMessageBytes)
+    visit.drain = () => conversation.drain()
+    const key = await conversation.greet()
+    if (peer.isClosed) return
+    byKey.set(key, conversation)
+    guest.socket.once('close', () => byKey.delete(key))
+  }
+
+  return openPort(name, options, (guest) => {
+    const peer = new Peer(guest, options.clock)
+    const visit = { drain: () => peer.end() }
+    serve(guest, peer, visit).catch((error: unknown) => peer.end(error))
+    return visit
+  })
+}

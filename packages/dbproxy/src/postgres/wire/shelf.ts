@@ -1,0 +1,146 @@
+/** The prepared statements and the portals of one client. They have the same names on the servers. */
+import type { ByteReader } from '@settee/wire'
+import type { Cursor } from './cursor.ts'
+import { protocolViolation, sqlError } from './failures.ts'
+import type { Form, Prepared, WireLink } from './link.ts'
+import { formatAt, fromClient, readNumbers, readSql, readText, target } from './messages.ts'
+import type { Message } from './peer.ts'
+import { firstOwnOid, type Parameter } from './values.ts'
+
+export interface Portal {
+  readonly name: string
+  readonly statement: Prepared
+  readonly values: readonly Parameter[]
+  readonly formats: Form
+  /** The Bind, from the name of the statement on. */
+  readonly bind: Message
+  /** Once it has run on one server. */
+  passed: { readonly link: WireLink; readonly name: string } | undefined
+  /** Once the engine has run it. */
+  cursor: Cursor | undefined
+}
+
+const maxStatements = 10_000
+const maxPortals = 1000
+
+export class Shelf {
+  readonly portals: Map<string, Portal> = new Map()
+  readonly #statements = new Map<string, Prepared>()
+  readonly #links: () => readonly WireLink[]
+  readonly #maxBytes: number
+  #namedBytes = 0
+
+  /** @param maxBytes of all that has a name. */
+  constructor(links: () => readonly WireLink[], maxBytes: number) {
+    this.#links = links
+    this.#maxBytes = maxBytes
+  }
+
+  has(name: string): boolean {
+    return this.#statements.has(name)
+  }
+
+  statement(name: string): Prepared {
+    const statement = this.#statements.get(name)
+    if (statement !== undefined) return statement
+    throw sqlError('26000', `prepared statement "${name}" does not exist`)
+  }
+
+  /** @param body of a Parse. */
+  addStatement(body: ByteReader): Prepared {
+    const name = readText(body)
+    const statement = { name, text: readSql(body), types: readNumbers(body, 'u32') }
+    if (name !== '') {
+      if (this.has(name)) throw sqlError('42P05', `prepared statement "${name}" already exists`)
+      this.#charge(sizeOf(statement), this.#statements.size >= maxStatements)
+    }
+    this.#statements.set(name, statement)
+    return statement
+  }
+
+  /** @param body of a Bind. */
+  addPortal(body: ByteReader): Portal {
+    const name = readText(body)
+    const { chunk, offset: start } = body
+    const bind = { type: fromClient.bind, chunk, start, end: start + body.remaining }
+    const statement = this.statement(readText(body))
+    const valueFormats = readNumbers(body, 'u16')
+    const values: Parameter[] = []
+    for (let index = 0, count = body.u16(); index < count; index++) {
+      const sizeBytes = body.i32()
+      const isBinary = formatAt(valueFormats, index) === 1
+      const type = statement.types[index] ?? 0
+      values.push({ chunk, offset: body.offset, sizeBytes, isBinary, type })
+      if (sizeBytes !== -1) body.skip(sizeBytes)
+    }
+    if (valueFormats.length > 1 && valueFormats.length !== values.length) {
+      throw protocolViolation('a Bind has not as many formats as parameters')
+    }
+    const formats = readNumbers(body, 'u16')
+    if (name === '') this.dropPortal('')
+    else if (this.portals.has(name)) throw sqlError('42P03', `portal "${name}" already exists`)
+    else this.#charge(name.length + bind.end - start, this.portals.size >= maxPortals)
+    const portal = { name, statement, values, formats, bind, passed: undefined, cursor: undefined }
+    this.portals.set(name, portal)
+    return portal
+  }
+
+  dropStatement(name: string): void {
+    const statement = this.#statements.get(name)
+    if (statement === undefined) return
+    this.#statements.delete(name)
+    if (name === '') return
+    this.#namedBytes -= sizeOf(statement)
+    for (const link of this.#links()) link.forget(name)
+    // One that has not run would have its statement parsed again, and nobody would close that.
+    for (const portal of this.portals.values()) {
+      const hasRun = portal.passed !== undefined || portal.cursor !== undefined
+      if (portal.statement === statement && !hasRun) this.dropPortal(portal.name)
+    }
+  }
+
+  dropStatements(): void {
+    for (const name of this.#statements.keys()) if (name !== '') this.dropStatement(name)
+  }
+
+  dropPortal(name: string): void {
+    const portal = this.portals.get(name)
+    if (portal === undefined) return
+    this.portals.delete(name)
+    const { bind, passed } = portal
+    if (name !== '') this.#namedBytes -= name.length + bind.end - bind.start
+    if (passed === undefined || passed.name === '') return
+    passed.link.output.about(fromClient.close, target.portal, passed.name)
+  }
+
+  dropPortals(): void {
+    if (this.portals.size > 0) for (const name of this.portals.keys()) this.dropPortal(name)
+  }
+
+  #charge(sizeBytes: number, isFull: boolean): void {
+    if (isFull || this.#namedBytes + sizeBytes > this.#maxBytes) {
+      throw sqlError(
+        '54000',
+        `a connection may have ${maxStatements} prepared statements and ${maxPortals} portals, ` +
+          `of ${this.#maxBytes} bytes together; close some`,
+      )
+    }
+    this.#namedBytes += sizeBytes
+  }
+}
+
+/** Binary values mean nothing without a type. @returns false when a server has to be asked first. */
+export function fillTypes({ values, statement }: Portal): boolean {
+  for (let index = 0; index < values.length; index++) {
+    const value = values[index]!
+    if (!value.isBinary || value.type !== 0) continue
+    if (statement.foundTypes === undefined) return false
+    const type = statement.foundTypes[index] ?? 0
+    if (type < firstOwnOid) value.type = type
+  }
+  return true
+}
+
+function sizeOf({ name, text, types }: Prepared): number {
+  return name.length + text.length + types.length * 4
+}
