@@ -13,7 +13,9 @@ const debianPackages: Readonly<Record<string, string>> = {
   'mariadb-client-core': 'makes the files of a new MariaDB',
   'mariadb-server-core': 'is the database of the MySQL tests',
   openssl: 'makes the certificates of the TLS tests',
+  'postgresql-client': 'has psql, a client of the database proxy',
   'redis-server': 'is the store of BullMQ, a peer of the scheduler',
+  sysbench: 'is the load of the benchmark of the database proxy',
 }
 
 const installCommand = `apt-get update && apt-get install -y --no-install-recommends`

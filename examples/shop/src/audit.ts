@@ -15,6 +15,8 @@ export interface Audit {
   /** Orders that are in some databases and not in others, at most ten. */
   readonly halfDone: readonly string[]
   readonly isConserved: boolean
+  /** Orders in each of their databases, of which only `--db sharded` has several. */
+  readonly orderCounts: readonly number[]
   readonly shippedCount: number
   /** Shipped twice, never, or without an order; at most ten. */
   readonly wronglyShipped: readonly string[]
@@ -40,6 +42,7 @@ export async function auditShop(databases: Databases): Promise<Audit> {
   const left = await sumOf(databases, 'stock', 'SELECT SUM(quantity) AS total FROM stock')
   const money = await sumOf(databases, 'account', 'SELECT SUM(balance) AS total FROM accounts')
   const [undoRowCount, defenceRowCount] = await countUndoRows(databases)
+  const counts = await databases.query('order', 'SELECT COUNT(*) AS total FROM orders')
   const moved = sum(movements, 'quantity')
   const paid = sum(entries, 'amount')
   return {
@@ -50,6 +53,7 @@ export async function auditShop(databases: Databases): Promise<Audit> {
       money + paid === startTotals.balance &&
       sum(orders, 'amount') === paid &&
       sum(orders, 'quantity') === moved,
+    orderCounts: counts.map((row) => Number(row['total'])),
     shippedCount: sum(shipments, 'times'),
     wronglyShipped: [...notOnce(orders, shipments)].slice(0, 10),
     undoRowCount,
@@ -100,8 +104,8 @@ async function sumOf(
   name: Parameters<Databases['query']>[0],
   sql: string,
 ): Promise<number> {
-  const [row] = await databases.query(name, sql)
-  return Number(row!['total'])
+  const rows = await databases.query(name, sql)
+  return rows.reduce((total, row) => total + Number(row['total']), 0)
 }
 
 /** Undo rows of committed branches go in the background: they get a moment. */

@@ -13,6 +13,7 @@ import { xa as xaPostgres } from '@settee/xa/postgres'
 import { createPool } from 'mysql2/promise'
 import { Pool } from 'pg'
 import { createMysqlDatabase } from './mysql-database.ts'
+import { shardOrders } from './shards.ts'
 
 export interface QueryResult {
   readonly rows: readonly Readonly<Record<string, unknown>>[]
@@ -35,7 +36,8 @@ const databaseKey = Symbol('database')
 /**
  * The database of this process: DATABASE_URL is `sqlite:/path/of/file`, `postgres://…` or
  * `mysql://…`. What it changes inside of a global transaction is undone with it: by an undo log, or
- * with DATABASE_MODE=xa by the database server itself.
+ * with DATABASE_MODE=xa by the database server itself. Several URLs, with spaces between them, are
+ * the shards of the orders.
  */
 export function openDatabase(house: House): Database {
   // One pool for all modules of a service.
@@ -51,8 +53,11 @@ function connect(house: House): Database {
     const pool = createPool({ uri: url, connectionLimit })
     return createMysqlDatabase(isXa ? xaMysql(tx, pool) : atMysql(tx, pool))
   }
-  const pool = new Pool({ connectionString: url, max: connectionLimit })
-  // Without a listener the end of an idle connection would be the end of the process.
-  pool.on('error', () => {})
-  return (isXa ? xaPostgres(tx, pool) : atPostgres(tx, pool)) as Database
+  const pools = url.split(' ').map((connectionString) => {
+    const pool = new Pool({ connectionString, max: connectionLimit })
+    // Without a listener the end of an idle connection would be the end of the process.
+    pool.on('error', () => {})
+    return isXa ? xaPostgres(tx, pool) : atPostgres(tx, pool)
+  })
+  return (pools.length === 1 ? pools[0] : shardOrders(tx, pools)) as Database
 }

@@ -24,7 +24,7 @@ const schema = {
   db: {
     type: 'string',
     default: 'sqlite',
-    summary: 'sqlite, postgres, mariadb, mixed (both), or a postgres:// or mysql:// URL.',
+    summary: 'sqlite, postgres, mariadb, mixed (both), sharded, or a postgres:// or mysql:// URL.',
   },
   nodes: { type: 'integer', default: 1, summary: 'Control planes; several share a PostgreSQL.' },
   rolling: {

@@ -133,9 +133,11 @@ function report(findings: Findings): boolean {
   const harmedCount = (outcomes.get(refused) ?? 0) + (outcomes.get(wrongPrice) ?? 0)
   const purchases = bought.length
   const committed = audit.xidOfOrder.size
+  const shards = audit.orderCounts.length > 1 ? audit.orderCounts : undefined
   const checks: readonly Check[] = [
     ['purchases', String(purchases), true],
     ['committed', String(committed), committed > 0],
+    ...(shards ? [['orders on each shard', shards.join(' + '), true] as const] : []),
     ['rolled back', String(purchases - committed), true],
     // A caller that was told "bought" must find its order.
     ['told "bought"', String(confirmed.size), confirmed.isSubsetOf(audit.xidOfOrder)],
@@ -167,6 +169,7 @@ function report(findings: Findings): boolean {
       conserved: audit.isConserved && audit.halfDone.length === 0,
       undoRows: audit.undoRowCount,
       locks: doubt.lockCount,
+      shards: shards?.filter((count) => count > 0).length,
       shipped: audit.shippedCount,
       settled: findings.settlement.settledCount,
       ...findings.outside.counts,

@@ -25,7 +25,7 @@ import { seedSql } from './purchases.ts'
 import { arrived, delivery } from './services/delivery.ts'
 
 export interface ShopOptions extends ControlPlaneOptions {
-  /** `sqlite`, `postgres`, `mariadb`, `mixed` or a URL. */
+  /** `sqlite`, `postgres`, `mariadb`, `mixed`, `sharded` or a URL. */
   readonly db: string
   /** Whether the stock service runs twice, on one database. Default false. */
   readonly hasSecondStock?: boolean

@@ -7,6 +7,7 @@ describe('a bounded run', () => {
   for (const [db, description] of [
     ['mariadb', /databases: MariaDB \d+/],
     ['mixed', /databases: order on PostgreSQL \d.*stock on MariaDB \d.*account on PostgreSQL \d/],
+    ['sharded', /databases: order on 4 shards of PostgreSQL \d.*stock on PostgreSQL \d/],
   ] as const) {
     test(`on ${db} holds and ends with a line for machines`, async () => {
       const { code, output, errors } = await runOnce(`--db ${db}`)
@@ -14,7 +15,9 @@ describe('a bounded run', () => {
       assert.match(output, description)
       assert.match(output, /✓ +taken over +attempt \d+, fencing token \d+/)
       const last = JSON.parse(output.trim().split('\n').at(-1)!) as Record<string, unknown>
-      const { committed, rolledBack, killed, compensated, seconds: _seconds, ...others } = last
+      const { committed, rolledBack, killed, compensated, shards, seconds: _, ...others } = last
+      // Which purchases commit differs from run to run.
+      assert.ok(db === 'sharded' ? Number(shards) > 1 : shards === undefined, String(shards))
       // Who comes first is a matter of milliseconds.
       assert.deepEqual((killed as string[]).toSorted(), ['account', 'server', 'shipping'])
       assert.equal(Number(committed) + Number(rolledBack), 60)
@@ -41,7 +44,7 @@ describe('a bounded run', () => {
   }
 
   for (const [db, sentence] of [
-    ['oracle', /^settee shop: --db is "oracle", but must be sqlite, postgres, mariadb, mixed or/],
+    ['oracle', /^settee shop: --db is "oracle", but must be sqlite, postgres, mariadb, mixed,/],
     ['mysql://nobody@127.0.0.1:1/x', /^settee shop: MariaDB at 127\.0\.0\.1:1 cannot be used: .+/],
   ] as const) {
     test(`on ${db} says in one sentence what is wrong`, async () => {

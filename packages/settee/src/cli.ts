@@ -25,9 +25,11 @@ const commands: Readonly<Record<string, Command>> = {
   backup: (argv) => runBackup('backup', argv),
   restore: (argv) => runBackup('restore', argv),
   verify: async (argv) => (await import('./commands/verify.ts')).verifyChanges(argv),
+  dbproxy: async (argv) => (await import('./commands/dbproxy.ts')).runDbproxy(argv),
   schema: async () =>
     print(JSON.stringify(configJsonSchema(createControlPlane().settings), undefined, 2)),
-  help: async (argv) => print(helpText(argv)),
+  help: async (argv) =>
+    argv[0] === 'dbproxy' ? runCli([...argv, '--help']) : print(helpText(argv)),
   version: async () => print(version),
 }
 
@@ -46,7 +48,9 @@ export async function runCli(argv: readonly string[]): Promise<void> {
   try {
     const name = Object.hasOwn(aliases, given) ? aliases[given]! : given
     const command = Object.hasOwn(commands, name) ? commands[name] : undefined
-    if (rest.includes('--help') || rest.includes('-h')) print(helpText(argv))
+    // That one has a help of its own, which is loaded with it.
+    const wantsHelp = name !== 'dbproxy' && (rest.includes('--help') || rest.includes('-h'))
+    if (wantsHelp) print(helpText(argv))
     else if (command !== undefined) await command(rest)
     else if (name === 'tx' && rest[0] === 'check') await runDatabaseCheck(rest.slice(1))
     else if (name === 'login' && ['as', 'out'].includes(rest[0] ?? '')) {

@@ -28,6 +28,7 @@ Run:
   apply DIR    show how files differ from what runs, and bring them into force
   restore FILE write a backup into an empty folder and database
   tx check URL try AT and XA mode on your database, in a scratch schema
+  dbproxy      make many databases look like one; also explain, audit, move
   schema       print the JSON schema of a file for --config, for your editor
 
 Log in and audit:

@@ -14,7 +14,7 @@
  */
 import { spawn, spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { mkdtemp, mkdtempDisposable, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createMemoryJournal } from '@settee/journal'
@@ -47,6 +47,8 @@ export interface SuiteScene {
   readonly mode: Mode
   /** The clone. */
   readonly folder: string
+  /** The port at which the tests find the database of a URL, until they have ended. */
+  readonly reach: (url: string) => Promise<number>
   /**
    * Runs Node with `args` and waits for its end. The tests tell their outcomes by `record` of
    * in-test.ts; a process that fails without one counts as a failed test `name`.
@@ -102,13 +104,26 @@ async function runSuite(
   }
 }
 
+/** The tests with the bare driver, which finds its database through `reach`; default directly. */
+export async function runBare(
+  suite: DriverSuite,
+  suites: string,
+  reach?: SuiteScene['reach'],
+): Promise<Outcome[]> {
+  const folder = findClone(suite, suites)
+  installPackages(suites, suite.packages)
+  await using temporary = await mkdtempDisposable(join(tmpdir(), 'settee-drivers-'))
+  const outcomeFile = join(temporary.path, 'bare')
+  return await runMode(suite, folder, { mode: 'bare', coordinator: '', outcomeFile }, reach)
+}
+
 /** @throws with what to clone, and where. */
 function findClone({ repository, commit }: DriverSuite, suites: string): string {
   const name = repository.split('/')[1]!
   const url = `https://github.com/${repository}`
   const howTo =
     `git clone ${url} DIR/${name} && git -C DIR/${name} checkout ${commit}, ` +
-    'and say npm run interop -- drivers --suites DIR'
+    'and add --suites DIR'
   if (suites === '') throw new Error(`The tests of ${repository} are run from a clone: ${howTo}.`)
   const folder = join(suites, name)
   const head = spawnSync('git', ['-C', folder, 'rev-parse', 'HEAD']).stdout?.toString().trim()
@@ -135,12 +150,14 @@ async function runMode(
   suite: DriverSuite,
   folder: string,
   settings: TestSettings,
+  reach: SuiteScene['reach'] = async (url) => Number(new URL(url).port),
 ): Promise<Outcome[]> {
   const outcomes: Outcome[] = []
   let processes = 0
   await suite.run({
     mode: settings.mode,
     folder,
+    reach,
     async run(name, args, options = {}) {
       const outcomeFile = `${settings.outcomeFile}-${++processes}`
       await writeFile(outcomeFile, '')

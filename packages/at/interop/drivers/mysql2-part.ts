@@ -11,7 +11,7 @@ import {
   type SuiteScene,
 } from './driver-suite.ts'
 
-const suite: DriverSuite = {
+export const suite: DriverSuite = {
   name: 'mysql2',
   repository: 'sidorares/node-mysql2',
   commit: '928c3c511a0316713966ade2cf27e47285feb878',
@@ -32,16 +32,17 @@ const suite: DriverSuite = {
 
 export const runPart: RunPart = runnerOf(suite)
 
-async function runFiles({ folder, run }: SuiteScene): Promise<void> {
+async function runFiles({ folder, run, reach }: SuiteScene): Promise<void> {
   const server = await startTestMariadb()
   try {
     await server.createDatabase('test')
     const root = await server.connect({ database: 'test' })
     await root.query(mysqlUndoLogDdl())
+    const url = `mysql://${server.user}:${server.password}@${server.host}:${server.port}/test`
     const env = {
       CI: '1',
       MYSQL_HOST: server.host,
-      MYSQL_PORT: String(server.port),
+      MYSQL_PORT: String(await reach(url)),
       MYSQL_USER: server.user,
       MYSQL_PASSWORD: server.password,
       MYSQL_DATABASE: 'test',

@@ -12,7 +12,7 @@ import {
   type SuiteScene,
 } from './driver-suite.ts'
 
-const suite: DriverSuite = {
+export const suite: DriverSuite = {
   name: 'node-postgres',
   repository: 'brianc/node-postgres',
   commit: 'c9e57617bc92c2ded23a75345f50eadc527bd131',
@@ -35,16 +35,17 @@ export const runPart: RunPart = runnerOf(suite)
 /** Files with it end the connections of whoever is idle, also of other files. */
 const endsOthers = /pg_terminate_backend/
 
-async function runFiles({ folder, run }: SuiteScene): Promise<void> {
+async function runFiles({ folder, run, reach }: SuiteScene): Promise<void> {
   const server = await startTestPostgres()
   try {
     const database = 'suite'
     const pool = await server.createPool(database)
     await pool.query(postgresUndoLogDdl())
     const cwd = join(folder, 'packages/pg')
+    const url = `postgres://${server.user}:${server.password}@127.0.0.1:${server.port}/${database}`
     const env = {
       PGHOST: '127.0.0.1',
-      PGPORT: String(server.port),
+      PGPORT: String(await reach(url)),
       PGUSER: server.user,
       PGPASSWORD: server.password,
       PGDATABASE: database,

@@ -22,6 +22,11 @@ function record(file: string, { text, verdict, reason }: Finding): void {
   // A process may outlive its audit, which has then removed the file.
   const size = statSync(file, { throwIfNoEntry: false })?.size
   if (size === undefined || size >= maxAuditBytes) return
-  const line = { verdict, text: verdict === 'one' ? '' : text.slice(0, maxTextLength), reason }
+  const line = {
+    verdict,
+    text: verdict === 'one' ? '' : text.slice(0, maxTextLength),
+    // Without its literals the text has other positions.
+    reason: reason?.replace(/^at character \d+: /, ''),
+  }
   appendFileSync(file, `${JSON.stringify(line)}\n`)
 }

@@ -1,0 +1,16 @@
+/** `--db sharded`: the orders lie in several databases, and the order service does not notice. */
+import { defineRules } from '@settee/dbproxy'
+import type { Tx } from '@settee/tx'
+import type { Pool } from 'pg'
+import { sharded } from '@settee/dbproxy/postgres'
+
+export const rules = defineRules({
+  name: 'shop',
+  shards: ['s0', 's1', 's2', 's3'],
+  tables: { orders: { key: 'order_id', type: 'text', hash: ['s0', 's1', 's2', 's3'] } },
+})
+
+/** @param pools each under `at` or `xa`, in the order of the rules. */
+export function shardOrders(tx: Tx, [s0, s1, s2, s3]: readonly Pool[]): Pool {
+  return sharded({ rules, pools: { s0: s0!, s1: s1!, s2: s2!, s3: s3! }, tx })
+}

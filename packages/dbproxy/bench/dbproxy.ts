@@ -1,0 +1,21 @@
+/**
+ * `npm run bench -- dbproxy`: what sharding costs in the process, against the bare drivers; and on
+ * the wire under sysbench, against ShardingSphere-Proxy and a relay that only copies bytes.
+ */
+import { casesOf, createReport, type BenchOptions, type Row } from '@settee/bench'
+import { startEstate } from '../test/test-estate.ts'
+import { measureInProcess } from './dbproxy/in-process.ts'
+import { measureProxies } from './dbproxy/on-the-wire.ts'
+
+export async function run(options: BenchOptions): Promise<Row[]> {
+  const report = createReport('dbproxy', options)
+  const cases = casesOf(options, ['process', 'point-select', 'read-write'])
+  await using mariadb = await startEstate('mysql', { shardCount: 4 })
+  if (cases.includes('process')) {
+    await using postgres = await startEstate('postgres', { shardCount: 4 })
+    for (const estate of [postgres, mariadb]) await measureInProcess(estate, report, options)
+  }
+  const loads = cases.filter((name) => name !== 'process')
+  if (loads.length > 0) await measureProxies(mariadb, loads, report, options)
+  return report.rows()
+}

@@ -1,0 +1,77 @@
+/** A SELECT by key through `sharded`, and on the same databases through the bare pool that has the row. */
+import assert from 'node:assert/strict'
+import { fromAsync, measure, versionOf } from '@settee/bench'
+import type { BenchOptions, Figures, Report } from '@settee/bench'
+import { version } from '@settee/server'
+import mysql from 'mysql2/promise'
+import pg from 'pg'
+import { compileRules } from '../../src/core/layout.ts'
+import type { Rules } from '../../src/index.ts'
+import { sharded as shardedMysql } from '../../src/mysql.ts'
+import { sharded as shardedPostgres } from '../../src/postgres.ts'
+import type { Estate } from '../../test/test-estate.ts'
+
+interface Pool {
+  query(text: string, values?: unknown[]): Promise<unknown>
+  end(): Promise<void>
+}
+
+const rowCount = 1000
+const inFlight = 8
+
+export async function measureInProcess(estate: Estate, report: Report, options: BenchOptions) {
+  const { kind, shards, urls } = estate
+  const rules: Rules = {
+    name: 'bench',
+    shards,
+    tables: { accounts: { key: 'id', type: 'integer', hash: shards } },
+  }
+  const byShard = <Value>(open: (url: string) => Value) =>
+    Object.fromEntries(shards.map((shard) => [shard, open(urls[shard]!)]))
+  const openPostgres = () => byShard((connectionString) => new pg.Pool({ connectionString }))
+  const openMysql = () => byShard((uri) => mysql.createPool({ uri }))
+  const isPostgres = kind === 'postgres'
+  const bare = Object.values<Pool>(isPostgres ? openPostgres() : openMysql())
+  const ours: Pool = isPostgres
+    ? shardedPostgres({ rules, pools: openPostgres() })
+    : shardedMysql({ rules, pools: openMysql() })
+  await using stack = new AsyncDisposableStack()
+  for (const pool of [ours, ...bare]) stack.defer(() => pool.end())
+
+  const table = compileRules(rules).to.get('accounts')!
+  const poolOfId = Array.from({ length: rowCount }, (_, id) => bare[table.shardOf(id)!]!)
+  for (const pool of bare) {
+    await pool.query('CREATE TABLE accounts (id INT PRIMARY KEY, owner TEXT, balance INT)')
+    const rows = poolOfId.flatMap((one, id) => (one === pool ? `(${id}, 'owner ${id}', 100)` : []))
+    await pool.query(`INSERT INTO accounts VALUES ${rows.join()}`)
+  }
+  const text = `SELECT owner, balance FROM accounts WHERE id = ${isPostgres ? '$1' : '?'}`
+  assert.match(JSON.stringify(await ours.query(text, [7])), /owner 7/)
+
+  let next = 0
+  const sides = [(): Pool => ours, (id: number): Pool => poolOfId[id]!].map((poolOf) => ({
+    start: fromAsync(() => poolOf((next = (next + 1) % rowCount)).query(text, [next])),
+    rounds: [] as Figures[],
+  }))
+  // In turns, so that what else the machine does meets both alike.
+  for (let round = 0; round < (options.quick ? 1 : 9); round++) {
+    const warmUpMs = round === 0 && !options.quick ? 4000 : 200
+    const durationMs = options.quick ? 400 : 1000
+    for (const { start, rounds } of sides) {
+      rounds.push(await measure({ inFlight, start, warmUpMs, durationMs }, options))
+    }
+  }
+  const [mine, theirs] = sides.map(({ rounds }) => medianOf(rounds)) as [Figures, Figures]
+  const driver = isPostgres ? 'pg' : 'mysql2'
+  const name = `in the process, ${driver}`
+  const figures = { ...mine, cpuUsBesideSql: mine.cpuUsPerOp! - theirs.cpuUsPerOp! }
+  report.add({ case: name, system: 'settee', version, ours: true, figures })
+  const peer = { system: `bare ${driver}`, version: await versionOf(driver) }
+  report.add({ case: name, ...peer, ours: false, figures: theirs })
+}
+
+function medianOf(rounds: readonly Figures[]): Figures {
+  const sorted = rounds.toSorted((one, other) => one.cpuUsPerOp! - other.cpuUsPerOp!)
+  const { opsPerSecond, opsPerCpuSecond, cpuUsPerOp } = sorted[rounds.length >> 1]!
+  return { opsPerSecond: opsPerSecond!, opsPerCpuSecond: opsPerCpuSecond!, cpuUsPerOp: cpuUsPerOp! }
+}

@@ -1,0 +1,130 @@
+/** The three that sysbench connects to, each before databases of its own on one MariaDB. */
+import { randomUUID } from 'node:crypto'
+import { mkdir, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { startProcess } from '@settee/bench'
+import { cpuUsOf } from '@settee/bench/usage'
+import { freePort } from '@settee/databases/free-port'
+import { buildJava, startJava } from '@settee/interop/java'
+import { createControlPlane, version } from '@settee/server'
+import type { Estate } from '../../test/test-estate.ts'
+
+export interface Proxy {
+  readonly system: string
+  readonly version: string
+  readonly url: URL
+  readonly warmUpSeconds: number
+  cpuUs(): Promise<number>
+}
+
+export interface Scene {
+  readonly estate: Estate
+  /** For files, which hold passwords. */
+  readonly folder: string
+  /** Ends what was started. */
+  readonly stack: AsyncDisposableStack
+}
+
+export async function startSettee({ estate, folder, stack }: Scene): Promise<Proxy> {
+  const argv = ['http', 'tx', 'registry', 'observe'].map((part) => `--${part}.port=0`)
+  const plane = await createControlPlane().start({
+    argv: [...argv, '--log.level=error', `--data=${join(folder, 'data')}`],
+  })
+  stack.defer(() => plane.stop())
+  const { shards, urls } = estate
+  const tables = { sbtest1: { key: 'id', type: 'integer', hash: shards } }
+  const rules = join(folder, 'rules.json')
+  await writeFile(rules, JSON.stringify({ name: 'sysbench', shards, tables }))
+  const password = randomUUID()
+  const env = {
+    SETTEE_URL: plane.doors.find(({ name }) => name === 'http')!.address,
+    SETTEE_HTTP_PORT: '0',
+    SETTEE_LOG_LEVEL: 'error',
+    SETTEE_OBSERVE_TRACES: 'false',
+    SETTEE_DBPROXY_PORT: '0',
+    SETTEE_DBPROXY_RULES: rules,
+    SETTEE_DBPROXY_SHARDS: shards.map((shard) => `${shard}=${urls[shard]}`).join(),
+    SETTEE_DBPROXY_USERS: `bench=${password}`,
+    SETTEE_DBPROXY_LOCK_WAIT: '2s',
+  }
+  const child = await startProcess(new URL('proxy-process.ts', import.meta.url), [
+    JSON.stringify(env),
+  ])
+  stack.defer(() => child.stop())
+  const url = new URL(`mysql://bench:${password}@127.0.0.1:${Number(child.ready)}/sysbench`)
+  return { system: 'settee', version, url, warmUpSeconds: 8, cpuUs: () => child.cpuUs() }
+}
+
+export async function startRelay({ estate, stack }: Scene): Promise<Proxy> {
+  const url = new URL(await estate.createDatabase())
+  const child = await startProcess(new URL('relay-process.ts', import.meta.url), [url.port])
+  stack.defer(() => child.stop())
+  url.port = String(child.ready)
+  const system = 'byte relay, one database'
+  return { system, version: process.version, url, warmUpSeconds: 4, cpuUs: () => child.cpuUs() }
+}
+
+export async function startShardingSphere({ estate, folder, stack }: Scene): Promise<Proxy> {
+  const release = '5.1.0'
+  const build = buildJava(join(import.meta.dirname, '../java/shardingsphere-proxy'), release)
+  const databases = await Promise.all(estate.shards.map(() => estate.createDatabase()))
+  const password = randomUUID()
+  await mkdir(join(folder, 'conf'))
+  await writeFile(join(folder, 'conf/server.yaml'), serverYaml(password))
+  await writeFile(join(folder, 'conf/config-sysbench.yaml'), schemaYaml(databases))
+  // Its default is to log each statement's way.
+  await writeFile(join(folder, 'logback.xml'), logbackXml)
+  const port = await freePort()
+  const java = await startJava({
+    build: { ...build, classPath: `${folder}:${build.classPath}` },
+    mainClass: 'settee.bench.Proxy',
+    arguments: [String(port)],
+    jvmArguments: ['-Xms1g', '-Xmx1g'],
+    logFile: join(build.target, 'proxy.log'),
+  })
+  stack.defer(() => java.stop())
+  return {
+    system: 'ShardingSphere-Proxy',
+    version: release,
+    url: new URL(`mysql://bench:${password}@127.0.0.1:${port}/sysbench`),
+    // The work of its compiler would count as that of the proxy.
+    warmUpSeconds: 30,
+    cpuUs: async () => cpuUsOf(java.pid),
+  }
+}
+
+const logbackXml = `<configuration>
+  <appender name="log" class="ch.qos.logback.core.ConsoleAppender">
+    <target>System.err</target>
+    <encoder><pattern>%level %logger: %msg%n</pattern></encoder>
+  </appender>
+  <root level="WARN"><appender-ref ref="log"/></root>
+</configuration>`
+
+function serverYaml(password: string): string {
+  return `rules:
+  - !AUTHORITY
+    users: ["bench@%:${password}"]
+    provider: { type: ALL_PRIVILEGES_PERMITTED }
+props: { proxy-frontend-database-protocol-type: MySQL }
+`
+}
+
+function schemaYaml(databases: readonly string[]): string {
+  const sources = databases.map((one, index) => {
+    const { host, pathname, username, password } = new URL(one)
+    const url = `jdbc:mysql://${host}${pathname}?useSSL=false`
+    return [`ds${index}`, { url, username, password, maxPoolSize: 64, minPoolSize: 1 }]
+  })
+  return `schemaName: sysbench
+dataSources: ${JSON.stringify(Object.fromEntries(sources), undefined, 1).replaceAll('\n', ' ')}
+rules:
+  - !SHARDING
+    tables:
+      sbtest1:
+        actualDataNodes: ds\${0..${databases.length - 1}}.sbtest1
+        databaseStrategy: { standard: { shardingColumn: id, shardingAlgorithmName: modulo } }
+    shardingAlgorithms:
+      modulo: { type: MOD, props: { sharding-count: "${databases.length}" } }
+`
+}

@@ -1,0 +1,7 @@
+/** What `settee dbproxy` runs, with the settings in its argument as an environment. */
+import { reportReady } from '@settee/bench'
+import { createProxyApp } from '../../src/proxy/app.ts'
+
+const env = JSON.parse(process.argv[2]!) as Record<string, string>
+const { doors } = await createProxyApp().start({ env })
+reportReady(Number(doors.find(({ name }) => name === 'dbproxy')!.address.split(':')[1]))

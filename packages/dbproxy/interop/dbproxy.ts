@@ -1,0 +1,66 @@
+/**
+ * `npm run interop -- dbproxy --suites DIR`: the tests of `pg` and `mysql2`, straight at their
+ * database and through the proxy. No rule names their tables, so this is about the protocols.
+ */
+import { mkdtempDisposable, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { Part, Suite } from '@settee/interop/part'
+import { runBare, type DriverSuite } from '../../at/interop/drivers/driver-suite.ts'
+import { suite as mysql2 } from '../../at/interop/drivers/mysql2-part.ts'
+import { suite as pg } from '../../at/interop/drivers/node-postgres-part.ts'
+import { createProxyApp } from '../src/proxy/app.ts'
+import { knownDifferences } from './dbproxy/known-differences.ts'
+
+export const runsInTurn = true
+export const timeoutMinutes = 60
+
+export const parts: Suite['parts'] = {
+  'node-postgres': async () => partOf(pg),
+  mysql2: async () => partOf(mysql2),
+}
+
+function partOf(suite: DriverSuite): Part {
+  return {
+    async runPart(report, { suites }) {
+      const bare = await runBare(suite, suites)
+      await using stack = new AsyncDisposableStack()
+      const proxied = await runBare(suite, suites, (url) => startProxy(stack, new URL(url)))
+      const passed = bare.filter(({ error }) => error === undefined)
+      if (passed.length === 0) report.fail(`${suite.name}, bare: no test passed`, bare[0]?.error)
+      let count = 0
+      for (const { test } of passed) {
+        const { error } = proxied.find((one) => one.test === test) ?? { error: 'it did not run' }
+        if (error === undefined) count++
+        const isKnown = Object.keys(knownDifferences).some((name) => test.startsWith(name))
+        if (error === undefined || isKnown) report.count()
+        else report.fail(`${suite.name}: ${test}`, error)
+      }
+      report.row(
+        ['suite', 'bare', 'of these through the proxy'],
+        [suite.name, `${passed.length} / ${bare.length}`, `${count} / ${passed.length}`],
+      )
+    },
+  }
+}
+
+/** With the user and the password of the database, which the tests know. */
+async function startProxy(stack: AsyncDisposableStack, url: URL): Promise<number> {
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'settee-dbproxy-'))
+  const rules = join(folder.path, 'rules.json')
+  const tables = { never_used: { key: 'id', type: 'integer', hash: ['home', 'other'] } }
+  const name = url.pathname.slice(1)
+  await writeFile(rules, JSON.stringify({ name, shards: ['home', 'other'], tables }))
+  const other = new URL(url.protocol === 'mysql:' ? 'mysql' : 'postgres', url)
+  const env = {
+    SETTEE_HTTP_PORT: '0',
+    SETTEE_LOG_LEVEL: 'error',
+    SETTEE_OBSERVE_TRACES: 'false',
+    SETTEE_DBPROXY_PORT: '0',
+    SETTEE_DBPROXY_RULES: rules,
+    SETTEE_DBPROXY_SHARDS: `home=${url.href},other=${other.href}`,
+    SETTEE_DBPROXY_USERS: `${url.username}=${url.password}`,
+  }
+  const proxy = stack.adopt(await createProxyApp().start({ env }), (one) => one.stop())
+  return Number(proxy.doors.find((door) => door.name === 'dbproxy')!.address.split(':')[1])
+}

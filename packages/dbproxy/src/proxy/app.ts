@@ -1,0 +1,87 @@
+/** The proxy as an application like any other, which gives it log, metrics, health and TLS. */
+import { createApp, defineModule, http, type App, type House, type Part } from '@settee/boot'
+import { log } from '@settee/observe/log'
+import { observe } from '@settee/observe/module'
+import { transactions } from '@settee/tx'
+import { Networks, StrictGate } from '@settee/wire/secure'
+import { createEngine } from '../engine/engine.ts'
+import { findRules } from '../sharding/load.ts'
+import { loadDialect, openDatabases } from './databases.ts'
+import type { ProxyOptions } from './port.ts'
+import { limitsOf, proxySettings, readUsers, type ProxySettings } from './settings.ts'
+
+const name = 'dbproxy'
+
+/**
+ * What `settee dbproxy` runs. With rules from a file it starts without the control plane, and needs
+ * that only to commit on several shards.
+ */
+export function createProxyApp(): App {
+  const summary = 'Makes many databases look like one to any client.'
+  const proxy = defineModule({ name, summary, settings: proxySettings, create: createProxy })
+  return createApp({ name })
+    .use(log)
+    .use(observe)
+    .use(proxy)
+    .use(http({ port: 7433 }))
+}
+
+function createProxy(house: House, settings: ProxySettings): Part {
+  const tx = transactions(house)
+  const opened = new AsyncDisposableStack()
+  const doors: { address: string; protocol: string; connectionCount: number }[] = []
+  async function start(): Promise<void> {
+    const rules = await findRules(house, settings.rules)
+    const { dialect, pools } = await openDatabases(settings, rules)
+    const users = readUsers(settings)
+    const options = { rules, pools, tx, clock: house.clock, ...limitsOf(settings) }
+    const engine = createEngine(await loadDialect(dialect), options)
+    opened.defer(() => engine.close())
+    const listen =
+      dialect === 'postgres'
+        ? (await import('../postgres/wire/server.ts')).listenPostgres
+        : (await import('../mysql/wire/server.ts')).listenMysql
+    const port = await listen({ engine, users, ...portOptions(house, settings) })
+    opened.defer(() => port.stop())
+    doors.push({
+      address: port.address,
+      protocol: dialect === 'postgres' ? 'PostgreSQL' : 'MySQL',
+      get connectionCount() {
+        return port.clientCount
+      },
+    })
+    const summary = 'Clients that are logged in.'
+    house.meter.gauge('settee_dbproxy_clients', { summary }, () => port.clientCount)
+  }
+  return {
+    doors,
+    start: () =>
+      start().catch(async (error: unknown) => {
+        await opened.disposeAsync()
+        throw error
+      }),
+    // Not at `stop`: the last transactions need the coordinator.
+    close: () => opened.disposeAsync(),
+    stop: () => opened.disposeAsync(),
+  }
+}
+
+function portOptions(
+  house: House,
+  settings: ProxySettings,
+): Omit<ProxyOptions, 'engine' | 'users'> {
+  const { gate } = house
+  const plain = new Networks(String(house.settings.values['allow-plaintext']))
+  const hasTls = gate instanceof StrictGate && gate.scheme === 'https'
+  return {
+    host: settings.host,
+    port: settings.port,
+    ...(hasTls && { tls: () => gate.credentials!.context }),
+    ...(plain.has(name) && { allowPlaintext: (ip: string) => plain.includes(name, ip) }),
+    maxConnections: settings['max-connections'],
+    maxMessageBytes: settings['max-message'],
+    drainMs: settings['drain-limit'],
+    log: house.log,
+    clock: house.clock,
+  }
+}

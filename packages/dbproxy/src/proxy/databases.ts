@@ -1,0 +1,95 @@
+/** From the addresses in the settings to pools of the right driver. */
+import { messageOf, type Secret } from '@settee/kit'
+import type { Rules } from '../core/rules.ts'
+import type { ShardPools } from '../engine/options.ts'
+import type { Dialect } from '../engine/dialect.ts'
+import type { DialectName } from '../engine/ports.ts'
+import { badOption } from '../errors.ts'
+import type { ProxySettings } from './settings.ts'
+
+export interface Databases {
+  readonly dialect: DialectName
+  /** They only say how to connect: ports and movers open connections beside them. */
+  readonly pools: Readonly<Record<string, ShardPools<object>>>
+}
+
+interface Address {
+  readonly shard: string
+  readonly dialect: DialectName
+  readonly url: string
+}
+
+/** Which SQL the shards speak; undefined when there is no address. */
+export function dialectOf({ shards }: ProxySettings): DialectName | undefined {
+  return readAddresses('shards', shards)[0]?.dialect
+}
+
+/** Pools of `pg` or `mysql2`, which have not connected yet. */
+export async function openDatabases(settings: ProxySettings, rules: Rules): Promise<Databases> {
+  const primaries = readAddresses('shards', settings.shards)
+  const replicas = readAddresses('replicas', settings.replicas)
+  const named = primaries.map(({ shard }) => shard)
+  if (named.toSorted().join() !== rules.shards.toSorted().join()) {
+    const wanted = rules.shards.map((shard) => `${shard}=URL`).join()
+    throw badOption(
+      `the rules need one database for each shard, but ${named.length > 0 ? `there are ${named.join(', ')}` : 'none is given'}; ` +
+        `set SETTEE_DBPROXY_SHARDS or --shards to ${wanted}`,
+    )
+  }
+  const { dialect } = primaries[0]!
+  for (const one of [...primaries, ...replicas]) {
+    if (!named.includes(one.shard))
+      throw badOption(`--replicas names ${one.shard}, which is no shard`)
+    if (one.dialect !== dialect)
+      throw badOption('all databases must be postgres://, or all mysql://')
+  }
+  const createPool = await loadDriver(dialect)
+  const open = ({ url }: Address) => createPool(url)
+  const pools = primaries.map((one) => {
+    const own = replicas.filter(({ shard }) => shard === one.shard)
+    return [
+      one.shard,
+      own.length === 0 ? open(one) : { primary: open(one), replicas: own.map(open) },
+    ]
+  })
+  return { dialect, pools: Object.fromEntries(pools) }
+}
+
+/** No part of the text is echoed but the name of a shard: the rest holds passwords. */
+function readAddresses(flag: string, list: Secret): readonly Address[] {
+  if (list.isEmpty) return []
+  const entries = list
+    .reveal()
+    .trim()
+    .split(/[\s,]+(?=[\w-]+=\w+:\/\/)/)
+  return entries.map((entry, index) => {
+    const [, shard, scheme, rest] =
+      /^([\w-]+)=(postgres|postgresql|mysql|mariadb):\/\/(.*)$/.exec(entry) ?? []
+    const dialect = scheme?.startsWith('postgres') ? 'postgres' : 'mysql'
+    const url = `${dialect}://${rest}`
+    if (shard !== undefined && URL.canParse(url)) return { shard, dialect, url }
+    throw badOption(
+      `entry ${index + 1} of --${flag} must be SHARD=postgres://USER:PASSWORD@HOST:PORT/DATABASE ` +
+        'or SHARD=mysql://…, with signs in the password written as %2F and the like',
+    )
+  })
+}
+
+export async function loadDialect(name: DialectName): Promise<Dialect> {
+  if (name === 'mysql') return (await import('../mysql/dialect.ts')).mysqlDialect
+  return (await import('../postgres/dialect.ts')).postgresDialect
+}
+
+async function loadDriver(dialect: DialectName): Promise<(url: string) => object> {
+  try {
+    if (dialect === 'mysql') {
+      const { default: mysql } = await import('mysql2')
+      return (uri) => mysql.createPool({ uri })
+    }
+    const { Pool } = await import('pg')
+    return (connectionString) => new Pool({ connectionString })
+  } catch (error) {
+    const driver = dialect === 'mysql' ? 'mysql2' : 'pg'
+    throw badOption(`the driver cannot be loaded (${messageOf(error)}); npm install ${driver}`)
+  }
+}

@@ -1,0 +1,45 @@
+/** A move from the settings of a proxy: it talks to the databases alone. */
+import { several, systemClock } from '@settee/kit'
+import { compileRules } from '../core/layout.ts'
+import type { Rules } from '../core/rules.ts'
+import { finishMove, moveStatus, moveTables, type MoveStatus } from '../move/move.ts'
+import { openShard } from '../shards/shard.ts'
+import { openDatabases } from './databases.ts'
+import { limitsOf, type ProxySettings } from './settings.ts'
+
+export interface MoveRequest {
+  readonly step: 'forward' | 'back' | 'finish' | 'status'
+  readonly say: (sentence: string) => void
+  readonly signal: AbortSignal
+}
+
+/** @throws SETTEE_DBPROXY_BAD_OPTION, SETTEE_DBPROXY_MOVE_FAILED, SETTEE_DBPROXY_SCHEMA_DIFFERS. */
+export async function runMove(
+  rules: Rules,
+  settings: ProxySettings,
+  { step, say, signal }: MoveRequest,
+): Promise<void> {
+  const { dialect, pools } = await openDatabases(settings, rules)
+  const common = { dialect, rulesName: rules.name, limits: limitsOf(settings), clock: systemClock }
+  const shards = rules.shards.map((name) => openShard({ ...common, name, pools: pools[name]! }))
+  const options = { dialect, rules: compileRules(rules), shards, say, signal }
+  try {
+    if (step === 'status') say(describeStatus(await moveStatus(options)))
+    else if (step === 'finish') {
+      await finishMove(options)
+      say(`settee apply takes that change with --in-place ${options.rules.moving.join()}`)
+    } else {
+      const { copied, repeated, compared } = await moveTables({ ...options, direction: step })
+      const counts = `${several(copied, 'row')} copied, ${repeated} repeated, ${compared} compared`
+      say(`${counts}; it can be taken back until settee dbproxy move --finish`)
+    }
+  } finally {
+    await Promise.all(shards.map((shard) => shard.close()))
+  }
+}
+
+function describeStatus({ tables, side, stage, backlog }: MoveStatus): string {
+  const place = side === 'from' ? 'where "from" says' : 'the new shards'
+  const lack = `the other side lacks ${several(backlog, 'noted change')}`
+  return `${tables.join(', ')}: served from ${place}; stage: ${stage}; ${lack}`
+}

@@ -1,0 +1,28 @@
+import { test } from 'node:test'
+import mysql from 'mysql2/promise'
+import type { Finding } from '../src/index.ts'
+import { sharded } from '../src/mysql.ts'
+import { startEstate, type Rows } from './test-estate.ts'
+import { rulesOf, runTpcc } from './test-tpcc.ts'
+
+test('TPC-C runs over four shards of MariaDB, and leaves them consistent', async (t) => {
+  await using estate = await startEstate('mysql', { shardCount: 4 })
+  const findings: Finding[] = []
+  const pools = Object.entries(estate.urls).map(
+    ([shard, uri]) => [shard, mysql.createPool({ uri })] as const,
+  )
+  const pool = sharded({
+    rules: rulesOf(estate),
+    pools: Object.fromEntries(pools),
+    tx: estate.tx,
+    onStatement: (finding) => void findings.push(finding),
+  })
+  await using stack = new AsyncDisposableStack()
+  stack.defer(() => pool.end())
+  const connection = stack.adopt(await pool.getConnection(), (one) => one.release())
+  async function query(text: string, values: unknown[]): Promise<Rows> {
+    const [rows] = await connection.query(text, values)
+    return Array.isArray(rows) ? (rows as Rows) : []
+  }
+  await runTpcc(t, estate, query, findings)
+})

@@ -1,0 +1,29 @@
+import { test } from 'node:test'
+import pg from 'pg'
+import type { Finding } from '../src/index.ts'
+import { sharded } from '../src/postgres.ts'
+import { startEstate, type Rows } from './test-estate.ts'
+import { rulesOf, runTpcc } from './test-tpcc.ts'
+
+test('TPC-C runs over four shards of PostgreSQL, and leaves them consistent', async (t) => {
+  await using estate = await startEstate('postgres', { shardCount: 4 })
+  const findings: Finding[] = []
+  const pools = Object.entries(estate.urls).map(
+    ([shard, connectionString]) => [shard, new pg.Pool({ connectionString })] as const,
+  )
+  const pool = sharded({
+    rules: rulesOf(estate),
+    pools: Object.fromEntries(pools),
+    tx: estate.tx,
+    onStatement: (finding) => void findings.push(finding),
+  })
+  await using stack = new AsyncDisposableStack()
+  stack.defer(() => pool.end())
+  const client = stack.adopt(await pool.connect(), (one) => one.release())
+  async function query(text: string, values: unknown[]): Promise<Rows> {
+    let count = 0
+    const numbered = text.replaceAll('?', () => `$${++count}`)
+    return (await client.query<Rows[number]>(numbered, values)).rows
+  }
+  await runTpcc(t, estate, query, findings)
+})

@@ -1,0 +1,175 @@
+/** `settee dbproxy` and its relatives as real processes, before a real PostgreSQL. */
+import assert from 'node:assert/strict'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, test } from 'node:test'
+import { ask, until } from '@settee/boot/testing'
+import { freePort } from '@settee/databases/free-port'
+import { startPostgres } from '@settee/databases/postgres'
+import { createControlPlane } from '@settee/server'
+import pg from 'pg'
+import { postgresBarrierDdl } from '../src/index.ts'
+import { anyPorts, runSettee, startSettee } from './process.ts'
+import { flagsOf, TestAuthority } from './test-authority.ts'
+
+const stack = new AsyncDisposableStack()
+after(() => stack.disposeAsync())
+const dir = stack.adopt(mkdtempSync(join(tmpdir(), 'settee-dbproxy-')), (path) =>
+  rmSync(path, { recursive: true }),
+)
+const server = stack.adopt(await startPostgres(), (one) => one.stop())
+const urls = { a: new URL('a', server.url).href, b: new URL('b', server.url).href }
+for (const [name, url] of Object.entries(urls)) {
+  await query(server.url, `CREATE DATABASE ${name}`)
+  await query(
+    url,
+    `CREATE TABLE orders (id int PRIMARY KEY); CREATE TABLE notes (id int PRIMARY KEY)`,
+  )
+  await query(url, postgresBarrierDdl())
+}
+const orders = { key: 'id', type: 'integer', range: [{ below: 100, shard: 'a' }, { shard: 'b' }] }
+const rules = { name: 'shop', shards: ['a', 'b'], tables: { orders } }
+const rulesFile = write('rules.json', rules)
+const config = write('config.json', {
+  http: { port: 0 },
+  dbproxy: { port: 0, shards: `a=${urls.a},b=${urls.b}`, users: 'app=sesame' },
+})
+
+function write(name: string, content: object | string): string {
+  writeFileSync(join(dir, name), typeof content === 'string' ? content : JSON.stringify(content))
+  return join(dir, name)
+}
+
+async function connect(options: string | pg.ClientConfig): Promise<pg.Client> {
+  const client = new pg.Client(options).on('error', () => {})
+  await client.connect()
+  return client
+}
+
+async function query(url: string, text: string): Promise<unknown> {
+  const client = await connect(url)
+  return (await client.query(text).finally(() => client.end())).rows
+}
+
+async function expect(args: readonly string[], code: number, said: RegExp): Promise<void> {
+  const ended = await runSettee(args)
+  assert.match(ended.stdout + ended.stderr, said)
+  assert.doesNotMatch(ended.stdout + ended.stderr, /sesame|\.ts:\d/)
+  assert.equal(ended.code, code, ended.stderr)
+}
+
+async function startProxy(...flags: string[]) {
+  const running = startSettee(['dbproxy', '--config', config, ...flags])
+  stack.defer(async () => void (running.child.kill('SIGKILL'), await running.ended))
+  const line =
+    /^dbproxy is ready at postgres:\/\/USER:PASSWORD@(\S+), its health at (\S+)\/health\n/
+  const [, address, httpUrl] = line.exec(await running.waitFor(line))!
+  return { ...running, url: `postgres://app:sesame@${address}/shop`, httpUrl: httpUrl! }
+}
+
+test('the proxy serves one shard without the control plane, all with it, and drains', async () => {
+  const planePort = await freePort()
+  const proxy = await startProxy(
+    '--rules',
+    rulesFile,
+    `--url=http://127.0.0.1:${planePort}`,
+    '--drain-limit=20s',
+  )
+  const client = await connect(proxy.url)
+  await client.query('INSERT INTO orders (id) VALUES (101)')
+  assert.equal((await ask(proxy.httpUrl, '/ready')).status, 200)
+  assert.match((await ask(proxy.httpUrl, '/metrics')).text, /^settee_dbproxy_clients\S* 1$/m)
+
+  const argv = [...anyPorts, `--http.port=${planePort}`, '--log.level=off']
+  stack.adopt(await createControlPlane().start({ argv }), (plane) => plane.stop())
+  await client.query('BEGIN')
+  await client.query('INSERT INTO orders (id) VALUES (2), (102)')
+  proxy.child.kill('SIGTERM')
+  await until(() =>
+    query(proxy.url, 'SELECT 1').then(
+      () => false,
+      () => true,
+    ),
+  )
+  await client.query('COMMIT')
+  assert.equal((await proxy.ended).code, 0)
+  assert.deepEqual(await query(urls.a, 'TABLE orders'), [{ id: 2 }])
+  assert.deepEqual(await query(urls.b, 'TABLE orders ORDER BY id'), [{ id: 101 }, { id: 102 }])
+})
+
+test('it speaks TLS with the files of the house', async () => {
+  const authority = stack.adopt(new TestAuthority(), (one) => one.remove())
+  const proxy = await startProxy('--rules', rulesFile, ...flagsOf(authority.settingsOf('dbproxy')))
+  const ssl = { ca: authority.root.cert, host: '127.0.0.1' }
+  const client = await connect({ connectionString: proxy.url, ssl })
+  assert.deepEqual((await client.query('SELECT 1 AS one')).rows, [{ one: 1 }])
+  await client.end()
+})
+
+test('applied rules are kept from stranding rows, and a move takes them by name', async () => {
+  const plane = await createControlPlane().start({ argv: [...anyPorts, '--log.level=off'] })
+  stack.defer(() => plane.stop())
+  const url = `--url=${plane.doors.find(({ name }) => name === 'http')!.address}`
+  mkdirSync(join(dir, 'deploy/sharding'), { recursive: true })
+  const apply = (notes: object, ...flags: string[]) => {
+    write('deploy/sharding/shop.json', { ...rules, tables: { orders, notes } })
+    return ['apply', join(dir, 'deploy'), '--yes', '--by=ada', url, ...flags]
+  }
+  const move = ['dbproxy', 'move', '--rules=shop', '--config', config, url]
+  await query(urls.a, 'INSERT INTO notes VALUES (1), (2)')
+  await expect(apply({ shard: 'b', from: { shard: 'a' } }), 0, /\+ tables\.notes = [^]*version 1/)
+  await expect(apply({ shard: 'b' }), 1, /strand rows: notes is being moved; .*--in-place notes/)
+  await expect(move, 0, /the tables are on b[^]*2 rows copied/)
+  await expect([...move, '--status'], 0, /^notes: served from the new shards; /)
+  await expect([...move, '--finish'], 0, /with --in-place notes\n$/)
+  await expect(apply({ shard: 'b' }, '--in-place', 'notes'), 0, /is now version 2/)
+  assert.deepEqual(await query(urls.b, 'TABLE notes ORDER BY id'), [{ id: 1 }, { id: 2 }])
+})
+
+test('explain needs no database, and points at what is refused', async () => {
+  const module = write('rules.ts', `export const rules: object = ${JSON.stringify(rules)}`)
+  const explain = (text: string) => ['dbproxy', 'explain', text, '--rules', module]
+  await expect(
+    explain('SELECT * FROM orders WHERE id = 7; SELECT * FROM orders ORDER BY id'),
+    0,
+    /^on one shard: a\n[^]*reads several shards: a, b\n {2}1\. /,
+  )
+  const refused = [...explain('UPDATE orders\nSET id = 200'), '--dialect=mysql']
+  await expect(refused, 1, /^SET id = 200\n +\^\nrefused: .+/)
+})
+
+test('audit counts what the statements of a command do, and fails as it is told to', async () => {
+  const script = `
+    import pg from 'pg'
+    import { sharded } from '@settee/dbproxy/postgres'
+    const [a, b] = process.argv.slice(1).map((connectionString) => new pg.Pool({ connectionString }))
+    const pool = sharded({ rules: ${JSON.stringify(rules)}, pools: { a, b } })
+    await pool.query('SELECT * FROM orders WHERE id = 1')
+    for (const n of [1, 2]) await pool.query('SELECT * FROM orders WHERE id <> ' + n)
+    await pool.query('UPDATE orders SET id = 7').catch(() => {})
+    process.exit(0)`
+  const node = [process.execPath, '--conditions=@settee/source', '--input-type=module', '-e']
+  const audit = ['dbproxy', 'audit', '--fail-on=cross', '--', ...node]
+  await expect(
+    [...audit, script, urls.a, urls.b],
+    1,
+    /Refused:\n +1 {2}UPDATE [^]*\n +2 {2}SELECT [^]*\n4 statements: .* 1 refused \(25\.0 %\)[^]*met by: refused/,
+  )
+  await expect([...audit, ''], 1, /^settee: no statement was seen/)
+})
+
+for (const [flags, code, said] of [
+  [['--help'], 0, /^Usage: settee dbproxy --rules[^]*--dbproxy\.shards SECRET/m],
+  [['move', '--help'], 0, /--finish /],
+  [['--rules', 'missing.json'], 1, /^dbproxy: missing\.json cannot be read: .*\n$/],
+  [
+    ['--rules', rulesFile],
+    2,
+    /none is given; set SETTEE_DBPROXY_SHARDS or --shards to a=URL,b=URL\n$/,
+  ],
+  [['--rules', rulesFile, '--shards', 'a=u:sesame@host'], 2, /entry 1 of --shards must be /],
+] as const) {
+  test(`settee dbproxy ${flags.at(-1)!.replace(dir, '')} says what to do`, () =>
+    expect(['dbproxy', ...flags], code, said))
+}
