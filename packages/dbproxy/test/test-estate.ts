@@ -29,7 +29,7 @@ export interface Estate extends AsyncDisposable {
   /** The URL of one more empty database with `settee_barrier`, by default on the first server. */
   createDatabase(server?: DatabaseServer): Promise<string>
   /** Runs a text on a connection of its own, past all sharding; the rows of its last statement. */
-  ask(url: string, sql: string): Promise<Rows>
+  readonly ask: (url: string, sql: string) => Promise<Rows>
 }
 
 export async function startEstate(kind: DialectName, options: EstateOptions): Promise<Estate> {
