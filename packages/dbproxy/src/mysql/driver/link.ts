@@ -42,13 +42,20 @@ const ownForm = { disableEval: true, rowsAsArray: true, nestTables: false }
 export class MysqlLink implements Link<Form, unknown, Head> {
   isClosed = false
   readonly connection: Connection & { release(): void }
+  /** To which it goes back; undefined for one beside the pool. */
+  readonly pool: object | undefined
   readonly #config: Connection['config']
   #isReleased = false
   /** Set while a command is under way: the driver tells only some commands of a loss. */
   #onLost: ((error: Error) => void) | undefined
 
   /** @param settings of the application's connection, which hold on this one from now on. */
-  constructor(connection: MysqlLink['connection'], settings: Readonly<Record<string, unknown>>) {
+  constructor(
+    connection: MysqlLink['connection'],
+    pool: object | undefined,
+    settings: Readonly<Record<string, unknown>>,
+  ) {
+    this.pool = pool
     this.connection = connection
     const config = (this.#config = connection.config)
     const own = Object.fromEntries(rowSettings.map((name) => [name, settings[name]]))
@@ -121,7 +128,7 @@ export class MysqlLink implements Link<Form, unknown, Head> {
   }
 
   close(isClean: boolean): void {
-    this.#close(isClean, undefined)
+    this.#close(isClean && this.pool !== undefined, undefined)
   }
 
   readonly #lose = (error?: Error): void => this.#close(false, error)

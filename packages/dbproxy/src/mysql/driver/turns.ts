@@ -25,7 +25,7 @@ import type { Call, Outcome, Server, Session } from '../../engine/ports.ts'
 import { refuse } from '../../errors.ts'
 import { inlineValues, readValue } from './inline.ts'
 import type { Head } from './link-query.ts'
-import { lost, MysqlLink, type Connection, type Form } from './link.ts'
+import { copyWith, lost, MysqlLink, type Connection, type Form } from './link.ts'
 import { Player } from './play.ts'
 
 interface Turn {
@@ -53,7 +53,7 @@ export class Turns {
   constructor(connection: Connection, engine: Engine) {
     this.#connection = connection
     this.session = engine.openSession<Form, unknown, Head, MysqlLink>({
-      openLink: async (server) => new MysqlLink(await take(server), connection.config),
+      openLink: (server) => this.#openLink(server),
       readValue: (value) => readValue(value, connection),
       isGoverned: ({ pool }) => isIntercepted(pool),
     })
@@ -94,6 +94,13 @@ export class Turns {
     this.#isEnded = true
     this.session.reset()
     this.resume()
+  }
+
+  async #openLink({ pool }: Server): Promise<MysqlLink> {
+    // A second one to a server comes from beside its pool, all of which other connections may keep.
+    const isSpare = this.session.links.some((link) => link.pool === pool && !link.isClosed)
+    const opened = await take(isSpare ? openLike(pool as Mysql2Pool) : (pool as Mysql2Pool))
+    return new MysqlLink(opened, isSpare ? undefined : pool, this.#connection.config)
   }
 
   #start(turn: Turn): void {
@@ -231,11 +238,19 @@ export class Turns {
   }
 }
 
-function take({ pool }: Server): Promise<MysqlLink['connection']> {
+/** A pool without timers, whose connections are set up as those of `pool`. */
+function openLike(pool: Mysql2Pool): Mysql2Pool {
+  const connectionConfig = copyWith(pool.config.connectionConfig, {})
+  const config = copyWith(pool.config, { connectionConfig, connectionLimit: 1, maxIdle: 1 })
+  const beside = new (pool.constructor as new (options: object) => Mysql2Pool)({ config })
+  return beside.on('connection', (connection) => pool.emit('connection', connection))
+}
+
+function take(pool: Mysql2Pool): Promise<MysqlLink['connection']> {
   return new Promise((resolve, reject) => {
     // A connection lives longer than the transaction for which it is opened.
     runOutside(() =>
-      (pool as Mysql2Pool).getConnection((error, connection) => {
+      pool.getConnection((error, connection) => {
         if (connection === undefined) reject(error as Error)
         else resolve(connection as MysqlLink['connection'])
       }),

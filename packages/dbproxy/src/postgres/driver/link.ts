@@ -34,13 +34,16 @@ const fatal = /^(57P0[1-5]|25P0[34])$/
 export class PgLink implements Link<undefined, Row, Head> {
   isClosed = false
   readonly client: PoolClient
+  /** To which it goes back; undefined for one beside the pool. */
+  readonly pool: object | undefined
   readonly #Query: PlainQueryClass
   readonly #listeners: readonly [EventEmitter, string, (value: never) => void][]
   #isReleased = false
   #onDone: (() => void) | undefined
 
   /** @param owner the client of the application. */
-  constructor(client: PoolClient, owner: EventEmitter) {
+  constructor(client: PoolClient, pool: object | undefined, owner: EventEmitter) {
+    this.pool = pool
     this.client = client
     this.#Query = (client.constructor as unknown as { Query: PlainQueryClass }).Query
     const lose = (error: Error): void => {
@@ -112,7 +115,7 @@ export class PgLink implements Link<undefined, Row, Head> {
       emitter.removeListener(name, listener as () => void)
     }
     client.ref()
-    client.release(!isClean || !isFree)
+    client.release(!isClean || !isFree || this.pool === undefined)
     // The query hears of it first.
     if (this.#onDone !== undefined) setImmediate(() => this.#finish())
   }

@@ -9,6 +9,7 @@ import { runOutside } from '@settee/at/internal'
 import {
   isIntercepted,
   keepCalls,
+  openLike,
   queueOf,
   type DriverClient,
   type DriverQuery,
@@ -19,7 +20,7 @@ import {
 import { callWithContext, currentContext, type RequestContext } from '@settee/kit'
 import { holdTransaction, ignore } from '../../driver/pools.ts'
 import type { Engine } from '../../engine/engine.ts'
-import type { Outcome, Session, Statement } from '../../engine/ports.ts'
+import type { Outcome, Server, Session, Statement } from '../../engine/ports.ts'
 import { refuse } from '../../errors.ts'
 import { PgLink, terminated, type Head, type PoolClient, type Row } from './link.ts'
 import { playAll, playCursor, PlayedConnection } from './play.ts'
@@ -41,6 +42,7 @@ export class Turns {
   readonly #client: DriverClient
   readonly #Query: PlainQueryClass
   readonly #queue: Query[]
+  readonly #connectTimeoutMs: number
   #active: Query | undefined
   #wasGlobal = false
   #isEnded = false
@@ -48,13 +50,10 @@ export class Turns {
   constructor(client: DriverClient, Query: PlainQueryClass, engine: Engine) {
     this.#client = client
     this.#Query = Query
+    this.#connectTimeoutMs = engine.limits.connectTimeoutMs
     this.#queue = queueOf(client) as Query[]
     this.session = engine.openSession<undefined, Row, Head, PgLink>({
-      async openLink({ pool }) {
-        // A connection lives longer than the transaction for which it is opened.
-        const opened: unknown = await runOutside(() => (pool as PgPool).connect())
-        return new PgLink(opened as PoolClient, client)
-      },
+      openLink: (server) => this.#openLink(server),
       readValue: (value) => readValue(value, Query),
       isGoverned: ({ pool }) => isIntercepted(pool),
     })
@@ -86,6 +85,15 @@ export class Turns {
     for (const query of this.#queue.splice(0)) {
       process.nextTick(() => query.handleError(terminated(), this.#client.connection))
     }
+  }
+
+  async #openLink({ pool }: Server): Promise<PgLink> {
+    // A second one to a server comes from beside its pool, all of which other clients may keep.
+    const isSpare = this.session.links.some((link) => link.pool === pool && !link.isClosed)
+    const source = isSpare ? openLike(pool as PgPool, this.#connectTimeoutMs) : (pool as PgPool)
+    // A connection lives longer than the transaction for which it is opened.
+    const opened: unknown = await runOutside(() => source.connect())
+    return new PgLink(opened as PoolClient, isSpare ? undefined : pool, this.#client)
   }
 
   #arrive(query: Query): void {
