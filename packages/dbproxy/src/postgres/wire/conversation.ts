@@ -116,8 +116,9 @@ export class Conversation implements LinkOwner {
 
   async #openLink(server: Server, settings: ReadonlyMap<string, string>): Promise<WireLink> {
     if (this.#peer.isClosed) throw clientGone()
-    const backend = await dial(server.pool, settings)
-    const isHome = server === this.#options.engine.shards[0]!.primary
+    const { shards, limits } = this.#options.engine
+    const backend = await dial(server.pool, settings, limits.connectTimeoutMs)
+    const isHome = server === shards[0]!.primary
     const link = new WireLink(backend, server.name, isHome, this)
     for (const [name, value] of backend.parameters) this.onParameter(link, name, value)
     backend.socket.on('drain', () => this.#pump())

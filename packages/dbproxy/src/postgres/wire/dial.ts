@@ -23,12 +23,16 @@ interface PoolInside {
   }
 }
 
-const timeoutMs = 10_000
+const cancelTimeoutMs = 10_000
 /** For all links: a read is handled before the next one begins, and costs no allocation. */
 const readBuffer = Buffer.allocUnsafeSlow(64 * 1024)
 
 /** @param settings of the client's own startup message. */
-export async function dial(pool: object, settings: ReadonlyMap<string, string>): Promise<Backend> {
+export async function dial(
+  pool: object,
+  settings: ReadonlyMap<string, string>,
+  timeoutMs: number,
+): Promise<Backend> {
   const { options, Client } = pool as PoolInside
   let plain: Socket | undefined
   let onChunk = (chunk: Buffer): void => void plain!.emit('data', Buffer.from(chunk))
@@ -85,7 +89,7 @@ export async function dial(pool: object, settings: ReadonlyMap<string, string>):
 function sendCancel(socket: Socket, words: readonly number[]): Promise<void> {
   const request = Buffer.alloc(16)
   for (const [index, word] of words.entries()) request.writeInt32BE(word, index * 4)
-  socket.setTimeout(timeoutMs, () => socket.destroy())
+  socket.setTimeout(cancelTimeoutMs, () => socket.destroy())
   socket.on('error', ignore).resume().write(request)
   return new Promise((resolve) => socket.once('close', () => resolve()))
 }
