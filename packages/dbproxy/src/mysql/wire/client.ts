@@ -8,6 +8,7 @@ import { systemClock } from '@settee/kit'
 import type { Door, Reader, Session } from '../../engine/ports.ts'
 import type { ProxyOptions, Visit } from '../../proxy/port.ts'
 import type { Channel } from './channel.ts'
+import { readAboutIds } from './connection-ids.ts'
 import { encodeError, errorKind, ServerError, toServerError } from './error-packet.ts'
 import { mayChangeReading, WireLink } from './link.ts'
 import type { Doorman, Login } from './login.ts'
@@ -36,11 +37,6 @@ export interface House {
 }
 
 const noValues: readonly Value[] = []
-
-/** The ids that a client knows are ours, and would mean somebody else to a server. */
-const aboutIds = /^\s*(?:kill\b|select\s+connection_id\b)/i
-const killPattern = /^\s*kill\s+(?:(query)\s+|connection\s+)?(\d+)\s*(?:;\s*)?$/i
-const ownIdPattern = /^\s*select\s+(connection_id\s*\(\s*\))(\s+(?:as\s+)?[\w`'"]+)?\s*(?:;\s*)?$/i
 
 export class Client implements Visit {
   readonly #house: House
@@ -94,7 +90,7 @@ export class Client implements Visit {
 
   #onQuery(message: Buffer): void {
     const text = decodeText(message, this.#charset, 1)
-    const link = aboutIds.test(text) ? undefined : this.#session.route(text, noValues)
+    const link = this.#session.route(text, noValues)
     if (link === undefined) return this.#finishWith(this.#run(text, undefined, false))
     link.request([message], 'first', this.#relay.begin(link, this.#status(), this.#onPassed))
   }
@@ -102,7 +98,7 @@ export class Client implements Visit {
   #onExecute(message: Buffer): void {
     const execution = this.#statements.decodeExecution(message, this.#charset)
     const { text } = execution.statement
-    const link = aboutIds.test(text) ? undefined : this.#session.route(text, execution.values)
+    const link = this.#session.route(text, execution.values)
     if (link === undefined) this.#finishWith(this.#run(text, execution, false))
     else if (!addressTo(link, execution)) this.#finishWith(this.#pass(link, text, execution, false))
     else {
@@ -213,11 +209,11 @@ export class Client implements Visit {
     const text = `USE ${quoteName(database)}`
     const outcome = await this.#session.run({ text, values: noValues, form: 'text' })
     if (outcome.kind === 'read') await outcome.reader.close()
+    else if (outcome.kind === 'pass') await outcome.link.open({ text, values: noValues }, undefined)
   }
 
   async #prepare(text: string): Promise<void> {
-    const findLink = (): Promise<WireLink> =>
-      this.#session.linkToDescribe(aboutIds.test(text) ? 'SELECT 1' : text)
+    const findLink = (): Promise<WireLink> => this.#session.linkToDescribe(text)
     this.#channel.send(await this.#statements.prepare(text, findLink, encodeEof(this.#status())))
   }
 
@@ -232,18 +228,14 @@ export class Client implements Visit {
     if (this.#channel.isClosed) return
     const values = execution?.values ?? noValues
     const inline = (): string => inlineValues(text, values, this.#hasEscapes)
-    if (aboutIds.test(text)) {
-      const kill = killPattern.exec(values.length > 0 ? inline() : text)
-      if (kill !== null) {
-        await this.#kill(Number(kill[2]), kill[1] !== undefined)
-        return void this.#channel.send([encodeOk(this.#status(hasMore))])
-      }
-      const [, call, alias = ` AS \`${call}\``] = ownIdPattern.exec(text) ?? []
-      if (call !== undefined) return this.#tellId(alias, execution, hasMore)
+    const about = readAboutIds(text, values[0])
+    if (about?.kind === 'own') return this.#tellId(about.alias, execution, hasMore)
+    if (about?.kind === 'kill') {
+      await this.#kill(about.id, about.isQueryAlone)
+      return void this.#channel.send([encodeOk(this.#status(hasMore))])
     }
-    const form = execution === undefined ? 'text' : 'binary'
-    const call = values.length > 0 ? { text, values, form, inline } : { text, values, form }
-    const outcome = await this.#session.run(call as typeof call & { form: Form })
+    const call = { text, values, form: formOf(execution) }
+    const outcome = await this.#session.run(values.length > 0 ? { ...call, inline } : call)
     if (outcome.kind === 'pass') return this.#pass(outcome.link, text, execution, hasMore)
     if (outcome.kind === 'many') return this.#runMany(outcome.texts, execution, hasMore)
     if (outcome.reader.head !== undefined || !mayChangeReading(text)) {
@@ -334,8 +326,8 @@ export class Client implements Visit {
 
   async #tellId(alias: string, execution: Execution | undefined, hasMore: boolean): Promise<void> {
     const link = await this.#session.linkToDescribe('SELECT 1')
-    const text = `SELECT CAST(${this.#id} AS UNSIGNED)${alias}`
-    const form = execution === undefined ? 'text' : 'binary'
+    const text = `SELECT CAST(${this.#id} AS UNSIGNED) ${alias}`
+    const form = formOf(execution)
     const reader = await link.open({ text, values: noValues }, { form, hiddenCount: 0 })
     const read = async (): Promise<Buffer[]> => (await reader.read()).map(({ row }) => row)
     const { head, summary } = reader
@@ -365,6 +357,10 @@ export function explain(error: unknown, house: House): ServerError {
 function describeHouse({ options, clients, startedAt }: House): Buffer {
   const uptime = Math.floor(((options.clock ?? systemClock).now() - startedAt) / 1000)
   return Buffer.from(`Uptime: ${uptime}  Threads: ${clients.size}`)
+}
+
+function formOf(execution: Execution | undefined): Form {
+  return execution === undefined ? 'text' : 'binary'
 }
 
 function quoteName(name: string): string {

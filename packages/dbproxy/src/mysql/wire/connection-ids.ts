@@ -1,0 +1,27 @@
+/** The ids that a client knows are the proxy's, and would mean somebody else to a server. */
+import { refuse } from '../../errors.ts'
+import type { Value } from './parameters.ts'
+
+export type AboutIds =
+  | { readonly kind: 'kill'; readonly id: number; readonly isQueryAlone: boolean }
+  | { readonly kind: 'own'; readonly alias: string }
+
+const commentOrSpace = /\s+|\/\*(?!M?!)[^]*?\*\/|(?:#|--\s)[^\n]*/y
+const killPattern = /^kill\s+(?:(query)\s+|connection\s+)?(\d+|\?)\s*(?:;\s*)?$/i
+const ownIdPattern =
+  /^select\s+(connection_id\s*\(\s*\))(\s+(?:as\s+)?(?:\w+|`\w+`))?\s*(?:;\s*)?$/i
+
+/** @param value of its first parameter. @throws SETTEE_DBPROXY_REFUSED for another form of KILL. */
+export function readAboutIds(text: string, value: Value | undefined): AboutIds | undefined {
+  let start = (commentOrSpace.lastIndex = 0)
+  while (commentOrSpace.test(text)) start = commentOrSpace.lastIndex
+  const statement = text.slice(start)
+  const [, call, alias = `AS \`${call}\``] = ownIdPattern.exec(statement) ?? []
+  if (call !== undefined) return { kind: 'own', alias }
+  if (!/^kill\b/i.test(statement)) return undefined
+  const [, query, id] = killPattern.exec(statement) ?? []
+  if (id === undefined) {
+    throw refuse(start, 'each shard has other ids', 'send KILL or KILL QUERY alone, with a number')
+  }
+  return { kind: 'kill', id: Number(id === '?' ? value : id), isQueryAlone: query !== undefined }
+}
