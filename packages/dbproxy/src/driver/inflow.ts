@@ -12,9 +12,10 @@ const maxHeldBytes = 512 * 1024
 /** What a row costs beside its cells, so that empty ones count too. */
 export const rowOverheadBytes = 64
 
-export class Inflow<Row, Head> implements LinkReader<Row, Head> {
+export class Inflow<Row, Head extends readonly { readonly name: string }[]> implements LinkReader<Row, Head> {
   head: Head | undefined
   hiddenColumns: readonly Column[] = []
+  signature = ''
   summary: Summary = { command: '', count: undefined }
   readonly #valve: Valve
   #rows: LinkRow<Row>[] = []
@@ -36,6 +37,7 @@ export class Inflow<Row, Head> implements LinkReader<Row, Head> {
 
   describe(head: Head, hiddenColumns: readonly Column[]): void {
     this.head = head
+    this.signature = head.map(({ name }) => name).join()
     this.hiddenColumns = hiddenColumns
     this.#isDescribed = true
     this.#wake()

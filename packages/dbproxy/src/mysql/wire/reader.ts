@@ -39,6 +39,7 @@ const maxUnreadBytes = 256 * 1024
 export class RowReader implements LinkReader<Buffer, Head>, ReplySink {
   head: Head | undefined
   hiddenColumns: readonly Column[] = []
+  signature = ''
   summary: Summary = { command: '', count: undefined }
   readonly #source: Source
   readonly #shape: Shape | undefined
@@ -111,6 +112,7 @@ export class RowReader implements LinkReader<Buffer, Head>, ReplySink {
     this.#columns = this.#definitions.map(decodeColumn)
     this.#shownCount = this.#shape ? this.#columns.length - this.#shape.hiddenCount : 0
     this.head = this.#definitions.slice(0, this.#shownCount)
+    this.signature = this.#columns.map(({ name }) => name).join()
     this.hiddenColumns = this.#columns.slice(this.#shownCount)
     this.#opened.resolve()
   }

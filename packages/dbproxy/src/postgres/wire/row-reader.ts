@@ -18,6 +18,7 @@ const noBytes = Buffer.alloc(0)
 export class RowReader implements LinkReader<Buffer, Buffer> {
   head: Buffer | undefined
   hiddenColumns: Column[] = []
+  signature = ''
   summary: Summary = { command: '', count: undefined }
   readonly #link: Valve
   readonly #hiddenCount: number
@@ -77,7 +78,7 @@ export class RowReader implements LinkReader<Buffer, Buffer> {
     const count = reader.u16()
     const shownCount = Math.max(0, count - this.#hiddenCount)
     for (let index = 0; index < shownCount; index++) {
-      readText(reader)
+      this.signature += `${readText(reader)},`
       reader.skip(columnBytes)
     }
     this.head = cut(reader, start, shownCount)

@@ -1,0 +1,60 @@
+/** Makes a statement of pieces of the client's text and words of ours. No tree is ever printed. */
+import type { Outline, Range } from './outline.ts'
+
+export interface Sql {
+  readonly text: string
+  readonly values: readonly unknown[]
+}
+
+export type Piece = string | Range | readonly Piece[]
+
+/** Parameters are numbered anew: PostgreSQL refuses a statement that leaves one out. */
+export function compose(source: Sql, outline: Outline, whole: Piece): Sql {
+  const parameters = source.values.length === 0 ? [] : outline.parameters()
+  const numbers = new Map<number, number>()
+  const values: unknown[] = []
+  const write = (piece: Piece): string => {
+    if (typeof piece === 'string') return piece
+    if (!('start' in piece)) return piece.map(write).join('')
+    let text = ''
+    let copied = piece.start
+    for (let at = firstFrom(parameters, copied); at < parameters.length; at++) {
+      const { start, end, index } = parameters[at]!
+      if (start >= piece.end) break
+      if (!numbers.has(index)) numbers.set(index, values.push(source.values[index]))
+      text += `${source.text.slice(copied, start)}$${numbers.get(index)}`
+      copied = end
+    }
+    return text + source.text.slice(copied, piece.end)
+  }
+  return { text: write(whole), values }
+}
+
+function firstFrom(ranges: readonly Range[], start: number): number {
+  let [low, high] = [0, ranges.length]
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (ranges[middle]!.start < start) low = middle + 1
+    else high = middle
+  }
+  return low
+}
+
+export function commas(pieces: readonly Piece[]): Piece {
+  return pieces.map((piece, index) => (index === 0 ? piece : [', ', piece]))
+}
+
+/** `whole` with parts of it replaced; they must not overlap. */
+export function replace(whole: Range, edits: readonly (readonly [Range, Piece])[]): Piece {
+  const pieces: Piece[] = []
+  let start = whole.start
+  for (const [range, piece] of edits.toSorted(([one], [other]) => one.start - other.start)) {
+    pieces.push({ start, end: range.start }, piece)
+    start = range.end
+  }
+  return [pieces, { start, end: whole.end }]
+}
+
+export function isWithin(inner: Pick<Range, 'start'>, outer: Range): boolean {
+  return inner.start >= outer.start && inner.start < outer.end
+}

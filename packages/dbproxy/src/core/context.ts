@@ -1,0 +1,80 @@
+/** What planning needs beside a statement: rules, what the catalog says, and the dialect's words. */
+import type { Layout, Table } from './layout.ts'
+import type { TableName } from './outline.ts'
+
+export interface ColumnFacts {
+  /** In lower case. */
+  readonly name: string
+  /** Each database counts it up by itself. */
+  readonly isCounted: boolean
+  /** Its default differs from one database to the next, as the time does. */
+  readonly isVolatile: boolean
+  /** MySQL's ON UPDATE CURRENT_TIMESTAMP. */
+  readonly isStamped: boolean
+}
+
+export interface TableFacts {
+  readonly columns: readonly ColumnFacts[]
+  readonly isKeyLoose: boolean
+  /** Digits of a second that the key keeps. */
+  readonly keyDecimals: number
+}
+
+/** What users have defined, by names in lower case. */
+export interface Definitions {
+  /** MySQL: of the first shard, which is the one that clients see. */
+  readonly database: string | undefined
+  readonly aggregates: ReadonlySet<string>
+  /** Routines that may write. */
+  readonly volatile: ReadonlySet<string>
+  /** Views and routines, each with a table of the rules that it uses. */
+  readonly hiding: ReadonlyMap<string, string>
+}
+
+/** A column as a server describes it. */
+export interface ColumnType {
+  readonly type: number
+  readonly flags?: number
+  readonly decimals?: number
+}
+
+export interface Grammar {
+  readonly name: 'postgres' | 'mysql'
+  readonly aggregates: ReadonlySet<string>
+  /** Built-in functions that two servers answer differently. */
+  readonly volatile: RegExp
+  /** Built-in functions that write, or use what a session or a primary alone has. */
+  readonly stateful: RegExp
+  readonly quote: (name: string) => string
+  /**
+   * The columns by which the engine gets a value exactly, whatever the form of the answer: what
+   * stands before and behind it in each. The first has its type.
+   */
+  readonly expose: readonly (readonly [string, string])[]
+  /** The sum of counts, with the type of a count. */
+  totalCount(column: string): string
+  /** The sum of sums, with the type of each. */
+  totalSum(column: string, type: ColumnType | undefined): string
+}
+
+export interface Context {
+  readonly grammar: Grammar
+  readonly layout: Layout
+  readonly shardNames: readonly string[]
+  readonly definitions: Definitions
+  /** Undefined when no database was asked, or it has no such table. */
+  factsOf(table: Table): TableFacts | undefined
+}
+
+/** Undefined for one that no rule names. */
+export function tableOf(context: Context, { name, schema }: TableName): Table | undefined {
+  const isElsewhere =
+    context.grammar.name === 'mysql'
+      ? schema !== undefined && schema !== (context.definitions.database ?? schema)
+      : schema === 'pg_catalog' || schema === 'information_schema'
+  return isElsewhere ? undefined : context.layout.get(name)
+}
+
+export function isAggregate({ grammar, definitions }: Context, name: string): boolean {
+  return grammar.aggregates.has(name) || definitions.aggregates.has(name)
+}

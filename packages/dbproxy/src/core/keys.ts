@@ -1,0 +1,99 @@
+/**
+ * A value as a key: equal in the database means equal here. What could be read in two ways is
+ * unknown, so that a lookup goes to all shards and an INSERT is refused.
+ */
+import type { KeyType } from './rules.ts'
+
+/** An integer, a time in µs since 1970, or a folded text. */
+export type Key = number | bigint | string
+
+/** What the database and the column add to the type of the rule. */
+export interface KeyReading {
+  readonly type: KeyType
+  /** The collation takes letters beyond ASCII for others. */
+  readonly isLoose?: boolean
+  /** The server drops the offset of a value for a column without a zone. */
+  readonly dropsOffset?: boolean
+}
+
+const usPerDay = 86_400_000_000
+const timePattern =
+  /^(\d{4})-(\d\d)-(\d\d)(?:[ T](\d\d):(\d\d)(?::(\d\d)(?:\.(\d{1,6}))?)?)? ?(Z|[+-]\d\d(?::?\d\d)?)?$/
+
+export function readKey(value: unknown, reading: KeyReading): Key | undefined {
+  const { type } = reading
+  if (type === 'integer') return readInteger(value)
+  if (typeof value !== 'string') return undefined
+  if (type === 'uuid') {
+    const digits = value.replaceAll(/[-{}]/g, '').toLowerCase()
+    return /^[\da-f]{32}$/.test(digits) ? digits : undefined
+  }
+  if (type !== 'text') return readTime(value, reading)
+  if (reading.isLoose === true && /[^ -~]/.test(value)) return undefined
+  let end = value.length
+  while (value[end - 1] === ' ') end--
+  return value.slice(0, end).replaceAll(/[A-Z]+/g, (letters) => letters.toLowerCase())
+}
+
+export function readInteger(value: unknown): number | bigint | undefined {
+  if (typeof value === 'number') return Number.isSafeInteger(value) ? value + 0 : undefined
+  if (typeof value !== 'bigint' && !(typeof value === 'string' && /^[+-]?\d{1,65}$/.test(value))) {
+    return undefined
+  }
+  const near = Number(value)
+  return Number.isSafeInteger(near) ? near + 0 : BigInt(value)
+}
+
+function readTime(value: string, { type, dropsOffset }: KeyReading): number | undefined {
+  const found = timePattern.exec(value)
+  if (found === null) return undefined
+  const [year, month, day, hour, minute, second] = found
+    .slice(1, 7)
+    .map((part) => Number(part ?? 0))
+  const [fraction = '', offset] = found.slice(7)
+  if (type === 'timestamptz' ? offset === undefined : offset !== undefined && !dropsOffset) {
+    return undefined
+  }
+  const minutes = hour! * 60 + minute! - (type === 'timestamptz' ? minutesOf(offset!) : 0)
+  const us = (minutes * 60 + second!) * 1e6 + Number(fraction.padEnd(6, '0'))
+  return (firstDayOf(year! * 12 + month! - 1) + day! - 1) * usPerDay + us
+}
+
+function minutesOf(offset: string): number {
+  if (offset === 'Z') return 0
+  const minutes =
+    Number(offset.slice(1, 3)) * 60 + (offset.length > 3 ? Number(offset.slice(-2)) : 0)
+  return offset.startsWith('-') ? -minutes : minutes
+}
+
+/** @param month counted from January of the year 0. @returns days since 1970. */
+function firstDayOf(month: number): number {
+  // With years that begin in March, the leap day is the last.
+  const year = Math.floor((month - 2) / 12)
+  const leapDays = Math.floor(year / 4) - Math.floor(year / 100) + Math.floor(year / 400)
+  return year * 365 + leapDays + Math.floor((153 * (month - 2 - year * 12) + 2) / 5) - 719_468
+}
+
+/** The number of the day, month or year of a time; that of 1970-01-01 is 0. */
+export function periodOf(us: number, every: 'day' | 'month' | 'year'): number {
+  const day = Math.floor(us / usPerDay)
+  if (every === 'day') return day
+  let month = Math.floor(day / 30.436875) + 1
+  while (firstDayOf(1970 * 12 + month) > day) month--
+  return every === 'month' ? month : Math.floor(month / 12)
+}
+
+/** The elements of an array in PostgreSQL's text form; undefined when it is not a flat one. */
+export function readArray(text: string): (string | null)[] | undefined {
+  if (text === '{}') return []
+  if (!text.startsWith('{') || !text.endsWith('}')) return undefined
+  const element = /(?:"((?:[^"\\]|\\.)*)"|([^\s"\\{},]+))[,}]/suy
+  const elements: (string | null)[] = []
+  for (element.lastIndex = 1; element.lastIndex < text.length;) {
+    const [, quoted, bare] = element.exec(text) ?? []
+    if (quoted !== undefined) elements.push(quoted.replaceAll(/\\(.)/gsu, '$1'))
+    else if (bare === undefined) return undefined
+    else elements.push(bare.toUpperCase() === 'NULL' ? null : bare)
+  }
+  return elements
+}

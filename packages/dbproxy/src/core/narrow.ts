@@ -1,0 +1,101 @@
+/** From filters and the values of one execution to shards. This is the hot path. */
+import { readArray, readKey, type Key, type KeyReading } from './keys.ts'
+import type { Table } from './layout.ts'
+import type { Condition, Operand } from './outline.ts'
+import type { KeyType } from './rules.ts'
+
+/** The value of an operand: a text, a number, null, an array; undefined when it is not known. */
+export type ReadOperand = (operand: Operand, type: KeyType) => unknown
+
+/** A sharded table, with how its keys are read. */
+export interface Keyed extends KeyReading {
+  readonly table: Table
+  readonly keyDecimals: number
+}
+
+/** Undefined stands for all of the table's. */
+export type Shards = readonly number[] | undefined
+
+export function narrow(filter: Condition, keyed: Keyed, read: ReadOperand): Shards {
+  const { kind } = filter
+  if (kind === 'in') {
+    return placeAll(
+      filter.operands.map((operand) => valueOf(operand, keyed, read)),
+      keyed,
+    )
+  }
+  if (kind === 'inArray') {
+    const value = valueOf(filter.operand, keyed, read)
+    const elements: unknown = typeof value === 'string' ? readArray(value) : value
+    return Array.isArray(elements) ? placeAll(elements, keyed) : undefined
+  }
+  if (kind !== 'or') return narrowAll(kind === 'and' ? filter.parts : [filter], keyed, read)
+  const each = filter.parts.map((part) => narrow(part, keyed, read))
+  return each.includes(undefined) ? undefined : [...new Set(each.flat() as number[])]
+}
+
+/** Bounds count together: a month is between two of them. */
+export function narrowAll(filters: readonly Condition[], keyed: Keyed, read: ReadOperand): Shards {
+  let shards: Shards
+  let low: number | bigint = -Infinity
+  let high: number | bigint = Infinity
+  for (const filter of filters) {
+    if (!('operand' in filter) || filter.kind === 'inArray') {
+      shards = intersect(shards, narrow(filter, keyed, read))
+      continue
+    }
+    const key = readKey(valueOf(filter.operand, keyed, read), keyed)
+    if (key === undefined || typeof key === 'string') continue
+    const bound = filter.kind === '<' && typeof key === 'number' ? key - 1 : key
+    if (filter.kind.startsWith('>')) low = bound > low ? bound : low
+    else high = bound < high ? bound : high
+  }
+  if (low === -Infinity && high === Infinity) return shards
+  return intersect(shards, [...new Set(keyed.table.between(low, high))])
+}
+
+export function intersect(one: Shards, other: Shards): Shards {
+  return one === undefined || other === undefined
+    ? (one ?? other)
+    : one.filter((shard) => other.includes(shard))
+}
+
+function placeAll(values: readonly unknown[], keyed: Keyed): Shards {
+  const shards: number[] = []
+  for (const value of values) {
+    if (value === null) continue
+    const key = readKey(value, keyed)
+    if (key === undefined) return undefined
+    const shard = keyed.table.place(key)
+    if (shard !== undefined && !shards.includes(shard)) shards.push(shard)
+  }
+  return shards
+}
+
+function valueOf(operand: Operand, { type }: Keyed, read: ReadOperand): unknown {
+  // A text compares with a number as a number, and a cast to another type may change a value.
+  const isOther = operand.kind === 'number' ? type !== 'integer' : (operand.cast ?? type) !== type
+  return isOther ? undefined : read(operand, type)
+}
+
+/** The shard of a key that is written; else why it has none. */
+export function placeWritten(
+  operand: Operand | undefined,
+  keyed: Keyed,
+  read: ReadOperand,
+): number | 'unknown' | 'null' | 'outside' | 'rounded' {
+  const value = operand && valueOf(operand, keyed, read)
+  if (value === null) return 'null'
+  const key = readKey(value, keyed)
+  if (key === undefined) return 'unknown'
+  const shard = keyed.table.place(key)
+  if (shard === undefined) return 'outside'
+  return keyed.type.startsWith('time') && isTorn(key, shard, keyed) ? 'rounded' : shard
+}
+
+/** Servers round or cut what a column has no room for. */
+function isTorn(key: Key, shard: number, { table, keyDecimals }: Keyed): boolean {
+  const unit = 10 ** (6 - keyDecimals)
+  const [down, up] = [Math.floor, Math.round].map((round) => round(Number(key) / unit) * unit)
+  return table.place(down!) !== shard || table.place(up!) !== shard
+}

@@ -1,0 +1,95 @@
+/** What to do with a statement that cannot go to one shard as it is. */
+import { refuse } from '../errors.ts'
+import type { Sql } from './compose.ts'
+import type { Context } from './context.ts'
+import { readInteger } from './keys.ts'
+import { narrowAll, type ReadOperand } from './narrow.ts'
+import type { Outline, Term } from './outline.ts'
+import { planGather, type GatherPlan } from './plan-gather.ts'
+import { planInsert, type WritePlan } from './plan-insert.ts'
+import { planStream, type StreamPlan } from './plan-stream.ts'
+import { findShard, movesRow, routeStatement, type Routing } from './routing.ts'
+import type { Analysis } from './uses.ts'
+
+export type Plan =
+  | { readonly kind: 'one'; readonly shard: number }
+  | StreamPlan
+  | GatherPlan
+  | WritePlan
+
+/** One execution of a statement. */
+export interface Execution {
+  readonly sql: Sql
+  readonly outline: Outline
+  readonly context: Context
+  readonly read: ReadOperand
+}
+
+/** @throws SETTEE_DBPROXY_REFUSED. */
+export function planStatement(execution: Execution): Plan {
+  const { outline, context, read, sql } = execution
+  const { body } = outline
+  const isZero = ({ operand }: Term): boolean =>
+    readInteger(operand && read(operand, 'integer')) === 0
+  const routing = routeStatement(outline, context, isZero)
+  const shard = findShard(routing, read)
+  if (shard !== undefined) return { kind: 'one', shard }
+  const spread = (): readonly number[] => spreadOf(routing, execution)
+  if (body.kind === 'insert') return planInsert(body, routing, execution, spread)
+  if (routing.isCopy) {
+    const parts = routing.possible!.map((one) => ({ shard: one, sql }))
+    return { kind: 'write', parts, isCopy: true }
+  }
+  const [written] = routing.written
+  if (written !== undefined) throw movesRow(written.start, written.keyed.table)
+  const shards = spread()
+  const analysis = routing.analysis!
+  if (body.kind !== 'select') {
+    checkWhole(analysis)
+    return { kind: 'write', parts: shards.map((one) => ({ shard: one, sql })), isCopy: false }
+  }
+  const clauses = body.clauses()
+  // MySQL's hidden keys would tell rows apart that the collation takes for the same.
+  const isFolded =
+    context.grammar.name === 'mysql' &&
+    body.query.distinct?.every(({ star }) => star === undefined) === true &&
+    clauses.orderBy.length > 0
+  const select = { ...execution, query: body.query, clauses, analysis, shards }
+  return analysis.isLocal && !isFolded ? planStream(select) : planGather(select)
+}
+
+function checkWhole({ isOpen, anchor }: Analysis): void {
+  if (isOpen) return
+  const { start, table } = anchor!.use!
+  throw refuse(start, 'each shard would apply its LIMIT', `add a condition on ${table!.key}`)
+}
+
+/** The shards whose answers together are that of the query. */
+function spreadOf(routing: Routing, { outline, read, context }: Execution): readonly number[] {
+  const { body } = outline
+  const query = body.kind === 'insert' ? body.select : 'query' in body ? body.query : undefined
+  const { anchor, stray = routing.uses[0]! } = routing.analysis ?? {}
+  if (query?.oddity !== undefined) {
+    const reason = `${query.oddity} works within one shard only`
+    throw refuse(query.start, reason, 'give all of its tables the same key, or ask in parts')
+  }
+  if (anchor === undefined) {
+    const { table, name, start } = stray
+    if (table?.kind === 'sharded') {
+      throw refuse(
+        start,
+        `it needs rows of ${name} from several shards at once`,
+        `give ${name}.${table.key} one value, or join it to the key of a table with the same rule`,
+      )
+    }
+    throw refuse(
+      start,
+      `${name} is on ${context.shardNames[table?.shards[0] ?? 0]} alone, and other rows are not`,
+      `put ${name} everywhere or beside them by a rule, or ask in two steps`,
+    )
+  }
+  const narrowed = routing.narrowed.find(({ use }) => use === anchor.use)!
+  const { shards } = narrowed.keyed.table
+  const some = narrowAll(narrowed.filters, narrowed.keyed, read) ?? shards
+  return some.length === 0 ? [shards[0]!] : shards.filter((shard) => some.includes(shard))
+}

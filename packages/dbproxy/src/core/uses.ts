@@ -1,0 +1,283 @@
+/**
+ * Which rows of each table matter to a query. Each place where a table is named is a use. A use has
+ * filters (only rows with these keys matter), and follows others (only rows with the key of theirs).
+ *
+ *     orders o JOIN item i ON i.user_id = o.user_id WHERE o.user_id = 7
+ *     o: filter 7, follows i        i: follows o
+ *
+ * When all uses come down to one shard, any query can run there. Otherwise it needs an anchor: a
+ * table from which each row of the answer stems, and which all other sharded tables follow. Then
+ * the answer is that of all shards together.
+ */
+import { refuse } from '../errors.ts'
+import { isAggregate, tableOf, type Context } from './context.ts'
+import type { Table } from './layout.ts'
+import { ordinalOf } from './outline.ts'
+import type { ColumnName, Condition, Output, Query, Source, Term, WithTable } from './outline.ts'
+
+export interface Use {
+  readonly name: string
+  readonly start: number
+  /** Undefined for one that no rule names. */
+  readonly table: Table | undefined
+  readonly filters: Condition[]
+  readonly follows: Use[]
+}
+
+/** A source under its name. */
+export interface Binding {
+  readonly alias: string
+  /** The sharded table that its rows stem from. */
+  readonly use: Use | undefined
+  /** Its columns that are the key of `use`. */
+  readonly keys: readonly string[]
+  /** Its rows depend on those of other keys, as under a LIMIT, so that conditions stop here. */
+  readonly isSealed: boolean
+  /** An outer join may give NULL for it. */
+  isNullable: boolean
+  /** Of a table that is named here itself. */
+  readonly named?: Use
+}
+
+export interface Analysis {
+  readonly bindings: readonly Binding[]
+  readonly anchor: Binding | undefined
+  /** Without an anchor: the first use that is in the way. */
+  readonly stray: Use | undefined
+  /** Whether groups, DISTINCT and windows each stay within one key. */
+  readonly isLocal: boolean
+  readonly isAggregated: boolean
+  /** Whether its rows can be asked for key by key. */
+  readonly isOpen: boolean
+  /** The source of which this is the key in every row. */
+  keyOf(term: Term): Binding | undefined
+}
+
+interface Scope {
+  readonly bindings: readonly Binding[]
+  readonly with: readonly WithTable[]
+  readonly outer: Scope | undefined
+}
+
+/** A WITH is analysed once for each place that names it. */
+const maxQueries = 2000
+
+export class UseFinder {
+  readonly uses: Use[] = []
+  readonly #context: Context
+  readonly #isZero: (term: Term) => boolean
+  readonly #recursing = new Set<WithTable>()
+  #queryCount = 0
+
+  constructor(context: Context, isZero: (term: Term) => boolean) {
+    this.#context = context
+    this.#isZero = isZero
+  }
+
+  /** @param preferred aliases of which the anchor must be one. */
+  analyze(query: Query, outer?: Scope, preferred?: readonly string[]): Analysis {
+    if (++this.#queryCount > maxQueries) {
+      throw refuse(query.start, `it unfolds into more than ${maxQueries} queries`, 'split it up')
+    }
+    const first = this.uses.length
+    const bindings: Binding[] = []
+    const scope = { bindings, with: query.with, outer }
+    const done = new Set<Query>()
+    for (const source of query.from) this.#bind(source, scope, done)
+    this.#apply(query.where, scope, bindings, done)
+    for (const subquery of query.subqueries) if (!done.has(subquery)) this.analyze(subquery, scope)
+
+    const spread = this.uses.slice(first).filter(({ table }) => table?.kind !== 'everywhere')
+    const candidates = bindings.filter(
+      ({ use, isSealed, isNullable, alias }) =>
+        use !== undefined && !isSealed && !isNullable && (preferred?.includes(alias) ?? true),
+    )
+    const strayOf = ({ use }: Binding): Use | undefined => spread.find((one) => !reaches(one, use!))
+    const anchor = candidates.find((one) => strayOf(one) === undefined)
+    const stray = candidates[0] === undefined ? spread[0] : strayOf(anchor ?? candidates[0])
+    const keyOf = (term: Term): Binding | undefined => {
+      const found = term.column && resolve(term.column, { ...scope, outer: undefined })
+      return found?.isNullable === false ? found : undefined
+    }
+    const isAggregated =
+      query.groupBy !== undefined || query.calls.some((name) => isAggregate(this.#context, name))
+    const isLocal = isWithinKeys(query, isAggregated, bindings, keyOf)
+    const isWhole = !query.hasLimit && (query.offset === undefined || this.#isZero(query.offset))
+    const isOpen = isLocal && isWhole && query.oddity === undefined
+    return { bindings, anchor, stray, isLocal, isAggregated, isOpen, keyOf }
+  }
+
+  #bind(source: Source, scope: Scope & { bindings: Binding[] }, done: Set<Query>): Binding[] {
+    if ('on' in source) return this.#join(source, scope, done)
+    const { alias } = source
+    let binding: Binding = { alias, use: undefined, keys: [], isSealed: true, isNullable: false }
+    if (source.kind === 'opaque') for (const query of source.queries) this.analyze(query, scope)
+    else if (source.kind === 'derived') {
+      const around = source.isLateral ? scope : { ...scope, bindings: [] }
+      binding = this.#derive(source.query, around, alias, source.isRenamed)
+    } else binding = this.#name(source, scope) ?? binding
+    scope.bindings.push(binding)
+    return [binding]
+  }
+
+  #name(source: Source & { kind: 'table' }, scope: Scope): Binding | undefined {
+    const { alias, isRenamed, table: name } = source
+    for (let at: Scope | undefined = scope; at && name.schema === undefined; at = at.outer) {
+      const index = at.with.findIndex((one) => one.name === name.name)
+      const found = at.with[index]
+      if (found === undefined) continue
+      if (this.#recursing.has(found)) return undefined
+      this.#recursing.add(found)
+      const visible = found.isRecursive ? at.with : at.with.slice(0, index)
+      const around = { bindings: [], with: visible, outer: at.outer }
+      const binding = this.#derive(found.query, around, alias, isRenamed || found.isRenamed)
+      this.#recursing.delete(found)
+      return binding
+    }
+    const table = tableOf(this.#context, name)
+    const named: Use = { name: name.name, start: name.start, table, filters: [], follows: [] }
+    this.uses.push(named)
+    const use = table?.kind === 'sharded' ? named : undefined
+    const keys = use === undefined || isRenamed ? [] : [table!.key!.toLowerCase()]
+    return { alias, use, keys, isSealed: false, isNullable: false, named }
+  }
+
+  #derive(query: Query, around: Scope, alias: string, isRenamed: boolean): Binding {
+    const inner = this.analyze(query, around)
+    const exposed = query.outputs.flatMap((output) => keysIn(output, inner.bindings, inner.keyOf))
+    const { anchor } = inner
+    const isSealed = !inner.isOpen || anchor === undefined
+    const source = isSealed ? exposed[0]?.binding : anchor
+    const keys = exposed.filter(({ binding }) => !isSealed || binding === source)
+    const names = isRenamed ? [] : keys.flatMap(({ name }) => name ?? [])
+    return { alias, use: source?.use, keys: names, isSealed, isNullable: false }
+  }
+
+  #join(
+    join: Extract<Source, { on: Condition }>,
+    scope: Scope & { bindings: Binding[] },
+    done: Set<Query>,
+  ): Binding[] {
+    const left = this.#bind(join.left, scope, done)
+    const right = this.#bind(join.right, scope, done)
+    const both = [...left, ...right]
+    const { kind } = join
+    // An outer join keeps the rows of one side, whatever its condition says.
+    const narrowed = { inner: both, left: right, right: left, full: [] }[kind]
+    this.#apply(join.on, { ...scope, bindings: both }, narrowed, done)
+    for (const column of join.using) {
+      const [one, other] = [left, right].map((side) =>
+        side.find(({ keys }) => keys.includes(column)),
+      )
+      if (one !== undefined && other !== undefined) equate(one, other, narrowed)
+    }
+    if (kind !== 'inner') for (const one of kind === 'full' ? both : narrowed) one.isNullable = true
+    return both
+  }
+
+  #apply(whole: Condition, scope: Scope, narrowed: readonly Binding[], done: Set<Query>): void {
+    for (const binding of narrowed) {
+      const filter = binding.isSealed ? undefined : project(whole, scope, binding)
+      if (filter !== undefined) binding.use!.filters.push(filter)
+    }
+    for (const condition of conjunctsOf(whole)) {
+      if (condition.kind !== 'same' && condition.kind !== 'inQuery') continue
+      const one = resolve(condition.column, scope)
+      if (one === undefined) continue
+      if (condition.kind === 'same') {
+        const other = resolve(condition.other, scope)
+        if (other !== undefined) equate(one, other, narrowed)
+        continue
+      }
+      const { query } = condition
+      done.add(query)
+      const inner = this.analyze(query, scope)
+      const other = query.outputs.length === 1 ? inner.keyOf(query.outputs[0]!) : undefined
+      const isOpen = inner.isOpen && inner.anchor !== undefined
+      if (other !== undefined) equate(one, other, isOpen ? [...narrowed, other] : narrowed)
+    }
+  }
+}
+
+function isWithinKeys(
+  query: Query,
+  isAggregated: boolean,
+  bindings: readonly Binding[],
+  keyOf: Analysis['keyOf'],
+): boolean {
+  const hasKey = (terms: readonly (Term | Output)[]): boolean =>
+    terms.some((term) => keysIn(term, bindings, keyOf).length > 0)
+  const hasStar = query.outputs.some(({ star }) => star !== undefined)
+  const groups = (query.groupBy ?? []).map((term) => {
+    const ordinal = ordinalOf(term)
+    return ordinal === undefined || hasStar ? term : (query.outputs[ordinal] ?? term)
+  })
+  return (
+    (!isAggregated || hasKey(groups)) &&
+    (query.distinct === undefined || hasKey(query.distinct)) &&
+    query.windows.every(hasKey)
+  )
+}
+
+/** The keys that an output shows, each with its name there. */
+function keysIn(
+  output: Partial<Output>,
+  bindings: readonly Binding[],
+  keyOf: Analysis['keyOf'],
+): { name: string | undefined; binding: Binding }[] {
+  const { star, name } = output
+  if (star === undefined) {
+    const binding = keyOf(output)
+    return binding === undefined ? [] : [{ name, binding }]
+  }
+  return bindings
+    .filter(({ alias, isNullable }) => !isNullable && alias === (star.table ?? alias))
+    .flatMap((binding) => binding.keys.map((key) => ({ name: key, binding })))
+}
+
+/** The source whose key a column is. A bare name is never looked for outside: it may be another column here. */
+function resolve({ table, column }: ColumnName, scope: Scope): Binding | undefined {
+  if (table === undefined) {
+    const having = scope.bindings.filter(({ keys }) => keys.includes(column))
+    // After USING the name means that of the side which is always there.
+    return having.find(({ isNullable }) => !isNullable) ?? (having[1] ? undefined : having[0])
+  }
+  for (let at: Scope | undefined = scope; at !== undefined; at = at.outer) {
+    const found = at.bindings.find(({ alias }) => alias === table)
+    if (found !== undefined) return found.keys.includes(column) ? found : undefined
+  }
+  return undefined
+}
+
+function conjunctsOf(condition: Condition): readonly Condition[] {
+  return condition.kind === 'and' ? condition.parts.flatMap(conjunctsOf) : [condition]
+}
+
+/** What a condition demands of the key of one source; undefined when any will do. */
+function project(condition: Condition, scope: Scope, binding: Binding): Condition | undefined {
+  if (condition.kind === 'same' || condition.kind === 'inQuery') return undefined
+  if (!('parts' in condition)) {
+    return resolve(condition.column, scope) === binding ? condition : undefined
+  }
+  const all = condition.kind === 'and' ? conjunctsOf(condition) : condition.parts
+  const parts = all.flatMap((part) => project(part, scope, binding) ?? [])
+  if (parts.length === 0 || (condition.kind === 'or' && parts.length < all.length)) return undefined
+  return parts.length === 1 ? parts[0] : { kind: condition.kind, parts }
+}
+
+function equate(one: Binding, other: Binding, narrowed: readonly Binding[]): void {
+  if (one.use!.table!.distribution !== other.use!.table!.distribution) return
+  if (narrowed.includes(one) && !one.isSealed) one.use!.follows.push(other.use!)
+  if (narrowed.includes(other) && !other.isSealed) other.use!.follows.push(one.use!)
+}
+
+/** It, and all that it follows. */
+export function leadersOf(use: Use): readonly Use[] {
+  const found = new Set([use])
+  for (const one of found) for (const next of one.follows) found.add(next)
+  return [...found]
+}
+
+function reaches(use: Use, anchor: Use): boolean {
+  return leadersOf(use).includes(anchor)
+}

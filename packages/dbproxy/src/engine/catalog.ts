@@ -1,0 +1,197 @@
+/**
+ * What the databases say of tables, views and routines. It is read when first needed, forgotten after
+ * a change of the schema through this engine, and read again each minute for those of others.
+ */
+import type { Clock } from '@settee/kit'
+import type { Definitions, TableFacts } from '../core/context.ts'
+import type { CompiledRules, Table } from '../core/layout.ts'
+import { isAtHome, wordsIn } from '../core/plan-schema.ts'
+import { dbproxyError } from '../errors.ts'
+import type { Dialect } from './dialect.ts'
+import type { RunSql, Shard } from './parts.ts'
+import type { Cell } from './ports.ts'
+
+type Rows = readonly (readonly Cell[])[]
+
+const refreshMs = 60_000
+
+export const noDefinitions: Definitions = {
+  database: undefined,
+  aggregates: new Set(),
+  volatile: new Set(),
+  hiding: new Map(),
+}
+
+export class Catalog {
+  /** Grows when something may have changed. */
+  version = 0
+  definitions: Definitions = noDefinitions
+  readonly #dialect: Dialect
+  readonly #rules: CompiledRules
+  readonly #shards: readonly Shard[]
+  readonly #clock: Clock
+  #facts = new Map<Table, TableFacts>()
+  #loading: Promise<void> | undefined
+  #refreshAt = Infinity
+
+  constructor(dialect: Dialect, rules: CompiledRules, shards: readonly Shard[], clock: Clock) {
+    this.#dialect = dialect
+    this.#rules = rules
+    this.#shards = shards
+    this.#clock = clock
+  }
+
+  readonly factsOf = (table: Table): TableFacts | undefined => this.#facts.get(table)
+
+  /** Resolves when `definitions` are known. */
+  load(): Promise<void> {
+    if (this.#loading !== undefined) return this.#loading
+    const loading: Promise<void> = this.#readDefinitions().then(
+      (definitions) => {
+        if (this.#loading !== loading) return this.load()
+        this.definitions = definitions
+        this.#refreshAt = this.#clock.monotonic() + refreshMs
+        return undefined
+      },
+      (error: unknown) => {
+        if (this.#loading === loading) this.#loading = undefined
+        throw error
+      },
+    )
+    return (this.#loading = loading)
+  }
+
+  /** Undefined when there is no such table. @throws SETTEE_DBPROXY_BAD_RULES. */
+  async loadTable(table: Table): Promise<TableFacts | undefined> {
+    const facts = this.#facts
+    const found = facts.get(table) ?? (await this.readTable(table))
+    if (found !== undefined) facts.set(table, found)
+    return found
+  }
+
+  /** @param run for a transaction, which alone sees the tables that it has made. */
+  async readTable(table: Table, run?: RunSql): Promise<TableFacts | undefined> {
+    const sql = this.#dialect.columnsSql(table.name)
+    const rows = await (run === undefined ? this.#askAny(table.shards, sql) : run(sql))
+    return rows.length === 0 ? undefined : factsOf(table, rows)
+  }
+
+  forget(): void {
+    this.version++
+    this.#facts = new Map()
+    this.#loading = undefined
+    this.#refreshAt = Infinity
+  }
+
+  /** What is known holds meanwhile, so that a shard that is down holds up no other. */
+  refreshIfDue(): void {
+    if (this.#clock.monotonic() < this.#refreshAt) return
+    this.#refreshAt = this.#clock.monotonic() + refreshMs
+    void this.#refresh(this.#facts).catch(() => {})
+  }
+
+  async #refresh(facts: Map<Table, TableFacts>): Promise<void> {
+    const definitions = await this.#readDefinitions()
+    if (facts !== this.#facts) return
+    this.definitions = {
+      ...definitions,
+      database: definitions.database ?? this.definitions.database,
+    }
+    for (const table of facts.keys()) {
+      const found = await this.readTable(table).catch(() => facts.get(table))
+      if (found === undefined) facts.delete(table)
+      else facts.set(table, found)
+    }
+    this.version++
+  }
+
+  async #askAny(
+    shards: readonly number[],
+    sql: string,
+    isFirst?: (is: boolean) => void,
+  ): Promise<Rows> {
+    let failure: unknown
+    for (const index of shards) {
+      try {
+        await this.#shards[index]!.ready()
+        const rows = await this.#shards[index]!.primary.ask(sql)
+        isFirst?.(index === shards[0])
+        return rows
+      } catch (error) {
+        failure ??= error
+      }
+    }
+    throw failure
+  }
+
+  async #readDefinitions(): Promise<Definitions> {
+    let isHome = false
+    const all = this.#shards.map((_, index) => index)
+    const rows = await this.#askAny(all, this.#dialect.definitionsSql, (is) => (isHome = is))
+    const namesOf = (kind: string): string[] =>
+      rows.flatMap((row) => (row[0] === kind ? row[1]! : []))
+    const setOf = (kind: string): Set<string> =>
+      new Set(namesOf(kind).map((name) => name.toLowerCase()))
+    return {
+      database: isHome ? namesOf('database')[0] : undefined,
+      aggregates: setOf('aggregate'),
+      volatile: setOf('volatile'),
+      hiding: findHiding(rows, this.#rules),
+    }
+  }
+}
+
+/** By the words of their sources, which errs on the safe side. */
+function findHiding(rows: Rows, { to, from }: CompiledRules): Map<string, string> {
+  const ruled = [...to, ...(from ?? [])].filter(([, table]) => !isAtHome(table))
+  const hiding = new Map<string, string>()
+  const sources = rows.map(([kind, name, source]) => ({
+    name: name!.toLowerCase(),
+    // A user without the right to see it gets nothing.
+    isUnseen: kind !== 'database' && kind !== 'aggregate' && (source ?? '') === '',
+    words: new Set([...wordsIn(source ?? '')].map((word) => word.name)),
+  }))
+  for (let count = -1; count < hiding.size;) {
+    count = hiding.size
+    for (const { name, words, isUnseen } of sources) {
+      if (hiding.has(name) || to.has(name) || ruled.length === 0) continue
+      const writes = ['insert', 'update', 'delete', 'replace', 'merge'].some((word) =>
+        words.has(word),
+      )
+      const table = ruled.find(
+        ([one, { kind }]) => words.has(one) && (writes || kind !== 'everywhere'),
+      )
+      const found = table?.[0] ?? [...hiding].find(([other]) => words.has(other))?.[1]
+      if (found !== undefined || isUnseen)
+        hiding.set(name, found ?? 'tables that this user may not see')
+    }
+  }
+  return hiding
+}
+
+function factsOf(table: Table, rows: Rows): TableFacts {
+  const find = (column: string): readonly Cell[] => {
+    const row = rows.find(([name]) => name!.toLowerCase() === column.toLowerCase())
+    if (row !== undefined) return row
+    throw dbproxyError(
+      'SETTEE_DBPROXY_BAD_RULES',
+      `${table.name} has no column ${column}; mend its rule`,
+    )
+  }
+  for (const column of Object.keys(table.ids)) find(column)
+  const [, type, decimals, isLoose] = table.key === undefined ? [] : find(table.key)
+  if (type !== undefined && type !== table.type && !(type === 'text' && table.type === 'uuid')) {
+    const sentence = `${table.name}.${table.key} is of the type ${type}, but its rule says ${table.type}`
+    throw dbproxyError('SETTEE_DBPROXY_BAD_RULES', sentence)
+  }
+  return {
+    isKeyLoose: isLoose === '1',
+    keyDecimals: Number(decimals ?? 6),
+    columns: rows.map((row) => ({
+      name: row[0]!.toLowerCase(),
+      isCounted: row[4] === '1',
+      isVolatile: row[5] === '1',
+      isStamped: row[6] === '1',
+    })),
+  }
+}

@@ -1,0 +1,44 @@
+/** What differs between PostgreSQL and MySQL, for the engine. */
+import type { ColumnType, Grammar } from '../core/context.ts'
+import type { Outline } from '../core/outline.ts'
+import type { Cell } from './ports.ts'
+
+/** A value as {@link Grammar.expose} tells it. */
+export interface Exposed {
+  readonly column: ColumnType
+  readonly cells: readonly Cell[]
+}
+
+/** Something that `<` orders as the server would. */
+export type Comparable = number | bigint | string
+
+export type Parsed =
+  | { readonly kind: 'one'; readonly outline: Outline }
+  | { readonly kind: 'many'; readonly texts: readonly string[] }
+  /** The server may know better. */
+  | { readonly kind: 'unreadable'; readonly error: Error }
+
+export interface Dialect extends Grammar {
+  /** @param mode the answer to `modeSql`, if the text is one of `needsMode`. */
+  loadParser(): Promise<(text: string, mode: string) => Parsed>
+  readonly mode: { readonly sql: string; readonly matters: RegExp } | undefined
+  /** Rows of kind (`view`, `routine`, `volatile`, `aggregate`, `database`), name and source. */
+  readonly definitionsSql: string
+  /** Rows of name, kind of key, decimals, and 1 or 0 for: loose, counted, volatile, stamped. */
+  columnsSql(table: string): string
+  /** A row if there is a table, view or index of this name. */
+  existsSql(name: string): string
+  /** Shortens the waits for rows, for the transaction or for good. */
+  lockWait(ms: number): { readonly sql: string; readonly lasts: boolean }
+  literalOf(value: Exposed): string
+  isNull(value: Exposed): boolean
+  /** Undefined when only the server can order it. */
+  comparableOf(value: Exposed): Comparable | undefined
+  /** Whether its order can be found from its value at all. */
+  isSortable(column: ColumnType): boolean
+  /** The rank of each value, in their order. */
+  rank(
+    values: readonly Exposed[],
+    ask: (text: string) => Promise<readonly (readonly Cell[])[]>,
+  ): Promise<number[]>
+}

@@ -1,0 +1,122 @@
+/** What the sessions of one set of rules share. Doors and links: ports.ts. */
+import { checkOptionNames, numberOptions, systemClock, type OptionNames } from '@settee/kit'
+import { createParseCache } from '@settee/sql/mysql'
+import { auditListener } from '../audit/record.ts'
+import type { Context } from '../core/context.ts'
+import { compileRules, type CompiledRules } from '../core/layout.ts'
+import { badOption } from '../errors.ts'
+import { openIds } from '../ids/ids.ts'
+import { watchMove } from '../move/watch.ts'
+import { openShard } from '../shards/shard.ts'
+import { Catalog } from './catalog.ts'
+import type { Dialect, Parsed } from './dialect.ts'
+import { limitTable, type EngineOptions, type Limits } from './options.ts'
+import type { Ids, MoveWatch, Shard, Side } from './parts.ts'
+import type { Door, Link, Session } from './ports.ts'
+import { ShardedSession } from './session.ts'
+import { Shortcuts } from './shortcuts.ts'
+
+const optionNames: OptionNames<EngineOptions<object>> = {
+  ...limitTable,
+  rules: true,
+  pools: true,
+  tx: true,
+  onStatement: true,
+  clock: true,
+}
+
+/** Opens no connection. @throws SETTEE_DBPROXY_BAD_RULES, SETTEE_DBPROXY_BAD_OPTION. */
+export function createEngine(dialect: Dialect, options: EngineOptions<object>): Engine {
+  return new Engine(dialect, options)
+}
+
+export class Engine {
+  readonly dialect: Dialect
+  readonly rules: CompiledRules
+  readonly limits: Limits
+  readonly tx: EngineOptions<object>['tx']
+  readonly onStatement: EngineOptions<object>['onStatement']
+  /** In the order of the rules. */
+  readonly shards: readonly Shard[]
+  readonly catalog: Catalog
+  readonly shortcuts: Shortcuts
+  readonly ids: Ids
+  readonly watch: MoveWatch | undefined
+  #parser: ReturnType<Dialect['loadParser']> | undefined
+  /** BEGIN and COMMIT come as often as all others together. */
+  readonly #controls = createParseCache<Parsed>({ maxBytes: 2 ** 18 })
+
+  constructor(dialect: Dialect, options: EngineOptions<object>) {
+    checkOptionNames('sharded()', options, optionNames, badOption)
+    const { pools, tx, clock = systemClock } = options
+    const rules = compileRules(options.rules)
+    const odd = [...rules.shards, ...Object.keys(pools)].find(
+      (name) => pools[name] === undefined || !rules.shards.includes(name),
+    )
+    if (odd !== undefined) {
+      throw badOption(`pools must have one for each of ${rules.shards.join(', ')}; look at ${odd}`)
+    }
+    const limits = numberOptions('', options, limitTable, badOption)
+    const shared = { dialect: dialect.name, rulesName: rules.name, tx, limits, clock }
+    const shards = rules.shards.map((name) => openShard({ ...shared, name, pools: pools[name]! }))
+    this.dialect = dialect
+    this.rules = rules
+    this.limits = limits
+    this.tx = tx
+    this.onStatement = options.onStatement ?? auditListener()
+    this.shards = shards
+    this.catalog = new Catalog(dialect, rules, shards, clock)
+    this.shortcuts = new Shortcuts(dialect, this.catalog)
+    const highest = (table: string, column: string): Promise<bigint> => this.#highest(table, column)
+    this.ids = openIds({ dialect: dialect.name, home: shards[0]!, clock, highest })
+    this.watch = rules.from && watchMove({ dialect: dialect.name, rules, shards, clock })
+  }
+
+  openSession<Form, Row, Head, DoorLink extends Link<Form, Row, Head>>(
+    door: Door<DoorLink>,
+  ): Session<Form, Row, Head, DoorLink> {
+    // The engine looks into none of these types.
+    return new ShardedSession(this, door) as unknown as Session<Form, Row, Head, DoorLink>
+  }
+
+  async parse(text: string, mode: string): Promise<Parsed> {
+    const known = this.#controls.get(text)
+    if (known !== undefined) return known
+    const parsed = (await (this.#parser ??= this.dialect.loadParser()))(text, mode)
+    const isControl = parsed.kind === 'one' && parsed.outline.body.kind === 'control'
+    if (isControl && this.dialect.mode?.matters.test(text) !== true)
+      this.#controls.set(text, parsed, 1000)
+    return parsed
+  }
+
+  contextOf(side: Side): Context {
+    const { rules, catalog } = this
+    return {
+      grammar: this.dialect,
+      layout: rules[side]!,
+      shardNames: rules.shards,
+      definitions: catalog.definitions,
+      factsOf: catalog.factsOf,
+    }
+  }
+
+  /** The pools stay open. */
+  async close(): Promise<void> {
+    await Promise.all([this.watch?.close(), this.ids.close()])
+    await Promise.all(this.shards.map((shard) => shard.close()))
+  }
+
+  async #highest(name: string, column: string): Promise<bigint> {
+    const { quote } = this.dialect
+    const side = this.watch?.side(true) ?? (this.watch === undefined ? 'to' : 'from')
+    const { shards } = this.rules[side]!.get(name.toLowerCase())!
+    const each = shards.map(async (index) => {
+      await this.shards[index]!.ready()
+      const [row] = await this.shards[index]!.primary.ask(
+        `SELECT max(${quote(column)}) FROM ${quote(name)}`,
+      )
+      return BigInt(row![0] ?? 0)
+    })
+    return (await Promise.all(each)).reduce((most, one) => (one > most ? one : most), 0n)
+  }
+}

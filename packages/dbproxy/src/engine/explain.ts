@@ -1,0 +1,134 @@
+/** What would become of a statement, by the rules alone: no database is asked. */
+import { isSetteeError } from '@settee/kit'
+import type { Context } from '../core/context.ts'
+import { compileRules } from '../core/layout.ts'
+import type { ReadOperand } from '../core/narrow.ts'
+import type { Outline } from '../core/outline.ts'
+import { findRuled, shardsOfSchemaChange } from '../core/plan-schema.ts'
+import { planStatement } from '../core/plan.ts'
+import { refuse } from '../errors.ts'
+import { noDefinitions } from './catalog.ts'
+import type { Dialect } from './dialect.ts'
+import type { Finding } from './options.ts'
+
+export interface Explanation {
+  readonly verdict: Finding['verdict']
+  readonly shards: readonly string[]
+  readonly steps: readonly string[]
+  readonly reason?: string
+  /** Counted from 1, in the whole text. */
+  readonly position?: number
+}
+
+/** Stands for any value of a parameter. */
+const samples = {
+  integer: '1',
+  text: 'a',
+  uuid: '0'.repeat(32),
+  timestamp: '2000-01-01',
+  timestamptz: '2000-01-01Z',
+}
+
+/** One for each statement of the text. @throws SETTEE_DBPROXY_BAD_RULES. */
+export async function explain(
+  dialect: Dialect,
+  rules: unknown,
+  text: string,
+): Promise<readonly Explanation[]> {
+  const { to: layout, shards: shardNames } = compileRules(rules)
+  const context = {
+    grammar: dialect,
+    layout,
+    shardNames,
+    definitions: noDefinitions,
+    factsOf: () => undefined,
+  }
+  const parse = await dialect.loadParser()
+  const explainText = (part: string, offset: number): Explanation[] => {
+    try {
+      const parsed = parse(part, '')
+      if (parsed.kind === 'one') return [explainOne(part, parsed.outline, context)]
+      if (parsed.kind === 'many')
+        return parsed.texts.flatMap((one) => explainText(one, text.indexOf(one)))
+      return [{ verdict: 'refused', shards: [], steps: [], reason: parsed.error.message }]
+    } catch (error) {
+      if (!isSetteeError(error)) throw error
+      const { position, reason, wayOut } = error.details as Partial<Record<string, string>>
+      const told =
+        wayOut === undefined
+          ? { reason: error.message }
+          : { reason: `${reason}; ${wayOut}`, position: Number(position) + offset }
+      return [{ verdict: 'refused', shards: [], steps: [], ...told }]
+    }
+  }
+  return explainText(text, 0)
+}
+
+function explainOne(text: string, outline: Outline, context: Context): Explanation {
+  const { body } = outline
+  const notes = new Set<string>()
+  const tell = (
+    shards: readonly number[],
+    many: Finding['verdict'],
+    ...steps: string[]
+  ): Explanation => ({
+    verdict: shards.length > 1 ? many : 'one',
+    shards: shards.map((shard) => context.shardNames[Math.max(shard, 0)]!),
+    steps: [...steps, ...notes],
+  })
+  if (body.kind === 'control' || body.kind === 'setting')
+    return tell([], 'one', 'is repeated on each shard that the session uses')
+  if (body.kind === 'schema')
+    return tell(shardsOfSchemaChange(body, outline, context), 'cross', 'runs on each as it is')
+  const ruled = body.kind === 'other' ? findRuled(text, context) : undefined
+  if (ruled !== undefined) {
+    throw refuse(
+      ruled.start,
+      `this kind of statement would see ${ruled.name} on one shard only`,
+      'use SELECT, INSERT, UPDATE or DELETE',
+    )
+  }
+  const read: ReadOperand = (operand, type) => {
+    if (operand.kind !== 'parameter') return operand.kind === 'null' ? null : operand.text
+    notes.add('its parameters were all taken for one value; write values in to see their shards')
+    return samples[type]
+  }
+  const planned = planStatement({ sql: { text, values: [] }, outline, context, read })
+  if (planned.kind === 'ids')
+    notes.add(`the ids of ${planned.demands.map(({ column }) => column).join(', ')} are examples`)
+  const plan =
+    planned.kind === 'ids'
+      ? planned.fill(
+          planned.demands.map(({ kind, rows }) =>
+            rows.map((row) =>
+              kind === 'uuidv7'
+                ? `00000000-0000-7000-8000-${String(row).padStart(12, '0')}`
+                : String(row + 1),
+            ),
+          ),
+        )
+      : planned
+  if (plan.kind === 'one') return tell([plan.shard], 'one', 'passes as it is')
+  if (plan.kind === 'write') {
+    const steps = plan.parts.map(
+      ({ shard, sql }) => `${context.shardNames[shard]}: ${sql.text.trim()}`,
+    )
+    const end = steps.length > 1 ? ['commits as one global transaction'] : []
+    return tell(
+      plan.parts.map(({ shard }) => shard),
+      'cross',
+      ...steps,
+      ...end,
+    )
+  }
+  if (plan.kind === 'stream') {
+    const how = plan.keys.length === 0 ? 'one after the other' : 'merged in order'
+    return tell(plan.shards, 'scatter', `each: ${plan.sql.text}`, `their rows are streamed, ${how}`)
+  }
+  return tell(
+    plan.shards,
+    'scatter',
+    `each: ${plan.partial.text}`,
+    'the first of them makes the answer of these partial rows',
+  )
+}

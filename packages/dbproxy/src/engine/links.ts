@@ -1,0 +1,208 @@
+/** The connections of one session, and the settings that make them alike. */
+import { isSetteeError, messageOf } from '@settee/kit'
+import { dbproxyError } from '../errors.ts'
+import type { Engine } from './engine.ts'
+import type { LocalWork } from './parts.ts'
+import type { Cell, Door, Link, LinkReader, LinkRow, Server, Statement } from './ports.ts'
+
+export interface Held {
+  readonly link: Link
+  readonly server: Server
+  readonly shard: number
+  /** How many settings it has seen. */
+  settingCount: number
+  /** It has something that the next user of its pool must not get. */
+  isDirty: boolean
+  /** It has something that a new connection would lack, such as a temporary table. */
+  isIrreplaceable: boolean
+  hasLockWait: boolean
+  /** Its part of the session's transaction. */
+  work: LocalWork | undefined
+  hasWritten: boolean
+}
+
+export interface KeptSetting extends Statement {
+  /** Empty when nothing can make it needless. */
+  readonly name: string
+  readonly readsVariables: boolean
+}
+
+const maxSettings = 1000
+
+export class Links {
+  /** By shard. */
+  readonly primaries: (Held | undefined)[] = []
+  settingCount = 0
+  readonly #engine: Engine
+  readonly #door: Door<Link>
+  readonly #replicas = new Map<Server, Held>()
+  readonly #all = new Set<Held>()
+  #settings: (KeptSetting & { readonly number: number })[] = []
+  #isClosed = false
+
+  constructor(engine: Engine, door: Door<Link>) {
+    this.#engine = engine
+    this.#door = door
+  }
+
+  get all(): readonly Held[] {
+    return [...this.#all].toSorted((one, other) => one.shard - other.shard)
+  }
+
+  /** One in a transaction is never replaced. */
+  async primary(index: number): Promise<Held> {
+    const shard = this.#engine.shards[index]!
+    let held = this.primaries[index]
+    if (held?.work !== undefined) return held
+    await shard.ready()
+    if (held !== undefined && (held.link.isClosed || held.server !== shard.primary)) {
+      this.drop(held)
+      if (held.isIrreplaceable) {
+        const sentence = `the connection to ${held.server.name} was lost, and with it temporary tables, locks and variables of this session`
+        throw dbproxyError('SETTEE_DBPROXY_UNAVAILABLE', `${sentence}; make them again`)
+      }
+      held = undefined
+    }
+    held ??= this.primaries[index] = await this.open(index, shard.primary)
+    return this.catchUp(held)
+  }
+
+  /** A replica that is up to date, else the primary. */
+  async reader(index: number): Promise<Held> {
+    const shard = this.#engine.shards[index]!
+    const server = shard.hasReplicas ? await shard.findReplica() : undefined
+    if (server === undefined) return this.primary(index)
+    try {
+      let held = this.#replicas.get(server)
+      if (held?.link.isClosed === true) this.drop(held)
+      if (!this.#replicas.has(server))
+        this.#replicas.set(server, (held = await this.open(index, server)))
+      return await this.catchUp(held!)
+    } catch {
+      return this.primary(index)
+    }
+  }
+
+  /** One more, which its caller drops. */
+  async open(shard: number, server: Server): Promise<Held> {
+    const link = await this.#connect(server).catch((cause: unknown) => {
+      this.#engine.shards[shard]!.suspect(server)
+      if (isSetteeError(cause)) throw cause
+      const sentence = `${server.name} cannot be reached: ${messageOf(cause)}`
+      throw dbproxyError('SETTEE_DBPROXY_UNAVAILABLE', sentence, { cause })
+    })
+    const flags = { isDirty: false, isIrreplaceable: false, hasLockWait: false, hasWritten: false }
+    const held = { link, server, shard, settingCount: 0, work: undefined, ...flags }
+    this.#all.add(held)
+    if (!this.#isClosed) return held
+    this.drop(held)
+    throw dbproxyError('SETTEE_DBPROXY_UNAVAILABLE', 'the session has ended')
+  }
+
+  async #connect(server: Server): Promise<Link> {
+    const { connectTimeoutMs } = this.#engine.limits
+    const opening = this.#door.openLink(server)
+    const late = Promise.withResolvers<never>()
+    const timer = setTimeout(() => {
+      late.reject(new Error(`no connection within connectTimeoutMs (${connectTimeoutMs})`))
+      opening.then((link) => link.close(true)).catch(() => {})
+    }, connectTimeoutMs)
+    return Promise.race([opening, late.promise]).finally(() => clearTimeout(timer))
+  }
+
+  async catchUp(held: Held): Promise<Held> {
+    for (const setting of this.#settings) {
+      if (setting.number <= held.settingCount) continue
+      held.isDirty = true
+      await ask(held, setting.text, setting.values)
+      held.settingCount = setting.number
+    }
+    held.settingCount = this.settingCount
+    return held
+  }
+
+  /** Before a setting runs: at the limit, the session goes on with those that it has. */
+  checkRoom(name: string): void {
+    if (this.#settings.length < maxSettings || this.#replaced(name) >= 0) return
+    const sentence = `this session has ${maxSettings} settings to repeat on each shard; open a new one`
+    throw dbproxyError('SETTEE_DBPROXY_TOO_LARGE', sentence)
+  }
+
+  /** @param done have run it already. */
+  keep(setting: KeptSetting, done: readonly Held[]): void {
+    const replaced = setting.readsVariables ? -1 : this.#replaced(setting.name)
+    if (replaced >= 0) this.#settings.splice(replaced, 1)
+    this.#settings.push({ ...setting, number: ++this.settingCount })
+    for (const held of done) if (held.settingCount === this.settingCount - 1) held.settingCount++
+  }
+
+  /** One that has this name, unless a later one may have read it. */
+  #replaced(name: string): number {
+    const at = this.#settings.findLastIndex((one) => one.readsVariables || one.name === name)
+    return name === '' || this.#settings[at]?.readsVariables !== false ? -1 : at
+  }
+
+  /** All but `kept` are closed, and it is taken for new. */
+  forgetSettings(kept: Held): void {
+    this.#settings = []
+    kept.isIrreplaceable = false
+    for (const held of this.#all) if (held !== kept) this.drop(held)
+  }
+
+  drop(held: Held): void {
+    if (!this.#all.delete(held)) return
+    if (this.primaries[held.shard] === held) this.primaries[held.shard] = undefined
+    if (this.#replicas.get(held.server) === held) this.#replicas.delete(held.server)
+    held.link.close(!held.isDirty && !held.isIrreplaceable && held.work === undefined)
+  }
+
+  close(): void {
+    this.#isClosed = true
+    for (const held of this.#all) this.drop(held)
+  }
+}
+
+/** A statement of the engine. */
+export async function ask(
+  held: Held,
+  text: string,
+  values: readonly unknown[] = [],
+): Promise<(readonly Cell[])[]> {
+  const rows = await readAll(await held.link.open({ text, values }, undefined), Infinity)
+  return rows.map(({ hidden }) => hidden)
+}
+
+/** Closes the reader. @throws SETTEE_DBPROXY_TOO_LARGE beyond `maxBytes`. */
+export async function readAll(
+  reader: LinkReader<unknown, unknown>,
+  maxBytes: number,
+): Promise<LinkRow<unknown>[]> {
+  const all: LinkRow<unknown>[] = []
+  let bytes = 0
+  try {
+    for (let rows = await reader.read(); rows.length > 0; rows = await reader.read()) {
+      for (const row of rows) all.push(row)
+      bytes += sizeOf(rows)
+      if (bytes > maxBytes) throw tooLarge('the rows that it returns', 'return fewer')
+    }
+    return all
+  } finally {
+    await reader.close()
+  }
+}
+
+/** Tiny rows cost more as objects than as bytes. */
+export function sizeOf(rows: readonly LinkRow<unknown>[]): number {
+  return rows.reduce((sum, { sizeBytes }) => sum + sizeBytes + 32, 0)
+}
+
+export function tooLarge(what: string, wayOut: string): Error {
+  const sentence = `over several shards, ${what} take more than maxMergeBytes; ${wayOut}, or raise it`
+  return dbproxyError('SETTEE_DBPROXY_TOO_LARGE', sentence)
+}
+
+/** Rejects only when all have ended, so that no link is still busy. */
+export async function settleAll<Value>(promises: readonly Promise<Value>[]): Promise<Value[]> {
+  await Promise.allSettled(promises)
+  return Promise.all(promises)
+}

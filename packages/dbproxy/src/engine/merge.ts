@@ -1,0 +1,175 @@
+/**
+ * Merges sorted streams a batch at a time, and reads on only from a shard whose rows are used up.
+ * Numbers and times are compared here. Texts have collations that nobody should imitate: a server
+ * ranks those of a batch.
+ */
+import type { SortKey } from '../core/plan-stream.ts'
+import { refuse } from '../errors.ts'
+import type { Comparable, Dialect, Exposed } from './dialect.ts'
+import { settleAll, sizeOf, tooLarge } from './links.ts'
+import type { Column, LinkReader, LinkRow, Server } from './ports.ts'
+
+export type Row = LinkRow<unknown>
+
+/** Most values for one question to a server; with more, a batch is merged in pieces. */
+const maxBatchRows = 4000
+
+export class Sorter {
+  readonly #dialect: Dialect
+  readonly #keys: readonly SortKey[]
+  readonly #columns: readonly Column[]
+  readonly #server: Server
+
+  /** @param server that which has described `columns`: its types have numbers of their own. */
+  constructor(
+    dialect: Dialect,
+    keys: readonly SortKey[],
+    columns: readonly Column[],
+    server: Server,
+  ) {
+    this.#dialect = dialect
+    this.#keys = keys
+    this.#columns = columns
+    this.#server = server
+    checkSortable(dialect, keys, columns)
+  }
+
+  /** Compares rows by their places in `rows`. */
+  async comparerOf(rows: readonly Row[]): Promise<(one: number, other: number) => number> {
+    const keys = this.#keys
+    const values = await Promise.all(keys.map(({ index }) => this.#valuesOf(rows, index)))
+    return (one, other) => {
+      for (let at = 0; at < keys.length; at++) {
+        const left = values[at]![one] ?? null
+        const right = values[at]![other] ?? null
+        if (left === right) continue
+        if (left === null || right === null)
+          return (left === null) === keys[at]!.isNullFirst ? -1 : 1
+        const order = left < right ? -1 : Number(left > right)
+        if (order !== 0) return keys[at]!.isDescending ? -order : order
+      }
+      return 0
+    }
+  }
+
+  async #valuesOf(rows: readonly Row[], index: number): Promise<(Comparable | null | undefined)[]> {
+    const dialect = this.#dialect
+    const exposed = rows.map((row) => exposedOf(dialect, this.#columns, row, index))
+    const own = exposed.map((value) => (dialect.isNull(value) ? null : dialect.comparableOf(value)))
+    if (!own.includes(undefined)) return own
+    const texts = exposed.map(({ cells }) => cells.join('\0'))
+    const distinct = new Map(
+      exposed.flatMap((value, at) => (own[at] === null ? [] : [[texts[at]!, value] as const])),
+    )
+    const ranks =
+      distinct.size === 1
+        ? [1]
+        : await dialect.rank([...distinct.values()], (sql) => this.#server.ask(sql))
+    const rankOf = new Map([...distinct.keys()].map((text, at) => [text, ranks[at]!]))
+    return own.map((value, at) => (value === null ? null : rankOf.get(texts[at]!)))
+  }
+}
+
+export function exposedOf(
+  dialect: Dialect,
+  columns: readonly Column[],
+  row: Row,
+  index: number,
+): Exposed {
+  const width = dialect.expose.length
+  return {
+    column: columns[index * width]!,
+    cells: row.hidden.slice(index * width, (index + 1) * width),
+  }
+}
+
+export function checkSortable(
+  dialect: Dialect,
+  keys: readonly SortKey[],
+  columns: readonly Column[],
+): void {
+  const odd = keys.find(({ index }) => !dialect.isSortable(columns[index * dialect.expose.length]!))
+  if (odd === undefined) return
+  const reason =
+    'the order of an ENUM, SET, UUID or INET6 is not that of the texts that shards send'
+  throw refuse(odd.start, reason, 'sort by CONCAT(column), or by column + 0')
+}
+
+interface Stream {
+  readonly reader: LinkReader<unknown, unknown>
+  rows: readonly Row[]
+  isDone: boolean
+}
+
+export class Merger {
+  readonly #streams: readonly Stream[]
+
+  constructor(readers: readonly LinkReader<unknown, unknown>[]) {
+    this.#streams = readers.map((reader) => ({ reader, rows: [], isDone: false }))
+  }
+
+  /** All rows in no order, unless they take more than `maxBytes`: then they are still to come. */
+  async takeAll(maxBytes: number): Promise<Row[] | undefined> {
+    let bytes = 0
+    for (const stream of this.#streams) {
+      while (!stream.isDone) {
+        bytes += sizeOf(await readOn(stream))
+        if (bytes > maxBytes) return undefined
+      }
+    }
+    return this.#streams.flatMap(({ rows }) => rows)
+  }
+
+  /** The next rows in any order; none at the end. */
+  async nextOfAny(): Promise<readonly Row[]> {
+    for (const stream of this.#streams) {
+      const rows = stream.isDone ? [] : await stream.reader.read()
+      if (rows.length > 0) return rows
+      stream.isDone = true
+    }
+    return []
+  }
+
+  /**
+   * The next rows in order; none at the end.
+   * @param maxGroupBytes with it, rows with equal keys come together.
+   */
+  async next(sorter: Sorter, maxGroupBytes?: number): Promise<readonly Row[]> {
+    const streams = this.#streams
+    for (let share = Math.ceil(maxBatchRows / streams.length); ; share *= 2) {
+      const isShort = ({ rows, isDone }: Stream): boolean =>
+        !isDone && rows.length < (maxGroupBytes ? share : 1)
+      await settleAll(streams.filter(isShort).map(readOn))
+      const heads = streams.map(({ rows }) => rows.slice(0, share))
+      const rows = heads.flat()
+      const compare = await sorter.comparerOf(rows)
+      const firsts = heads.map((_, at) =>
+        heads.slice(0, at).reduce((sum, { length }) => sum + length, 0),
+      )
+      // Nothing may pass the last row of a shard that has more.
+      const lasts = streams.flatMap(({ isDone, rows: { length } }, at) =>
+        isDone && length <= share ? [] : firsts[at]! + heads[at]!.length - 1,
+      )
+      const [border] = lasts.toSorted(compare)
+      const isDue = (at: number): boolean =>
+        border === undefined || compare(at, border) < (maxGroupBytes ? 0 : 1)
+      const due = rows.map((_, at) => at).filter(isDue)
+      if (due.length > 0 || border === undefined) {
+        for (const [index, stream] of streams.entries()) {
+          const left = heads[index]!.filter((_, at) => !isDue(firsts[index]! + at))
+          stream.rows = [...left, ...stream.rows.slice(share)]
+        }
+        return due.toSorted(compare).map((at) => rows[at]!)
+      }
+      if (sizeOf(rows) > maxGroupBytes!)
+        throw tooLarge('the values of one group', 'narrow the query')
+    }
+  }
+}
+
+async function readOn(stream: Stream): Promise<readonly Row[]> {
+  const rows = await stream.reader.read()
+  stream.isDone = rows.length === 0
+  stream.rows = stream.rows.concat(rows)
+  return rows
+}

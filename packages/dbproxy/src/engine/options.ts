@@ -1,0 +1,47 @@
+/** What is given to an engine, whichever its door. */
+import { durationOrZeroRange, durationRange, sizeRange, type Clock } from '@settee/kit'
+import type { TransactionHost } from '@settee/tx/resource'
+import type { Rules } from '../core/rules.ts'
+
+/** The servers of a shard. Which of them takes writes is found out, and followed. */
+export type ShardPools<Pool> = Pool | { readonly primary: Pool; readonly replicas: readonly Pool[] }
+
+/** What has become of a statement, for `audit`. */
+export interface Finding {
+  /** Without its literals. */
+  readonly text: string
+  /** `scatter` reads several shards, `cross` writes several, alone or in its transaction. */
+  readonly verdict: 'one' | 'scatter' | 'cross' | 'refused'
+  readonly reason?: string
+}
+
+export interface EngineOptions<Pool, Shard extends string = string> {
+  readonly rules: Rules<Shard>
+  /** They become the sharded pool's: it keeps their connections, and ends them. */
+  readonly pools: Readonly<Record<NoInfer<Shard>, ShardPools<Pool>>>
+  /** With it a write to several shards is one global transaction; without, it is refused. */
+  readonly tx?: TransactionHost & {
+    run<Result>(options: { name: string }, work: () => Promise<Result>): Promise<Result>
+  }
+  /** Longest wait for a connection to a shard, in ms. Default 10,000. */
+  readonly connectTimeoutMs?: number
+  /** Longest wait for a row in a transaction of several shards, whose deadlocks no server sees, in ms. Default 10,000. */
+  readonly lockWaitMs?: number
+  /** Most that is held of the groups of one statement, and of RETURNING, in bytes. Default 8 MiB. */
+  readonly maxMergeBytes?: number
+  /** Longest wait for a replica to catch up before a read goes to the primary, in ms. Default 20. */
+  readonly replicaWaitMs?: number
+  /** Hears of each statement; slows all of them down. */
+  readonly onStatement?: (finding: Finding) => void
+  /** Default the system's. */
+  readonly clock?: Clock
+}
+
+export const limitTable = {
+  connectTimeoutMs: [10_000, durationRange],
+  lockWaitMs: [10_000, durationRange],
+  maxMergeBytes: [8 * 2 ** 20, sizeRange],
+  replicaWaitMs: [20, durationOrZeroRange],
+} as const
+
+export type Limits = Readonly<Record<keyof typeof limitTable, number>>

@@ -1,0 +1,197 @@
+/** Runs the plans of a SELECT over several shards. */
+import type { Sql } from '../core/compose.ts'
+import type { GatherPlan } from '../core/plan-gather.ts'
+import type { StreamPlan, Window } from '../core/plan-stream.ts'
+import { dbproxyError } from '../errors.ts'
+import type { Engine } from './engine.ts'
+import { readAll, settleAll, sizeOf, tooLarge, type Held, type Links } from './links.ts'
+import { checkSortable, exposedOf, Merger, Sorter, type Row } from './merge.ts'
+import type { Link, LinkReader, Reader, Summary } from './ports.ts'
+
+/** A statement that is under way, with its shards' links. */
+export interface Reading {
+  readonly engine: Engine
+  readonly links: Links
+  readonly held: readonly Held[]
+  readonly form: unknown
+}
+
+type AnyReader = LinkReader<unknown, unknown>
+
+const whole: Window = { offset: 0, count: Infinity }
+
+export async function readStream(
+  plan: StreamPlan,
+  { engine, held, form }: Reading,
+): Promise<Reader<unknown>> {
+  const { dialect } = engine
+  const readers = await openAll(held, plan.sql, {
+    form,
+    hiddenCount: plan.keys.length * dialect.expose.length,
+  })
+  const close = (): Promise<void> => closeAll(readers)
+  try {
+    const merger = new Merger(readers)
+    const { head, hiddenColumns } = readers[0]!
+    if (plan.keys.length === 0) return windowed(head, plan, () => merger.nextOfAny(), close)
+    const sorter = new Sorter(dialect, plan.keys, hiddenColumns, held[0]!.server)
+    return windowed(head, plan, () => merger.next(sorter), close)
+  } catch (error) {
+    await close()
+    throw error
+  }
+}
+
+export async function readGathered(plan: GatherPlan, reading: Reading): Promise<Reader<unknown>> {
+  const { engine, held, form } = reading
+  const { dialect, limits } = engine
+  const readers = await openAll(held, plan.partial, undefined)
+  const columns = readers[0]!.hiddenColumns
+  const types = columns.filter((_, index) => index % dialect.expose.length === 0)
+  const finish = (rows: readonly Row[], isPart: boolean): Sql => {
+    const literalsOf = (row: Row): string[] =>
+      types.map((_, index) => dialect.literalOf(exposedOf(dialect, columns, row, index)))
+    return plan.finish(types, rows.map(literalsOf), isPart)
+  }
+  try {
+    checkSortable(dialect, plan.sorted, columns)
+    const merger = new Merger(readers)
+    // Parts cost a connection more, but a statement of megabytes costs the server more than that.
+    const canPart = plan.groups.length > 0 && (plan.keys.length === 0 || plan.count < Infinity)
+    const rows = await merger.takeAll(limits.maxMergeBytes / (canPart ? 8 : 1))
+    if (rows !== undefined) {
+      await closeAll(readers)
+      const last = await held[0]!.link.open(finish(rows, false), { form, hiddenCount: 0 })
+      return windowed(
+        last.head,
+        whole,
+        () => last.read(),
+        () => last.close(),
+      )
+    }
+    if (!canPart) {
+      throw tooLarge(
+        'its groups or distinct values',
+        'narrow the query, sort by what it groups, or add a LIMIT',
+      )
+    }
+    const sorter = new Sorter(dialect, plan.groups, columns, held[0]!.server)
+    const nextPart = async (): Promise<Sql | undefined> => {
+      const part = await merger.next(sorter, limits.maxMergeBytes)
+      return part.length === 0 ? undefined : finish(part, true)
+    }
+    return await readInParts(plan, reading, nextPart, readers)
+  } catch (error) {
+    await closeAll(readers)
+    throw error
+  }
+}
+
+/** Whole groups are finished a part at a time, on one more link, since the others are still sending. */
+async function readInParts(
+  plan: GatherPlan,
+  { engine, links, held, form }: Reading,
+  nextPart: () => Promise<Sql | undefined>,
+  readers: readonly AnyReader[],
+): Promise<Reader<unknown>> {
+  const { dialect, limits } = engine
+  const spare = await links.open(held[0]!.shard, held[0]!.server)
+  const close = (): Promise<void> => closeAll(readers).finally(() => links.drop(spare))
+  let last: AnyReader | undefined
+  const next = async (): Promise<readonly Row[]> => {
+    for (let sql = await nextPart(); sql !== undefined; sql = await nextPart()) {
+      last = await spare.link.open(sql, {
+        form,
+        hiddenCount: plan.keys.length * dialect.expose.length,
+      })
+      const rows = await readAll(last, limits.maxMergeBytes)
+      if (rows.length > 0) return rows
+    }
+    return []
+  }
+  try {
+    await links.catchUp(spare)
+    let first = await next()
+    if (plan.keys.length > 0) {
+      const sorter = new Sorter(dialect, plan.keys, last!.hiddenColumns, spare.server)
+      for (let more = await next(); more.length > 0; more = await next()) {
+        const both = [...first, ...more]
+        const order = both.map((_, at) => at).toSorted(await sorter.comparerOf(both))
+        first = order.slice(0, plan.offset + plan.count).map((at) => both[at]!)
+        if (sizeOf(first) > limits.maxMergeBytes)
+          throw tooLarge('the groups up to its LIMIT', 'lower it')
+      }
+    }
+    const waiting = first.length === 0 ? [] : [first]
+    return windowed(last!.head, plan, async () => waiting.pop() ?? next(), close)
+  } catch (error) {
+    await close()
+    throw error
+  }
+}
+
+async function openAll(
+  held: readonly Held[],
+  sql: Sql,
+  shape: Parameters<Link['open']>[1],
+): Promise<AnyReader[]> {
+  const opening = held.map(({ link }) => link.open(sql, shape))
+  try {
+    const readers = await settleAll(opening)
+    const odd = readers.findIndex((reader) => !isAlike(reader, readers[0]!))
+    if (odd < 0) return readers
+    const sentence = `${held[0]!.server.name} and ${held[odd]!.server.name} answer with different columns; make their tables equal`
+    throw dbproxyError('SETTEE_DBPROXY_SCHEMA_DIFFERS', sentence)
+  } catch (error) {
+    await Promise.allSettled(opening.map(async (one) => (await one).close()))
+    throw error
+  }
+}
+
+function isAlike(one: AnyReader, other: AnyReader): boolean {
+  return one.signature === other.signature
+}
+
+async function closeAll(readers: readonly AnyReader[]): Promise<void> {
+  await Promise.all(readers.map((reader) => reader.close()))
+}
+
+/** Applies OFFSET and LIMIT, and frees the links at the end. */
+function windowed(
+  head: unknown,
+  { offset, count }: Window,
+  next: () => Promise<readonly Row[]>,
+  closeLinks: () => Promise<void>,
+): Reader<unknown> {
+  let seen = 0
+  let closing: Promise<void> | undefined
+  const close = (): Promise<void> => (closing ??= closeLinks())
+  return {
+    head,
+    close,
+    get summary(): Summary {
+      return { command: 'SELECT', count: Math.min(count, Math.max(0, seen - offset)) }
+    },
+    async read() {
+      while (closing === undefined && seen < offset + count) {
+        const rows = await next()
+        if (rows.length === 0) break
+        const wanted = rows.slice(Math.max(0, offset - seen), offset + count - seen)
+        seen += rows.length
+        if (wanted.length > 0) return wanted.map(({ row }) => row)
+      }
+      await close()
+      return []
+    },
+  }
+}
+
+/** An answer that is there already. */
+export function answered(
+  summary: Summary,
+  head?: unknown,
+  rows: readonly Row[] = [],
+): Reader<unknown> {
+  const waiting = [rows.map(({ row }) => row)]
+  return { head, summary, read: async () => waiting.pop() ?? [], close: async () => {} }
+}

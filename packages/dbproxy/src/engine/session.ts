@@ -1,0 +1,294 @@
+/**
+ * What a client takes for one connection: its transaction, its settings, and which statement does
+ * what to them. Statements about rows go on to statements.ts.
+ */
+import { currentContext, isSetteeError } from '@settee/kit'
+import type { Control, Outline, Setting } from '../core/outline.ts'
+import { anyShard } from '../core/routing.ts'
+import { refuse } from '../errors.ts'
+import type { Engine } from './engine.ts'
+import { ask, Links, readAll, type Held } from './links.ts'
+import type { Call, Door, Link, Outcome, Reader, Session } from './ports.ts'
+import { answered } from './read-shards.ts'
+import type { Traits } from './shortcuts.ts'
+import { Statements } from './statements.ts'
+import { rolledBack, Transaction, type Begin } from './transaction.ts'
+
+export type AnyOutcome = Outcome<Link, unknown, unknown>
+
+/** MySQL's errors that take the whole transaction back: a deadlock, and a changed row under a snapshot. */
+const endingErrnos = new Set([1213, 1020])
+const commands = { savepoint: 'SAVEPOINT', release: 'RELEASE', back: 'ROLLBACK' } as const
+
+export class ShardedSession implements Session<unknown, unknown, unknown, Link> {
+  #state: SessionState
+
+  constructor(engine: Engine, door: Door<Link>) {
+    this.#state = new SessionState(engine, door)
+  }
+
+  route(text: string, values: readonly unknown[]): Link | undefined {
+    return this.#state.route(text, values)
+  }
+
+  async run(call: Call<unknown>): Promise<AnyOutcome> {
+    const state = this.#state
+    const fail = (error: unknown): never => {
+      state.fail(error)
+      throw error
+    }
+    await state.ending
+    const outcome = await state.statements.run(call).catch(fail)
+    if (outcome.kind !== 'read') return outcome
+    const { reader } = outcome
+    const read = (): Promise<readonly unknown[]> =>
+      reader.read().catch((error: unknown) => reader.close().then(() => fail(error)))
+    return {
+      kind: 'read',
+      reader: Object.create(reader, { read: { value: read } }) as Reader<unknown>,
+    }
+  }
+
+  async linkToDescribe(text: string): Promise<Link> {
+    const state = this.#state
+    await state.ending
+    return (await state.links.primary(await state.statements.shardToDescribe(text))).link
+  }
+
+  fail(error: unknown): void {
+    this.#state.fail(error)
+  }
+
+  get status(): 'I' | 'T' | 'E' {
+    const { transaction } = this.#state
+    return transaction === undefined ? 'I' : transaction.isFailed ? 'E' : 'T'
+  }
+
+  get isAutocommit(): boolean {
+    return this.#state.isAutocommit
+  }
+
+  beginImplicit(): void {
+    if (this.#state.transaction === undefined) this.#state.begin({})
+  }
+
+  async endImplicit(): Promise<void> {
+    const { transaction } = this.#state
+    if (transaction?.isImplicit === true) await this.#state.end(!transaction.isFailed)
+  }
+
+  get links(): readonly Link[] {
+    return this.#state.links.all.map(({ link }) => link)
+  }
+
+  /** What is still under way has the old state, whose links are closed. */
+  reset(): void {
+    const { engine, door, links } = this.#state
+    links.close()
+    this.#state = new SessionState(engine, door)
+  }
+}
+
+export class SessionState {
+  readonly engine: Engine
+  readonly door: Door<Link>
+  readonly links: Links
+  readonly statements: Statements
+  transaction: Transaction | undefined
+  /** A rollback that nobody has asked for is under way. */
+  ending: Promise<void> | undefined
+  isAutocommit = true
+  /** MySQL: another database than the first shard's is in use. */
+  isElsewhere = false
+  /** MySQL: a variable has a value that only the first shard knows. */
+  hasOwnVariables = false
+  /** MySQL: what LAST_INSERT_ID() says, or the shard that knows. */
+  lastInsert: string | number = 0
+  /** That which has answered the last statement, if one has alone. */
+  last: Held | undefined
+  mode: string | undefined
+  #next: string[] = []
+
+  constructor(engine: Engine, door: Door<Link>) {
+    this.engine = engine
+    this.door = door
+    this.links = new Links(engine, door)
+    this.statements = new Statements(this)
+  }
+
+  route(text: string, values: readonly unknown[]): Link | undefined {
+    const { engine, transaction } = this
+    if (this.isElsewhere || this.ending !== undefined || engine.onStatement !== undefined)
+      return undefined
+    const found = engine.shortcuts.find(text)
+    if (found === undefined) return undefined
+    if (found.isMoving) {
+      const side = engine.watch!.side(transaction?.side !== undefined)
+      if (side !== found.side || side !== (transaction === undefined ? side : transaction.side))
+        return undefined
+    }
+    const shard = engine.shortcuts.shardOf(found, values, this.door)
+    const held =
+      shard === undefined
+        ? undefined
+        : this.links.primaries[shard === anyShard ? this.nearest : shard]
+    if (held === undefined || held.link.isClosed || !this.#isReady(held, found)) return undefined
+    if (found.mayCount) this.lastInsert = held.shard
+    this.last = held
+    return held.link
+  }
+
+  #isReady(held: Held, { isWrite, isPlainRead }: Traits): boolean {
+    const { transaction } = this
+    if (transaction !== undefined) {
+      const isLimited = held.hasLockWait || isPlainRead || transaction.members.length === 1
+      return (
+        held.work !== undefined &&
+        !transaction.isFailed &&
+        isLimited &&
+        (held.hasWritten || !isWrite)
+      )
+    }
+    const shard = this.engine.shards[held.shard]!
+    if (held.server !== shard.primary || held.settingCount !== this.links.settingCount) return false
+    if (!this.isAutocommit || this.#next.length > 0) return false
+    return isWrite ? !this.mustPrepare(held.shard) : !(isPlainRead && shard.hasReplicas)
+  }
+
+  /** Where a statement goes that any shard can answer. */
+  get nearest(): number {
+    return this.transaction?.members[0]?.shard ?? 0
+  }
+
+  /** Whether a write belongs to a global transaction of the application that no at() or xa() sees to. */
+  mustPrepare(shard: number): boolean {
+    const { door, engine } = this
+    if (door.isGoverned === undefined || engine.tx === undefined) return false
+    return currentContext().xid !== undefined && !door.isGoverned(engine.shards[shard]!.primary)
+  }
+
+  /** The link for a statement, in the transaction if there is one. */
+  async acquire(
+    shard: number,
+    { isWrite, isPlainRead }: Pick<Traits, 'isWrite' | 'isPlainRead'>,
+  ): Promise<Held> {
+    const transaction = this.transaction ?? (this.isAutocommit ? undefined : this.begin({}))
+    if (transaction === undefined) {
+      const isFree = isPlainRead && this.links.primaries[shard]?.isIrreplaceable !== true
+      const held = await (isFree ? this.links.reader(shard) : this.links.primary(shard))
+      // One statement is a transaction too, for which a SET TRANSACTION was meant.
+      for (const sql of this.#next.splice(0)) await ask(held, sql)
+      return held
+    }
+    const held = await transaction.join(shard, isWrite)
+    if (!isPlainRead) await transaction.limitWaits(held)
+    return held
+  }
+
+  begin(begin: Begin): Transaction {
+    const before = this.#next.splice(0)
+    return (this.transaction = new Transaction(this.engine, this.links, this.door, {
+      before,
+      ...begin,
+    }))
+  }
+
+  async end(commits: boolean): Promise<void> {
+    const { transaction } = this
+    this.transaction = undefined
+    if (transaction === undefined) return
+    if (commits && !transaction.isFailed) return transaction.commit()
+    await transaction.rollback()
+    if (commits) throw rolledBack('one of its shards has failed')
+  }
+
+  fail(error: unknown): void {
+    const { transaction, last, engine } = this
+    if (last?.link.isClosed === true) engine.shards[last.shard]!.suspect(last.server)
+    if (transaction === undefined) return
+    if (engine.dialect.name === 'postgres') transaction.isFailed = true
+    else if (
+      endingErrnos.has((error as { errno?: number } | undefined)?.errno ?? 0) ||
+      isSetteeError(error, 'SETTEE_DBPROXY_MOVING')
+    ) {
+      this.transaction = undefined
+      // Not before the door has finished with the answer.
+      const ending = new Promise(setImmediate).then(() => transaction.rollback())
+      this.ending = ending.then(() => (this.ending = undefined))
+    } else transaction.isFailed ||= transaction.members.some(({ link }) => link.isClosed)
+  }
+
+  /** @throws what a server would, in a transaction that has failed. */
+  checkUsable(): void {
+    if (this.transaction?.isFailed !== true) return
+    if (this.engine.dialect.name === 'mysql')
+      throw rolledBack('one of its shards has failed, and takes a ROLLBACK')
+    const message =
+      'current transaction is aborted, commands ignored until end of transaction block'
+    throw Object.assign(new Error(message), { severity: 'ERROR', code: '25P02' })
+  }
+
+  async control(control: Control, text: string): Promise<AnyOutcome> {
+    const { action, isReadOnly, isChained } = control
+    const isMysql = this.engine.dialect.name === 'mysql'
+    const done = (command: string): AnyOutcome => ({
+      kind: 'read',
+      reader: answered({ command, count: isMysql ? 0 : undefined }),
+    })
+    if (action === 'commit' || action === 'rollback') {
+      const { begin, isFailed } = this.transaction ?? {}
+      const commits = action === 'commit' && (isMysql || isFailed !== true)
+      await this.end(commits)
+      if (isChained && begin !== undefined) this.begin(begin)
+      return done(commits ? 'COMMIT' : 'ROLLBACK')
+    }
+    if (action !== 'back') this.checkUsable()
+    if (action === 'begin') {
+      if (isMysql) await this.end(true)
+      const transaction = this.transaction ?? this.begin({ text, isReadOnly })
+      if (transaction.isImplicit) transaction.begin = { text }
+      transaction.isImplicit = false
+      return done(/^\s*START/i.test(text) ? 'START TRANSACTION' : 'BEGIN')
+    }
+    const transaction = this.transaction ?? (this.isAutocommit ? undefined : this.begin({}))
+    if (transaction === undefined) return { kind: 'pass', link: (await this.links.primary(0)).link }
+    await transaction.savepoint(control, text)
+    return done(commands[action])
+  }
+
+  /** The first shard runs it for the answer, and all others before they are used next. */
+  async set(setting: Setting, outline: Outline, call: Call<unknown>): Promise<AnyOutcome> {
+    const { text, values, form } = call
+    const { scope, name, isAutocommit = this.isAutocommit } = setting
+    if (scope === 'next' && this.transaction === undefined) {
+      this.#next = [...this.#next.filter((other) => other !== text).slice(-8), text]
+      return { kind: 'read', reader: answered({ command: 'SET', count: 0 }) }
+    }
+    if (isAutocommit && !this.isAutocommit) await this.end(true)
+    const readsVariables = outline.variables === 'reads' || /@@/.test(text.slice(text.indexOf('=')))
+    if (readsVariables && this.hasOwnVariables && outline.variables === 'reads') {
+      throw refuse(0, 'it may read a variable that only the first shard has', 'write the value')
+    }
+    const isPostgres = this.engine.dialect.name === 'postgres'
+    const { transaction, links } = this
+    if (scope === 'session') links.checkRoom(name)
+    const held = await (transaction?.join(scope === 'session' ? 0 : this.nearest, false) ??
+      links.primary(0))
+    held.isDirty ||= scope === 'session'
+    const reader = await held.link.open(call, { form, hiddenCount: 0 })
+    const rows = await readAll(reader, this.engine.limits.maxMergeBytes)
+    const lasting = scope === 'session' ? { text, values, name, readsVariables } : undefined
+    const { members = [] } = transaction ?? {}
+    for (const member of members) member.isDirty ||= held.isDirty
+    // PostgreSQL takes a setting back with its transaction.
+    if (isPostgres && transaction !== undefined)
+      await transaction.set({ text, values, ...(lasting && { lasting }) }, held)
+    else if (lasting !== undefined) {
+      links.keep(lasting, [held])
+      for (const member of members) await links.catchUp(member)
+    }
+    this.isAutocommit = isAutocommit
+    this.mode = undefined
+    return { kind: 'read', reader: answered(reader.summary, reader.head, rows) }
+  }
+}

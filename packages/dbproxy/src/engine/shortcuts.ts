@@ -1,0 +1,110 @@
+/** Routes that are kept: by the text of a statement, or by its shape when it has literals. */
+import { createParseCache } from '@settee/sql/mysql'
+import { liftLiterals } from '../core/lift-literals.ts'
+import type { ReadOperand } from '../core/narrow.ts'
+import type { Operand, Outline } from '../core/outline.ts'
+import { findShard, type Routing } from '../core/routing.ts'
+import type { KeyType } from '../core/rules.ts'
+import type { Catalog } from './catalog.ts'
+import type { Dialect } from './dialect.ts'
+import type { Side } from './parts.ts'
+import type { Door } from './ports.ts'
+
+export interface Traits {
+  /** It may change rows, if only by a function. */
+  readonly isWrite: boolean
+  /** A replica would answer it as the primary does. */
+  readonly isPlainRead: boolean
+  /** It names a table that has `from`. */
+  readonly isMoving: boolean
+  /** MySQL: the server may count up an id for it. */
+  readonly mayCount: boolean
+}
+
+export interface Shortcut extends Traits {
+  readonly side: Side
+  readonly routing: Routing
+  /** Of one that is kept by its text. */
+  readonly outline?: Outline
+  /** Of one that is kept by its shape: which literal stands at an offset. */
+  readonly slots?: ReadonlyMap<number, number>
+}
+
+const cacheBytes = 16 * 2 ** 20
+/** What trees and outlines take for a character of text, about. */
+const bytesPerCharacter = 60
+const byShape = 1
+
+export class Shortcuts {
+  readonly #cache = createParseCache<Shortcut>({ maxBytes: cacheBytes })
+  readonly #dialect: Dialect
+  readonly #catalog: Catalog
+  #version = 0
+  #literals: readonly string[] = []
+  #slots: Shortcut['slots']
+  #values: readonly unknown[] = []
+  #door: Pick<Door<unknown>, 'readValue'> | undefined
+
+  constructor(dialect: Dialect, catalog: Catalog) {
+    this.#dialect = dialect
+    this.#catalog = catalog
+  }
+
+  find(text: string): Shortcut | undefined {
+    this.#catalog.refreshIfDue()
+    if (this.#version !== this.#catalog.version) {
+      this.#version = this.#catalog.version
+      this.#cache.clear()
+    }
+    const known = this.#cache.get(text)
+    const lifted = known === undefined ? liftLiterals(text, this.#dialect.name) : undefined
+    if (lifted === undefined) return known
+    this.#literals = lifted.literals
+    return this.#cache.get(lifted.shape, byShape)
+  }
+
+  /** For what {@link find} has given last: it keeps the literals, so that a statement allocates less. */
+  shardOf(found: Shortcut, values: readonly unknown[], door: Door<unknown>): number | undefined {
+    this.#slots = found.slots
+    this.#values = values
+    this.#door = door
+    return findShard(found.routing, this.#read)
+  }
+
+  readonly #read: ReadOperand = (operand, type) => {
+    const slots = this.#slots
+    if (slots !== undefined && 'text' in operand)
+      return this.#literals[slots.get(operand.start) ?? -1]
+    return readOperand(operand, type, this.#values, this.#door!)
+  }
+
+  keep(text: string, hasValues: boolean, shortcut: Shortcut & { outline: Outline }): void {
+    if (this.#dialect.mode?.matters.test(text) === true) return
+    const sizeBytes = 500 + text.length * bytesPerCharacter
+    const lifted = liftLiterals(text, this.#dialect.name)
+    if (hasValues || lifted?.literals.length === 0 || lifted === undefined) {
+      this.#cache.set(text, shortcut, sizeBytes)
+    }
+    // There a number is no value, but names a column.
+    if (
+      lifted === undefined ||
+      lifted.literals.length === 0 ||
+      /GROUP\s+BY|DISTINCT\s+ON/i.test(text)
+    )
+      return
+    const { outline: _, ...rest } = shortcut
+    const slots = new Map(lifted.starts.map((start, index) => [start, index]))
+    this.#cache.set(lifted.shape, { ...rest, slots }, sizeBytes, byShape)
+  }
+}
+
+export function readOperand(
+  operand: Operand,
+  type: KeyType,
+  values: readonly unknown[],
+  door: Pick<Door<unknown>, 'readValue'>,
+): unknown {
+  if (operand.kind === 'null') return null
+  if (operand.kind !== 'parameter') return operand.text
+  return operand.index < values.length ? door.readValue(values[operand.index], type) : undefined
+}

@@ -1,0 +1,255 @@
+/**
+ * A client's transaction. A shard begins its part when it is first used, and catches up with the
+ * savepoints and settings so far. Only COMMIT decides whether a coordinator is needed:
+ *
+ *     one shard has written        COMMIT there
+ *     several have                 begin a global transaction, prepare each as a branch, commit
+ *     inside of the app's tx.run   each is a branch of that: by at() or xa(), else prepared here
+ */
+import { currentContext, isSetteeError, messageOf } from '@settee/kit'
+import type { Control } from '../core/outline.ts'
+import { dbproxyError, refuse } from '../errors.ts'
+import type { Engine } from './engine.ts'
+import { ask, settleAll, type Held, type KeptSetting, type Links } from './links.ts'
+import type { LocalWork, Side } from './parts.ts'
+import type { Door, Statement } from './ports.ts'
+
+export interface Begin {
+  /** The client's own BEGIN. */
+  readonly text?: string
+  readonly isReadOnly?: boolean
+  /** MySQL's SET TRANSACTION. */
+  readonly before?: readonly string[]
+}
+
+type Step = Statement & { readonly savepoint?: string; readonly lasting?: KeptSetting }
+
+const maxSteps = 10_000
+
+export class Transaction {
+  begin: Begin
+  /** The client has said no BEGIN. */
+  isImplicit: boolean
+  /** Nothing but a rollback may follow. */
+  isFailed = false
+  hasChangedSchema = false
+  /** Where it has found the moving tables. */
+  side: Side | undefined
+  /** Where they were when it first began on a shard: a snapshot from before a switch has old copies. */
+  sideAtBegin: Side | undefined
+  readonly members: Held[] = []
+  readonly #engine: Engine
+  readonly #links: Links
+  readonly #door: Door<unknown>
+  readonly #xid: string | undefined
+  #steps: Step[] = []
+
+  constructor(engine: Engine, links: Links, door: Door<unknown>, begin: Begin) {
+    this.#engine = engine
+    this.#links = links
+    this.#door = door
+    this.begin = begin
+    this.isImplicit = begin.text === undefined
+    this.#xid = door.isGoverned && currentContext().xid
+  }
+
+  get writerCount(): number {
+    return this.members.filter(({ hasWritten }) => hasWritten).length
+  }
+
+  /** Refuses writes to these shards if they could not commit with all others. */
+  admit(shards: readonly number[]): void {
+    const all = new Set([
+      ...shards,
+      ...this.members.flatMap((one) => (one.hasWritten ? one.shard : [])),
+    ])
+    if (all.size <= 1 || this.#engine.tx !== undefined) return
+    if ([...all].every((shard) => this.#isGoverned(this.#engine.shards[shard]!.primary))) return
+    const names = [...all].map((shard) => this.#engine.rules.shards[shard]).join(' and ')
+    throw refuse(
+      0,
+      `it writes to ${names}, which only a coordinator commits together`,
+      'give sharded() a tx',
+    )
+  }
+
+  async join(shard: number, isWrite: boolean): Promise<Held> {
+    if (isWrite) this.admit([shard])
+    const held = await this.#links.primary(shard)
+    if (held.work === undefined) await this.#beginOn(held)
+    else if (held.link.isClosed) throw this.#lost(held)
+    held.hasWritten ||= isWrite && this.begin.isReadOnly !== true
+    return held
+  }
+
+  #lost({ server }: Held): Error {
+    this.isFailed = true
+    return rolledBack(`the connection to ${server.name} was lost`)
+  }
+
+  #isGoverned(server: Held['server']): boolean {
+    return this.#xid !== undefined && this.#door.isGoverned!(server)
+  }
+
+  async #beginOn(held: Held): Promise<void> {
+    const { text = 'START TRANSACTION', isReadOnly, before = [] } = this.begin
+    const run = (sql: string): ReturnType<typeof ask> => ask(held, sql)
+    this.sideAtBegin ??= this.#engine.watch?.side(true)
+    try {
+      for (const sql of before) await run(sql)
+      held.work =
+        isReadOnly === true || this.#isGoverned(held.server)
+          ? await beginPlainly(held, text)
+          : await this.#engine.shards[held.shard]!.begin(run, text)
+    } catch (error) {
+      held.isDirty = true
+      this.#links.drop(held)
+      throw error
+    }
+    this.members.push(held)
+    try {
+      for (const step of this.#steps) await ask(held, step.text, step.values)
+    } catch (error) {
+      this.isFailed = true
+      throw error
+    }
+  }
+
+  /** No server sees a deadlock between two of them, so waits are cut short once it holds rows on one. */
+  async limitWaits(next: Held): Promise<void> {
+    if (next.hasLockWait || this.#isGoverned(next.server) || this.members.length < 2) return
+    const { sql, lasts } = this.#engine.dialect.lockWait(this.#engine.limits.lockWaitMs)
+    await ask(next, sql)
+    next.hasLockWait = true
+    next.isDirty ||= lasts
+  }
+
+  /** @param first has run it already. */
+  async set(step: Step, first?: Held): Promise<void> {
+    if (this.#steps.length >= maxSteps) {
+      const sentence = `a transaction may have ${maxSteps} savepoints and settings; release some`
+      throw dbproxyError('SETTEE_DBPROXY_TOO_LARGE', sentence)
+    }
+    await this.#tellAll(step, first)
+    this.#steps.push(step)
+  }
+
+  async savepoint({ action, savepoint }: Control, text: string): Promise<void> {
+    if (action === 'savepoint') return this.set({ text, values: [], savepoint: savepoint! })
+    const at = this.#steps.findLastIndex((step) => step.savepoint === savepoint)
+    // The server says best that there is none.
+    if (at < 0 && this.members.length === 0) await this.join(0, false)
+    await this.#tellAll({ text, values: [] })
+    this.#steps = this.#steps.filter((step, index) =>
+      action === 'back' ? index <= at : index < at || step.savepoint === undefined,
+    )
+    if (action !== 'back') return
+    this.isFailed = false
+    this.#forgetLockWaits()
+  }
+
+  #forgetLockWaits(): void {
+    if (this.#engine.dialect.lockWait(0).lasts) return
+    for (const held of this.members) held.hasLockWait = false
+  }
+
+  async #tellAll({ text, values }: Statement, but?: Held): Promise<void> {
+    const others = this.members.filter((held) => held !== but)
+    await settleAll(others.map((held) => ask(held, text, values)))
+  }
+
+  /** Whatever it throws, the transaction has ended. */
+  async commit(): Promise<void> {
+    try {
+      const lost = this.members.find(({ link }) => link.isClosed)
+      if (lost !== undefined) throw this.#lost(lost)
+      const writers = this.members.filter(({ hasWritten }) => hasWritten)
+      if (this.#xid !== undefined) await this.#commitInside(this.#xid)
+      else if (writers.length > 1) await this.#commitGlobally(writers)
+      else if (writers[0] !== undefined) await this.#commitAlone(writers[0])
+      // Their locks have held until now. When they fail, what was written still stands.
+      const readers = this.members.filter(({ work }) => work !== undefined)
+      const ending = settleAll(readers.map((held) => end(held, (work) => work.commit())))
+      await (writers.length === 0 ? ending : ending.catch(() => {}))
+      for (const { lasting } of this.#steps) if (lasting) this.#links.keep(lasting, [])
+    } finally {
+      await this.rollback()
+    }
+  }
+
+  async #commitAlone(held: Held): Promise<void> {
+    try {
+      await end(held, (work) => work.commit())
+    } catch (cause) {
+      throw held.link.isClosed
+        ? inDoubt(`the connection to ${held.server.name} was lost`, cause)
+        : cause
+    }
+  }
+
+  async #commitGlobally(writers: readonly Held[]): Promise<void> {
+    let isPrepared = false
+    try {
+      await this.#engine.tx!.run({ name: `dbproxy ${this.#engine.rules.name}` }, async () => {
+        const xid = currentContext().xid!
+        await settleAll(writers.map((held) => end(held, (work) => work.prepare(xid))))
+        isPrepared = true
+      })
+    } catch (cause) {
+      if (isPrepared && !isSetteeError(cause, 'SETTEE_TX_ROLLED_BACK'))
+        throw inDoubt(messageOf(cause), cause)
+      // What a server says of a deferred constraint is the client's to hear.
+      const isLost = writers.some(({ link }) => link.isClosed)
+      const isPassing =
+        isLost || (isSetteeError(cause) && !/MISSING|XA_UNAVAILABLE/.test(cause.code))
+      throw isPassing ? rolledBack(messageOf(cause), cause) : cause
+    }
+  }
+
+  async #commitInside(xid: string): Promise<void> {
+    const { tx } = this.#engine
+    // Whoever catches an error must not commit the first shards without the others.
+    const release =
+      this.writerCount > 1
+        ? tx?.resources.holdCommit?.(xid, 'a write to several shards')
+        : undefined
+    for (const held of this.members.filter(({ hasWritten }) => hasWritten)) {
+      const isOurs = tx !== undefined && !this.#isGoverned(held.server)
+      await end(held, (work) => (isOurs ? work.prepare(xid) : work.commit()))
+    }
+    release?.()
+  }
+
+  /** Never rejects: a link that cannot roll back is closed, which does. */
+  async rollback(): Promise<void> {
+    this.#forgetLockWaits()
+    const ending = this.members.splice(0).map(async (held) => {
+      held.hasWritten = false
+      if (held.work === undefined) return
+      await end(held, (work) => work.rollback()).catch(() => this.#links.drop(held))
+    })
+    await Promise.all(ending)
+    if (this.hasChangedSchema) this.#engine.catalog.forget()
+  }
+}
+
+async function end(held: Held, how: (work: LocalWork) => Promise<void>): Promise<void> {
+  await how(held.work!)
+  held.work = undefined
+}
+
+async function beginPlainly(held: Held, text: string): Promise<LocalWork> {
+  await ask(held, text)
+  const commit = async (): Promise<void> => void (await ask(held, 'COMMIT'))
+  return { commit, prepare: commit, rollback: async () => void (await ask(held, 'ROLLBACK')) }
+}
+
+export function rolledBack(why: string, cause?: unknown): Error {
+  const sentence = `the transaction is rolled back on all shards, because ${why}; run it again`
+  return dbproxyError('SETTEE_DBPROXY_ROLLED_BACK', sentence, { cause })
+}
+
+function inDoubt(why: string, cause: unknown): Error {
+  const sentence = `the transaction commits on all shards or on none, but which is not known here (${why}); look for its rows before you run it again`
+  return dbproxyError('SETTEE_DBPROXY_IN_DOUBT', sentence, { cause })
+}

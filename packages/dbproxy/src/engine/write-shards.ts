@@ -1,0 +1,79 @@
+/** Runs the parts of a change, one shard after the other: two such statements cannot deadlock. */
+import type { WritePart } from '../core/plan-insert.ts'
+import { dbproxyError } from '../errors.ts'
+import type { Engine } from './engine.ts'
+import { ask, readAll, sizeOf, type Held } from './links.ts'
+import type { Row } from './merge.ts'
+import type { Reader, Summary } from './ports.ts'
+import { answered } from './read-shards.ts'
+
+export interface Writing {
+  readonly engine: Engine
+  readonly form: unknown
+  /** Each shard does the same, and the answer is that of the first. */
+  readonly isCopy: boolean
+  /** MySQL, when a transaction goes on after a statement has failed: takes the parts back by a savepoint. */
+  readonly onUndoFailed: (() => void) | undefined
+  readonly insertId?: string | undefined
+  acquire(shard: number): Promise<Held>
+}
+
+export async function writeShards(
+  parts: readonly WritePart[],
+  writing: Writing,
+): Promise<Reader<unknown>> {
+  const { engine, form, isCopy, onUndoFailed } = writing
+  const answers: { head: unknown; rows: Row[]; summary: Summary }[] = []
+  const marked: Held[] = []
+  let room = engine.limits.maxMergeBytes
+  try {
+    for (const { shard, sql } of parts) {
+      const held = await writing.acquire(shard)
+      if (onUndoFailed !== undefined && parts.length > 1) {
+        await ask(held, 'SAVEPOINT settee_statement')
+        marked.push(held)
+      }
+      const reader = await held.link.open(sql, { form, hiddenCount: 0 })
+      const rows = await readAll(reader, room)
+      if (!isCopy) room -= sizeOf(rows)
+      answers.push({ head: reader.head, rows, summary: reader.summary })
+      if (!isCopy || reader.summary.count === answers[0]!.summary.count) continue
+      const sentence = `it changes ${reader.summary.count} rows on ${held.server.name} and ${answers[0]!.summary.count} on the first shard; make the copies of its table equal`
+      throw dbproxyError('SETTEE_DBPROXY_SCHEMA_DIFFERS', sentence)
+    }
+  } catch (error) {
+    for (const held of marked)
+      await ask(held, 'ROLLBACK TO SAVEPOINT settee_statement').catch(onUndoFailed)
+    throw error
+  }
+  const counted = isCopy ? answers.slice(0, 1) : answers
+  const places = parts.slice(0, counted.length).flatMap(({ rows = [] }) => rows)
+  const rows = counted.flatMap((answer) => answer.rows)
+  // ORMs pair what RETURNING gives with their rows by position.
+  const ordered = [...rows]
+  if (places.length === rows.length)
+    for (const [at, place] of places.entries()) ordered[place] = rows[at]!
+  const summary = counted.map((answer) => answer.summary).reduce(addUp)
+  const last = parts.findIndex((part) => part.rows?.includes(places.length - 1))
+  const insertId = writing.insertId ?? counted[last]?.summary.insertId
+  return answered(
+    { ...summary, ...(insertId !== undefined && { insertId }) },
+    answers[0]!.head,
+    ordered,
+  )
+}
+
+function addUp(one: Summary, other: Summary): Summary {
+  const more = other.info?.match(/\d+/g) ?? []
+  const info = one.info?.replaceAll(/\d+/g, (digits) =>
+    String(Number(digits) + Number(more.shift() ?? 0)),
+  )
+  // An INSERT of one row has none, so that the sum would be too small.
+  const isWhole = Boolean(one.info) && Boolean(other.info)
+  return {
+    ...one,
+    count: one.count === undefined ? undefined : one.count + (other.count ?? 0),
+    warningCount: (one.warningCount ?? 0) + (other.warningCount ?? 0),
+    info: isWhole ? info! : '',
+  }
+}

@@ -1,0 +1,110 @@
+/** The words of MySQL and MariaDB. */
+import type { Comparable, Dialect, Exposed } from '../engine/dialect.ts'
+import { parseMysqlText } from './outline.ts'
+
+/** Codes of the protocol. */
+const exact = new Set([0, 1, 2, 3, 8, 9, 13, 246])
+const floating = new Set([4, 5])
+const temporal: Readonly<Record<number, string>> = {
+  7: 'DATETIME',
+  10: 'DATE',
+  11: 'TIME',
+  12: 'DATETIME',
+  14: 'DATE',
+}
+const [time, json, fixedString] = [11, 245, 254]
+const Flag = { unsigned: 32, enum: 256, set: 2048 }
+
+const aggregates = `avg bit_and bit_or bit_xor count group_concat json_arrayagg json_objectagg max min
+  st_collect std stddev stddev_pop stddev_samp sum var_pop var_samp variance`
+const volatile =
+  'now|sysdate|rand|random_bytes|sys_guid|uuid|uuid_short|uuid_v[47]|curdate|curtime|current_[a-z]+|localtime[a-z]*|utc_[a-z]+|unix_timestamp|database'
+
+/** Whatever the mode says of backslashes. */
+function literal(text: string): string {
+  return `CONVERT(x'${Buffer.from(text).toString('hex')}' USING utf8mb4)`
+}
+
+function textOf({ cells }: Exposed): string {
+  return Buffer.from(cells[1]!, 'hex').toString('latin1')
+}
+
+function literalOf(value: Exposed): string {
+  const [, hex, collation] = value.cells
+  const { type, decimals = 0 } = value.column
+  if (typeof hex !== 'string') return 'NULL'
+  if (exact.has(type)) return textOf(value)
+  if (floating.has(type)) return textOf(value).replace(/^[^e]*$/, '$&e0')
+  const kind = temporal[type]
+  if (kind !== undefined) {
+    return `CAST('${textOf(value)}' AS ${kind}${kind === 'DATE' ? '' : `(${Math.min(decimals, 6)})`})`
+  }
+  if (type === json) return `CAST(_utf8mb4 x'${hex}' AS JSON)`
+  if (collation === 'binary') return `x'${hex}'`
+  return `_${collation!.split('_')[0]} x'${hex}' COLLATE ${collation}`
+}
+
+export const mysqlDialect: Dialect = {
+  name: 'mysql',
+  aggregates: new Set(aggregates.split(/\s+/)),
+  volatile: new RegExp(`^(?:${volatile})$`),
+  stateful:
+    /^(?:last_insert_id|row_count|found_rows|connection_id|\w+_locks?|nextval|lastval|setval)$/,
+  quote: (name) => `\`${name.replaceAll('`', '``')}\``,
+  expose: [
+    ['', ''],
+    // Digits pass every character set and every typeCast.
+    ['HEX(CONCAT(', '))'],
+    ['COLLATION(', ')'],
+  ],
+  totalCount: (column) => `CAST(COALESCE(SUM(${column}), 0) AS SIGNED)`,
+  totalSum: (column) => `SUM(${column})`,
+
+  loadParser: async () => parseMysqlText,
+  mode: { sql: 'SELECT @@SESSION.sql_mode', matters: /["\\|]/ },
+  definitionsSql: `
+    SELECT 'database', DATABASE(), '' UNION ALL
+    SELECT 'view', TABLE_NAME, VIEW_DEFINITION FROM information_schema.VIEWS WHERE TABLE_SCHEMA = DATABASE() UNION ALL
+    SELECT 'volatile', ROUTINE_NAME, ROUTINE_DEFINITION FROM information_schema.ROUTINES WHERE ROUTINE_SCHEMA = DATABASE()`,
+  columnsSql: (table) => `
+    SELECT COLUMN_NAME, CASE WHEN DATA_TYPE REGEXP '^(tiny|small|medium|big)?int$|^decimal$' THEN 'integer'
+        WHEN DATA_TYPE IN ('date', 'datetime') THEN 'timestamp' WHEN DATA_TYPE = 'timestamp' THEN 'timestamptz'
+        WHEN DATA_TYPE REGEXP 'char|text|enum|binary' THEN 'text' ELSE DATA_TYPE END,
+      COALESCE(DATETIME_PRECISION, 6), COALESCE(COLLATION_NAME NOT LIKE '%bin', 0), EXTRA LIKE '%auto_increment%',
+      COALESCE(LOWER(COLUMN_DEFAULT) REGEXP '^current_timestamp|(^|[^a-z_])(${volatile}|nextval)[(]', 0), EXTRA LIKE '%on update%'
+    FROM information_schema.COLUMNS
+    WHERE TABLE_SCHEMA = DATABASE() AND LOWER(TABLE_NAME) = BINARY ${literal(table.toLowerCase())} AND EXTRA NOT LIKE '%INVISIBLE%'
+    ORDER BY ORDINAL_POSITION`,
+  existsSql: (name) => `SELECT 1 FROM information_schema.TABLES
+    WHERE TABLE_SCHEMA = DATABASE() AND LOWER(TABLE_NAME) = BINARY ${literal(name)}`,
+  lockWait: (ms) => ({
+    sql: `SET innodb_lock_wait_timeout = LEAST(@@innodb_lock_wait_timeout, ${Math.ceil(ms / 1000)})`,
+    lasts: true,
+  }),
+
+  literalOf,
+  isNull: ({ cells }) => cells[1] === null,
+  comparableOf,
+  // The UUID and INET6 of MariaDB come as texts without a sign.
+  isSortable: ({ type, flags = 0 }) =>
+    (flags & (Flag.enum | Flag.set | (type === fixedString ? Flag.unsigned : 0))) === 0,
+  async rank(values, ask) {
+    const arms = values.map((value, index) => `SELECT ${index} i, ${literalOf(value)} v`)
+    const rows = await ask(
+      `SELECT DENSE_RANK() OVER (ORDER BY v) FROM (${arms.join(' UNION ALL ')}) t ORDER BY i`,
+    )
+    return rows.map(([rank]) => Number(rank))
+  },
+}
+
+function comparableOf(value: Exposed): Comparable | undefined {
+  const { type } = value.column
+  if (floating.has(type)) return Number(textOf(value))
+  if (exact.has(type)) {
+    const text = textOf(value)
+    // A double tells apart all decimals of up to 15 digits.
+    return text.length <= 15 ? Number(text) : text.includes('.') ? undefined : BigInt(text)
+  }
+  if (type in temporal) return type === time ? undefined : value.cells[1]!
+  return type !== json && value.cells[2] === 'binary' ? value.cells[1]! : undefined
+}

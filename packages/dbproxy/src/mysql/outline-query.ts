@@ -1,0 +1,266 @@
+/** Queries of MySQL's tree as outlines. */
+import { walkMysql, withoutParentheses, type AstNode } from '@settee/sql/mysql'
+import type * as Ast from '@settee/sql/mysql'
+import { among, anyRow, between, compare, emptyQuery } from '../core/outline.ts'
+import type { Clauses, Condition, Expression, FunctionCall, Output } from '../core/outline.ts'
+import type { Query, Source, TableName, Term, WithTable } from '../core/outline.ts'
+
+/** Most bytes of the name of a column. */
+const maxNameLength = 255
+
+export function nameOf({ name, schema, start }: Ast.TableName): TableName {
+  return { name: name.name.toLowerCase(), schema: schema?.name, start }
+}
+
+export function termOf(given: Ast.Expression | Ast.Star): Term {
+  const node = given.kind === 'star' ? given : withoutParentheses(given)
+  const { start } = node
+  if (node.kind === 'column') {
+    return { column: { table: node.table?.name, column: node.column.name.toLowerCase() } }
+  }
+  if (node.kind === 'parameter') return { operand: { kind: 'parameter', index: node.index, start } }
+  if (node.kind === 'null') return { operand: { kind: 'null', start } }
+  if (node.kind === 'number') return { operand: { kind: 'number', text: node.text, start } }
+  if (node.kind === 'unary' && node.operator === '-' && node.operand.kind === 'number') {
+    return { operand: { kind: 'number', text: `-${node.operand.text}`, start } }
+  }
+  const isText = node.kind === 'string' && (node.charset ?? 'utf8').startsWith('utf8')
+  if (isText || (node.kind === 'temporal' && node.type !== 'time')) {
+    return { operand: { kind: 'string', text: node.value, start } }
+  }
+  if (node.kind !== 'hex' || node.charset !== 'utf8mb4') return {}
+  return { operand: { kind: 'string', text: Buffer.from(node.digits, 'hex').toString(), start } }
+}
+
+export function expressionOf(node: Ast.Expression | Ast.Star): Expression {
+  return { start: node.start, end: node.end, ...termOf(node) }
+}
+
+/** Visits what belongs to one query itself; its subqueries are visited, but not entered. */
+function visitOwn(roots: readonly (AstNode | undefined)[], visit: (node: AstNode) => void): void {
+  for (const root of roots) {
+    if (root === undefined) continue
+    walkMysql(root, (node) => {
+      visit(node)
+      return !isQuery(node)
+    })
+  }
+}
+
+function isQuery(node: AstNode): node is Ast.Query {
+  return node.kind === 'query' && 'body' in node
+}
+
+function callsIn(roots: readonly (AstNode | undefined)[]): Ast.FunctionCall[] {
+  const calls: Ast.FunctionCall[] = []
+  visitOwn(roots, (node) => node.kind === 'call' && calls.push(node as Ast.FunctionCall))
+  return calls
+}
+
+/** Reads the queries of one statement, each once, so that a condition and its query agree on it. */
+export class QueryReader {
+  readonly #known = new Map<Ast.Query, Query>()
+
+  query(node: Ast.Query): Query {
+    const query = this.#known.get(node) ?? this.#read(node)
+    this.#known.set(node, query)
+    return query
+  }
+
+  subqueries(roots: readonly (AstNode | undefined)[]): Query[] {
+    const found: Query[] = []
+    visitOwn(roots, (node) => isQuery(node) && found.push(this.query(node)))
+    return found
+  }
+
+  with(clause: Ast.WithClause | undefined): WithTable[] {
+    return (clause?.tables ?? []).map(({ name, query, columns }) => ({
+      name: name.name.toLowerCase(),
+      query: this.query(query),
+      isRenamed: columns !== undefined,
+      isRecursive: clause!.isRecursive,
+    }))
+  }
+
+  /** The tables of a FROM, and the subqueries of its conditions. */
+  from(references: Ast.TableReferences | undefined): { from: Source[]; subqueries: Query[] } {
+    const conditions: Ast.Expression[] = []
+    const from = (references?.items ?? []).map((item) => this.#source(item, conditions))
+    return { from, subqueries: this.subqueries(conditions) }
+  }
+
+  condition(given: Ast.Expression | undefined): Condition {
+    const node = given && withoutParentheses(given)
+    if (node?.kind === 'logical') {
+      return { kind: node.operator, parts: node.operands.map((part) => this.condition(part)) }
+    }
+    if (node?.kind === 'binary') {
+      if (node.operator === '=' && node.left.kind === 'row')
+        return among(rowOf(node.left), [rowOf(node.right)])
+      return compare(termOf(node.left), node.operator, termOf(node.right))
+    }
+    if (node === undefined || !('isNegated' in node) || node.isNegated) return anyRow
+    if (node.kind === 'in') return among(rowOf(node.operand), node.items.map(rowOf))
+    const value = termOf(node.operand)
+    if (node.kind === 'between') return between(value, termOf(node.low), termOf(node.high))
+    if (node.kind !== 'inQuery' || value.column === undefined) return anyRow
+    return { kind: 'inQuery', column: value.column, query: this.query(node.query) }
+  }
+
+  #read(node: Ast.Query): Query {
+    const { limit, orderBy } = node
+    const body = this.#body(node.body, orderBy)
+    return {
+      ...body,
+      start: node.start,
+      with: this.with(node.with),
+      subqueries: [...body.subqueries, ...this.subqueries([orderBy])],
+      hasLimit: limit !== undefined,
+      oddity: node.into === undefined ? body.oddity : 'INTO',
+    }
+  }
+
+  #body(body: Ast.QueryBody, orderBy?: Ast.OrderBy): Query {
+    const odd = (oddity: string, subqueries: Query[]): Query => ({
+      ...emptyQuery,
+      oddity,
+      subqueries,
+    })
+    if (body.kind === 'setOperation') {
+      return odd(body.operator.toUpperCase(), [this.#body(body.left), this.#body(body.right)])
+    }
+    if (body.kind === 'parenthesized')
+      return odd('a query in parentheses', [this.query(body.query)])
+    if (body.kind === 'values') return odd('VALUES', this.subqueries(body.rows))
+    if (body.kind === 'table') return { ...odd('TABLE', []), from: [this.#source(body.table, [])] }
+    const { from, subqueries } = this.from(body.from)
+    const outputs = body.items.map(outputOf)
+    const calls = callsIn([...body.items, body.having, orderBy])
+    const own = [...body.items, body.where, body.groupBy, body.having, body.windows]
+    const isGrouped = body.groupBy !== undefined
+    const counts = body.modifiers.find((word) => word === 'SQL_CALC_FOUND_ROWS')
+    const numbers = callsIn(own).some(({ name }) => name === 'rownum') ? 'ROWNUM' : undefined
+    return {
+      ...emptyQuery,
+      start: body.start,
+      from,
+      where: this.condition(body.where?.condition),
+      subqueries: [...subqueries, ...this.subqueries(own)],
+      outputs,
+      calls: calls.filter(({ over }) => over === undefined).map(({ name }) => name),
+      groupBy: isGrouped
+        ? body.groupBy.items.map(({ expression }) => termOf(expression))
+        : undefined,
+      distinct: body.isDistinct ? outputs : undefined,
+      windows: calls.flatMap(({ over }) =>
+        over === undefined ? [] : [over.partitionBy.map(termOf)],
+      ),
+      oddity: body.groupBy?.hasRollup === true ? 'WITH ROLLUP' : (counts ?? numbers),
+    }
+  }
+
+  #source(node: Ast.TableReference, conditions: Ast.Expression[]): Source {
+    if (node.kind === 'parenthesizedTables') {
+      return node.references.items
+        .map((item) => this.#source(item, conditions))
+        .reduce((left, right) => ({ kind: 'inner', left, right, on: anyRow, using: [] }))
+    }
+    if (node.kind === 'join') {
+      if (node.on !== undefined) conditions.push(node.on)
+      return {
+        kind: node.join === 'left' || node.join === 'right' ? node.join : 'inner',
+        left: this.#source(node.left, conditions),
+        right: this.#source(node.right, conditions),
+        on: this.condition(node.on),
+        using: (node.using ?? []).map(({ name }) => name.toLowerCase()),
+      }
+    }
+    const alias = node.alias?.name ?? (node.kind === 'namedTable' ? node.name.name.name : '')
+    if (node.kind === 'namedTable')
+      return { kind: 'table', table: nameOf(node.name), alias, isRenamed: false }
+    if (node.kind === 'tableFunction')
+      return { kind: 'opaque', alias, queries: this.subqueries(node.args) }
+    const { isLateral, columns } = node
+    return {
+      kind: 'derived',
+      query: this.query(node.query),
+      alias,
+      isLateral,
+      isRenamed: columns !== undefined,
+    }
+  }
+}
+
+function rowOf(node: Ast.Expression): Term[] {
+  return node.kind === 'row' ? node.values.map(termOf) : [termOf(node)]
+}
+
+function outputOf({ expression, alias }: Ast.SelectItem): Output {
+  if (expression.kind === 'star')
+    return { name: undefined, star: { table: expression.table?.name } }
+  const term = termOf(expression)
+  return { ...term, name: alias?.name.toLowerCase() ?? term.column?.column }
+}
+
+/** Of a query that has no oddity. */
+export function clausesOf(node: Ast.Query, text: string): Clauses {
+  const body = node.body as Ast.SelectBlock
+  const { orderBy, limit, locking } = node
+  const roots = [...body.items, body.having, orderBy]
+  const columns: Expression[] = []
+  const subqueries: number[] = []
+  visitOwn(roots, (one) => {
+    if (one.kind === 'column') columns.push(expressionOf(one as Ast.ColumnReference))
+    else if (isQuery(one)) subqueries.push(one.start)
+  })
+  const itemsEnd = body.items.at(-1)!.end
+  // FROM DUAL has no node, and no rows of shards either.
+  const whereEnd = (body.where ?? body.from)?.end ?? itemsEnd
+  const isOddLimit =
+    limit !== undefined && /\b(?:TIES|EXAMINED)\b/i.test(text.slice(limit.start, limit.end))
+  return {
+    selectStart: body.start,
+    items: body.items.map((item) => ({
+      ...expressionOf(item.expression),
+      name: columnNameOf(item, text),
+    })),
+    itemsEnd,
+    whereEnd,
+    groupBy: (body.groupBy?.items ?? []).map(({ expression }) => expressionOf(expression)),
+    having: body.having && expressionOf(body.having.condition),
+    orderBy: (orderBy?.items ?? []).map(({ expression, direction }) => ({
+      ...expressionOf(expression),
+      isDescending: direction === 'desc',
+      isNullFirst: direction !== 'desc',
+    })),
+    orderEnd: (orderBy ?? body).end,
+    count: isOddLimit ? {} : limit?.count && termOf(limit.count),
+    offset: limit?.offset && termOf(limit.offset),
+    lock: locking[0] && { start: locking[0].start, end: locking.at(-1)!.end },
+    calls: callsIn(roots).map((call) => callOf(call, text)),
+    columns,
+    subqueries,
+    oddity: body.windows && 'WINDOW',
+  }
+}
+
+function columnNameOf({ expression, alias }: Ast.SelectItem, text: string): string | undefined {
+  if (expression.kind === 'star') return undefined
+  const bare = withoutParentheses(expression)
+  const own =
+    bare.kind === 'column' ? bare.column.name : bare.kind === 'string' ? bare.value : undefined
+  return alias?.name ?? own ?? text.slice(expression.start, expression.end).slice(0, maxNameLength)
+}
+
+function callOf(call: Ast.FunctionCall, text: string): FunctionCall {
+  const { start, end, name, isDistinct, args, orderBy } = call
+  return {
+    start,
+    end,
+    name: call.schema === undefined ? name : `.${name}`,
+    isWindow: call.over !== undefined,
+    nameEnd: text.indexOf('(', start),
+    isDistinct,
+    argument: args.length === 1 && orderBy === undefined ? expressionOf(args[0]!) : undefined,
+  }
+}

@@ -1,0 +1,255 @@
+/** Statements of MySQL's tree as outlines. */
+import { isSetteeError } from '@settee/kit'
+import { parseMysql, parseSqlMode, walkMysql } from '@settee/sql/mysql'
+import type * as Ast from '@settee/sql/mysql'
+import { emptyQuery, type Body, type Change, type Insert, type Named } from '../core/outline.ts'
+import type { Outline, Range, Setting, Source, TableName } from '../core/outline.ts'
+import type { Parsed } from '../engine/dialect.ts'
+import { refuse } from '../errors.ts'
+import { clausesOf, expressionOf, nameOf, QueryReader, termOf } from './outline-query.ts'
+
+const actions = { releaseSavepoint: 'release', rollbackToSavepoint: 'back' } as const
+const charsets = /^(?:utf8\w*|latin1|ascii|binary)$/i
+/** The server's own, whichever database is in use. */
+const serverWide = /^(?:DATABASE|SCHEMA|USER|ROLE|SERVER|TABLESPACE|EVENT)$/
+
+/** @throws SETTEE_DBPROXY_REFUSED, and what the parser refuses for safety. */
+export function parseMysqlText(text: string, mode: string): Parsed {
+  let statements
+  try {
+    // The door has a limit of its own.
+    statements = parseMysql(text, parseSqlMode(mode), { maxTextLength: 2 ** 30 })
+  } catch (error) {
+    if (isSetteeError(error, 'SETTEE_SQL_SYNTAX')) return { kind: 'unreadable', error }
+    throw error
+  }
+  if (statements.length > 1) {
+    return { kind: 'many', texts: statements.map(({ start, end }) => text.slice(start, end)) }
+  }
+  const [statement] = statements
+  const body: Body = statement === undefined ? { kind: 'report' } : bodyOf(statement, text)
+  return { kind: 'one', outline: { ...survey(statement), body, end: statement?.end ?? 0 } }
+}
+
+function survey(statement: Ast.MysqlStatement | undefined): Omit<Outline, 'body' | 'end'> {
+  const tables: TableName[] = []
+  const calls: Named[] = []
+  const qualifiers: (Range & { schema: string })[] = []
+  let variables: Outline['variables'] = 'none'
+  const visit = (one: Ast.AstNode): void => {
+    const node = one as Ast.Expression | Ast.Star | Ast.Into | (Ast.TableName & { kind: undefined })
+    const { kind, start } = node
+    if (kind === 'call' && 'hasParentheses' in node) calls.push({ name: node.name, start })
+    else if (kind === 'sequenceValue') calls.push({ name: 'nextval', start })
+    else if (kind === 'assign' || kind === 'variables') variables = 'sets'
+    else if (kind === 'userVariable' && variables === 'none') variables = 'reads'
+    else if (kind === undefined && 'schema' in node) tables.push(nameOf(node))
+    const isQualified = kind === undefined || kind === 'column' || kind === 'star'
+    if (!isQualified || node.schema === undefined) return
+    const next = kind === undefined ? node.name : node.table!
+    qualifiers.push({ start: node.schema.start, end: next.start, schema: node.schema.name })
+  }
+  if (statement !== undefined) walkMysql(statement, visit)
+  if (statement?.kind === 'delete' && statement.form !== 'single') statement.targets.forEach(visit)
+  return { tables, calls, qualifiers, variables, parameters: () => [] }
+}
+
+function bodyOf(statement: Ast.MysqlStatement, text: string): Body {
+  const reader = new QueryReader()
+  const { kind, start } = statement
+  if (kind === 'select') {
+    const { query } = statement
+    let locks = false
+    walkMysql(query, (node) => void (locks ||= 'strength' in node))
+    return { kind, query: reader.query(query), locks, clauses: () => clausesOf(query, text) }
+  }
+  if (kind === 'insert' || kind === 'replace') return insertOf(statement, reader)
+  if (kind === 'update' || kind === 'delete') return changeOf(statement, reader)
+  if (kind === 'set') return settingOf(statement, text)
+  if (kind === 'use') return { kind, schema: statement.schema.name }
+  if (kind === 'ddl') return schemaOf(statement, text)
+  if (kind === 'show') {
+    return {
+      kind: /^\s*SHOW\s.*\b(?:WARNINGS|ERRORS)\b/is.test(text.slice(start)) ? 'last' : 'report',
+    }
+  }
+  if (kind === 'transaction') {
+    const { action, savepoint, chain, access } = statement
+    return {
+      kind: 'control',
+      action:
+        action === 'releaseSavepoint' || action === 'rollbackToSavepoint'
+          ? actions[action]
+          : action,
+      savepoint: savepoint?.name.toLowerCase(),
+      isChained: chain === true,
+      isReadOnly: access === 'readOnly',
+    }
+  }
+  if (kind === 'xa')
+    throw refuse(start, 'XA is what Settee itself does with shards', 'use BEGIN and COMMIT')
+  if (
+    kind === 'prepared' &&
+    /repare|Immediate/.test(statement.action) &&
+    !/(?:FROM|IMMEDIATE)\s*['"]/i.test(text)
+  ) {
+    throw refuse(
+      start,
+      'the statement that it prepares cannot be seen',
+      "use the driver's prepared statements",
+    )
+  }
+  return { kind: 'other' }
+}
+
+function schemaOf(statement: Ast.DdlStatement, text: string): Body {
+  const { object, verb, isTemporary, start } = statement
+  if (serverWide.test(object)) return { kind: 'other' }
+  const tables = statement.tables.map(nameOf)
+  const isView = object === 'VIEW'
+  const creates = verb === 'create' || (isView && verb === 'alter')
+  return {
+    kind: 'schema',
+    targets: creates || verb === 'alter' || verb === 'rename' ? tables.slice(0, 1) : tables,
+    object: isView && !creates ? tables[0]?.name : undefined,
+    isView,
+    isTemporary,
+    copiesRows:
+      object === 'TABLE' &&
+      /\bSELECT\b/i.test(text.slice(start).replaceAll(/'[^']*'|`[^`]*`/g, '')),
+    isAtomic: false,
+  }
+}
+
+function settingOf({ items, start }: Ast.SetStatement, text: string): Setting | { kind: 'other' } {
+  let isAutocommit: boolean | undefined
+  const names = items.map((item) => {
+    const own = text.slice(item.start, item.end)
+    if (item.kind === 'other' && item.word !== 'ROLE') return undefined
+    if ('scope' in item && /global|persist/.test(item.scope)) return undefined
+    if ('charset' in item) checkCharset(item.charset ?? 'utf8', item.start)
+    if (item.kind === 'userVariable') return `@${item.name.toLowerCase()}`
+    if (item.kind !== 'variable') return item.kind === 'transaction' ? own.toLowerCase() : item.kind
+    const value = text.slice(item.value.start, item.value.end).replaceAll(/['"]/g, '')
+    if (item.name === 'character_set_client' && !value.startsWith('@'))
+      checkCharset(value, item.start)
+    if (
+      /^(?:completion_type|sql_select_limit|insert_id)$/.test(item.name) &&
+      !/^(?:default|0)$/i.test(value)
+    ) {
+      throw refuse(item.start, `each shard would apply ${item.name} by itself`, 'do without it')
+    }
+    if (item.name !== 'autocommit') return item.name
+    if (!/^(?:0|1|on|off|true|false|default)$/i.test(value)) {
+      throw refuse(item.start, 'autocommit must be known beforehand', 'set it to 0 or 1')
+    }
+    isAutocommit = !/^(?:0|off|false)$/i.test(value)
+    return item.name
+  })
+  if (names.every((name) => name === undefined)) return { kind: 'other' }
+  if (names.includes(undefined))
+    throw refuse(start, 'it sets session and server at once', 'split it up')
+  const isNext = items.some((item) => item.kind === 'transaction' && item.scope === 'implicit')
+  return { kind: 'setting', scope: isNext ? 'next' : 'session', name: names.join(), isAutocommit }
+}
+
+function checkCharset(name: string, start: number): void {
+  if (charsets.test(name)) return
+  throw refuse(
+    start,
+    `statements in ${name} could be read otherwise than the server does`,
+    'use utf8mb4',
+  )
+}
+
+function changeOf(
+  statement: Ast.UpdateStatement | Ast.DeleteStatement,
+  reader: QueryReader,
+): Change {
+  const { from, subqueries } = reader.from(statement.tables)
+  const { where, orderBy, start } = statement
+  const items = statement.kind === 'update' ? statement.assignments.items : []
+  const returning = statement.kind === 'delete' ? statement.returning : undefined
+  const all = from.flatMap(aliasesOf)
+  const named =
+    statement.kind === 'update'
+      ? items.flatMap(({ column }) => column.table?.name ?? all)
+      : statement.form === 'single'
+        ? all
+        : statement.targets.map(({ name }) => name.name)
+  return {
+    kind: 'change',
+    query: {
+      ...emptyQuery,
+      start,
+      with: reader.with(statement.with),
+      from,
+      where: reader.condition(where?.condition),
+      subqueries: [...subqueries, ...reader.subqueries([where, orderBy, returning, ...items])],
+      hasLimit: statement.limit !== undefined,
+    },
+    // A server that ignores the case of names finds a target that is written otherwise.
+    targets: all.filter((alias) => named.some((one) => one.toLowerCase() === alias.toLowerCase())),
+    assignments: items.map(({ column, value }) => ({
+      column: termOf(column).column!,
+      value: termOf(value),
+      start: column.start,
+    })),
+  }
+}
+
+function aliasesOf(source: Source): string[] {
+  return 'on' in source ? [...aliasesOf(source.left), ...aliasesOf(source.right)] : [source.alias]
+}
+
+function insertOf(statement: Ast.InsertStatement, reader: QueryReader): Insert {
+  const { source, columns, onDuplicate, returning, rowAlias } = statement
+  const set = source.kind === 'set' ? source.assignments : undefined
+  const listed = set?.map(({ column }) => column) ?? columns?.items
+  const rows =
+    source.kind === 'values'
+      ? source.rows
+      : set === undefined
+        ? []
+        : [{ start: set[0]!.start, end: source.end, values: set.map(({ value }) => value) }]
+  const keeps = ({ column, value }: Ast.Assignment): boolean => {
+    const other = value.kind === 'valuesReference' ? value.column : value
+    if (
+      other.kind !== 'column' ||
+      other.column.name.toLowerCase() !== column.column.name.toLowerCase()
+    )
+      return false
+    return (
+      other.table === undefined ||
+      [statement.table.name.name, rowAlias?.name.name].includes(other.table.name)
+    )
+  }
+  return {
+    kind: 'insert',
+    table: nameOf(statement.table),
+    columns: listed?.map(({ column }) => column.name.toLowerCase()),
+    columnsEnd: columns && columns.end - 1,
+    overrideAt: undefined,
+    rows: rows.map(({ start, end, values }) => ({
+      start,
+      end,
+      values: values.map((value) => ({
+        ...expressionOf(value),
+        isDefault: value.kind === 'default',
+      })),
+    })),
+    select: source.kind === 'query' ? reader.query(source.query) : undefined,
+    rest: {
+      ...emptyQuery,
+      subqueries: reader.subqueries([
+        source.kind === 'query' ? undefined : source,
+        onDuplicate,
+        returning,
+      ]),
+    },
+    conflict: undefined,
+    overwrites: (onDuplicate?.items ?? [])
+      .filter((item) => !keeps(item))
+      .map(({ column, start }) => ({ name: column.column.name.toLowerCase(), start })),
+  }
+}

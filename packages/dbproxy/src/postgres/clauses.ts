@@ -1,0 +1,172 @@
+/** Where the parts of the outermost SELECT stand, by its tokens. */
+import type { Clauses, Expression, FunctionCall, Item, OrderItem } from '../core/outline.ts'
+import { refuse } from '../errors.ts'
+import { callNameOf, walkOwn, windowOf, type QueryReader } from './outline-query.ts'
+import { field, list, word, words, type Fields, type Text } from './tree.ts'
+
+const openers = /^(?:FROM|WHERE|GROUP|HAVING|WINDOW|ORDER|LIMIT|OFFSET|FETCH|FOR)$/
+const namesOfNodes: Readonly<Record<string, string>> = {
+  CoalesceExpr: 'coalesce',
+  A_ArrayExpr: 'array',
+  RowExpr: 'row',
+}
+
+export function clausesOf(node: Fields, reader: QueryReader): Clauses {
+  const { text } = reader
+  const { tokens } = text
+  const select = tokens.findIndex((token, at) => token.depth === 0 && text.wordAt(at) === 'SELECT')
+  if (select < 0) throw refuse(0, 'this form works within one shard only', 'write a plain SELECT')
+  const borders = bordersOf(text, select)
+  const endOf = (first: number): number => borders.find((at) => at > first) ?? tokens.length
+  const find = (pattern: RegExp): number | undefined =>
+    borders.find((at) => pattern.test(text.wordAt(at)))
+  const partsOf = (first: number | undefined): [number, number][] =>
+    first === undefined ? [] : text.split(first + 2, endOf(first))
+  const before = (pattern: RegExp): number => tokens[(find(pattern) ?? tokens.length) - 1]!.end
+  const targets = list(node, 'targetList').map((one) => field(one, 'ResTarget')!)
+  const items = targets[0] === undefined ? [] : text.split(text.indexOf(targets[0]), endOf(select))
+  const [having, lock] = [find(/^HAVING$/), find(/^FOR$/)]
+  const afterLock = borders.find((at) => at > (lock ?? 0) && text.wordAt(at) !== 'FOR')
+  const isOn = Object.keys(list(node, 'distinctClause')[0] ?? {}).length > 0
+  return {
+    selectStart: tokens[select]!.start,
+    items: items.map((part, index) => itemOf(targets[index]!, part, reader)),
+    itemsEnd: before(openers),
+    whereEnd: before(/^(?!FROM|WHERE)/),
+    groupBy: partsOf(find(/^GROUP$/)).map((part, index) => ({
+      ...text.range(...part),
+      ...reader.term(list(node, 'groupClause')[index]),
+    })),
+    having: having === undefined ? undefined : text.range(having + 1, endOf(having)),
+    orderBy: partsOf(find(/^ORDER$/)).map((part, index) =>
+      orderOf(field(list(node, 'sortClause')[index], 'SortBy')!, part, reader),
+    ),
+    orderEnd: before(/^(?:LIMIT|OFFSET|FETCH|FOR)$/),
+    count: 'limitCount' in node ? reader.term(field(node, 'limitCount')) : undefined,
+    offset: 'limitOffset' in node ? reader.term(field(node, 'limitOffset')) : undefined,
+    lock: lock === undefined ? undefined : text.range(lock, afterLock ?? tokens.length),
+    ...survey(node, reader),
+    oddity: isOn ? 'DISTINCT ON' : 'windowClause' in node ? 'WINDOW' : undefined,
+  }
+}
+
+/** The first tokens of the clauses behind the select list. */
+function bordersOf(text: Text, select: number): number[] {
+  return text.tokens.flatMap((token, at) => {
+    if (at <= select || token.depth > 0 || !token.isKeyword || !openers.test(text.wordAt(at)))
+      return []
+    const pair = `${text.wordAt(at - 1)} ${text.wordAt(at)}`
+    return /^(?:DISTINCT FROM|ROWS FROM|WITHIN GROUP|COLLATION FOR)$/.test(pair) ? [] : at
+  })
+}
+
+function itemOf(target: Fields, [first, last]: [number, number], reader: QueryReader): Item {
+  const alias = word(target, 'name')
+  let end = alias === undefined ? last : last - 1
+  if (alias !== undefined && reader.text.wordAt(end - 1) === 'AS') end--
+  const value = field(target, 'val')
+  const isStar = reader.text.wordAt(end - 1) === '*'
+  const name = isStar ? undefined : (alias ?? columnNameOf(value)?.name ?? '?column?')
+  return { ...reader.text.range(first, end), ...reader.term(value), name }
+}
+
+/** As the server names a column without an alias; a weak name gives way to that of a cast. */
+function columnNameOf(wrapped: Fields | undefined): { name: string; isWeak?: true } | undefined {
+  const [kind, node] = (Object.entries(wrapped ?? {})[0] ?? []) as [string?, Fields?]
+  if (kind === undefined || node === undefined) return undefined
+  if (kind === 'TypeCast' || kind === 'CaseExpr') {
+    const inner = columnNameOf(field(node, kind === 'TypeCast' ? 'arg' : 'defresult'))
+    const name = words(node, 'typeName', 'names').at(-1) ?? 'case'
+    return inner === undefined || inner.isWeak ? { name, isWeak: true } : inner
+  }
+  const select = field(node, 'subselect', 'SelectStmt')
+  const name =
+    words(
+      node,
+      kind === 'FuncCall' ? 'funcname' : kind === 'ColumnRef' ? 'fields' : 'indirection',
+    ).findLast(Boolean) ??
+    callNameOf(kind, node) ??
+    namesOfNodes[kind] ??
+    /^(?:IS_|AEXPR_)?(GREATEST|LEAST|NULLIF|EXISTS|ARRAY)(?:_SUBLINK)?$/
+      .exec(word(node, 'op') ?? word(node, 'kind') ?? word(node, 'subLinkType') ?? '')?.[1]!
+      .toLowerCase()
+  if (name !== undefined) return { name }
+  if (node['subLinkType'] !== 'EXPR_SUBLINK')
+    return kind === 'SubLink' ? undefined : unwrapped(kind, node)
+  const target = field(list(select, 'targetList')[0], 'ResTarget')
+  return { name: word(target, 'name') ?? columnNameOf(field(target, 'val'))?.name ?? '?column?' }
+}
+
+function unwrapped(kind: string, node: Fields): ReturnType<typeof columnNameOf> {
+  return kind === 'CollateClause' || kind === 'A_Indirection'
+    ? columnNameOf(field(node, 'arg'))
+    : undefined
+}
+
+function orderOf(sort: Fields, [first, last]: [number, number], reader: QueryReader): OrderItem {
+  const { sortby_dir: direction, sortby_nulls: nulls } = sort
+  if (direction === 'SORTBY_USING') {
+    throw refuse(reader.text.tokens[first]!.start, 'USING cannot merge shards', 'write ASC or DESC')
+  }
+  const end =
+    last - (nulls === 'SORTBY_NULLS_DEFAULT' ? 0 : 2) - (direction === 'SORTBY_DEFAULT' ? 0 : 1)
+  const isDescending = direction === 'SORTBY_DESC'
+  const isNullFirst =
+    nulls === 'SORTBY_NULLS_DEFAULT' ? isDescending : nulls === 'SORTBY_NULLS_FIRST'
+  return {
+    ...reader.text.range(first, end),
+    ...reader.term(field(sort, 'node')),
+    isDescending,
+    isNullFirst,
+  }
+}
+
+function survey(
+  select: Fields,
+  reader: QueryReader,
+): Pick<Clauses, 'calls' | 'columns' | 'subqueries'> {
+  const { text } = reader
+  const calls: FunctionCall[] = []
+  const columns: Expression[] = []
+  const subqueries: number[] = []
+  walkOwn([select['targetList'], select['havingClause'], select['sortClause']], (kind, node) => {
+    if (kind === 'SubLink') subqueries.push(text.startOf(node))
+    else if (kind === 'ColumnRef') {
+      const first = text.indexOf(node)
+      const range = text.range(first, first + 2 * list(node, 'fields').length - 1)
+      columns.push({ ...range, ...reader.term({ ColumnRef: node }) })
+    } else if (kind !== 'SQLValueFunction') calls.push(...callOf(kind, node, reader))
+  })
+  return { calls, columns, subqueries }
+}
+
+function callOf(kind: string, node: Fields, reader: QueryReader): FunctionCall[] {
+  const { text } = reader
+  const name = callNameOf(kind, node)
+  if (name === undefined) return []
+  const first = text.indexOf(kind === 'FuncCall' ? node : field(node, 'constructor')!)
+  const open = first + 2 * Math.max(1, list(node, 'funcname').length) - 1
+  // The likes of AT TIME ZONE and EXTRACT are calls that are written otherwise, and no aggregates.
+  if (text.wordAt(open) !== '(' || node['funcformat'] === 'COERCE_SQL_SYNTAX') return []
+  const close = text.closing(open)
+  let end = close + 1
+  if ('agg_within_group' in node) end = text.closing(end + 2) + 1
+  if (text.wordAt(end) === 'FILTER' && text.wordAt(end + 1) === '(') end = text.closing(end + 1) + 1
+  const isDistinct = 'agg_distinct' in node
+  const args = list(node, 'args')
+  const isPlain = args.length === 1 && end === close + 1 && !('agg_order' in node)
+  const argument = isPlain
+    ? { ...text.range(open + (isDistinct ? 2 : 1), close), ...reader.term(args[0]) }
+    : undefined
+  const nameEnd = text.tokens[open]!.start
+  return [
+    {
+      ...text.range(first, end),
+      name,
+      isWindow: windowOf(node) !== undefined,
+      nameEnd,
+      isDistinct,
+      argument,
+    },
+  ]
+}

@@ -1,0 +1,101 @@
+/** The words of PostgreSQL. */
+import { loadPostgresGrammar } from '@settee/sql/postgres'
+import type { Comparable, Dialect, Exposed } from '../engine/dialect.ts'
+import { parsePostgres } from './outline.ts'
+
+const Oid = { bool: 16, int8: 20, int2: 21, int4: 23, float4: 700, float8: 701, numeric: 1700 }
+const numbers = new Set([Oid.int8, Oid.int2, Oid.int4, Oid.numeric])
+const [date, timestamp, timestamptz, uuid] = [1082, 1114, 1184, 2950]
+
+const aggregates = `any_value array_agg avg bit_and bit_or bit_xor bool_and bool_or corr count covar_pop
+  covar_samp cume_dist dense_rank every json_agg json_agg_strict json_arrayagg json_object_agg
+  json_object_agg_strict json_object_agg_unique json_object_agg_unique_strict json_objectagg jsonb_agg
+  jsonb_agg_strict jsonb_object_agg jsonb_object_agg_strict jsonb_object_agg_unique
+  jsonb_object_agg_unique_strict max min mode percent_rank percentile_cont percentile_disc range_agg
+  range_intersect_agg rank regr_avgx regr_avgy regr_count regr_intercept regr_r2 regr_slope regr_sxx regr_sxy
+  regr_syy stddev stddev_pop stddev_samp string_agg sum var_pop var_samp variance xmlagg`
+const volatile = 'now|random\\w*|\\w*uuid\\w*|\\w+_timestamp|current_\\w+|localtime\\w*|timeofday'
+const ofUsers = "nspname NOT IN ('pg_catalog', 'information_schema')"
+
+function literal(text: string): string {
+  return `E'${text.replaceAll(/['\\]/g, '$&$&')}'`
+}
+
+export const postgresDialect: Dialect = {
+  name: 'postgres',
+  aggregates: new Set(aggregates.split(/\s+/)),
+  volatile: new RegExp(`^(?!to_|make_)(?:${volatile})$`),
+  stateful:
+    /^(?:nextval|setval|currval|lastval|set_config|lo_\w+|txid_\w+|pg_(?!typeof|sleep)\w+)$/,
+  quote: (name) => `"${name.replaceAll('"', '""')}"`,
+  expose: [
+    ['', ''],
+    // The cast keeps a collation, and gives one to types that the function would refuse.
+    ['pg_catalog.pg_collation_for(', '::text)'],
+  ],
+  totalCount: (column) => `coalesce(sum(${column}), 0)::int8`,
+  totalSum: (column, type) => `sum(${column})${type?.type === Oid.int8 ? '::int8' : ''}`,
+
+  async loadParser() {
+    const grammar = await loadPostgresGrammar()
+    return (text) => parsePostgres(grammar, text)
+  },
+  mode: undefined,
+  definitionsSql: `
+    SELECT CASE WHEN prokind = 'a' THEN 'aggregate' WHEN provolatile = 'v' THEN 'volatile' ELSE 'routine' END,
+      proname, CASE WHEN prosrc = '' AND prokind <> 'a' THEN pg_get_functiondef(p.oid) ELSE prosrc END
+    FROM pg_catalog.pg_proc p JOIN pg_catalog.pg_namespace n ON n.oid = pronamespace WHERE ${ofUsers}
+    UNION ALL SELECT 'view', relname, pg_get_viewdef(c.oid)
+    FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace
+    WHERE relkind IN ('v', 'm') AND ${ofUsers}`,
+  columnsSql: (table) => `
+    SELECT attname, CASE WHEN b.typname IN ('int2', 'int4', 'int8', 'numeric') THEN 'integer'
+        WHEN b.typname = 'date' THEN 'timestamp' WHEN b.typcategory IN ('S', 'E') THEN 'text' ELSE b.typname::text END,
+      CASE WHEN b.typname LIKE 'timestamp%' AND atttypmod >= 0 THEN atttypmod ELSE 6 END,
+      (b.typname = 'citext' OR NOT coalesce(collisdeterministic, true))::int,
+      (attidentity <> '' OR coalesce(pg_get_expr(adbin, adrelid) ~ '^nextval', false))::int,
+      coalesce(attgenerated = '' AND pg_get_expr(adbin, adrelid) ~* ${literal(`\\m(${volatile})\\M`)}, false)::int, 0
+    FROM pg_catalog.pg_attribute JOIN pg_catalog.pg_type t ON t.oid = atttypid
+      JOIN pg_catalog.pg_type b ON b.oid = coalesce(nullif(t.typbasetype, 0), t.oid)
+      LEFT JOIN pg_catalog.pg_collation c ON c.oid = attcollation
+      LEFT JOIN pg_catalog.pg_attrdef ON adrelid = attrelid AND adnum = attnum
+    WHERE attnum > 0 AND NOT attisdropped AND attrelid = (
+      SELECT c.oid FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace
+      WHERE lower(relname) = ${literal(table.toLowerCase())} AND relkind IN ('r', 'p', 'v', 'm', 'f') AND ${ofUsers}
+      ORDER BY pg_table_is_visible(c.oid) DESC LIMIT 1)
+    ORDER BY attnum`,
+  existsSql: (name) => `SELECT 1 FROM pg_catalog.pg_class WHERE lower(relname) = ${literal(name)}`,
+  lockWait: (ms) => ({
+    sql: `SELECT pg_catalog.set_config('lock_timeout', '${Math.ceil(ms)}', true)
+      WHERE pg_catalog.current_setting('lock_timeout') = '0'`,
+    lasts: false,
+  }),
+
+  literalOf: ({ cells: [text] }) => (typeof text === 'string' ? literal(text) : 'NULL'),
+  isNull: ({ cells }) => cells[0] === null,
+  comparableOf,
+  isSortable: () => true,
+  async rank(values, ask) {
+    const { column, cells } = values[0]!
+    const [named] = await ask(`SELECT pg_catalog.format_type(${column.type}, -1)`)
+    const texts = values.map((value) => literal(value.cells[0]!)).join()
+    // Explicit, so that it outlasts the cast; and dropped by a type that has none.
+    const key = `(v COLLATE ${cells[1] ?? '"default"'})::${named![0]}`
+    const rows = await ask(`SELECT dense_rank() OVER (ORDER BY ${key})
+      FROM unnest(ARRAY[${texts}]::text[]) WITH ORDINALITY t (v, i) ORDER BY i`)
+    return rows.map(([rank]) => Number(rank))
+  },
+}
+
+function comparableOf({ column: { type }, cells }: Exposed): Comparable | undefined {
+  const text = cells[0]!
+  if (type === uuid || type === Oid.bool) return text
+  if (type === Oid.float4 || type === Oid.float8) return text === 'NaN' ? undefined : Number(text)
+  if (numbers.has(type)) {
+    // A double tells apart all decimals of up to 15 digits.
+    if (/^-?[\d.]{1,15}$/.test(text)) return Number(text)
+    return /^-?\d+$/.test(text) ? BigInt(text) : undefined
+  }
+  if (type !== date && type !== timestamp && type !== timestamptz) return undefined
+  return /^(\d{4}-\d\d-\d\d(?: [\d:.]+)?)(?:\+00)?$/.exec(text)?.[1]
+}

@@ -1,0 +1,260 @@
+/** Queries of PostgreSQL's tree as outlines. */
+import { among, anyRow, between, compare, emptyQuery } from '../core/outline.ts'
+import type { Condition, Operand, Output, Query, Source } from '../core/outline.ts'
+import type { TableName, Term, WithTable } from '../core/outline.ts'
+import type { KeyType } from '../core/rules.ts'
+import { field, list, walk, word, words, type Fields, type Text } from './tree.ts'
+
+const casts = new Map<string | undefined, KeyType>([
+  ...['int2', 'int4', 'int8'].map((name) => [name, 'integer'] as const),
+  ...['text', 'varchar'].map((name) => [name, 'text'] as const),
+  ...(['uuid', 'timestamp', 'timestamptz'] as const).map((name) => [name, name] as const),
+])
+const joins = { JOIN_LEFT: 'left', JOIN_RIGHT: 'right', JOIN_FULL: 'full' } as const
+
+/** Visits what belongs to one query itself; its subqueries are visited, but not entered. */
+export function walkOwn(root: unknown, visit: (kind: string, node: Fields) => unknown): void {
+  walk(root, (kind, node) => visit(kind, node) !== false && kind !== 'SelectStmt')
+}
+
+/** The name of the function that a node calls, if it does. */
+export function callNameOf(kind: string, node: Fields): string | undefined {
+  if (kind === 'FuncCall') return words(node, 'funcname').at(-1)!.toLowerCase()
+  if (kind === 'SQLValueFunction') return word(node, 'op')!.slice('SVFOP_'.length).toLowerCase()
+  return { JsonArrayAgg: 'json_arrayagg', JsonObjectAgg: 'json_objectagg' }[kind]
+}
+
+export function windowOf(call: Fields): Fields | undefined {
+  return (
+    field(call, 'over') ??
+    (Object.hasOwn(call, 'constructor') ? field(call, 'constructor', 'over') : undefined)
+  )
+}
+
+/** Reads the queries of one statement, each once, so that a condition and its query agree on it. */
+export class QueryReader {
+  readonly text: Text
+  readonly #known = new Map<Fields, Query>()
+
+  constructor(text: Text) {
+    this.text = text
+  }
+
+  query(node: Fields): Query {
+    const query = this.#known.get(node) ?? this.#read(node)
+    this.#known.set(node, query)
+    return query
+  }
+
+  subqueries(root: unknown): Query[] {
+    const found: Query[] = []
+    walkOwn(root, (kind, node) => kind === 'SelectStmt' && found.push(this.query(node)))
+    return found
+  }
+
+  nameOf(node: Fields): TableName {
+    const name = word(node, 'relname')!.toLowerCase()
+    return { name, schema: word(node, 'schemaname'), start: this.text.startOf(node) }
+  }
+
+  term(node: Fields | undefined): Term {
+    const names = words(node, 'ColumnRef', 'fields')
+    const column = names.at(-1)
+    if (column !== undefined)
+      return { column: { table: names.at(-2), column: column.toLowerCase() } }
+    return { operand: this.#operand(node) }
+  }
+
+  #operand(node: Fields | undefined): Operand | undefined {
+    const type = field(node, 'TypeCast', 'typeName')
+    if (type !== undefined) {
+      const cast = 'typmods' in type ? undefined : casts.get(words(type, 'names').at(-1))
+      const inner = this.#operand(field(node, 'TypeCast', 'arg'))
+      return cast && inner && inner.cast === undefined ? { ...inner, cast } : undefined
+    }
+    const leaf = field(node, 'ParamRef') ?? field(node, 'A_Const')
+    if (leaf === undefined) return undefined
+    const start = this.text.startOf(leaf)
+    if ('number' in leaf) return { kind: 'parameter', index: Number(leaf['number']) - 1, start }
+    if ('isnull' in leaf) return { kind: 'null', start }
+    if ('sval' in leaf) return { kind: 'string', text: word(leaf, 'sval', 'sval') ?? '', start }
+    const text =
+      'ival' in leaf ? String(word(leaf, 'ival', 'ival') ?? 0) : word(leaf, 'fval', 'fval')
+    return text === undefined ? undefined : { kind: 'number', text, start }
+  }
+
+  with(node: Fields): WithTable[] {
+    return list(node, 'withClause', 'ctes').flatMap((item) => {
+      const table = field(item, 'CommonTableExpr')!
+      const select = field(table, 'ctequery', 'SelectStmt')
+      if (select === undefined) return []
+      const isRecursive = field(node, 'withClause', 'recursive') !== undefined
+      const name = word(table, 'ctename')!.toLowerCase()
+      return { name, query: this.query(select), isRenamed: 'aliascolnames' in table, isRecursive }
+    })
+  }
+
+  /** The tables of a FROM, and the subqueries of its conditions. */
+  from(nodes: readonly Fields[]): { from: Source[]; subqueries: Query[] } {
+    const conditions: unknown[] = []
+    const from = nodes.map((node) => this.#source(node, conditions))
+    return { from, subqueries: this.subqueries(conditions) }
+  }
+
+  condition(node: Fields | undefined): Condition {
+    const logical = word(node, 'BoolExpr', 'boolop')
+    if (logical === 'AND_EXPR' || logical === 'OR_EXPR') {
+      const parts = list(node, 'BoolExpr', 'args').map((part) => this.condition(part))
+      return { kind: logical === 'AND_EXPR' ? 'and' : 'or', parts }
+    }
+    const link = field(node, 'SubLink')
+    if (link === undefined) return this.#comparison(field(node, 'A_Expr'))
+    const { column } = this.term(field(link, 'testexpr'))
+    const isIn =
+      link['subLinkType'] === 'ANY_SUBLINK' && (words(link, 'operName')[0] ?? '=') === '='
+    if (!isIn || column === undefined) return anyRow
+    return { kind: 'inQuery', column, query: this.query(field(link, 'subselect', 'SelectStmt')!) }
+  }
+
+  #comparison(node: Fields | undefined): Condition {
+    const [kind, operator] = [word(node, 'kind'), words(node, 'name').join('.')]
+    const [left, right] = [field(node, 'lexpr'), field(node, 'rexpr')]
+    const rowOf = (one: Fields | undefined): Term[] =>
+      (field(one, 'RowExpr') ? list(one, 'RowExpr', 'args') : [one]).map((part) => this.term(part))
+    const items = list(right, 'List', 'items')
+    if (kind === 'AEXPR_BETWEEN')
+      return between(this.term(left), this.term(items[0]), this.term(items[1]))
+    if (kind === 'AEXPR_OP') {
+      const isRow = operator === '=' && field(left, 'RowExpr') !== undefined
+      return isRow
+        ? among(rowOf(left), [rowOf(right)])
+        : compare(this.term(left), operator, this.term(right))
+    }
+    if (operator !== '=') return anyRow
+    if (kind === 'AEXPR_IN') return among(rowOf(left), items.map(rowOf))
+    if (kind !== 'AEXPR_OP_ANY') return anyRow
+    if (field(right, 'A_ArrayExpr'))
+      return among(rowOf(left), list(right, 'A_ArrayExpr', 'elements').map(rowOf))
+    const [{ column }, { operand }] = [this.term(left), this.term(right)]
+    return column && operand ? { kind: 'inArray', column, operand } : anyRow
+  }
+
+  #read(node: Fields): Query {
+    const { targetList, havingClause, sortClause, groupClause, distinctClause } = node
+    const { from, subqueries } = this.from(list(node, 'fromClause'))
+    const own = { ...node, withClause: 0, fromClause: 0, larg: 0, rarg: 0 }
+    const arms = ['larg', 'rarg'].flatMap((side) =>
+      side in node ? this.query(field(node, side)!) : [],
+    )
+    const outputs = list(targetList).map((item) => this.#output(field(item, 'ResTarget')!))
+    const calls: string[] = []
+    const windows: Term[][] = []
+    walkOwn([targetList, havingClause, sortClause], (kind, call) => {
+      const name = callNameOf(kind, call)
+      if (name === undefined) return
+      const over = windowOf(call)
+      if (over === undefined) calls.push(name)
+      else windows.push(list(over, 'partitionClause').map((one) => this.term(one)))
+    })
+    const on = list(distinctClause).filter((one) => Object.keys(one).length > 0)
+    const isGrouped = groupClause !== undefined || havingClause !== undefined
+    const first = field(list(targetList)[0], 'ResTarget')
+    return {
+      ...emptyQuery,
+      start: first === undefined ? (arms[0]?.start ?? 0) : this.text.startOf(first),
+      with: this.with(node),
+      from,
+      where: this.condition(field(node, 'whereClause')),
+      subqueries: [...subqueries, ...arms, ...this.subqueries(own)],
+      outputs,
+      calls,
+      groupBy: isGrouped ? list(groupClause).map((one) => this.term(one)) : undefined,
+      distinct:
+        distinctClause === undefined
+          ? undefined
+          : on.length === 0
+            ? outputs
+            : on.map((one) => this.#distinctOn(one, outputs)),
+      windows,
+      hasLimit: 'limitCount' in node,
+      offset: 'limitOffset' in node ? this.term(field(node, 'limitOffset')) : undefined,
+      oddity: oddityOf(node),
+    }
+  }
+
+  /** A bare name there means an output first. */
+  #distinctOn(node: Fields, outputs: readonly Output[]): Output {
+    const term = this.term(node)
+    const isMeant = ({ name }: Output): boolean =>
+      term.column?.table === undefined && name !== undefined && name === term.column?.column
+    return outputs.find(isMeant) ?? { ...term, name: undefined }
+  }
+
+  #output(target: Fields): Output {
+    const fields = list(target, 'val', 'ColumnRef', 'fields')
+    if (field(fields.at(-1), 'A_Star') !== undefined) {
+      return { name: undefined, star: { table: words(fields).at(-2) } }
+    }
+    const term = this.term(field(target, 'val'))
+    return { ...term, name: word(target, 'name')?.toLowerCase() ?? term.column?.column }
+  }
+
+  #source(wrapped: Fields, conditions: unknown[]): Source {
+    const [kind, node] = Object.entries(wrapped)[0] as [string, Fields]
+    const alias = word(node, 'alias', 'aliasname')
+    const isRenamed = field(node, 'alias', 'colnames') !== undefined
+    if (kind === 'RangeVar') {
+      return {
+        kind: 'table',
+        table: this.nameOf(node),
+        alias: alias ?? word(node, 'relname')!,
+        isRenamed,
+      }
+    }
+    if (kind === 'RangeSubselect') {
+      const query = this.query(field(node, 'subquery', 'SelectStmt')!)
+      return { kind: 'derived', query, alias: alias ?? '', isLateral: 'lateral' in node, isRenamed }
+    }
+    if (kind === 'RangeTableSample') {
+      conditions.push(node['args'])
+      return this.#source(field(node, 'relation')!, conditions)
+    }
+    if (kind !== 'JoinExpr')
+      return { kind: 'opaque', alias: alias ?? '', queries: this.subqueries(node) }
+    const inner = alias === undefined ? conditions : []
+    inner.push(node['quals'])
+    const join: Source = {
+      kind: joins[word(node, 'jointype') as keyof typeof joins] ?? 'inner',
+      left: this.#source(field(node, 'larg')!, inner),
+      right: this.#source(field(node, 'rarg')!, inner),
+      on: this.condition(field(node, 'quals')),
+      using: words(node, 'usingClause').map((name) => name!.toLowerCase()),
+    }
+    if (alias === undefined) return join
+    return {
+      kind: 'opaque',
+      alias,
+      queries: [{ ...emptyQuery, from: [join], subqueries: this.subqueries(inner) }],
+    }
+  }
+}
+
+function oddityOf(node: Fields): string | undefined {
+  const operation = word(node, 'op')?.slice('SETOP_'.length)
+  if (operation !== 'NONE') return operation
+  if (node['limitOption'] === 'LIMIT_OPTION_WITH_TIES') return 'WITH TIES'
+  if (list(node, 'groupClause').some((one) => 'GroupingSet' in one)) return 'a grouping set'
+  // Its aggregate belongs to the query around it.
+  let isBorrowed = false
+  walkOwn(node['targetList'], (kind, inner) => {
+    const isBare = kind === 'SelectStmt' && !('fromClause' in inner)
+    if (isBare)
+      walkOwn(
+        inner,
+        (one, call) =>
+          (isBorrowed ||= /^(?:count|sum|avg|min|max)$/.test(callNameOf(one, call) ?? '')) || true,
+      )
+    return true
+  })
+  return isBorrowed ? 'an aggregate in a subquery without FROM' : undefined
+}

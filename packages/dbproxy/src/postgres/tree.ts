@@ -1,0 +1,104 @@
+/**
+ * PostgreSQL's tree as plain records. Its nodes say where they begin, in bytes, but not where they
+ * end: ranges come from the tokens, which are scanned only when somebody asks.
+ */
+import type { PostgresGrammar, SqlText, Token } from '@settee/sql/postgres'
+import type { Range } from '../core/outline.ts'
+
+export type Fields = Readonly<Record<string, unknown>>
+
+export function field(node: unknown, ...path: readonly string[]): Fields | undefined {
+  return path.reduce((at, name) => at?.[name] as Fields | undefined, node as Fields | undefined)
+}
+
+export function list(node: unknown, ...path: readonly string[]): readonly Fields[] {
+  return (field(node, ...path) as readonly Fields[] | undefined) ?? []
+}
+
+export function word(node: unknown, ...path: readonly string[]): string | undefined {
+  return field(node, ...path) as string | undefined
+}
+
+/** The texts of a list of `String` nodes. */
+export function words(node: unknown, ...path: readonly string[]): (string | undefined)[] {
+  return list(node, ...path).map((one) => word(one, 'String', 'sval'))
+}
+
+/** Calls `visit` for each object below `root` with the name under which it stands; false stays out of it. */
+export function walk(root: unknown, visit: (kind: string, node: Fields) => unknown): void {
+  const waiting = [root]
+  for (let next = waiting.pop(); next !== undefined || waiting.length > 0; next = waiting.pop()) {
+    if (typeof next !== 'object' || next === null) continue
+    const isList = Array.isArray(next)
+    for (const [kind, node] of Object.entries(next).toReversed()) {
+      if (typeof node !== 'object' || node === null) continue
+      if (isList || Array.isArray(node) || visit(kind, node as Fields) !== false) waiting.push(node)
+    }
+  }
+}
+
+export class Text {
+  readonly text: string
+  readonly #grammar: PostgresGrammar
+  readonly #isAscii: boolean
+  #scanned: SqlText | undefined
+  #byByte: ReadonlyMap<number, number> | undefined
+
+  constructor(grammar: PostgresGrammar, text: string) {
+    this.text = text
+    this.#grammar = grammar
+    this.#isAscii = Buffer.byteLength(text) === text.length
+  }
+
+  get scanned(): SqlText {
+    return (this.#scanned ??= this.#grammar.scan(this.text))
+  }
+
+  get tokens(): readonly Token[] {
+    return this.scanned.tokens
+  }
+
+  /** The place of its first token. */
+  indexOf(node: Fields): number {
+    this.#byByte ??= new Map(this.tokens.map(({ startByte }, index) => [startByte, index]))
+    return this.#byByte.get(Number(node['location'] ?? 0)) ?? 0
+  }
+
+  startOf(node: Fields): number {
+    if (this.#isAscii) return Math.max(0, Number(node['location'] ?? 0))
+    return this.tokens[this.indexOf(node)]!.start
+  }
+
+  /** In upper case; empty behind the last, and for a word that a dot or AS makes a name. */
+  wordAt(index: number): string {
+    const [before, token] = [this.tokens[index - 1], this.tokens[index]]
+    const isName = token?.isKeyword === true && /^(?:\.|as)$/i.test(before?.text ?? '')
+    return token === undefined || isName ? '' : token.text.toUpperCase()
+  }
+
+  /** The token that closes the parenthesis at `open`. */
+  closing(open: number): number {
+    const { tokens } = this
+    let index = open + 1
+    while (tokens[index]!.depth > tokens[open]!.depth) index++
+    return index
+  }
+
+  /** The tokens from `first` up to, but without, `end`. */
+  range(first: number, end: number): Range {
+    return { start: this.tokens[first]!.start, end: this.tokens[end - 1]!.end }
+  }
+
+  /** Parts them at the commas that are no deeper than the first. */
+  split(first: number, end: number): [first: number, end: number][] {
+    const parts: [number, number][] = []
+    const { tokens } = this
+    for (let start = first, index = first; index <= end && first < end; index++) {
+      const token = tokens[index]
+      if (index < end && (token!.text !== ',' || token!.depth > tokens[first]!.depth)) continue
+      parts.push([start, index])
+      start = index + 1
+    }
+    return parts
+  }
+}
