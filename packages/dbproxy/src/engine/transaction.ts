@@ -181,9 +181,11 @@ export class Transaction {
     try {
       await end(held, (work) => work.commit())
     } catch (cause) {
-      throw held.link.isClosed
-        ? inDoubt(`the connection to ${held.server.name} was lost`, cause)
-        : cause
+      // A server that dies says so first, also when it has committed: only a further answer tells.
+      await end(held, (work) => work.rollback()).catch(() => {
+        throw inDoubt(`the connection to ${held.server.name} was lost`, cause)
+      })
+      throw cause
     }
   }
 
