@@ -9,10 +9,6 @@ import {
 import { drizzle as drizzleMysql } from 'drizzle-orm/mysql2'
 import { drizzle as drizzlePostgres } from 'drizzle-orm/node-postgres'
 import { numeric, pgTable, serial, text, varchar } from 'drizzle-orm/pg-core'
-import mysql from 'mysql2/promise'
-import pg from 'pg'
-import { at as atPostgres } from '@settee/at/postgres'
-import { at as atMysql } from '@settee/at/mysql'
 import { testOrm } from './scenario.ts'
 
 const pgAccount = pgTable('account', {
@@ -35,8 +31,8 @@ const rows = [
 ]
 
 testOrm('Drizzle', {
-  async postgres(tx, { host, port, user, password, name: database }) {
-    const pool = atPostgres(tx, new pg.Pool({ host, port, user, password, database }))
+  async postgres(access) {
+    const pool = access.pool()
     const db = drizzlePostgres({ client: pool })
     return {
       change: () =>
@@ -48,8 +44,8 @@ testOrm('Drizzle', {
       close: () => pool.end(),
     }
   },
-  async mariadb(tx, { host, port, user, password, name: database }) {
-    const pool = atMysql(tx, mysql.createPool({ host, port, user, password, database }))
+  async mariadb(access) {
+    const pool = access.pool().promise()
     const db = drizzleMysql({ client: pool })
     return {
       change: () =>

@@ -1,8 +1,4 @@
 import knex, { type Knex } from 'knex'
-import mysql from 'mysql2'
-import pg from 'pg'
-import { atDriver as atDriverPostgres } from '@settee/at/postgres'
-import { atDriver as atDriverMysql } from '@settee/at/mysql'
 import { testOrm, type OpenOrm } from './scenario.ts'
 
 /** Knex opens connections by itself, with the driver that its client names. */
@@ -34,8 +30,8 @@ async function loadClients(): Promise<Record<'Client_PG' | 'Client_MySQL2', new 
 }
 
 testOrm('Knex', {
-  async postgres(tx, { host, port, user, password, name: database }) {
-    const driver = atDriverPostgres(tx, pg)
+  async postgres(access, { host, port, user, password, name: database }) {
+    const driver = access.driver()
     class Client extends Client_PG {
       _driver(): unknown {
         return driver
@@ -43,8 +39,8 @@ testOrm('Knex', {
     }
     return openKnex(Client, { host, port, user, password, database })
   },
-  async mariadb(tx, { host, port, user, password, name: database }) {
-    const driver = atDriverMysql(tx, mysql)
+  async mariadb(access, { host, port, user, password, name: database }) {
+    const driver = access.driver()
     class Client extends Client_MySQL2 {
       _driver(): unknown {
         return driver

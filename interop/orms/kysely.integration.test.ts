@@ -1,8 +1,4 @@
 import { Kysely, MysqlDialect, PostgresDialect, sql, type Generated } from 'kysely'
-import mysql from 'mysql2'
-import pg from 'pg'
-import { at as atPostgres } from '@settee/at/postgres'
-import { at as atMysql } from '@settee/at/mysql'
 import { testOrm, type OpenOrm } from './scenario.ts'
 
 interface Tables {
@@ -32,12 +28,12 @@ function openKysely(db: Kysely<Tables>): OpenOrm {
 }
 
 testOrm('Kysely', {
-  async postgres(tx, { host, port, user, password, name: database }) {
-    const pool = atPostgres(tx, new pg.Pool({ host, port, user, password, database }))
+  async postgres(access) {
+    const pool = access.pool()
     return openKysely(new Kysely<Tables>({ dialect: new PostgresDialect({ pool }) }))
   },
-  async mariadb(tx, { host, port, user, password, name: database }) {
-    const pool = atMysql(tx, mysql.createPool({ host, port, user, password, database }))
+  async mariadb(access) {
+    const pool = access.pool()
     return openKysely(new Kysely<Tables>({ dialect: new MysqlDialect({ pool }) }))
   },
 })

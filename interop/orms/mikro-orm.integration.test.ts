@@ -2,10 +2,6 @@ import { EntitySchema } from '@mikro-orm/core'
 import { MikroORM as MariadbOrm } from '@mikro-orm/mariadb'
 import { MikroORM as PostgresOrm } from '@mikro-orm/postgresql'
 import { MysqlDialect, PostgresDialect } from 'kysely'
-import mysql from 'mysql2'
-import pg from 'pg'
-import { at as atPostgres } from '@settee/at/postgres'
-import { at as atMysql } from '@settee/at/mysql'
 import { testOrm, type OpenOrm } from './scenario.ts'
 
 interface Account {
@@ -45,8 +41,8 @@ function openMikroOrm(orm: Pick<PostgresOrm, 'em' | 'close'>, end: () => unknown
 }
 
 testOrm('MikroORM', {
-  async postgres(tx, { host, port, user, password, name: database }) {
-    const pool = atPostgres(tx, new pg.Pool({ host, port, user, password, database }))
+  async postgres(access, { name: database }) {
+    const pool = access.pool()
     const orm = await PostgresOrm.init({
       entities: [Account],
       dbName: database,
@@ -54,8 +50,8 @@ testOrm('MikroORM', {
     })
     return openMikroOrm(orm, () => {})
   },
-  async mariadb(tx, { host, port, user, password, name: database }) {
-    const pool = atMysql(tx, mysql.createPool({ host, port, user, password, database }))
+  async mariadb(access, { name: database }) {
+    const pool = access.pool()
     const orm = await MariadbOrm.init({
       entities: [Account],
       dbName: database,

@@ -8,8 +8,6 @@ import { promisify } from 'node:util'
 import { PrismaMariaDb } from '@prisma/adapter-mariadb'
 import { PrismaPg } from '@prisma/adapter-pg'
 import mariadb from 'mariadb'
-import pg from 'pg'
-import { at as atPostgres } from '@settee/at/postgres'
 import { at as atMysql } from '@settee/at/mysql'
 import { testOrm, type OpenOrm } from './scenario.ts'
 
@@ -23,8 +21,10 @@ interface GeneratedClient {
   >
 }
 
-async function openPrisma(provider: 'postgresql' | 'mysql', adapter: object): Promise<OpenOrm> {
-  const require = createRequire(import.meta.url)
+const require = createRequire(import.meta.url)
+const generated = new Set<string>()
+
+async function generate(provider: string): Promise<void> {
   await promisify(execFile)(
     process.execPath,
     [require.resolve('prisma/build/index.js'), 'generate', '--schema', `prisma/${provider}.prisma`],
@@ -33,10 +33,17 @@ async function openPrisma(provider: 'postgresql' | 'mysql', adapter: object): Pr
       env: { ...process.env, NODE_OPTIONS: '', PRISMA_SCHEMA_ENGINE_BINARY: '/bin/true' },
     },
   )
+  generated.add(provider)
+}
+
+async function openPrisma(provider: 'postgresql' | 'mysql', adapter: object): Promise<OpenOrm> {
+  if (!generated.has(provider)) await generate(provider)
   const { PrismaClient } = require(`./generated/${provider}`) as {
     PrismaClient: new (options: object) => GeneratedClient
   }
-  const prisma = new PrismaClient({ adapter })
+  // Its own limits of 2 and 5 s are too short for a busy machine.
+  const transactionOptions = { maxWait: 60_000, timeout: 60_000 }
+  const prisma = new PrismaClient({ adapter, transactionOptions })
   return {
     change: () =>
       prisma.$transaction(async (local) => {
@@ -53,12 +60,12 @@ async function openPrisma(provider: 'postgresql' | 'mysql', adapter: object): Pr
 }
 
 testOrm('Prisma', {
-  async postgres(tx, { host, port, user, password, name: database }) {
-    const pool = atPostgres(tx, new pg.Pool({ host, port, user, password, database }))
+  async postgres(access) {
+    const pool = access.pool()
     const orm = await openPrisma('postgresql', new PrismaPg(pool))
     return { ...orm, close: () => orm.close().then(() => pool.end()) }
   },
-  async mariadb(tx, { host, port, user, password, name: database, jdbcUrl }) {
+  async mariadbDriver({ tx }, { host, port, user, password, name: database, jdbcUrl }) {
     // A pool of this driver does not tell where it goes.
     const options = { resourceId: jdbcUrl, database }
     const pool = atMysql(tx, mariadb.createPool({ host, port, user, password, database }), options)

@@ -2,18 +2,22 @@
  * What every ORM and query builder here must do, on PostgreSQL and on MariaDB: two inserts, an
  * update and a delete in a global transaction that fails, after which the table is as before to the
  * byte; and the same in one that succeeds, so that the test cannot pass by doing nothing.
+ * Then all of it over four shards, where the one that succeeds is no global transaction by itself.
  */
 import assert from 'node:assert/strict'
 import { after, before, suite, test } from 'node:test'
+import type { Finding } from '@settee/dbproxy'
 import { createMemoryJournal } from '@settee/journal'
-import { createTx, type Tx } from '@settee/tx'
+import { createTx, mysqlBarrierDdl, postgresBarrierDdl, type Tx } from '@settee/tx'
 import { createTxServer, type TxServer } from '@settee/tx/server'
+import { compileRules } from '../../packages/dbproxy/src/core/layout.ts'
 import {
   createDatabase,
   startDatabases,
   type TestDatabase,
   type TestDatabases,
 } from '../src/harness-databases.ts'
+import { accessOne, accessShards, rules, type Accesses } from './access.ts'
 
 /** An ORM on one database. Ids are given by the database. */
 export interface OpenOrm {
@@ -22,7 +26,15 @@ export interface OpenOrm {
   close(): Promise<void>
 }
 
-export type OpenOrmOn = (tx: Tx, database: TestDatabase) => Promise<OpenOrm>
+type Kind = TestDatabase['kind']
+type Open<One extends Kind> = (access: Accesses[One], database: TestDatabase) => Promise<OpenOrm>
+
+export interface Openers {
+  readonly postgres: Open<'postgres'>
+  readonly mariadb?: Open<'mariadb'>
+  /** Through the package `mariadb`, which cannot be sharded. */
+  readonly mariadbDriver?: Open<'mariadb'>
+}
 
 const schemas = {
   postgres: `CREATE TABLE account (
@@ -34,9 +46,11 @@ const schemas = {
     changed_at datetime(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3)) DEFAULT CHARSET utf8mb4`,
 } as const
 
-const rows = `INSERT INTO account (owner, money, note, changed_at) VALUES
-  ('Ann', 100.00, 'a ''note'' with \u00e4 and \u{1f6cb}', '2026-01-02 03:04:05.678'),
-  ('Bo', 0.10, NULL, '2026-01-02 03:04:05.000')`
+const insert = 'INSERT INTO account (owner, money, note, changed_at) VALUES'
+const rows = {
+  Ann: `('Ann', 100.00, 'a ''note'' with \u00e4 and \u{1f6cb}', '2026-01-02 03:04:05.678')`,
+  Bo: `('Bo', 0.10, NULL, '2026-01-02 03:04:05.000')`,
+} as const
 
 const dumps = {
   postgres:
@@ -48,10 +62,7 @@ const dumps = {
 let databaseCount = 0
 
 /** Registers the tests of one ORM. */
-export function testOrm(
-  name: string,
-  openers: Readonly<Partial<Record<TestDatabase['kind'], OpenOrmOn>>>,
-): void {
+export function testOrm(name: string, openers: Openers): void {
   suite(name, () => {
     let servers: TestDatabases
     let coordinator: TxServer
@@ -72,39 +83,96 @@ export function testOrm(
       await servers?.stop()
     })
 
-    for (const [kind, open] of Object.entries(openers) as [TestDatabase['kind'], OpenOrmOn][]) {
+    for (const [way, open] of Object.entries(openers) as [keyof Openers, Open<Kind>][]) {
+      const kind = way === 'postgres' ? way : 'mariadb'
+
       test(`on ${kind}: what fails is rolled back to the byte, what succeeds stays`, async () => {
-        const database = await createDatabase(servers, kind, `orm_${++databaseCount}`)
-        await database.query(schemas[kind])
-        await database.query(rows)
-        const dump = async (): Promise<unknown[]> =>
-          (await database.query(dumps[kind])).map(({ line }) => line)
-        const earlier = await dump()
+        const database = await createAccounts(servers, kind)
+        await database.query(`${insert} ${rows.Ann}, ${rows.Bo}`)
+        await using stack = new AsyncDisposableStack()
+        const tx = connect(coordinator, stack)
+        const orm = await open(accessOne(tx, database)[kind], database)
+        stack.defer(() => orm.close())
+        await checkRollback(tx, orm, [database])
+        await tx.run({ name: 'succeeds' }, () => orm.change())
+        await checkChanged([database])
+      })
+      if (way === 'mariadbDriver') continue
 
-        const tx = createTx({ applicationId: 'orm', address: coordinator.address })
-        const orm = await open(tx, database)
-        try {
-          let changed: unknown[] = []
-          const failing = tx.run({ name: 'fails' }, async () => {
-            await orm.change()
-            changed = await dump()
-            throw new Error('the other service refused')
-          })
-          await assert.rejects(failing, /the other service refused/)
-          assert.equal(changed.length, 3, 'the changes were committed locally')
-          assert.deepEqual(await dump(), earlier)
+      test(`on four shards of ${kind}: the same, and at most 2 % are refused`, async (t) => {
+        const databases = await createShards(servers, kind)
+        await using stack = new AsyncDisposableStack()
+        const tx = connect(coordinator, stack)
+        const findings: Finding[] = []
+        const access = accessShards(tx, databases, (one) => findings.push(one), stack)
+        const orm = await open(access[kind], databases[0]!)
+        stack.defer(() => orm.close())
+        await checkRollback(tx, orm, databases)
+        await orm.change()
+        await checkChanged(databases)
 
-          await tx.run({ name: 'succeeds' }, () => orm.change())
-          const found = await database.query('SELECT owner, money FROM account ORDER BY owner')
-          assert.deepEqual(
-            found.map(({ owner, money }) => `${String(owner)} ${String(money)}`),
-            ['Ann 101.05', 'Cy 30.10', 'Di 40.20'],
-          )
-        } finally {
-          await orm.close()
-          await tx.close()
-        }
+        const refused = findings.filter(({ verdict }) => verdict === 'refused')
+        const percent = (100 * refused.length) / findings.length
+        t.diagnostic(
+          `${name} on ${kind}: ${refused.length} of ${findings.length} statements refused (${percent.toFixed(1)} %)`,
+        )
+        assert.ok(percent <= 2, JSON.stringify(refused))
+        assert.ok(findings.some(({ verdict }) => verdict === 'cross'))
       })
     }
   })
+}
+
+function connect({ address }: TxServer, stack: AsyncDisposableStack): Tx {
+  return stack.adopt(createTx({ applicationId: 'orm', address }), (tx) => tx.close())
+}
+
+async function createAccounts(servers: TestDatabases, kind: Kind): Promise<TestDatabase> {
+  const database = await createDatabase(servers, kind, `orm_${++databaseCount}`)
+  await database.query(schemas[kind])
+  return database
+}
+
+async function createShards(servers: TestDatabases, kind: Kind): Promise<TestDatabase[]> {
+  const databases: TestDatabase[] = []
+  for (const _ of rules.shards) {
+    const database = await createAccounts(servers, kind)
+    await database.query(kind === 'postgres' ? postgresBarrierDdl() : mysqlBarrierDdl())
+    databases.push(database)
+  }
+  const table = compileRules(rules).to.get('account')!
+  for (const [index, [owner, row]] of Object.entries(rows).entries()) {
+    const database = databases[table.shardOf(owner)!]!
+    await database.query(`${insert} ${row}`)
+    await database.query(`UPDATE account SET id = ${index + 1} WHERE owner = '${owner}'`)
+  }
+  return databases
+}
+
+async function readAll(databases: readonly TestDatabase[], sql: string): Promise<string[]> {
+  const found = await Promise.all(databases.map((database) => database.query(sql)))
+  return found.flat().map((row) => Object.values(row).join(' '))
+}
+
+async function checkRollback(
+  tx: Tx,
+  orm: OpenOrm,
+  databases: readonly TestDatabase[],
+): Promise<void> {
+  const dump = (): Promise<string[]> => readAll(databases, dumps[databases[0]!.kind])
+  const earlier = await dump()
+  let changed: string[] = []
+  const failing = tx.run({ name: 'fails' }, async () => {
+    await orm.change()
+    changed = await dump()
+    throw new Error('the other service refused')
+  })
+  await assert.rejects(failing, /the other service refused/)
+  assert.equal(changed.length, 3, 'the changes were committed locally')
+  assert.deepEqual(await dump(), earlier)
+}
+
+async function checkChanged(databases: readonly TestDatabase[]): Promise<void> {
+  const found = await readAll(databases, 'SELECT owner, money FROM account')
+  assert.deepEqual(found.toSorted(), ['Ann 101.05', 'Cy 30.10', 'Di 40.20'])
 }

@@ -1,8 +1,4 @@
-import mysql from 'mysql2'
-import pg from 'pg'
 import { DataTypes, Sequelize, type Options } from 'sequelize'
-import { atDriver as atDriverPostgres } from '@settee/at/postgres'
-import { atDriver as atDriverMysql } from '@settee/at/mysql'
 import { testOrm, type OpenOrm } from './scenario.ts'
 
 async function openSequelize(options: Options): Promise<OpenOrm> {
@@ -29,20 +25,20 @@ async function openSequelize(options: Options): Promise<OpenOrm> {
 }
 
 testOrm('Sequelize', {
-  postgres: (tx, { host, port, user, password, name }) =>
+  postgres: (access, { host, port, user, password, name }) =>
     openSequelize({
       dialect: 'postgres',
-      dialectModule: atDriverPostgres(tx, pg),
+      dialectModule: access.driver(),
       host,
       port,
       username: user,
       password,
       database: name,
     }),
-  mariadb: (tx, { host, port, user, password, name }) =>
+  mariadb: (access, { host, port, user, password, name }) =>
     openSequelize({
       dialect: 'mysql',
-      dialectModule: atDriverMysql(tx, mysql),
+      dialectModule: access.driver(),
       host,
       port,
       username: user,

@@ -1,8 +1,4 @@
-import mysql from 'mysql2'
-import pg from 'pg'
 import { DataSource, EntitySchema, type DataSourceOptions } from 'typeorm'
-import { atDriver as atDriverPostgres } from '@settee/at/postgres'
-import { atDriver as atDriverMysql } from '@settee/at/mysql'
 import { testOrm, type OpenOrm } from './scenario.ts'
 
 interface Account {
@@ -42,20 +38,20 @@ async function openTypeorm(options: object): Promise<OpenOrm> {
 }
 
 testOrm('TypeORM', {
-  postgres: (tx, { host, port, user, password, name }) =>
+  postgres: (access, { host, port, user, password, name }) =>
     openTypeorm({
       type: 'postgres',
-      driver: atDriverPostgres(tx, pg),
+      driver: access.driver(),
       host,
       port,
       username: user,
       password,
       database: name,
     }),
-  mariadb: (tx, { host, port, user, password, name }) =>
+  mariadb: (access, { host, port, user, password, name }) =>
     openTypeorm({
       type: 'mysql',
-      driver: atDriverMysql(tx, mysql),
+      driver: access.driver(),
       host,
       port,
       username: user,
