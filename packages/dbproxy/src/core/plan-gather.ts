@@ -285,7 +285,10 @@ class Gathering {
         columns.map((one) => [one, this.#column(this.#identityOf(one), one, 'raw')]),
       )
     }
-    if (call.isDistinct && additive.test(name) && analysis.keyOf(argument!) === undefined) {
+    // Each key is on one shard, so its counts add up, unless another DISTINCT splits the groups there.
+    const isSpread = (one: FunctionCall): boolean =>
+      isOfDistinct(one) && analysis.keyOf(one.argument!) === undefined
+    if (isOfDistinct(call) && this.#aggregates.some(isSpread)) {
       const identity = this.#identityOf(argument!)
       return replace(call, [[argument!, this.#column(identity, argument!, 'carried')]])
     }
@@ -313,6 +316,10 @@ class Gathering {
     if (column === undefined) return sql.text.slice(start, end)
     return `.${analysis.bindings.length > 1 ? (column.table ?? '') : ''}.${column.column}`
   }
+}
+
+function isOfDistinct({ name, isDistinct }: FunctionCall): boolean {
+  return isDistinct && additive.test(name)
 }
 
 function addsUp({ name, isDistinct, argument }: FunctionCall): boolean {

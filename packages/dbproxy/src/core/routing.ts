@@ -42,6 +42,8 @@ export interface Routing {
 /** It names no table, or only such as are everywhere. */
 export const anyShard = -1
 
+const noRows: Partial<Routing> = {}
+
 /** @throws SETTEE_DBPROXY_REFUSED. */
 export function routeStatement(
   outline: Outline,
@@ -50,11 +52,12 @@ export function routeStatement(
 ): Routing {
   const { body } = outline
   const finder = new UseFinder(context, isZero)
-  let found: Partial<Routing> = {}
+  let found = noRows
   if (body.kind === 'select') found = { analysis: finder.analyze(body.query) }
   else if (body.kind === 'change') found = routeChange(body, finder, context)
   else if (body.kind === 'insert') found = routeInsert(body, finder, context)
   const { uses } = finder
+  if (found !== noRows) checkAllSeen(outline, finder, context)
   const isCopy = found.isCopy === true && context.shardNames.length > 1
   if (isCopy) checkCopy(outline, uses, context)
   return {
@@ -76,6 +79,14 @@ export function routeStatement(
     isNeverPlain: isCopy || found.isNeverPlain === true,
     isCopy,
   }
+}
+
+/** A table in a place of the grammar that no outline knows must not pass for absent. */
+function checkAllSeen({ tables }: Outline, { uses, withNames }: UseFinder, context: Context): void {
+  const seen = new Set([...uses.map(({ name }) => name), ...withNames])
+  const unseen = tables.find((one) => tableOf(context, one) !== undefined && !seen.has(one.name))
+  if (unseen === undefined) return
+  throw refuse(unseen.start, `it is not clear what ${unseen.name} is used for here`, 'leave it out')
 }
 
 function fixedShardsOf(table: Table | undefined): readonly number[] {

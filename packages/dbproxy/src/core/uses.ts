@@ -64,6 +64,8 @@ const maxQueries = 2000
 
 export class UseFinder {
   readonly uses: Use[] = []
+  /** Names that have turned out to be of a WITH. */
+  readonly withNames = new Set<string>()
   readonly #context: Context
   readonly #isZero: (term: Term) => boolean
   readonly #recursing = new Set<WithTable>()
@@ -126,6 +128,7 @@ export class UseFinder {
       const index = at.with.findIndex((one) => one.name === name.name)
       const found = at.with[index]
       if (found === undefined) continue
+      this.withNames.add(found.name)
       if (this.#recursing.has(found)) return undefined
       this.#recursing.add(found)
       const visible = found.isRecursive ? at.with : at.with.slice(0, index)

@@ -12,7 +12,7 @@ const temporal: Readonly<Record<number, string>> = {
   12: 'DATETIME',
   14: 'DATE',
 }
-const [time, json, fixedString] = [11, 245, 254]
+const [bigint, time, json, fixedString] = [8, 11, 245, 254]
 const Flag = { unsigned: 32, enum: 256, set: 2048 }
 
 const aggregates = `avg bit_and bit_or bit_xor count group_concat json_arrayagg json_objectagg max min
@@ -31,8 +31,10 @@ function textOf({ cells }: Exposed): string {
 
 function literalOf(value: Exposed): string {
   const [, hex, collation] = value.cells
-  const { type, decimals = 0 } = value.column
+  const { type, decimals = 0, flags = 0 } = value.column
   if (typeof hex !== 'string') return 'NULL'
+  // Beside a signed one, a UNION would make decimals of them.
+  if (type === bigint && (flags & Flag.unsigned) !== 0) return `CAST(${textOf(value)} AS UNSIGNED)`
   if (exact.has(type)) return textOf(value)
   if (floating.has(type)) return textOf(value).replace(/^[^e]*$/, '$&e0')
   const kind = temporal[type]

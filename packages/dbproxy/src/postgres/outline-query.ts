@@ -14,7 +14,10 @@ const joins = { JOIN_LEFT: 'left', JOIN_RIGHT: 'right', JOIN_FULL: 'full' } as c
 
 /** Visits what belongs to one query itself; its subqueries are visited, but not entered. */
 export function walkOwn(root: unknown, visit: (kind: string, node: Fields) => unknown): void {
-  walk(root, (kind, node) => visit(kind, node) !== false && kind !== 'SelectStmt')
+  walk(root, (kind, node) => {
+    visit(kind, node)
+    return kind !== 'SelectStmt'
+  })
 }
 
 /** The name of the function that a node calls, if it does. */
@@ -247,14 +250,10 @@ function oddityOf(node: Fields): string | undefined {
   // Its aggregate belongs to the query around it.
   let isBorrowed = false
   walkOwn(node['targetList'], (kind, inner) => {
-    const isBare = kind === 'SelectStmt' && !('fromClause' in inner)
-    if (isBare)
-      walkOwn(
-        inner,
-        (one, call) =>
-          (isBorrowed ||= /^(?:count|sum|avg|min|max)$/.test(callNameOf(one, call) ?? '')) || true,
-      )
-    return true
+    if (kind !== 'SelectStmt' || 'fromClause' in inner) return
+    walkOwn(inner, (one, call) => {
+      isBorrowed ||= /^(?:count|sum|avg|min|max)$/.test(callNameOf(one, call) ?? '')
+    })
   })
   return isBorrowed ? 'an aggregate in a subquery without FROM' : undefined
 }
