@@ -9,7 +9,7 @@
  * ```
  */
 import type { Mysql2PoolLike } from '@settee/at/internal/mysql'
-import { ignore, mapPools } from './driver/pools.ts'
+import { ignore, mapPools, type Pools } from './driver/pools.ts'
 import { createEngine, type Engine } from './engine/engine.ts'
 import type { EngineOptions } from './engine/options.ts'
 import { badOption } from './errors.ts'
@@ -39,7 +39,7 @@ export interface Mysql2ModuleLike {
  * @throws SETTEE_DBPROXY_BAD_OPTION, SETTEE_DBPROXY_BAD_RULES.
  */
 export function sharded<Pool extends Mysql2PoolLike, Shard extends string>(
-  options: EngineOptions<Pool, Shard>,
+  options: EngineOptions<Pool, Shard> & { readonly pools: Pools<Pool> },
 ): Pool {
   const { engine, given, maxSize, end } = open(options)
   const home = engine.shards[0]!.primary.pool as DriverPool

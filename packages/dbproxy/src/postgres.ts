@@ -15,7 +15,7 @@ import {
   type PgModuleLike,
   type PgPool,
 } from '@settee/at/internal/postgres'
-import { ignore, mapPools } from './driver/pools.ts'
+import { ignore, mapPools, type Pools } from './driver/pools.ts'
 import { createEngine } from './engine/engine.ts'
 import type { EngineOptions } from './engine/options.ts'
 import { badOption } from './errors.ts'
@@ -37,7 +37,7 @@ export type ShardedPool<Pool extends PgPool> = AtPool<Pool>
  * @throws SETTEE_DBPROXY_BAD_OPTION, SETTEE_DBPROXY_BAD_RULES.
  */
 export function sharded<Pool extends PgPool, Shard extends string>(
-  options: EngineOptions<Pool, Shard>,
+  options: EngineOptions<Pool, Shard> & { readonly pools: Pools<Pool> },
 ): ShardedPool<Pool> {
   const { engine, given, maxSize, end } = open(options)
   const home = engine.shards[0]!.primary.pool as DriverPool

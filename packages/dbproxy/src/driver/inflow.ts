@@ -12,7 +12,10 @@ const maxHeldBytes = 512 * 1024
 /** What a row costs beside its cells, so that empty ones count too. */
 export const rowOverheadBytes = 64
 
-export class Inflow<Row, Head extends readonly { readonly name: string }[]> implements LinkReader<Row, Head> {
+export class Inflow<Row, Head extends readonly { readonly name: string }[]> implements LinkReader<
+  Row,
+  Head
+> {
   head: Head | undefined
   hiddenColumns: readonly Column[] = []
   signature = ''

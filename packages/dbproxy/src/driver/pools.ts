@@ -3,7 +3,8 @@ import { keepContext, trackStatement } from '@settee/at/internal'
 import { currentContext } from '@settee/kit'
 import type { ShardPools } from '../engine/options.ts'
 
-type Pools<Pool> = Readonly<Record<string, ShardPools<Pool>>>
+/** Under any names: from this, unlike from the engine's options, the compiler learns their class. */
+export type Pools<Pool> = Readonly<Record<string, ShardPools<Pool>>>
 
 /** The same shards with `change` of each pool. What is no such record is left to the engine's check. */
 export function mapPools<From, To>(pools: Pools<From>, change: (pool: From) => To): Pools<To> {

@@ -249,7 +249,7 @@ function readScalar(value: unknown, Query: PlainQueryClass): unknown {
   let sent: unknown
   const connection = {
     ...unheard,
-    bind: ({ valueMapper }: { valueMapper(value: unknown): unknown }) =>
+    bind: ({ valueMapper }: { valueMapper: (value: unknown) => unknown }) =>
       (sent = valueMapper(value)),
   }
   const query = new Query({ text: '?', values: [value] })
