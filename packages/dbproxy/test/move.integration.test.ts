@@ -1,9 +1,24 @@
 /** Moves on MariaDB. */
 import { after } from 'node:test'
+import mysql, { type RowDataPacket } from 'mysql2/promise'
+import { sharded } from '../src/mysql.ts'
 import { startEstate } from './test-estate.ts'
 import { testMoves } from './test-moves.ts'
 
 const estate = await startEstate('mysql', { shardCount: 7 })
 after(() => estate[Symbol.asyncDispose]())
 
-await testMoves(estate)
+await testMoves(estate, ({ urls, tx }, options) => {
+  const pools = Object.entries(urls).map(([name, url]) => {
+    return [name, mysql.createPool(url)] as const
+  })
+  const pool = sharded({ ...options, pools: Object.fromEntries(pools), tx })
+  return {
+    async use(work) {
+      const connection = await pool.getConnection()
+      const query = async (text: string) => (await connection.query<RowDataPacket[]>(text))[0]
+      return work(query).finally(() => connection.release())
+    },
+    end: () => pool.end(),
+  }
+})

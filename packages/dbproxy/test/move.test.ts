@@ -1,9 +1,23 @@
 /** Moves on PostgreSQL. */
 import { after } from 'node:test'
+import pg from 'pg'
+import { sharded } from '../src/postgres.ts'
 import { startEstate } from './test-estate.ts'
 import { testMoves } from './test-moves.ts'
 
 const estate = await startEstate('postgres', { shardCount: 7 })
 after(() => estate[Symbol.asyncDispose]())
 
-await testMoves(estate)
+await testMoves(estate, ({ urls, tx }, options) => {
+  const pools = Object.entries(urls).map(([name, connectionString]) => {
+    return [name, new pg.Pool({ connectionString })] as const
+  })
+  const pool = sharded({ ...options, pools: Object.fromEntries(pools), tx })
+  return {
+    async use(work) {
+      const client = await pool.connect()
+      return work(async (text) => (await client.query(text)).rows).finally(() => client.release())
+    },
+    end: () => pool.end(),
+  }
+})

@@ -79,11 +79,17 @@ export class MoveBed implements AsyncDisposable {
   #openTarget(): MoveTarget {
     const { kind: dialect, urls } = this.#estate
     const limits = { connectTimeoutMs: 60_000, lockWaitMs: 1, maxMergeBytes: 1, replicaWaitMs: 0 }
-    const common = { dialect, limits, rulesName: 'bed', clock: systemClock, logger: processLogger }
+    const settings = {
+      dialect,
+      limits,
+      rulesName: 'bed',
+      clock: systemClock,
+      logger: processLogger,
+    }
     const shards = Object.entries(urls).map(([name, url]) => {
       const pools =
         dialect === 'postgres' ? new pg.Pool({ connectionString: url }) : mysql.createPool(url)
-      return openShard({ ...common, name, pools })
+      return openShard({ ...settings, name, pools })
     })
     return { dialect, shards, rules: compileRules(this.rules) }
   }

@@ -1,4 +1,4 @@
-/** What a move must do on either database, seen past the engine. */
+/** What a move must do on either database. */
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { createManualClock, sleep, systemClock } from '@settee/kit'
@@ -7,6 +7,7 @@ import { describeMove, leaseMs } from '../src/move/state.ts'
 import { watchMove } from '../src/move/watch.ts'
 import type { Estate } from './test-estate.ts'
 import { MoveBed, onHome, overTwo } from './test-move-bed.ts'
+import { testMovingBank, testOldSnapshot, type OpenBank } from './test-moving-bank.ts'
 
 const all = [0, 1, 2]
 const failed = (message: RegExp) => ({ code: 'SETTEE_DBPROXY_MOVE_FAILED', message })
@@ -30,9 +31,9 @@ function upon(sentence: RegExp, work: () => Promise<unknown>) {
 }
 
 /** Most of the time goes into waits, so that groups run side by side, each on databases of its own. */
-export async function testMoves(estate: Estate): Promise<void> {
+export async function testMoves(estate: Estate, openBank: OpenBank): Promise<void> {
   const groups = Object.entries({
-    logs: [testLog],
+    logs: [testLog, (own: Estate) => testOldSnapshot(own, openBank)],
     deaths: [testDeaths],
     tables: [testLifeCycle, testRefusals, testTypes],
   })
@@ -43,6 +44,7 @@ export async function testMoves(estate: Estate): Promise<void> {
     estates.push({ ...estate, urls, shards: ['s0', 's1', 's2'] })
   }
   describe('moves', { concurrency: true }, () => {
+    testMovingBank(estate, openBank)
     for (const [at, [name, group]] of groups.entries()) {
       describe(name, { concurrency: false }, () => {
         for (const declare of group) declare(estates[at]!)
@@ -213,6 +215,7 @@ function testRefusals(estate: Estate): void {
     [/no table \w+ on s2/, [[0, 1], plain]],
     [/on s2 has .?v.? bigint/, [[0, 1], plain], [[2], plain.replace('v int', 'v bigint')]],
     [/no primary key/, [all, 'CREATE TABLE @ (id int)']],
+    [/is of the type text/, [all, 'CREATE TABLE @ (id char(2) PRIMARY KEY)']],
     [/no column id/, [all, 'CREATE TABLE @ (v int PRIMARY KEY)']],
     [/foreign key of \w+_child/, [all, plain], [[0], child]],
     [
@@ -254,6 +257,12 @@ function testRefusals(estate: Estate): void {
     await bed.on(all, plain.replace('@', 'twins'))
     await bed.on([1, 2], 'INSERT INTO twins VALUES (1, 1)')
     await assert.rejects(bed.move('forward'), failed(/is on s1 and s2/))
+    if (estate.kind === 'postgres') return
+    const byText = { key: 'id', type: 'text', hash: ['s1', 's2'] } as const
+    await using loose = new MoveBed(estate, 'loose', onHome, byText)
+    await loose.on(all, 'CREATE TABLE loose (id char(2) COLLATE utf8mb4_general_ci PRIMARY KEY)')
+    await loose.on([0], "INSERT INTO loose VALUES ('é')")
+    await assert.rejects(loose.move('forward'), failed(/binary collation/))
   })
 }
 

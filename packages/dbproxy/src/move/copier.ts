@@ -4,6 +4,7 @@
  * afterwards has an entry in a log, and an entry is deleted only after the step that it has caused.
  */
 import { sleep } from '@settee/kit'
+import { readKey } from '../core/keys.ts'
 import type { Table } from '../core/layout.ts'
 import type { Cell } from '../engine/ports.ts'
 import { listOf, logOf, type MoveDialect, type Shape } from './dialect.ts'
@@ -17,6 +18,8 @@ export interface CopierOptions {
   readonly mark: string
   readonly source: Table
   readonly target: Table
+  /** The collation of the target's key takes letters beyond ASCII for others. */
+  readonly isLoose: boolean
   readonly shardNames: readonly string[]
   readonly batchRows: number
   readonly batchBytes: number
@@ -54,7 +57,9 @@ export class Copier {
     this.#shape = shape
     this.#copied = shape.columns.filter(({ isGenerated }) => !isGenerated)
     this.#keyTexts = shape.key.map(({ read }) => read).join(', ')
-    const column = findColumn(shape, target.key)
+    const column = shape.columns.find(
+      ({ name }) => name.toLowerCase() === target.key?.toLowerCase(),
+    )
     this.#shardKey = column === undefined ? 'NULL' : sql.asText(column.quoted)
   }
 
@@ -193,14 +198,17 @@ export class Copier {
   }
 
   #placeOf(row: Sighting): number {
-    const { target } = this.#options
+    const { target, isLoose } = this.#options
     if (target.key === undefined) return target.shards[0]!
     // The session is in UTC, which MySQL does not say.
     const zone = target.type === 'timestamptz' && !row.shardKey?.endsWith('+00') ? '+00' : ''
-    const shard = row.shardKey === null ? undefined : target.shardOf(row.shardKey + zone)
+    const text = row.shardKey === null ? null : row.shardKey + zone
+    const key = readKey(text, { type: target.type, isLoose })
+    const shard = key === undefined ? undefined : target.place(key)
     if (shard !== undefined) return shard
+    const wayOut = isLoose ? ', or give the column a binary collation if it is beyond ASCII' : ''
     throw moveFailed(
-      `the rules have no shard for the ${target.key} of ${this.#describe(row)}; change or delete that row`,
+      `the rules have no shard for the ${target.key} of ${this.#describe(row)}; change or delete that row${wayOut}`,
     )
   }
 
@@ -218,10 +226,6 @@ export class Copier {
     const equal = (key: Key) => columns.map(({ quoted }, at) => `${quoted} = ${key[at]}`)
     return keys.map((key) => `(${equal(key).join(' AND ')})`).join(' OR ')
   }
-}
-
-export function findColumn({ columns }: Shape, name: string | undefined) {
-  return columns.find((column) => column.name.toLowerCase() === name?.toLowerCase())
 }
 
 const nameOf = ({ key, digest }: Sighting, shard: number) => `${shard} ${digest} ${key.join()}`

@@ -8,8 +8,11 @@
  */
 import { backoffMs, countRange, messageOf, numberOptions, sizeRange } from '@settee/kit'
 import { isSetteeError, sleep, systemClock, systemRandom } from '@settee/kit'
+import { Catalog } from '../engine/catalog.ts'
 import type { Side } from '../engine/parts.ts'
 import { badOption } from '../errors.ts'
+import { mysqlDialect } from '../mysql/dialect.ts'
+import { postgresDialect } from '../postgres/dialect.ts'
 import { Copier } from './copier.ts'
 import { logOf, type MoveDialect } from './dialect.ts'
 import { Crew, endPause, setFences, together } from './fence.ts'
@@ -71,7 +74,7 @@ const silenceSeconds = 10
 
 /**
  * Moves all tables that have `from`: `forward` to where their rules say, `back` to where `from` says.
- * @throws SETTEE_DBPROXY_SCHEMA_DIFFERS, SETTEE_DBPROXY_MOVE_FAILED; the tables stay in service.
+ * @throws SETTEE_DBPROXY_BAD_RULES, SETTEE_DBPROXY_SCHEMA_DIFFERS, SETTEE_DBPROXY_MOVE_FAILED; the tables stay in service.
  */
 export function moveTables(
   options: MoverOptions & { readonly direction: 'forward' | 'back' },
@@ -129,7 +132,7 @@ class Mover {
   readonly #signal: AbortSignal | undefined
   readonly #say: (sentence: string) => void
   readonly #indexes: readonly number[]
-  #copiers: readonly Copier[] = []
+  readonly #copiers: Copier[] = []
   #repeated = 0
 
   constructor(move: Move, crew: Crew, options: MoverOptions) {
@@ -154,19 +157,15 @@ class Mover {
     }
     const places = await findPlaces(this.#move, this.#crew, this.#sql)
     checkPlaces(this.#move, places)
-    const isNew = state?.stage !== 'copying' && state?.stage !== 'copied'
-    await this.#install(places, side, isNew)
-    this.#copiers = this.#move.tables.map((table) => {
-      const { shape } = places.find((place) => place.table === table)!
-      const sides = { source: table[side], target: table[goal], mark: table.mark, shape: shape! }
-      const tools = { sql: this.#sql, crew: this.#crew, signal: this.#signal }
-      return new Copier({
-        ...this.#limits,
-        ...sides,
-        ...tools,
-        shardNames: this.#move.rules.shards,
-      })
-    })
+    for (const table of this.#move.tables) {
+      this.#copiers.push(
+        await this.#openCopier(
+          places.find((one) => one.table === table)!,
+          goal,
+        ),
+      )
+    }
+    await this.#install(places, side, state?.stage !== 'copying' && state?.stage !== 'copied')
 
     let copied = 0
     if (state?.stage !== 'copied') {
@@ -233,6 +232,25 @@ class Mover {
 
   get #otherMoves(): string {
     return `FROM settee_move WHERE owner = '${this.#move.owner}' AND id <> '${this.#move.id}'`
+  }
+
+  async #openCopier({ table, shape, run }: Place, goal: Side): Promise<Copier> {
+    const { dialect, rules, shards } = this.#move
+    // Keys are read as the engine will read them, and what it would refuse is refused now.
+    const grammar = dialect === 'postgres' ? postgresDialect : mysqlDialect
+    const facts = await new Catalog(grammar, rules, shards, systemClock).readTable(table[goal], run)
+    return new Copier({
+      ...this.#limits,
+      sql: this.#sql,
+      crew: this.#crew,
+      signal: this.#signal,
+      shardNames: rules.shards,
+      shape: shape!,
+      mark: table.mark,
+      source: table[otherSide(goal)],
+      target: table[goal],
+      isLoose: facts!.isKeyLoose,
+    })
   }
 
   async #install(places: readonly Place[], side: Side, isNew: boolean): Promise<void> {

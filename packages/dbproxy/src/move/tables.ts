@@ -1,7 +1,6 @@
 /** The moving tables on their shards: whether they can move, and the triggers that a move gives them. */
 import type { RunSql, Side } from '../engine/parts.ts'
 import { dbproxyError } from '../errors.ts'
-import { findColumn } from './copier.ts'
 import type { MoveDialect, Shape } from './dialect.ts'
 import { together, type Crew } from './fence.ts'
 import { hasCode, moveFailed, type Move, type MovingTable } from './state.ts'
@@ -43,7 +42,7 @@ export function linesOf({ quoted, key, columns }: Shape): string[] {
 export function checkPlaces(move: Move, places: readonly Place[]): void {
   const differs = (message: string) => dbproxyError('SETTEE_DBPROXY_SCHEMA_DIFFERS', message)
   const moving = new Set(move.tables.map(({ to }) => to.name.toLowerCase()))
-  for (const { table, side, name, shape } of places) {
+  for (const { table, name, shape } of places) {
     if (shape === undefined) throw differs(`there is no table ${name}; create it there`)
     const first = places.find((place) => place.table === table)!
     const [mine, theirs] = [linesOf(shape), linesOf(first.shape!)]
@@ -54,10 +53,6 @@ export function checkPlaces(move: Move, places: readonly Place[]): void {
 
     const refuse = (reason: string) => moveFailed(`${name} cannot be moved: ${reason}`)
     if (shape.key.length === 0) throw refuse('it has no primary key; add one')
-    const { key } = table[side]
-    if (key !== undefined && findColumn(shape, key) === undefined) {
-      throw refuse(`it has no column ${key}, which the rules name as its key`)
-    }
     const child = shape.children.find((other) => !moving.has(other.toLowerCase()))
     if (child !== undefined) {
       throw refuse(`a foreign key of ${child} points at it; drop that, or move both tables`)

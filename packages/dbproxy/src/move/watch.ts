@@ -23,7 +23,8 @@ export function watchMove(options: MoveTarget & { readonly clock: Clock }): Move
 class Watch implements MoveWatch {
   readonly #move: Move
   readonly #clock: Clock
-  readonly #waiters = new Set<() => void>()
+  /** With whether their transaction is under way. */
+  readonly #waiters = new Map<() => void, boolean>()
   #state: MoveState | undefined
   #knownUntil = -Infinity
   #healAt = Infinity
@@ -45,8 +46,8 @@ class Watch implements MoveWatch {
     return this.#state?.side ?? 'from'
   }
 
-  wait(): Promise<void> {
-    if (this.side(false) !== undefined) return Promise.resolve()
+  wait(isUnderWay = false): Promise<void> {
+    if (this.side(isUnderWay) !== undefined) return Promise.resolve()
     if (this.#isClosed) return Promise.reject(this.#whyUnknown())
     if (this.#waiters.size === 0) this.#pollNow()
     return new Promise((resolve, reject) => {
@@ -61,14 +62,14 @@ class Watch implements MoveWatch {
         isLate = true
         end()
       })
-      this.#waiters.add(end)
+      this.#waiters.set(end, isUnderWay)
     })
   }
 
   async close(): Promise<void> {
     this.#isClosed = true
     clearTimeout(this.#timer)
-    for (const end of this.#waiters) end()
+    for (const end of this.#waiters.keys()) end()
     await this.#polling
     await this.#healing
   }
@@ -108,7 +109,7 @@ class Watch implements MoveWatch {
     } catch (error) {
       this.#failure = error
     }
-    if (this.side(false) !== undefined) for (const end of this.#waiters) end()
+    for (const [end, isUnderWay] of this.#waiters) if (this.side(isUnderWay) !== undefined) end()
   }
 
   #healIfDue(now: number): void {
