@@ -78,3 +78,10 @@ export function tableOf(context: Context, { name, schema }: TableName): Table | 
 export function isAggregate({ grammar, definitions }: Context, name: string): boolean {
   return grammar.aggregates.has(name) || definitions.aggregates.has(name)
 }
+
+/** Whether two servers may answer a call of it differently. */
+export function isVolatile({ grammar, definitions }: Context, name: string): boolean {
+  return (
+    grammar.volatile.test(name) || grammar.stateful.test(name) || definitions.volatile.has(name)
+  )
+}

@@ -14,7 +14,19 @@ test('the shard of a key never changes, for rows lie there', () => {
   const texts = compileRules(rulesOf({ ...hashed, type: 'text' })).to.get('t')!
   const keys = [0, 1, 2, 3, -1, 1e15, 2n ** 62n + 1n]
   assert.equal(keys.map((key) => integers.shardOf(key)).join(''), '0311131')
-  assert.equal(['', 'ann', 'ANN  ', 'bo', '\u4e2d'].map((key) => texts.shardOf(key)).join(''), '03311')
+  assert.equal(
+    ['', 'ann', 'ANN  ', 'bo', '\u4e2d'].map((key) => texts.shardOf(key)).join(''),
+    '03311',
+  )
+})
+
+test('a hash spreads ids evenly, also those whose low bits are all 0', () => {
+  const table = compileRules(rulesOf(hashed)).to.get('t')!
+  for (const step of [1n, 2n ** 22n]) {
+    const counts = [0, 0, 0, 0]
+    for (let id = 0n; id < 8000n; id++) counts[table.shardOf(id * step)!]!++
+    assert.ok(Math.min(...counts) > 1850, counts.join())
+  }
 })
 
 test('an integer is the same key however it is written', () => {
@@ -43,16 +55,21 @@ test('a flat array is read, and any other is unknown', () => {
 })
 
 test('literals are lifted unless a server could read the text otherwise', () => {
-  assert.deepEqual(liftLiterals(`SELECT "a 1", t2.c FROM t WHERE k = 'o''k' OR n IN ($1, 2.5)`, 'postgres'), {
-    shape: `SELECT "a 1", t2.c FROM t WHERE k = ?' OR n IN ($1, ?0)`,
-    literals: ["o'k", '2.5'],
-    starts: [36, 56],
-  })
+  assert.deepEqual(
+    liftLiterals(`SELECT "a 1", t2.c FROM t WHERE k = 'o''k' OR n IN ($1, 2.5)`, 'postgres'),
+    {
+      shape: `SELECT "a 1", t2.c FROM t WHERE k = ?' OR n IN ($1, ?0)`,
+      literals: ["o'k", '2.5'],
+      starts: [36, 56],
+    },
+  )
   for (const text of ["'a\\'", '1 -- 2', '/* 1 */', "'a' 'b'", "'open", "?'", '?0']) {
-    for (const dialect of ['postgres', 'mysql'] as const) assert.equal(liftLiterals(text, dialect), undefined, text)
+    for (const dialect of ['postgres', 'mysql'] as const)
+      assert.equal(liftLiterals(text, dialect), undefined, text)
   }
   assert.equal(liftLiterals("$a$ ' $a$", 'postgres'), undefined)
-  for (const text of ['"a"', '1 # 2', 'a || b']) assert.equal(liftLiterals(text, 'mysql'), undefined)
+  for (const text of ['"a"', '1 # 2', 'a || b'])
+    assert.equal(liftLiterals(text, 'mysql'), undefined)
 })
 
 for (const [rule, words] of [
@@ -65,6 +82,9 @@ for (const [rule, words] of [
   [{ ...hashed, from: { shard: 'a' } }, 'must move to other databases'],
 ] as const) {
   test(`wrong rules are refused: ${words}`, () => {
-    assert.throws(() => compileRules(rulesOf(rule)), (error: Error) => error.message.includes(words))
+    assert.throws(
+      () => compileRules(rulesOf(rule)),
+      (error: Error) => error.message.includes(words),
+    )
   })
 }

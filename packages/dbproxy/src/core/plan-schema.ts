@@ -2,7 +2,7 @@
 import { refuse } from '../errors.ts'
 import { tableOf, type Context } from './context.ts'
 import type { Table } from './layout.ts'
-import type { Outline, SchemaChange } from './outline.ts'
+import type { Named, Outline, SchemaChange } from './outline.ts'
 
 /** Each database needs its own. */
 const ownTables = /^(?:settee_barrier|undo_log)$/
@@ -43,22 +43,24 @@ export function shardsOfSchemaChange(
 }
 
 /** Words of a text that may be names, in lower case. */
-export function* wordsIn(text: string): Generator<{ name: string; start: number }> {
+export function* wordsIn(text: string): Generator<Named> {
   for (const found of text.matchAll(/[\p{L}\p{N}_$]+/gu)) {
     yield { name: found[0].toLowerCase(), start: found.index }
   }
 }
 
 /** The first word of a statement that is not understood which could mean rows away from the first shard. */
-export function findRuled(
-  text: string,
-  context: Context,
-): { name: string; start: number } | undefined {
+export function findRuled(text: string, context: Context): Named | undefined {
   for (const word of wordsIn(text)) {
     const isRuled = !isAtHome(context.layout.get(word.name))
     if (isRuled || context.definitions.hiding.has(word.name)) return word
   }
   return undefined
+}
+
+export function notUnderstood({ name, start }: Named, what = 'this kind of statement'): Error {
+  const reason = `${what} would see ${name} on one shard only`
+  return refuse(start, reason, 'use a plain SELECT, INSERT, UPDATE or DELETE')
 }
 
 /** A view or routine runs on one shard, and would see a part of a table as the whole. */

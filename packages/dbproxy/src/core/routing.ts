@@ -3,7 +3,7 @@
  * {@link findShard} then says for each execution whether it can go to one shard as it is.
  */
 import { refuse } from '../errors.ts'
-import { tableOf, type Context } from './context.ts'
+import { isVolatile, tableOf, type Context } from './context.ts'
 import type { Table } from './layout.ts'
 import { intersect, narrowAll, placeWritten } from './narrow.ts'
 import type { Keyed, ReadOperand, Shards } from './narrow.ts'
@@ -124,14 +124,13 @@ export function findShard(routing: Routing, read: ReadOperand): number | undefin
     shard = next
   }
   for (const operand of routing.idOperands) if (isBlankId(operand, read)) return undefined
-  const { possible, narrowed } = routing
-  if (shard === anyShard)
-    return narrowed.length === 0 && !routing.uses.some(isSharded) ? shard : possible?.[0]
-  return possible === undefined || possible.includes(shard) ? shard : undefined
+  return settle(routing, shard)
 }
 
-function isSharded({ table }: Use): boolean {
-  return table?.kind === 'sharded'
+/** A table of which no row matters must still be there. */
+function settle({ possible, narrowed }: Routing, shard: number): number | undefined {
+  if (shard === anyShard) return narrowed.length === 0 ? shard : possible?.[0]
+  return possible === undefined || possible.includes(shard) ? shard : undefined
 }
 
 /** NULL, or the 0 for which MySQL would count up; planning knows where that is so. */
@@ -250,11 +249,7 @@ export function movesRow(start: number, { key, name }: Table): Error {
 function checkCopy(outline: Outline, uses: readonly Use[], context: Context): void {
   const other = uses.find(({ table }) => table?.kind !== 'everywhere')
   if (other !== undefined) throw differs(other.start, `the table ${other.name}`)
-  const { grammar, definitions } = context
-  const call = outline.calls.find(
-    ({ name }) =>
-      grammar.volatile.test(name) || grammar.stateful.test(name) || definitions.volatile.has(name),
-  )
+  const call = outline.calls.find(({ name }) => isVolatile(context, name))
   if (call !== undefined) throw differs(call.start, `${call.name}()`)
 }
 

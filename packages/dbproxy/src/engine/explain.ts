@@ -4,9 +4,8 @@ import type { Context } from '../core/context.ts'
 import { compileRules } from '../core/layout.ts'
 import type { ReadOperand } from '../core/narrow.ts'
 import type { Outline } from '../core/outline.ts'
-import { findRuled, shardsOfSchemaChange } from '../core/plan-schema.ts'
+import { findRuled, notUnderstood, shardsOfSchemaChange } from '../core/plan-schema.ts'
 import { planStatement } from '../core/plan.ts'
-import { refuse } from '../errors.ts'
 import { noDefinitions } from './catalog.ts'
 import type { Dialect } from './dialect.ts'
 import type { Finding } from './options.ts'
@@ -81,13 +80,7 @@ function explainOne(text: string, outline: Outline, context: Context): Explanati
   if (body.kind === 'schema')
     return tell(shardsOfSchemaChange(body, outline, context), 'cross', 'runs on each as it is')
   const ruled = body.kind === 'other' ? findRuled(text, context) : undefined
-  if (ruled !== undefined) {
-    throw refuse(
-      ruled.start,
-      `this kind of statement would see ${ruled.name} on one shard only`,
-      'use SELECT, INSERT, UPDATE or DELETE',
-    )
-  }
+  if (ruled !== undefined) throw notUnderstood(ruled)
   const read: ReadOperand = (operand, type) => {
     if (operand.kind !== 'parameter') return operand.kind === 'null' ? null : operand.text
     notes.add('its parameters were all taken for one value; write values in to see their shards')

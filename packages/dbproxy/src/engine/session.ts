@@ -5,16 +5,18 @@
 import { currentContext, isSetteeError } from '@settee/kit'
 import type { Control, Outline, Setting } from '../core/outline.ts'
 import { anyShard } from '../core/routing.ts'
-import { refuse } from '../errors.ts'
+import { dbproxyError } from '../errors.ts'
+import type { Parsed } from './dialect.ts'
 import type { Engine } from './engine.ts'
 import { ask, Links, readAll, type Held } from './links.ts'
-import type { Call, Door, Link, Outcome, Reader, Session } from './ports.ts'
+import type { Finding } from './options.ts'
+import type { Side } from './parts.ts'
+import type { Call, Door, Link, Reader, Session } from './ports.ts'
 import { answered } from './read-shards.ts'
+import type { AnyOutcome } from './run-plan.ts'
 import type { Traits } from './shortcuts.ts'
-import { Statements } from './statements.ts'
-import { rolledBack, Transaction, type Begin } from './transaction.ts'
-
-export type AnyOutcome = Outcome<Link, unknown, unknown>
+import { runStatement, shardToDescribe } from './statements.ts'
+import { rolledBack, Transaction, type Begin, type Step } from './transaction.ts'
 
 /** MySQL's errors that take the whole transaction back: a deadlock, and a changed row under a snapshot. */
 const endingErrnos = new Set([1213, 1020])
@@ -38,7 +40,7 @@ export class ShardedSession implements Session<unknown, unknown, unknown, Link> 
       throw error
     }
     await state.ending
-    const outcome = await state.statements.run(call).catch(fail)
+    const outcome = await runStatement(state, call).catch(fail)
     if (outcome.kind !== 'read') return outcome
     const { reader } = outcome
     const read = (): Promise<readonly unknown[]> =>
@@ -52,7 +54,7 @@ export class ShardedSession implements Session<unknown, unknown, unknown, Link> 
   async linkToDescribe(text: string): Promise<Link> {
     const state = this.#state
     await state.ending
-    return (await state.links.primary(await state.statements.shardToDescribe(text))).link
+    return (await state.links.primary(shardToDescribe(state, text))).link
   }
 
   fail(error: unknown): void {
@@ -93,7 +95,6 @@ export class SessionState {
   readonly engine: Engine
   readonly door: Door<Link>
   readonly links: Links
-  readonly statements: Statements
   transaction: Transaction | undefined
   /** A rollback that nobody has asked for is under way. */
   ending: Promise<void> | undefined
@@ -106,14 +107,15 @@ export class SessionState {
   lastInsert: string | number = 0
   /** That which has answered the last statement, if one has alone. */
   last: Held | undefined
-  mode: string | undefined
+  /** Of the statement that runs, for an audit. */
+  verdict: Finding['verdict'] | undefined
+  #mode: string | undefined
   #next: string[] = []
 
   constructor(engine: Engine, door: Door<Link>) {
     this.engine = engine
     this.door = door
     this.links = new Links(engine, door)
-    this.statements = new Statements(this)
   }
 
   route(text: string, values: readonly unknown[]): Link | undefined {
@@ -172,7 +174,7 @@ export class SessionState {
     shard: number,
     { isWrite, isPlainRead }: Pick<Traits, 'isWrite' | 'isPlainRead'>,
   ): Promise<Held> {
-    const transaction = this.transaction ?? (this.isAutocommit ? undefined : this.begin({}))
+    const transaction = this.#joined()
     if (transaction === undefined) {
       const isFree = isPlainRead && this.links.primaries[shard]?.isIrreplaceable !== true
       const held = await (isFree ? this.links.reader(shard) : this.links.primary(shard))
@@ -183,6 +185,36 @@ export class SessionState {
     const held = await transaction.join(shard, isWrite)
     if (!isPlainRead) await transaction.limitWaits(held)
     return held
+  }
+
+  async parse(text: string): Promise<Parsed> {
+    const { mode } = this.engine.dialect
+    if (mode?.matters.test(text) !== true) return this.engine.parse(text, '')
+    this.#mode ??= (await ask(await this.links.primary(this.nearest), mode.sql))[0]![0]!
+    return this.engine.parse(text, this.#mode)
+  }
+
+  /** Where the moving tables are. @throws SETTEE_DBPROXY_MOVING. */
+  async side(): Promise<Side> {
+    const watch = this.engine.watch!
+    const transaction = this.#joined()
+    const isUnderWay = transaction?.side !== undefined
+    let side = watch.side(isUnderWay)
+    for (; side === undefined; side = watch.side(isUnderWay)) await watch.wait(isUnderWay)
+    if (transaction === undefined) return side
+    if ((transaction.side ??= transaction.sideAtBegin ?? side) === side) return side
+    const sentence = 'tables of this transaction have moved to other shards meanwhile; run it again'
+    throw dbproxyError('SETTEE_DBPROXY_MOVING', sentence)
+  }
+
+  /** The last statement has left something in its connection that a new one would lack. */
+  pin(): void {
+    if (this.last !== undefined) this.last.isIrreplaceable = true
+  }
+
+  /** Without autocommit, each statement is in a transaction. */
+  #joined(): Transaction | undefined {
+    return this.transaction ?? (this.isAutocommit ? undefined : this.begin({}))
   }
 
   begin(begin: Begin): Transaction {
@@ -250,7 +282,7 @@ export class SessionState {
       transaction.isImplicit = false
       return done(/^\s*START/i.test(text) ? 'START TRANSACTION' : 'BEGIN')
     }
-    const transaction = this.transaction ?? (this.isAutocommit ? undefined : this.begin({}))
+    const transaction = this.#joined()
     if (transaction === undefined) return { kind: 'pass', link: (await this.links.primary(0)).link }
     await transaction.savepoint(control, text)
     return done(commands[action])
@@ -265,30 +297,27 @@ export class SessionState {
       return { kind: 'read', reader: answered({ command: 'SET', count: 0 }) }
     }
     if (isAutocommit && !this.isAutocommit) await this.end(true)
-    const readsVariables = outline.variables === 'reads' || /@@/.test(text.slice(text.indexOf('=')))
-    if (readsVariables && this.hasOwnVariables && outline.variables === 'reads') {
-      throw refuse(0, 'it may read a variable that only the first shard has', 'write the value')
-    }
-    const isPostgres = this.engine.dialect.name === 'postgres'
     const { transaction, links } = this
-    if (scope === 'session') links.checkRoom(name)
-    const held = await (transaction?.join(scope === 'session' ? 0 : this.nearest, false) ??
-      links.primary(0))
-    held.isDirty ||= scope === 'session'
+    const readsVariables = outline.variables === 'reads' || /=.*@@/s.test(text)
+    const lasting = scope === 'session' ? { text, values, name, readsVariables } : undefined
+    if (lasting) links.checkRoom(name)
+    const held = await (transaction?.join(lasting ? 0 : this.nearest, false) ?? links.primary(0))
+    const members = transaction?.members ?? [held]
+    for (const member of members) member.isDirty ||= lasting !== undefined
     const reader = await held.link.open(call, { form, hiddenCount: 0 })
     const rows = await readAll(reader, this.engine.limits.maxMergeBytes)
-    const lasting = scope === 'session' ? { text, values, name, readsVariables } : undefined
-    const { members = [] } = transaction ?? {}
-    for (const member of members) member.isDirty ||= held.isDirty
-    // PostgreSQL takes a setting back with its transaction.
-    if (isPostgres && transaction !== undefined)
-      await transaction.set({ text, values, ...(lasting && { lasting }) }, held)
-    else if (lasting !== undefined) {
-      links.keep(lasting, [held])
-      for (const member of members) await links.catchUp(member)
-    }
+    await this.#repeat({ text, values, ...(lasting && { lasting }) }, held)
     this.isAutocommit = isAutocommit
-    this.mode = undefined
+    this.#mode = undefined
     return { kind: 'read', reader: answered(reader.summary, reader.head, rows) }
+  }
+
+  async #repeat(step: Step, done: Held): Promise<void> {
+    const { transaction, links } = this
+    // PostgreSQL takes a setting back with its transaction.
+    if (this.engine.dialect.name === 'postgres' && transaction) return transaction.set(step, done)
+    if (step.lasting === undefined) return
+    links.keep(step.lasting, [done])
+    for (const member of transaction?.members ?? []) await links.catchUp(member)
   }
 }

@@ -22,7 +22,8 @@ export interface Begin {
   readonly before?: readonly string[]
 }
 
-type Step = Statement & { readonly savepoint?: string; readonly lasting?: KeptSetting }
+/** What a shard that joins later has to repeat. */
+export type Step = Statement & { readonly savepoint?: string; readonly lasting?: KeptSetting }
 
 const maxSteps = 10_000
 
@@ -108,7 +109,10 @@ export class Transaction {
     }
     this.members.push(held)
     try {
-      for (const step of this.#steps) await ask(held, step.text, step.values)
+      for (const { text: sql, values, lasting } of this.#steps) {
+        held.isDirty ||= lasting !== undefined
+        await ask(held, sql, values)
+      }
     } catch (error) {
       this.isFailed = true
       throw error

@@ -3,7 +3,8 @@ import { isSetteeError } from '@settee/kit'
 import { parseMysql, parseSqlMode, walkMysql } from '@settee/sql/mysql'
 import type * as Ast from '@settee/sql/mysql'
 import { emptyQuery, type Body, type Change, type Insert, type Named } from '../core/outline.ts'
-import type { Outline, Range, Setting, Source, TableName } from '../core/outline.ts'
+import type { Outline, Range, SchemaChange, Setting, Source, TableName } from '../core/outline.ts'
+import { wordsIn } from '../core/plan-schema.ts'
 import type { Parsed } from '../engine/dialect.ts'
 import { refuse } from '../errors.ts'
 import { clausesOf, expressionOf, nameOf, QueryReader, termOf } from './outline-query.ts'
@@ -28,7 +29,19 @@ export function parseMysqlText(text: string, mode: string): Parsed {
   }
   const [statement] = statements
   const body: Body = statement === undefined ? { kind: 'report' } : bodyOf(statement, text)
-  return { kind: 'one', outline: { ...survey(statement), body, end: statement?.end ?? 0 } }
+  const found = survey(statement)
+  const tables = [...found.tables, ...(body.kind === 'schema' ? namedInSchema(body, text) : [])]
+  return { kind: 'one', outline: { ...found, tables, body, end: statement?.end ?? 0 } }
+}
+
+/** The parser knows only the head of a change of the schema; any word of a query may be a table. */
+function namedInSchema({ isView, copiesRows }: SchemaChange, text: string): TableName[] {
+  const query = isView || copiesRows ? text.search(/\bSELECT\b/i) : -1
+  const isReferred = (start: number): boolean =>
+    /\bREFERENCES\s+\S*$/i.test(text.slice(Math.max(0, start - 100), start))
+  return [...wordsIn(text)]
+    .filter(({ start }) => (query >= 0 && start > query) || isReferred(start))
+    .map((word) => ({ ...word, schema: undefined }))
 }
 
 function survey(statement: Ast.MysqlStatement | undefined): Omit<Outline, 'body' | 'end'> {

@@ -79,28 +79,23 @@ function columnNameOf(wrapped: Fields | undefined): { name: string; isWeak?: tru
     const name = words(node, 'typeName', 'names').at(-1) ?? 'case'
     return inner === undefined || inner.isWeak ? { name, isWeak: true } : inner
   }
-  const select = field(node, 'subselect', 'SelectStmt')
-  const name =
-    words(
-      node,
-      kind === 'FuncCall' ? 'funcname' : kind === 'ColumnRef' ? 'fields' : 'indirection',
-    ).findLast(Boolean) ??
-    callNameOf(kind, node) ??
-    namesOfNodes[kind] ??
-    /^(?:IS_|AEXPR_)?(GREATEST|LEAST|NULLIF|EXISTS|ARRAY)(?:_SUBLINK)?$/
-      .exec(word(node, 'op') ?? word(node, 'kind') ?? word(node, 'subLinkType') ?? '')?.[1]!
-      .toLowerCase()
+  const name = ownNameOf(kind, node)
   if (name !== undefined) return { name }
-  if (node['subLinkType'] !== 'EXPR_SUBLINK')
-    return kind === 'SubLink' ? undefined : unwrapped(kind, node)
-  const target = field(list(select, 'targetList')[0], 'ResTarget')
+  if (kind === 'CollateClause' || kind === 'A_Indirection') return columnNameOf(field(node, 'arg'))
+  if (node['subLinkType'] !== 'EXPR_SUBLINK') return undefined
+  const target = field(list(node, 'subselect', 'SelectStmt', 'targetList')[0], 'ResTarget')
   return { name: word(target, 'name') ?? columnNameOf(field(target, 'val'))?.name ?? '?column?' }
 }
 
-function unwrapped(kind: string, node: Fields): ReturnType<typeof columnNameOf> {
-  return kind === 'CollateClause' || kind === 'A_Indirection'
-    ? columnNameOf(field(node, 'arg'))
-    : undefined
+function ownNameOf(kind: string, node: Fields): string | undefined {
+  const last = ['funcname', 'fields', 'indirection']
+    .flatMap((path) => words(node, path))
+    .findLast(Boolean)
+  const form = ['op', 'kind', 'subLinkType'].map((path) => word(node, path)).join('')
+  const keyword = /^(?:IS_|AEXPR_)?(GREATEST|LEAST|NULLIF|EXISTS|ARRAY)(?:_SUBLINK)?$/.exec(
+    form,
+  )?.[1]
+  return last ?? callNameOf(kind, node) ?? namesOfNodes[kind] ?? keyword?.toLowerCase()
 }
 
 function orderOf(sort: Fields, [first, last]: [number, number], reader: QueryReader): OrderItem {

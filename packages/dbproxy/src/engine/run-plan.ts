@@ -1,0 +1,134 @@
+/** Carries a plan out on the links of a session. */
+import type { Sql } from '../core/compose.ts'
+import type { WritePlan } from '../core/plan-insert.ts'
+import type { StreamPlan } from '../core/plan-stream.ts'
+import type { Plan } from '../core/plan.ts'
+import { anyShard } from '../core/routing.ts'
+import { refuse } from '../errors.ts'
+import type { Held } from './links.ts'
+import type { Ids } from './parts.ts'
+import type { Call, Link, Outcome } from './ports.ts'
+import { readGathered, readStream } from './read-shards.ts'
+import type { SessionState } from './session.ts'
+import type { Traits } from './shortcuts.ts'
+import { writeShards } from './write-shards.ts'
+
+export type AnyCall = Call<unknown>
+export type AnyOutcome = Outcome<Link, unknown, unknown>
+
+export interface Running {
+  readonly traits: Traits
+  readonly call: AnyCall
+  /** The client's own call, which alone can be passed; undefined when that means something else. */
+  readonly given: AnyCall | undefined
+}
+
+export const reading: Traits = {
+  isWrite: false,
+  isPlainRead: false,
+  isMoving: false,
+  mayCount: false,
+}
+export const writing: Traits = { ...reading, isWrite: true }
+
+export function inlined(call: AnyCall): AnyCall {
+  if (call.inline === undefined || call.values.length === 0) return call
+  return { text: call.inline(), values: [], form: call.form }
+}
+
+export async function runPlan(
+  session: SessionState,
+  plan: Plan,
+  running: Running,
+): Promise<AnyOutcome> {
+  const { traits, call, given } = running
+  if (plan.kind === 'one' && given !== undefined) return pass(session, plan.shard, traits, given)
+  if (plan.kind === 'one' && traits.isWrite) return write(session, onlyOn(plan.shard, call), call)
+  if (plan.kind === 'write' || plan.kind === 'ids') return write(session, plan, call)
+  const select = plan.kind === 'one' ? streamOf(plan.shard, call) : plan
+  if (traits.isWrite && select.shards.length > 1 && session.transaction === undefined) {
+    const wayOut = 'declare it STABLE, or put the statement between BEGIN and COMMIT'
+    throw refuse(0, 'a function of it may write on several shards', wayOut)
+  }
+  session.verdict = select.shards.length > 1 ? 'scatter' : 'one'
+  const held: Held[] = []
+  for (const shard of select.shards) held.push(await session.acquire(shard, traits))
+  session.last = undefined
+  const from = { engine: session.engine, links: session.links, held, form: call.form }
+  const reader = select.kind === 'stream' ? readStream(select, from) : readGathered(select, from)
+  return { kind: 'read', reader: await reader }
+}
+
+export async function pass(
+  session: SessionState,
+  given: number,
+  traits: Traits,
+  call: AnyCall,
+): Promise<AnyOutcome> {
+  const shard = given === anyShard ? session.nearest : given
+  if (traits.isWrite && session.transaction === undefined && session.mustPrepare(shard)) {
+    return write(session, onlyOn(shard, inlined(call)), call)
+  }
+  const held = (session.last = await session.acquire(shard, traits))
+  session.verdict = traits.isWrite && (session.transaction?.writerCount ?? 0) > 1 ? 'cross' : 'one'
+  if (traits.mayCount) session.lastInsert = shard
+  return { kind: 'pass', link: held.link }
+}
+
+/** All of it or nothing: in the client's transaction, else in one of its own. */
+export async function write(
+  session: SessionState,
+  plan: WritePlan,
+  { form }: AnyCall,
+): Promise<AnyOutcome> {
+  const { engine } = session
+  const { parts, isCopy, insertId } = await fillIds(plan, engine.ids)
+  const shards = parts.map(({ shard }) => shard)
+  const isOwn = session.transaction === undefined && session.isAutocommit
+  const needsOne = !session.isAutocommit || shards.length > 1 || session.mustPrepare(shards[0]!)
+  const transaction = session.transaction ?? (needsOne ? session.begin({}) : undefined)
+  const goesOn = !isOwn && engine.dialect.name === 'mysql'
+  const onUndoFailed = goesOn ? () => void (transaction!.isFailed = true) : undefined
+  const acquire = async (shard: number): Promise<Held> =>
+    (session.last = await session.acquire(shard, writing))
+  try {
+    transaction?.admit(shards)
+    session.verdict = shards.length > 1 ? 'cross' : 'one'
+    const reader = await writeShards(parts, {
+      engine,
+      form,
+      isCopy,
+      onUndoFailed,
+      insertId,
+      acquire,
+    })
+    if ((transaction?.writerCount ?? 0) > 1) session.verdict = 'cross'
+    if (isOwn) await session.end(true)
+    if (needsOne && (isOwn || shards.length > 1)) session.last = undefined
+    session.lastInsert = insertId ?? session.lastInsert
+    return { kind: 'read', reader }
+  } catch (error) {
+    if (isOwn) await session.end(false)
+    throw error
+  }
+}
+
+async function fillIds(
+  plan: WritePlan,
+  ids: Ids,
+): Promise<WritePlan & { kind: 'write'; insertId?: string | undefined }> {
+  if (plan.kind === 'write') return plan
+  const taken = await Promise.all(
+    plan.demands.map(({ kind, table, column, rows }) => ids.take(kind, table, column, rows.length)),
+  )
+  const numbered = plan.demands.findIndex(({ kind }) => kind !== 'uuidv7')
+  return { ...plan.fill(taken), insertId: taken[numbered]?.[0] }
+}
+
+function onlyOn(shard: number, sql: Sql): WritePlan {
+  return { kind: 'write', parts: [{ shard: Math.max(shard, 0), sql }], isCopy: false }
+}
+
+function streamOf(shard: number, sql: Sql): StreamPlan {
+  return { kind: 'stream', shards: [Math.max(shard, 0)], sql, keys: [], offset: 0, count: Infinity }
+}

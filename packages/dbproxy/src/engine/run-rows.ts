@@ -1,0 +1,164 @@
+/** A statement that rules apply to: asks the catalog, keeps its route for the next time, and plans. */
+import { compose, replace } from '../core/compose.ts'
+import { tableOf, type Context, type TableFacts } from '../core/context.ts'
+import type { Table } from '../core/layout.ts'
+import type { ReadOperand } from '../core/narrow.ts'
+import type { Outline } from '../core/outline.ts'
+import { checkHidden, isAtHome } from '../core/plan-schema.ts'
+import { planStatement, type Plan } from '../core/plan.ts'
+import { findShard, routeStatement } from '../core/routing.ts'
+import { refuse } from '../errors.ts'
+import { ask } from './links.ts'
+import type { Side } from './parts.ts'
+import { inlined, runPlan, type AnyCall, type AnyOutcome, type Running } from './run-plan.ts'
+import { changeSchema } from './run-schema.ts'
+import type { SessionState } from './session.ts'
+import { readOperand, type Traits } from './shortcuts.ts'
+
+/** @param given as in {@link Running}. */
+export async function runRuled(
+  session: SessionState,
+  outline: Outline,
+  call: AnyCall,
+  given: AnyCall | undefined,
+): Promise<AnyOutcome> {
+  const { engine, door } = session
+  const isMoving = outline.tables.some(({ name }) => engine.rules.moving.includes(name))
+  const side = isMoving ? await session.side() : 'to'
+  const { context, isLasting } = await contextOf(session, outline, side)
+  const bare = withoutDatabase(outline, call, context)
+  if (bare !== undefined) return runAgain(session, bare, undefined)
+  if (outline.body.kind === 'schema')
+    return changeSchema(session, outline.body, outline, inlined(call))
+  checkHidden(outline, context)
+  const routing = routeStatement(outline, context, () => false)
+  const isStateful =
+    outline.variables !== 'none' ||
+    outline.calls.some(({ name }) => engine.dialect.stateful.test(name))
+  const traits = { ...traitsOf(outline, context, isStateful), isMoving }
+  if (!isStateful && isLasting && call === given) {
+    engine.shortcuts.keep(call.text, call.values.length > 0, { ...traits, side, routing, outline })
+  }
+  const read: ReadOperand = (operand, type) => readOperand(operand, type, call.values, door)
+  const shard = findShard(routing, read)
+  const whole = shard !== undefined && given !== undefined ? call : inlined(call)
+  if (whole !== call) return runAgain(session, whole, given)
+  const plan: Plan =
+    shard === undefined
+      ? planStatement({ sql: call, outline, context, read })
+      : { kind: 'one', shard }
+  const running = { traits, call, given }
+  if (!isStateful) return runPlan(session, plan, running)
+  return runStateful(session, plan, { outline, context }, running)
+}
+
+async function runAgain(
+  session: SessionState,
+  call: AnyCall,
+  given: AnyCall | undefined,
+): Promise<AnyOutcome> {
+  const parsed = await session.parse(call.text)
+  if (parsed.kind === 'one') return runRuled(session, parsed.outline, call, given)
+  throw refuse(0, 'with its values it is not one statement', 'use parameters for values alone')
+}
+
+function isRuled({ tables }: Outline, context: Context): boolean {
+  return tables.some((name) => !isAtHome(tableOf(context, name)))
+}
+
+/** MySQL: each shard's database has a name of its own. Undefined when it names none. */
+function withoutDatabase(outline: Outline, call: AnyCall, context: Context): AnyCall | undefined {
+  const qualifiers = outline.qualifiers.filter(
+    ({ schema }) => schema === context.definitions.database,
+  )
+  if (qualifiers.length === 0 || !isRuled(outline, context)) return undefined
+  if (call.values.length > 0) return inlined(call)
+  const text = replace(
+    { start: 0, end: outline.end },
+    qualifiers.map((range) => [range, '']),
+  )
+  return { ...compose(call, outline, text), form: call.form }
+}
+
+/** `isLasting`: what follows from it holds for other sessions and later statements too. */
+async function contextOf(
+  { engine, transaction }: SessionState,
+  outline: Outline,
+  side: Side,
+): Promise<{ context: Context; isLasting: boolean }> {
+  const { catalog } = engine
+  const { version } = catalog
+  const base = engine.contextOf(side)
+  const facts = new Map<Table, TableFacts | undefined>()
+  const isOwn = transaction?.hasChangedSchema === true
+  for (const name of outline.body.kind === 'schema' ? [] : outline.tables) {
+    const table = tableOf(base, name)
+    if (table === undefined || facts.has(table)) continue
+    const held = isOwn ? await transaction.join(table.shards[0]!, false) : undefined
+    const asking = held
+      ? catalog.readTable(table, (sql) => ask(held, sql))
+      : catalog.loadTable(table)
+    facts.set(table, await asking)
+  }
+  const isLasting =
+    !isOwn && version === catalog.version && ![...facts.values()].includes(undefined)
+  return { context: { ...base, factsOf: (table) => facts.get(table) }, isLasting }
+}
+
+function traitsOf(
+  { body, calls }: Outline,
+  context: Context,
+  isStateful: boolean,
+): Omit<Traits, 'isMoving'> {
+  const isWrite =
+    body.kind !== 'select' || calls.some(({ name }) => context.definitions.volatile.has(name))
+  const mayCount =
+    body.kind === 'insert' && (tableOf(context, body.table)?.kind ?? 'single') === 'single'
+  return { isWrite, isPlainRead: !isWrite && !body.locks && !isStateful, mayCount }
+}
+
+/** It uses variables, sequences, locks of the session or the last id. */
+async function runStateful(
+  session: SessionState,
+  plan: Plan,
+  { outline, context }: { readonly outline: Outline; readonly context: Context },
+  running: Running,
+): Promise<AnyOutcome> {
+  const { variables, calls } = outline
+  const hasVariables = variables === 'sets' || (variables === 'reads' && session.hasOwnVariables)
+  const call = calls.find(
+    ({ name }) => context.grammar.stateful.test(name) && /val$|_(?:un)?lock/.test(name),
+  )
+  if ((hasVariables || call !== undefined) && isRuled(outline, context)) {
+    const what = call === undefined ? 'its variables' : `what ${call.name}() works with`
+    throw refuse(
+      call?.start ?? 0,
+      `only the first shard has ${what}`,
+      'select the value first, and pass it',
+    )
+  }
+  session.hasOwnVariables ||= hasVariables
+  const shard = plan.kind === 'one' ? Math.max(plan.shard, 0) : undefined
+  if (calls.some(({ name }) => name === 'last_insert_id')) await tellLastId(session, shard)
+  const outcome = await runPlan(
+    session,
+    shard === undefined ? plan : { kind: 'one', shard },
+    running,
+  )
+  if (hasVariables || /(?<!xact)_lock/.test(call?.name ?? '')) session.pin()
+  return outcome
+}
+
+/** @param shard undefined for all. */
+async function tellLastId(
+  { lastInsert, links, engine }: SessionState,
+  shard: number | undefined,
+): Promise<void> {
+  if (lastInsert === shard) return
+  const knower = typeof lastInsert === 'number' ? await links.primary(lastInsert) : undefined
+  const id =
+    knower === undefined ? lastInsert : (await ask(knower, 'SELECT LAST_INSERT_ID()'))[0]![0]!
+  for (const one of shard === undefined ? engine.shards.keys() : [shard]) {
+    await ask(await links.primary(one), `DO LAST_INSERT_ID(${id})`)
+  }
+}
