@@ -85,12 +85,10 @@ export class Bank implements AsyncDisposable {
       await ask(urls[shard]!, [...tables, ...insert].join(';'))
     }
     this.#folder = await mkdtemp(join(tmpdir(), 'settee-bank-'))
-    const journal = join(this.#folder, 'journal')
-    const env = { NODE_COMPILE_CACHE: join(this.#folder, 'cache'), ...process.env }
     const port = String(await freePort())
     const plan: ProxyPlan = { kind, rules: this.rules, urls, address: `127.0.0.1:${port}` }
-    this.#coordinator = new Child('../../tx/test/coordinator-process.ts', [journal, port], env)
-    this.#proxies = [0, 1].map(() => new Child('./bank-process.ts', [JSON.stringify(plan)], env))
+    this.#coordinator = new Child('../../tx/test/coordinator-process.ts', [this.#folder, port])
+    this.#proxies = [0, 1].map(() => new Child('./bank-process.ts', [JSON.stringify(plan)]))
     await Promise.all([this.#coordinator, ...this.#proxies].map((child) => child.restart()))
     this.#isOpen = true
     this.#tellers = Array.from({ length: tellerCount }, (_, index) =>
@@ -233,20 +231,18 @@ class Child {
   said: unknown
   readonly #script: URL
   readonly #args: readonly string[]
-  readonly #env: NodeJS.ProcessEnv
   #process: ChildProcess | undefined
 
-  constructor(script: string, args: readonly string[], env: NodeJS.ProcessEnv) {
+  constructor(script: string, args: readonly string[]) {
     this.#script = new URL(script, import.meta.url)
     this.#args = args
-    this.#env = env
   }
 
   async restart(): Promise<void> {
     if (this.#process !== undefined) this.checkAlive()
     await this.kill()
     const execArgv = ['--conditions=@settee/source', '--no-warnings']
-    const child = (this.#process = fork(this.#script, this.#args, { execArgv, env: this.#env }))
+    const child = (this.#process = fork(this.#script, this.#args, { execArgv }))
     ;[this.said] = await Promise.race([once(child, 'message'), once(child, 'exit')])
     this.checkAlive()
   }
