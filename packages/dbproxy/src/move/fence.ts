@@ -72,7 +72,12 @@ export async function together<Item, Result>(
 }
 
 /** Closing waits for the transactions that have written, and rejects when they take too long. */
-export async function setFences(move: Move, crew: Crew, side: Side, isOpen: boolean) {
+export async function setFences(
+  move: Move,
+  crew: Crew,
+  side: Side,
+  isOpen: boolean,
+): Promise<void> {
   await together(shardsOf(move, side), async (index) => {
     const here = move.tables.filter((table) => table[side].shards.includes(index))
     const where = `mark IN (${here.map(({ mark }) => `'${mark}'`).join(', ')}) AND is_open <> ${isOpen}`
