@@ -2,7 +2,7 @@
 import { refuse } from '../../errors.ts'
 import type { Value } from './parameters.ts'
 
-export type AboutIds =
+type AboutIds =
   | { readonly kind: 'kill'; readonly id: number; readonly isQueryAlone: boolean }
   | { readonly kind: 'own'; readonly alias: string }
 

@@ -9,7 +9,7 @@ import type { Part, ReplySink, Source } from './reader.ts'
 
 const sessionFlags = statusFlag.inTransaction | statusFlag.autocommit
 
-export type OnEnd = (error: Error | undefined) => void
+type OnEnd = (error: Error | undefined) => void
 
 export class Relay implements ReplySink {
   readonly #channel: Channel

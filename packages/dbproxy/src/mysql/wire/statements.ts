@@ -6,7 +6,7 @@ import { decodeBytes, decodeValue, type Value } from './parameters.ts'
 import type { Head, Part } from './reader.ts'
 import { encodeText, type Charset } from './text.ts'
 
-export interface Prepared {
+interface Prepared {
   readonly text: string
   readonly parameterCount: number
   readonly columns: Head
