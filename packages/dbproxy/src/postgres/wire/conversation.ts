@@ -184,7 +184,10 @@ export class Conversation implements LinkOwner {
     const runner = this.#runner
     const { type } = peer.peek()!
     this.#isAtRest = false
-    if (type === fromClient.terminate) return void peer.end()
+    if (type === fromClient.terminate) {
+      peer.end()
+      return undefined
+    }
     if (type === fromClient.sync) {
       this.#isSkipping = false
       this.#owesReady = true
@@ -210,7 +213,8 @@ export class Conversation implements LinkOwner {
         throw sqlError('0A000', 'the proxy has no fast path for functions; call them with SELECT')
       case fromClient.startup:
       case fromClient.password:
-        return void peer.end(protocolViolation('the login is over'))
+        peer.end(protocolViolation('the login is over'))
+        return undefined
     }
     // Sync and Flush, and the rest of a COPY that has failed.
     return void peer.take()
@@ -225,7 +229,8 @@ export class Conversation implements LinkOwner {
     this.#owesReady = false
     this.#isAtRest = true
     this.#lastNotice = undefined
-    return void this.#peer.rest()
+    this.#peer.rest()
+    return undefined
   }
 
   #copy(link: WireLink): boolean {

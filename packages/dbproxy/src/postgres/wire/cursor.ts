@@ -41,7 +41,10 @@ export class Cursor {
       await this.close()
       throw error
     }
-    if (maxRows > 0 && count === maxRows) return void output.message(fromServer.suspended)
+    if (maxRows > 0 && count === maxRows) {
+      output.message(fromServer.suspended)
+      return undefined
+    }
     const { summary } = this.reader
     if (summary.command === '') output.message(fromServer.emptyQuery)
     else output.message(fromServer.commandComplete, encodeTag(summary, count, this.#isInParts))

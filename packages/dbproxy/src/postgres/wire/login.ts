@@ -128,6 +128,8 @@ async function receive(peer: Peer, type: number): Promise<ByteReader> {
   }
   if (peer.isClosed) throw clientGone()
   const message = peer.take()
+  // A client that gives up is told nothing: nobody listens there for an error.
+  if (message.type === fromClient.terminate) peer.end()
   if (message.type !== type) throw protocolViolation('this message has no place in a login')
   return peer.bodyOf(message)
 }

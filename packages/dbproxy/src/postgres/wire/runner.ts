@@ -57,7 +57,8 @@ export class Runner implements RelayOwner {
     const link = this.#route(text, none)
     if (link === undefined) return this.#runText(text)
     link.query(text)
-    return void this.relay.start(link, simple, this.#goOn)
+    this.relay.start(link, simple, this.#goOn)
+    return undefined
   }
 
   parse(): Work {
@@ -85,7 +86,9 @@ export class Runner implements RelayOwner {
       return this.execute({ parse, bind: true, describe: isDescribed ? 'portal' : undefined })
     }
     const acknowledge = (): void => peer.output.message(fromServer.bindComplete)
-    return parse ? this.#ask(portal.statement, { parse }).then(acknowledge) : void acknowledge()
+    if (parse) return this.#ask(portal.statement, { parse }).then(acknowledge)
+    acknowledge()
+    return undefined
   }
 
   describe(): Work {
@@ -111,13 +114,17 @@ export class Runner implements RelayOwner {
     if (!this.#isLastOfBatch()) this.#beginImplicit()
     const link = fillTypes(portal) ? this.#route(portal.statement.text, portal.values) : undefined
     if (link === undefined) return this.#runPortal(portal, maxRows, view)
-    return void this.relay.start(link, this.#request(link, portal, maxRows, view), this.#goOn)
+    this.relay.start(link, this.#request(link, portal, maxRows, view), this.#goOn)
+    return undefined
   }
 
   close(): Work {
     const { kind, name } = this.#takeTarget()
     this.#peer.output.message(fromServer.closeComplete)
-    if (kind === target.statement) return void this.#shelf.dropStatement(name)
+    if (kind === target.statement) {
+      this.#shelf.dropStatement(name)
+      return undefined
+    }
     const cursor = this.#shelf.portals.get(name)?.cursor
     this.#shelf.dropPortal(name)
     return cursor?.close()
@@ -131,8 +138,9 @@ export class Runner implements RelayOwner {
       this.#isImplicit = false
       return this.#session.endImplicit()
     }
-    if (isOver) this.#shelf.dropPortals()
-    if (isOver) this.#cursor = undefined
+    if (!isOver) return undefined
+    this.#shelf.dropPortals()
+    this.#cursor = undefined
     return undefined
   }
 

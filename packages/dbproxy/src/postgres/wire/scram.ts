@@ -12,7 +12,7 @@ export interface Verifier {
 export interface Challenge {
   readonly text: string
   /** The server's own proof, if the client's is right. */
-  check(answer: string): string | undefined
+  readonly check: (answer: string) => string | undefined
 }
 
 export const mechanism = 'SCRAM-SHA-256'
