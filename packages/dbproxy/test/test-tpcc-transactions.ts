@@ -11,7 +11,7 @@ export interface Terminal {
   readonly d: number
   /** From 1 to `most`. */
   readonly pick: (most: number) => number
-  /** With `?` for values; numbers in rows are numbers. */
+  /** With `?` for values, which may be in a list; numbers in rows are numbers. */
   readonly sql: (text: string, ...values: unknown[]) => Promise<Record<string, number>[]>
 }
 
@@ -34,7 +34,7 @@ async function newOrder(terminal: Terminal): Promise<void> {
   await sql(
     `SELECT c_discount, c_last, c_credit, w_tax FROM customer, warehouse
      WHERE w_id = ? AND c_w_id = w_id AND c_d_id = ? AND c_id = ?`,
-    ...[w, d, c],
+    [w, d, c],
   )
   const district = 'WHERE d_id = ? AND d_w_id = ?'
   const [found] = await sql(`SELECT d_next_o_id, d_tax FROM district ${district} FOR UPDATE`, d, w)
@@ -43,7 +43,7 @@ async function newOrder(terminal: Terminal): Promise<void> {
   await sql(
     `INSERT INTO orders (o_id, o_d_id, o_w_id, o_c_id, o_entry_d, o_ol_cnt, o_all_local)
      VALUES (?, ?, ?, ?, CURRENT_TIMESTAMP, ?, ?)`,
-    ...[o, d, w, c, lines.length, Number(lines.every(({ supplier }) => supplier === w))],
+    [o, d, w, c, lines.length, Number(lines.every(({ supplier }) => supplier === w))],
   )
   await sql('INSERT INTO new_order (no_o_id, no_d_id, no_w_id) VALUES (?, ?, ?)', o, d, w)
   for (const [index, { item, supplier, quantity }] of lines.entries()) {
@@ -55,12 +55,12 @@ async function newOrder(terminal: Terminal): Promise<void> {
     await sql(
       `UPDATE stock SET s_quantity = ?, s_ytd = s_ytd + ?, s_order_cnt = s_order_cnt + 1,
        s_remote_cnt = s_remote_cnt + ? ${stock}`,
-      ...[left < 10 ? left + 91 : left, quantity, Number(supplier !== w), item, supplier],
+      [left < 10 ? left + 91 : left, quantity, Number(supplier !== w), item, supplier],
     )
     await sql(
       `INSERT INTO order_line (ol_o_id, ol_d_id, ol_w_id, ol_number, ol_i_id, ol_supply_w_id,
        ol_quantity, ol_amount) VALUES (?, ?, ?, ?, ?, ?, ?, ?)`,
-      ...[o, d, w, index + 1, item, supplier, quantity, quantity * article['i_price']!],
+      [o, d, w, index + 1, item, supplier, quantity, quantity * article['i_price']!],
     )
   }
 }
@@ -90,12 +90,12 @@ async function payment(terminal: Terminal): Promise<void> {
   await sql(
     `UPDATE customer SET c_balance = c_balance - ?, c_ytd_payment = c_ytd_payment + ?,
      c_payment_cnt = c_payment_cnt + 1 ${ofCustomer}`,
-    ...[amount, amount, ...key],
+    [amount, amount, ...key],
   )
   await sql(
     `INSERT INTO history (h_c_w_id, h_c_d_id, h_c_id, h_d_id, h_w_id, h_date, h_amount)
      VALUES (?, ?, ?, ?, ?, CURRENT_TIMESTAMP, ?)`,
-    ...[...key, d, w, amount],
+    [...key, d, w, amount],
   )
 }
 
@@ -108,7 +108,7 @@ async function orderStatus(terminal: Terminal): Promise<void> {
   const [last] = await sql(
     `SELECT o_id, o_carrier_id, o_entry_d FROM orders
      WHERE o_w_id = ? AND o_d_id = ? AND o_c_id = ? ORDER BY o_id DESC LIMIT 1`,
-    ...[w, d, c],
+    [w, d, c],
   )
   const columns = 'ol_i_id, ol_supply_w_id, ol_quantity, ol_amount, ol_delivery_d'
   await sql(`SELECT ${columns} FROM order_line ${ofOrder}`, w, d, last!['o_id'])
@@ -129,7 +129,7 @@ async function delivery({ w, pick, sql }: Terminal): Promise<void> {
     await sql(
       `UPDATE customer SET c_balance = c_balance + ?, c_delivery_cnt = c_delivery_cnt + 1
        ${ofCustomer}`,
-      ...[sum!['total'], w, d, found!['o_c_id']],
+      [sum!['total'], w, d, found!['o_c_id']],
     )
   }
 }
@@ -141,7 +141,7 @@ async function stockLevel({ w, d, pick, sql }: Terminal): Promise<void> {
     `SELECT COUNT(DISTINCT s_i_id) AS low FROM order_line, stock
      WHERE ol_w_id = ? AND ol_d_id = ? AND ol_o_id < ? AND ol_o_id >= ?
      AND s_w_id = ? AND s_i_id = ol_i_id AND s_quantity < ?`,
-    ...[w, d, next, next - 20, w, 9 + pick(11)],
+    [w, d, next, next - 20, w, 9 + pick(11)],
   )
 }
 

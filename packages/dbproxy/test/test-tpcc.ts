@@ -112,7 +112,7 @@ export async function runTpcc(
   findings: Finding[],
 ): Promise<void> {
   const sql: Terminal['sql'] = async (text, ...values) =>
-    (await query(text, values)).map((row) =>
+    (await query(text, values.flat())).map((row) =>
       Object.fromEntries(Object.entries(row).map(([name, value]) => [name, Number(value)])),
     )
   await load(sql)

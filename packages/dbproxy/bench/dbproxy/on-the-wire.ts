@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import type { BenchOptions, Figures, Report } from '@settee/bench'
+import mysql from 'mysql2/promise'
 import type { Estate } from '../../test/test-estate.ts'
 import { startRelay, startSettee, startShardingSphere, type Proxy } from './proxies.ts'
 
@@ -23,11 +24,12 @@ export async function measureProxies(
   // No server sees a deadlock over two shards; only the end of a wait resolves it.
   const limits = 'SET GLOBAL max_connections = 1000, innodb_lock_wait_timeout = 2'
   await estate.ask(estate.urls['s0']!, limits)
-  const size = `--table-size=${quick ? 2000 : 50_000}`
+  const rowCount = quick ? 2000 : 50_000
+  const size = `--table-size=${rowCount}`
   for (const start of [startSettee, startShardingSphere, startRelay]) {
     await using stack = new AsyncDisposableStack()
-    const proxy = await start({ estate, folder: folder.path, stack })
-    await sysbench(proxy, 'read-write', [size, '--auto-inc=off', 'prepare'])
+    const proxy = await start({ estate, folder: folder.path, stack, quick })
+    await fill(proxy, rowCount)
     for (const load of loads) {
       const run = (threads: number, length: string) =>
         measureRun(proxy, load, [size, `--threads=${threads}`, length, 'run'])
@@ -39,6 +41,24 @@ export async function measureProxies(
         report.add({ case: name, system, version, ours: start === startSettee, figures })
       }
     }
+  }
+}
+
+/** As `sysbench prepare`, whose CREATE TABLE has a comment that servers execute and Settee refuses. */
+async function fill({ url }: Proxy, rowCount: number): Promise<void> {
+  const connection = await mysql.createConnection({ uri: url.href, connectTimeout: timeoutMs })
+  try {
+    await connection.query(`CREATE TABLE sbtest1 (id INTEGER NOT NULL, k INTEGER NOT NULL,
+      c CHAR(120) NOT NULL, pad CHAR(60) NOT NULL, PRIMARY KEY (id), KEY k_1 (k))`)
+    for (let first = 1; first <= rowCount; first += 500) {
+      const rows = Array.from({ length: 500 }, (_, index) => {
+        const digits = String(((first + index) * 7919) % rowCount)
+        return [first + index, Number(digits), ''.padEnd(119, digits), ''.padEnd(59, digits)]
+      })
+      await connection.query('INSERT INTO sbtest1 (id, k, c, pad) VALUES ?', [rows])
+    }
+  } finally {
+    connection.destroy()
   }
 }
 
@@ -67,7 +87,6 @@ async function sysbench({ system, url }: Proxy, load: string, words: readonly st
     '--db-ps-mode=disable',
     '--rand-type=uniform',
     '--percentile=99',
-    '--thread-init-timeout=120',
     ...words,
   ]
   try {

@@ -19,6 +19,7 @@ export interface Proxy {
 
 export interface Scene {
   readonly estate: Estate
+  readonly quick: boolean
   /** For files, which hold passwords. */
   readonly folder: string
   /** Ends what was started. */
@@ -51,7 +52,8 @@ export async function startSettee({ estate, folder, stack }: Scene): Promise<Pro
     JSON.stringify(env),
   ])
   stack.defer(() => child.stop())
-  const url = new URL(`mysql://bench:${password}@127.0.0.1:${Number(child.ready)}/sysbench`)
+  const { pathname } = new URL(urls[shards[0]]!)
+  const url = new URL(`mysql://bench:${password}@127.0.0.1:${Number(child.ready)}${pathname}`)
   return { system: 'settee', version, url, warmUpSeconds: 8, cpuUs: () => child.cpuUs() }
 }
 
@@ -64,7 +66,8 @@ export async function startRelay({ estate, stack }: Scene): Promise<Proxy> {
   return { system, version: process.version, url, warmUpSeconds: 4, cpuUs: () => child.cpuUs() }
 }
 
-export async function startShardingSphere({ estate, folder, stack }: Scene): Promise<Proxy> {
+export async function startShardingSphere(scene: Scene): Promise<Proxy> {
+  const { estate, folder, stack, quick } = scene
   const release = '5.1.0'
   const build = buildJava(join(import.meta.dirname, '../java/shardingsphere-proxy'), release)
   const databases = await Promise.all(estate.shards.map(() => estate.createDatabase()))
@@ -72,17 +75,18 @@ export async function startShardingSphere({ estate, folder, stack }: Scene): Pro
   await mkdir(join(folder, 'conf'))
   await writeFile(join(folder, 'conf/server.yaml'), serverYaml(password))
   await writeFile(join(folder, 'conf/config-sysbench.yaml'), schemaYaml(databases))
-  // Its default is to log each statement's way.
+  // Without it, it logs every packet.
   await writeFile(join(folder, 'logback.xml'), logbackXml)
   const port = await freePort()
   const java = await startJava({
     build: { ...build, classPath: `${folder}:${build.classPath}` },
     mainClass: 'settee.bench.Proxy',
     arguments: [String(port)],
-    jvmArguments: ['-Xms1g', '-Xmx1g'],
+    ...(!quick && { jvmArguments: ['-Xms1g', '-Xmx1g'] }),
     logFile: join(build.target, 'proxy.log'),
   })
   stack.defer(() => java.stop())
+  await java.request('start', {}, 600_000)
   return {
     system: 'ShardingSphere-Proxy',
     version: release,

@@ -33,7 +33,8 @@ const moveOptions = {
 
 const helps: Readonly<Record<string, () => string>> = {
   '': () => `Makes many databases look like one to any client of PostgreSQL or MySQL. It needs
-the control plane only to commit on several shards, and for --rules NAME.
+the control plane only to commit on several shards, and for --rules NAME. To its
+clients the database has the name of the first shard's.
 
 Usage: settee dbproxy --rules FILE [OPTIONS]
        settee dbproxy explain SQL   says where a statement would go
