@@ -201,9 +201,9 @@ export class Bank implements AsyncDisposable {
   }
 }
 
-/** Whatever a proxy answers must be true, but for "in doubt". */
+/** An error of a proxy means "not done", but for "in doubt" and for one that ends the connection. */
 function isRefusal(error: unknown): boolean {
-  if (error instanceof pg.DatabaseError) return error.code !== '08007'
+  if (error instanceof pg.DatabaseError) return error.severity === 'ERROR' && error.code !== '08007'
   const { sqlState, errno } = error as { readonly sqlState?: string; readonly errno?: number }
   return sqlState !== undefined && errno !== 1180
 }
