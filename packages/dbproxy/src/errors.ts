@@ -64,3 +64,8 @@ export function refuse(offset: number, reason: string, wayOut: string): SetteeEr
     details: { position, reason, wayOut },
   })
 }
+
+export function rolledBack(why: string, cause?: unknown): SetteeError {
+  const sentence = `the transaction is rolled back on all shards, because ${why}; run it again`
+  return dbproxyError('SETTEE_DBPROXY_ROLLED_BACK', sentence, { cause })
+}

@@ -17,6 +17,7 @@ const rules = defineRules({
     entry: { key: 'account', with: 'account', ids: { id: 'sequence' } },
     counted: { key: 'account', with: 'account' },
     many: { key: 'account', with: 'account' },
+    word: { key: 'k', type: 'text', hash: shards },
     country: { everywhere: true },
   },
 })
@@ -35,6 +36,7 @@ const refusals = [
   ['INSERT INTO account SELECT id, 1 FROM entry', 'account', 'have to travel'],
   ["INSERT INTO country (name) VALUES ('x')", 'country', 'the default of since'],
   ['UPDATE country SET since = now()', 'now', 'copies'],
+  ['ALTER TABLE account RENAME TO old', 'account', 'looked for elsewhere'],
   ['SELECT * FROM rich', 'rich', 'uses account'],
   ['CREATE TABLE kept AS SELECT * FROM account', 'account', 'on one shard only'],
 ] as const
@@ -87,6 +89,7 @@ export function testSessions(kind: DialectName): void {
     testStatements()
     testCommits()
     testState()
+    testEdges()
   })
 }
 
@@ -228,5 +231,91 @@ function testState(): void {
   test('tables that differ between shards are said to', async () => {
     await estate.ask(estate.urls['s2']!, 'ALTER TABLE counted ADD more int')
     await fails('SELECT * FROM counted', /s0 .* and s2 .* different columns/)
+  })
+}
+
+function testEdges(): void {
+  test('an error behind the rows of a LIMIT does not let the rest commit', async () => {
+    await reset()
+    await run('BEGIN')
+    await run('UPDATE account SET money = 7 WHERE id = 2')
+    // Shard 0 fills the LIMIT, and shard 2 fails when it has sent some rows.
+    const fault = '(SELECT id FROM (SELECT 1 id UNION ALL SELECT 2) two WHERE id = 1 OR n = 3602)'
+    const { message } = await client.ask(`SELECT repeat('x', 3000), ${fault} FROM many LIMIT 1000`)
+    const { error } = await client.ask('COMMIT')
+    const isKept = message === undefined ? error === undefined : !isPostgres
+    assert.deepEqual(await money(), [100, 100, isKept ? 7 : 100, 100])
+  })
+
+  test('an aggregate of the query around a subquery is not answered shard by shard', async () => {
+    await fails(
+      'SELECT (SELECT sum(a.money) FROM country) FROM account a',
+      /move the aggregate out/,
+    )
+  })
+
+  test('who locks a table that is everywhere meets all others who do', async () => {
+    await run("INSERT INTO country VALUES ('de', '2026-01-01')")
+    await using other = await openAsker(estate, { rules })
+    for (const [at, one] of [client, other].entries()) {
+      await run('BEGIN', one)
+      await run(`SELECT 1 FROM account WHERE id = ${at + 1}`, one)
+    }
+    await run('SELECT * FROM country FOR UPDATE')
+    await fails('SELECT * FROM country FOR UPDATE NOWAIT', /lock/i, other)
+    for (const one of [client, other]) await run('ROLLBACK', one)
+  })
+
+  if (isPostgres) testPostgres()
+  else testMysql()
+}
+
+function testPostgres(): void {
+  test('a migration sees its own tables and functions, and waits for none of its own locks', async () => {
+    await run('BEGIN')
+    await run('ALTER TABLE account ADD added int')
+    await run('UPDATE account SET added = 1')
+    await run(
+      'CREATE FUNCTION fill() RETURNS void LANGUAGE sql AS $$ UPDATE account SET added = 2 $$',
+    )
+    await fails('SELECT fill()', /fill uses account/)
+    await run('ROLLBACK')
+  })
+
+  test('an INSERT without columns is refused when schemas order them differently', async () => {
+    await run('CREATE SCHEMA other')
+    await run('CREATE TABLE other.account (money int, id int)')
+    await fails('INSERT INTO other.account VALUES (1, 2)', /list them/)
+  })
+
+  test('what would set one shard alone, or mislead a merge, is refused', async () => {
+    await fails("SELECT set_config('app.n', id::text, false) FROM note", /another value/)
+    await fails("SET datestyle = 'SQL, DMY'", /leave it as it is/)
+    await fails("UPDATE country SET since = 'now'", /copies/)
+    await fails('UPDATE country SET since = DEFAULT', /copies/)
+  })
+}
+
+function testMysql(): void {
+  test('the last id outlasts an INSERT without one, and is that of the row which exists', async () => {
+    const id = String((await client.ask('INSERT INTO entry (account) VALUES (1)')).insertId)
+    await run('INSERT INTO note VALUES (1)')
+    await run('SET @id = LAST_INSERT_ID()')
+    assert.deepEqual(await run('SELECT @id, @@last_insert_id'), [`${id} ${id}`])
+    await fails('UPDATE account SET money = @id WHERE id = 2', /only the first shard/)
+    await run('UPDATE account SET money = LAST_INSERT_ID(101) WHERE id = 2')
+    assert.deepEqual(await run('SELECT LAST_INSERT_ID()'), ['101'])
+    await run('DELETE FROM entry')
+    await run('ALTER TABLE entry ADD UNIQUE (account)')
+    const upsert =
+      'INSERT INTO entry (account) VALUES (1) ON DUPLICATE KEY UPDATE id = LAST_INSERT_ID(id)'
+    const { insertId } = await client.ask(upsert)
+    assert.equal((await client.ask(upsert)).insertId, insertId)
+  })
+
+  test('a key that the server would cut, and a count of rows for each shard, are refused', async () => {
+    await run('CREATE TABLE word (k varchar(3))')
+    await fails("INSERT IGNORE INTO word VALUES ('abcd')", /does not fit/)
+    await fails('DELETE FROM many WHERE ROWNUM() <= 1', /its LIMIT/)
   })
 }

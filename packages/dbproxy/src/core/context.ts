@@ -15,7 +15,11 @@ export interface ColumnFacts {
 
 export interface TableFacts {
   readonly columns: readonly ColumnFacts[]
+  /** False when tables of this name in several schemas have their columns in different orders. */
+  readonly isOrderKnown: boolean
   readonly isKeyLoose: boolean
+  /** MySQL may cut what is beyond them: of a number, or of the length of a text. */
+  readonly keyBounds: readonly [bigint, bigint] | undefined
   /** Digits of a second that the key keeps. */
   readonly keyDecimals: number
 }

@@ -11,6 +11,7 @@ export type ReadOperand = (operand: Operand, type: KeyType) => unknown
 export interface Keyed extends KeyReading {
   readonly table: Table
   readonly keyDecimals: number
+  readonly keyBounds: readonly [bigint, bigint] | undefined
 }
 
 /** Undefined stands for all of the table's. */
@@ -83,13 +84,16 @@ export function placeWritten(
   operand: Operand | undefined,
   keyed: Keyed,
   read: ReadOperand,
-): number | 'unknown' | 'null' | 'outside' | 'rounded' {
+): number | 'unknown' | 'null' | 'outside' | 'cut' | 'rounded' {
   const value = operand && valueOf(operand, keyed, read)
   if (value === null) return 'null'
   const key = readKey(value, keyed)
   if (key === undefined) return 'unknown'
   const shard = keyed.table.place(key)
   if (shard === undefined) return 'outside'
+  const { keyBounds: bounds } = keyed
+  const size = bounds && (typeof key === 'string' ? Array.from(key).length : key)
+  if (bounds !== undefined && (size! < bounds[0] || size! > bounds[1])) return 'cut'
   return keyed.type.startsWith('time') && isTorn(key, shard, keyed) ? 'rounded' : shard
 }
 

@@ -103,7 +103,7 @@ export interface Query {
   readonly subqueries: readonly Query[]
   readonly outputs: readonly Output[]
   /** Functions of its outputs, HAVING and ORDER BY, without those that have a window. */
-  readonly calls: readonly string[]
+  readonly calls: readonly { readonly name: string; readonly columns: readonly ColumnName[] }[]
   /** With GROUP BY or HAVING. */
   readonly groupBy: readonly Term[] | undefined
   /** With DISTINCT: what it compares. */
@@ -210,6 +210,8 @@ export interface Insert {
   readonly select: Query | undefined
   /** Has the WITH of the statement, and its other subqueries. */
   readonly rest: Query
+  /** A row that exists may take the place of a new one. */
+  readonly mayConflict: boolean
   /** The columns of ON CONFLICT. */
   readonly conflict: readonly string[] | undefined
   /** What a conflict sets to something else than the column has, or the new row brings. */
@@ -239,6 +241,8 @@ export interface SchemaChange {
   readonly kind: 'schema'
   /** Tables that it makes, changes or drops. */
   readonly targets: readonly TableName[]
+  /** Names that it gives them, in lower case. */
+  readonly newNames: readonly string[]
   /** An index or view that it changes or drops, on whichever shards that is. */
   readonly object: string | undefined
   readonly isView: boolean

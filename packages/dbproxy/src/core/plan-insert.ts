@@ -30,6 +30,8 @@ export type WritePlan =
   | {
       readonly kind: 'ids'
       readonly demands: readonly IdDemand[]
+      /** Then only the server knows which row an id stands for. */
+      readonly mayConflict: boolean
       /** @param ids for each demand. */
       fill(ids: readonly (readonly string[])[]): WritePlan & { kind: 'write' }
     }
@@ -83,7 +85,9 @@ export function planInsert(
       isCopy: routing.isCopy,
     }
   }
-  return demands.length === 0 ? fill([]) : { kind: 'ids', demands, fill }
+  return demands.length === 0
+    ? fill([])
+    : { kind: 'ids', demands, mayConflict: insert.mayConflict, fill }
 }
 
 interface Filled {
@@ -154,6 +158,7 @@ function unplaced(start: number, why: string, { table, type, isLoose }: Keyed): 
   const key = `${table.name}.${table.key}`
   if (why === 'null') return refuse(start, `a row without ${key} has no shard`, 'give it a value')
   if (why === 'outside') return refuse(start, `no shard takes this ${key}`, 'add it to the rule')
+  if (why === 'cut') return refuse(start, `this ${key} does not fit into its column`, 'widen that')
   if (why === 'rounded') {
     return refuse(start, `${key} may be rounded into another shard`, 'cut its fraction off')
   }

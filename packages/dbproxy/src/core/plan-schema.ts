@@ -17,6 +17,7 @@ export function shardsOfSchemaChange(
   outline: Outline,
   context: Context,
 ): readonly number[] {
+  checkRenaming(change, context)
   const all = context.shardNames.map((_, index) => index)
   const ruled = outline.tables.filter((name) => !isAtHome(tableOf(context, name)))
   const [first] = ruled
@@ -40,6 +41,17 @@ export function shardsOfSchemaChange(
   }
   const reason = `${first.name} is not on the same shards as another table of the statement`
   throw refuse(first.start, reason, 'name one table at a time, and no foreign key between them')
+}
+
+function checkRenaming({ targets: [old], newNames }: SchemaChange, context: Context): void {
+  const tables = old && [tableOf(context, old), ...newNames.map((name) => context.layout.get(name))]
+  if (new Set(tables?.map((table) => (isAtHome(table) ? '' : table!.distribution))).size <= 1)
+    return
+  throw refuse(
+    old!.start,
+    'under the new name its rows would be looked for elsewhere',
+    'give both names the same rule',
+  )
 }
 
 /** Words of a text that may be names, in lower case. */

@@ -73,6 +73,13 @@ function spreadOf(routing: Routing, { outline, read, context }: Execution): read
     const reason = `${query.oddity} works within one shard only`
     throw refuse(query.start, reason, 'give all of its tables the same key, or ask in parts')
   }
+  if (routing.borrower !== undefined) {
+    throw refuse(
+      routing.borrower.start,
+      'a subquery aggregates columns of the query around it',
+      'move the aggregate out',
+    )
+  }
   if (anchor === undefined) {
     const { table, name, start } = stray
     if (table?.kind === 'sharded') {

@@ -7,7 +7,16 @@ import { isVolatile, tableOf, type Context } from './context.ts'
 import type { Table } from './layout.ts'
 import { intersect, narrowAll, placeWritten } from './narrow.ts'
 import type { Keyed, ReadOperand, Shards } from './narrow.ts'
-import type { Change, Condition, Insert, InsertRow, Operand, Outline, Term } from './outline.ts'
+import type {
+  Change,
+  Condition,
+  Insert,
+  InsertRow,
+  Operand,
+  Outline,
+  Query,
+  Term,
+} from './outline.ts'
 import { leadersOf, UseFinder, type Analysis, type Use } from './uses.ts'
 
 /** A key that the statement stores. */
@@ -21,6 +30,7 @@ export interface Routing {
   readonly uses: readonly Use[]
   /** Of its query, if it has one. */
   readonly analysis: Analysis | undefined
+  readonly borrower: Query | undefined
   /** Those that a table on one shard demands. */
   readonly fixed: readonly number[]
   readonly narrowed: readonly {
@@ -59,11 +69,15 @@ export function routeStatement(
   const { uses } = finder
   if (found !== noRows) checkAllSeen(outline, finder, context)
   const isCopy = found.isCopy === true && context.shardNames.length > 1
+  // Who locks copies must meet all others who do.
+  const isLockedCopy =
+    body.kind === 'select' && body.locks && uses.every(({ table }) => table?.kind === 'everywhere')
   if (isCopy) checkCopy(outline, uses, context)
   return {
     uses,
     analysis: found.analysis,
-    fixed: [...new Set(uses.flatMap(({ table }) => fixedShardsOf(table)))],
+    fixed: [...new Set(uses.flatMap(({ table }) => fixedShardsOf(table, isLockedCopy)))],
+    borrower: finder.borrower,
     narrowed: uses
       .filter(({ table }) => table?.kind === 'sharded')
       .filter((use) => body.kind !== 'insert' || use.start !== body.table.start)
@@ -89,8 +103,8 @@ function checkAllSeen({ tables }: Outline, { uses, withNames }: UseFinder, conte
   throw refuse(unseen.start, `it is not clear what ${unseen.name} is used for here`, 'leave it out')
 }
 
-function fixedShardsOf(table: Table | undefined): readonly number[] {
-  return table === undefined ? [0] : table.kind === 'single' ? table.shards : []
+function fixedShardsOf(table: Table | undefined, isLockedCopy: boolean): readonly number[] {
+  return table === undefined || isLockedCopy ? [0] : table.kind === 'single' ? table.shards : []
 }
 
 function partsOf(filter: Condition): readonly Condition[] {
@@ -104,6 +118,7 @@ export function keyedOf(table: Table, context: Context): Keyed {
     type: table.type,
     isLoose: facts?.isKeyLoose ?? false,
     dropsOffset: context.grammar.name === 'postgres',
+    keyBounds: facts?.keyBounds,
     keyDecimals: facts?.keyDecimals ?? 6,
   }
 }
@@ -156,9 +171,14 @@ function routeChange(change: Change, finder: UseFinder, context: Context): Parti
   for (const { table, start } of change.assignments.length === 0 ? [] : copies) {
     const isSet = (name: string): boolean =>
       change.assignments.some((one) => one.column.column === name)
+    // Such as DEFAULT.
+    const isDrawn = (name: string): boolean =>
+      change.assignments.some(({ column, value }) => column.column === name && !value.operand)
     const stamped = context
       .factsOf(table!)
-      ?.columns.find((one) => one.isStamped && !isSet(one.name))
+      ?.columns.find(
+        (one) => (one.isStamped && !isSet(one.name)) || (one.isVolatile && isDrawn(one.name)),
+      )
     if (stamped !== undefined) throw differs(start, `the column ${stamped.name}`)
   }
   if (copies[0] !== undefined && change.query.hasLimit) throw differs(copies[0].start, 'LIMIT')
@@ -167,7 +187,9 @@ function routeChange(change: Change, finder: UseFinder, context: Context): Parti
 
 /** The columns of an INSERT, in its order. */
 export function columnsOf(insert: Insert, table: Table, context: Context): readonly string[] {
-  const columns = insert.columns ?? context.factsOf(table)?.columns.map(({ name }) => name)
+  const facts = context.factsOf(table)
+  const columns =
+    insert.columns ?? (facts?.isOrderKnown ? facts.columns.map(({ name }) => name) : undefined)
   if (columns !== undefined) return columns
   throw refuse(insert.table.start, `the columns of ${table.name} are not known`, 'list them')
 }
@@ -209,7 +231,11 @@ function routeInsert(insert: Insert, finder: UseFinder, context: Context): Parti
     const isLeft = (column: string): boolean =>
       !filled.includes(column) &&
       valuesOf(column).some((one) => one?.isDefault ?? one === undefined)
-    const column = context.factsOf(table)?.columns.find((one) => one.isVolatile && isLeft(one.name))
+    const column = context
+      .factsOf(table)
+      ?.columns.find(
+        (one) => (one.isVolatile && isLeft(one.name)) || (one.isStamped && insert.mayConflict),
+      )
     if (column !== undefined) throw differs(start, `the default of ${column.name}`)
     return { ...found, isCopy: true }
   }
@@ -249,6 +275,12 @@ export function movesRow(start: number, { key, name }: Table): Error {
 function checkCopy(outline: Outline, uses: readonly Use[], context: Context): void {
   const other = uses.find(({ table }) => table?.kind !== 'everywhere')
   if (other !== undefined) throw differs(other.start, `the table ${other.name}`)
+  const { body } = outline
+  const values = body.kind === 'insert' ? body.rows.flatMap((row) => row.values) : []
+  const terms = body.kind === 'change' ? body.assignments.map(({ value }) => value) : values
+  const now = terms.find(({ operand }) => operand?.kind === 'string' && /^now$/i.test(operand.text))
+  if (now !== undefined && context.grammar.name === 'postgres')
+    throw differs(now.operand!.start, "'now'")
   const call = outline.calls.find(({ name }) => isVolatile(context, name))
   if (call !== undefined) throw differs(call.start, `${call.name}()`)
 }

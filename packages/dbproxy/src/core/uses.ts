@@ -66,6 +66,8 @@ export class UseFinder {
   readonly uses: Use[] = []
   /** Names that have turned out to be of a WITH. */
   readonly withNames = new Set<string>()
+  /** A subquery with an aggregate of outer columns, which makes a group of the query around it. */
+  borrower: Query | undefined
   readonly #context: Context
   readonly #isZero: (term: Term) => boolean
   readonly #recursing = new Set<WithTable>()
@@ -101,8 +103,12 @@ export class UseFinder {
       const found = term.column && resolve(term.column, { ...scope, outer: undefined })
       return found?.isNullable === false ? found : undefined
     }
-    const isAggregated =
-      query.groupBy !== undefined || query.calls.some((name) => isAggregate(this.#context, name))
+    const aggregates = query.calls.filter(({ name }) => isAggregate(this.#context, name))
+    const isOwn = ({ table }: ColumnName): boolean =>
+      bindings.some(({ alias }) => alias === (table ?? alias))
+    if (aggregates.some(({ columns }) => columns.length > 0 && !columns.some(isOwn)))
+      this.borrower ??= query
+    const isAggregated = query.groupBy !== undefined || aggregates.length > 0
     const isLocal = isWithinKeys(query, isAggregated, bindings, keyOf)
     const isWhole = !query.hasLimit && (query.offset === undefined || this.#isZero(query.offset))
     const isOpen = isLocal && isWhole && query.oddity === undefined

@@ -46,7 +46,7 @@ export class Catalog {
   /** Resolves when `definitions` are known. */
   load(): Promise<void> {
     if (this.#loading !== undefined) return this.#loading
-    const loading: Promise<void> = this.#readDefinitions().then(
+    const loading: Promise<void> = this.readDefinitions().then(
       (definitions) => {
         if (this.#loading !== loading) return this.load()
         this.definitions = definitions
@@ -85,13 +85,16 @@ export class Catalog {
 
   /** What is known holds meanwhile, so that a shard that is down holds up no other. */
   refreshIfDue(): void {
-    if (this.#clock.monotonic() < this.#refreshAt) return
+    const lateMs = this.#clock.monotonic() - this.#refreshAt
+    if (lateMs < 0) return
+    // After a rest it is too old even for one statement.
+    if (lateMs > refreshMs) return this.forget()
     this.#refreshAt = this.#clock.monotonic() + refreshMs
     void this.#refresh(this.#facts).catch(() => {})
   }
 
   async #refresh(facts: Map<Table, TableFacts>): Promise<void> {
-    const definitions = await this.#readDefinitions()
+    const definitions = await this.readDefinitions()
     if (facts !== this.#facts) return
     this.definitions = {
       ...definitions,
@@ -124,10 +127,12 @@ export class Catalog {
     throw failure
   }
 
-  async #readDefinitions(): Promise<Definitions> {
-    let isHome = false
+  /** @param run as for {@link readTable}, on the first shard. */
+  async readDefinitions(run?: RunSql): Promise<Definitions> {
+    let isHome = true
     const all = this.#shards.map((_, index) => index)
-    const rows = await this.#askAny(all, this.#dialect.definitionsSql, (is) => (isHome = is))
+    const { definitionsSql: sql } = this.#dialect
+    const rows = await (run?.(sql) ?? this.#askAny(all, sql, (is) => (isHome = is)))
     const namesOf = (kind: string): string[] =>
       rows.flatMap((row) => (row[0] === kind ? row[1]! : []))
     const setOf = (kind: string): Set<string> =>
@@ -161,7 +166,10 @@ function findHiding(rows: Rows, { to, from }: CompiledRules): Map<string, string
       const table = ruled.find(
         ([one, { kind }]) => words.has(one) && (writes || kind !== 'everywhere'),
       )
-      const found = table?.[0] ?? [...hiding].find(([other]) => words.has(other))?.[1]
+      const found =
+        table?.[0] ??
+        (words.has('set_config') ? 'set_config' : undefined) ??
+        [...hiding].find(([other]) => words.has(other))?.[1]
       if (found !== undefined || isUnseen)
         hiding.set(name, found ?? 'tables that this user may not see')
     }
@@ -179,13 +187,17 @@ function factsOf(table: Table, rows: Rows): TableFacts {
     )
   }
   for (const column of Object.keys(table.ids)) find(column)
-  const [, type, decimals, isLoose] = table.key === undefined ? [] : find(table.key)
+  const key = table.key === undefined ? [] : find(table.key)
+  const [, type, decimals, isLoose] = key
+  const [low, high] = key.slice(8).map((bound) => (bound === null ? undefined : BigInt(bound)))
   if (type !== undefined && type !== table.type && !(type === 'text' && table.type === 'uuid')) {
     const sentence = `${table.name}.${table.key} is of the type ${type}, but its rule says ${table.type}`
     throw dbproxyError('SETTEE_DBPROXY_BAD_RULES', sentence)
   }
   return {
     isKeyLoose: isLoose === '1',
+    isOrderKnown: rows[0]![7] === '1',
+    keyBounds: high === undefined ? undefined : [low!, high],
     keyDecimals: Number(decimals ?? 6),
     columns: rows.map((row) => ({
       name: row[0]!.toLowerCase(),

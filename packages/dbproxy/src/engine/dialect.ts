@@ -24,7 +24,7 @@ export interface Dialect extends Grammar {
   readonly mode: { readonly sql: string; readonly matters: RegExp } | undefined
   /** Rows of kind (`view`, `routine`, `volatile`, `aggregate`, `database`), name and source. */
   readonly definitionsSql: string
-  /** Rows of name, kind of key, decimals, and 1 or 0 for: loose, counted, volatile, stamped. */
+  /** Rows of name, kind of key, decimals, 1 or 0 for loose, counted, volatile, stamped and order known, and MySQL's bounds. */
   columnsSql(table: string): string
   /** A row if there is a table, view or index of this name. */
   existsSql(name: string): string

@@ -2,7 +2,6 @@
 import { checkOptionNames, numberOptions, systemClock, type OptionNames } from '@settee/kit'
 import { createParseCache } from '@settee/sql/mysql'
 import { auditListener } from '../audit/record.ts'
-import type { Context } from '../core/context.ts'
 import { compileRules, type CompiledRules } from '../core/layout.ts'
 import { badOption } from '../errors.ts'
 import { openIds } from '../ids/ids.ts'
@@ -11,7 +10,7 @@ import { openShard } from '../shards/shard.ts'
 import { Catalog } from './catalog.ts'
 import type { Dialect, Parsed } from './dialect.ts'
 import { limitTable, type EngineOptions, type Limits } from './options.ts'
-import type { Ids, MoveWatch, Shard, Side } from './parts.ts'
+import type { Ids, MoveWatch, Shard } from './parts.ts'
 import type { Door, Link, Session } from './ports.ts'
 import { ShardedSession } from './session.ts'
 import { Shortcuts } from './shortcuts.ts'
@@ -87,17 +86,6 @@ export class Engine {
     if (isControl && this.dialect.mode?.matters.test(text) !== true)
       this.#controls.set(text, parsed, 1000)
     return parsed
-  }
-
-  contextOf(side: Side): Context {
-    const { rules, catalog } = this
-    return {
-      grammar: this.dialect,
-      layout: rules[side]!,
-      shardNames: rules.shards,
-      definitions: catalog.definitions,
-      factsOf: catalog.factsOf,
-    }
   }
 
   /** The pools stay open. */

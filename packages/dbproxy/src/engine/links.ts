@@ -1,6 +1,6 @@
 /** The connections of one session, and the settings that make them alike. */
 import { isSetteeError, messageOf } from '@settee/kit'
-import { dbproxyError } from '../errors.ts'
+import { dbproxyError, rolledBack } from '../errors.ts'
 import type { Engine } from './engine.ts'
 import type { LocalWork } from './parts.ts'
 import type { Cell, Door, Link, LinkReader, LinkRow, Server, Statement } from './ports.ts'
@@ -168,7 +168,11 @@ export async function ask(
   text: string,
   values: readonly unknown[] = [],
 ): Promise<(readonly Cell[])[]> {
-  const rows = await readAll(await held.link.open({ text, values }, undefined), Infinity)
+  const reader = await held.link.open({ text, values }, undefined)
+  const rows = await readAll(reader, Infinity)
+  if (text === 'COMMIT' && reader.summary.command === 'ROLLBACK') {
+    throw rolledBack(`a statement has failed on ${held.server.name}`)
+  }
   return rows.map(({ hidden }) => hidden)
 }
 
@@ -203,6 +207,15 @@ export function tooLarge(what: string, wayOut: string): Error {
 
 /** Rejects only when all have ended, so that no link is still busy. */
 export async function settleAll<Value>(promises: readonly Promise<Value>[]): Promise<Value[]> {
-  await Promise.allSettled(promises)
+  const errors = (await Promise.allSettled(promises)).flatMap((one): unknown[] =>
+    'reason' in one ? [one.reason] : [],
+  )
+  if (errors.length > 0) throw errors.find(endsTransaction) ?? errors[0]
   return Promise.all(promises)
+}
+
+/** MySQL's errors that take the whole transaction back: a deadlock, and a changed row under a snapshot. */
+export function endsTransaction(error: unknown): boolean {
+  const errno = (error as { readonly errno?: number } | undefined)?.errno
+  return errno === 1213 || errno === 1020
 }

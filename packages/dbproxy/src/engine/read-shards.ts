@@ -7,6 +7,7 @@ import type { Engine } from './engine.ts'
 import { readAll, settleAll, sizeOf, tooLarge, type Held, type Links } from './links.ts'
 import { checkSortable, exposedOf, Merger, Sorter, type Row } from './merge.ts'
 import type { Link, LinkReader, Reader, Summary } from './ports.ts'
+import type { Transaction } from './transaction.ts'
 
 /** A statement that is under way, with its shards' links. */
 export interface Reading {
@@ -14,6 +15,7 @@ export interface Reading {
   readonly links: Links
   readonly held: readonly Held[]
   readonly form: unknown
+  readonly transaction: Transaction | undefined
 }
 
 type AnyReader = LinkReader<unknown, unknown>
@@ -22,14 +24,15 @@ const whole: Window = { offset: 0, count: Infinity }
 
 export async function readStream(
   plan: StreamPlan,
-  { engine, held, form }: Reading,
+  { engine, held, form, transaction }: Reading,
 ): Promise<Reader<unknown>> {
   const { dialect } = engine
   const readers = await openAll(held, plan.sql, {
     form,
     hiddenCount: plan.keys.length * dialect.expose.length,
   })
-  const close = (): Promise<void> => closeAll(readers)
+  const close = (isCutShort?: boolean): Promise<void> =>
+    closeAll(readers, isCutShort ? transaction : undefined)
   try {
     const merger = new Merger(readers)
     const { head, hiddenColumns } = readers[0]!
@@ -43,7 +46,7 @@ export async function readStream(
 }
 
 export async function readGathered(plan: GatherPlan, reading: Reading): Promise<Reader<unknown>> {
-  const { engine, held, form } = reading
+  const { engine, held, form, transaction } = reading
   const { dialect, limits } = engine
   const readers = await openAll(held, plan.partial, undefined)
   const columns = readers[0]!.hiddenColumns
@@ -57,7 +60,10 @@ export async function readGathered(plan: GatherPlan, reading: Reading): Promise<
     checkSortable(dialect, plan.sorted, columns)
     const merger = new Merger(readers)
     // Parts cost a connection more, but a statement of megabytes costs the server more than that.
-    const canPart = plan.groups.length > 0 && (plan.keys.length === 0 || plan.count < Infinity)
+    const canPart =
+      plan.groups.length > 0 &&
+      transaction?.isPlain !== false &&
+      (plan.keys.length === 0 || plan.count < Infinity)
     const rows = await merger.takeAll(limits.maxMergeBytes / (canPart ? 8 : 1))
     if (rows !== undefined) {
       await closeAll(readers)
@@ -66,7 +72,7 @@ export async function readGathered(plan: GatherPlan, reading: Reading): Promise<
         last.head,
         whole,
         () => last.read(),
-        () => last.close(),
+        (isCutShort) => closeAll([last], isCutShort ? transaction : undefined),
       )
     }
     if (!canPart) {
@@ -90,13 +96,14 @@ export async function readGathered(plan: GatherPlan, reading: Reading): Promise<
 /** Whole groups are finished a part at a time, on one more link, since the others are still sending. */
 async function readInParts(
   plan: GatherPlan,
-  { engine, links, held, form }: Reading,
+  { engine, links, held, form, transaction }: Reading,
   nextPart: () => Promise<Sql | undefined>,
   readers: readonly AnyReader[],
 ): Promise<Reader<unknown>> {
   const { dialect, limits } = engine
   const spare = await links.open(held[0]!.shard, held[0]!.server)
-  const close = (): Promise<void> => closeAll(readers).finally(() => links.drop(spare))
+  const close = (isCutShort?: boolean): Promise<void> =>
+    closeAll(readers, isCutShort ? transaction : undefined).finally(() => links.drop(spare))
   let last: AnyReader | undefined
   const next = async (): Promise<readonly Row[]> => {
     for (let sql = await nextPart(); sql !== undefined; sql = await nextPart()) {
@@ -152,8 +159,18 @@ function isAlike(one: AnyReader, other: AnyReader): boolean {
   return one.signature === other.signature
 }
 
-async function closeAll(readers: readonly AnyReader[]): Promise<void> {
-  await Promise.all(readers.map((reader) => reader.close()))
+/** @param transaction hears of an error behind the rows that were wanted: it may have ended a shard's part. */
+async function closeAll(readers: readonly AnyReader[], transaction?: Transaction): Promise<void> {
+  const closing = readers.map(async (reader) => {
+    try {
+      for (let isDone = transaction === undefined; !isDone;)
+        isDone = (await reader.read()).length === 0
+    } catch (error) {
+      transaction!.unseen ??= error
+    }
+    await reader.close()
+  })
+  await Promise.all(closing)
 }
 
 /** Applies OFFSET and LIMIT, and frees the links at the end. */
@@ -161,11 +178,12 @@ function windowed(
   head: unknown,
   { offset, count }: Window,
   next: () => Promise<readonly Row[]>,
-  closeLinks: () => Promise<void>,
+  closeLinks: (isCutShort: boolean) => Promise<void>,
 ): Reader<unknown> {
   let seen = 0
   let closing: Promise<void> | undefined
-  const close = (): Promise<void> => (closing ??= closeLinks())
+  let hasFailed = false
+  const close = (): Promise<void> => (closing ??= closeLinks(!hasFailed))
   return {
     head,
     close,
@@ -174,7 +192,9 @@ function windowed(
     },
     async read() {
       while (closing === undefined && seen < offset + count) {
+        hasFailed = true
         const rows = await next()
+        hasFailed = false
         if (rows.length === 0) break
         const wanted = rows.slice(Math.max(0, offset - seen), offset + count - seen)
         seen += rows.length

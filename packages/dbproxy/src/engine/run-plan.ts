@@ -54,7 +54,8 @@ export async function runPlan(
   const held: Held[] = []
   for (const shard of select.shards) held.push(await session.acquire(shard, traits))
   session.last = undefined
-  const from = { engine: session.engine, links: session.links, held, form: call.form }
+  const { engine, links, transaction } = session
+  const from = { engine, links, transaction, held, form: call.form }
   const reader = select.kind === 'stream' ? readStream(select, from) : readGathered(select, from)
   return { kind: 'read', reader: await reader }
 }
@@ -71,7 +72,10 @@ export async function pass(
   }
   const held = (session.last = await session.acquire(shard, traits))
   session.verdict = traits.isWrite && (session.transaction?.writerCount ?? 0) > 1 ? 'cross' : 'one'
-  if (traits.mayCount) session.lastInsert = shard
+  if (traits.mayCount) {
+    await session.tellLastId(shard)
+    session.lastInsert = shard
+  }
   return { kind: 'pass', link: held.link }
 }
 
@@ -105,7 +109,7 @@ export async function write(
     if ((transaction?.writerCount ?? 0) > 1) session.verdict = 'cross'
     if (isOwn) await session.end(true)
     if (needsOne && (isOwn || shards.length > 1)) session.last = undefined
-    session.lastInsert = insertId ?? session.lastInsert
+    if (plan.kind === 'ids') session.noteInsert(reader.summary)
     return { kind: 'read', reader }
   } catch (error) {
     if (isOwn) await session.end(false)
@@ -122,7 +126,7 @@ async function fillIds(
     plan.demands.map(({ kind, table, column, rows }) => ids.take(kind, table, column, rows.length)),
   )
   const numbered = plan.demands.findIndex(({ kind }) => kind !== 'uuidv7')
-  return { ...plan.fill(taken), insertId: taken[numbered]?.[0] }
+  return { ...plan.fill(taken), insertId: plan.mayConflict ? undefined : taken[numbered]?.[0] }
 }
 
 function onlyOn(shard: number, sql: Sql): WritePlan {

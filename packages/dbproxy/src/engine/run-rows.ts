@@ -82,13 +82,14 @@ function withoutDatabase(outline: Outline, call: AnyCall, context: Context): Any
 
 /** `isLasting`: what follows from it holds for other sessions and later statements too. */
 async function contextOf(
-  { engine, transaction }: SessionState,
+  session: SessionState,
   outline: Outline,
   side: Side,
 ): Promise<{ context: Context; isLasting: boolean }> {
+  const { engine, transaction } = session
   const { catalog } = engine
   const { version } = catalog
-  const base = engine.contextOf(side)
+  const base = session.contextOf(side)
   const facts = new Map<Table, TableFacts | undefined>()
   const isOwn = transaction?.hasChangedSchema === true
   for (const name of outline.body.kind === 'schema' ? [] : outline.tables) {
@@ -113,7 +114,9 @@ function traitsOf(
   const isWrite =
     body.kind !== 'select' || calls.some(({ name }) => context.definitions.volatile.has(name))
   const mayCount =
-    body.kind === 'insert' && (tableOf(context, body.table)?.kind ?? 'single') === 'single'
+    context.grammar.name === 'mysql' &&
+    body.kind === 'insert' &&
+    (tableOf(context, body.table)?.kind ?? 'single') === 'single'
   return { isWrite, isPlainRead: !isWrite && !body.locks && !isStateful, mayCount }
 }
 
@@ -127,7 +130,7 @@ async function runStateful(
   const { variables, calls } = outline
   const hasVariables = variables === 'sets' || (variables === 'reads' && session.hasOwnVariables)
   const call = calls.find(
-    ({ name }) => context.grammar.stateful.test(name) && /val$|_(?:un)?lock/.test(name),
+    ({ name }) => context.grammar.stateful.test(name) && /val$|_(?:un)?lock|config/.test(name),
   )
   if ((hasVariables || call !== undefined) && isRuled(outline, context)) {
     const what = call === undefined ? 'its variables' : `what ${call.name}() works with`
@@ -139,7 +142,11 @@ async function runStateful(
   }
   session.hasOwnVariables ||= hasVariables
   const shard = plan.kind === 'one' ? Math.max(plan.shard, 0) : undefined
-  if (calls.some(({ name }) => name === 'last_insert_id')) await tellLastId(session, shard)
+  if (calls.some(({ name }) => name === 'last_insert_id')) {
+    for (const one of shard === undefined ? session.engine.shards.keys() : [shard])
+      await session.tellLastId(one)
+    session.lastInsert = shard ?? session.lastInsert
+  }
   const outcome = await runPlan(
     session,
     shard === undefined ? plan : { kind: 'one', shard },
@@ -147,18 +154,4 @@ async function runStateful(
   )
   if (hasVariables || /(?<!xact)_lock/.test(call?.name ?? '')) session.pin()
   return outcome
-}
-
-/** @param shard undefined for all. */
-async function tellLastId(
-  { lastInsert, links, engine }: SessionState,
-  shard: number | undefined,
-): Promise<void> {
-  if (lastInsert === shard) return
-  const knower = typeof lastInsert === 'number' ? await links.primary(lastInsert) : undefined
-  const id =
-    knower === undefined ? lastInsert : (await ask(knower, 'SELECT LAST_INSERT_ID()'))[0]![0]!
-  for (const one of shard === undefined ? engine.shards.keys() : [shard]) {
-    await ask(await links.primary(one), `DO LAST_INSERT_ID(${id})`)
-  }
 }

@@ -25,7 +25,7 @@ export async function changeSchema(
   }
   const having = object === undefined ? [] : await shardsHaving(session, object)
   const shards =
-    having.length > 0 ? having : shardsOfSchemaChange(change, outline, engine.contextOf('to'))
+    having.length > 0 ? having : shardsOfSchemaChange(change, outline, session.contextOf('to'))
   if (engine.dialect.name === 'mysql' && !isTemporary) await session.end(true)
   const { transaction } = session
   // The proof of a global transaction cannot go into a table that it has yet to make.
@@ -34,12 +34,15 @@ export async function changeSchema(
     if (transaction === undefined && !(isAtomic && shards.length > 1)) {
       return await changeEach(session, shards, call)
     }
-    if (transaction !== undefined && !isTemporary) transaction.hasChangedSchema = true
+    if (transaction !== undefined && engine.dialect.name === 'postgres') {
+      transaction.hasChangedSchema = true
+      transaction.definitions = undefined
+    }
     const parts = shards.map((shard) => ({ shard, sql: call }))
     return await write(session, { kind: 'write', parts, isCopy: true }, call)
   } finally {
     if (isTemporary) session.pin()
-    else engine.catalog.forget()
+    else if (transaction === undefined) engine.catalog.forget()
   }
 }
 

@@ -3,23 +3,22 @@
  * what to them. Statements about rows go on to statements.ts.
  */
 import { currentContext, isSetteeError } from '@settee/kit'
+import type { Context } from '../core/context.ts'
 import type { Control, Outline, Setting } from '../core/outline.ts'
 import { anyShard } from '../core/routing.ts'
-import { dbproxyError } from '../errors.ts'
+import { dbproxyError, rolledBack } from '../errors.ts'
 import type { Parsed } from './dialect.ts'
 import type { Engine } from './engine.ts'
-import { ask, Links, readAll, type Held } from './links.ts'
+import { ask, endsTransaction, Links, readAll, type Held } from './links.ts'
 import type { Finding } from './options.ts'
 import type { Side } from './parts.ts'
-import type { Call, Door, Link, Reader, Session } from './ports.ts'
+import type { Call, Door, Link, Reader, Session, Summary } from './ports.ts'
 import { answered } from './read-shards.ts'
 import type { AnyOutcome } from './run-plan.ts'
-import type { Traits } from './shortcuts.ts'
+import type { Shortcut, Traits } from './shortcuts.ts'
 import { runStatement, shardToDescribe } from './statements.ts'
-import { rolledBack, Transaction, type Begin, type Step } from './transaction.ts'
+import { Transaction, type Begin, type Step } from './transaction.ts'
 
-/** MySQL's errors that take the whole transaction back: a deadlock, and a changed row under a snapshot. */
-const endingErrnos = new Set([1213, 1020])
 const commands = { savepoint: 'SAVEPOINT', release: 'RELEASE', back: 'ROLLBACK' } as const
 
 export class ShardedSession implements Session<unknown, unknown, unknown, Link> {
@@ -120,9 +119,8 @@ export class SessionState {
 
   route(text: string, values: readonly unknown[]): Link | undefined {
     const { engine, transaction } = this
-    if (this.isElsewhere || this.ending !== undefined || engine.onStatement !== undefined)
-      return undefined
-    const found = engine.shortcuts.find(text)
+    if (this.ending !== undefined || engine.onStatement !== undefined) return undefined
+    const found = this.shortcutOf(text)
     if (found === undefined) return undefined
     if (found.isMoving) {
       const side = engine.watch!.side(transaction?.side !== undefined)
@@ -135,13 +133,53 @@ export class SessionState {
         ? undefined
         : this.links.primaries[shard === anyShard ? this.nearest : shard]
     if (held === undefined || held.link.isClosed || !this.#isReady(held, found)) return undefined
-    if (found.mayCount) this.lastInsert = held.shard
     this.last = held
     return held.link
   }
 
-  #isReady(held: Held, { isWrite, isPlainRead }: Traits): boolean {
+  shortcutOf(text: string): Shortcut | undefined {
+    const isApart = this.isElsewhere || this.transaction?.hasChangedSchema === true
+    return isApart ? undefined : this.engine.shortcuts.find(text)
+  }
+
+  /** Before {@link contextOf}. */
+  async loadDefinitions(): Promise<void> {
+    const { transaction, engine } = this
+    if (transaction?.hasChangedSchema !== true) return engine.catalog.load()
+    const held = await transaction.join(0, false)
+    transaction.definitions ??= await engine.catalog.readDefinitions((sql) => ask(held, sql))
+  }
+
+  contextOf(side: Side): Context {
+    const { rules, catalog, dialect: grammar } = this.engine
+    const definitions = this.transaction?.definitions ?? catalog.definitions
+    return {
+      grammar,
+      layout: rules[side]!,
+      shardNames: rules.shards,
+      definitions,
+      factsOf: catalog.factsOf,
+    }
+  }
+
+  /** Of an INSERT whose ids were filled in. */
+  noteInsert({ insertId = '0' }: Summary): void {
+    if (insertId !== '0') this.lastInsert = insertId
+  }
+
+  /** MySQL: lets LAST_INSERT_ID() of a shard say what the client's would. */
+  async tellLastId(shard: number): Promise<void> {
+    const { lastInsert, links } = this
+    if (lastInsert === shard) return
+    const knower = typeof lastInsert === 'number' ? await links.primary(lastInsert) : undefined
+    const id =
+      knower === undefined ? lastInsert : (await ask(knower, 'SELECT LAST_INSERT_ID()'))[0]![0]!
+    await ask(await links.primary(shard), `DO LAST_INSERT_ID(${id})`)
+  }
+
+  #isReady(held: Held, { isWrite, isPlainRead, mayCount }: Traits): boolean {
     const { transaction } = this
+    if (mayCount && this.lastInsert !== held.shard) return false
     if (transaction !== undefined) {
       const isLimited = held.hasLockWait || isPlainRead || transaction.members.length === 1
       return (
@@ -239,10 +277,7 @@ export class SessionState {
     if (last?.link.isClosed === true) engine.shards[last.shard]!.suspect(last.server)
     if (transaction === undefined) return
     if (engine.dialect.name === 'postgres') transaction.isFailed = true
-    else if (
-      endingErrnos.has((error as { errno?: number } | undefined)?.errno ?? 0) ||
-      isSetteeError(error, 'SETTEE_DBPROXY_MOVING')
-    ) {
+    else if (endsTransaction(error) || isSetteeError(error, 'SETTEE_DBPROXY_MOVING')) {
       this.transaction = undefined
       // Not before the door has finished with the answer.
       const ending = new Promise(setImmediate).then(() => transaction.rollback())

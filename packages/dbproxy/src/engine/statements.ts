@@ -48,8 +48,8 @@ export function shardToDescribe(session: SessionState, text: string): number {
 }
 
 async function run(session: SessionState, call: AnyCall): Promise<AnyOutcome> {
-  const { shortcuts, catalog } = session.engine
-  const found = session.isElsewhere ? undefined : shortcuts.find(call.text)
+  const { shortcuts } = session.engine
+  const found = session.shortcutOf(call.text)
   const shard = found && shortcuts.shardOf(found, call.values, session.door)
   if (found !== undefined && shard !== undefined) {
     session.checkUsable()
@@ -62,7 +62,7 @@ async function run(session: SessionState, call: AnyCall): Promise<AnyOutcome> {
   const body = parsed.kind === 'one' ? parsed.outline.body : undefined
   if (body?.kind === 'control') return session.control(body, call.text)
   session.checkUsable()
-  await catalog.load()
+  await session.loadDefinitions()
   if (parsed.kind === 'unreadable') return runOther(session, call, parsed.error)
   return runLast(session, parsed.outline) ?? dispatch(session, parsed.outline, call)
 }
@@ -71,7 +71,13 @@ async function run(session: SessionState, call: AnyCall): Promise<AnyOutcome> {
 function runLast({ last, engine }: SessionState, outline: Outline): AnyOutcome | undefined {
   const counts = outline.calls.find(({ name }) => name === 'row_count' || name === 'found_rows')
   if (outline.body.kind !== 'last' && counts === undefined) return undefined
-  if (last !== undefined && outline.tables.length === 0) return { kind: 'pass', link: last.link }
+  if (
+    last !== undefined &&
+    outline.tables.length === 0 &&
+    outline.variables === 'none' &&
+    outline.body.kind !== 'setting'
+  )
+    return { kind: 'pass', link: last.link }
   if (counts === undefined || engine.shards.length === 1) return undefined
   const reason = 'it asks about a statement that other shards may have answered'
   throw refuse(counts.start, reason, 'take the count from its answer')
@@ -110,7 +116,7 @@ function runSetting(
   outline: Outline,
   call: AnyCall,
 ): Promise<AnyOutcome> {
-  const context = session.engine.contextOf('to')
+  const context = session.contextOf('to')
   const differs =
     outline.tables.length > 0 ||
     (outline.variables === 'reads' && session.hasOwnVariables) ||
@@ -132,19 +138,21 @@ async function runOther(
   const { engine } = session
   const isMysql = engine.dialect.name === 'mysql'
   const sides: Side[] = engine.rules.from === undefined ? ['to'] : ['to', 'from']
-  const [ruled] = sides.flatMap((side) => findRuled(call.text, engine.contextOf(side)) ?? [])
+  const [ruled] = sides.flatMap((side) => findRuled(call.text, session.contextOf(side)) ?? [])
   const { database = '' } = engine.catalog.definitions
-  // The grammar of PostgreSQL is the server's own, which will refuse it too.
-  const willFail = unreadable !== undefined && !isMysql
   const isBeside = session.isElsewhere && !call.text.toLowerCase().includes(database.toLowerCase())
-  if (ruled !== undefined && !willFail && !isBeside) {
+  if (ruled !== undefined && !isBeside) {
+    // The grammar of PostgreSQL is the server's own.
+    if (unreadable && !isMysql)
+      throw Object.assign(unreadable, { severity: 'ERROR', code: '42601' })
     throw notUnderstood(
       ruled,
       unreadable && `a text that is not understood (${messageOf(unreadable)})`,
     )
   }
   if (isMysql && /^\s*LOCK\s/i.test(call.text)) await session.end(true)
-  const outcome = await pass(session, 0, { ...writing, mayCount: true }, call)
+  const outcome = await pass(session, 0, { ...writing, mayCount: isMysql }, call)
+  session.hasOwnVariables ||= isMysql && /@\w|^\s*CALL\b/i.test(call.text)
   const lasting = /\b(?:LISTEN|PREPARE|LOCK|TEMP|TEMPORARY|HOLD|CALL|DO|set_config)\b|_lock|@\w/i
   if (unreadable === undefined && lasting.test(call.text)) session.pin()
   return outcome

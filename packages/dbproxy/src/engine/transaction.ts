@@ -7,8 +7,9 @@
  *     inside of the app's tx.run   each is a branch of that: by at() or xa(), else prepared here
  */
 import { currentContext, isSetteeError, messageOf } from '@settee/kit'
+import type { Definitions } from '../core/context.ts'
 import type { Control } from '../core/outline.ts'
-import { dbproxyError, refuse } from '../errors.ts'
+import { dbproxyError, refuse, rolledBack } from '../errors.ts'
 import type { Engine } from './engine.ts'
 import { ask, settleAll, type Held, type KeptSetting, type Links } from './links.ts'
 import type { LocalWork, Side } from './parts.ts'
@@ -33,7 +34,11 @@ export class Transaction {
   isImplicit: boolean
   /** Nothing but a rollback may follow. */
   isFailed = false
+  /** An error that the client has not seen, because it had stopped reading. */
+  unseen: unknown
   hasChangedSchema = false
+  /** As it alone sees them, since its last change of the schema. */
+  definitions: Definitions | undefined
   /** Where it has found the moving tables. */
   side: Side | undefined
   /** Where they were when it first began on a shard: a snapshot from before a switch has old copies. */
@@ -56,6 +61,11 @@ export class Transaction {
 
   get writerCount(): number {
     return this.members.filter(({ hasWritten }) => hasWritten).length
+  }
+
+  /** Whether a connection beside it would see the same settings and tables, and wait for none of them. */
+  get isPlain(): boolean {
+    return !this.hasChangedSchema && this.#steps.every(({ savepoint }) => savepoint !== undefined)
   }
 
   /** Refuses writes to these shards if they could not commit with all others. */
@@ -149,6 +159,7 @@ export class Transaction {
     )
     if (action !== 'back') return
     this.isFailed = false
+    this.definitions = undefined
     this.#forgetLockWaits()
   }
 
@@ -165,6 +176,7 @@ export class Transaction {
   /** Whatever it throws, the transaction has ended. */
   async commit(): Promise<void> {
     try {
+      if (this.unseen !== undefined) throw rolledBack(messageOf(this.unseen), this.unseen)
       const lost = this.members.find(({ link }) => link.isClosed)
       if (lost !== undefined) throw this.#lost(lost)
       const writers = this.members.filter(({ hasWritten }) => hasWritten)
@@ -248,11 +260,6 @@ async function beginPlainly(held: Held, text: string): Promise<LocalWork> {
   await ask(held, text)
   const commit = async (): Promise<void> => void (await ask(held, 'COMMIT'))
   return { commit, prepare: commit, rollback: async () => void (await ask(held, 'ROLLBACK')) }
-}
-
-export function rolledBack(why: string, cause?: unknown): Error {
-  const sentence = `the transaction is rolled back on all shards, because ${why}; run it again`
-  return dbproxyError('SETTEE_DBPROXY_ROLLED_BACK', sentence, { cause })
 }
 
 function inDoubt(why: string, cause: unknown): Error {

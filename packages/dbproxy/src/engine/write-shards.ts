@@ -25,7 +25,8 @@ export async function writeShards(
   const { engine, form, isCopy, onUndoFailed } = writing
   const answers: { head: unknown; rows: Row[]; summary: Summary }[] = []
   const marked: Held[] = []
-  let room = engine.limits.maxMergeBytes
+  // One part may commit by itself, so that nothing must fail behind it.
+  let room = parts.length === 1 ? Infinity : engine.limits.maxMergeBytes
   try {
     for (const { shard, sql } of parts) {
       const held = await writing.acquire(shard)

@@ -20,6 +20,9 @@ const aggregates = `avg bit_and bit_or bit_xor count group_concat json_arrayagg 
 const volatile =
   'now|sysdate|rand|random_bytes|sys_guid|uuid|uuid_short|uuid_v[47]|curdate|curtime|current_[a-z]+|localtime[a-z]*|utc_[a-z]+|unix_timestamp|database'
 
+/** The largest value of a column's integer type without a sign; NULL for other types. */
+const allBits = `(~0 >> ELT(FIELD(DATA_TYPE, 'tinyint', 'smallint', 'mediumint', 'int', 'bigint'), 56, 48, 40, 32, 0))`
+
 /** Whatever the mode says of backslashes. */
 function literal(text: string): string {
   return `CONVERT(x'${Buffer.from(text).toString('hex')}' USING utf8mb4)`
@@ -73,7 +76,9 @@ export const mysqlDialect: Dialect = {
         WHEN DATA_TYPE IN ('date', 'datetime') THEN 'timestamp' WHEN DATA_TYPE = 'timestamp' THEN 'timestamptz'
         WHEN DATA_TYPE REGEXP 'char|text|enum|binary' THEN 'text' ELSE DATA_TYPE END,
       COALESCE(DATETIME_PRECISION, 6), COALESCE(COLLATION_NAME NOT LIKE '%bin', 0), EXTRA LIKE '%auto_increment%',
-      COALESCE(LOWER(COLUMN_DEFAULT) REGEXP '^current_timestamp|(^|[^a-z_])(${volatile}|nextval)[(]', 0), EXTRA LIKE '%on update%'
+      COALESCE(LOWER(COLUMN_DEFAULT) REGEXP '^current_timestamp|(^|[^a-z_])(${volatile}|nextval)[(]', 0), EXTRA LIKE '%on update%', 1,
+      IF(COLUMN_TYPE LIKE '%int%' AND COLUMN_TYPE NOT LIKE '%unsigned%' AND NUMERIC_SCALE = 0, -1 - CAST(${allBits} >> 1 AS SIGNED), 0),
+      COALESCE(CHARACTER_MAXIMUM_LENGTH * IF(DATA_TYPE = 'binary', 2, 1), ${allBits} >> (COLUMN_TYPE NOT LIKE '%unsigned%'))
     FROM information_schema.COLUMNS
     WHERE TABLE_SCHEMA = DATABASE() AND LOWER(TABLE_NAME) = BINARY ${literal(table.toLowerCase())} AND EXTRA NOT LIKE '%INVISIBLE%'
     ORDER BY ORDINAL_POSITION`,

@@ -51,7 +51,16 @@ function isQuery(node: AstNode): node is Ast.Query {
   return node.kind === 'query' && 'body' in node
 }
 
-function callsIn(roots: readonly (AstNode | undefined)[]): Ast.FunctionCall[] {
+function columnsIn(roots: readonly (AstNode | undefined)[]): Expression[] {
+  const columns: Expression[] = []
+  visitOwn(
+    roots,
+    (node) => node.kind === 'column' && columns.push(expressionOf(node as Ast.ColumnReference)),
+  )
+  return columns
+}
+
+export function callsIn(roots: readonly (AstNode | undefined)[]): Ast.FunctionCall[] {
   const calls: Ast.FunctionCall[] = []
   visitOwn(roots, (node) => node.kind === 'call' && calls.push(node as Ast.FunctionCall))
   return calls
@@ -147,7 +156,12 @@ export class QueryReader {
       where: this.condition(body.where?.condition),
       subqueries: [...subqueries, ...this.subqueries(own)],
       outputs,
-      calls: calls.filter(({ over }) => over === undefined).map(({ name }) => name),
+      calls: calls
+        .filter(({ over }) => over === undefined)
+        .map((call) => ({
+          name: call.name,
+          columns: columnsIn([call]).map(({ column }) => column!),
+        })),
       groupBy: isGrouped
         ? body.groupBy.items.map(({ expression }) => termOf(expression))
         : undefined,
@@ -207,12 +221,8 @@ export function clausesOf(node: Ast.Query, text: string): Clauses {
   const body = node.body as Ast.SelectBlock
   const { orderBy, limit, locking } = node
   const roots = [...body.items, body.having, orderBy]
-  const columns: Expression[] = []
   const subqueries: number[] = []
-  visitOwn(roots, (one) => {
-    if (one.kind === 'column') columns.push(expressionOf(one as Ast.ColumnReference))
-    else if (isQuery(one)) subqueries.push(one.start)
-  })
+  visitOwn(roots, (one) => isQuery(one) && subqueries.push(one.start))
   const itemsEnd = body.items.at(-1)!.end
   // FROM DUAL has no node, and no rows of shards either.
   const whereEnd = (body.where ?? body.from)?.end ?? itemsEnd
@@ -238,7 +248,7 @@ export function clausesOf(node: Ast.Query, text: string): Clauses {
     offset: limit?.offset && termOf(limit.offset),
     lock: locking[0] && { start: locking[0].start, end: locking.at(-1)!.end },
     calls: callsIn(roots).map((call) => callOf(call, text)),
-    columns,
+    columns: columnsIn(roots),
     subqueries,
     oddity: body.windows && 'WINDOW',
   }

@@ -7,10 +7,11 @@ import type { Outline, Range, SchemaChange, Setting, Source, TableName } from '.
 import { wordsIn } from '../core/plan-schema.ts'
 import type { Parsed } from '../engine/dialect.ts'
 import { refuse } from '../errors.ts'
-import { clausesOf, expressionOf, nameOf, QueryReader, termOf } from './outline-query.ts'
+import { callsIn, clausesOf, expressionOf, nameOf, QueryReader, termOf } from './outline-query.ts'
 
 const actions = { releaseSavepoint: 'release', rollbackToSavepoint: 'back' } as const
 const charsets = /^(?:utf8\w*|latin1|ascii|binary)$/i
+const renaming = /\bRENAME\s+(?!COLUMN\b|INDEX\b|KEY\b)(?:TO\s+|AS\s+)?(?:\S+\.)?[`"]?([^\s`",;]+)/i
 /** The server's own, whichever database is in use. */
 const serverWide = /^(?:DATABASE|SCHEMA|USER|ROLE|SERVER|TABLESPACE|EVENT)$/
 
@@ -53,6 +54,8 @@ function survey(statement: Ast.MysqlStatement | undefined): Omit<Outline, 'body'
     const node = one as Ast.Expression | Ast.Star | Ast.Into | (Ast.TableName & { kind: undefined })
     const { kind, start } = node
     if (kind === 'call' && 'hasParentheses' in node) calls.push({ name: node.name, start })
+    else if (kind === 'systemVariable' && /^(?:last_insert_id|identity)$/.test(node.name))
+      calls.push({ name: 'last_insert_id', start })
     else if (kind === 'sequenceValue') calls.push({ name: 'nextval', start })
     else if (kind === 'assign' || kind === 'variables') variables = 'sets'
     else if (kind === 'userVariable' && variables === 'none') variables = 'reads'
@@ -120,11 +123,18 @@ function schemaOf(statement: Ast.DdlStatement, text: string): Body {
   if (serverWide.test(object)) return { kind: 'other' }
   const tables = statement.tables.map(nameOf)
   const isView = object === 'VIEW'
+  const renamed = verb === 'alter' ? renaming.exec(text)?.[1] : undefined
   const creates = verb === 'create' || (isView && verb === 'alter')
   return {
     kind: 'schema',
     targets: creates || verb === 'alter' || verb === 'rename' ? tables.slice(0, 1) : tables,
     object: isView && !creates ? tables[0]?.name : undefined,
+    newNames:
+      verb === 'rename'
+        ? tables.map(({ name }) => name)
+        : renamed === undefined
+          ? []
+          : [renamed.toLowerCase()],
     isView,
     isTemporary,
     copiesRows:
@@ -199,7 +209,9 @@ function changeOf(
       from,
       where: reader.condition(where?.condition),
       subqueries: [...subqueries, ...reader.subqueries([where, orderBy, returning, ...items])],
-      hasLimit: statement.limit !== undefined,
+      hasLimit:
+        statement.limit !== undefined ||
+        callsIn([where, ...items]).some(({ name }) => name === 'rownum'),
     },
     // A server that ignores the case of names finds a target that is written otherwise.
     targets: all.filter((alias) => named.some((one) => one.toLowerCase() === alias.toLowerCase())),
@@ -260,6 +272,7 @@ function insertOf(statement: Ast.InsertStatement, reader: QueryReader): Insert {
         returning,
       ]),
     },
+    mayConflict: statement.isIgnore || onDuplicate !== undefined,
     conflict: undefined,
     overwrites: (onDuplicate?.items ?? [])
       .filter((item) => !keeps(item))

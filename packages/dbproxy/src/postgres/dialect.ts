@@ -17,6 +17,15 @@ const aggregates = `any_value array_agg avg bit_and bit_or bit_xor bool_and bool
 const volatile = 'now|random\\w*|\\w*uuid\\w*|\\w+_timestamp|current_\\w+|localtime\\w*|timeofday'
 const ofUsers = "nspname NOT IN ('pg_catalog', 'information_schema')"
 
+/** By its dependencies: to print a definition, the server would wait for whoever alters a table. */
+function namesUsedBy(oid: string, catalog: string): string {
+  return `(SELECT ' ' || coalesce(string_agg(concat_ws(' ', t.relname, f.proname), ' '), '')
+    FROM pg_catalog.pg_depend d
+      LEFT JOIN pg_catalog.pg_class t ON t.oid = refobjid AND refclassid = 'pg_class'::regclass
+      LEFT JOIN pg_catalog.pg_proc f ON f.oid = refobjid AND refclassid = 'pg_proc'::regclass
+    WHERE objid = ${oid} AND classid = '${catalog}'::regclass)`
+}
+
 function literal(text: string): string {
   return `E'${text.replaceAll(/['\\]/g, '$&$&')}'`
 }
@@ -43,26 +52,29 @@ export const postgresDialect: Dialect = {
   mode: undefined,
   definitionsSql: `
     SELECT CASE WHEN prokind = 'a' THEN 'aggregate' WHEN provolatile = 'v' THEN 'volatile' ELSE 'routine' END,
-      proname, CASE WHEN prosrc = '' AND prokind <> 'a' THEN pg_get_functiondef(p.oid) ELSE prosrc END
+      proname, prosrc || ${namesUsedBy('p.oid', 'pg_proc')}
     FROM pg_catalog.pg_proc p JOIN pg_catalog.pg_namespace n ON n.oid = pronamespace WHERE ${ofUsers}
-    UNION ALL SELECT 'view', relname, pg_get_viewdef(c.oid)
+    UNION ALL SELECT 'view', relname, ${namesUsedBy('r.oid', 'pg_rewrite')}
     FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace
+      JOIN pg_catalog.pg_rewrite r ON ev_class = c.oid
     WHERE relkind IN ('v', 'm') AND ${ofUsers}`,
   columnsSql: (table) => `
+    WITH named AS (SELECT c.oid FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace
+      WHERE lower(relname) = ${literal(table.toLowerCase())} AND relkind IN ('r', 'p', 'v', 'm', 'f') AND ${ofUsers})
     SELECT attname, CASE WHEN b.typname IN ('int2', 'int4', 'int8', 'numeric') THEN 'integer'
         WHEN b.typname = 'date' THEN 'timestamp' WHEN b.typcategory IN ('S', 'E') THEN 'text' ELSE b.typname::text END,
       CASE WHEN b.typname LIKE 'timestamp%' AND atttypmod >= 0 THEN atttypmod ELSE 6 END,
       (b.typname = 'citext' OR NOT coalesce(collisdeterministic, true))::int,
-      (attidentity <> '' OR coalesce(pg_get_expr(adbin, adrelid) ~ '^nextval', false))::int,
-      coalesce(attgenerated = '' AND pg_get_expr(adbin, adrelid) ~* ${literal(`\\m(${volatile})\\M`)}, false)::int, 0
+      (attidentity <> '' OR coalesce(pg_get_expr(adbin, adrelid) ~ 'nextval', false))::int,
+      coalesce(attgenerated = '' AND pg_get_expr(adbin, adrelid) ~* ${literal(`\\m(${volatile})\\M`)}, false)::int, 0,
+      (SELECT (count(DISTINCT ARRAY(SELECT attname FROM pg_catalog.pg_attribute
+        WHERE attrelid = named.oid AND attnum > 0 AND NOT attisdropped ORDER BY attnum)) = 1)::int FROM named)
     FROM pg_catalog.pg_attribute JOIN pg_catalog.pg_type t ON t.oid = atttypid
       JOIN pg_catalog.pg_type b ON b.oid = coalesce(nullif(t.typbasetype, 0), t.oid)
       LEFT JOIN pg_catalog.pg_collation c ON c.oid = attcollation
       LEFT JOIN pg_catalog.pg_attrdef ON adrelid = attrelid AND adnum = attnum
-    WHERE attnum > 0 AND NOT attisdropped AND attrelid = (
-      SELECT c.oid FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace
-      WHERE lower(relname) = ${literal(table.toLowerCase())} AND relkind IN ('r', 'p', 'v', 'm', 'f') AND ${ofUsers}
-      ORDER BY pg_table_is_visible(c.oid) DESC LIMIT 1)
+    WHERE attnum > 0 AND NOT attisdropped AND 
+      attrelid = (SELECT oid FROM named ORDER BY pg_table_is_visible(oid) DESC LIMIT 1)
     ORDER BY attnum`,
   existsSql: (name) => `SELECT 1 FROM pg_catalog.pg_class WHERE lower(relname) = ${literal(name)}`,
   lockWait: (ms) => ({

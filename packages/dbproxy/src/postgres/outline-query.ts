@@ -1,6 +1,6 @@
 /** Queries of PostgreSQL's tree as outlines. */
 import { among, anyRow, between, compare, emptyQuery } from '../core/outline.ts'
-import type { Condition, Operand, Output, Query, Source } from '../core/outline.ts'
+import type { ColumnName, Condition, Operand, Output, Query, Source } from '../core/outline.ts'
 import type { TableName, Term, WithTable } from '../core/outline.ts'
 import type { KeyType } from '../core/rules.ts'
 import { field, list, walk, word, words, type Fields, type Text } from './tree.ts'
@@ -150,13 +150,13 @@ export class QueryReader {
       side in node ? this.query(field(node, side)!) : [],
     )
     const outputs = list(targetList).map((item) => this.#output(field(item, 'ResTarget')!))
-    const calls: string[] = []
+    const calls: Query['calls'][number][] = []
     const windows: Term[][] = []
     walkOwn([targetList, havingClause, sortClause], (kind, call) => {
       const name = callNameOf(kind, call)
       if (name === undefined) return
       const over = windowOf(call)
-      if (over === undefined) calls.push(name)
+      if (over === undefined) calls.push({ name, columns: this.#columnsIn(call) })
       else windows.push(list(over, 'partitionClause').map((one) => this.term(one)))
     })
     const on = list(distinctClause).filter((one) => Object.keys(one).length > 0)
@@ -183,6 +183,15 @@ export class QueryReader {
       offset: 'limitOffset' in node ? this.term(field(node, 'limitOffset')) : undefined,
       oddity: oddityOf(node),
     }
+  }
+
+  #columnsIn(root: Fields): ColumnName[] {
+    const columns: ColumnName[] = []
+    walkOwn(root, (kind, node) => {
+      const { column } = kind === 'ColumnRef' ? this.term({ ColumnRef: node }) : {}
+      if (column !== undefined) columns.push(column)
+    })
+    return columns
   }
 
   /** A bare name there means an output first. */
@@ -247,13 +256,5 @@ function oddityOf(node: Fields): string | undefined {
   if (operation !== 'NONE') return operation
   if (node['limitOption'] === 'LIMIT_OPTION_WITH_TIES') return 'WITH TIES'
   if (list(node, 'groupClause').some((one) => 'GroupingSet' in one)) return 'a grouping set'
-  // Its aggregate belongs to the query around it.
-  let isBorrowed = false
-  walkOwn(node['targetList'], (kind, inner) => {
-    if (kind !== 'SelectStmt' || 'fromClause' in inner) return
-    walkOwn(inner, (one, call) => {
-      isBorrowed ||= /^(?:count|sum|avg|min|max)$/.test(callNameOf(one, call) ?? '')
-    })
-  })
-  return isBorrowed ? 'an aggregate in a subquery without FROM' : undefined
+  return undefined
 }

@@ -136,19 +136,26 @@ function settingOf(node: Fields): Body {
 function checkSetting(name: string, value: string): void {
   const allowed = {
     client_encoding: /utf-?8|unicode/i,
+    datestyle: /^(?!.*(?:sql|german|postgres))/i,
     standard_conforming_strings: /"(?:on|true)"/i,
   }[name]
   if (value === '""' || !(allowed instanceof RegExp) || allowed.test(value)) return
   throw refuse(
     0,
-    `with this ${name} statements could be read otherwise than the server does`,
+    `with this ${name} Settee could read texts otherwise than the server does`,
     'leave it as it is',
   )
 }
 
 /** `SELECT set_config(…)`, as row level security is set up. */
 function configOf(node: Fields, reader: QueryReader, { tables }: Found): Body {
-  if (tables.length > 0) return { kind: 'other' }
+  if (tables[0] !== undefined) {
+    throw refuse(
+      tables[0].start,
+      'each shard could set another value',
+      'select the value first, and pass it',
+    )
+  }
   const names: string[] = []
   walk(node, (kind, call) => {
     if (callNameOf(kind, call) !== 'set_config') return
@@ -185,6 +192,10 @@ function schemaOf(kind: string, node: Fields, { tables }: Found): SchemaChange {
     kind: 'schema',
     targets: isOfTables ? named.slice(0, namesSeveral ? undefined : 1) : [],
     object: isFound && !copiesRows ? named[0]?.name : undefined,
+    newNames:
+      kind === 'RenameStmt' && type === 'OBJECT_TABLE'
+        ? [word(node, 'newname')!.toLowerCase()]
+        : [],
     isView: kind === 'ViewStmt',
     isTemporary: JSON.stringify(node).includes('"relpersistence":"t"'),
     copiesRows,
@@ -262,6 +273,7 @@ function insertOf(node: Fields, reader: QueryReader): Insert | { kind: 'other' }
         node['returningClause'],
       ]),
     },
+    mayConflict: conflict !== undefined,
     conflict: keys.length === 0 ? undefined : keys,
     overwrites: assignmentsOf(conflict?.['targetList'], reader)
       .filter(({ column, value }) => value.column?.column !== column.column)
