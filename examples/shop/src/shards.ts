@@ -1,8 +1,8 @@
 /** `--db sharded`: the orders lie in several databases, and the order service does not notice. */
 import { defineRules } from '@settee/dbproxy'
+import { sharded, type ShardedPool } from '@settee/dbproxy/postgres'
 import type { Tx } from '@settee/tx'
 import type { Pool } from 'pg'
-import { sharded } from '@settee/dbproxy/postgres'
 
 export const rules = defineRules({
   name: 'shop',
@@ -11,6 +11,6 @@ export const rules = defineRules({
 })
 
 /** @param pools each under `at` or `xa`, in the order of the rules. */
-export function shardOrders(tx: Tx, [s0, s1, s2, s3]: readonly Pool[]): Pool {
+export function shardOrders(tx: Tx, [s0, s1, s2, s3]: readonly Pool[]): ShardedPool<Pool> {
   return sharded({ rules, pools: { s0: s0!, s1: s1!, s2: s2!, s3: s3! }, tx })
 }

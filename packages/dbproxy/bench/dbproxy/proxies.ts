@@ -82,6 +82,8 @@ export async function startShardingSphere(scene: Scene): Promise<Proxy> {
     build: { ...build, classPath: `${folder}:${build.classPath}` },
     mainClass: 'settee.bench.Proxy',
     arguments: [String(port)],
+    // Else its transaction manager writes into the checkout.
+    properties: { 'com.atomikos.icatch.log_base_dir': folder },
     ...(!quick && { jvmArguments: ['-Xms1g', '-Xmx1g'] }),
     logFile: join(build.target, 'proxy.log'),
   })
