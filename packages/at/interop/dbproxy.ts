@@ -1,16 +1,19 @@
 /**
  * `npm run interop -- dbproxy --suites DIR`: the tests of `pg` and `mysql2`, straight at their
  * database and through the proxy. No rule names their tables, so this is about the protocols.
+ * It stands here, beside what runs these suites.
  */
 import { mkdtempDisposable, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { createProxyApp } from '@settee/dbproxy/proxy'
 import type { Part, Suite } from '@settee/interop/part'
-import { runBare, type DriverSuite } from '../../at/interop/drivers/driver-suite.ts'
-import { suite as mysql2 } from '../../at/interop/drivers/mysql2-part.ts'
-import { suite as pg } from '../../at/interop/drivers/node-postgres-part.ts'
-import { createProxyApp } from '../src/proxy/app.ts'
-import { knownDifferences } from './dbproxy/known-differences.ts'
+import { runBare, type DriverSuite } from './drivers/driver-suite.ts'
+import { suite as mysql2 } from './drivers/mysql2-part.ts'
+import { suite as pg } from './drivers/node-postgres-part.ts'
+
+/** Tests that pass at the database and not through the proxy, by the beginning of their names. */
+const knownDifferences: Readonly<Record<string, string>> = {}
 
 export const runsInTurn = true
 export const timeoutMinutes = 60
