@@ -12,8 +12,16 @@ import { runBare, type DriverSuite } from './drivers/driver-suite.ts'
 import { suite as mysql2 } from './drivers/mysql2-part.ts'
 import { suite as pg } from './drivers/node-postgres-part.ts'
 
+const otherCharset = 'character sets beside utf8mb4 and latin1 are refused'
+
 /** Tests that pass at the database and not through the proxy, by the beginning of their names. */
-const knownDifferences: Readonly<Record<string, string>> = {}
+const knownDifferences: Readonly<Record<string, string>> = {
+  'connection/encoding/test-client-encodings.test.mts': otherCharset,
+  'connection/encoding/test-track-encodings.test.mts': otherCharset,
+  'regressions/test-#433.test.mts': otherCharset,
+  'connection/test-multiple-results.test.mts': 'a comment that servers execute is refused',
+  'test-pool-disconnect.test.mts': 'KILL is refused beside another statement',
+}
 
 export const runsInTurn = true
 export const timeoutMinutes = 60

@@ -20,8 +20,8 @@ export async function runMove(
   { step, say, signal }: MoveRequest,
 ): Promise<void> {
   const { dialect, pools } = await openDatabases(settings, rules)
-  const common = { dialect, rulesName: rules.name, limits: limitsOf(settings), clock: systemClock }
-  const shards = rules.shards.map((name) => openShard({ ...common, name, pools: pools[name]! }))
+  const shared = { dialect, rulesName: rules.name, limits: limitsOf(settings), clock: systemClock }
+  const shards = rules.shards.map((name) => openShard({ ...shared, name, pools: pools[name]! }))
   const options = { dialect, rules: compileRules(rules), shards, say, signal }
   try {
     if (step === 'status') say(describeStatus(await moveStatus(options)))
