@@ -6,11 +6,10 @@
  */
 import assert from 'node:assert/strict'
 import { after, before, suite, test } from 'node:test'
-import type { Finding } from '@settee/dbproxy'
+import { shardOf, type Finding } from '@settee/dbproxy'
 import { createMemoryJournal } from '@settee/journal'
 import { createTx, mysqlBarrierDdl, postgresBarrierDdl, type Tx } from '@settee/tx'
 import { createTxServer, type TxServer } from '@settee/tx/server'
-import { compileRules } from '../../packages/dbproxy/src/core/layout.ts'
 import {
   createDatabase,
   startDatabases,
@@ -140,9 +139,8 @@ async function createShards(servers: TestDatabases, kind: Kind): Promise<TestDat
     await database.query(kind === 'postgres' ? postgresBarrierDdl() : mysqlBarrierDdl())
     databases.push(database)
   }
-  const table = compileRules(rules).to.get('account')!
   for (const [index, [owner, row]] of Object.entries(rows).entries()) {
-    const database = databases[table.shardOf(owner)!]!
+    const database = databases[rules.shards.indexOf(shardOf(rules, 'account', owner)!)]!
     await database.query(`${insert} ${row}`)
     await database.query(`UPDATE account SET id = ${index + 1} WHERE owner = '${owner}'`)
   }

@@ -18,7 +18,8 @@ import type { Readable, Writable } from 'node:stream'
 
 /** The first build downloads the jars. */
 const buildTimeoutMs = 10 * 60_000
-const startTimeoutMs = 60_000
+/** A first start shares the machine with the builds of all other parts. */
+const startTimeoutMs = 180_000
 /** A request without an answer has failed, in ms. */
 const requestTimeoutMs = 60_000
 

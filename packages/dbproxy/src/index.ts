@@ -1,5 +1,5 @@
 /** Rules, and what all doors share. The pools are in `./postgres` and `./mysql`. */
-export { defineRules } from './core/layout.ts'
+export { defineRules, shardOf } from './core/layout.ts'
 export type {
   Distribution,
   IdKind,

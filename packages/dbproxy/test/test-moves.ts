@@ -2,7 +2,9 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { createManualClock, sleep, systemClock } from '@settee/kit'
+import { compileRules } from '../src/core/layout.ts'
 import { Crew } from '../src/move/fence.ts'
+import { moveTables } from '../src/move/move.ts'
 import { describeMove, leaseMs } from '../src/move/state.ts'
 import { watchMove } from '../src/move/watch.ts'
 import type { Estate } from './test-estate.ts'
@@ -35,7 +37,7 @@ export async function testMoves(estate: Estate, openBank: OpenBank): Promise<voi
   const groups = Object.entries({
     logs: [testLog, (own: Estate) => testOldSnapshot(own, openBank)],
     deaths: [testDeaths],
-    tables: [testLifeCycle, testRefusals, testTypes],
+    tables: [testLifeCycle, testRefusals, testTypes, testCopies],
   })
   const estates: Estate[] = []
   while (estates.length < groups.length) {
@@ -50,6 +52,20 @@ export async function testMoves(estate: Estate, openBank: OpenBank): Promise<voi
         for (const declare of group) declare(estates[at]!)
       })
     }
+  })
+}
+
+function testCopies(estate: Estate): void {
+  test('nothing moves to shards whose copy of a table that is everywhere lacks rows', async () => {
+    await using bed = await openBed(estate, 'joined')
+    const tables = { ...bed.rules.tables, land: { everywhere: true } }
+    const target = { ...bed.target, rules: compileRules({ ...bed.rules, tables }) }
+    const move = () => moveTables({ ...target, direction: 'forward' })
+    await bed.on(all, 'CREATE TABLE land (id int)')
+    await bed.on([0, 1], 'INSERT INTO land VALUES (1)')
+    await assert.rejects(move(), failed(/s2 needs the table land, with the same rows/))
+    await bed.on([2], 'INSERT INTO land VALUES (1)')
+    assert.equal((await move()).copied, 20)
   })
 }
 

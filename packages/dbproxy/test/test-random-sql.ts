@@ -254,14 +254,14 @@ export class RandomSql {
 
   select(): Drawn {
     return this.#pick([
-      this.#plain,
-      this.#grouped,
-      this.#grouped,
-      this.#distinct,
-      this.#joined,
-      this.#nested,
-      this.#wild,
-    ]).call(this)
+      () => this.#plain(),
+      () => this.#grouped(),
+      () => this.#grouped(),
+      () => this.#distinct(),
+      () => this.#joined(),
+      () => this.#nested(),
+      () => this.#wild(),
+    ])()
   }
 
   #plain(): Drawn {

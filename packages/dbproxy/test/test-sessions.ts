@@ -247,6 +247,15 @@ function testEdges(): void {
     assert.deepEqual(await money(), [100, 100, isKept ? 7 : 100, 100])
   })
 
+  test('addresses that are mixed up are noticed before a row is missed', async () => {
+    const { s1, s2 } = estate.urls
+    await using mixed = await openAsker(
+      { ...estate, urls: { ...estate.urls, s1: s2!, s2: s1! } },
+      { rules },
+    )
+    await fails('SELECT * FROM account WHERE id = 1', /check the addresses/, mixed)
+  })
+
   test('an aggregate of the query around a subquery is not answered shard by shard', async () => {
     await fails(
       'SELECT (SELECT sum(a.money) FROM country) FROM account a',

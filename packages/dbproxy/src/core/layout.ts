@@ -61,6 +61,19 @@ export function defineRules<const Shard extends string>(rules: Rules<Shard>): Ru
   return rules
 }
 
+/**
+ * The shard of a key, for who loads rows past Settee. Undefined when none takes it, or no rule names
+ * the table. It reads the rules anew each time.
+ * @throws SETTEE_DBPROXY_BAD_RULES.
+ */
+export function shardOf<Shard extends string>(
+  rules: Rules<Shard>,
+  table: string,
+  key: Key,
+): Shard | undefined {
+  return rules.shards[compileRules(rules).to.get(table.toLowerCase())?.shardOf(key) ?? -1]
+}
+
 /** @throws SETTEE_DBPROXY_BAD_RULES. */
 export function compileRules(given: unknown): CompiledRules {
   const rules = fieldsOf(given, 'the rules', ['name', 'shards', 'tables', '$schema'])

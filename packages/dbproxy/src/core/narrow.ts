@@ -17,7 +17,7 @@ export interface Keyed extends KeyReading {
 /** Undefined stands for all of the table's. */
 export type Shards = readonly number[] | undefined
 
-export function narrow(filter: Condition, keyed: Keyed, read: ReadOperand): Shards {
+function narrow(filter: Condition, keyed: Keyed, read: ReadOperand): Shards {
   const { kind } = filter
   if (kind === 'in') {
     return placeAll(

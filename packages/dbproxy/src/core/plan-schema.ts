@@ -72,7 +72,11 @@ export function findRuled(text: string, context: Context): Named | undefined {
 
 export function notUnderstood({ name, start }: Named, what = 'this kind of statement'): Error {
   const reason = `${what} would see ${name} on one shard only`
-  return refuse(start, reason, 'use a plain SELECT, INSERT, UPDATE or DELETE')
+  return refuse(
+    start,
+    reason,
+    'use a plain SELECT, INSERT, UPDATE or DELETE; settee dbproxy move loads a whole table',
+  )
 }
 
 /** A view or routine runs on one shard, and would see a part of a table as the whole. */

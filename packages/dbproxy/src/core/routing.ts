@@ -191,7 +191,11 @@ export function columnsOf(insert: Insert, table: Table, context: Context): reado
   const columns =
     insert.columns ?? (facts?.isOrderKnown ? facts.columns.map(({ name }) => name) : undefined)
   if (columns !== undefined) return columns
-  throw refuse(insert.table.start, `the columns of ${table.name} are not known`, 'list them')
+  throw refuse(
+    insert.table.start,
+    `the columns of ${table.name} are not known`,
+    'list them, or create the table first',
+  )
 }
 
 /** The columns that a rule gives ids, and those that each database would count up by itself. */

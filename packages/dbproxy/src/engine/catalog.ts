@@ -2,6 +2,7 @@
  * What the databases say of tables, views and routines. It is read when first needed, forgotten after
  * a change of the schema through this engine, and read again each minute for those of others.
  */
+import { setTimeout as pause } from 'node:timers/promises'
 import type { Clock } from '@settee/kit'
 import type { Definitions, TableFacts } from '../core/context.ts'
 import type { CompiledRules, Table } from '../core/layout.ts'
@@ -14,6 +15,8 @@ import type { Cell } from './ports.ts'
 type Rows = readonly (readonly Cell[])[]
 
 const refreshMs = 60_000
+const sampleCount = 40
+const sampleWaitMs = 5000
 
 export const noDefinitions: Definitions = {
   database: undefined,
@@ -64,9 +67,35 @@ export class Catalog {
   /** Undefined when there is no such table. @throws SETTEE_DBPROXY_BAD_RULES. */
   async loadTable(table: Table): Promise<TableFacts | undefined> {
     const facts = this.#facts
-    const found = facts.get(table) ?? (await this.readTable(table))
-    if (found !== undefined) facts.set(table, found)
+    if (facts.has(table)) return facts.get(table)
+    const found = await this.readTable(table)
+    if (found === undefined) return undefined
+    if (table.key !== undefined) await this.#checkPlaces(table)
+    facts.set(table, found)
     return found
+  }
+
+  /** By a sample: addresses that are mixed up, or a changed rule, would hide rows and strand new ones. */
+  async #checkPlaces(table: Table): Promise<void> {
+    const { quote } = this.#dialect
+    const sql = `SELECT ${quote(table.key!)} FROM ${quote(table.name)} LIMIT ${sampleCount}`
+    const checking = table.shards.map(async (index) => {
+      const shard = this.#shards[index]!
+      // One that is down or locked holds up no other; its own statements say so.
+      const rows = await shard
+        .ready()
+        .then(() => shard.primary.ask(sql))
+        .catch(() => [])
+      const places = rows.map(([key]) => (key === null ? index : (table.shardOf(key!) ?? index)))
+      const others = places.filter((place) => place !== index)
+      if (others.length * 4 <= rows.length) return
+      throw dbproxyError(
+        'SETTEE_DBPROXY_BAD_RULES',
+        `${shard.primary.name} has rows of ${table.name} that its rule looks for on ${this.#rules.shards[others[0]!]}; ` +
+          'check the addresses of the shards, and change a rule only by a move',
+      )
+    })
+    await Promise.race([Promise.all(checking), pause(sampleWaitMs, undefined, { ref: false })])
   }
 
   /** @param run for a transaction, which alone sees the tables that it has made. */

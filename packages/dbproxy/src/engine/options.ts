@@ -21,7 +21,10 @@ export interface EngineOptions<Pool, Shard extends string = string> {
   readonly pools: Readonly<Record<NoInfer<Shard>, ShardPools<Pool>>>
   /** With it a write to several shards is one global transaction; without, it is refused. */
   readonly tx?: TransactionHost & {
-    run<Result>(options: { name: string }, work: () => Promise<Result>): Promise<Result>
+    run<Result>(
+      options: { name: string; timeoutMs?: number },
+      work: () => Promise<Result>,
+    ): Promise<Result>
   }
   /** Longest wait for a connection to a shard, in ms. Default 10,000. */
   readonly connectTimeoutMs?: number

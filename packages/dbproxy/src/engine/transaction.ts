@@ -27,6 +27,8 @@ export interface Begin {
 export type Step = Statement & { readonly savepoint?: string; readonly lasting?: KeptSetting }
 
 const maxSteps = 10_000
+/** Longest time from COMMIT to the decision: so long rows stay locked when the process dies in between. */
+const commitTimeoutMs = 20_000
 
 export class Transaction {
   begin: Begin
@@ -208,18 +210,21 @@ export class Transaction {
   async #commitGlobally(writers: readonly Held[]): Promise<void> {
     let isPrepared = false
     try {
-      await this.#engine.tx!.run({ name: `dbproxy ${this.#engine.rules.name}` }, async () => {
-        const xid = currentContext().xid!
-        await settleAll(writers.map((held) => end(held, (work) => work.prepare(xid))))
-        isPrepared = true
-      })
+      await this.#engine.tx!.run(
+        { name: `dbproxy ${this.#engine.rules.name}`, timeoutMs: commitTimeoutMs },
+        async () => {
+          const xid = currentContext().xid!
+          await settleAll(writers.map((held) => prepare(held, xid)))
+          isPrepared = true
+        },
+      )
     } catch (cause) {
       if (isPrepared && !isSetteeError(cause, 'SETTEE_TX_ROLLED_BACK'))
         throw inDoubt(messageOf(cause), cause)
       // What a server says of a deferred constraint is the client's to hear.
       const isLost = writers.some(({ link }) => link.isClosed)
       const isPassing =
-        isLost || (isSetteeError(cause) && !/MISSING|XA_UNAVAILABLE/.test(cause.code))
+        isLost || (isSetteeError(cause) && cause.code !== 'SETTEE_DBPROXY_BAD_OPTION')
       throw isPassing ? rolledBack(messageOf(cause), cause) : cause
     }
   }
@@ -233,7 +238,7 @@ export class Transaction {
         : undefined
     for (const held of this.members.filter(({ hasWritten }) => hasWritten)) {
       const isOurs = tx !== undefined && !this.#isGoverned(held.server)
-      await end(held, (work) => (isOurs ? work.prepare(xid) : work.commit()))
+      await (isOurs ? prepare(held, xid) : end(held, (work) => work.commit()))
     }
     release?.()
   }
@@ -254,6 +259,16 @@ export class Transaction {
 async function end(held: Held, how: (work: LocalWork) => Promise<void>): Promise<void> {
   await how(held.work!)
   held.work = undefined
+}
+
+async function prepare(held: Held, xid: string): Promise<void> {
+  try {
+    await end(held, (work) => work.prepare(xid))
+  } catch (cause) {
+    if (!isSetteeError(cause) || !/BARRIER_MISSING|XA_UNAVAILABLE/.test(cause.code)) throw cause
+    const sentence = `${held.server.name} cannot commit with other shards until this is mended on that database itself: ${cause.message}`
+    throw dbproxyError('SETTEE_DBPROXY_BAD_OPTION', sentence, { cause })
+  }
 }
 
 async function beginPlainly(held: Held, text: string): Promise<LocalWork> {

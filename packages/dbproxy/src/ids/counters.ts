@@ -11,7 +11,7 @@ export type Advance = (name: string, least: bigint, count: bigint) => Promise<bi
 
 const noSuchTable = { postgres: '42P01', mysql: 1146 } as const
 
-export function sequenceDdl(dialect: DialectName): string {
+function sequenceDdl(dialect: DialectName): string {
   const [name, engine] = dialect === 'mysql' ? ['VARBINARY(600)', ' ENGINE = InnoDB'] : ['text', '']
   const columns = `name ${name} PRIMARY KEY, next_value BIGINT NOT NULL`
   return `CREATE TABLE IF NOT EXISTS settee_sequence (${columns})${engine}`

@@ -21,8 +21,8 @@ import { postgresMoves } from './postgres.ts'
 import { describeMove, hasCode, leaseMs, moveFailed, otherSide } from './state.ts'
 import { readState, shardsOf, writeState } from './state.ts'
 import type { Move, MoveState, MoveTarget } from './state.ts'
-import { checkEmpty, checkPlaces, findPlaces, install, linesOf, uninstall } from './tables.ts'
-import type { Place } from './tables.ts'
+import { checkBeside, checkEmpty, checkPlaces, findPlaces } from './tables.ts'
+import { install, linesOf, uninstall, type Place } from './tables.ts'
 
 export interface MoverOptions extends MoveTarget {
   /** Hears a sentence for each step. */
@@ -157,6 +157,7 @@ class Mover {
     }
     const places = await findPlaces(this.#move, this.#crew, this.#sql)
     checkPlaces(this.#move, places)
+    await checkBeside(this.#move, this.#crew, this.#sql, goal)
     for (const table of this.#move.tables) {
       this.#copiers.push(
         await this.#openCopier(

@@ -3,7 +3,9 @@ import type { RunSql, Side } from '../engine/parts.ts'
 import { dbproxyError } from '../errors.ts'
 import type { MoveDialect, Shape } from './dialect.ts'
 import { together, type Crew } from './fence.ts'
-import { hasCode, moveFailed, type Move, type MovingTable } from './state.ts'
+import { hasCode, moveFailed, shardsOf, type Move, type MovingTable } from './state.ts'
+
+const barrier = 'settee_barrier'
 
 /** A table on one shard. */
 export interface Place {
@@ -58,6 +60,36 @@ export function checkPlaces(move: Move, places: readonly Place[]): void {
       throw refuse(`a foreign key of ${child} points at it; drop that, or move both tables`)
     }
     if (shape.objection !== undefined) throw refuse(shape.objection)
+  }
+}
+
+/** What statements on the moved tables will need beside them: equal copies, and the proof of XA. */
+export async function checkBeside(
+  move: Move,
+  crew: Crew,
+  sql: MoveDialect,
+  goal: Side,
+): Promise<void> {
+  const copies = [...move.rules.to.values()].filter(({ kind }) => kind === 'everywhere')
+  const contentOn = async (index: number, table: string): Promise<string | undefined> => {
+    const shape = await sql.describe(crew.on(index), table)
+    if (shape === undefined || table === barrier) return shape && ''
+    const rows = await crew.on(index)(`SELECT * FROM ${shape.quoted}`)
+    return rows
+      .map((row) => JSON.stringify(row))
+      .toSorted()
+      .join()
+  }
+  const [home] = move.rules.shards
+  for (const table of [barrier, ...copies.map(({ name }) => name)]) {
+    const wanted = await contentOn(0, table)
+    for (const index of wanted === undefined ? [] : shardsOf(move, goal)) {
+      if ((await contentOn(index, table)) === wanted) continue
+      const rows = table === barrier ? '' : ', with the same rows,'
+      throw moveFailed(
+        `${move.rules.shards[index]} needs the table ${table}${rows} as ${home} has it; copy it there`,
+      )
+    }
   }
 }
 

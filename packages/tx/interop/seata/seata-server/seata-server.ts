@@ -58,14 +58,10 @@ export async function startSeataServer(options: SeataServerOptions = {}): Promis
 
   async function start(): Promise<void> {
     const output = openSync(logFile, 'a')
-    child = spawn(
-      'java',
-      argumentsOf(options, { folder, port, consolePort }),
-      {
-        cwd: folder,
-        stdio: ['ignore', output, output],
-      },
-    )
+    child = spawn('java', argumentsOf(options, { folder, port, consolePort }), {
+      cwd: folder,
+      stdio: ['ignore', output, output],
+    })
     // Told by `whenListening`, which sees that the process is gone.
     child.on('error', () => {})
     await whenListening(child, port).catch(async (error: unknown) => {
