@@ -35,7 +35,7 @@ const refusals = [
   ['INSERT INTO counted (account) VALUES (1)', 'counted', "ids: { id: 'sequence' }"],
   ['INSERT INTO account SELECT id, 1 FROM entry', 'account', 'have to travel'],
   ["INSERT INTO country (name) VALUES ('x')", 'country', 'the default of since'],
-  ['UPDATE country SET since = now()', 'now', 'copies'],
+  ['UPDATE country SET name = now()', 'now', 'copies'],
   ['ALTER TABLE account RENAME TO old', 'account', 'looked for elsewhere'],
   ['SELECT * FROM rich', 'rich', 'uses account'],
   ['CREATE TABLE kept AS SELECT * FROM account', 'account', 'on one shard only'],

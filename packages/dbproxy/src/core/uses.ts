@@ -50,7 +50,7 @@ export interface Analysis {
   /** Whether its rows can be asked for key by key. */
   readonly isOpen: boolean
   /** The source of which this is the key in every row. */
-  keyOf(term: Term): Binding | undefined
+  readonly keyOf: (term: Term) => Binding | undefined
 }
 
 interface Scope {
