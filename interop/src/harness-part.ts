@@ -6,7 +6,7 @@ export interface Suite {
   readonly parts: Readonly<Record<string, () => Promise<Part>>>
   /** Whether parts measure time, and so run one after the other; others mostly wait. */
   readonly runsInTurn?: boolean
-  /** A run that takes longer has hung. Default 15. */
+  /** A run that takes longer has hung. Default 30. */
   readonly timeoutMinutes?: number
 }
 

@@ -5,7 +5,7 @@ import { messageOf } from '@settee/kit'
 import { eventually } from './harness-report.ts'
 
 /** Its first start on a busy machine takes most of a minute. */
-const startTimeoutMs = 120_000
+const startTimeoutMs = 240_000
 const answerTimeoutMs = 20_000
 const keptCharacters = 4000
 

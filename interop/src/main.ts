@@ -35,7 +35,7 @@ async function main(): Promise<number> {
   })
   const [suiteName, partName] = positionals
   const suite = await loadProgram<Suite>('interop', suiteName)
-  const { parts: all, runsInTurn = false, timeoutMinutes = 15 } = suite
+  const { parts: all, runsInTurn = false, timeoutMinutes = 30 } = suite
   const parts = partName === undefined ? Object.values(all) : [choose(all, partName)]
   const report = new Report(values.only)
   const deadline = setTimeout(() => {

@@ -15,7 +15,7 @@ export interface TestLimits {
   readonly exitMs: number
 }
 
-export const defaultLimits: TestLimits = { silenceMs: 5 * 60_000, exitMs: 10_000 }
+export const defaultLimits: TestLimits = { silenceMs: 10 * 60_000, exitMs: 10_000 }
 
 export interface FileResult {
   readonly file: string

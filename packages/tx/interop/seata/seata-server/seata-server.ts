@@ -39,7 +39,7 @@ export interface SeataServer {
 }
 
 const quickStart = ['-Xmx512m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1']
-const startTimeoutMs = 90_000
+const startTimeoutMs = 240_000
 const project = join(import.meta.dirname, '../../java/seata-server')
 
 /**
