@@ -23,6 +23,8 @@ export const wrongPrice = 'a wrong price'
 const saleShare = 0.2
 /** While gaps are measured a purchase begins so often, in ms: a machine at its limit has its own. */
 const paceMs = 60
+/** So many purchases succeed before anybody is killed. */
+const leastConfirmed = 8
 
 export class Buying implements Target {
   readonly shop: Shop
@@ -74,7 +76,11 @@ export class Buying implements Target {
   }
 
   readonly whenThrough = async (share: number): Promise<void> => {
-    while (this.#doneCount < share * this.#options.purchases) await this.#nextDone.promise
+    const { purchases } = this.#options
+    // On a slow machine the first ones time out, and after an early kill none would succeed.
+    const isEarly = (): boolean =>
+      this.#doneCount < (this.confirmed.size < leastConfirmed ? 1 : share) * purchases
+    while (isEarly()) await this.#nextDone.promise
   }
 
   readonly kill = async (victim: Victim): Promise<void> => {

@@ -37,6 +37,7 @@ export interface NodeHarmOptions {
 const firstShare = 0.3
 const secondShare = 0.6
 const shipmentLimitMs = 120_000
+const nothingShipped = 'nothing was shipped'
 
 export async function harmAlone(target: Target): Promise<Harm> {
   const { whenThrough, kill } = target
@@ -73,7 +74,8 @@ export async function harmNodes(
 
 /** Waits until shipping has booked money and shipped parcels, and has told nobody of either. */
 async function whenWorst({ shop, signal, whenThrough }: Target, share: number): Promise<Harm> {
-  await whenInFlight(shop, signal)
+  const first = await whenInFlight(shop, signal)
+  if (first[1] === nothingShipped) return { checks: [first], counts: {} }
   const midRun = await whenMidRun(shop, signal)
   await whenThrough(share)
   return { midRun, checks: [await whenInFlight(shop, signal)], counts: {} }
@@ -85,7 +87,7 @@ async function whenInFlight(shop: Shop, signal: AbortSignal): Promise<Check> {
   const endMs = performance.now() + shipmentLimitMs
   while ((await shop.databases.query('shipping', 'SELECT 1 FROM shipments LIMIT 1')).length === 0) {
     signal.throwIfAborted()
-    if (performance.now() > endMs) return [name, 'nothing was shipped', false]
+    if (performance.now() > endMs) return [name, nothingShipped, false]
     await sleep(50)
   }
   const { lag } = await readDoubt(shop.httpUrl)

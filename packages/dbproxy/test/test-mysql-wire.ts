@@ -21,7 +21,8 @@ const range = shards.map((shard, index) =>
 )
 const byId = { key: 'id', type: 'integer', range } as const
 const words = { key: 'word', type: 'text', list: { s1: ['é€'], s2: ['a\\b'] } } as const
-const rules = { name: 'wire', shards, tables: { items: byId, kinds: byId, big: byId, words } }
+const big = { ...byId, key: 'k' }
+const rules = { name: 'wire', shards, tables: { items: byId, kinds: byId, big, words } }
 
 /** Of each type a column, and two values for it. */
 export const kinds = {
@@ -51,7 +52,8 @@ const schema = `
     ${Object.entries(kinds)
       .map(([name, [type]]) => `${name} ${type}`)
       .join()});
-  CREATE VIEW big AS SELECT seq AS id, REPEAT('x', 200) AS filler FROM seq_1_to_2500000`
+  CREATE VIEW big AS SELECT seq AS id, REPEAT('x', 200) AS filler,
+    CAST(RIGHT(DATABASE(), 1) AS SIGNED) * 100 AS k FROM seq_1_to_2500000`
 
 export interface Bed extends AsyncDisposable {
   readonly estate: Estate
