@@ -101,7 +101,7 @@ export class Catalog {
   /** @param run for a transaction, which alone sees the tables that it has made. */
   async readTable(table: Table, run?: RunSql): Promise<TableFacts | undefined> {
     const sql = this.#dialect.columnsSql(table.name)
-    const rows = await (run === undefined ? this.#askAny(table.shards, sql) : run(sql))
+    const rows = run ? await run(sql) : (await this.#askAny(table.shards, sql)).rows
     return rows.length === 0 ? undefined : factsOf(table, rows)
   }
 
@@ -137,18 +137,13 @@ export class Catalog {
     this.version++
   }
 
-  async #askAny(
-    shards: readonly number[],
-    sql: string,
-    isFirst?: (is: boolean) => void,
-  ): Promise<Rows> {
+  /** The answer of the first that gives one. */
+  async #askAny(shards: readonly number[], sql: string): Promise<{ rows: Rows; index: number }> {
     let failure: unknown
     for (const index of shards) {
       try {
         await this.#shards[index]!.ready()
-        const rows = await this.#shards[index]!.primary.ask(sql)
-        isFirst?.(index === shards[0])
-        return rows
+        return { rows: await this.#shards[index]!.primary.ask(sql), index }
       } catch (error) {
         failure ??= error
       }
@@ -158,16 +153,15 @@ export class Catalog {
 
   /** @param run as for {@link readTable}, on the first shard. */
   async readDefinitions(run?: RunSql): Promise<Definitions> {
-    let isHome = true
-    const all = this.#shards.map((_, index) => index)
+    const all = [...this.#shards.keys()]
     const { definitionsSql: sql } = this.#dialect
-    const rows = await (run?.(sql) ?? this.#askAny(all, sql, (is) => (isHome = is)))
+    const { rows, index } = run ? { rows: await run(sql), index: 0 } : await this.#askAny(all, sql)
     const namesOf = (kind: string): string[] =>
       rows.flatMap((row) => (row[0] === kind ? row[1]! : []))
     const setOf = (kind: string): Set<string> =>
       new Set(namesOf(kind).map((name) => name.toLowerCase()))
     return {
-      database: isHome ? namesOf('database')[0] : undefined,
+      database: index === 0 ? namesOf('database')[0] : undefined,
       aggregates: setOf('aggregate'),
       volatile: setOf('volatile'),
       hiding: findHiding(rows, this.#rules),
