@@ -55,7 +55,8 @@ export function runWithContext<Result>(context: RequestContext, run: () => Resul
  * has not begun. For wrappers of drivers; {@link runWithContext} is for work that is awaited.
  */
 export function callWithContext<Result>(context: RequestContext, call: () => Result): Result {
-  return storage.run(context, call)
+  // Outside of any request the store is not set, and setting it would make two frames.
+  return context === currentContext() ? call() : storage.run(context, call)
 }
 
 function begin<Result>(run: () => Result): Result {

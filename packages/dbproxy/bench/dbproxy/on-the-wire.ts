@@ -3,12 +3,17 @@ import { execFile } from 'node:child_process'
 import { mkdtempDisposable } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { createInterface } from 'node:readline'
 import { promisify } from 'node:util'
 import type { BenchOptions, Figures, Report } from '@settee/bench'
 import mysql from 'mysql2/promise'
 import type { Estate } from '../../test/test-estate.ts'
 import { startRelay, startSettee, startShardingSphere, type Proxy } from './proxies.ts'
 
+/** The same for all: the work of their compilers would count as that of a statement. */
+const warmUpSeconds = 30
+/** Of each run, not measured: its clients log in. */
+const leadSeconds = 3
 const measureSeconds = 6
 /** A run that takes longer has hung, in ms. */
 const timeoutMs = 300_000
@@ -31,11 +36,11 @@ export async function measureProxies(
     const proxy = await start({ estate, folder: folder.path, stack, quick })
     await fill(proxy, rowCount)
     for (const load of loads) {
-      const run = (threads: number, length: string) =>
-        measureRun(proxy, load, [size, `--threads=${threads}`, length, 'run'])
-      if (!quick) await run(8, `--time=${proxy.warmUpSeconds}`)
+      const run = (threads: number, seconds: number) =>
+        measureRun(proxy, load, [size, `--threads=${threads}`], quick ? 1 : leadSeconds, seconds)
+      if (!quick) await run(8, warmUpSeconds)
       for (const threads of quick ? [2] : [1, 8, 64]) {
-        const figures = await run(threads, `--time=${quick ? 1 : measureSeconds}`)
+        const figures = await run(threads, quick ? 2 : measureSeconds)
         const { system, version } = proxy
         const name = `${load}, ${threads} at once`
         report.add({ case: name, system, version, ours: start === startSettee, figures })
@@ -62,21 +67,39 @@ async function fill({ url }: Proxy, rowCount: number): Promise<void> {
   }
 }
 
-async function measureRun(proxy: Proxy, load: string, words: readonly string[]): Promise<Figures> {
-  const beforeUs = await proxy.cpuUs()
-  const said = await sysbench(proxy, load, words)
-  const spentUs = (await proxy.cpuUs()) - beforeUs
-  const [, count, perSecond] = /transactions: +(\d+) +\(([\d.]+) per sec/.exec(said) ?? []
-  if (count === undefined) throw new Error(`sysbench has told no count:\n${said}`)
+/** From the reports of sysbench for each second; only p99 is of the whole run. */
+async function measureRun(
+  proxy: Proxy,
+  load: string,
+  words: readonly string[],
+  lead: number,
+  seconds: number,
+): Promise<Figures> {
+  const marks: { count: number; cpuUs: Promise<number> }[] = []
+  const onLine = (line: string): void => {
+    const [, count] = /^\[ \d+s \].* tps: ([\d.]+)/.exec(line) ?? []
+    if (count !== undefined) marks.push({ count: Number(count), cpuUs: proxy.cpuUs() })
+  }
+  const length = [`--time=${lead + seconds + 1}`, '--report-interval=1', 'run']
+  const said = await sysbench(proxy, load, [...words, ...length], onLine)
+  const [first, ...measured] = marks.slice(lead - 1, lead + seconds)
+  const count = measured.reduce((sum, one) => sum + one.count, 0)
+  if (measured.length < seconds || count === 0) throw new Error(`sysbench has no counts:\n${said}`)
+  const spentUs = (await measured.at(-1)!.cpuUs) - (await first!.cpuUs)
   return {
-    opsPerSecond: Number(perSecond),
-    opsPerCpuSecond: (Number(count) * 1e6) / spentUs,
-    cpuUsPerOp: spentUs / Number(count),
+    opsPerSecond: count / seconds,
+    opsPerCpuSecond: (count * 1e6) / spentUs,
+    cpuUsPerOp: spentUs / count,
     p99Ms: Number(/99th percentile: +([\d.]+)/.exec(said)?.[1]),
   }
 }
 
-async function sysbench({ system, url }: Proxy, load: string, words: readonly string[]) {
+async function sysbench(
+  { system, url }: Proxy,
+  load: string,
+  words: readonly string[],
+  onLine: (line: string) => void,
+) {
   const all = [
     `oltp_${load.replace('-', '_')}`,
     `--mysql-host=${url.hostname}`,
@@ -90,7 +113,9 @@ async function sysbench({ system, url }: Proxy, load: string, words: readonly st
     ...words,
   ]
   try {
-    return (await promisify(execFile)('sysbench', all, { timeout: timeoutMs })).stdout
+    const running = promisify(execFile)('sysbench', all, { timeout: timeoutMs })
+    createInterface(running.child.stdout!).on('line', onLine)
+    return (await running).stdout
   } catch (cause) {
     const { code, stdout = '', stderr = '' } = cause as Record<string, string | undefined>
     const message =

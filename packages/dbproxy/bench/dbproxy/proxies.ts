@@ -13,7 +13,6 @@ export interface Proxy {
   readonly system: string
   readonly version: string
   readonly url: URL
-  readonly warmUpSeconds: number
   cpuUs(): Promise<number>
 }
 
@@ -54,7 +53,7 @@ export async function startSettee({ estate, folder, stack }: Scene): Promise<Pro
   stack.defer(() => child.stop())
   const { pathname } = new URL(urls[shards[0]]!)
   const url = new URL(`mysql://bench:${password}@127.0.0.1:${Number(child.ready)}${pathname}`)
-  return { system: 'settee', version, url, warmUpSeconds: 8, cpuUs: () => child.cpuUs() }
+  return { system: 'settee', version, url, cpuUs: () => child.cpuUs() }
 }
 
 export async function startRelay({ estate, stack }: Scene): Promise<Proxy> {
@@ -63,7 +62,7 @@ export async function startRelay({ estate, stack }: Scene): Promise<Proxy> {
   stack.defer(() => child.stop())
   url.port = String(child.ready)
   const system = 'byte relay, one database'
-  return { system, version: process.version, url, warmUpSeconds: 4, cpuUs: () => child.cpuUs() }
+  return { system, version: process.version, url, cpuUs: () => child.cpuUs() }
 }
 
 export async function startShardingSphere(scene: Scene): Promise<Proxy> {
@@ -93,8 +92,6 @@ export async function startShardingSphere(scene: Scene): Promise<Proxy> {
     system: 'ShardingSphere-Proxy',
     version: release,
     url: new URL(`mysql://bench:${password}@127.0.0.1:${port}/sysbench`),
-    // The work of its compiler would count as that of the proxy.
-    warmUpSeconds: 30,
     cpuUs: async () => cpuUsOf(java.pid),
   }
 }

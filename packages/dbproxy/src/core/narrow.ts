@@ -19,12 +19,7 @@ export type Shards = readonly number[] | undefined
 
 function narrow(filter: Condition, keyed: Keyed, read: ReadOperand): Shards {
   const { kind } = filter
-  if (kind === 'in') {
-    return placeAll(
-      filter.operands.map((operand) => valueOf(operand, keyed, read)),
-      keyed,
-    )
-  }
+  if (kind === 'in') return placeAll(filter.operands, keyed, read)
   if (kind === 'inArray') {
     const value = valueOf(filter.operand, keyed, read)
     const elements: unknown = typeof value === 'string' ? readArray(value) : value
@@ -61,9 +56,11 @@ export function intersect(one: Shards, other: Shards): Shards {
     : one.filter((shard) => other.includes(shard))
 }
 
-function placeAll(values: readonly unknown[], keyed: Keyed): Shards {
+/** @param items operands with `read`, else values. */
+function placeAll(items: readonly unknown[], keyed: Keyed, read?: ReadOperand): Shards {
   const shards: number[] = []
-  for (const value of values) {
+  for (const item of items) {
+    const value = read === undefined ? item : valueOf(item as Operand, keyed, read)
     if (value === null) continue
     const key = readKey(value, keyed)
     if (key === undefined) return undefined

@@ -57,16 +57,18 @@ export class Sorter {
     const exposed = rows.map((row) => exposedOf(dialect, this.#columns, row, index))
     const own = exposed.map((value) => (dialect.isNull(value) ? null : dialect.comparableOf(value)))
     if (!own.includes(undefined)) return own
-    const texts = exposed.map(({ cells }) => cells.join('\0'))
-    const distinct = new Map(
-      exposed.flatMap((value, at) => (own[at] === null ? [] : [[texts[at]!, value] as const])),
-    )
+    const distinct: Exposed[] = []
+    const known = new Map<string, number>()
+    const places = exposed.map((value, at) => {
+      if (own[at] === null) return null
+      const text = value.cells.join('\0')
+      let place = known.get(text)
+      if (place === undefined) known.set(text, (place = distinct.push(value) - 1))
+      return place
+    })
     const ranks =
-      distinct.size === 1
-        ? [1]
-        : await dialect.rank([...distinct.values()], (sql) => this.#server.ask(sql))
-    const rankOf = new Map([...distinct.keys()].map((text, at) => [text, ranks[at]!]))
-    return own.map((value, at) => (value === null ? null : rankOf.get(texts[at]!)))
+      distinct.length === 1 ? [1] : await dialect.rank(distinct, (sql) => this.#server.ask(sql))
+    return places.map((place) => (place === null ? null : ranks[place]))
   }
 }
 

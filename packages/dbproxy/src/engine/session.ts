@@ -41,13 +41,7 @@ export class ShardedSession implements Session<unknown, unknown, unknown, Link> 
     await state.ending
     const outcome = await runStatement(state, call).catch(fail)
     if (outcome.kind !== 'read') return outcome
-    const { reader } = outcome
-    const read = (): Promise<readonly unknown[]> =>
-      reader.read().catch((error: unknown) => reader.close().then(() => fail(error)))
-    return {
-      kind: 'read',
-      reader: Object.create(reader, { read: { value: read } }) as Reader<unknown>,
-    }
+    return { kind: 'read', reader: new WatchedReader(outcome.reader, fail) }
   }
 
   async linkToDescribe(text: string): Promise<Link> {
@@ -87,6 +81,31 @@ export class ShardedSession implements Session<unknown, unknown, unknown, Link> 
     const { engine, door, links } = this.#state
     links.close()
     this.#state = new SessionState(engine, door)
+  }
+}
+
+/** Tells its session of an error, once the links are free. */
+class WatchedReader implements Reader<unknown> {
+  readonly head: unknown
+  readonly #reader: Reader<unknown>
+  readonly #fail: (error: unknown) => never
+
+  constructor(reader: Reader<unknown>, fail: (error: unknown) => never) {
+    this.head = reader.head
+    this.#reader = reader
+    this.#fail = fail
+  }
+
+  get summary(): Summary {
+    return this.#reader.summary
+  }
+
+  read(): Promise<readonly unknown[]> {
+    return this.#reader.read().catch((error: unknown) => this.close().then(() => this.#fail(error)))
+  }
+
+  close(): Promise<void> {
+    return this.#reader.close()
   }
 }
 

@@ -18,7 +18,8 @@ export function walkMysql(root: AstNode, visit: (node: AstNode) => boolean | voi
   for (let node = waiting.pop(); node !== undefined; node = waiting.pop()) {
     if (visit(node) === false) continue
     const first = waiting.length
-    for (const [key, value] of Object.entries(node) as [string, unknown][]) {
+    for (const key in node) {
+      const value: unknown = node[key as keyof AstNode]
       if (typeof value !== 'object' || value === null || beside.has(key)) continue
       if (Array.isArray(value)) for (const member of value) waiting.push(member as AstNode)
       else waiting.push(value as AstNode)

@@ -2,6 +2,7 @@
 import type { Socket } from 'node:net'
 import { FrameSplitter, type ByteReader } from '@settee/wire'
 import type { Guest } from '../../proxy/port.ts'
+import { writeNow } from '../../proxy/write-now.ts'
 import { encodeError, errorKind, ServerError, toServerError } from './error-packet.ts'
 import {
   encodePackets,
@@ -42,7 +43,15 @@ export class Channel {
 
   /** As `send`, for whole packets whose numbers are right. */
   write(packets: Buffer): boolean {
-    return this.isClosed || this.guest.socket.write(packets)
+    return this.isClosed || writeNow(this.guest.socket, packets)
+  }
+
+  /** What is sent until this turn ends leaves in one write. */
+  gather(): void {
+    const { socket } = this.guest
+    if (socket.writableCorked > 0) return
+    socket.cork()
+    process.nextTick(() => socket.uncork())
   }
 
   /** Calls back when the client has taken what waited, or has gone. Only the last caller hears. */

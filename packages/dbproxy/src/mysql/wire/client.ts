@@ -307,6 +307,7 @@ export class Client implements Visit {
       }
       // The columns go with the first rows; an error before those is all that the client gets.
       for (let rows = await reader.read(); rows.length > 0; rows = await reader.read()) {
+        channel.gather()
         if (!channel.send(waiting.concat(rows))) await this.#drained()
         waiting = []
         if (channel.isClosed) return this.#session.reset()
