@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { catchUp } from './catch-up.ts'
+import { catchUp, keepsTimes } from './catch-up.ts'
 import type { Definition } from './options.ts'
 import { Core, every } from './test-core.ts'
 
@@ -54,4 +54,14 @@ it('the last time is found though a long gap follows it', () => {
   const next = (after: number) => [10, 20, 30, 99_000].find((at) => at > after) ?? Infinity
   const { times, missedTo } = catchUp(job, { next }, 50_000, 9)
   assert.deepEqual([times, missedTo], [[30], 20])
+})
+
+it('a pause keeps the times whose work no later one would do', () => {
+  const given: Definition[] = [
+    { fixedRateMs: 1000, catchUp: 'all' },
+    { at: '2030-01-01T00:00:00Z' },
+    { fixedRateMs: 1000 },
+  ]
+  const kept = given.map((one) => keepsTimes(new Core().define('pay', one)))
+  assert.deepEqual(kept, [true, true, false])
 })

@@ -44,6 +44,8 @@ it('a job is refused for itself and for each step behind it', () => {
   const core = new Core()
   core.define('pay', { next: ['unknown', 'bill'] })
   core.define('bill', { next: ['mail'] })
+  // One that has room does not speak for those behind it.
+  core.call('bill')
   for (const name of ['mail', 'pay']) {
     core.call(name, { payload: 'x'.repeat(100) })
     assert.match(shortage(core, 'pay'), new RegExp(`of ${name} `))

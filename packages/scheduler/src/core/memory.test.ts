@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { maxEntriesLength, never } from '../protocol/durable.ts'
+import { isSaga } from './memory.ts'
 import { Core } from './test-core.ts'
 
 function begin() {
@@ -97,6 +98,20 @@ it('those that have ended are kept whole, by their size, until their job is remo
   assert.ok(state.durables.values().every((one) => one.payload === payload))
   core.apply('remove', { job: 'ship@1' })
   assert.equal(state.durables.size, 0)
+})
+
+it('the size of those that have ended is summed up anew after a restart', () => {
+  const { core, state } = begin()
+  const payload = 'p'.repeat(2 ** 20)
+  for (let i = 0; i < 7; i++) core.stretch(core.call('ship@1', { payload }))
+  // As a snapshot brings it back.
+  state.history.set('ship@1', [...state.history.get('ship@1')!])
+  core.stretch(core.call('ship@1', { payload }))
+  assert.equal(state.history.get('ship@1')!.length, 7)
+})
+
+it('a saga has both the prefix and a version', () => {
+  assert.deepEqual(['saga:ship@1', 'saga:ship', 'ship@1'].map(isSaga), [true, false, false])
 })
 
 it('one that is large pushes out no more than its size', () => {
