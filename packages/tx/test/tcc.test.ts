@@ -132,12 +132,14 @@ test('mistakes are refused', async () => {
   const badOption = { code: 'SETTEE_TX_BAD_OPTION' }
   await assert.rejects(act({}), { code: 'SETTEE_TX_PROPAGATION' })
   await assert.rejects(run(() => void act({})).finally(resolve), { code: 'SETTEE_TX_NOT_AWAITED' })
-  for (const context of [[], { useTCCFence: true }])
+  for (const context of [[], { useTCCFence: true }, undefined as never])
     await assert.rejects(
       run(() => act(context)),
       badOption,
     )
   assert.throws(() => tcc(shop, { name: 'half', try: fail, confirm: fail } as never), badOption)
+  const mistyped = { name: 'mistyped', try: fail, confirm: fail, cancel: fail, fense: true }
+  assert.throws(() => tcc(shop, mistyped), { ...badOption, message: /fense/ })
 })
 
 test('a context that JSON would change is refused before its try', async () => {

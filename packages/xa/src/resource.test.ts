@@ -5,6 +5,7 @@ import { createManualClock, type SetteeError } from '@settee/kit'
 import { BranchStatus, nameOf } from '@settee/tx/protocol'
 import { txError, type BranchPort } from '@settee/tx/resource'
 import type { Ending, XaDatabase } from './database.ts'
+import { createAlias } from './identifier.ts'
 import { tooLate, XaResource } from './resource.ts'
 
 const ours = '{"reportsPhaseOne":true}'
@@ -43,7 +44,7 @@ function open(answers: Partial<XaDatabase> = {}, refusal?: Error) {
       .catch((error: SetteeError) => did.push(codeOf(error)))
     return did.join()
   }
-  return { resource, did, clock, phaseOne }
+  return { resource, did, clock, phaseOne, port }
 }
 
 it('phase one lets the commit go only after its report, and leaves a failure to the rollback', async () => {
@@ -152,4 +153,38 @@ it('old rows are deleted in batches every ten minutes, until it is closed', asyn
   await resource.close()
   await resource.deleteUndoLogs(1)
   assert.deepEqual(did.slice(2), ['7 1000', 'close'])
+})
+
+it('no reminder deletes proof before its days, and a close during a sweep ends all sweeps', async () => {
+  const asked: number[] = []
+  const { promise, resolve } = Promise.withResolvers<number>()
+  const { resource, clock } = open({ forget: (days) => (asked.push(days), promise) })
+  await resource.register('x')
+  const reminded = Promise.all([resource.deleteUndoLogs(1), resource.deleteUndoLogs(30)])
+  clock.advance(600_000)
+  await resource.close()
+  resolve(0)
+  await reminded
+  await new Promise(setImmediate)
+  assert.deepEqual([asked, clock.pendingCount], [[7, 30, 7], 0])
+  await open().resource.close()
+})
+
+it('an alias goes by the coordinator to phase two, and no other text does', async () => {
+  const ended: unknown[] = []
+  const { resource, port } = open({ end: async (one) => ended.push(one) > 0 })
+  const told: unknown[] = []
+  port.registerBranch = async ({ actionContext, holdsRowLocks }) =>
+    told.push([actionContext, holdsRowLocks])
+  const alias = createAlias()
+  assert.deepEqual(await resource.register('x', alias), { ...branch, alias })
+  assert.deepEqual(await resource.register('x'), { ...branch, branchId: 2 })
+  assert.deepEqual(told, [
+    [{ alias }, false],
+    [undefined, false],
+  ])
+  for (const one of [alias, "'; DROP"]) {
+    await resource.commitBranch('x', 1, JSON.stringify({ alias: one, reportsPhaseOne: true }))
+  }
+  assert.deepEqual(ended, [{ ...branch, alias }, branch])
 })
