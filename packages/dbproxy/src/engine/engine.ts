@@ -41,7 +41,6 @@ export class Engine {
   readonly shortcuts: Shortcuts
   readonly ids: Ids
   readonly watch: MoveWatch | undefined
-  #parser: ReturnType<Dialect['loadParser']> | undefined
   /** BEGIN and COMMIT come as often as all others together. */
   readonly #controls = createParseCache<Parsed>({ maxBytes: 2 ** 18 })
 
@@ -81,7 +80,7 @@ export class Engine {
   async parse(text: string, mode: string): Promise<Parsed> {
     const known = this.#controls.get(text)
     if (known !== undefined) return known
-    const parsed = (await (this.#parser ??= this.dialect.loadParser()))(text, mode)
+    const parsed = (await this.dialect.loadParser())(text, mode)
     const isControl = parsed.kind === 'one' && parsed.outline.body.kind === 'control'
     if (isControl && this.dialect.mode?.matters.test(text) !== true)
       this.#controls.set(text, parsed, 1000)

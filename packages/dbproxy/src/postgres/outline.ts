@@ -1,4 +1,5 @@
 /** Statements of PostgreSQL's tree as outlines. */
+import { isSetteeError } from '@settee/kit'
 import type { PostgresGrammar } from '@settee/sql/postgres'
 import { emptyQuery, type Body, type Change, type Insert, type InsertRow } from '../core/outline.ts'
 import type { Named, Outline, SchemaChange, TableName, TransactionAction } from '../core/outline.ts'
@@ -23,12 +24,14 @@ const ofSchema =
   /^(?:Create|Alter|Drop|Index|View|Rename|Truncate|Comment|Grant|Define|CompositeType|Rule|Vacuum|Reindex|Cluster|Lock|RefreshMatView)/
 const writing = /^(?:Insert|Update|Delete|Merge)Stmt$/
 
-/** @throws SETTEE_DBPROXY_REFUSED. */
+/** @throws SETTEE_DBPROXY_REFUSED, SETTEE_SQL_TOO_DEEP. */
 export function parsePostgres(grammar: PostgresGrammar, source: string): Parsed {
   let statements
   try {
     statements = source.trim() === '' ? [] : list(grammar.parse(source), 'stmts')
   } catch (error) {
+    // Nothing says that the server could not read it, and then it would run unseen.
+    if (isSetteeError(error)) throw error
     return { kind: 'unreadable', error: error as Error }
   }
   if (statements.length > 1) {

@@ -2,31 +2,83 @@
  * PostgreSQL's own grammar (libpg-query: the server's parser and scanner as WebAssembly), loaded
  * when it is first needed: that takes some 10 ms and 3 MB.
  */
-import type { Node, ParseResult, WithClause } from 'libpg-query'
+import { createRequire } from 'node:module'
+import type * as libpgQuery from 'libpg-query'
+import type { Node, ParseResult, ScanToken, WithClause } from 'libpg-query'
+import { sqlError } from '../errors.ts'
 import { readTokens, type SqlText } from './sql-text.ts'
 
 export interface PostgresGrammar {
-  /** The statements of a text as trees. Throws the server's own message for a text that is none. */
+  /**
+   * The statements of a text as trees. Throws the server's own message for a text that is none, and
+   * SETTEE_SQL_TOO_DEEP for one that exhausts the parser.
+   */
   parse(text: string): ParseResult
   /** The tokens of a text with their places. */
   scan(text: string): SqlText
 }
 
-let loading: Promise<PostgresGrammar> | undefined
+type Library = typeof libpgQuery
 
-/** The grammar, loaded once in a process. */
-export function loadPostgresGrammar(): Promise<PostgresGrammar> {
-  loading ??= load()
-  return loading
+let library: Library
+let loading: Promise<PostgresGrammar> | undefined
+let isRenewing = false
+
+/** The library writes these into its JSON as they are. A space has as many bytes. */
+const unescaped = /[^\0\t\n\r -\uFFFF]/g
+
+const grammar: PostgresGrammar = {
+  parse: (text) => guard(() => library.parseSync(text)),
+  scan: (text) => readTokens(scan, text),
 }
 
-async function load(): Promise<PostgresGrammar> {
-  const { loadModule, parseSync, scanSync } = await import('libpg-query')
-  await loadModule()
-  return {
-    parse: parseSync,
-    // The scanner does not take an empty text.
-    scan: (text) => readTokens((part) => (part === '' ? [] : scanSync(part).tokens), text),
+/** The grammar, loaded once in a process, and again after a text that has exhausted it. */
+export function loadPostgresGrammar(): Promise<PostgresGrammar> {
+  return (loading ??= import('libpg-query').then(adopt))
+}
+
+async function adopt(fresh: Library): Promise<PostgresGrammar> {
+  await fresh.loadModule()
+  library = fresh
+  return grammar
+}
+
+function scan(text: string): readonly ScanToken[] {
+  // The scanner does not take an empty text.
+  return text === '' ? [] : guard(() => library.scanSync(text.replaceAll(unescaped, ' ')).tokens)
+}
+
+/**
+ * WebAssembly that runs out of stack or memory gives neither back, and after some such texts it
+ * could read no other. So its instance serves only until a new one is there.
+ */
+function guard<Result>(call: () => Result): Result {
+  const { exitCode } = process
+  try {
+    return call()
+  } catch (cause) {
+    if (!/^(?:RangeError|RuntimeError|ExitStatus)$/.test((cause as Error).name)) throw cause
+    // Without memory it calls exit(), which sets this.
+    process.exitCode = exitCode
+    if (!isRenewing) loading = renew()
+    const sentence = 'the text is nested too deeply or too large for the parser; split it up'
+    throw sqlError('SETTEE_SQL_TOO_DEEP', sentence, { cause })
+  }
+}
+
+async function renew(): Promise<PostgresGrammar> {
+  isRenewing = true
+  try {
+    const require = createRequire(import.meta.url)
+    for (const file of ['libpg-query', 'libpg-query/wasm/libpg-query.js']) {
+      Reflect.deleteProperty(require.cache, require.resolve(file))
+    }
+    return await adopt(require('libpg-query') as Library)
+  } catch {
+    // In a bundle there is no other; the old one lasts for a while.
+    return grammar
+  } finally {
+    isRenewing = false
   }
 }
 

@@ -115,7 +115,8 @@ function placeTokens(scanned: readonly ScanToken[], text: string): Token[] {
     if (comments.has(token.tokenName)) continue
     if (token.text === ')' || token.text === ']') depth--
     const isKeyword = token.keywordKind !== 0
-    tokens.push({ text: token.text, start, end, startByte: token.start, depth, isKeyword })
+    const startByte = token.start
+    tokens.push({ text: text.slice(start, end), start, end, startByte, depth, isKeyword })
     if (token.text === '(' || token.text === '[') depth++
   }
   return tokens
