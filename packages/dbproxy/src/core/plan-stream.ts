@@ -42,7 +42,7 @@ export function planStream(select: Select): StreamPlan {
   const expressions = clauses.orderBy.map((key) => {
     const item = itemOf(key, select)
     const alias = clauses.columns.find((one) => !item && isWithin(one, key) && aliasOf(one, select))
-    if (alias === undefined) return item ?? key
+    if (alias === undefined) return ofGroup(item ?? key, select)
     const reason = 'ORDER BY computes with the name of an output, which shards cannot tell'
     throw refuse(alias.start, reason, 'select the whole expression, and order by its name')
   })
@@ -56,6 +56,17 @@ export function planStream(select: Select): StreamPlan {
   ]
   const keys = clauses.orderBy.map((key, index) => ({ ...key, index }))
   return { kind: 'stream', shards, sql: compose(sql, outline, text), keys, ...window }
+}
+
+/** Under ONLY_FULL_GROUP_BY, MySQL lets nobody compute with an expression that is grouped by. */
+function ofGroup(expression: Expression, select: Select): Piece {
+  if (select.context.grammar.name !== 'mysql' || expression.column !== undefined) return expression
+  const textOf = ({ start, end }: Expression): string => select.sql.text.slice(start, end)
+  const isGrouped = select.clauses.groupBy.some((key) => {
+    const item = ordinalOf(key) === undefined ? aliasOf(key, select) : itemOf(key, select)
+    return textOf(item ?? key) === textOf(expression)
+  })
+  return isGrouped ? ['MIN(', expression, ')'] : expression
 }
 
 /** Columns for a select list, by which the engine gets these values. */

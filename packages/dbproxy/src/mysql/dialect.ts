@@ -85,7 +85,8 @@ export const mysqlDialect: Dialect = {
   existsSql: (name) => `SELECT 1 FROM information_schema.TABLES
     WHERE TABLE_SCHEMA = DATABASE() AND LOWER(TABLE_NAME) = BINARY ${literal(name)}`,
   lockWait: (ms) => ({
-    sql: `SET innodb_lock_wait_timeout = LEAST(@@innodb_lock_wait_timeout, ${Math.ceil(ms / 1000)})`,
+    // To MySQL the least of a number with a sign and one without is a decimal.
+    sql: `SET innodb_lock_wait_timeout = CAST(LEAST(@@innodb_lock_wait_timeout, ${Math.ceil(ms / 1000)}) AS UNSIGNED)`,
     lasts: true,
   }),
 
