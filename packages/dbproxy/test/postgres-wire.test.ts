@@ -203,7 +203,7 @@ describe('with pg', () => {
       `SELECT repeat('x', 9000), CASE WHEN id % 200 = 50 THEN pg_terminate_backend(pg_backend_pid()) END
        FROM items WHERE ${where}`
     for (const where of ['id BETWEEN 201 AND 300', 'id > 100']) {
-      await assert.rejects(client.query(dying(where)), { severity: 'ERROR', code: /57P01|08006/ })
+      await assert.rejects(client.query(dying(where)), { severity: 'ERROR', code: '08006' })
       assert.equal((await client.query('SELECT id FROM items')).rowCount, 400)
     }
     await assert.rejects(client.query(dying('id < 100')), { severity: 'FATAL', code: '57P01' })
@@ -317,6 +317,7 @@ describe('message by message', () => {
         sync,
       ]),
     ],
+    'control characters': [[query(`SELECT '\x01', id FROM items ORDER BY id LIMIT 1`)]],
     'bytes that are no UTF-8': [[encode('Q', Buffer.from("SELECT '\xff' FROM items\0", 'latin1'))]],
   }
 
@@ -339,6 +340,34 @@ describe('message by message', () => {
           assert.equal(tidy(await proxy.say(batch)), tidy(await server.say(batch)))
         }
       })
+    }
+  })
+
+  test('a statement whose columns have changed since it was described does not run', async () => {
+    using raw = RawClient.of(await bed.connect())
+    const texts = {
+      passed: 'SELECT * FROM items WHERE id = $1',
+      merged: 'SELECT * FROM items WHERE id IN (1, 101)',
+      written: "UPDATE items SET name = 'changed' WHERE id IN (1, 101) RETURNING *",
+      same: 'SELECT id, name, count(*) FROM items GROUP BY name, id ORDER BY 1 LIMIT 1',
+    }
+    const withKey = (id: string): Buffer => encode('B', '', 'passed', 0, 1, 3n, Buffer.from(id), 0)
+    // Drivers ask once, of the statement or of its first portal, and keep the answer.
+    for (const [name, text] of Object.entries(texts)) {
+      const portal = [name === 'passed' ? withKey('001') : bind(name), about('D', 'P'), execute()]
+      const asking = name === 'written' ? [about('D', `S${name}`)] : portal
+      assert.match(await raw.say([parse(text, name), ...asking, sync]), /T/)
+    }
+    assert.equal(await raw.say([withKey('101'), execute(), sync]), '2 D C:SELECT 1 Z:I')
+    await raw.say([query('ALTER TABLE items ADD more int')])
+    try {
+      for (const one of [withKey('201'), withKey('201'), bind('merged'), bind('written')]) {
+        assert.equal(await raw.say([one, execute(), sync]), 'E:0A000 Z:I')
+      }
+      assert.match(await raw.say([bind('same'), execute(), sync]), /^2 .*C:SELECT/)
+      assert.match(await raw.say([query("SELECT FROM items WHERE name = 'changed'")]), /SELECT 0/)
+    } finally {
+      await raw.say([query('ALTER TABLE items DROP more')])
     }
   })
 

@@ -38,8 +38,9 @@ const states: Readonly<Record<string, string>> = {
   SETTEE_DBPROXY_NO_ID: '55000',
   SETTEE_DBPROXY_MOVING: '40001',
   SETTEE_DBPROXY_MOVE_FAILED: '55000',
+  SETTEE_SQL_TOO_DEEP: '54001',
   SETTEE_WIRE_TRUNCATED: '08P01',
-} satisfies Partial<Record<DbproxyErrorCode | 'SETTEE_WIRE_TRUNCATED', string>>
+} satisfies Partial<Record<DbproxyErrorCode | `SETTEE_${'SQL' | 'WIRE'}_${string}`, string>>
 
 export const internalError = 'XX000'
 
@@ -53,6 +54,12 @@ export function protocolViolation(message: string): SqlError {
 
 export function clientGone(): SqlError {
   return sqlError('08006', 'the client has gone')
+}
+
+/** In the server's own words, by which drivers know that they have to prepare again. */
+export function columnsChanged(): SqlError {
+  const error = sqlError('0A000', 'cached plan must not change result type')
+  return Object.assign(error, { routine: 'RevalidateCachedQuery' })
 }
 
 export function decodeError(body: Buffer): SqlError {

@@ -31,6 +31,8 @@ export interface Prepared {
   readonly types: readonly number[]
   /** As a server has described them. */
   foundTypes?: readonly number[]
+  /** Of one with a name: those that were first described, by which a client reads all its rows. */
+  columns?: string
 }
 
 /** Who waits for the answer to a request. */
@@ -100,10 +102,14 @@ export class WireLink implements Link<Form, Buffer, Buffer> {
     else this.#exchange = exchange
   }
 
+  has(statement: Prepared): boolean {
+    return this.#parsed.get(statement.name) === statement
+  }
+
   /** @param isWanted also when the server has it, for the answer. */
   parse(statement: Prepared, isWanted: boolean): void {
     const { name, text, types } = statement
-    if (!isWanted && this.#parsed.get(name) === statement) return
+    if (!isWanted && this.has(statement)) return
     this.forget(name)
     const writer = this.output.begin(fromClient.parse)
     this.output.text(name)
@@ -259,10 +265,11 @@ export class WireLink implements Link<Form, Buffer, Buffer> {
   #lose(reason: string): void {
     if (this.isClosed) return
     // A server that is told to end says why.
-    const error = this.#error ?? this.#lossOf(reason)
+    const loss = this.#lossOf(this.#error?.message ?? reason)
     this.isClosed = true
-    this.#owner.onLost(this, error)
-    this.#end(error)
+    this.#owner.onLost(this, this.#error ?? loss)
+    // As an ERROR on a connection that goes on, its own words would say that nothing is committed.
+    this.#end(loss)
   }
 
   #end(error: SqlError): void {
@@ -272,7 +279,8 @@ export class WireLink implements Link<Form, Buffer, Buffer> {
   }
 
   #lossOf(reason: string): SqlError {
-    return sqlError('08006', `the connection to ${this.#name} is lost: ${reason}`)
+    const problem = `the connection to ${this.#name} is lost: ${reason}`
+    return sqlError('08006', `${problem}; a statement outside of a transaction may have run`)
   }
 }
 

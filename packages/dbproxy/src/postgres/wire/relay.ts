@@ -1,16 +1,18 @@
 /** Passes the answer of one server to the client as the bytes that it is. Rows are not looked into. */
 import type { ByteReader } from '@settee/wire'
-import type { SqlError } from './failures.ts'
+import { columnsChanged, type SqlError } from './failures.ts'
 import type { Exchange, Form, Prepared, WireLink } from './link.ts'
 import {
   columnBytes,
   formatAt,
   fromServer,
+  headerBytes,
   readNumbers,
   readText,
   visitColumns,
   type Output,
 } from './messages.ts'
+import { firstOwnOid } from './values.ts'
 
 /** A link is often asked more than the client has asked, or has been answered already. */
 export interface View {
@@ -21,8 +23,10 @@ export interface View {
   /** What the client wants described; of a portal that is not bound yet, its statement is. */
   readonly describe?: 'statement' | 'portal' | undefined
   readonly formats?: Form
-  /** Gets the types of its parameters. */
+  /** Gets the types of its parameters, and its columns. */
   readonly statement?: Prepared
+  /** Fails if the statement has other columns than before. Nothing may run. */
+  readonly compares?: boolean
   /** A Query: it describes its rows unasked, and may copy. */
   readonly isSimple?: boolean
 }
@@ -42,6 +46,7 @@ export class Relay implements Exchange {
   readonly #output: Output
   readonly #owner: RelayOwner
   #view: View = {}
+  #hasChanged = false
   #onEnd: ((error: SqlError | undefined) => void) | undefined
 
   constructor(output: Output, owner: RelayOwner) {
@@ -53,6 +58,7 @@ export class Relay implements Exchange {
   start(link: WireLink, view: View, onEnd: (error: SqlError | undefined) => void): void {
     this.link = link
     this.#view = view
+    this.#hasChanged = false
     this.#onEnd = onEnd
     link.send(this)
   }
@@ -72,9 +78,10 @@ export class Relay implements Exchange {
 
   onEnd(error: SqlError | undefined): void {
     this.#output.settle()
+    if (this.#hasChanged) this.link!.forget(this.#view.statement!.name)
     this.link = undefined
     this.isCopying = false
-    this.#onEnd!(error)
+    this.#onEnd!(this.#hasChanged ? columnsChanged() : error)
   }
 
   #isShown(type: number, reader: ByteReader, start: number): boolean {
@@ -89,6 +96,7 @@ export class Relay implements Exchange {
         view.statement!.foundTypes = readNumbers(reader, 'u32')
         return view.describe === 'statement'
       case fromServer.rowDescription:
+        if (!this.#keepsColumns(reader.chunk, start)) return false
         if (view.formats !== undefined) setFormats(reader.chunk, start, view.formats)
         return view.isSimple === true || view.describe !== undefined
       case fromServer.noData:
@@ -104,6 +112,27 @@ export class Relay implements Exchange {
     }
     return true
   }
+
+  #keepsColumns(bytes: Buffer, start: number): boolean {
+    const { statement, compares } = this.#view
+    if (statement === undefined || (compares !== true && statement.columns !== undefined))
+      return true
+    this.#hasChanged = !keepsColumns(statement, bytes, start)
+    return !this.#hasChanged
+  }
+}
+
+/** Whether a RowDescription has the names and types of the first one of its statement. */
+export function keepsColumns(statement: Prepared, bytes: Buffer, start = 0): boolean {
+  if (statement.name === '') return true
+  let columns = ''
+  let nameAt = start + headerBytes + 2
+  visitColumns(bytes, start, (_, offset) => {
+    const type = Math.min(bytes.readUInt32BE(offset + 6), firstOwnOid)
+    columns += `${bytes.toString('latin1', nameAt, offset)}${type},`
+    nameAt = offset + columnBytes
+  })
+  return (statement.columns ??= columns) === columns
 }
 
 function setFormats(message: Buffer, start: number, formats: Form): void {

@@ -4,14 +4,17 @@
  *
  * Parse, Bind, Describe and Execute that belong together are one request to the server that has the
  * rows. A Parse or Describe by itself goes to any server that knows the tables.
+ *
+ * Clients keep the columns of a statement with a name, and a server refuses it when they have changed.
+ * One that parses it only now cannot know, and neither can the engine: so we compare them.
  */
 import type { Session } from '../../engine/ports.ts'
 import { Cursor, maxParkedBytes } from './cursor.ts'
-import { protocolViolation, sqlError, type SqlError } from './failures.ts'
+import { columnsChanged, protocolViolation, sqlError, type SqlError } from './failures.ts'
 import type { Form, Prepared, WireLink } from './link.ts'
 import { fromClient, fromServer, readSql, readText, target } from './messages.ts'
 import type { Peer } from './peer.ts'
-import { Relay, type RelayOwner, type View } from './relay.ts'
+import { keepsColumns, Relay, type RelayOwner, type View } from './relay.ts'
 import { fillTypes, Shelf, type Portal } from './shelf.ts'
 
 export type WireSession = Session<Form, Buffer, Buffer, WireLink>
@@ -83,7 +86,8 @@ export class Runner implements RelayOwner {
     const isDescribed = this.#isNext(0, fromClient.describe, portal.name, target.portal)
     if (this.#isNext(isDescribed ? 1 : 0, fromClient.execute, portal.name)) {
       if (isDescribed) peer.take()
-      return this.execute({ parse, bind: true, describe: isDescribed ? 'portal' : undefined })
+      const describe = isDescribed ? 'portal' : undefined
+      return this.execute({ parse, bind: true, describe, statement: portal.statement })
     }
     const acknowledge = (): void => peer.output.message(fromServer.bindComplete)
     if (parse) return this.#ask(portal.statement, { parse }).then(acknowledge)
@@ -113,7 +117,9 @@ export class Runner implements RelayOwner {
     }
     if (!this.#isLastOfBatch()) this.#beginImplicit()
     const link = fillTypes(portal) ? this.#route(portal.statement.text, portal.values) : undefined
-    if (link === undefined) return this.#runPortal(portal, maxRows, view)
+    if (link === undefined || isUncompared(portal.statement, link)) {
+      return this.#runPortal(portal, maxRows, view)
+    }
     this.relay.start(link, this.#request(link, portal, maxRows, view), this.#goOn)
     return undefined
   }
@@ -204,14 +210,25 @@ export class Runner implements RelayOwner {
     }
     await this.#park()
     if (this.#deallocate(statement.text, view)) return
+    // The engine tells the columns of a write only when it has committed it.
+    const mayWrite = /\breturning\b/i.test(statement.text)
+    if (mayWrite && statement.columns !== undefined && view.describe === undefined) {
+      await this.#ask(statement, {})
+    }
     const outcome = await this.#session.run({ text: statement.text, values, form: formats })
     if (outcome.kind === 'many') {
       throw sqlError('42601', 'cannot insert multiple commands into a prepared statement')
     }
     if (outcome.kind === 'pass') {
+      if (isUncompared(statement, outcome.link)) await this.#ask(statement, {}, outcome.link)
       return this.relay.run(outcome.link, this.#request(outcome.link, portal, maxRows, view))
     }
-    this.#acknowledge(view, outcome.reader.head)
+    const { head } = outcome.reader
+    if (head !== undefined && !keepsColumns(statement, head) && !mayWrite) {
+      await outcome.reader.close()
+      throw columnsChanged()
+    }
+    this.#acknowledge(view, head)
     portal.cursor = new Cursor(outcome.reader)
     return this.#send(portal.cursor, maxRows)
   }
@@ -259,13 +276,13 @@ export class Runner implements RelayOwner {
   }
 
   /** Has a server parse and describe a statement. */
-  async #ask(statement: Prepared, view: View): Promise<void> {
+  async #ask(statement: Prepared, view: View, given?: WireLink): Promise<void> {
     await this.#park()
-    const link = await this.#session.linkToDescribe(statement.text)
+    const link = given ?? (await this.#session.linkToDescribe(statement.text))
     link.parse(statement, view.parse === true)
     link.output.about(fromClient.describe, target.statement, statement.name)
     link.output.message(fromClient.sync)
-    await this.relay.run(link, { ...view, statement })
+    await this.relay.run(link, { ...view, statement, compares: true })
   }
 
   /** A cursor of DECLARE is a portal too. */
@@ -335,4 +352,8 @@ export class Runner implements RelayOwner {
     if (kind === target.statement || kind === target.portal) return { kind, name: readText(body) }
     throw protocolViolation('Describe and Close are for a statement or a portal')
   }
+}
+
+function isUncompared(statement: Prepared, link: WireLink): boolean {
+  return statement.columns !== undefined && !link.has(statement)
 }
