@@ -62,8 +62,7 @@ async function expect(args: readonly string[], code: number, said: RegExp): Prom
 async function startProxy(...flags: string[]) {
   const running = startSettee(['dbproxy', '--config', config, ...flags])
   stack.defer(async () => void (running.child.kill('SIGKILL'), await running.ended))
-  const line =
-    /^dbproxy is ready at postgres:\/\/USER:PASSWORD@(\S+), its health at (\S+)\/health\n/
+  const line = /^dbproxy is ready at postgres:\/\/USER:PASSWORD@(\S+), its health at (\S+)\/ready\n/
   const [, address, httpUrl] = line.exec(await running.waitFor(line))!
   return { ...running, url: `postgres://app:sesame@${address}/shop`, httpUrl: httpUrl! }
 }
@@ -96,6 +95,29 @@ test('the proxy serves one shard without the control plane, all with it, and dra
   assert.equal((await proxy.ended).code, 0)
   assert.deepEqual(await query(urls.a, 'TABLE orders'), [{ id: 2 }])
   assert.deepEqual(await query(urls.b, 'TABLE orders ORDER BY id'), [{ id: 101 }, { id: 102 }])
+})
+
+test('it is not ready while a shard is down, says which, and serves the others', async () => {
+  const proxy = await startProxy('--rules', rulesFile)
+  const isReady = async () => (await ask(proxy.httpUrl, '/ready')).status === 200
+  assert.ok(await isReady())
+  await query(server.url, 'ALTER DATABASE b ALLOW_CONNECTIONS false')
+  try {
+    await query(
+      urls.a,
+      "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'b'",
+    )
+    await until(async () => !(await isReady()))
+    assert.match((await ask(proxy.httpUrl, '/ready')).text, /"[^"]*shard b does not answer/)
+    assert.match(
+      (await ask(proxy.httpUrl, '/metrics')).text,
+      /^settee_dbproxy_shard_up\S*"b"\S* 0$/m,
+    )
+    assert.deepEqual(await query(proxy.url, 'SELECT id FROM orders WHERE id = 99'), [])
+  } finally {
+    await query(server.url, 'ALTER DATABASE b ALLOW_CONNECTIONS true')
+  }
+  await until(isReady)
 })
 
 test('it speaks TLS with the files of the house', async () => {

@@ -5,9 +5,11 @@ import { observe } from '@settee/observe/module'
 import { transactions } from '@settee/tx'
 import { Networks, StrictGate } from '@settee/wire/secure'
 import { createEngine } from '../engine/engine.ts'
+import type { Shard } from '../engine/parts.ts'
 import { findRules } from '../sharding/load.ts'
 import { loadDialect, openDatabases } from './databases.ts'
 import type { ProxyOptions } from './port.ts'
+import { Pulse } from './pulse.ts'
 import { limitsOf, proxySettings, readUsers, type ProxySettings } from './settings.ts'
 
 const name = 'dbproxy'
@@ -30,6 +32,7 @@ function createProxy(house: House, settings: ProxySettings): Part {
   const tx = transactions(house)
   const opened = new AsyncDisposableStack()
   const doors: { address: string; protocol: string; connectionCount: number }[] = []
+  let pulses: readonly Pulse[] = []
   async function start(): Promise<void> {
     const rules = await findRules(house, settings.rules)
     const { dialect, pools } = await openDatabases(settings, rules)
@@ -52,9 +55,18 @@ function createProxy(house: House, settings: ProxySettings): Part {
     })
     const summary = 'Clients that are logged in.'
     house.meter.gauge('settee_dbproxy_clients', { summary }, () => port.clientCount)
+    pulses = engine.shards.map((shard) => watch(house, shard, settings['connect-limit']))
+    for (const pulse of pulses) opened.defer(() => pulse.stop())
+    await Promise.all(pulses.map((pulse) => pulse.take()))
   }
   return {
     doors,
+    trouble() {
+      // Anybody may ask this, so addresses and reasons are for the log.
+      const down = pulses.filter(({ isDown }) => isDown)
+      const sentences = down.map(({ shard }) => `shard ${shard.name} does not answer`)
+      return down.length === 0 ? undefined : `${sentences.join(', ')}; the log says why`
+    },
     start: () =>
       start().catch(async (error: unknown) => {
         await opened.disposeAsync()
@@ -64,6 +76,13 @@ function createProxy(house: House, settings: ProxySettings): Part {
     close: () => opened.disposeAsync(),
     stop: () => opened.disposeAsync(),
   }
+}
+
+function watch(house: House, shard: Shard, limitMs: number): Pulse {
+  const pulse = new Pulse(shard, { limitMs, clock: house.clock, log: house.log })
+  const metric = { summary: '1 when the primary answers, else 0.', labels: { shard: shard.name } }
+  house.meter.gauge('settee_dbproxy_shard_up', metric, () => Number(!pulse.isDown))
+  return pulse
 }
 
 function portOptions(

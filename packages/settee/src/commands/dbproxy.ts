@@ -88,7 +88,7 @@ function announce({ doors }: RunningApp): void {
   const { address, protocol } = doors.find(({ name }) => name === 'dbproxy')!
   const scheme = protocol === 'MySQL' ? 'mysql' : 'postgres'
   const health = doors.find(({ name }) => name === 'http')!.address
-  print(`dbproxy is ready at ${scheme}://USER:PASSWORD@${address}, its health at ${health}/health`)
+  print(`dbproxy is ready at ${scheme}://USER:PASSWORD@${address}, its health at ${health}/ready`)
 }
 
 /** The settings of the proxy and those of one command, and the rules that they name. */
