@@ -159,6 +159,14 @@ test('a connection has transactions, ping, prepare and reset, in the order of th
   assert.deepEqual(await askEach(estate, names), [[], []])
 })
 
+test('what a statement that is not understood has left does not reach the next user', async (t) => {
+  const pool = await open(t, { connectionLimit: 1 })
+  const first = await pool.getConnection()
+  await first.query("EXECUTE IMMEDIATE 'SET div_precision_increment = 1'")
+  first.destroy()
+  assert.deepEqual((await pool.query('SELECT 1 / 3 AS n'))[0], [{ n: '0.3333' }])
+})
+
 test('several statements in a text need multipleStatements', async (t) => {
   const sql = `DELETE FROM item WHERE owner = 101; SELECT name FROM item WHERE owner = 1; ${names}`
   await assert.rejects((await open(t)).query(sql), { code: 'SETTEE_DBPROXY_REFUSED' })

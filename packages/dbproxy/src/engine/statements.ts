@@ -152,6 +152,8 @@ async function runOther(
   }
   if (isMysql && /^\s*LOCK\s/i.test(call.text)) await session.end(true)
   const outcome = await pass(session, 0, { ...writing, mayCount: isMysql }, call)
+  // Nobody knows what it leaves in its connection.
+  if (session.last !== undefined) session.last.isDirty = true
   session.hasOwnVariables ||= isMysql && /@\w|^\s*CALL\b/i.test(call.text)
   const lasting = /\b(?:LISTEN|PREPARE|LOCK|TEMP|TEMPORARY|HOLD|CALL|DO|set_config)\b|_lock|@\w/i
   if (unreadable === undefined && lasting.test(call.text)) session.pin()
