@@ -312,6 +312,9 @@ test('KILL takes the ids of the proxy, reaches all shards, and only the same use
   await assert.rejects(other.query(`KILL ${victim.threadId}`), { errno: 1094 })
   const [{ id } = {}] = await running('SLEEP(600)')
   await assert.rejects(killer.query(`/* a comment */ KILL ${String(id)}`), { errno: 1094 })
+  for (const hidden of [`--\nKILL ${String(id)}`, `/*!KILL ${String(id)}*/`]) {
+    await assert.rejects(killer.query(hidden), { errno: 1094 })
+  }
   await assert.rejects(killer.query(`KILL HARD ${String(id)}`), { errno: 1235 })
   await killer.query(`KILL QUERY ${victim.threadId}`)
   await interrupted

@@ -158,6 +158,8 @@ export interface Session<Form, Row, Head, DoorLink extends Link<Form, Row, Head>
   readonly status: 'I' | 'T' | 'E'
   /** MySQL. */
   readonly isAutocommit: boolean
+  /** MySQL: another database is in use than that of the shards, and no rule holds there. */
+  readonly isElsewhere: boolean
   /** PostgreSQL: what follows is one transaction, unless one is open or it says BEGIN itself. */
   beginImplicit(): void
   /** Commits that, or rolls it back when it has failed. */

@@ -69,6 +69,10 @@ export class ShardedSession implements Session<unknown, unknown, unknown, Link> 
     return this.#state.isAutocommit
   }
 
+  get isElsewhere(): boolean {
+    return this.#state.isElsewhere
+  }
+
   beginImplicit(): void {
     if (this.#state.transaction === undefined) this.#state.begin({})
   }
@@ -302,6 +306,7 @@ export class SessionState {
       kind: 'read',
       reader: answered({ command, count: isMysql ? 0 : undefined }),
     })
+    if (isMysql && this.transaction === undefined) await this.#endHidden(action)
     if (action === 'commit' || action === 'rollback') {
       const { begin, isFailed } = this.transaction ?? {}
       const commits = action === 'commit' && (isMysql || isFailed !== true)
@@ -321,6 +326,13 @@ export class SessionState {
     if (transaction === undefined) return { kind: 'pass', link: (await this.links.primary(0)).link }
     await transaction.savepoint(control, text)
     return done(commands[action])
+  }
+
+  /** MySQL: a procedure may have left a transaction open, into which all later writes would go. */
+  async #endHidden(action: Control['action']): Promise<void> {
+    if (this.links.primaries[0]?.isIrreplaceable !== true) return
+    if (action === 'rollback') await ask(await this.links.primary(0), 'ROLLBACK')
+    if (action === 'commit' || action === 'begin') await ask(await this.links.primary(0), 'COMMIT')
   }
 
   /** The first shard runs it for the answer, and all others before they are used next. */

@@ -6,8 +6,10 @@
  */
 import { systemClock } from '@settee/kit'
 import type { Door, Reader, Session } from '../../engine/ports.ts'
+import { refuse } from '../../errors.ts'
 import type { ProxyOptions, Visit } from '../../proxy/port.ts'
 import type { Channel } from './channel.ts'
+import { openComments } from './comments.ts'
 import { readAboutIds } from './connection-ids.ts'
 import { encodeError, errorKind, ServerError, toServerError } from './error-packet.ts'
 import { mayChangeReading, WireLink } from './link.ts'
@@ -91,13 +93,18 @@ export class Client implements Visit {
   #onQuery(message: Buffer): void {
     const text = decodeText(message, this.#charset, 1)
     const link = this.#session.route(text, noValues)
-    if (link === undefined) return this.#finishWith(this.#run(text, undefined, false))
+    // No text with an executable comment has a route.
+    if (link === undefined) return this.#finishWith(this.#run(this.#opened(text), undefined, false))
     link.request([message], 'first', this.#relay.begin(link, this.#status(), this.#onPassed))
   }
 
   #onExecute(message: Buffer): void {
     const execution = this.#statements.decodeExecution(message, this.#charset)
-    const { text } = execution.statement
+    const { text, isElsewhere } = execution.statement
+    // A server keeps to the database of then, while it would be routed by that of now.
+    if (isElsewhere !== this.#session.isElsewhere) {
+      throw refuse(0, 'it was prepared while another database was in use', 'prepare it again')
+    }
     const link = this.#session.route(text, execution.values)
     if (link === undefined) this.#finishWith(this.#run(text, execution, false))
     else if (!addressTo(link, execution)) this.#finishWith(this.#pass(link, text, execution, false))
@@ -105,6 +112,10 @@ export class Client implements Visit {
       const relay = this.#relay.begin(link, this.#status(), this.#onPassed)
       link.request(execution.messages, 'first', relay)
     }
+  }
+
+  #opened(text: string): string {
+    return openComments(text, this.#doorman.version, this.#hasEscapes)
   }
 
   readonly #onPassed = (error: Error | undefined): void => {
@@ -142,7 +153,7 @@ export class Client implements Visit {
       case command.quit:
         return channel.end()
       case command.prepare:
-        return this.#prepare(decodeText(message, this.#charset, 1))
+        return this.#prepare(this.#opened(decodeText(message, this.#charset, 1)))
       case command.sendLongData:
         return this.#statements.addLongData(message)
       case command.closeStatement:
@@ -214,7 +225,8 @@ export class Client implements Visit {
 
   async #prepare(text: string): Promise<void> {
     const findLink = (): Promise<WireLink> => this.#session.linkToDescribe(text)
-    this.#channel.send(await this.#statements.prepare(text, findLink, encodeEof(this.#status())))
+    const source = { text, isElsewhere: this.#session.isElsewhere }
+    this.#channel.send(await this.#statements.prepare(source, findLink, encodeEof(this.#status())))
   }
 
   async #listFields(message: Buffer): Promise<void> {
@@ -238,12 +250,8 @@ export class Client implements Visit {
     const outcome = await this.#session.run(values.length > 0 ? { ...call, inline } : call)
     if (outcome.kind === 'pass') return this.#pass(outcome.link, text, execution, hasMore)
     if (outcome.kind === 'many') return this.#runMany(outcome.texts, execution, hasMore)
-    if (outcome.reader.head !== undefined || !mayChangeReading(text)) {
-      return this.#sendAll(outcome.reader, execution, hasMore)
-    }
-    await outcome.reader.close()
-    await this.#learnReading()
-    this.#channel.send([encodeOk(this.#status(hasMore))])
+    if (outcome.reader.head === undefined && mayChangeReading(text)) await this.#learnReading()
+    return this.#sendAll(outcome.reader, execution, hasMore)
   }
 
   async #runMany(

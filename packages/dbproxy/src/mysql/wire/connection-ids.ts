@@ -6,7 +6,7 @@ type AboutIds =
   | { readonly kind: 'kill'; readonly id: number; readonly isQueryAlone: boolean }
   | { readonly kind: 'own'; readonly alias: string }
 
-const commentOrSpace = /\s+|\/\*(?!M?!)[^]*?\*\/|(?:#|--\s)[^\n]*/y
+const commentOrSpace = /\s+|\/\*(?!M?!)[^]*?\*\/|(?:#|--(?=[\0- \x7F]))[^\n]*/y
 const killPattern = /^kill\s+(?:(query)\s+|connection\s+)?(\d+|\?)\s*(?:;\s*)?$/i
 const ownIdPattern =
   /^select\s+(connection_id\s*\(\s*\))(\s+(?:as\s+)?(?:\w+|`\w+`))?\s*(?:;\s*)?$/i

@@ -56,22 +56,21 @@ const kindByRefusal = {
 
 /** Its methods throw what the client is told before its connection is ended. */
 export class Doorman {
+  /** Of the first shard's server. */
+  readonly version: string
   readonly #channel: Channel
   readonly #options: ProxyOptions
-  readonly #version: string
   readonly #isMariadb: boolean
   readonly #offersExtendedMetadata: boolean
   /** Printable, since clients take it for a string. */
   readonly #nonce = Buffer.from(randomBytes(15).toString('base64'))
 
-  /** @param version of the first shard's server. */
   constructor(channel: Channel, options: ProxyOptions, version: string) {
     this.#channel = channel
     this.#options = options
+    this.version = version
     this.#isMariadb = version.includes('MariaDB')
     this.#offersExtendedMetadata = this.#isMariadb && !/^(?:5|10\.[0-4])\./.test(version)
-    // As MariaDB 10 greets, for clients that read one digit.
-    this.#version = this.#isMariadb && version.startsWith('10.') ? `5.5.5-${version}` : version
   }
 
   async logIn(connectionId: number): Promise<Login> {
@@ -103,15 +102,17 @@ export class Doorman {
   }
 
   get #ownMethod(): string {
-    return this.#isMariadb || this.#version.startsWith('5.') ? native : cachingSha2
+    return this.#isMariadb || this.version.startsWith('5.') ? native : cachingSha2
   }
 
   #encodeGreeting(connectionId: number): Buffer {
     let capabilities = offeredCapabilities
     if (!this.#isMariadb) capabilities |= capability.mysql
     if (this.#options.tls !== undefined) capabilities |= capability.tls
+    // As MariaDB 10 greets, for clients that read one digit.
+    const prefix = this.#isMariadb && this.version.startsWith('10.') ? '5.5.5-' : ''
     return Buffer.concat([
-      Buffer.from(`\x0A${this.#version}\0`),
+      Buffer.from(`\x0A${prefix}${this.version}\0`),
       encodeUint(connectionId, 4),
       this.#nonce.subarray(0, 8),
       Buffer.of(0, capabilities, capabilities >> 8, utf8mb4General, statusFlag.autocommit, 0),

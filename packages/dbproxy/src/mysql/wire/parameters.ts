@@ -1,5 +1,6 @@
 /** The values of a prepared statement: read from their binary form, and written into its text. */
 import { refuse } from '../../errors.ts'
+import { endOfQuoted } from './comments.ts'
 import { errorKind, ServerError } from './error-packet.ts'
 import { Fields } from './packets.ts'
 import { fieldType, integerBytes, isDate } from './rows.ts'
@@ -77,7 +78,7 @@ export function inlineValues(text: string, values: readonly Value[], hasEscapes:
     throw refuse(
       0,
       'the parameters cannot be told from the quotes and comments around them',
-      'write names in backticks, and no ? in a comment that is executed',
+      'write names in backticks',
     )
   }
   let inlined = ''
@@ -95,18 +96,8 @@ function findPlaces(text: string, hasEscapes: boolean): number[] {
   const places: number[] = []
   const opening = /[?'"`#]|\/\*|--(?=[\0- \x7F])/g
   for (let found = opening.exec(text); found !== null; found = opening.exec(text)) {
-    const [token] = found
-    if (token === '?') {
-      places.push(found.index)
-      continue
-    }
-    const closing = { '#': '\n', '--': '\n', '/*': '*/' }[token] ?? token
-    const skipsEscaped = hasEscapes && (token === "'" || token === '"')
-    let at = opening.lastIndex
-    while (at < text.length && !text.startsWith(closing, at)) {
-      at += skipsEscaped && text[at] === '\\' ? 2 : 1
-    }
-    opening.lastIndex = at + closing.length
+    if (found[0] === '?') places.push(found.index)
+    else opening.lastIndex = endOfQuoted(text, found, hasEscapes)
   }
   return places
 }

@@ -1,7 +1,7 @@
 /**
  * Passes the reply of one link to the client, a write for each chunk. Two things are changed in
  * place: the numbers of the packets, and the flags that tell of the transaction, which is the
- * session's and not the link's.
+ * session's, or else one that a procedure has left open on the link.
  */
 import type { Channel } from './channel.ts'
 import { fullPayloadBytes, headerBytes, noBytes, statusFlag } from './packets.ts'
@@ -36,7 +36,7 @@ export class Relay implements ReplySink {
 
   take(bytes: Buffer, start: number, end: number, _part: Part, statusAt: number): void {
     bytes[start + 3] = this.#channel.sequence++
-    if (statusAt !== 0) bytes[statusAt] = (bytes[statusAt]! & ~sessionFlags) | this.#status
+    if (statusAt !== 0) bytes[statusAt] = (bytes[statusAt]! & ~statusFlag.autocommit) | this.#status
     if (bytes !== this.#bytes) {
       this.flush()
       this.#bytes = bytes

@@ -6,8 +6,13 @@ import { decodeBytes, decodeValue, type Value } from './parameters.ts'
 import type { Head, Part } from './reader.ts'
 import { encodeText, type Charset } from './text.ts'
 
-interface Prepared {
+interface Source {
   readonly text: string
+  /** As the session was then. */
+  readonly isElsewhere: boolean
+}
+
+interface Prepared extends Source {
   readonly parameterCount: number
   readonly columns: Head
   /** What it counts against the limit, without its long data. */
@@ -47,7 +52,8 @@ export class Statements {
   }
 
   /** Resolves to the reply for the client, with `status` in its EOFs. */
-  async prepare(text: string, findLink: () => Promise<WireLink>, eof: Buffer): Promise<Buffer[]> {
+  async prepare(source: Source, findLink: () => Promise<WireLink>, eof: Buffer): Promise<Buffer[]> {
+    const { text, isElsewhere } = source
     // Taken also if this fails, so that the one before is not run in its place.
     do this.#lastId = (this.#lastId % (lastStatementId - 1)) + 1
     while (this.#byId.has(this.#lastId))
@@ -65,6 +71,7 @@ export class Statements {
     const sizeBytes = text.length + 2 * parameterCount + sizeOf(kept)
     const statement: Prepared = {
       text,
+      isElsewhere,
       parameterCount,
       columns: kept.map((column) => Buffer.from(column)),
       sizeBytes,

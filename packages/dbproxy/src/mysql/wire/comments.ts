@@ -1,0 +1,69 @@
+/**
+ * Comments that servers execute, `/*!40101 …`, are opened or made plain ones before anybody reads
+ * the text. The router and each shard then see the same statement, whatever their versions are.
+ *
+ * Source: MySQL 8.4 reference manual 11.7; MariaDB "Comment Syntax".
+ */
+
+const marker = /\/\*(M?)!(\d{5,6})?/y
+
+/**
+ * Keeps all positions. Nested and unclosed ones stay as they are, for the parser to refuse.
+ * @param version as `VERSION()` says it.
+ */
+export function openComments(text: string, version: string, hasEscapes: boolean): string {
+  if (!/\/\*M?!/.test(text)) return text
+  const signs = /['"`#]|\/\*|\*\/|--(?=[\0- \x7F])/g
+  let opened = ''
+  let isOpen = false
+  let copied = 0
+  function blank(start: number, end: number): void {
+    opened += text.slice(copied, start) + ' '.repeat(end - start)
+    copied = end
+  }
+  for (let found = signs.exec(text); found !== null; found = signs.exec(text)) {
+    const { index, 0: sign } = found
+    if (sign === '*/') {
+      // Its slash may begin a comment.
+      if (!isOpen) signs.lastIndex--
+      // A space would make a comment of these.
+      else if (text.endsWith('--', index)) return text
+      else blank(index, signs.lastIndex)
+      isOpen = false
+      continue
+    }
+    if (isOpen && sign === '/*') return text
+    marker.lastIndex = index
+    const [head, flavour, since] = marker.exec(text) ?? []
+    if (head !== undefined && isExecuted(flavour === 'M', Number(since ?? 0), version)) {
+      blank(index, (signs.lastIndex = index + head.length))
+      isOpen = true
+      continue
+    }
+    signs.lastIndex = endOfQuoted(text, found, hasEscapes)
+    if (head === undefined) continue
+    if (text.slice(index + 2, signs.lastIndex - 1).includes('/*')) return text
+    blank(index + 2, index + head.length)
+  }
+  return isOpen ? text : opened + text.slice(copied)
+}
+
+function isExecuted(isForMariadb: boolean, since: number, version: string): boolean {
+  const [major = 0, minor = 0, patch = 0] = version.split(/\D/, 3).map(Number)
+  if (since > major * 10_000 + minor * 100 + patch) return false
+  if (!version.includes('MariaDB')) return !isForMariadb
+  // These numbers are MySQL's, from when the two have parted.
+  return isForMariadb || since < 50_700 || since > 99_999
+}
+
+/** Behind the string, name or comment whose first sign has been found. */
+export function endOfQuoted(text: string, opening: RegExpExecArray, hasEscapes: boolean): number {
+  const [sign] = opening
+  const closing = { '#': '\n', '--': '\n', '/*': '*/' }[sign] ?? sign
+  const skipsEscaped = hasEscapes && (sign === "'" || sign === '"')
+  let at = opening.index + sign.length
+  while (at < text.length && !text.startsWith(closing, at)) {
+    at += skipsEscaped && text[at] === '\\' ? 2 : 1
+  }
+  return at + closing.length
+}
