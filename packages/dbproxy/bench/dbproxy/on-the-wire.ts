@@ -49,7 +49,7 @@ export async function measureProxies(
   }
 }
 
-/** As `sysbench prepare`, whose CREATE TABLE has a comment that servers execute and Settee refuses. */
+/** As `sysbench prepare`, with the same rows and ids for all. */
 async function fill({ url }: Proxy, rowCount: number): Promise<void> {
   const connection = await mysql.createConnection({ uri: url.href, connectTimeout: timeoutMs })
   try {
