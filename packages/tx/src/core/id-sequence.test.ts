@@ -32,3 +32,8 @@ it('a clock that is beyond all ids gives none twice, and none that no journal ca
   const [first, absurd] = [ids.next(now), Date.UTC(2099, 0)]
   assert.deepEqual([ids.next(absurd), ids.next(absurd)], [first + 1, first + 2])
 })
+
+it('no id by the clock comes so near to 2^53 that counting on would leave the safe integers', () => {
+  const ids = new IdSequence(0)
+  assert.equal(ids.next(instantOf(2 ** 53 - 2 ** 45)), 1)
+})

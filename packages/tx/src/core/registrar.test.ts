@@ -243,3 +243,15 @@ describe('a deadlock of transactions', () => {
     assert.equal(scene.answer('waiter'), 'granted')
   })
 })
+
+it('a cycle is found that leads through a queue in which its newest waiter does not stand', () => {
+  const scene = new LockScene({ maxOvertakes: 0 })
+  const [root, ahead, behind] = begin(scene, 'root', 'ahead', 'behind') as [string, string, string]
+  scene.ask('root holds', root, '2')
+  scene.ask('behind holds', behind, '3')
+  scene.ask('ahead', ahead, '1,2')
+  scene.ask('behind', behind, '1')
+  assert.equal(scene.answer('behind'), 'waits')
+  scene.ask('root', root, '3')
+  assert.deepEqual([scene.answer('behind'), scene.answer('root')], ['granted', 'waits'])
+})
