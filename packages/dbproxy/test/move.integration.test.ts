@@ -1,5 +1,6 @@
 /** Moves on MariaDB. */
 import { after } from 'node:test'
+import { at } from '@settee/at/mysql'
 import mysql, { type RowDataPacket } from 'mysql2/promise'
 import { sharded } from '../src/mysql.ts'
 import { startEstate } from './test-estate.ts'
@@ -8,9 +9,11 @@ import { testMoves } from './test-moves.ts'
 const estate = await startEstate('mysql', { shardCount: 7 })
 after(() => estate[Symbol.asyncDispose]())
 
-await testMoves(estate, ({ urls, tx }, options) => {
+await testMoves(estate, ({ urls, tx }, { isAt, ...options }) => {
   const pools = Object.entries(urls).map(([name, url]) => {
-    return [name, mysql.createPool(url)] as const
+    const own = mysql.createPool(url)
+    if (isAt) at(tx, own)
+    return [name, own] as const
   })
   const pool = sharded({ ...options, pools: Object.fromEntries(pools), tx })
   return {

@@ -1,5 +1,6 @@
 /** Moves on PostgreSQL. */
 import { after } from 'node:test'
+import { at } from '@settee/at/postgres'
 import pg from 'pg'
 import { sharded } from '../src/postgres.ts'
 import { startEstate } from './test-estate.ts'
@@ -8,9 +9,11 @@ import { testMoves } from './test-moves.ts'
 const estate = await startEstate('postgres', { shardCount: 7 })
 after(() => estate[Symbol.asyncDispose]())
 
-await testMoves(estate, ({ urls, tx }, options) => {
+await testMoves(estate, ({ urls, tx }, { isAt, ...options }) => {
   const pools = Object.entries(urls).map(([name, connectionString]) => {
-    return [name, new pg.Pool({ connectionString })] as const
+    const own = new pg.Pool({ connectionString })
+    if (isAt) at(tx, own)
+    return [name, own] as const
   })
   const pool = sharded({ ...options, pools: Object.fromEntries(pools), tx })
   return {

@@ -75,6 +75,15 @@ export async function startEstate(kind: DialectName, options: EstateOptions): Pr
   }
 }
 
+/** The same servers with fresh databases for shards, which go to them in turn. */
+export async function withNewShards(estate: Estate, shardCount: number): Promise<Estate> {
+  const urls: Record<string, string> = {}
+  for (let index = 0; index < shardCount; index++) {
+    urls[`s${index}`] = await estate.createDatabase(estate.servers[index % estate.servers.length])
+  }
+  return { ...estate, urls, shards: Object.keys(urls) as [string, ...string[]] }
+}
+
 async function askPostgres(url: string, sql: string): Promise<Rows> {
   const client = new pg.Client(url).on('error', () => {})
   try {

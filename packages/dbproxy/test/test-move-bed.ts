@@ -31,7 +31,7 @@ export class MoveBed implements AsyncDisposable {
     this.#estate = estate
     this.#table = table
     this.rules = { name: table, shards: estate.shards, tables: { [table]: { ...to, from } } }
-    this.target = this.#openTarget()
+    this.target = openTarget(estate, this.rules)
   }
 
   /** Runs texts on each of these shards. */
@@ -51,7 +51,7 @@ export class MoveBed implements AsyncDisposable {
   }
 
   async move(direction: 'forward' | 'back', options: RunOptions = {}): Promise<MoveResult> {
-    const target = this.#openTarget()
+    const target = openTarget(this.#estate, this.rules)
     const say = (sentence: string) => {
       options.say?.(sentence)
       if (options.dieAt?.test(sentence) === true) void closeAll(target.shards)
@@ -74,27 +74,23 @@ export class MoveBed implements AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void> {
     return closeAll(this.target.shards)
   }
-
-  /** The pools only lend their settings, and never connect. */
-  #openTarget(): MoveTarget {
-    const { kind: dialect, urls } = this.#estate
-    const limits = { connectTimeoutMs: 60_000, lockWaitMs: 1, maxMergeBytes: 1, replicaWaitMs: 0 }
-    const settings = {
-      dialect,
-      limits,
-      rulesName: 'bed',
-      clock: systemClock,
-      logger: processLogger,
-    }
-    const shards = Object.entries(urls).map(([name, url]) => {
-      const pools =
-        dialect === 'postgres' ? new pg.Pool({ connectionString: url }) : mysql.createPool(url)
-      return openShard({ ...settings, name, pools })
-    })
-    return { dialect, shards, rules: compileRules(this.rules) }
-  }
 }
 
-async function closeAll(shards: readonly Shard[]): Promise<void> {
+/** The pools only lend their settings, and never connect. */
+export function openTarget(
+  { kind, urls }: Pick<Estate, 'kind' | 'urls'>,
+  rules: Rules,
+): MoveTarget {
+  const limits = { connectTimeoutMs: 60_000, lockWaitMs: 1, maxMergeBytes: 1, replicaWaitMs: 0 }
+  const settings = { limits, rulesName: 'bed', clock: systemClock, logger: processLogger }
+  const shards = Object.entries(urls).map(([name, url]) => {
+    const pools =
+      kind === 'postgres' ? new pg.Pool({ connectionString: url }) : mysql.createPool(url)
+    return openShard({ ...settings, dialect: kind, name, pools })
+  })
+  return { dialect: kind, shards, rules: compileRules(rules) }
+}
+
+export async function closeAll(shards: readonly Shard[]): Promise<void> {
   await Promise.all(shards.map((shard) => shard.close()))
 }

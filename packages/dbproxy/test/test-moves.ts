@@ -1,15 +1,16 @@
 /** What a move must do on either database. */
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
+import { until } from '@settee/boot/testing'
 import { createManualClock, sleep, systemClock } from '@settee/kit'
 import { compileRules } from '../src/core/layout.ts'
-import { Crew } from '../src/move/fence.ts'
+import { Crew, endPause } from '../src/move/fence.ts'
 import { moveTables } from '../src/move/move.ts'
 import { describeMove, leaseMs } from '../src/move/state.ts'
 import { watchMove } from '../src/move/watch.ts'
-import type { Estate } from './test-estate.ts'
+import { withNewShards, type Estate } from './test-estate.ts'
 import { MoveBed, onHome, overTwo } from './test-move-bed.ts'
-import { testMovingBank, testOldSnapshot, type OpenBank } from './test-moving-bank.ts'
+import { testAtMode, testMovingBank, testOldSnapshot, type OpenBank } from './test-moving-bank.ts'
 
 const all = [0, 1, 2]
 const failed = (message: RegExp) => ({ code: 'SETTEE_DBPROXY_MOVE_FAILED', message })
@@ -37,14 +38,11 @@ export async function testMoves(estate: Estate, openBank: OpenBank): Promise<voi
   const groups = Object.entries({
     logs: [testLog, (own: Estate) => testOldSnapshot(own, openBank)],
     deaths: [testDeaths],
+    pauses: [testPauses, (own: Estate) => testAtMode(own, openBank)],
     tables: [testLifeCycle, testRefusals, testTypes, testCopies],
   })
   const estates: Estate[] = []
-  while (estates.length < groups.length) {
-    const urls: Record<string, string> = {}
-    for (const index of all) urls[`s${index}`] = await estate.createDatabase()
-    estates.push({ ...estate, urls, shards: ['s0', 's1', 's2'] })
-  }
+  while (estates.length < groups.length) estates.push(await withNewShards(estate, all.length))
   describe('moves', { concurrency: true }, () => {
     testMovingBank(estate, openBank)
     for (const [at, [name, group]] of groups.entries()) {
@@ -53,24 +51,125 @@ export async function testMoves(estate: Estate, openBank: OpenBank): Promise<voi
       })
     }
   })
+  // Not beside the others, which need the server.
+  testRestart(estates[0]!)
+}
+
+/** Changes the row with the id 7 in a transaction that is left prepared. @returns what commits it. */
+async function leavePrepared(bed: MoveBed, shard: number, table: string) {
+  const isMysql = bed.target.dialect === 'mysql'
+  const writer = await bed.connect(shard)
+  await writer.run(isMysql ? `XA START '${table}'` : 'BEGIN')
+  await writer.run(`UPDATE ${table} SET v = 777 WHERE id = 7`)
+  if (isMysql) await writer.run(`XA END '${table}'`)
+  await writer.run(`${isMysql ? 'XA PREPARE' : 'PREPARE TRANSACTION'} '${table}'`)
+  writer.close()
+  return () => bed.on([shard], `${isMysql ? 'XA COMMIT' : 'COMMIT PREPARED'} '${table}'`)
+}
+
+function testRestart(estate: Estate): void {
+  test('what is prepared when its server is killed holds up installing and the way back, and is not lost', async () => {
+    await using fresh = await openBed(estate, 'fresh')
+    await using moved = await openBed(estate, 'moved')
+    await moved.move('forward')
+    const shard = moved.target.rules.to.get('moved')!.shardOf(7)!
+    const commits = [
+      await leavePrepared(fresh, 0, 'fresh'),
+      await leavePrepared(moved, shard, 'moved'),
+    ]
+    await estate.servers[0]!.killAndRestart()
+    const early = upon(/in the way of installing/, commits[0]!)
+    const late = upon(/in the way of the switch/, commits[1]!)
+    await fresh.move('forward', { say: early.say })
+    await moved.move('back', { say: late.say })
+    await Promise.all([early.done(), late.done()])
+    assert.ok((await fresh.rows([1, 2])).includes('7 777'))
+    assert.ok((await moved.rows([0])).includes('7 777'))
+  })
+}
+
+function testPauses(estate: Estate): void {
+  test('a large transaction that commits in the pause ends it, and is copied while the tables are in service', async () => {
+    await using bed = await openBed(estate, 'crowd')
+    await assert.rejects(bed.move('forward', { dieAt: /^comparing/ }))
+    const writer = await bed.connect(0)
+    const said: string[] = []
+    // Its commit may come too late for the pause.
+    for (let run = 0; !said.some((one) => one.includes('in the pause')); run++) {
+      assert.ok(run < 10, said.join('\n'))
+      await writer.run('BEGIN')
+      for (let round = 0; round < 6; round++) await writer.run('UPDATE crowd SET v = v + 1')
+      const commit = upon(/^switching/, () => writer.run('COMMIT'))
+      const say = (sentence: string) => void [said.push(sentence), commit.say(sentence)]
+      await assert.rejects(bed.move('forward', { say, batchRows: 5, dieAt: /trying again/ }))
+      await commit.done()
+    }
+    assert.equal((await bed.status()).stage, 'copied')
+    await bed.move('forward')
+    assert.deepEqual(await bed.rows([1, 2]), await bed.rows([0]))
+  })
+
+  test('who has lost the first shard while ending a pause does not open a side that was left meanwhile', async () => {
+    await using bed = new MoveBed(estate, 'healed', overTwo, onHome)
+    await bed.on(all, 'CREATE TABLE healed (id int PRIMARY KEY)')
+    await assert.rejects(bed.move('forward', { dieAt: /is fenced/ }))
+    const end =
+      estate.kind === 'mysql'
+        ? 'KILL CONNECTION_ID()'
+        : 'SELECT pg_terminate_backend(pg_backend_pid())'
+    class SlowCrew extends Crew {
+      override async lock(indexes: readonly number[]): Promise<boolean> {
+        if (!indexes.includes(0)) {
+          await assert.rejects(this.on(0)(end))
+          await bed.move('forward')
+        }
+        return until(() => super.lock(indexes))
+      }
+    }
+    const move = describeMove(bed.target)
+    using crew = new SlowCrew(move)
+    await assert.rejects(endPause(move, crew))
+    assert.equal((await bed.status()).side, 'to')
+    await assert.rejects(bed.on([1], 'INSERT INTO healed VALUES (1)'), fenced)
+  })
 }
 
 function testCopies(estate: Estate): void {
-  test('nothing moves to shards whose copy of a table that is everywhere lacks rows', async () => {
+  test('nothing moves to shards whose copy of a table that is everywhere differs', async () => {
     await using bed = await openBed(estate, 'joined')
     const tables = { ...bed.rules.tables, land: { everywhere: true } }
     const target = { ...bed.target, rules: compileRules({ ...bed.rules, tables }) }
-    const move = () => moveTables({ ...target, direction: 'forward' })
-    await bed.on(all, 'CREATE TABLE land (id int)')
-    await bed.on([0, 1], 'INSERT INTO land VALUES (1)')
-    await assert.rejects(move(), failed(/s2 needs the table land, with the same rows/))
-    await bed.on([2], 'INSERT INTO land VALUES (1)')
+    const move = () => moveTables({ ...target, direction: 'forward', maxAttempts: 50 })
+    const fill = (shards: number[], rows: string) =>
+      bed.on(shards, 'DELETE FROM land', `INSERT INTO land VALUES ${rows}`)
+    await bed.on(all, 'CREATE TABLE land (id int, area float)')
+    await fill([0, 1], '(1, 1), (1, 1), (2, NULL)')
+    // Fewer rows, other twins, and a value of which MySQL shows too few digits.
+    for (const rows of [
+      '(2, NULL)',
+      '(3, 1), (3, 1), (2, NULL)',
+      '(1, 1), (1, 1.000001), (2, NULL)',
+    ]) {
+      await fill([2], rows)
+      await assert.rejects(move(), failed(/s2 needs the table land, with the same rows/))
+    }
+    await fill([2], '(2, NULL), (1, 1), (1, 1)')
     assert.equal((await move()).copied, 20)
   })
 }
 
 function testLog(estate: Estate): void {
-  const isMysql = estate.kind === 'mysql'
+  test('a transaction that is open does not hold up the work on a long log', async () => {
+    await using bed = await openBed(estate, 'backlog')
+    await assert.rejects(bed.move('forward', { dieAt: /^comparing/ }))
+    await bed.on([0], ...Array.from({ length: 5 }, () => 'UPDATE backlog SET v = v + 1'))
+    const writer = await bed.connect(0)
+    await writer.run('BEGIN')
+    await writer.run('UPDATE backlog SET v = 777 WHERE id = 7')
+    const commit = upon(/^comparing/, () => writer.run('COMMIT'))
+    assert.equal((await bed.move('forward', { say: commit.say })).repeated, 101)
+    await commit.done()
+  })
 
   test('what commits after the comparison arrives: new keys, deletions, unique values that wander', async () => {
     await using bed = await openBed(estate, 'late', 'id int PRIMARY KEY, v int UNIQUE')
@@ -100,15 +199,7 @@ function testLog(estate: Estate): void {
     test(`a prepared transaction without a connection holds up ${step}, and is not lost`, async () => {
       await using bed = await openBed(estate, table)
       if (isInstalled) await assert.rejects(bed.move('forward', { dieAt: /^copying/ }))
-      const writer = await bed.connect(0)
-      await writer.run(isMysql ? `XA START '${table}'` : 'BEGIN')
-      await writer.run(`UPDATE ${table} SET v = 777 WHERE id = 7`)
-      if (isMysql) await writer.run(`XA END '${table}'`)
-      await writer.run(`${isMysql ? 'XA PREPARE' : 'PREPARE TRANSACTION'} '${table}'`)
-      writer.close()
-      const commit = upon(new RegExp(`in the way of ${step}`), () =>
-        bed.on([0], `${isMysql ? 'XA COMMIT' : 'COMMIT PREPARED'} '${table}'`),
-      )
+      const commit = upon(new RegExp(`in the way of ${step}`), await leavePrepared(bed, 0, table))
       await bed.move('forward', { say: commit.say })
       await commit.done()
       assert.ok((await bed.rows([1, 2])).includes('7 777'))
@@ -230,6 +321,11 @@ function testRefusals(estate: Estate): void {
   const cases: (readonly [RegExp, ...(readonly [number[], string])[]])[] = [
     [/no table \w+ on s2/, [[0, 1], plain]],
     [/on s2 has .?v.? bigint/, [[0, 1], plain], [[2], plain.replace('v int', 'v bigint')]],
+    [
+      /on s2 has its columns in another order/,
+      [[0, 1], plain],
+      [[2], 'CREATE TABLE @ (v int, id int PRIMARY KEY)'],
+    ],
     [/no primary key/, [all, 'CREATE TABLE @ (id int)']],
     [/is of the type text/, [all, 'CREATE TABLE @ (id char(2) PRIMARY KEY)']],
     [/no column id/, [all, 'CREATE TABLE @ (v int PRIMARY KEY)']],

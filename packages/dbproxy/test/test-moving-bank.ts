@@ -1,6 +1,9 @@
 /** A bank whose accounts move while two processes work on them, through the doors in the process. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { mysqlUndoLogDdl } from '@settee/at/mysql'
+import { postgresUndoLogDdl } from '@settee/at/postgres'
+import { until } from '@settee/boot/testing'
 import {
   createManualClock,
   createSeededRandom,
@@ -9,6 +12,7 @@ import {
   systemClock,
   type Clock,
 } from '@settee/kit'
+import { createTx } from '@settee/tx'
 import type { Placement, Rules } from '../src/core/rules.ts'
 import { hasCode } from '../src/move/state.ts'
 import type { Estate } from './test-estate.ts'
@@ -23,7 +27,10 @@ export interface Bank {
   end(): Promise<void>
 }
 
-export type OpenBank = (estate: Estate, options: { rules: Rules; clock: Clock }) => Bank
+export type OpenBank = (
+  estate: Estate,
+  options: { rules: Rules; clock: Clock; isAt?: true },
+) => Bank
 
 const overFour: Placement = { key: 'id', type: 'integer', hash: ['s3', 's4', 's5', 's6'] }
 const accountCount = 40
@@ -171,5 +178,41 @@ export function testOldSnapshot(estate: Estate, open: OpenBank): void {
     } finally {
       await bank.end()
     }
+  })
+}
+
+export function testAtMode(estate: Estate, open: OpenBank): void {
+  test('AT mode refuses a table while it moves, and what it may still undo holds up the switch', async (t) => {
+    await using bed = new MoveBed(estate, 'undone')
+    const undoLog = estate.kind === 'mysql' ? mysqlUndoLogDdl() : postgresUndoLogDdl()
+    await bed.on([0, 1, 2], undoLog, 'CREATE TABLE undone (id int PRIMARY KEY, v int)')
+    await bed.on([0], 'INSERT INTO undone VALUES (1, 0)')
+    const tx = createTx({ applicationId: 'undone', address: estate.coordinatorAddress })
+    const bank = open(
+      { ...estate, tx },
+      { rules: bed.rules, clock: createManualClock(), isAt: true },
+    )
+    t.after(() => tx.close().finally(() => bank.end()))
+    const ask = (text: string) => bank.use((query) => query(text))
+    const add = (andThen = async () => {}) =>
+      tx.run({ name: 'add', timeoutMs: 600_000 }, () =>
+        ask('UPDATE undone SET v = v + 1 WHERE id = 1').then(andThen),
+      )
+    const refused = { code: 'SETTEE_TX_UNSUPPORTED_SQL', message: /trigger/ }
+
+    const doomed = add(async () => {
+      await assert.rejects(bed.move('forward', { dieAt: /^AT mode may still undo/ }))
+      throw new Error('on purpose')
+    })
+    await assert.rejects(doomed, /on purpose/)
+    await assert.rejects(add(), refused)
+    await bed.move('forward')
+    await bed.on([1, 2], 'UPDATE undone SET v = v + 10')
+    await until(async () => (await ask('SELECT v FROM undone'))[0]!['v'] !== 0)
+    await assert.rejects(add(), refused)
+    await bed.finish()
+    await add()
+    assert.deepEqual(await bed.rows([1, 2]), ['1 11'])
+    await until(async () => (await bed.on([1, 2], 'SELECT 1 FROM undo_log')).length === 0)
   })
 }

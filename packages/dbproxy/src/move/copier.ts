@@ -84,21 +84,21 @@ export class Copier {
 
   /**
    * Works off what the logs have now. Entries commit in any order, so that none is skipped for its
-   * number. @returns how many there were.
+   * number. @returns how many there were; it stops with the batch that goes beyond `maxCount`.
    */
-  async repeat(): Promise<number> {
+  async repeat(maxCount: number): Promise<number> {
     const { crew, source, mark, batchRows } = this.#options
     const log = logOf(mark)
     let count = 0
     for (const shard of source.shards) {
       const run = crew.on(shard)
       const last = (await run(`SELECT MAX(settee_entry) FROM ${log}`))[0]![0]
-      for (let isMore = last !== null; isMore;) {
+      for (let isMore = last !== null; isMore && count <= maxCount;) {
         const rows = await run(`SELECT ${this.#keyTexts}, settee_entry FROM ${log}
           WHERE settee_entry <= ${last} ORDER BY settee_entry LIMIT ${batchRows}`)
         await this.equalize(rows.map((row) => this.#keyOf(row)))
         const entries = rows.map((row) => row.at(-1)!)
-        if (rows.length > 0) await run(this.#options.sql.deleteEntries(log, entries.join(', ')))
+        if (rows.length > 0) await run(this.#options.sql.deleteEntries(log, entries))
         count += rows.length
         isMore = rows.length === batchRows
       }
@@ -142,7 +142,7 @@ export class Copier {
       if (attempt === 5) {
         const places = twins.map(({ shard }) => shardNames[shard]).join(' and ')
         throw moveFailed(
-          `${this.#describe(twins[0]!)} is on ${places}; a primary key must be unique over all shards`,
+          `${this.#describe(twins[0]!)} is on ${places}; a primary key must be unique over all shards, unless a transaction that moves this row is still in doubt`,
         )
       }
       await sleep(100)

@@ -16,7 +16,7 @@ export interface MoveColumn {
 /** A table as one shard has it. */
 export interface Shape {
   readonly quoted: string
-  /** By name. */
+  /** In their order. */
   readonly columns: readonly MoveColumn[]
   readonly key: readonly MoveColumn[]
   /** Expressions over a row: a hash of what is copied, and about its size in bytes. */
@@ -43,9 +43,11 @@ export interface MoveDialect {
   /** The condition for rows whose key comes after these literals. */
   after(key: readonly MoveColumn[], literals: readonly string[]): string
   /** Must not wait for entries that are not committed. */
-  deleteEntries(log: string, numbers: string): string
+  deleteEntries(log: string, numbers: readonly string[]): string
   /** Behind a closed fence: waits for writers that closing it has not waited for. */
   awaitEntries(run: RunSql, log: string): Promise<unknown>
+  /** A number of 64 bits from a {@link Shape.digest}. */
+  asNumber(digest: string): string
   /** A column as text, as a client would write its value. */
   asText(quoted: string): string
   /** Between the columns and the VALUES of an INSERT. */

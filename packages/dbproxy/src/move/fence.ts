@@ -98,6 +98,8 @@ export async function endPause(move: Move, crew: Crew): Promise<void> {
   if (!(await crew.lock([0]))) return
   const state = await readState(move, crew.on(0))
   if (state?.stage !== 'paused' || !(await crew.lock(shardsOf(move, state.side)))) return
+  // The first lock may have ended with its connection, and a mover have switched before the others were had.
+  await crew.on(0)('SELECT 1')
   await setFences(move, crew, state.side, true)
   await writeState(move, crew.on(0), { side: state.side, stage: 'copied' })
 }

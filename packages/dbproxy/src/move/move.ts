@@ -21,7 +21,7 @@ import { postgresMoves } from './postgres.ts'
 import { describeMove, hasCode, leaseMs, moveFailed, otherSide } from './state.ts'
 import { readState, shardsOf, writeState } from './state.ts'
 import type { Move, MoveState, MoveTarget } from './state.ts'
-import { checkBeside, checkEmpty, checkPlaces, findPlaces } from './tables.ts'
+import { checkBeside, checkEmpty, checkPlaces, findPlaces, findUndoable } from './tables.ts'
 import { install, linesOf, uninstall, type Place } from './tables.ts'
 
 export interface MoverOptions extends MoveTarget {
@@ -69,6 +69,8 @@ const lockErrors = ['55P03', '40P01', 1205, 1213]
 /** A round of repeating that takes no longer may as well be done during the pause. */
 const shortRoundMs = 200
 const maxRounds = 100
+/** A round of repeating in the pause that has more, after a large transaction, ends the pause. */
+const maxBatchesInPause = 20
 /** Servers end the connections of a mover that hangs so long during a pause, which frees its locks. */
 const silenceSeconds = 10
 
@@ -123,6 +125,9 @@ async function withMover<Result>(options: MoverOptions, work: (mover: Mover) => 
     throw moveFailed(`the move has stopped, and can be run again: ${messageOf(error)}`, error)
   }
 }
+
+/** Says what is in the way of a step, and may be gone at the next attempt. */
+class Hindrance extends Error {}
 
 class Mover {
   readonly #move: Move
@@ -183,6 +188,7 @@ class Mover {
     }
     const pauseMs = await this.#patiently('the switch', async () => {
       await this.#checkUnchanged(places)
+      await this.#checkUndone(places.filter((place) => place.side === side))
       await this.#catchUp()
       return this.#switch(side, places)
     })
@@ -283,15 +289,31 @@ class Mover {
     }
   }
 
+  async #checkUndone(sources: readonly Place[]): Promise<void> {
+    for (const place of sources) {
+      const xid = await findUndoable(this.#move, this.#sql, place)
+      if (xid === undefined) continue
+      throw new Hindrance(
+        `AT mode may still undo what the transaction ${xid} has done to ${place.name}`,
+      )
+    }
+  }
+
   /** One round over all logs. @returns the number of entries. */
-  async #repeat(): Promise<number> {
+  async #repeat(maxCount = Infinity): Promise<number> {
     let count = 0
     for (const copier of this.#copiers) {
       copier.conflict = undefined
-      count += await copier.repeat()
+      count += await copier.repeat(maxCount - count)
     }
     this.#repeated += count
     return count
+  }
+
+  async #repeatInPause(): Promise<void> {
+    const maxCount = maxBatchesInPause * this.#limits.batchRows
+    if ((await this.#repeat(maxCount)) <= maxCount) return
+    throw new Hindrance(`more than ${maxCount} changes would have to be copied in the pause`)
   }
 
   async #catchUp(): Promise<void> {
@@ -323,13 +345,13 @@ class Mover {
       await this.#write({ side, stage: 'paused' })
       this.#say('switching: new statements wait')
       // A little longer, for clocks that run at different rates.
-      await together([sleep(leaseMs + 10), this.#repeat()], (work: Promise<unknown>) => work)
+      await together([sleep(leaseMs + 10), this.#repeatInPause()], (work) => work)
       await setFences(move, crew, side, false)
       for (const { run, table } of sources) await sql.awaitEntries(run, logOf(table.mark))
       this.#say('switching: the old side is fenced')
       // The first round leaves no stale copy, so that what the second cannot place is a true conflict.
-      await this.#repeat()
-      await this.#repeat()
+      await this.#repeatInPause()
+      await this.#repeatInPause()
       this.#checkConflicts()
       for (const { run, table, shape } of places.filter((place) => place.side !== side)) {
         const runs = sources.filter((source) => source.table === table).map((one) => one.run)
@@ -352,10 +374,13 @@ class Mover {
       try {
         return await work()
       } catch (error) {
-        if (!hasCode(error, lockErrors)) throw error
-        const why = `a transaction that is open or prepared is in the way of ${what}`
+        const isLock = hasCode(error, lockErrors)
+        if (!isLock && !(error instanceof Hindrance)) throw error
+        const why = isLock
+          ? `a transaction that is open or prepared is in the way of ${what}`
+          : messageOf(error)
         if (attempt >= this.#limits.maxAttempts) {
-          throw moveFailed(`${why}; end it, and run this again`, error)
+          throw moveFailed(`${why}; run this again when that has ended`, error)
         }
         this.#say(`${why}; trying again`)
         await this.#backOff(attempt)

@@ -49,7 +49,7 @@ async function describe(run: RunSql, wanted: string): Promise<Shape | undefined>
   const name = literal(tables[0]![0]!)
   const where = `WHERE TABLE_SCHEMA = DATABASE() AND TABLE_NAME = ${name}`
   const rows = await run(`SELECT COLUMN_NAME, DATA_TYPE, COLUMN_TYPE, CHARACTER_SET_NAME,
-    COLLATION_NAME, EXTRA FROM information_schema.COLUMNS ${where} ORDER BY 1`)
+    COLLATION_NAME, EXTRA FROM information_schema.COLUMNS ${where} ORDER BY ORDINAL_POSITION`)
   const key = await run(`SELECT COLUMN_NAME FROM information_schema.STATISTICS ${where}
     AND INDEX_NAME = 'PRIMARY' ORDER BY SEQ_IN_INDEX`)
   const triggers = await run(`SELECT 1 FROM information_schema.TRIGGERS
@@ -136,10 +136,13 @@ export const mysqlMoves: MoveDialect = {
       .map((greater, at) => `(${[...equal.slice(0, at), greater].join(' AND ')})`)
       .join(' OR ')
   },
+  // For an IN that has most of the log, the server reads all of it, whatever index is forced.
   deleteEntries: (log, numbers) =>
-    `DELETE ${log} FROM ${log} FORCE INDEX (PRIMARY) WHERE settee_entry IN (${numbers})`,
+    `DELETE ${log} FROM (SELECT ${numbers.join(' AS n UNION ALL SELECT ')} AS n) done
+      STRAIGHT_JOIN ${log} FORCE INDEX (PRIMARY) ON settee_entry = done.n`,
   // A prepared transaction may have lost its shared lock on the fence, but not those on its entries.
   awaitEntries: (run, log) => run(`SELECT COUNT(*) FROM ${log} LOCK IN SHARE MODE`),
+  asNumber: (digest) => `CAST(CONV(LEFT(${digest}, 16), 16, 10) AS UNSIGNED)`,
   asText: (quoted) => `CAST(${quoted} AS CHAR)`,
   overriding: '',
   tableOptions: 'ENGINE = InnoDB',

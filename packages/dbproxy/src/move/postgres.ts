@@ -24,7 +24,7 @@ const catalogSql = (name: string) => `SELECT json_build_object(
   'quoted', quote_ident(c.relname),
   'columns', ARRAY(SELECT json_build_object('name', attname, 'quoted', quote_ident(attname),
       'type', format_type(atttypid, atttypmod), 'isGenerated', attgenerated <> '')
-    FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped ORDER BY attname),
+    FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped ORDER BY attnum),
   'key', ARRAY(SELECT attname FROM pg_constraint, unnest(conkey) WITH ORDINALITY k (number, place), pg_attribute
     WHERE conrelid = c.oid AND contype = 'p' AND attrelid = c.oid AND attnum = number ORDER BY place),
   'children', ARRAY(SELECT r.relname FROM pg_constraint, pg_class r
@@ -134,8 +134,10 @@ export const postgresMoves: MoveDialect = {
   },
   carryCounters,
   after: (key, literals) => `(${listOf(key)}) > (${literals.join(', ')})`,
-  deleteEntries: (log, numbers) => `DELETE FROM ${log} WHERE settee_entry IN (${numbers})`,
+  deleteEntries: (log, numbers) =>
+    `DELETE FROM ${log} WHERE settee_entry IN (${numbers.join(', ')})`,
   awaitEntries: () => Promise.resolve(),
+  asNumber: (digest) => `('x' || encode(${digest}, 'hex'))::bit(64)::bigint`,
   asText: (quoted) => `${quoted}::text`,
   overriding: 'OVERRIDING SYSTEM VALUE',
   tableOptions: '',

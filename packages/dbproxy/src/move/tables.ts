@@ -1,11 +1,13 @@
 /** The moving tables on their shards: whether they can move, and the triggers that a move gives them. */
 import type { RunSql, Side } from '../engine/parts.ts'
+import type { Cell } from '../engine/ports.ts'
 import { dbproxyError } from '../errors.ts'
 import type { MoveDialect, Shape } from './dialect.ts'
 import { together, type Crew } from './fence.ts'
 import { hasCode, moveFailed, shardsOf, type Move, type MovingTable } from './state.ts'
 
 const barrier = 'settee_barrier'
+const undoLog = 'undo_log'
 
 /** A table on one shard. */
 export interface Place {
@@ -52,6 +54,10 @@ export function checkPlaces(move: Move, places: readonly Place[]): void {
     const lacking = theirs.find((line) => !mine.includes(line))
     if (extra !== undefined) throw differs(`${name} has ${extra}, but ${first.name} has not`)
     if (lacking !== undefined) throw differs(`${first.name} has ${lacking}, but ${name} has not`)
+    // An INSERT that lists no columns would mean something else there.
+    if (mine.join() !== theirs.join()) {
+      throw differs(`${name} has its columns in another order than ${first.name}`)
+    }
 
     const refuse = (reason: string) => moveFailed(`${name} cannot be moved: ${reason}`)
     if (shape.key.length === 0) throw refuse('it has no primary key; add one')
@@ -74,11 +80,9 @@ export async function checkBeside(
   const contentOn = async (index: number, table: string): Promise<string | undefined> => {
     const shape = await sql.describe(crew.on(index), table)
     if (shape === undefined || table === barrier) return shape && ''
-    const rows = await crew.on(index)(`SELECT * FROM ${shape.quoted}`)
-    return rows
-      .map((row) => JSON.stringify(row))
-      .toSorted()
-      .join()
+    // A sum of hashes needs neither an order nor memory, however large the table is.
+    const sums = `COUNT(*), SUM(${sql.asNumber(shape.digest)})`
+    return (await crew.on(index)(`SELECT ${sums} FROM ${shape.quoted}`)).join()
   }
   const [home] = move.rules.shards
   for (const table of [barrier, ...copies.map(({ name }) => name)]) {
@@ -91,6 +95,33 @@ export async function checkBeside(
       )
     }
   }
+}
+
+/**
+ * The xid of a transaction that AT mode could still undo in this place, where it would meet the fence
+ * and leave its changes on the other side. No more of them come once the table has triggers.
+ */
+export async function findUndoable(
+  move: Move,
+  sql: MoveDialect,
+  place: Place,
+): Promise<Cell | undefined> {
+  const log = await sql.describe(place.run, undoLog)
+  const info = log?.columns.find(({ name }) => name === 'rollback_info')
+  if (info === undefined) return undefined
+  const { quoted } = place.shape!
+  // With or without its quotes, and a schema before it. What is compressed may be about any table.
+  const tests = [quoted, quoted.replaceAll(/^["`]|["`]$/g, '')].flatMap((name) =>
+    ['"tableName":"', '.'].map((before) => {
+      const hex = Buffer.from(`${before}${JSON.stringify(name).slice(1)},"beforeImage"`).toString(
+        'hex',
+      )
+      return `POSITION(${info.write(move.dialect === 'postgres' ? `\\x${hex}` : hex)} IN rollback_info) > 0`
+    }),
+  )
+  const [row] = await place.run(`SELECT xid FROM ${log!.quoted} WHERE log_status = 0
+    AND (context NOT LIKE '%compressorType=NONE%' OR ${tests.join(' OR ')}) LIMIT 1`)
+  return row?.[0]
 }
 
 export async function checkEmpty(places: readonly Place[]): Promise<void> {
