@@ -1,26 +1,109 @@
-/** KILL_ROUNDS sets the number of kills, KILL_SEED their order. */
-import { test } from 'node:test'
-import { createSeededRandom } from '@settee/kit'
-import { Bank } from './test-bank.ts'
-import { startEstate } from './test-estate.ts'
+/** KILL_ROUNDS sets the number of kills, of which a third as many come during moves; KILL_SEED their order. */
+import assert from 'node:assert/strict'
+import { test, type TestContext } from 'node:test'
+import { createSeededRandom, sleep, type Random } from '@settee/kit'
+import { Bank, type MoveStep, type Victim } from './test-bank.ts'
+import { startEstate, withNewShards, type Estate } from './test-estate.ts'
 
 const victims = ['proxy', 'database', 'coordinator'] as const
 const roundCount = Number(process.env['KILL_ROUNDS'] ?? victims.length)
 const seed = Number(process.env['KILL_SEED'] ?? 15)
 
+/** Who dies, which of two, and how long after the mover has said what. */
+type Blow = readonly [victim: Victim, which: number, delayMs: number, moment: RegExp]
+
+/** The first server has the state of the move, and both have old shards and new ones. */
+const firstBlows: readonly Blow[] = [
+  ['database', 1, 20, /^copying/],
+  ['mover', 0, 0, /is fenced/],
+  ['coordinator', 0, 0, /^comparing/],
+  ['database', 0, 0, /is fenced/],
+]
+const firstMoments = [/triggers for account on s0/, /triggers for entry on s1/, /^copying/]
+const moments = [/^repeating/, /^comparing/, /statements wait/, /is fenced/, /is chosen/]
+/** On a slow machine a run may stop without a kill, as when a server takes the mover for hung. */
+const maxRuns = 4
+
 for (const kind of ['postgres', 'mysql'] as const) {
-  test(`a bank on ${kind} keeps its books while proxies, databases and coordinator are killed`, async (t) => {
+  test(`a bank on ${kind} keeps its books`, async (parent) => {
     await using estate = await startEstate(kind, { shardCount: 4, servers: 2 })
-    await using bank = new Bank(estate, seed)
-    await bank.open()
+    await parent.test('while proxies, databases and coordinator are killed', (t) => kill(t, estate))
     const random = createSeededRandom(seed)
-    for (let round = 0; round < roundCount; round++) {
-      await bank.advance(30 + random.below(60))
-      await bank.kill(victims[round] ?? victims[random.below(victims.length)]!)
+    // A new bank for each few blows, because each move has to compare all that is in the books.
+    for (let at = 0; at * firstBlows.length < roundCount / 3; at++) {
+      const blows = at === 0 ? firstBlows : drawBlows(random)
+      await parent.test(`while they and the mover are killed during moves (${at + 1})`, async (t) =>
+        killDuringMoves(t, await withNewShards(estate, 6), blows),
+      )
     }
-    await bank.advance(30)
-    await bank.audit()
-    const outcomes = ['acknowledged', 'refused', 'unknown'] as const
-    t.diagnostic(outcomes.map((outcome) => `${bank.count(outcome)} ${outcome}`).join(', '))
   })
+}
+
+async function kill(t: TestContext, estate: Estate): Promise<void> {
+  await using bank = new Bank(estate, seed)
+  await bank.open()
+  const random = createSeededRandom(seed)
+  for (let round = 0; round < roundCount; round++) {
+    await bank.advance(30 + random.below(60))
+    await bank.kill(victims[round] ?? victims[random.below(victims.length)]!)
+  }
+  await bank.advance(30)
+  await bank.audit()
+  t.diagnostic(outcomesOf(bank))
+}
+
+function drawBlows(random: Random): Blow[] {
+  const pick = <Item>(items: readonly Item[]) => items[random.below(items.length)]!
+  return firstBlows.map((_, at) => [
+    pick([...victims, 'database', 'mover'] as const),
+    random.below(2),
+    random.below(2 ** random.below(10)),
+    pick(at === 0 ? firstMoments : moments),
+  ])
+}
+
+/** Each move that gets through is followed by one the other way. */
+async function killDuringMoves(
+  t: TestContext,
+  estate: Estate,
+  blows: readonly Blow[],
+): Promise<void> {
+  const [from, to] = [estate.shards.slice(0, 2), estate.shards.slice(2)]
+  await using bank = new Bank(estate, seed, from)
+  await bank.open()
+  let moveCount = 0
+  const next = (): MoveStep => (moveCount % 2 === 0 ? 'forward' : 'back')
+  for (const [victim, which, delayMs, moment] of blows) {
+    // Also after a mover that has left a pause behind, which the proxies have to end.
+    await bank.advance(10)
+    const blow: { killing?: Promise<void> } = {}
+    // The run before may have left nothing to do.
+    for (let run = 1; blow.killing === undefined; run++) {
+      const failure = await bank.move(next(), (sentence) => {
+        if (moment.test(sentence))
+          blow.killing ??= sleep(delayMs).then(() => bank.kill(victim, which))
+      })
+      if (failure === null) moveCount++
+      t.diagnostic(`${victim} at ${moment}: ${failure ?? 'moved'}`)
+      assert.ok(run <= maxRuns, `the mover does not get to ${moment}: ${failure}`)
+    }
+    await blow.killing
+  }
+  await bank.advance(10)
+  await insist(bank, next())
+  await bank.advance(10)
+  await insist(bank, 'finish')
+  await bank.audit(next() === 'forward' ? to : from)
+  t.diagnostic(`${moveCount + 1} moves; ${outcomesOf(bank)}`)
+}
+
+async function insist(bank: Bank, step: MoveStep): Promise<void> {
+  for (let run = 1, failure; (failure = await bank.move(step)) !== null; run++) {
+    assert.ok(run < maxRuns, failure)
+  }
+}
+
+function outcomesOf(bank: Bank): string {
+  const outcomes = ['acknowledged', 'refused', 'unknown'] as const
+  return outcomes.map((outcome) => `${bank.count(outcome)} ${outcome}`).join(', ')
 }

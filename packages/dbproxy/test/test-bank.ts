@@ -1,5 +1,5 @@
 /**
- * A bank over the shards of an estate, whose proxies and coordinator are processes that can be killed.
+ * A bank over the shards of an estate, whose proxies, coordinator and mover are processes to be killed.
  * Tellers send plain SQL. Each transfer leaves an entry beside both accounts, so that the books say
  * afterwards which ones have happened, how often, and whether by halves.
  */
@@ -27,7 +27,10 @@ export interface ProxyPlan {
   readonly address: string
 }
 
-export type Victim = 'proxy' | 'database' | 'coordinator'
+export type Victim = 'proxy' | 'database' | 'coordinator' | 'mover'
+export type MoveStep = 'forward' | 'back' | 'finish'
+/** What a mover sends: its sentences, and then how it has ended. */
+export type MoverNews = { readonly sentence: string } | { readonly failure: string | null }
 /** `unknown`: the answer to COMMIT was lost, or said that it is in doubt. */
 type Outcome = 'acknowledged' | 'refused' | 'unknown'
 
@@ -58,17 +61,19 @@ export class Bank implements AsyncDisposable {
   readonly #transfers: Transfer[] = []
   #folder = ''
   #coordinator: Child | undefined
+  #mover: Child | undefined
   #proxies: readonly Child[] = []
   #tellers: readonly Promise<void>[] = []
   #isOpen = false
   #lastFailure = ''
 
-  /** @param from the shards on which the tables begin, for a move to all; default they are on all. */
+  /** @param from the shards on which the tables begin, for a move to the others; default no move. */
   constructor(estate: Estate, seed: number, from?: readonly string[]) {
     this.#estate = estate
     this.#random = createSeededRandom(seed)
     const over = (hash: readonly string[]): Placement => ({ key: 'id', type: 'integer', hash })
-    const rule = { ...over(estate.shards), ...(from !== undefined && { from: over(from) }) }
+    const to = estate.shards.filter((shard) => from?.includes(shard) !== true)
+    const rule = { ...over(to), ...(from !== undefined && { from: over(from) }) }
     this.rules = { name: 'bank', shards: estate.shards, tables: { account: rule, entry: rule } }
   }
 
@@ -89,7 +94,8 @@ export class Bank implements AsyncDisposable {
     const plan: ProxyPlan = { kind, rules: this.rules, urls, address: `127.0.0.1:${port}` }
     this.#coordinator = new Child('../../tx/test/coordinator-process.ts', [this.#folder, port])
     this.#proxies = [0, 1].map(() => new Child('./bank-process.ts', [JSON.stringify(plan)]))
-    await Promise.all([this.#coordinator, ...this.#proxies].map((child) => child.restart()))
+    if (from !== undefined) this.#mover = new Child('./mover-process.ts', [JSON.stringify(plan)])
+    await Promise.all(this.#children.map((child) => child.restart()))
     this.#isOpen = true
     this.#tellers = Array.from({ length: tellerCount }, (_, index) =>
       this.#serve(this.#proxies[index % 2]!),
@@ -108,13 +114,30 @@ export class Bank implements AsyncDisposable {
     })
   }
 
-  /** SIGKILL; resolves when it runs again. */
-  kill(victim: Victim): Promise<void> {
-    const { servers } = this.#estate
-    if (victim === 'database') return servers[this.#random.below(servers.length)]!.killAndRestart()
-    return (
-      victim === 'proxy' ? this.#proxies[this.#random.below(2)] : this.#coordinator
-    )!.restart()
+  /** SIGKILL; resolves when it runs again. @param which of two servers, or of the two proxies. */
+  kill(victim: Victim, which = this.#random.below(2)): Promise<void> {
+    if (victim === 'database') return this.#estate.servers[which]!.killAndRestart()
+    const children = {
+      proxy: this.#proxies[which],
+      coordinator: this.#coordinator,
+      mover: this.#mover,
+    }
+    return children[victim]!.restart()
+  }
+
+  /** One run of the mover. @returns why it has stopped, or null when it has done the step. */
+  move(step: MoveStep, hear: (sentence: string) => void = () => {}): Promise<string | null> {
+    const mover = this.#mover!.process!
+    return new Promise((resolve) => {
+      const end = (failure: string | null) => {
+        mover.off('message', listen).off('exit', die)
+        resolve(failure)
+      }
+      const listen = (news: MoverNews) =>
+        'sentence' in news ? hear(news.sentence) : end(news.failure)
+      const die = () => end('killed')
+      mover.on('message', listen).on('exit', die).send(step)
+    })
   }
 
   /**
@@ -124,7 +147,7 @@ export class Bank implements AsyncDisposable {
   async audit(shards: readonly string[] = this.#estate.shards): Promise<void> {
     this.#isOpen = false
     await Promise.all(this.#tellers)
-    for (const child of [this.#coordinator!, ...this.#proxies]) child.checkAlive()
+    for (const child of this.#children) child.checkAlive()
     const { kind, urls, servers, ask } = this.#estate
     const askAll = async (all: readonly string[], sql: string) =>
       (await Promise.all(all.map((url) => ask(url, sql)))).flat()
@@ -153,9 +176,13 @@ export class Bank implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#isOpen = false
-    for (const child of [...this.#proxies, this.#coordinator]) await child?.kill()
+    for (const child of this.#children) await child.kill()
     await Promise.all(this.#tellers)
     if (this.#folder !== '') await rm(this.#folder, { recursive: true })
+  }
+
+  get #children(): Child[] {
+    return [...this.#proxies, this.#mover, this.#coordinator].filter((child) => child !== undefined)
   }
 
   /** A teller keeps its connection while that lives: a session has to outlive its shards too. */
@@ -229,9 +256,9 @@ async function connect({ kind, urls, shards }: Estate, port: number): Promise<Cl
 class Child {
   /** Its first message. */
   said: unknown
+  process: ChildProcess | undefined
   readonly #script: URL
   readonly #args: readonly string[]
-  #process: ChildProcess | undefined
 
   constructor(script: string, args: readonly string[]) {
     this.#script = new URL(script, import.meta.url)
@@ -239,20 +266,20 @@ class Child {
   }
 
   async restart(): Promise<void> {
-    if (this.#process !== undefined) this.checkAlive()
+    if (this.process !== undefined) this.checkAlive()
     await this.kill()
     const execArgv = ['--conditions=@settee/source', '--no-warnings']
-    const child = (this.#process = fork(this.#script, this.#args, { execArgv }))
+    const child = (this.process = fork(this.#script, this.#args, { execArgv }))
     ;[this.said] = await Promise.race([once(child, 'message'), once(child, 'exit')])
     this.checkAlive()
   }
 
   checkAlive(): void {
-    assert.equal(this.#process?.exitCode, null, `${this.#script.pathname} has ended by itself`)
+    assert.equal(this.process?.exitCode, null, `${this.#script.pathname} has ended by itself`)
   }
 
   async kill(): Promise<void> {
-    const child = this.#process
+    const child = this.process
     if (child?.exitCode !== null || child.signalCode !== null) return
     child.kill('SIGKILL')
     await once(child, 'exit')
