@@ -206,6 +206,13 @@ export function testAtMode(estate: Estate, open: OpenBank): void {
     })
     await assert.rejects(doomed, /on purpose/)
     await assert.rejects(add(), refused)
+    await bed.on(
+      [0],
+      `INSERT INTO undo_log (branch_id, xid, context, rollback_info, log_status, log_created, log_modified)
+        VALUES (1, 'of-java', 'serializer=kryo&compressorType=NONE', '?', 0, NOW(), NOW())`,
+    )
+    await assert.rejects(bed.move('forward', { dieAt: /still undo what the transaction of-java/ }))
+    await bed.on([0], "DELETE FROM undo_log WHERE xid = 'of-java'")
     await bed.move('forward')
     await bed.on([1, 2], 'UPDATE undone SET v = v + 10')
     await until(async () => (await ask('SELECT v FROM undone'))[0]!['v'] !== 0)

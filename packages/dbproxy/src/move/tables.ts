@@ -110,7 +110,7 @@ export async function findUndoable(
   const info = log?.columns.find(({ name }) => name === 'rollback_info')
   if (info === undefined) return undefined
   const { quoted } = place.shape!
-  // With or without its quotes, and a schema before it. What is compressed may be about any table.
+  // With or without its quotes, and a schema before it. What is compressed, or in another form, may be about any table.
   const tests = [quoted, quoted.replaceAll(/^["`]|["`]$/g, '')].flatMap((name) =>
     ['"tableName":"', '.'].map((before) => {
       const hex = Buffer.from(`${before}${JSON.stringify(name).slice(1)},"beforeImage"`).toString(
@@ -120,7 +120,8 @@ export async function findUndoable(
     }),
   )
   const [row] = await place.run(`SELECT xid FROM ${log!.quoted} WHERE log_status = 0
-    AND (context NOT LIKE '%compressorType=NONE%' OR ${tests.join(' OR ')}) LIMIT 1`)
+    AND (context NOT LIKE '%compressorType=NONE%' OR context NOT LIKE '%serializer=jackson%'
+      OR ${tests.join(' OR ')}) LIMIT 1`)
   return row?.[0]
 }
 
