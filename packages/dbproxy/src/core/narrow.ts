@@ -19,7 +19,12 @@ export type Shards = readonly number[] | undefined
 
 function narrow(filter: Condition, keyed: Keyed, read: ReadOperand): Shards {
   const { kind } = filter
-  if (kind === 'in') return placeAll(filter.operands, keyed, read)
+  if (kind === 'in') {
+    return placeAll(
+      filter.operands.map((operand) => valueOf(operand, keyed, read)),
+      keyed,
+    )
+  }
   if (kind === 'inArray') {
     const value = valueOf(filter.operand, keyed, read)
     const elements: unknown = typeof value === 'string' ? readArray(value) : value
@@ -56,11 +61,9 @@ export function intersect(one: Shards, other: Shards): Shards {
     : one.filter((shard) => other.includes(shard))
 }
 
-/** @param items operands with `read`, else values. */
-function placeAll(items: readonly unknown[], keyed: Keyed, read?: ReadOperand): Shards {
+function placeAll(values: readonly unknown[], keyed: Keyed): Shards {
   const shards: number[] = []
-  for (const item of items) {
-    const value = read === undefined ? item : valueOf(item as Operand, keyed, read)
+  for (const value of values) {
     if (value === null) continue
     const key = readKey(value, keyed)
     if (key === undefined) return undefined

@@ -10,8 +10,8 @@
 import { refuse } from '../errors.ts'
 import { commas, compose, isWithin, replace, type Piece, type Sql } from './compose.ts'
 import { isAggregate, type ColumnType } from './context.ts'
-import { ordinalOf, type Expression, type FunctionCall, type Range } from './outline.ts'
-import { aliasOf, expose, itemOf, limitOf, windowOf } from './plan-stream.ts'
+import type { Expression, FunctionCall, Range } from './outline.ts'
+import { aliasOf, expose, groupedBy, itemOf, limitOf, windowOf } from './plan-stream.ts'
 import type { Select, SortKey, Window } from './plan-stream.ts'
 
 export interface GatherPlan extends Window {
@@ -110,8 +110,7 @@ class Gathering {
     }
     const isDistinctOnly = !analysis.isAggregated && !hasWindow
     for (const key of isDistinctOnly ? clauses.items : clauses.groupBy) {
-      const item = ordinalOf(key) === undefined ? aliasOf(key, select) : itemOf(key, select)
-      const expression = isDistinctOnly ? key : (item ?? key)
+      const expression = isDistinctOnly ? key : groupedBy(key, select)
       this.#column(this.#identityOf(expression), expression, 'group')
     }
     const groupCount = this.#columns.length

@@ -62,11 +62,13 @@ export function planStream(select: Select): StreamPlan {
 function ofGroup(expression: Expression, select: Select): Piece {
   if (select.context.grammar.name !== 'mysql' || expression.column !== undefined) return expression
   const textOf = ({ start, end }: Expression): string => select.sql.text.slice(start, end)
-  const isGrouped = select.clauses.groupBy.some((key) => {
-    const item = ordinalOf(key) === undefined ? aliasOf(key, select) : itemOf(key, select)
-    return textOf(item ?? key) === textOf(expression)
-  })
-  return isGrouped ? ['MIN(', expression, ')'] : expression
+  const grouped = select.clauses.groupBy.map((key) => textOf(groupedBy(key, select)))
+  return grouped.includes(textOf(expression)) ? ['MIN(', expression, ')'] : expression
+}
+
+/** What a key of GROUP BY stands for: the output that it numbers or names, else itself. */
+export function groupedBy(key: Expression, select: Select): Expression {
+  return (ordinalOf(key) === undefined ? aliasOf(key, select) : itemOf(key, select)) ?? key
 }
 
 /** Columns for a select list, by which the engine gets these values. */

@@ -80,6 +80,7 @@ export class Engine {
   async parse(text: string, mode: string): Promise<Parsed> {
     const known = this.#controls.get(text)
     if (known !== undefined) return known
+    // Asked each time: a parser that a text has exhausted is replaced.
     const parsed = (await this.dialect.loadParser())(text, mode)
     const isControl = parsed.kind === 'one' && parsed.outline.body.kind === 'control'
     if (isControl && this.dialect.mode?.matters.test(text) !== true)

@@ -1,4 +1,4 @@
-/** A proxy spends most of its time in writes, and a stream's own cost for each is that of routing. */
+/** Each statement through a proxy is two writes; these need not pay for the machinery of a stream. */
 import { writeSync } from 'node:fs'
 import type { Socket } from 'node:net'
 
