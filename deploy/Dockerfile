@@ -1,4 +1,4 @@
-# From the root of the repository: docker build -f deploy/Dockerfile -t settee:0.1.0 .
+# From the root of the repository: docker build -f deploy/Dockerfile -t settee:0.2.0 .
 ARG BASE=node:26-slim
 
 FROM $BASE AS build

@@ -5,4 +5,4 @@ namespace: settee
 resources: [nodes.yaml, network.yaml]
 images:
   # Where you have pushed it.
-  - { name: settee, newName: registry.example.com/settee, newTag: 0.1.0 }
+  - { name: settee, newName: registry.example.com/settee, newTag: 0.2.0 }

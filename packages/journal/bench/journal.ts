@@ -30,7 +30,7 @@ export async function run(options: BenchOptions): Promise<Row[]> {
     for (const writers of [1, 16, 256]) {
       const name = writers === 1 ? '1 writer' : `${writers} writers`
       const settee = await measureJournal(path.join(dir, `journal-${writers}`), writers, options)
-      report.add({ case: name, system: 'settee', version: '0.1.0', ours: true, figures: settee })
+      report.add({ case: name, system: 'settee', version: '0.2.0', ours: true, figures: settee })
       const floor = await measureFloor(path.join(dir, 'floor'), writers, options)
       const raw = { system: 'raw write+fdatasync', version: nodeVersion, ours: false }
       report.add({ case: name, ...raw, figures: floor })

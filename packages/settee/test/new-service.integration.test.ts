@@ -82,7 +82,7 @@ test('npm run new makes one folder, and elsewhere adds it to the list and its ma
   }
   const { 'package-lock.json': locked = [], ...others } = added
   assert.deepEqual(others, {
-    'packages/server/package.json': ['    "@settee/mailer": "0.1.0",'],
+    'packages/server/package.json': ['    "@settee/mailer": "0.2.0",'],
     'packages/server/src/control-plane.ts': [
       "import { mailer } from '@settee/mailer/module'",
       '  mailer,',
