@@ -1,5 +1,6 @@
 /** A MariaDB server from Debian's packages mariadb-server-core and mariadb-client-core. */
 import { join } from 'node:path'
+import { launchArguments, mysqlFamily } from './mysql-family.ts'
 import {
   startServer,
   type DatabaseServer,
@@ -16,11 +17,8 @@ export function startMariadb(options: ServerOptions = {}): Promise<DatabaseServe
 }
 
 const kind: ServerKind = {
+  ...mysqlFamily,
   name: 'MariaDB',
-  protocol: 'mysql',
-  database: 'mysql',
-  endSignal: 'SIGKILL',
-  readyText: 'ready for connections',
   secretOf: accountSql,
   install: ({ folder }) => [
     'mariadb-install-db',
@@ -30,22 +28,7 @@ const kind: ServerKind = {
     '--skip-test-db',
     ...quickFiles,
   ],
-  launch: ({ folder, secretFile, hosts, port }) => [
-    'mariadbd',
-    '--no-defaults',
-    `--datadir=${join(folder, 'data')}`,
-    `--pid-file=${join(folder, 'server.pid')}`,
-    `--init-file=${secretFile}`,
-    `--bind-address=${hosts.join(',')}`,
-    `--port=${port}`,
-    // The path of a socket has at most 107 bytes, which a folder may have by itself.
-    '--socket=',
-    '--skip-name-resolve',
-    '--performance-schema=OFF',
-    '--character-set-server=utf8mb4',
-    '--innodb-buffer-pool-size=32M',
-    ...quickFiles,
-  ],
+  launch: (place) => ['mariadbd', ...launchArguments(place), ...quickFiles],
 }
 
 /** Little to write: what was committed is still with the system when the server is killed. */

@@ -52,7 +52,7 @@ export interface DatabaseServer {
 export interface ServerOptions {
   /** More arguments for the server. */
   readonly args?: readonly string[]
-  /** PostgreSQL and MariaDB: addresses of this machine to listen on beside the loopback. */
+  /** PostgreSQL, MySQL and MariaDB: addresses of this machine to listen on beside the loopback. */
   readonly alsoOn?: readonly string[]
 }
 
@@ -170,7 +170,7 @@ class OwnServer implements DatabaseServer {
     const { twinOf } = this.#kind
     if (twinOf !== undefined) await this.#finish(['cp', '-a', join(twinOf.folder, 'data'), 'data'])
     else if (templates === undefined) await this.#finish(this.#kind.install(this.#place))
-    else await this.#copyTemplate(join(templates.folder, this.#kind.protocol))
+    else await this.#copyTemplate(join(templates.folder, this.#kind.name))
     await this.#kind.prepare?.(this.#place)
     await this.#launch()
   }

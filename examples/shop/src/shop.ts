@@ -164,7 +164,7 @@ class RunningShop implements Shop {
   }
 
   async #restart(victim: Victim): Promise<void> {
-    if (victim === 'postgres' || victim === 'mariadb') {
+    if (victim === 'postgres' || victim === 'mariadb' || victim === 'mysql') {
       return this.databases.killAndRestart(victim)
     }
     if (victim === 'server') {
