@@ -1,36 +1,58 @@
 /**
- * `npm test [-- PATH...]`: finds the tests, runs them and ends with `N passed, N failed`.
+ * `npm test [-- WORD...]`: runs the unit and smoke tests, lists the ten slowest files and ends with
+ * `N passed, N failed`. `npm run test:system`, `test:integration` and `test:long` do the same for
+ * the other tiers; CONTRIBUTING.md says which file names belong to which.
  *
- * Tests beside the code share one process, which is 40 times faster than a process each. Tests in a
- * `test/` folder are scenarios that kill, fork and fill disks: each gets a process of its own.
- * `--integration` runs the `*.integration.test.ts` files instead, which need more than npm.
+ * With words, only the files whose path contains one of them run. A word that matches no unit or
+ * smoke test selects system tests.
+ *
+ * `--processes N` runs N test processes at a time; the default is one per core, at most 8.
+ * `--record` stores the durations of this run, by which later runs start the longest files first.
  */
 import './answer-help.ts'
-import { globSync } from 'node:fs'
-import { join, sep } from 'node:path'
+import { availableParallelism } from 'node:os'
+import { join } from 'node:path'
 import { parseArgs } from 'node:util'
+import { planJobs, readDurations, recordDurations } from './testing/schedule.ts'
 import { useTemporaryFolder } from './testing/temporary-folder.ts'
 import { runTestFiles, TestRunStopped, type FileResult } from './testing/test-run.ts'
+import { findTestFiles, selectFiles, tierCommands, type Tier } from './testing/tiers.ts'
 import { rootDirectory } from './tool.ts'
 
-/** Test processes at a time: two keep a small machine busy, more make timing tests lie. */
-const processLimit = 2
+const maxDefaultProcesses = 8
+const slowestCount = 10
 
-const { values: flags, positionals: filters } = parseArgs({
-  options: { integration: { type: 'boolean', default: false } },
+const { values: flags, positionals: words } = parseArgs({
+  options: {
+    tier: { type: 'string', default: 'unit' },
+    processes: { type: 'string' },
+    record: { type: 'boolean', default: false },
+  },
   allowPositionals: true,
 })
 
-const files = findTestFiles()
-const ownProcess = files.filter((file) => flags.integration || isScenario(file))
-const shared = files.filter((file) => !ownProcess.includes(file))
+const processLimit = Number(
+  flags.processes ?? Math.min(availableParallelism(), maxDefaultProcesses),
+)
+if (!Number.isInteger(processLimit) || processLimit < 1) {
+  refuse(`--processes must be a whole number from 1 on, not "${flags.processes}"`)
+}
+if (!Object.hasOwn(tierCommands, flags.tier)) {
+  refuse(`there is no tier "${flags.tier}"; choose one of: ${Object.keys(tierCommands).join(', ')}`)
+}
+const allFiles = findTestFiles()
+const { files, problems } = selectFiles(allFiles, flags.tier as Tier, words)
+if (problems.length > 0) refuse(problems.join('\n'))
+if (files.length === 0) refuse(`the tier "${flags.tier}" has no test file`)
+
 useTemporaryFolder()
 // Tests start hundreds of processes, each of which would strip the types of the same files.
 process.env['NODE_COMPILE_CACHE'] ??= join(rootDirectory, 'node_modules', '.cache', 'node')
 const ended: FileResult[] = []
 try {
-  const results = [...(await runTestFiles(shared, printProgress)), ...(await runEach(ownProcess))]
-  process.exitCode = summarize(results)
+  await runJobs(planJobs(files, readDurations()))
+  if (flags.record) recordDurations(ended, allFiles)
+  process.exitCode = summarize(ended)
 } catch (error) {
   if (!(error instanceof TestRunStopped)) throw error
   const passed = ended.reduce((sum, result) => sum + result.passed, 0)
@@ -39,48 +61,41 @@ try {
   process.exit(1)
 }
 
-function findTestFiles(): string[] {
-  const folders = '{packages,examples}/*/{src,test,web,bench,interop,sim}'
-  const patterns = [`${folders}/**/*.test.ts`, '{bench,databases,scripts,interop,sim}/**/*.test.ts']
-  return globSync(patterns, { cwd: rootDirectory })
-    .map((file) => file.replaceAll(sep, '/'))
-    .filter((file) => !file.includes('/node_modules/'))
-    .filter((file) => file.endsWith('.integration.test.ts') === flags.integration)
-    .filter((file) => filters.length === 0 || filters.some((filter) => file.includes(filter)))
-    .toSorted()
+function refuse(reason: string): never {
+  console.log(`${reason}\n\n0 passed, 1 failed`)
+  process.exit(1)
 }
 
-function isScenario(file: string): boolean {
-  return file.includes('/test/')
-}
-
-async function runEach(each: readonly string[]): Promise<readonly FileResult[]> {
-  const waiting = [...each]
-  const done: FileResult[] = []
+async function runJobs(waiting: string[][]): Promise<void> {
   async function work(): Promise<void> {
-    for (let file = waiting.shift(); file !== undefined; file = waiting.shift()) {
-      done.push(...(await runTestFiles([file], printProgress)))
+    for (let job = waiting.shift(); job !== undefined; job = waiting.shift()) {
+      await runTestFiles(job, printProgress)
     }
   }
   await Promise.all(Array.from({ length: processLimit }, work))
-  return done
 }
 
 function printProgress(result: FileResult): void {
   ended.push(result)
   const mark = result.failed === 0 ? 'ok  ' : 'FAIL'
   const count = String(result.passed + result.failed).padStart(5)
-  const seconds = (result.durationMs / 1000).toFixed(2).padStart(7)
-  console.log(`${mark} ${count} tests ${seconds} s  ${result.file}`)
+  console.log(`${mark} ${count} tests ${formatDuration(result)}`)
 }
 
-/** Prints the failures and the closing line; returns the exit code. */
+function formatDuration({ durationMs, file }: FileResult): string {
+  return `${(durationMs / 1000).toFixed(2).padStart(7)} s  ${file}`
+}
+
+/** Prints the slowest files, the failures and the closing line; returns the exit code. */
 function summarize(all: readonly FileResult[]): number {
   const passed = all.reduce((sum, result) => sum + result.passed, 0)
   const failed = all.reduce((sum, result) => sum + result.failed, 0)
   const skipped = all.reduce((sum, result) => sum + result.skipped, 0)
+  if (all.length > slowestCount) {
+    const slowest = all.toSorted((a, b) => b.durationMs - a.durationMs).slice(0, slowestCount)
+    console.log(`\nThe ${slowestCount} slowest files:\n${slowest.map(formatDuration).join('\n')}`)
+  }
   for (const report of all.flatMap((result) => result.reports)) console.log(`\nFAIL ${report}`)
-  if (all.length === 0) console.log(`no test file matches ${filters.join(' ') || 'at all'}`)
   console.log(`\n${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`)
   return failed > 0 || passed === 0 ? 1 : 0
 }
