@@ -213,9 +213,10 @@ async function start(
   const config = readConfig(settingsOf(options, modules), argv, env)
   const { gate, url, modules: keepers } = await openGate(config, clock)
   const isNode = (config['journal'] as Secret | undefined)?.isEmpty === false
+  const onMigrated = (message: string): void => running.house.log.component('system').warn(message)
   const journals = isNode
     ? await modules.find((one) => one.loadMembership)!.loadMembership!()
-    : openJournals(config['data'], clock, random)
+    : openJournals(config['data'], modules, { clock, random, onMigrated })
   const running = new (isNode ? RejoiningApp : RunningProcess)({
     identity: identityOf(options, config),
     modules: [...modules, ...keepers],
@@ -269,12 +270,21 @@ function readConfig(
   return parseConfig(withFile, sources).config as unknown as ProcessConfig
 }
 
-function openJournals(dir: string, clock: Clock, random: Random): JournalGroup {
+function openJournals(
+  dir: string,
+  modules: readonly Module[],
+  ports: { clock: Clock; random: Random; onMigrated: (message: string) => void },
+): JournalGroup {
   if (dir === '') return createMemoryJournalGroup()
+  const { clock, random, onMigrated } = ports
+  // In release 0157875 the coordinator had a journal of its own.
+  const legacyDir = join(dir, 'tx')
+  const convert = modules.find(({ name }) => name === 'tx')?.convertLegacyLog
   return createFileJournalGroup({
     dir: join(dir, 'journal'),
-    // Until 0.1 the coordinator had a journal of its own.
-    formerDirs: [join(dir, 'tx')],
+    ...(convert === undefined
+      ? { formerDirs: [legacyDir] }
+      : { legacyJournal: { dir: legacyDir, stream: 'tx', convert, onMigrated } }),
     clock,
     random,
   })

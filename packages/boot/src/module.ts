@@ -5,7 +5,7 @@
  *                                           announces      withdraws, drains
  */
 import { checkOptionNames } from '@settee/kit'
-import type { Journal, JournalCut, Replica, ReplicaOptions, StateMachine } from '@settee/journal'
+import type { ConvertLegacyLog, Journal, JournalCut, Replica, ReplicaOptions, StateMachine } from '@settee/journal'
 import type {
   Clock,
   Config,
@@ -40,6 +40,7 @@ export interface Module {
   readonly settings: ConfigSchema
   readonly api: Contract | undefined
   readonly loadMembership?: () => Promise<CreateMembership>
+  readonly convertLegacyLog?: ConvertLegacyLog
   create(house: House, settings: Config<ConfigSchema>): Part
 }
 
@@ -56,6 +57,8 @@ export interface ModuleDefinition<Schema extends ConfigSchema, Offered extends M
   readonly api?: Contract<Offered>
   /** Of the one module that can make the process a node of a cluster; asked with `--journal`. */
   readonly loadMembership?: () => Promise<CreateMembership>
+  /** For the coordinator: migrates `DIR/tx`, its journal in release 0157875, into its stream. */
+  readonly convertLegacyLog?: ConvertLegacyLog
   /** Makes it and opens nothing: that is for {@link Part.start}. */
   create(house: House, settings: Settings<Schema>): Part<Offered>
 }
@@ -90,6 +93,7 @@ const definitionNames = {
   settings: true,
   api: true,
   loadMembership: true,
+  convertLegacyLog: true,
   create: true,
 }
 

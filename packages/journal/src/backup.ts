@@ -12,6 +12,8 @@ import { noLogStart, parseSnapshotName, writeSnapshot } from './snapshot-file.ts
 import { encodeStreamRecord, encodeStreamSnapshots, groupHead } from './stream-format.ts'
 import { streamDir } from './stream-reader.ts'
 
+export { readLegacyState } from './legacy/into-stream.ts'
+
 /** Makes the files of a group in a new directory. Rejects as a journal does. */
 export async function writeFileJournalGroup(dir: string, cut: JournalCut): Promise<void> {
   // A pack of tiny records grows manifold by their heads.

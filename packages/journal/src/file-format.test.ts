@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { crc32c, createSeededRandom } from '@settee/kit'
+import { createFileJournalGroup } from './file-journal-group.ts'
 import { createDisk, openLog, readContents, type Contents } from './test-damage.ts'
 
 const segment = '/journal/segment-0000000000000001.log'
@@ -39,18 +40,24 @@ for (const [name, file, checksumAt] of [
   })
 }
 
-// As they were written before the first release: a log of three records, and a snapshot of two.
+// As release 0157875 wrote them: the header of a segment, and a snapshot of two records.
 const oldSegmentHead = '53544a4c000000010000000000000001a087eaf30000000000002000929a8591'
 const oldSnapshot = '53544a5300000001000000000000000200000000000000057374617465' + '4db68055'
 
-test('journals from before the first release are refused with what to do', async () => {
+test('a group refuses a journal of release 0157875 as its own directory, with what to do', async () => {
   const bytes = new Uint8Array(8192)
   bytes.set(Buffer.from(oldSegmentHead, 'hex'))
-  const contents = new Map([[segment, bytes]])
-  const message = /written before the first release of Settee, .* then choose an empty directory/
-  await assertRefused(contents, message)
   const file = '/journal/snapshot-0000000000000002.bin'
-  await assertRefused(contents.set(file, new Uint8Array(Buffer.from(oldSnapshot, 'hex'))), message)
+  const alone = new Map([[segment, bytes]])
+  const both = new Map(alone).set(file, new Uint8Array(Buffer.from(oldSnapshot, 'hex')))
+  for (const contents of [alone, both]) {
+    const files = await createDisk(contents, createSeededRandom(1))
+    await assert.rejects(createFileJournalGroup({ dir: '/journal', files }).start(), {
+      code: 'SETTEE_JOURNAL_FORMAT',
+      message: /journal of release 0157875, .* open its directory with createFileJournal/,
+    })
+    assert.deepEqual(readContents(files), contents, 'nothing is changed')
+  }
 })
 
 test('a file under the name of another is damage, not another format', async () => {

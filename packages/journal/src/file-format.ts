@@ -3,7 +3,7 @@
  * version of its format. They stand there in every format to come, and the checksum that covers
  * them stays at its place too, so that an older release can tell a newer file from a damaged one.
  */
-import type { SetteeError } from '@settee/kit'
+import { isSetteeError, type SetteeError } from '@settee/kit'
 import { journalError } from './errors.ts'
 
 export const segmentMagic = 0x53_54_53_47 // STSG
@@ -13,8 +13,9 @@ export const formatBytes = 8
 /** Of both kinds of files; they change together. */
 const formatVersion = 1
 
-/** Segments and snapshots from before the first release: STJL and STJS. */
-const magicsBeforeRelease: readonly number[] = [0x53_54_4a_4c, 0x53_54_4a_53]
+/** The files of release 0157875, which the folder `legacy` reads. */
+export const legacySegmentMagic = 0x53_54_4a_4c // STJL
+export const legacySnapshotMagic = 0x53_54_4a_53 // STJS
 
 export function writeFormat(view: DataView, magic: number): void {
   view.setUint32(0, magic)
@@ -28,12 +29,12 @@ export function writeFormat(view: DataView, magic: number): void {
  */
 export function checkFormat(file: string, view: DataView, magic: number): void {
   const found = view.getUint32(0)
-  if (magicsBeforeRelease.includes(found)) {
+  if (found === legacySegmentMagic || found === legacySnapshotMagic) {
     throw journalError(
       'SETTEE_JOURNAL_FORMAT',
-      `${file} was written before the first release of Settee, in a format that is no longer ` +
-        'read; end the work in it with the version that wrote it, then choose an empty directory',
-      { details: { file } },
+      `${file} belongs to a journal of release 0157875, which holds one state machine; open its ` +
+        'directory with createFileJournal, which migrates it, or choose another directory',
+      { details: { file, isLegacy: true } },
     )
   }
   if (found !== magic) throw corrupt(file, 0, 'it is another kind of file')
@@ -46,6 +47,11 @@ export function checkFormat(file: string, view: DataView, magic: number): void {
       'directory from a backup that is older than the update',
     { details: { file, version, readVersion: formatVersion } },
   )
+}
+
+/** Whether {@link checkFormat} has refused a file because release 0157875 wrote it. */
+export function isLegacyFormatError(error: unknown): boolean {
+  return isSetteeError(error, 'SETTEE_JOURNAL_FORMAT') && error.details['isLegacy'] === true
 }
 
 /** @param offset where in the file the damage is. */

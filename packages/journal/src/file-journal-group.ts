@@ -19,9 +19,11 @@ import { FileJournal } from './file-journal.ts'
 import { resolveOptions, type FileJournalOptions } from './file-journal-options.ts'
 import { checkStreamName, soleLeader, type JournalGroup } from './journal-group.ts'
 import type { AppendOptions, Journal, JournalOwner, Leader } from './journal.ts'
+import { prepareMigration, type ConvertedState, type LegacyJournal } from './legacy/into-stream.ts'
 import { LogStream, type SharedLog } from './log-stream.ts'
 import { describeOpenError } from './open-error.ts'
 import { parseSegmentName } from './segment.ts'
+import { noLogStart, writeSnapshot } from './snapshot-file.ts'
 import {
   checkGroupHead,
   decodeStreamHead,
@@ -31,7 +33,7 @@ import {
   groupHead,
   singleStreamError,
 } from './stream-format.ts'
-import { listIfThere } from './stream-reader.ts'
+import { listIfThere, streamDir } from './stream-reader.ts'
 import { measureFlushes } from './metrics.ts'
 
 export interface FileJournalGroupOptions extends FileJournalOptions {
@@ -40,6 +42,8 @@ export interface FileJournalGroupOptions extends FileJournalOptions {
    * is there, because its state would be forgotten. Default none.
    */
   readonly formerDirs?: readonly string[]
+  /** A journal of release 0157875 that the start migrates into a stream. Default none. */
+  readonly legacyJournal?: LegacyJournal
 }
 
 /**
@@ -69,6 +73,9 @@ class FileJournalGroup implements JournalGroup, JournalOwner, SharedLog {
   failure: SetteeError | undefined
   recordBytes = 0
   readonly #formerDirs: readonly string[]
+  readonly #legacyJournal: LegacyJournal | undefined
+  /** Resolves at the first flush, and when the log fails. */
+  readonly #firstFlush = Promise.withResolvers<void>()
   readonly #streams = new Map<string, LogStream>()
   readonly #writer = new ByteWriter()
   readonly #reader = new ByteReader()
@@ -78,6 +85,7 @@ class FileJournalGroup implements JournalGroup, JournalOwner, SharedLog {
     this.options = resolveOptions(options)
     this.log = new FileJournal(this.options)
     this.#formerDirs = options.formerDirs ?? []
+    this.#legacyJournal = options.legacyJournal
   }
 
   measure(meter: Meter): void {
@@ -109,9 +117,7 @@ class FileJournalGroup implements JournalGroup, JournalOwner, SharedLog {
 
   async start(): Promise<void> {
     for (const dir of this.#formerDirs) await this.#refuseFormer(dir)
-    await this.log.open(this)
-    for (const stream of this.#streams.values()) stream.onRecovered()
-    if (this.log.stats().lastIndex === 0) this.log.append(groupHead)
+    await (this.#legacyJournal === undefined ? this.#open() : this.#migrate(this.#legacyJournal))
   }
 
   async stop(): Promise<void> {
@@ -152,6 +158,7 @@ class FileJournalGroup implements JournalGroup, JournalOwner, SharedLog {
   }
 
   onDurable(position: number): void {
+    this.#firstFlush.resolve()
     for (const stream of this.#streams.values()) stream.onDurable(position)
   }
 
@@ -161,7 +168,40 @@ class FileJournalGroup implements JournalGroup, JournalOwner, SharedLog {
 
   onFailed(error: SetteeError): void {
     this.failure = error
+    this.#firstFlush.resolve()
     for (const stream of this.#streams.values()) stream.onFailed(error)
+  }
+
+  async #open(): Promise<void> {
+    await this.log.open(this)
+    for (const stream of this.#streams.values()) stream.onRecovered()
+    if (this.log.stats().lastIndex === 0) this.log.append(groupHead)
+  }
+
+  /** Opens the log, between the two halves of the migration. */
+  async #migrate(legacy: LegacyJournal): Promise<void> {
+    const { files, dir, segmentBytes } = this.options
+    try {
+      const finish = await prepareMigration(files, dir, legacy)
+      await this.#open()
+      await finish({
+        isEmpty: (this.#streams.get(legacy.stream)?.stats().lastIndex ?? 0) === 0,
+        adopt: (state) => this.#adopt(legacy.stream, state),
+      })
+    } catch (error) {
+      await this.log.close()
+      throw describeOpenError(legacy.dir, segmentBytes, error)
+    }
+  }
+
+  /** Gives an empty stream its first snapshot, which counts once that of the log names it. */
+  async #adopt(stream: string, state: ConvertedState): Promise<void> {
+    const { files, dir } = this.options
+    await writeSnapshot(files, streamDir(dir, stream), { ...state, logStart: noLogStart })
+    if (this.log.stats().durableIndex === 0) await this.#firstFlush.promise
+    if (this.failure !== undefined) throw this.failure
+    this.#stream(stream).onSnapshot(state.index)
+    await this.truncate()
   }
 
   #stream(name: string): LogStream {

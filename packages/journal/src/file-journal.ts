@@ -17,10 +17,12 @@ import { assert, isSetteeError, messageOf, Queue } from '@settee/kit'
 import { Batch } from './batch.ts'
 import { alignBatch, recordHeaderBytes } from './batch-format.ts'
 import { journalError } from './errors.ts'
+import { isLegacyFormatError } from './file-format.ts'
 import { resolveOptions, spaceFor, type FileJournalOptions } from './file-journal-options.ts'
 import { isNoDescriptor, isNoSpace, writeFully } from './files.ts'
 import type { AppendOptions, Journal, JournalOwner, JournalState, JournalStats } from './journal.ts'
 import { soleLeader } from './journal-group.ts'
+import { migrateInPlace } from './legacy/in-place.ts'
 import { describeOpenError } from './open-error.ts'
 import { recoverLog, type RecoveredLog, type SegmentKeeper } from './recovery.ts'
 import { segmentHeaderBytes } from './segment-header.ts'
@@ -40,12 +42,13 @@ import type { OnFlush } from './metrics.ts'
  * ```
  *
  * Nothing is opened before the replica starts. Defaults: segments of 64 MiB, records up to 8 MiB,
- * snapshots up to 1 GiB.
+ * snapshots up to 1 GiB. A journal of release 0157875 is migrated when it is opened; its files are
+ * kept in the subdirectory `original`.
  *
  * @throws SETTEE_JOURNAL_BAD_OPTION, naming the option and its value.
  */
 export function createFileJournal(options: FileJournalOptions): Journal {
-  return new FileJournal(resolveOptions(options))
+  return new StandaloneFileJournal(resolveOptions(options))
 }
 
 export class FileJournal implements Journal {
@@ -96,7 +99,7 @@ export class FileJournal implements Journal {
     try {
       await files.makeDir(dir)
       this.#unlock = await files.lockDir(dir)
-      this.#start(await recoverLog({ ...this.#options, keeper: this.keeper }, owner))
+      this.#start(await this.recover(this.#options, owner))
     } catch (error) {
       await this.#release()
       throw describeOpenError(dir, segmentBytes, error)
@@ -175,6 +178,11 @@ export class FileJournal implements Journal {
   /** Where reading has to begin for the record at `index`, which is durable. */
   locate(index: number): LogStart {
     return startOf(this.#findFirstNeeded(index - 1))
+  }
+
+  /** Reads the directory, which is locked. */
+  protected recover(options: Required<FileJournalOptions>, owner: JournalOwner): Promise<RecoveredLog> {
+    return recoverLog({ ...options, keeper: this.keeper }, owner)
   }
 
   #start(log: RecoveredLog): void {
@@ -411,6 +419,19 @@ export class FileJournal implements Journal {
     for (const { segment } of tails) await segment?.file.close().catch(() => undefined)
     await this.#unlock?.().catch(() => undefined)
     this.#unlock = undefined
+  }
+}
+
+/** The journal of one state machine, which is the only kind that release 0157875 had. */
+class StandaloneFileJournal extends FileJournal {
+  protected override async recover(options: Required<FileJournalOptions>, owner: JournalOwner): Promise<RecoveredLog> {
+    try {
+      return await super.recover(options, owner)
+    } catch (error) {
+      if (!isLegacyFormatError(error)) throw error
+    }
+    await migrateInPlace(options, owner.machine?.convertLegacyLog, (own) => new FileJournal(own))
+    return super.recover(options, owner)
   }
 }
 

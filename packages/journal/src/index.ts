@@ -8,13 +8,16 @@ export { nodeFiles, readFully, writeFully, type JournalFile, type JournalFiles }
 export { checkStreamName, type JournalGroup } from './journal-group.ts'
 export type {
   AppendOptions,
+  ConvertLegacyLog,
   Journal,
   JournalOwner,
   JournalState,
   JournalStats,
   Leader,
+  LegacyLog,
   MachineSource,
 } from './journal.ts'
+export type { LegacyJournal } from './legacy/into-stream.ts'
 export {
   createMemoryJournal,
   type MemoryJournal,

@@ -33,10 +33,26 @@ export interface MachineSource {
   readonly options?: unknown
 }
 
+/** The content of a journal of release 0157875. */
+export interface LegacyLog {
+  readonly snapshot: { readonly index: number; readonly bytes: Uint8Array } | undefined
+  /** The records after the snapshot, in order. */
+  readonly records: readonly Uint8Array[]
+  /** The index of the last record; 0 when there never was one. */
+  readonly lastIndex: number
+}
+
+/** Gives the snapshot of the state after the last record of such a journal. */
+export type ConvertLegacyLog = (log: LegacyLog) => Uint8Array
+
 /** Whoever opens a journal: it gets what is recovered, then hears of every flush. */
 export interface JournalOwner {
   /** For a journal that says itself when snapshots are taken. */
-  readonly machine?: { readonly source?: MachineSource; snapshot(): Uint8Array }
+  readonly machine?: {
+    readonly source?: MachineSource
+    readonly convertLegacyLog?: ConvertLegacyLog
+    snapshot(): Uint8Array
+  }
   /** While opening, first and at most once: the newest valid snapshot, holding 1 to `index`. */
   onSnapshot(index: number, bytes: Uint8Array): void
   /** While opening: every record behind the snapshot, in order; `bytes` is valid in the call. */

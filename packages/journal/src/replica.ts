@@ -31,6 +31,7 @@ import { badOption, journalError } from './errors.ts'
 import { isNoSpace } from './files.ts'
 import type {
   AppendOptions,
+  ConvertLegacyLog,
   Journal,
   JournalOwner,
   JournalStats,
@@ -51,6 +52,11 @@ export interface StateMachine<Command, Result> {
   restore(bytes: Uint8Array): void
   /** Where a thread beside the event loop gets such a machine, so that snapshots do not stop it. */
   readonly source?: MachineSource
+  /**
+   * For a machine whose rules have changed since release 0157875 wrote its journal. Default: the
+   * migration of such a journal keeps the snapshot and the records as they are.
+   */
+  readonly convertLegacyLog?: ConvertLegacyLog
 }
 
 /** Called once: either `error` or `result` is given. */

@@ -55,7 +55,7 @@ function checkLine(dir: string, line: string): void {
 export function singleStreamError(dir: string): SetteeError {
   return journalError(
     'SETTEE_JOURNAL_FORMAT',
-    `${dir} holds a journal in the older form, for one state machine alone, which this release ` +
+    `${dir} holds a journal in the older form, for one state machine alone, which this process ` +
       'does not read; start the release that wrote it, let the work in it end, then move the ' +
       'directory away',
     { details: { dir } },

@@ -37,7 +37,7 @@ export interface OpenedLog {
 }
 
 /** The payload of a record says its index; every fifth is all zeros behind that. */
-function payloadOf(index: number, size: number): Buffer {
+export function payloadOf(index: number, size: number): Buffer {
   const payload = Buffer.alloc(size, index % 5)
   payload.writeUInt32BE(index)
   return payload

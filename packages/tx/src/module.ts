@@ -2,6 +2,7 @@
 import { bootError, defineModule, leaderMeter, type Module } from '@settee/boot'
 import { hostSetting } from '@settee/kit'
 import { txApi, type RepairChoice, type TransactionDetail } from './api.ts'
+import { convertLegacyLog } from './core/legacy-log.ts'
 import { countTransactions, describeTransaction, listTransactions } from './core/read-model.ts'
 import { measureCoordinator } from './metrics.ts'
 import { createTxServer, type TxServer } from './server.ts'
@@ -56,6 +57,7 @@ export const tx: Module = defineModule({
     },
   },
   api: txApi,
+  convertLegacyLog,
   create({ clock, random, allowRemote, gate, cluster, journal, log, meter, fail }, settings) {
     const { host, port, advertise } = settings
     const server = createTxServer({

@@ -2,14 +2,17 @@
  * Takes a backup: first the cut of the journal, then the files of the queue. A message on its way from
  * the coordinator to the queue is thus in one of them, or in both.
  */
+import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { House } from '@settee/boot'
 import { openEngine, readCut } from '@settee/cluster/backup'
-import { createFileJournalGroup, nodeFiles, type JournalCut } from '@settee/journal'
-import { holdLogFiles, type HeldFile } from '@settee/journal/backup'
+import { createFileJournalGroup, JournalCut, nodeFiles } from '@settee/journal'
+import { holdLogFiles, readLegacyState, type HeldFile } from '@settee/journal/backup'
+import { processLogger } from '@settee/kit'
 import { checkCopy } from '@settee/mq/backup'
 import { brokerOf } from '@settee/mq/module'
+import { tx } from '@settee/tx/module'
 import { serverError } from '../errors.ts'
 import { version } from '../version.ts'
 import { encodeBackup, pieceBytes, read, type Entry } from './format.ts'
@@ -44,20 +47,34 @@ export async function* takeOffline(dir: string, url: string): AsyncGenerator<Uin
   await using held = new AsyncDisposableStack()
   if (dir !== '') refuseHalfRestored(dir)
   const cut = await (url === '' ? cutFolder(dir, held) : cutDatabase(url, held))
-  if (dir !== '') held.defer(await nodeFiles.lockDir(join(dir, 'mq')))
-  if (dir !== '' && url !== '') await checkCopy(join(dir, 'mq'), cut)
-  const queue = dir === '' ? undefined : await holdLogFiles(join(dir, 'mq'), undefined, held)
+  // Release 0157875 had no queue.
+  const isLegacy = url === '' && existsSync(join(dir, 'tx')) && !existsSync(join(dir, 'mq'))
+  const hasQueue = dir !== '' && !isLegacy
+  if (hasQueue) held.defer(await nodeFiles.lockDir(join(dir, 'mq')))
+  if (hasQueue && url !== '') await checkCopy(join(dir, 'mq'), cut)
+  const queue = hasQueue ? await holdLogFiles(join(dir, 'mq'), undefined, held) : undefined
   yield* encodeBackup(entriesOf(Date.now(), cut, queue))
 }
 
 async function cutFolder(dir: string, held: AsyncDisposableStack): Promise<JournalCut> {
+  const legacy = { dir: join(dir, 'tx'), stream: 'tx', convert: tx.convertLegacyLog! }
   if (!(await readdir(dir)).includes('journal')) {
+    // A folder of release 0157875 is only read, so that the old server can still start on it.
+    const state = await readLegacyState(legacy)
+    if (state !== undefined) {
+      const cut = new JournalCut()
+      if (state.index > 0) cut.of(legacy.stream).onSnapshot(state.index, state.bytes)
+      return cut
+    }
     throw serverError(
       'SETTEE_BACKUP_REFUSED',
       `${dir} has no journal of its own; for a node add --journal`,
     )
   }
-  const group = createFileJournalGroup({ dir: join(dir, 'journal') })
+  const group = createFileJournalGroup({
+    dir: join(dir, 'journal'),
+    legacyJournal: { ...legacy, onMigrated: processLogger.warn },
+  })
   await group.start()
   held.defer(() => group.stop())
   return group.cut()

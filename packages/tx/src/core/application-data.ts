@@ -40,6 +40,8 @@ export interface BranchMarks {
 }
 
 export const noMarks: BranchMarks = {}
+/** Compared by identity: the branch follows the rules of release 0157875 (legacy-log.ts). */
+export const legacyMarks: BranchMarks = {}
 const maxLaneLength = 200
 
 /** The statement, '' when there is none, and the marks; what has another type is none. */

@@ -5,6 +5,7 @@ import type { StateMachine } from '@settee/journal'
 import { decodeCommand, encodeCommand } from './command-codec.ts'
 import type { Command } from './commands.ts'
 import { applyCommand } from './coordinator.ts'
+import { convertLegacyLog } from './legacy-log.ts'
 import type { CoordinatorOptions } from './limits.ts'
 import type { CommandResult } from './result.ts'
 import { encodeSnapshot, restoreSnapshot } from './snapshot.ts'
@@ -20,6 +21,7 @@ export function createCoordinatorMachine(options: CoordinatorOptions = {}): Coor
   return {
     state,
     source: { module: import.meta.url, create: 'createCoordinatorMachine', options },
+    convertLegacyLog: (log) => convertLegacyLog(log, options),
     encode: encodeCommand,
     decode: decodeCommand,
     apply: (command) => applyCommand(state, command),

@@ -9,15 +9,18 @@
  *     {…a branch…,"locks":[["table","key",since],…]}                           order of end
  *     {…a branch…,"locks":[]}
  *
- * Locks are stored with their branches and put back into the table from there.
+ * Locks are stored with their branches and put back into the table from there. Version 3, of release
+ * 0157875, has no `finishedCount`, and its branches have neither `marks` nor `xa`.
  */
 import { messageOf } from '@settee/kit'
 import { txError } from '../errors.ts'
-import { readBranch, type BranchMarks } from './application-data.ts'
+import { BranchType } from '../protocol/status.ts'
+import { noMarks, readBranch, type BranchMarks } from './application-data.ts'
 import type { CoordinatorState } from './state.ts'
 import type { Branch, EndRecord, Transaction } from './transaction.ts'
 
 const version = 4
+const oldestVersion = 3
 
 interface HeadLine {
   readonly version: number
@@ -102,12 +105,19 @@ export function restoreSnapshot(state: CoordinatorState, bytes: Uint8Array): voi
 function decodeSnapshot(bytes: Uint8Array): Snapshot {
   const lines = readLines(bytes)
   const head = lines.next().value as HeadLine | null | undefined
-  if (head?.version !== version) {
+  if (head?.version !== version && head?.version !== oldestVersion) {
     throw badSnapshot(`has version ${head?.version}, and this release reads version ${version}`)
   }
   const ends: EndRecord[] = []
   for (let i = head.endCount; i > 0; i--) ends.push(nextLine<EndRecord>(lines))
   const transactions: Transaction[] = []
+  if (head.version === oldestVersion) {
+    for (const line of lines) {
+      transactions.push(upgradeTransaction(readTransaction(line as TransactionLine, lines)))
+    }
+    if (transactions.length < head.activeCount) throw endsEarly()
+    return { head, ends, transactions }
+  }
   for (let i = head.activeCount + head.finishedCount; i > 0; i--) {
     transactions.push(readTransaction(nextLine<TransactionLine>(lines), lines))
   }
@@ -127,9 +137,26 @@ function readTransaction(line: TransactionLine, lines: Iterator<unknown>): Trans
   return { ...line, branches }
 }
 
+/** Adds to a transaction of version 3 what version 4 has. */
+function upgradeTransaction(transaction: Transaction): Transaction {
+  const { sagaCall, timeline, beganAt } = transaction
+  const branches = transaction.branches.map((branch) => {
+    if (branch.type !== BranchType.XA) return branch
+    const registered = timeline.find(
+      ({ kind, branchId }) => kind === 'branchRegistered' && branchId === branch.branchId,
+    )
+    return { ...branch, xa: { since: registered?.at ?? beganAt, hasProof: false } }
+  })
+  return { ...transaction, branches, sagaCall: sagaCall && { ...sagaCall, marks: noMarks } }
+}
+
+function endsEarly(): Error {
+  return badSnapshot('ends before all that its first line counts')
+}
+
 function nextLine<Line>(lines: Iterator<unknown>): Line {
   const { value, done } = lines.next()
-  if (done === true) throw badSnapshot('ends before all that its first line counts')
+  if (done === true) throw endsEarly()
   return value as Line
 }
 

@@ -5,7 +5,7 @@
  */
 import type { RepairChoice } from '../api.ts'
 import { BranchStatus, BranchType, GlobalStatus } from '../protocol/status.ts'
-import type { BranchMarks } from './application-data.ts'
+import { legacyMarks, type BranchMarks } from './application-data.ts'
 import type { TimelineEntry } from './timeline.ts'
 
 /** One row of one database. */
@@ -184,7 +184,7 @@ export function isFailed(status: GlobalStatus): boolean {
  * try that failed may have done a part of its work.
  */
 export function needsPhaseTwo(branch: Branch): boolean {
-  if (branch.type === BranchType.TCC) return !branch.isEnded
+  if (branch.type === BranchType.TCC && branch.marks !== legacyMarks) return !branch.isEnded
   if (branch.isEnded || branch.status === BranchStatus.PhaseOne_Failed) return false
   return !(branch.status === BranchStatus.PhaseOne_RDONLY && branch.type === BranchType.XA)
 }
@@ -195,7 +195,7 @@ export function needsPhaseTwo(branch: Branch): boolean {
  * nothing, as one that fails a moment earlier, and its application may well have run it again.
  */
 export function vetoesCommit({ type, status, marks }: Branch): boolean {
-  if (type !== BranchType.TCC && type !== BranchType.XA) return false
+  if ((type !== BranchType.TCC && type !== BranchType.XA) || marks === legacyMarks) return false
   if (status === BranchStatus.PhaseOne_Done || status === BranchStatus.PhaseOne_RDONLY) return false
   const hasFailed =
     status === BranchStatus.PhaseOne_Failed || status === BranchStatus.PhaseOne_Timeout

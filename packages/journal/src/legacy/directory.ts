@@ -1,0 +1,162 @@
+/**
+ * The steps that both migrations take in a directory of release 0157875.
+ *
+ * The receipt lists the original files with their digests, so that a restart can tell the files that
+ * were migrated from others. The fence is a receipt in the form of a snapshot of that release, with
+ * the highest possible index. That release finds an unknown version in it and refuses to start, so it
+ * can neither repeat work that has been done since nor begin with an empty journal.
+ */
+import { createHash } from 'node:crypto'
+import path from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
+import { journalError } from '../errors.ts'
+import { corrupt, legacySegmentMagic, legacySnapshotMagic, segmentMagic } from '../file-format.ts'
+import { readFully, writeFully, type JournalFiles } from '../files.ts'
+import { parseSegmentName } from '../segment.ts'
+import { parseSnapshotName, snapshotPath } from '../snapshot-file.ts'
+import { listIfThere } from '../stream-reader.ts'
+import { refuseLegacyHolder } from './lock.ts'
+import { decodeLegacySnapshot, encodeLegacySnapshot, readWhole } from './log-reader.ts'
+
+/** SHA-256 of each file, by its name. */
+export type Digests = Readonly<Record<string, string>>
+
+export interface Receipt {
+  /** The directory of the new journal, relative to the old one; empty when it is the same. */
+  readonly target: string
+  /** The subdirectory that keeps the original files. */
+  readonly archive: string
+  readonly digests: Digests
+}
+
+const fenceIndex = 2 ** 48 - 1
+
+export function fencePath(dir: string): string {
+  return snapshotPath(dir, fenceIndex)
+}
+
+/** The names of the segments and snapshots in `dir` without the fence, snapshots first. */
+export async function listLogFiles(files: JournalFiles, dir: string): Promise<string[]> {
+  const names = (await listIfThere(files, dir)).toSorted()
+  return [
+    ...names.filter((name) => (parseSnapshotName(name) ?? fenceIndex) !== fenceIndex),
+    ...names.filter((name) => parseSegmentName(name) !== undefined),
+  ]
+}
+
+/** Whether the files have today's format. A damaged file counts for neither format. */
+export async function hasCurrentFormat(
+  files: JournalFiles,
+  dir: string,
+  names: readonly string[],
+): Promise<boolean> {
+  const magics: number[] = []
+  for (const name of names) {
+    const file = await files.open(path.join(dir, name))
+    const bytes = Buffer.alloc(4)
+    await readFully(file, bytes, 0).finally(() => file.close())
+    magics.push(bytes.readUint32BE())
+  }
+  const isLegacy = magics.includes(legacySegmentMagic) || magics.includes(legacySnapshotMagic)
+  return !isLegacy && magics.includes(segmentMagic)
+}
+
+export async function digestLogFiles(files: JournalFiles, dir: string): Promise<Digests> {
+  const digests: Record<string, string> = {}
+  for (const name of await listLogFiles(files, dir)) {
+    const bytes = await readWhole(files, path.join(dir, name))
+    digests[name] = createHash('sha256').update(bytes).digest('hex')
+  }
+  return digests
+}
+
+/** A name for the archive under which no earlier migration has kept files. */
+export async function chooseArchive(files: JournalFiles, dir: string): Promise<string> {
+  for (let count = 1; ; count++) {
+    const name = count === 1 ? 'original' : `original-${count}`
+    if ((await listLogFiles(files, path.join(dir, name))).length === 0) return name
+  }
+}
+
+/** Writes a receipt so that it is there whole or not at all. */
+export async function writeReceipt(
+  files: JournalFiles,
+  file: string,
+  receipt: Receipt,
+): Promise<void> {
+  // Release 0157875 quotes `version` in the message with which it refuses to start.
+  const version = '"migrated by Settee 0.2.0 or later, see docs/stored-formats.md"'
+  const state = Buffer.from(JSON.stringify({ version, ...receipt }))
+  const draft = await files.create(`${file}.tmp`)
+  try {
+    await writeFully(draft, encodeLegacySnapshot(fenceIndex, state), 0)
+    await draft.sync()
+  } finally {
+    await draft.close()
+  }
+  await files.rename(`${file}.tmp`, file)
+  await files.syncDir(path.dirname(file))
+}
+
+/** Undefined when there is none. @throws SETTEE_JOURNAL_CORRUPT. */
+export async function readReceipt(files: JournalFiles, file: string): Promise<Receipt | undefined> {
+  const names = await listIfThere(files, path.dirname(file))
+  if (!names.includes(path.basename(file))) return undefined
+  const state = decodeLegacySnapshot(fenceIndex, await readWhole(files, file))
+  if (state === undefined) throw corrupt(file, 0, 'its checksum is wrong')
+  return JSON.parse(state.toString()) as Receipt
+}
+
+/**
+ * Writes the fence, then proves that release 0157875 has not started since `expected` was taken. That
+ * release takes its lock before it looks for snapshots, so one of the two always notices the other.
+ * @throws SETTEE_JOURNAL_LOCKED, without leaving a new fence.
+ */
+export async function writeFence(
+  files: JournalFiles,
+  dir: string,
+  receipt: Receipt,
+  expected: Digests = receipt.digests,
+): Promise<void> {
+  const wasFenced = (await files.list(dir)).includes(path.basename(fencePath(dir)))
+  await writeReceipt(files, fencePath(dir), receipt)
+  try {
+    await refuseLegacyHolder(files, dir)
+    if (isDeepStrictEqual(await digestLogFiles(files, dir), expected)) return
+    throw journalError(
+      'SETTEE_JOURNAL_LOCKED',
+      `another process wrote to ${dir} while it was being migrated; stop the server of release ` +
+        '0157875, also one in another container, and try again',
+      { details: { dir } },
+    )
+  } catch (error) {
+    if (!wasFenced) await files.remove(fencePath(dir))
+    await files.syncDir(dir)
+    throw error
+  }
+}
+
+/** Moves files into the archive one by one, so that what remains is never a valid shorter log. */
+export async function archiveFiles(
+  files: JournalFiles,
+  dir: string,
+  archive: string,
+  names: readonly string[],
+): Promise<void> {
+  const archiveDir = path.join(dir, archive)
+  await files.makeDir(archiveDir)
+  for (const name of names) {
+    await files.rename(path.join(dir, name), path.join(archiveDir, name))
+    await files.syncDir(archiveDir)
+    await files.syncDir(dir)
+  }
+}
+
+/** The line for the operator's log. */
+export function describeMigration(dir: string, { target, archive }: Receipt): string {
+  const where = target === '' ? 'to the current format' : `into ${path.join(dir, target)}`
+  return (
+    `migrated the journal of release 0157875 in ${dir} ${where}; ` +
+    `the original files are kept in ${path.join(dir, archive)}`
+  )
+}

@@ -1,0 +1,60 @@
+/** The coordinator opens a journal of release 0157875 with exactly the state that this release had. */
+import assert from 'node:assert/strict'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { gunzipSync } from 'node:zlib'
+import { createFileJournal, createReplica } from '@settee/journal'
+import { BranchStatus, BranchType, GlobalStatus } from '../protocol/status.ts'
+import { createCoordinatorMachine } from './machine.ts'
+
+const fixture = new URL('../../test/fixtures/journal-0157875.json.gz', import.meta.url)
+const { files, state: oldState } = JSON.parse(gunzipSync(readFileSync(fixture)).toString()) as {
+  files: Record<string, string>
+  state: string
+}
+
+/** The lines of a snapshot without what version 4 has added, and without reworded messages. */
+function comparable(snapshot: string): unknown[] {
+  const added = new Set(['version', 'finishedCount', 'marks', 'xa'])
+  const reviver = (key: string, value: { kind?: string } | null): unknown => {
+    if (added.has(key)) return undefined
+    return value?.kind === 'branchRefused' ? { ...value, reason: '' } : value
+  }
+  return snapshot.trim().split('\n').map((line) => JSON.parse(line, reviver) as unknown)
+}
+
+test('every transaction, outcome, lock and the last id are as the old release had them', async (t) => {
+  const dir = mkdtempSync(join(tmpdir(), 'settee-legacy-'))
+  t.after(() => rmSync(dir, { recursive: true }))
+  for (const [name, base64] of Object.entries(files)) writeFileSync(join(dir, name), base64, 'base64')
+  const machine = createCoordinatorMachine()
+  const small = { segmentBytes: 2 ** 14, maxRecordBytes: 2000 }
+  const journal = createFileJournal({ dir, ...small, onWarning() {} })
+  const replica = createReplica({ journal, machine })
+  await replica.start()
+  await replica.stop()
+  assert.deepEqual(comparable(Buffer.from(machine.snapshot()).toString()), comparable(oldState))
+
+  const all = [...machine.state.transactions.values(), ...machine.state.history()]
+  const wouldBeVetoed = all.filter(
+    ({ ending, branches }) =>
+      ending?.by === 'commit' &&
+      branches.some((one) => one.type !== BranchType.AT && one.status === BranchStatus.PhaseOne_Failed),
+  )
+  assert.ok(wouldBeVetoed.length > 0, 'the fixture has commits that the rules of today would refuse')
+  assert.ok(machine.state.countOf(GlobalStatus.RollbackFailed) > 0)
+  assert.ok(machine.state.locks.size > 0)
+})
+
+test('a snapshot of version 3 gets the fields that version 4 has added', () => {
+  const machine = createCoordinatorMachine()
+  machine.restore(Buffer.from(oldState))
+  assert.deepEqual(comparable(Buffer.from(machine.snapshot()).toString()), comparable(oldState))
+  const active = [...machine.state.transactions.values()]
+  const sagaCalls = active.flatMap(({ sagaCall }) => sagaCall ?? [])
+  const xa = active.flatMap(({ branches }) => branches).filter(({ type }) => type === BranchType.XA)
+  assert.ok(sagaCalls.length > 0 && sagaCalls.every(({ marks }) => marks !== undefined))
+  assert.ok(xa.length > 0 && xa.every((branch) => branch.xa!.since > 0))
+})
