@@ -9,6 +9,7 @@
  * ```
  */
 import { checkOptionNames, type OptionNames } from '@settee/kit'
+import { checkDriver } from '@settee/kit/drivers'
 import { badOption, txError, type ResourceHost, type TransactionHost } from '@settee/tx/resource'
 import { isMysqlTarget, type MysqlTarget } from './mysql/driver/intercept.ts'
 import { isIntercepted } from './mysql/driver/mysql2-pool.ts'
@@ -52,6 +53,7 @@ export interface MysqlModuleLike {
  * for rows of other transactions, and may change 10,000. Original: DataSourceProxy in
  * org.apache.seata.
  *
+ * @throws SETTEE_DRIVER_UNSUPPORTED for a release of the driver that is not supported.
  * @throws SETTEE_TX_BAD_OPTION when its database is under global transactions already.
  */
 export function at<Target extends MysqlTarget>(
@@ -66,6 +68,7 @@ export function at<Target extends MysqlTarget>(
         'opens its own connections, give the module of its driver to atDriver()',
     )
   }
+  checkDriver(target, 'mysql2', 'mariadb')
   if (isIntercepted(target)) throw badOption('the pool is under global transactions already')
   checkOptionNames('at()', options, optionNames, badOption)
   const register = resources.add.bind(resources)
@@ -87,6 +90,7 @@ export function atDriver<Module extends MysqlModuleLike>(
       'atDriver() of @settee/at/mysql takes the module of mysql2 or mariadb',
     )
   }
+  checkDriver(module, 'mysql2', 'mariadb')
   checkOptionNames('atDriver()', options, optionNames, badOption)
   const register = resources.add.bind(resources)
   return createMysqlDriver({ ...options, ...resources, module, register })

@@ -9,6 +9,7 @@
  * ```
  */
 import { checkOptionNames, type OptionNames } from '@settee/kit'
+import { checkDriver } from '@settee/kit/drivers'
 import { badOption, txError, type ResourceHost, type TransactionHost } from '@settee/tx/resource'
 import { isDriverPool, type AtPool } from './postgres/at-pool.ts'
 import type { PgClientLike, PgPool } from './postgres/pg-driver.ts'
@@ -50,6 +51,7 @@ const optionNames: OptionNames<PostgresAtOptions> = {
  * application's to end. A statement waits up to 10,000 ms for rows of other transactions, and may
  * change 10,000. Original: DataSourceProxy in org.apache.seata.
  *
+ * @throws SETTEE_DRIVER_UNSUPPORTED for a release of the driver that is not supported.
  * @throws SETTEE_TX_BAD_OPTION when its database is under global transactions already.
  */
 export function at<Pool extends PgPool>(
@@ -87,12 +89,16 @@ export function atDriver<Module extends PgModuleLike>(
       'atDriver() of @settee/at/postgres takes the module of pg',
     )
   }
+  checkDriver(module, 'pg')
   checkOptionNames('atDriver()', options, optionNames, badOption)
   const register = resources.add.bind(resources)
   return createPostgresDriver({ ...options, ...resources, module, register })
 }
 
 function open(target: PgPool | PgClientLike | PostgresJsLike, options: PostgresOptions): unknown {
+  // Old releases of postgres lack what `isPostgresJs` looks for, and must be refused by name too.
+  if (typeof target === 'function' && 'unsafe' in target) checkDriver(target, 'postgres')
+  else if (isPgClient(target) || isDriverPool(target)) checkDriver(target, 'pg')
   if (isPostgresJs(target)) return createPostgresJsResource({ ...options, sql: target }).sql
   if (isPgClient(target)) return createPostgresClientResource({ ...options, client: target }).client
   if (isDriverPool(target)) return createPostgresResource({ ...options, pool: target }).pool

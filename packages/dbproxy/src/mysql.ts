@@ -9,6 +9,7 @@
  * ```
  */
 import type { Mysql2PoolLike } from '@settee/at/internal/mysql'
+import { checkDriver } from '@settee/kit/drivers'
 import { ignore, mapPools, type Pools } from './driver/pools.ts'
 import { createEngine, type Engine } from './engine/engine.ts'
 import type { EngineOptions } from './engine/options.ts'
@@ -36,7 +37,7 @@ export interface Mysql2ModuleLike {
  * while idle is replaced, and never ends the process. For global transactions put the pools of the
  * shards under `at()` or `xa()`, not this one. `changeUser` and the binary log are refused.
  *
- * @throws SETTEE_DBPROXY_BAD_OPTION, SETTEE_DBPROXY_BAD_RULES.
+ * @throws SETTEE_DBPROXY_BAD_OPTION, SETTEE_DBPROXY_BAD_RULES, SETTEE_DRIVER_UNSUPPORTED.
  */
 export function sharded<Pool extends Mysql2PoolLike, Shard extends string>(
   options: EngineOptions<Pool, Shard> & { readonly pools: Pools<Pool> },
@@ -55,7 +56,7 @@ export function sharded<Pool extends Mysql2PoolLike, Shard extends string>(
  * pool of a shard has, or the last waits in vain. Call `end()` of the result when the ORM is closed:
  * it ends the pools of the shards.
  *
- * @throws SETTEE_DBPROXY_BAD_OPTION, SETTEE_DBPROXY_BAD_RULES.
+ * @throws SETTEE_DBPROXY_BAD_OPTION, SETTEE_DBPROXY_BAD_RULES, SETTEE_DRIVER_UNSUPPORTED.
  */
 export function shardedDriver<Module extends Mysql2ModuleLike, Shard extends string>(
   module: Module,
@@ -64,6 +65,7 @@ export function shardedDriver<Module extends Mysql2ModuleLike, Shard extends str
   if (!('createPoolPromise' in module)) {
     throw badOption('shardedDriver() of @settee/dbproxy/mysql takes the module mysql2 (callbacks)')
   }
+  checkDriver(module, 'mysql2')
   const { engine, maxSize, end } = open(options)
   const { Connection, ConnectionConfig } = module as unknown as {
     Connection: new (options: object) => Connection
@@ -121,6 +123,7 @@ function open(options: EngineOptions<Mysql2PoolLike>): Opened {
 function coreOf(given: unknown): DriverPool {
   const pool: unknown = (given as { pool?: unknown } | undefined)?.pool ?? given
   if (typeof pool === 'object' && pool !== null && '_allConnections' in pool) {
+    checkDriver(pool, 'mysql2')
     return pool as DriverPool
   }
   throw badOption('each of `pools` must be a pool of mysql2, or `{ primary, replicas }` of such')

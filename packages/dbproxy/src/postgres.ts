@@ -15,6 +15,7 @@ import {
   type PgModuleLike,
   type PgPool,
 } from '@settee/at/internal/postgres'
+import { checkDriver } from '@settee/kit/drivers'
 import { ignore, mapPools, type Pools } from './driver/pools.ts'
 import { createEngine } from './engine/engine.ts'
 import type { EngineOptions } from './engine/options.ts'
@@ -34,7 +35,7 @@ export type ShardedPool<Pool extends PgPool> = AtPool<Pool>
  * that dies while idle is replaced, and never ends the process. For global transactions put the
  * pools of the shards under `at()` or `xa()`, not this one.
  *
- * @throws SETTEE_DBPROXY_BAD_OPTION, SETTEE_DBPROXY_BAD_RULES.
+ * @throws SETTEE_DBPROXY_BAD_OPTION, SETTEE_DBPROXY_BAD_RULES, SETTEE_DRIVER_UNSUPPORTED.
  */
 export function sharded<Pool extends PgPool, Shard extends string>(
   options: EngineOptions<Pool, Shard> & { readonly pools: Pools<Pool> },
@@ -55,7 +56,7 @@ export function sharded<Pool extends PgPool, Shard extends string>(
  * ORM must not keep more clients than the smallest pool of a shard has, or the last waits in vain.
  * Call `end()` of the result when the ORM is closed: it ends the pools of the shards.
  *
- * @throws SETTEE_DBPROXY_BAD_OPTION, SETTEE_DBPROXY_BAD_RULES.
+ * @throws SETTEE_DBPROXY_BAD_OPTION, SETTEE_DBPROXY_BAD_RULES, SETTEE_DRIVER_UNSUPPORTED.
  */
 export function shardedDriver<Module extends PgModuleLike, Shard extends string>(
   module: Module,
@@ -64,6 +65,7 @@ export function shardedDriver<Module extends PgModuleLike, Shard extends string>
   if (!('Client' in module && 'Pool' in module)) {
     throw badOption('shardedDriver() of @settee/dbproxy/postgres takes the module of pg')
   }
+  checkDriver(module, 'pg')
   const { engine, maxSize, end } = open(options)
   const Client = extendClient(module.Client as unknown as ClientClass, engine)
   const Pool = extendPool(module.Pool as unknown as PoolClass, Client, maxSize, async () => {})
@@ -98,6 +100,7 @@ function open(options: EngineOptions<PgPool>): Opened {
 function checkPool(pool: unknown): DriverPool {
   const isPool = typeof pool === 'object' && pool !== null && isDriverPool(pool)
   const known = pool as DriverPool
+  if (isPool) checkDriver(known, 'pg')
   // That of pg-native has another queue.
   if (isPool && queryClassOf(new known.Client()) !== undefined) return known
   throw badOption('each of `pools` must be a Pool of pg 8, or `{ primary, replicas }` of such')

@@ -8,6 +8,7 @@ import {
   resourceIdOf,
   type Mysql2PoolLike,
 } from '@settee/at/internal/mysql'
+import { checkDriver } from '@settee/kit/drivers'
 import { badOption, type TransactionHost } from '@settee/tx/resource'
 import { limitsOf, type XaOptions } from './environment.ts'
 import { XaConnection, type MysqlEnvironment } from './mysql/connection.ts'
@@ -33,6 +34,7 @@ const maxPlans = 2000
  * It needs MySQL 8.0.29 or MariaDB 10.5.2, and the table of `mysqlBarrierDdl()`. The pool stays the
  * application's to end. Original: DataSourceProxyXA in org.apache.seata.
  *
+ * @throws SETTEE_DRIVER_UNSUPPORTED for a release of the driver that is not supported.
  * @throws SETTEE_TX_BAD_OPTION, also when pool or database are under global transactions already.
  */
 export function xa<Pool extends Mysql2PoolLike>(
@@ -40,9 +42,11 @@ export function xa<Pool extends Mysql2PoolLike>(
   pool: Pool,
   options: XaOptions = {},
 ): Pool {
-  if (!isMysqlTarget(pool) || !('releaseConnection' in pool)) {
+  // In older releases only the pool inside of a promise pool has `releaseConnection`.
+  if (!isMysqlTarget(pool) || !('releaseConnection' in Object('pool' in pool ? pool.pool : pool))) {
     throw badOption('xa() of @settee/xa/mysql takes a pool of mysql2')
   }
+  checkDriver(pool, 'mysql2')
   if (isIntercepted(pool)) throw badOption('the pool is under global transactions already')
   const limits = limitsOf(resources, options)
   const source = interceptMysql(pool, (session) => new XaConnection(environment, session))

@@ -7,6 +7,7 @@ import {
   isDriverPool,
 } from '@settee/at/internal/postgres'
 import type { AtPool, PgMode, PgPool } from '@settee/at/internal/postgres'
+import { checkDriver } from '@settee/kit/drivers'
 import { badOption, type TransactionHost } from '@settee/tx/resource'
 import { limitsOf, type XaOptions } from './environment.ts'
 import { XaClient, type PostgresEnvironment } from './postgres/client.ts'
@@ -32,6 +33,7 @@ export type XaPool<Pool extends PgPool> = AtPool<Pool>
  * The server needs `max_prepared_transactions`, the database the table of `postgresBarrierDdl()`.
  * The pool stays the application's to end. Original: DataSourceProxyXA in org.apache.seata.
  *
+ * @throws SETTEE_DRIVER_UNSUPPORTED for a release of the driver that is not supported.
  * @throws SETTEE_TX_BAD_OPTION, also when pool or database are under global transactions already.
  */
 export function xa<Pool extends PgPool>(
@@ -40,6 +42,7 @@ export function xa<Pool extends PgPool>(
   options: XaOptions = {},
 ): XaPool<Pool> {
   if (!isDriverPool(pool)) throw badOption('xa() of @settee/xa/postgres takes a Pool of pg')
+  checkDriver(pool, 'pg')
   const limits = limitsOf(resources, options)
   const { resourceId = defaultResourceId(pool.options) } = options
   const database = new PostgresDatabase(pool, limits.answers)

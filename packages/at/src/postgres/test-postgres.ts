@@ -42,7 +42,7 @@ export async function startTestPostgres(options: TestPostgresOptions = {}): Prom
     password,
     openPool,
     async createPool(database, options) {
-      await administration.query(`CREATE DATABASE ${pg.escapeIdentifier(database)}`)
+      await administration.query(`CREATE DATABASE ${pg.Client.prototype.escapeIdentifier(database)}`)
       return openPool(database, options)
     },
     async stop() {

@@ -6,9 +6,11 @@
  * would pile up during somebody's long transaction.
  */
 import { messageOf } from '@settee/kit'
+import { checkMysql2Tls, importDriver } from '@settee/kit/drivers'
 import type { Batch, Engine, Fence, Sight, SnapshotKey } from '../core/engine.ts'
 import { corrupt } from '../core/reading.ts'
-import { parseEngineAddress } from './address.ts'
+import { clusterError } from '../errors.ts'
+import { parseEngineAddress, type EngineAddress } from './address.ts'
 import { Line, type Dialect, type Risk, type Row } from './line.ts'
 
 /** So many batches are read without a look at their sizes; of more, as many as fit. */
@@ -25,14 +27,25 @@ const vacate = "epoch = epoch + 1, leader = '', address = ''"
 const batches = 'FROM settee_batch WHERE cluster = ?'
 const range = `${batches} AND number > ? AND number <= ? ORDER BY number`
 
-/** Loads the driver; connects at the first call. @throws SETTEE_CLUSTER_BAD_OPTION. */
+/**
+ * Loads the driver; connects at the first call.
+ * @throws SETTEE_CLUSTER_BAD_OPTION, SETTEE_DRIVER_UNSUPPORTED.
+ */
 export async function openEngine(url: string): Promise<SqlEngine> {
   const address = parseEngineAddress(url)
-  const dialect =
-    address.kind === 'postgres'
-      ? (await import('./postgres.ts')).postgres
-      : (await import('./mysql.ts')).mysqlDialect
+  const dialect = await loadDialect(address)
   return new SqlEngine(new Line(address, dialect), dialect, address.cluster)
+}
+
+async function loadDialect({ kind, urls }: EngineAddress): Promise<Dialect> {
+  const badOption = (message: string): Error => clusterError('SETTEE_CLUSTER_BAD_OPTION', message)
+  if (kind === 'postgres') {
+    await importDriver('pg', () => import('pg'), badOption)
+    return (await import('./postgres.ts')).postgres
+  }
+  const mysql = await importDriver('mysql2', () => import('mysql2'), badOption)
+  if ((urls[0]!.searchParams.get('sslmode') ?? 'disable') !== 'disable') checkMysql2Tls(mysql)
+  return (await import('./mysql.ts')).mysqlDialect
 }
 
 function tablesOf({ bytesType, tableOptions }: Dialect): readonly string[] {

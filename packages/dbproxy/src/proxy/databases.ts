@@ -1,5 +1,6 @@
 /** From the addresses in the settings to pools of the right driver. */
-import { messageOf, type Secret } from '@settee/kit'
+import type { Secret } from '@settee/kit'
+import { checkMysql2Tls, importDriver } from '@settee/kit/drivers'
 import type { Rules } from '../core/rules.ts'
 import type { ShardPools } from '../engine/options.ts'
 import type { Dialect } from '../engine/dialect.ts'
@@ -81,15 +82,13 @@ export async function loadDialect(name: DialectName): Promise<Dialect> {
 }
 
 async function loadDriver(dialect: DialectName): Promise<(url: string) => object> {
-  try {
-    if (dialect === 'mysql') {
-      const { default: mysql } = await import('mysql2')
-      return (uri) => mysql.createPool({ uri })
+  if (dialect === 'mysql') {
+    const mysql = await importDriver('mysql2', () => import('mysql2'), badOption)
+    return (uri) => {
+      if (new URL(uri).searchParams.has('ssl')) checkMysql2Tls(mysql)
+      return mysql.createPool({ uri })
     }
-    const { Pool } = await import('pg')
-    return (connectionString) => new Pool({ connectionString })
-  } catch (error) {
-    const driver = dialect === 'mysql' ? 'mysql2' : 'pg'
-    throw badOption(`the driver cannot be loaded (${messageOf(error)}); npm install ${driver}`)
   }
+  const { Pool } = await importDriver('pg', () => import('pg'), badOption)
+  return (connectionString) => new Pool({ connectionString })
 }

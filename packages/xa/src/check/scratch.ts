@@ -1,6 +1,7 @@
 /** What the check needs of a dialect: a schema of its own on somebody's server. */
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
+import { checkDriver } from '@settee/kit/drivers'
 import { badOption, type TransactionHost } from '@settee/tx/resource'
 
 export type Mode = 'AT' | 'XA'
@@ -45,12 +46,15 @@ export const modeOptions = { lockWaitMs: 1000 } as const
 
 /** That of the project in which the command runs, or else one beside Settee. */
 export function loadDriver(name: 'pg' | 'mysql2/promise'): unknown {
+  const driver = name === 'pg' ? name : 'mysql2'
   for (const from of [join(process.cwd(), 'package.json'), import.meta.url]) {
     try {
-      return createRequire(from)(name)
+      const module = createRequire(from)(name) as object
+      checkDriver(module, driver)
+      return module
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'MODULE_NOT_FOUND') throw error
     }
   }
-  throw badOption(`the driver is missing: npm install ${name.split('/')[0]}`)
+  throw badOption(`the driver is missing: npm install ${driver}`)
 }

@@ -3,7 +3,6 @@
  * driver; a mode must then refuse the form, or commit the same rows and roll back to the byte.
  */
 import { formGroups, type Cell } from '@settee/at/internal/forms'
-import { isSetteeError } from '@settee/kit'
 import type { Tx } from '@settee/tx'
 import type { Scratch, Send, Statement } from './scratch.ts'
 
@@ -128,12 +127,11 @@ export async function runTrial(
     tx
       .run({ name }, () => send(statements).then(() => Promise.reject(onPurpose)))
       .catch((error: unknown) => {
-        if (
-          isSetteeError(error, 'SETTEE_TX_UNSUPPORTED_SQL') ||
-          isSetteeError(error, 'SETTEE_TX_LOCK_CONFLICT')
-        )
-          refusal = error.message
-        else if (error !== onPurpose) throw error
+        // Older releases of mysql2/promise reject with a copy that keeps only code and message.
+        const { code, message } = error as NodeJS.ErrnoException
+        if (code === 'SETTEE_TX_UNSUPPORTED_SQL' || code === 'SETTEE_TX_LOCK_CONFLICT') {
+          refusal = message
+        } else if (error !== onPurpose) throw error
       }),
   )
   if (left !== '') throw new Error(`its rollback has left ${left.slice(0, maxShownLength)}`)

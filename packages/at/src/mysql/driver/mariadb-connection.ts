@@ -21,6 +21,7 @@ import type {
   MariadbParameters,
   MariadbPrepared,
 } from './mariadb-driver.ts'
+import { prepareExecuteOf, withCallbacks, withPromise } from './mariadb-method-forms.ts'
 import { CommandRelay } from './mariadb-relay.ts'
 import { isInTransaction, MariadbSession } from './mariadb-session.ts'
 import { replaceMethods } from './replace-methods.ts'
@@ -110,7 +111,9 @@ export class MariadbInterception {
 
   #installStatements(): void {
     const connection = this.#connection
-    const { batch, changeTransaction, executePromise, prepareExecute, query } = connection
+    const { changeTransaction, executePromise, query } = connection
+    const batch = withCallbacks(connection.batch)
+    const prepareExecute = prepareExecuteOf(connection)
     const prepareAnew: Run = (parameters) => this.#past(prepareExecute, parameters)
     const described =
       (isPrepared: boolean) =>
@@ -121,11 +124,11 @@ export class MariadbInterception {
       })
     replaceMethods(connection, {
       query: this.#statement(query, described(false)),
-      prepareExecute: this.#statement(prepareExecute, described(true)),
-      batch: this.#statement(batch, (parameters, run) => ({
+      prepareExecute: withPromise(this.#statement(prepareExecute, described(true))),
+      batch: withPromise(this.#statement(batch, (parameters, run) => ({
         ...describeBatch(parameters, connection),
         perform: performing(parameters, run, prepareAnew),
-      })),
+      }))),
       executePromise: (parameters, prepared, resolve, reject) => {
         const method: Method = (own, ...rest) =>
           executePromise.call(connection, own, prepared, ...rest)

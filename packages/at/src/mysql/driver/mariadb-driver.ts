@@ -3,7 +3,7 @@
  * is no dependency of this package. Both of its APIs are thin wrappers, made anew each time a pool
  * hands out a connection, around one object with callbacks, the {@link MariadbConnection}. That one
  * is intercepted, since everything comes to it: promises, callbacks, pools, clusters and prepared
- * statements. It is no public API; it has been the same since version 3.1.
+ * statements. It is no public API; `interop/drivers` tests it at both ends of the supported range.
  */
 import type { EventEmitter } from 'node:events'
 import type { Readable } from 'node:stream'

@@ -1,7 +1,7 @@
 /**
  * What AT mode needs of `mysql2`, as structural types: the driver belongs to the application and is
  * no dependency of this package. Everything that is no public API of the driver is named here and
- * nowhere else; it is the same since version 3.0.
+ * nowhere else; it is the same in all supported releases.
  */
 import type { EventEmitter } from 'node:events'
 

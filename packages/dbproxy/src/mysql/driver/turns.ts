@@ -208,6 +208,8 @@ export class Turns {
     const isReset = 'resetConnectionResponse' in command
     if (isReset) this.session.reset()
     else this.#connection.close()
+    // QUIT of mysql2 2 keeps its callback under another name.
+    command.onResult ??= (command as { readonly done?: () => void }).done
     this.#answer([isReset ? null : undefined])
   }
 

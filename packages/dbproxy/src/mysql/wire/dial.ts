@@ -1,5 +1,6 @@
 /** Logs in to a server: `mysql2` does it, with all that its pool was told, and hands the socket over. */
 import { connect, type Socket } from 'node:net'
+import { checkMysql2Tls } from '@settee/kit/drivers'
 import type { Connection } from 'mysql2'
 import type { Server } from '../../engine/ports.ts'
 import { dbproxyError } from '../../errors.ts'
@@ -24,6 +25,7 @@ interface DriverConfig {
   readonly host: string
   readonly port: number
   readonly socketPath?: string
+  readonly ssl?: unknown
   readonly stream?: Socket | ((options: object) => Socket)
 }
 
@@ -59,6 +61,7 @@ export async function dial(server: Server, wishes: Wishes): Promise<Line> {
   const driver = (await import('mysql2')).default as unknown as Driver
   const given = (server.pool as { config: { connectionConfig: DriverConfig } }).config
     .connectionConfig
+  if (given.ssl) checkMysql2Tls(driver)
   const line = { receive: (chunk: Buffer): void => void plain.emit('data', chunk) }
   const plain = openSocket(given, (chunk) => line.receive(chunk))
   if (!wishes.hasExtendedMetadata) hideExtendedMetadata(plain)

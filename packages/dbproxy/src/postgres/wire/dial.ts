@@ -34,17 +34,18 @@ export async function dial(
   timeoutMs: number,
 ): Promise<Backend> {
   const { options, Client } = pool as PoolInside
-  let plain: Socket | undefined
-  let onChunk = (chunk: Buffer): void => void plain!.emit('data', Buffer.from(chunk))
+  let onChunk = (chunk: Buffer): void => void plain.emit('data', Buffer.from(chunk))
   function callback(sizeBytes: number): boolean {
     onChunk(readBuffer.subarray(0, sizeBytes))
     return true
   }
   const onread = { buffer: readBuffer, callback }
+  const plain = new Socket({ onread } as SocketConstructorOpts)
   const client = new Client({
     keepAlive: true,
     keepAliveInitialDelayMillis: 60_000,
-    stream: () => (plain = new Socket({ onread } as SocketConstructorOpts)),
+    // Releases of pg before 8.9 take no function here.
+    stream: plain as never,
     ...options,
     // The pool hides it from a spread.
     password: options.password,

@@ -1,0 +1,41 @@
+/**
+ * Two methods of a `mariadb` connection differ between releases. Until 3.4.0 `batch` and
+ * `prepareExecute` return promises instead of taking callbacks, and before 3.3.0 there is no
+ * `prepareExecute`.
+ */
+import type { MariadbConnection, MariadbParameters, Reject, Resolve } from './mariadb-driver.ts'
+
+type Method = MariadbConnection['query']
+
+interface Statement {
+  close(): void
+}
+
+/** The driver's method, of either form, as one with callbacks. */
+export function withCallbacks(method: Method): Method {
+  return function (this: unknown, parameters, resolve, reject) {
+    const answer: unknown = method.call(this, parameters, resolve, reject)
+    if (answer instanceof Promise) answer.then(resolve, reject)
+  }
+}
+
+/** Our replacement, which the driver may call in either form. */
+export function withPromise(method: Method): Method {
+  return (parameters: MariadbParameters, resolve?: Resolve, reject?: Reject) => {
+    if (resolve !== undefined) return method(parameters, resolve, reject!)
+    return new Promise((fulfil, fail) => method(parameters, fulfil, fail))
+  }
+}
+
+/** `prepareExecute` with callbacks, also for a release that has none. */
+export function prepareExecuteOf(connection: MariadbConnection): Method {
+  const { prepareExecute } = connection as Partial<MariadbConnection>
+  if (prepareExecute !== undefined) return withCallbacks(prepareExecute)
+  return (parameters, resolve, reject) => {
+    const execute = (statement: unknown): void =>
+      void new Promise((fulfil, fail) => connection.executePromise(parameters, statement as never, fulfil, fail))
+        .finally(() => (statement as Statement).close())
+        .then(resolve, reject)
+    connection.prepare(parameters, execute, reject)
+  }
+}

@@ -1,0 +1,172 @@
+/**
+ * The releases of the database drivers that Settee supports, and the check that refuses the others.
+ *
+ * A pool belongs to the application, whose copy of the driver may not be the one that resolves from
+ * Settee. So the check starts from the object: it finds the file that defines the object's class,
+ * and reads the version in the manifest above that file. A bundled driver has no manifest; it is
+ * refused only if it lacks a method that every supported release has.
+ */
+import { readFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { dirname, isAbsolute, join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { getCallSites } from 'node:util'
+import { defineErrors } from './errors.ts'
+
+const driverError = defineErrors({
+  SETTEE_DRIVER_UNSUPPORTED: {
+    retryable: false,
+    summary: 'The release of a database driver is not supported; the message names one that is.',
+  },
+})
+
+export type DriverName = 'pg' | 'postgres' | 'mysql2' | 'mariadb'
+
+interface Driver {
+  readonly lowest: string
+  /** The major version to install. */
+  readonly major: number
+  /** Whether later major versions are known not to work. */
+  readonly refusesNewer?: boolean
+  /** Files that may belong to the driver which made `object`. */
+  filesOf(object: Members): readonly string[]
+  /** Whether `object` has the methods that old releases lack. */
+  hasMethods?(object: Members): boolean
+}
+
+type Members = Readonly<Record<string, unknown>>
+
+const drivers: Readonly<Record<DriverName, Driver>> = {
+  pg: {
+    lowest: '8.7.0',
+    major: 8,
+    filesOf: (object) => filesOfClass(pgClientOf(object)),
+    hasMethods: (object) => 'unref' in Object(pgClientOf(object)),
+  },
+  postgres: {
+    lowest: '3.4.2',
+    major: 3,
+    refusesNewer: true,
+    filesOf: filesOfTag,
+    hasMethods: (sql) => 'reserve' in sql,
+  },
+  mysql2: {
+    lowest: '2.3.3',
+    major: 3,
+    filesOf: (object) => filesOfClass(object['pool'] ?? object['connection'] ?? object),
+  },
+  mariadb: { lowest: '3.1.0', major: 3, filesOf: filesOfClass },
+}
+
+/**
+ * Refuses a pool, connection or module of a release that Settee does not support.
+ * @param names the drivers that may have made `object`.
+ * @throws SETTEE_DRIVER_UNSUPPORTED
+ */
+export function checkDriver(object: object, ...names: readonly DriverName[]): void {
+  for (const name of names) check(object as Members, name, drivers[name], '')
+}
+
+/**
+ * Refuses the module `mysql2` for TLS on connections that Settee opens itself. Older releases do not
+ * expose the encrypted socket, which the proxy takes over, and the oldest verify no host name.
+ * @throws SETTEE_DRIVER_UNSUPPORTED
+ */
+export function checkMysql2Tls(module: object): void {
+  check(module as Members, 'mysql2', { ...drivers.mysql2, lowest: '3.15.0' }, ' for TLS')
+}
+
+/**
+ * Imports and checks a driver with which Settee opens connections of its own.
+ * @param load the `import()` of the driver, which must resolve from the caller's package.
+ * @param missing makes the caller's error for a driver that is not installed.
+ * @throws SETTEE_DRIVER_UNSUPPORTED
+ */
+export async function importDriver<Module extends object>(
+  name: DriverName,
+  load: () => Promise<{ readonly default: Module }>,
+  missing: (message: string) => Error,
+): Promise<Module> {
+  const { default: module } = await load().catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'ERR_MODULE_NOT_FOUND') throw error
+    throw missing(`the database driver "${name}" is not installed; run npm install ${name}`)
+  })
+  checkDriver(module, name)
+  return module
+}
+
+function check(object: Members, name: DriverName, driver: Driver, purpose: string): void {
+  const { lowest, major, refusesNewer = false } = driver
+  const found = findVersion(name, driver.filesOf(object))
+  const isOutside =
+    found !== undefined &&
+    (compareVersions(found, lowest) < 0 || (refusesNewer && Number.parseInt(found, 10) > major))
+  if (!isOutside && driver.hasMethods?.(object) !== false) return
+  const needed = `${lowest} or later${purpose}${refusesNewer ? `, below ${major + 1}.0.0` : ''}`
+  const given = isOutside ? `"${name}" ${found}` : `an older release of "${name}"`
+  throw driverError(
+    'SETTEE_DRIVER_UNSUPPORTED',
+    `Settee needs "${name}" ${needed}, but was given ${given}; run npm install ${name}@${major}`,
+    { details: { driver: name, lowest, ...(isOutside && { found }) } },
+  )
+}
+
+/** Pool and module have the class of the clients as `Client`. */
+function pgClientOf(object: Members): unknown {
+  return typeof object['Client'] === 'function' ? object['Client'].prototype : object
+}
+
+/** The CommonJS files that export `object` itself, or its class or a superclass. */
+function filesOfClass(object: unknown): readonly string[] {
+  const wanted = new Set([object, (object as Members)['default']])
+  for (let next = object; next !== null; next = Object.getPrototypeOf(next)) {
+    wanted.add((next as object).constructor)
+  }
+  for (const common of [undefined, Object]) wanted.delete(common)
+  return Object.entries(createRequire(process.execPath).cache)
+    .filter(([, module]) => wanted.has(module?.exports))
+    .map(([file]) => file)
+}
+
+/**
+ * `postgres` has no classes and may be an ES module, but it is on the stack while it reads a
+ * template. The query is never sent, because nothing awaits it.
+ */
+function filesOfTag(sql: unknown): readonly string[] {
+  let files: readonly string[] = []
+  const template = Object.defineProperty([''], 'raw', {
+    get() {
+      files = getCallSites(4).map(({ scriptName }) => scriptName)
+      return ['']
+    },
+  })
+  void (sql as (template: readonly string[]) => unknown)(template)
+  return files.map((file) => (file.startsWith('file:') ? fileURLToPath(file) : file))
+}
+
+function findVersion(name: DriverName, files: readonly string[]): string | undefined {
+  const manifests = files.filter((file) => isAbsolute(file)).map(manifestAbove)
+  return manifests.find((manifest) => manifest?.name === name)?.version
+}
+
+interface Manifest {
+  readonly name?: string
+  readonly version?: string
+}
+
+/** The nearest one with a name: some packages have nameless ones that only set the module type. */
+function manifestAbove(path: string): Manifest | undefined {
+  const folder = dirname(path)
+  if (folder === path) return undefined
+  try {
+    const manifest = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as Manifest
+    if (manifest.name !== undefined) return manifest
+  } catch {
+    // Most folders have none, and an unreadable one only leaves the version unknown.
+  }
+  return manifestAbove(folder)
+}
+
+function compareVersions(one: string, other: string): number {
+  return one.localeCompare(other, 'en', { numeric: true })
+}
