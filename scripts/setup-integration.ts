@@ -1,10 +1,14 @@
 /**
  * `npm run setup:integration`: makes sure that a Debian machine has what integration tests and
  * interop runs need beyond `npm ci`: Debian packages, installed when it may (as root), otherwise
- * it prints the one command that does; and the ORMs, which are too large for everyone's install.
+ * it prints the one command that does; the ORMs and other releases of the database drivers, which
+ * are too large for everyone's install; and MySQL 8.4, which Debian does not have.
  */
 import './answer-help.ts'
 import { spawnSync } from 'node:child_process'
+import { existsSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { findMysqld, mysqlFolder, startMysql } from '../databases/src/mysql.ts'
 
 /** Debian packages, each with what needs it. */
 const debianPackages: Readonly<Record<string, string>> = {
@@ -27,7 +31,12 @@ const programs: Readonly<Record<string, readonly [debianPackage: string, purpose
   pip3: ['python3-pip', 'installs the Python clients of Nacos and RocketMQ for the interop runs'],
 }
 
-process.exitCode = installDebianPackages() || installOrms()
+/** Folders with a lock file of their own. */
+const projects = ['orms', 'drivers/lowest', 'drivers/newest', 'drivers/too-old']
+
+// A step that fails stops no other, so that one run names everything that is missing.
+const statuses = [installDebianPackages(), ...projects.map(installProject), await installMysql()]
+process.exitCode = statuses.find((status) => status !== 0) ?? 0
 
 function installDebianPackages(): number {
   const missing = Object.keys(debianPackages).filter((name) => !isInstalled(name))
@@ -57,8 +66,8 @@ function installDebianPackages(): number {
   return result.status ?? 1
 }
 
-function installOrms(): number {
-  const folder = new URL('../interop/orms', import.meta.url).pathname
+function installProject(name: string): number {
+  const folder = join(import.meta.dirname, '..', 'interop', name)
   console.log(`npm ci in ${folder}`)
   // Under `npm run`, npm passes the omit=peer of our .npmrc on.
   const result = spawnSync('npm', ['ci', '--include=peer', '--no-audit', '--no-fund'], {
@@ -66,6 +75,34 @@ function installOrms(): number {
     stdio: 'inherit',
   })
   return result.status ?? 1
+}
+
+async function installMysql(): Promise<number> {
+  if (!process.env['DATABASE_MYSQLD'] && !existsSync(findMysqld())) {
+    if (!canRun('micromamba')) {
+      console.log(
+        'missing: MySQL 8.4. Install micromamba and run this again, or install MySQL 8.4 yourself ' +
+          'and set DATABASE_MYSQLD to the path of its program mysqld, here and for the tests',
+      )
+      return 1
+    }
+    const channel = ['--override-channels', '--channel', 'conda-forge']
+    const args = ['create', '--yes', '--quiet', '--prefix', mysqlFolder, ...channel, 'mysql-server=8.4']
+    console.log(`micromamba ${args.join(' ')}`)
+    // micromamba refuses the folder that an interrupted installation has left.
+    rmSync(mysqlFolder, { recursive: true, force: true })
+    const { status } = spawnSync('micromamba', args, { stdio: 'inherit' })
+    if (status !== 0) return status ?? 1
+  }
+  try {
+    // The first start also writes the template that makes later starts quick.
+    await (await startMysql()).stop()
+  } catch (error) {
+    console.log((error as Error).message)
+    return 1
+  }
+  console.log(`MySQL starts: ${findMysqld()}`)
+  return 0
 }
 
 function isInstalled(name: string): boolean {

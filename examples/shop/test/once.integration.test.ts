@@ -6,6 +6,7 @@ import { runOnce } from './test-run-once.ts'
 describe('a bounded run', () => {
   for (const [db, description] of [
     ['mariadb', /databases: MariaDB \d+/],
+    ['mysql', /databases: MySQL 8\.4\.\d+/],
     ['mixed', /databases: order on PostgreSQL \d.*stock on MariaDB \d.*account on PostgreSQL \d/],
     ['sharded', /databases: order on 4 shards of PostgreSQL \d.*stock on PostgreSQL \d/],
   ] as const) {
