@@ -33,7 +33,8 @@ const topFloor = 5
 
 /**
  * Imports and dependencies run downwards by the floors that the manifests name. Within a floor they
- * follow the dependencies, which run in no circle.
+ * follow the dependencies, which run in no circle. A package's `src/compat.ts` is exempt: it keeps
+ * the names of earlier releases, whose code may have moved to any other package.
  */
 export function checkLayers(repository: Repository): Problem[] {
   const packages = workspacesOf(repository).filter(({ directory }) =>
@@ -48,24 +49,34 @@ export function checkLayers(repository: Repository): Problem[] {
       continue
     }
     const isAbove = (name: string, own: number): boolean => (floors.get(name) ?? 0) > own
-    for (const name of Object.keys(runtimeDependencies(manifest))) {
+    for (const name of layeredDependencies(manifest)) {
       if (isAbove(name, floor)) problems.push(`${directory} depends on ${name}, which is above it`)
     }
     for (const path of codeFiles(repository, directory)) {
-      const own = harnessOf(path) === undefined ? floor : topFloor
+      const isCompat = /^packages\/[^/]+\/src\/compat(\.[a-z]+)*\.ts$/.test(path)
+      const own = harnessOf(path) === undefined && !isCompat ? floor : topFloor
       for (const { specifier } of importsOf(repository.read(path)!)) {
-        if (!isAbove(packageOf(specifier) ?? '', own)) continue
-        problems.push(`${path} imports ${specifier}, which is above it`)
+        const name = packageOf(specifier) ?? ''
+        const isForCompat = floors.has(name) && name in (manifest.optionalDependencies ?? {})
+        if (isAbove(name, own)) problems.push(`${path} imports ${specifier}, which is above it`)
+        else if (isForCompat && !isCompat && isPublished(path, directory, manifest)) {
+          problems.push(`${path} imports ${specifier}, which only src/compat.ts may load`)
+        }
       }
     }
   }
   return [...problems, ...findCircles(packages.map(({ manifest }) => manifest))]
 }
 
+/** Optional dependencies on our own packages are for `src/compat.ts` alone, so they do not count. */
+function layeredDependencies({ dependencies, peerDependencies }: Manifest): string[] {
+  return Object.keys({ ...dependencies, ...peerDependencies })
+}
+
 /** Packages that depend on each other in a circle. */
 function findCircles(manifests: readonly Manifest[]): Problem[] {
   const dependencies = new Map(
-    manifests.map((manifest) => [manifest.name, Object.keys(runtimeDependencies(manifest))]),
+    manifests.map((manifest) => [manifest.name, layeredDependencies(manifest)]),
   )
   const seen = new Set<string>()
   const visit = (name: string, path: readonly string[]): Problem[] => {

@@ -62,6 +62,24 @@ const cases: readonly Case[] = [
     ],
   },
   {
+    says: 'only compat.ts may import upwards, or load an optional package of ours',
+    rule: checkLayers,
+    texts: {
+      'packages/tx/package.json': manifest('@settee/tx', {
+        ...floor(4),
+        optionalDependencies: { '@settee/at': '1.0.0' },
+      }),
+      'packages/tx/src/compat.ts': "import '@settee/at'\nimport '@settee/server'",
+      'packages/tx/src/a.ts': "import '@settee/at'",
+      'packages/at/package.json': manifest('@settee/at', {
+        ...floor(4),
+        dependencies: { '@settee/tx': '1.0.0' },
+      }),
+      'packages/server/package.json': manifest('@settee/server', floor(5)),
+    },
+    problems: [/tx\/src\/a\.ts imports @settee\/at, which only src\/compat\.ts may load/],
+  },
+  {
     says: 'a package without a floor is named',
     rule: checkLayers,
     texts: { 'packages/attic/package.json': manifest('@settee/attic') },

@@ -1,4 +1,5 @@
 export { codecId } from './codec-id.ts'
+export { responseBaggagePrefix, type SofaHeaderKeys } from './compat.ts'
 export { createBytesCodec, jsonCodec, valueCodec, type ContentCodec } from './content-codec.ts'
 export { boltV1, boltV2, boltV2Crc, boltV2Revision1, type BoltDialect } from './dialect.ts'
 export { boltErrors } from './errors.ts'

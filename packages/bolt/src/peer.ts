@@ -15,7 +15,6 @@ import { isSetteeError, longestTimerMs, messageOf } from '@settee/kit'
 import type { Clock, SetteeError, Timer } from '@settee/kit'
 import {
   ByteWriter,
-  Call,
   Calls,
   watchIdle,
   wireError,
@@ -25,6 +24,7 @@ import {
   type IdleOptions,
   type TimerWheel,
 } from '@settee/wire'
+import { DeprecatedBoltCall, DeprecatedBoltPeer } from './compat.ts'
 import { boltV1, type BoltDialect } from './dialect.ts'
 import { BoltFrame, frameType, messageTooLarge, noBytes } from './frame.ts'
 import { FrameEncoder } from './frame-encoder.ts'
@@ -32,7 +32,7 @@ import { encodeHeartbeat, encodeHeartbeatAck } from './heartbeat.ts'
 import type { RequestTemplate, ResponseTemplate } from './template.ts'
 
 /** A call that waits for its answer: extend it. One of the two `on…` methods is called, once. */
-export abstract class BoltCall extends Call {
+export abstract class BoltCall extends DeprecatedBoltCall {
   abstract readonly template: RequestTemplate
   /** What the template's codec encodes, when the call is sent. */
   abstract readonly content: unknown
@@ -85,7 +85,7 @@ const defaultReadIdleMs = 90_000
 /** Heartbeats are not calls: no limit of these refuses one, and none waits for its answer. */
 const heartbeatId = 0
 
-export class BoltPeer implements ConnectionHandler {
+export class BoltPeer extends DeprecatedBoltPeer implements ConnectionHandler {
   readonly connection: Connection
   readonly #options: BoltPeerOptions
   readonly #calls: Calls<BoltCall>
@@ -96,13 +96,20 @@ export class BoltPeer implements ConnectionHandler {
 
   /** @throws SETTEE_WIRE_BAD_OPTION for a number that its option cannot have. */
   constructor(options: BoltPeerOptions) {
+    super()
     const { connection, clock, wheel, maxPendingCalls } = options
     const { heartbeatIdleMs = defaultHeartbeatIdleMs } = options
     const { readIdleMs = silenceAfter(heartbeatIdleMs) } = options
     this.#options = options
     this.connection = connection
     this.#encoder = new FrameEncoder({ maxFrameBytes: connection.maxFrameBytes })
-    this.#calls = new Calls({ connection, wheel, encode: this.#encodeCall, maxPendingCalls })
+    this.#calls = new Calls({
+      connection,
+      wheel,
+      encode: this.#encodeCall,
+      maxPendingCalls,
+      peer: this,
+    })
     this.#idleWatch = watchIdle(connection, {
       clock,
       heartbeatIdleMs,

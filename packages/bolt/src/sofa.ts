@@ -2,6 +2,7 @@
  * What SOFARPC puts on Bolt: the names in the class section and the keys of the header map. The
  * server finds service and method by them, and so does a mesh on the way.
  */
+import { deprecatedSofaHeaders } from './compat.ts'
 import { createHeaderKey } from './header-map.ts'
 
 /** The class section of every SOFARPC request, whatever its codec. */
@@ -26,6 +27,7 @@ export const sofaHeader = {
   /** The same in two, for peers before 5.1. */
   olderTraceId: createHeaderKey('rpc_trace_context.sofaTraceId'),
   olderSpanId: createHeaderKey('rpc_trace_context.sofaRpcId'),
+  ...deprecatedSofaHeaders,
 } as const
 
 /** Header keys of a request's baggage begin with this. */

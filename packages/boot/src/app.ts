@@ -210,7 +210,9 @@ async function start(
   checkOptionNames('start()', startOptions, startOptionNames, badOption)
   const { argv = [], env = {}, userDir = null, onFailed = endProcess } = startOptions
   const { clock = systemClock, random = systemRandom } = startOptions
-  const config = readConfig(settingsOf(options, modules), argv, env)
+  const compat = modules.find((one) => one.compat)?.compat
+  const given = readConfig({ ...settingsOf(options, modules), ...compat?.settings }, argv, env)
+  const config = { ...given, ...compat?.upgradeConfig(given) } as ProcessConfig
   const { gate, url, modules: keepers } = await openGate(config, clock)
   const isNode = (config['journal'] as Secret | undefined)?.isEmpty === false
   const onMigrated = (message: string): void => running.house.log.component('system').warn(message)

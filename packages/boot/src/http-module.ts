@@ -1,8 +1,9 @@
 /** The HTTP port of a process as a module: API, events, health, and perhaps a site. */
 import { checkOptionNames, hostSetting } from '@settee/kit'
+import type { Compat } from './compat.ts'
 import { badOption } from './errors.ts'
 import { createHttpServer } from './http/http-server.ts'
-import { openStaticSite } from './http/static-site.ts'
+import { openStaticSite, type StaticSite } from './http/static-site.ts'
 import { defineModule, type Module } from './module.ts'
 
 /** What {@link http} takes. */
@@ -11,6 +12,8 @@ export interface HttpModuleOptions {
   readonly port: number
   /** Folder of built pages to serve; undefined or a folder that is not there serves none. */
   readonly siteDir?: string
+  /** For the control plane: the flags and routes of its earlier releases. Default none. */
+  readonly compat?: Compat
 }
 
 /**
@@ -18,9 +21,9 @@ export interface HttpModuleOptions {
  * starts when everything else works.
  */
 export function http(options: HttpModuleOptions): Module {
-  checkOptionNames('http()', options, { port: true, siteDir: true }, badOption)
-  const { port, siteDir } = options
-  return defineModule({
+  checkOptionNames('http()', options, { port: true, siteDir: true, compat: true }, badOption)
+  const { port, siteDir, compat } = options
+  const definition = defineModule({
     name: 'http',
     summary: 'HTTP API, events, health and console.',
     settings: {
@@ -39,11 +42,13 @@ export function http(options: HttpModuleOptions): Module {
         // Made at the first request, when all parts are known; who is never asked loads no router.
         routes: async () => {
           const { createApiRoutes } = await import('./http/api-routes.ts')
-          return createApiRoutes(house, identity.version)
+          const routes = createApiRoutes(house, identity.version)
+          if (compat === undefined) return routes
+          return (await import('./compat.ts')).addDeprecatedRoutes(routes, compat.routes)
         },
         troubles: () => house.troubles().map(({ sentence }) => sentence),
         versionOf(address) {
-          const name = address.split('/')[1]
+          const name = compat?.findTopic(address)?.module ?? address.split('/')[1]
           const running = house.parts.find(({ module }) => module.name === name && module.api)
           if (running === undefined) return -1
           if (running.standIn) return Infinity
@@ -55,7 +60,9 @@ export function http(options: HttpModuleOptions): Module {
         }),
         login: () => house.parts.find(({ part }) => part.login)?.part.login,
         textAt: (path) => house.parts.find(({ part }) => part.texts?.[path])?.part.texts?.[path],
-        site: siteDir === undefined ? undefined : openStaticSite(siteDir),
+        compat,
+        site:
+          compat?.findSiteDir(house.settings.values, siteDir).then(openSite) ?? openSite(siteDir),
       })
       return {
         start: () => server.start(),
@@ -67,4 +74,9 @@ export function http(options: HttpModuleOptions): Module {
       }
     },
   })
+  return compat === undefined ? definition : { ...definition, compat }
+}
+
+function openSite(dir: string | undefined): StaticSite | undefined {
+  return dir === undefined ? undefined : openStaticSite(dir)
 }

@@ -19,6 +19,7 @@ export {
 } from './app.ts'
 export { ChangeMachine } from './change-machine.ts'
 export type { ChangeEnd, ChangeLog, ChangeStart } from './changes.ts'
+export type { CallApi, Compat, DeprecatedRoute } from './compat.ts'
 export {
   createControlPlaneAddresses,
   type ControlPlaneAddresses,

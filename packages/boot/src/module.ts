@@ -26,6 +26,7 @@ import type { Gate } from '@settee/wire'
 import type { Door, Need, Shown, StoryLine } from './api.ts'
 import type { ChangeLog } from './changes.ts'
 import type { Cluster, CreateMembership, LeaderPort, StandIn } from './cluster.ts'
+import type { Compat } from './compat.ts'
 import type { ControlPlaneAddresses } from './control-plane-addresses.ts'
 import { badOption } from './errors.ts'
 import type { Login } from './login.ts'
@@ -41,6 +42,8 @@ export interface Module {
   readonly api: Contract | undefined
   readonly loadMembership?: () => Promise<CreateMembership>
   readonly convertLegacyLog?: ConvertLegacyLog
+  /** The flags and routes of earlier releases; see `http`. */
+  readonly compat?: Compat
   create(house: House, settings: Config<ConfigSchema>): Part
 }
 

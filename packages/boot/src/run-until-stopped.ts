@@ -28,7 +28,9 @@ export async function runUntilStopped(
     const running = await app.start({ argv, env: process.env, userDir: findUserDir() })
     onReady(running)
     tellReady(running)
-    process.send?.({ kind: 'ready', doors: running.doors })
+    const { doors } = running
+    const compat = app.modules.find((one) => one.compat)?.compat
+    process.send?.({ kind: 'ready', doors, ...compat?.describeReady(doors) })
     await stopRequest.received
     running.house.log.component('system').info(`${running.identity.name} is stopping`)
     await running.stop()

@@ -6,6 +6,7 @@
  * `rpc` carries it from process to process; `tx` reads and binds the xid.
  */
 import { AsyncLocalStorage } from 'node:async_hooks'
+import type { DeprecatedContextFields } from './compat.ts'
 import type { Span } from './tracer.ts'
 
 /**
@@ -17,7 +18,7 @@ export const servedRequest: unique symbol = Symbol('servedRequest')
 /** Width of the column that holds xids in Seata's tables and in undo logs, in characters. */
 export const maxXidLength = 128
 
-export interface RequestContext {
+export interface RequestContext extends DeprecatedContextFields {
   readonly [servedRequest]?: object
   /** The work that runs, in its trace; its `traceId` is for logs. */
   readonly span?: Span

@@ -10,6 +10,7 @@ export {
   type ManualClock,
   type Timer,
 } from './clock.ts'
+export { deprecateObject, warnDeprecated } from './compat.ts'
 export {
   configErrors,
   configJsonSchema,

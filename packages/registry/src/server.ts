@@ -24,6 +24,7 @@ import {
   type ConnectionHandler,
   type Gate,
 } from '@settee/wire'
+import { warnOfDeprecatedServerOptions, type DeprecatedServerOptions } from './compat.ts'
 import {
   digestOf,
   Registry,
@@ -54,7 +55,7 @@ import { measurePushes } from './metrics.ts'
 
 export type { Datum, Publisher, RegistryLimits, Session, Subscription } from './core/registry.ts'
 
-export interface RegistryServerOptions {
+export interface RegistryServerOptions extends DeprecatedServerOptions {
   /** Default 127.0.0.1. */
   readonly host?: string
   /** Default 9600, the session port of SOFARegistry; 0 takes any free port. */
@@ -114,6 +115,7 @@ const optionNames: OptionNames<RegistryServerOptions> = {
   clock: true,
   log: true,
   meter: true,
+  random: true,
 }
 
 /** A new node pushes nothing until its peers have informed it, or for so long, in ms. */
@@ -136,6 +138,7 @@ const longPauseMs = 5000
  */
 export function createRegistryServer(options: RegistryServerOptions = {}): RegistryServer {
   checkOptionNames('createRegistryServer()', options, optionNames, badOption)
+  warnOfDeprecatedServerOptions(options)
   return new BoltRegistryServer(options)
 }
 

@@ -17,6 +17,13 @@ import { observeAll } from '@settee/observe/store'
 import { registry } from '@settee/registry/module'
 import { tx } from '@settee/tx/module'
 import { backup } from './backup/module.ts'
+import {
+  createCompat,
+  createDeprecatedControlPlane,
+  type ControlPlane,
+  type DeprecatedOptions,
+  type ServerConfig,
+} from './compat.ts'
 import { guard } from './guard-rules.ts'
 import { version } from './version.ts'
 
@@ -43,17 +50,24 @@ export const services: readonly Module[] = [
 ]
 
 /** What {@link createControlPlane} takes. */
-export interface ControlPlaneOptions {
+export interface ControlPlaneOptions extends DeprecatedOptions {
   /** Default folder for state; `--data` wins. Default: state is kept in memory only. */
   readonly dataDir?: string
 }
 
+/** @deprecated Use `createControlPlane().start({ argv, onFailed })`. */
+export function createControlPlane(
+  options: DeprecatedOptions & { readonly config: ServerConfig },
+): ControlPlane
 /**
  * Describes the control plane: coordinator, registry, HTTP API and console in one process. The same
  * code runs in `settee dev`, in production and in tests; only the settings differ.
  */
-export function createControlPlane(options: ControlPlaneOptions = {}): App {
+export function createControlPlane(options?: ControlPlaneOptions): App
+export function createControlPlane(all: ControlPlaneOptions = {}): App | ControlPlane {
+  const { config: _config, consoleDir: _consoleDir, onFailed: _onFailed, ...options } = all
   const app = createApp({ name: 'settee', version, ...options })
   for (const service of services) app.use(service)
-  return app.use(http({ port: 7091, siteDir: consoleDir }))
+  app.use(http({ port: 7091, siteDir: consoleDir, compat: createCompat(all) }))
+  return createDeprecatedControlPlane(app, all) ?? app
 }

@@ -1,2 +1,3 @@
+export { serverErrors, serverSchema, type ControlPlane, type ServerConfig } from './compat.ts'
 export { createControlPlane, services, type ControlPlaneOptions } from './control-plane.ts'
 export { version } from './version.ts'

@@ -13,6 +13,7 @@ export {
   type House,
   type Module,
 } from '@settee/boot'
+export { registry, rpc, tx } from './compat.ts'
 export { createApp } from './create-app.ts'
 export { currentContext, defineErrors, isSetteeError, withBusinessKey } from '@settee/kit'
 export { consume, producer, topic, type Message, type Producer, type Topic } from '@settee/mq'

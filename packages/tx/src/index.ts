@@ -7,5 +7,29 @@ export type { Propagation } from './client/propagation.ts'
 export { tcc, type TccDefinition, type TccStep } from './client/tcc.ts'
 export { transactions } from './client/transactions.ts'
 export { createTx, type Tx, type TxOptions, type TxRunOptions } from './client/tx.ts'
+export {
+  createXidInterceptor,
+  injectXid,
+  injectXidIntoMetadata,
+  joinTransaction,
+  mysqlUndoLogDdl,
+  postgresUndoLogDdl,
+  xidOf,
+  xidOfMetadata,
+  type ArrivedHeaders,
+  type AtPool,
+  type GrpcMetadata,
+  type GrpcModule,
+  type MysqlAtOptions,
+  type MysqlModuleLike,
+  type MysqlTarget,
+  type PostgresAtOptions,
+  type PostgresClientAtOptions,
+  type SeataNamespace,
+  type SqliteAtOptions,
+  type SqliteClient,
+  type SqlitePool,
+  type SqliteQueries,
+} from './compat.ts'
 export { txErrors, type TxErrorCode } from './errors.ts'
 export { GlobalStatus } from './protocol/status.ts'

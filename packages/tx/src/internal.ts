@@ -19,3 +19,13 @@ export type { AnswerTo, CallType, CoordinatorLink, RequestOf } from './client/co
 export { ResourceManager } from './client/resource-manager.ts'
 export type { BranchPort, BranchRegistration, Resource } from './client/resource.ts'
 export { TransactionManager } from './client/transaction-manager.ts'
+
+// For programs of earlier releases; compat.ts loads the read model from here when they call it.
+export {
+  createUndoDeletion,
+  reportFailed,
+  retryOnConflict,
+  type AtEnvironment,
+  type Outcome,
+} from './compat.ts'
+export * as readModel from './core/read-model.ts'

@@ -18,7 +18,6 @@
 import { countRange, isSetteeError, messageOf, numberOption } from '@settee/kit'
 import type { Clock, SetteeError, Timer } from '@settee/kit'
 import {
-  Call,
   Calls,
   watchIdle,
   type ByteReader,
@@ -28,6 +27,7 @@ import {
   type IdleOptions,
   type TimerWheel,
 } from '@settee/wire'
+import { DeprecatedSeataCall, DeprecatedSeataPeer } from './compat.ts'
 import { txError } from './errors.ts'
 import { OpenMerges } from './open-merges.ts'
 import {
@@ -54,7 +54,7 @@ import {
 export type AnsweredRequest = Exclude<RequestMessage, UndoLogDeleteRequest>
 
 /** A call that waits for its answer: extend it. One of the two `on…` methods is called, once. */
-export abstract class SeataCall extends Call {
+export abstract class SeataCall extends DeprecatedSeataCall {
   abstract readonly message: AnsweredRequest
   /** `message` is of the type that answers the request. Must not throw. */
   abstract onAnswer(message: ResponseMessage): void
@@ -87,7 +87,7 @@ export interface SeataPeerOptions extends IdleOptions {
 
 type Mutable<Value> = { -readonly [Key in keyof Value]: Value[Key] }
 
-export class SeataPeer implements ConnectionHandler {
+export class SeataPeer extends DeprecatedSeataPeer implements ConnectionHandler {
   readonly connection: Connection
   /** What the client registered with; decides how its MergedWarps are answered. */
   clientVersion = ''
@@ -108,11 +108,18 @@ export class SeataPeer implements ConnectionHandler {
 
   /** @throws SETTEE_WIRE_BAD_OPTION, SETTEE_TX_BAD_OPTION for a number that cannot be. */
   constructor(options: SeataPeerOptions) {
+    super()
     const { connection, clock, wheel, readIdleMs = 15_000, heartbeatIdleMs = 0 } = options
     const { maxPendingCalls, maxOpenMerges } = options
     this.#options = options
     this.connection = connection
-    this.#calls = new Calls({ connection, wheel, encode: this.#encodeCall, maxPendingCalls })
+    this.#calls = new Calls({
+      connection,
+      wheel,
+      encode: this.#encodeCall,
+      maxPendingCalls,
+      peer: this,
+    })
     this.#merges = new OpenMerges(
       numberOption('maxOpenMerges', maxOpenMerges, 4096, countRange, badOption),
     )

@@ -41,6 +41,17 @@ import { OperatorLog } from './server/operator-log.ts'
 import { OrphanedBranches, type OrphanKey } from './server/orphaned-branches.ts'
 import { Session } from './server/session.ts'
 
+export {
+  countTransactions,
+  describeTransaction,
+  listTransactions,
+  type RepairChoice,
+  type TransactionCounts,
+  type TransactionDetail,
+  type TransactionPage,
+  type TransactionQuery,
+  type TransactionSummary,
+} from './compat.ts'
 export type { LockWaitView } from './core/lock-wait-view.ts'
 export type { CoordinatorOptions } from './core/limits.ts'
 export type { CoordinatorState } from './core/state.ts'

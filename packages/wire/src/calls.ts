@@ -48,6 +48,8 @@ export interface CallsOptions<One extends Call> {
   readonly encode: Encoder<One>
   /** Calls that may wait at once, to be sent or for their answer. Default 65,536. */
   readonly maxPendingCalls?: number | undefined
+  /** @internal The protocol's object for this connection. */
+  readonly peer?: object
 }
 
 /** Request id of a call that has no answer. */
@@ -56,6 +58,8 @@ const oneway = -1
 const noneWaiting = new Set<Call>()
 
 export class Calls<One extends Call> {
+  /** @internal */
+  readonly peer: object | undefined
   readonly #connection: Connection
   readonly #wheel: TimerWheel
   readonly #encode: Encoder<One>
@@ -65,6 +69,7 @@ export class Calls<One extends Call> {
 
   constructor(options: CallsOptions<One>) {
     const { connection, wheel, encode, maxPendingCalls } = options
+    this.peer = options.peer
     this.#connection = connection
     this.#wheel = wheel
     this.#encode = encode

@@ -19,11 +19,12 @@ import { isSetteeError, messageOf, numberOption, Queue, sizeRange } from '@sette
 import type { SetteeError } from '@settee/kit'
 import type { ByteReader } from './byte-reader.ts'
 import { ByteWriter } from './byte-writer.ts'
+import { DeprecatedConnection, warnOfDeprecatedLimits, type DeprecatedLimits } from './compat.ts'
 import { badOption, wireError } from './errors.ts'
 import { FrameSplitter, type FrameLength } from './frame-splitter.ts'
 import { originOf, type Origin } from './gate.ts'
 
-export interface ConnectionLimits {
+export interface ConnectionLimits extends DeprecatedLimits {
   /** Largest frame that is accepted, in bytes. Default 8 MiB. */
   readonly maxFrameBytes?: number
   /**
@@ -79,7 +80,7 @@ const closeTimeoutMs = 5000
 const nothing = Buffer.alloc(0)
 const owners = new WeakMap<Socket, Connection>()
 
-export class Connection {
+export class Connection extends DeprecatedConnection {
   /** The same for all sockets: closures are a sixth of what an idle connection costs. */
   static readonly #listeners = Object.entries({
     data(this: Socket, chunk: Buffer) {
@@ -138,6 +139,7 @@ export class Connection {
     handler: (connection: Connection) => ConnectionHandler,
     options: ConnectionOptions = {},
   ) {
+    super()
     const { maxFrameBytes, maxBacklogBytes } = checkLimits(options)
     this.#socket = socket
     this.#isAccepted = options.isAccepted ?? false
@@ -463,7 +465,10 @@ export class Connection {
 }
 
 /** Whoever makes connections later checks their limits at once. Throws SETTEE_WIRE_BAD_OPTION. */
-export function checkLimits(limits: ConnectionLimits): Required<ConnectionLimits> {
+export function checkLimits(
+  limits: ConnectionLimits,
+): Required<Omit<ConnectionLimits, keyof DeprecatedLimits>> {
+  warnOfDeprecatedLimits(limits)
   const sizeOption = (name: keyof ConnectionLimits, fallback: number): number =>
     numberOption(name, limits[name], fallback, sizeRange, badOption)
   return {

@@ -16,6 +16,11 @@ import {
   type Clock,
   type Timer,
 } from '@settee/kit'
+import {
+  watchIdleWithCallbacks,
+  type DeprecatedIdleFields,
+  type DeprecatedIdleWatchOptions,
+} from './compat.ts'
 import type { Connection } from './connection.ts'
 import { badOption, wireError } from './errors.ts'
 
@@ -28,7 +33,7 @@ export interface IdleOptions {
   readonly readIdleMs?: number
 }
 
-export interface IdleWatchOptions extends Required<IdleOptions> {
+export interface IdleWatchOptions extends Required<IdleOptions>, DeprecatedIdleFields {
   readonly clock: Clock
   /** Asks the peer for a sign of life; any byte is one. */
   readonly sendHeartbeat: () => void
@@ -50,7 +55,11 @@ const stallMs = 30_000
  * Starts watching; cancel the timer when the connection closes.
  * @throws SETTEE_WIRE_BAD_OPTION, also when a healthy peer would be given up before it is asked.
  */
-export function watchIdle(connection: Connection, options: IdleWatchOptions): Timer {
+export function watchIdle(
+  connection: Connection,
+  options: IdleWatchOptions | DeprecatedIdleWatchOptions,
+): Timer {
+  if (!('sendHeartbeat' in options)) return watchIdleWithCallbacks(connection, options)
   const { clock, sendHeartbeat } = options
   const heartbeatIdleMs = idleOption('heartbeatIdleMs', options.heartbeatIdleMs)
   const readIdleMs = idleOption('readIdleMs', options.readIdleMs)

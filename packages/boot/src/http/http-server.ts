@@ -21,6 +21,7 @@ import {
 } from '@settee/kit'
 import { listen, type Gate } from '@settee/wire'
 import type { Hono } from 'hono'
+import type { Compat } from '../compat.ts'
 import { badOption, bootError } from '../errors.ts'
 import { checkRole, type Caller, type Login } from '../login.ts'
 import type { PlainText } from '../module.ts'
@@ -72,7 +73,8 @@ export interface HttpServerOptions {
   ) => Promise<boolean>
   /** With one, the token is that of services, and people have roles. Default: none. */
   readonly login?: () => Login | undefined
-  readonly site?: StaticSite | undefined
+  readonly site?: StaticSite | Promise<StaticSite | undefined> | undefined
+  readonly compat?: Compat | undefined
   readonly streams?: Omit<EventStreamOptions, 'clock' | 'source'>
   /** Time in which a request must have arrived, in ms. Default 10,000. */
   readonly requestTimeoutMs?: number
@@ -113,8 +115,8 @@ class NodeHttpServer implements HttpServer {
     const { clock, versionOf } = options
     const { requestTimeoutMs } = numberOptions('', options, numbers, badOption)
     this.#options = options
-    const source = { versionOf, read: async (topic: string) => readTopic(await this.#api, topic) }
-    this.#streams = createEventStreams({ ...options.streams, clock, source })
+    const read = async (topic: string) => readTopic(await this.#api, this.#addressOf(topic))
+    this.#streams = createEventStreams({ ...options.streams, clock, source: { versionOf, read } })
     this.#server = createServer(
       {
         requestTimeout: requestTimeoutMs,
@@ -134,6 +136,10 @@ class NodeHttpServer implements HttpServer {
 
   get #api(): Promise<Hono> {
     return (this.#routes ??= this.#options.routes())
+  }
+
+  #addressOf(topic: string): string {
+    return this.#options.compat?.findTopic(topic)?.address ?? topic
   }
 
   get url(): string {
@@ -168,7 +174,7 @@ class NodeHttpServer implements HttpServer {
   }
 
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { token, site, troubles, textAt } = this.#options
+    const { token, troubles, textAt } = this.#options
     setSecurityHeaders(response)
     const host = readHost(request)
     checkHost(host, token)
@@ -198,6 +204,7 @@ class NodeHttpServer implements HttpServer {
     if (!token.isEmpty && url.searchParams.has('token')) {
       return openWithToken(request, response, url, token)
     }
+    const site = await this.#options.site
     if (site !== undefined && (await site.serve(url.pathname, request, response))) return
     if (site === undefined && url.pathname === '/') {
       return sendNotice(
@@ -263,7 +270,8 @@ class NodeHttpServer implements HttpServer {
     const login = this.#options.login?.()
     const caller = login?.identify(request)
     if (login !== undefined) checkRole(caller, 'viewer')
-    const topics = new Set(url.searchParams.getAll('follow'))
+    const deprecated = this.#options.compat?.readTopics(url.searchParams)
+    const topics = new Set(deprecated ?? url.searchParams.getAll('follow'))
     if (topics.size === 0 || topics.size > maxTopics) {
       throw bootError(
         'SETTEE_HTTP_BAD_REQUEST',
@@ -271,7 +279,11 @@ class NodeHttpServer implements HttpServer {
       )
     }
     for (const topic of topics) {
-      const answer = await askTopic(await this.#api, topic, caller)
+      const answer = await askTopic(
+        await this.#api,
+        deprecated ? this.#addressOf(topic) : topic,
+        caller,
+      )
       // What does not exist yet may come; any other refusal would last.
       if (answer.status === 503) continue
       if (answer.ok || (answer.status === 404 && this.#options.versionOf(topic) >= 0)) continue

@@ -18,7 +18,7 @@ export interface FrontPort {
 
 /** @throws SETTEE_WIRE_LISTEN_FAILED. */
 export async function openFrontPort(
-  { gate, cluster }: House,
+  { gate, cluster, log }: House,
   { host, port }: { readonly host: string; readonly port: number },
   threadPort: () => number,
 ): Promise<FrontPort> {
@@ -44,7 +44,15 @@ export async function openFrontPort(
     pipeline(store, client, () => client.destroy())
   }
   server.maxConnections = maxConnections
-  await listen(server, 'observe', host, port, gate)
+  try {
+    await listen(server, 'observe', host, port, gate)
+  } catch (error) {
+    // As without a gate, traces must not keep the coordinator from starting. A node keeps its port.
+    const isInUse = ((error as Error).cause as NodeJS.ErrnoException)?.code === 'EADDRINUSE'
+    if (!isInUse || cluster !== undefined) throw error
+    await listen(server, 'observe', host, 0, gate)
+    log.warn(`port ${port} of ${host} is in use, so traces go to a free one; see --observe.port`)
+  }
   server.on('error', () => {})
   return {
     address: `${gate.scheme}://${formatAddress(host, (server.address() as AddressInfo).port)}`,

@@ -22,6 +22,7 @@ import {
   type Connection,
   type ConnectionHandler,
 } from '@settee/wire'
+import { warnOfDeprecatedClientOptions, type DeprecatedClientOptions } from '../compat.ts'
 import { badOption, registryError } from '../errors.ts'
 import { addToDigest } from '../protocol/digest.ts'
 import {
@@ -45,7 +46,7 @@ import {
   subscriberTemplate,
 } from '../protocol/templates.ts'
 
-export interface RegistryClientOptions {
+export interface RegistryClientOptions extends DeprecatedClientOptions {
   /** `host:port` of the registry, or who to ask for it. Default 127.0.0.1:9600. */
   readonly address?: AddressSource
   /** Name of the application, shown in the console. */
@@ -68,6 +69,7 @@ const optionNames: OptionNames<RegistryClientOptions> = {
   application: true,
   zone: true,
   onWarning: true,
+  onRefused: true,
   log: true,
   clock: true,
   random: true,
@@ -129,6 +131,7 @@ export interface RegistryClient {
  */
 export function createRegistryClient(options: RegistryClientOptions): RegistryClient {
   checkOptionNames('createRegistryClient()', options, optionNames, badOption)
+  warnOfDeprecatedClientOptions(options)
   return new BoltRegistryClient(options)
 }
 
@@ -245,7 +248,7 @@ class BoltRegistryClient implements RegistryClient {
       describe,
       clock: this.#clock,
       random: this.#random,
-      onRefused: (error) => this.#warn(error),
+      onRefused: (error) => (this.#options.onRefused ?? this.#warn)(error),
       onOver: (over) => this.#registrations.delete(over),
     })
     this.#registrations.add(registration)

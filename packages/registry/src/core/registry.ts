@@ -14,6 +14,7 @@ import {
   sizeRange,
   type SetteeError,
 } from '@settee/kit'
+import { withConnectionId, type DeprecatedRegistrationFields } from '../compat.ts'
 import { badOption, registryError } from '../errors.ts'
 import { addToDigest } from '../protocol/digest.ts'
 import {
@@ -61,7 +62,7 @@ export interface Listing {
   readonly registeredAt: number
 }
 
-export interface Publisher extends Listing {
+export interface Publisher extends Listing, DeprecatedRegistrationFields {
   readonly session: Session
   readonly datum: Datum
   /** It has vanished, and is listed by mass-offline protection alone. */
@@ -70,7 +71,7 @@ export interface Publisher extends Listing {
   readonly version: number
 }
 
-export interface Subscription {
+export interface Subscription extends DeprecatedRegistrationFields {
   readonly session: Session
   readonly datum: Datum
   readonly register: SubscriberRegister
@@ -169,7 +170,10 @@ export class Registry {
     return known.datum
   }
 
-  #put(entry: Omit<Publisher, 'version'>, now: number): Datum | undefined {
+  #put(
+    entry: Omit<Publisher, 'version' | keyof DeprecatedRegistrationFields>,
+    now: number,
+  ): Datum | undefined {
     const { session, datum, register, isKept } = entry
     const known = datum.publishers.get(register.registId)
     const isSame = known?.isKept === isKept && isSameForConsumers(known.register, register)
@@ -180,7 +184,7 @@ export class Registry {
       if (known !== undefined) this.#withdraw(known)
     }
     const { version } = isSame ? known : datum
-    const publisher: Publisher = { ...entry, version }
+    const publisher: Publisher = withConnectionId({ ...entry, version })
     session.publishers.add(publisher)
     datum.publishers.set(register.registId, publisher)
     this.#data.set(datum.dataInfoId, datum)
@@ -207,7 +211,13 @@ export class Registry {
     this.#checkCounts(session, datum, datum.subscriptions, known)
     known?.session.subscriptions.delete(known)
     if (datum.version === 0) this.#changed(datum, now)
-    const subscription = { session, datum, register, pushedVersion: 0, withdrawnVersion: 0 }
+    const subscription = withConnectionId({
+      session,
+      datum,
+      register,
+      pushedVersion: 0,
+      withdrawnVersion: 0,
+    })
     session.subscriptions.add(subscription)
     datum.subscriptions.set(register.registId, subscription)
     this.#data.set(datum.dataInfoId, datum)

@@ -20,6 +20,7 @@ import {
   type RequestTemplate,
 } from '@settee/bolt'
 import { formatSpan, isSetteeError, messageOf, SetteeError, type RequestContext } from '@settee/kit'
+import { writeTraceId } from '../compat.ts'
 import { describeUnsendable, markFailureOfCall, messageRange, rpcError } from '../errors.ts'
 import type { MethodMetrics } from '../metrics.ts'
 import { cancelTemplate, errorHeader, xidHeader, type MethodTemplates } from '../protocol.ts'
@@ -68,9 +69,10 @@ export class ClientCall extends BoltCall {
   }
 
   override writeHeaders(encoder: FrameEncoder): void {
-    const { xid, span, baggage, deadlineMs } = this.#context
+    const { xid, span, baggage, deadlineMs, traceId } = this.#context
     if (xid !== undefined) encoder.header(xidHeader, xid)
     if (span !== undefined) encoder.header(sofaHeader.traceContext, formatSpan(span))
+    if (traceId !== undefined) writeTraceId(encoder, traceId)
     // The frame's own timeout carries the deadline; Java peers pass it on only with this header.
     if (deadlineMs !== undefined) {
       encoder.header(sofaHeader.deadlineRemainTime, String(this.sentTimeoutMs))

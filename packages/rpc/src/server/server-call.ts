@@ -27,6 +27,7 @@ import {
   type Span,
   type Timer,
 } from '@settee/kit'
+import { traceIdHeader } from '../compat.ts'
 import { rpcError } from '../errors.ts'
 import {
   answerTemplatesOf,
@@ -66,6 +67,7 @@ export const requestHeaders: readonly HeaderKey[] = [
   sofaHeader.traceContext,
   sofaHeader.olderTraceId,
   sofaHeader.olderSpanId,
+  traceIdHeader,
 ]
 
 /** Length of a message that fits into the smallest frame that can be allowed, in characters. */
@@ -226,6 +228,8 @@ export function readContext(
     : {}
   if (span !== undefined) context.span = span
   if (xid !== undefined) context.xid = xid
+  const traceId = headers.text(traceIdHeader)
+  if (traceId !== undefined) context.traceId = traceId
   if (headers.hasPrefixed) context.baggage = readBaggage(frame)
   return context
 }

@@ -246,7 +246,9 @@ export async function callApi(argv: readonly string[]): Promise<boolean> {
 
 /** @param options with those of {@link optionsOf} that say who asks, and where. */
 export function readOptions(options: ConfigSchema, argv: readonly string[]) {
-  const otherKeys = Object.keys(createControlPlane().settings)
+  const { settings, modules } = createControlPlane()
+  const deprecatedKeys = modules.flatMap(({ compat }) => Object.keys(compat?.settings ?? {}))
+  const otherKeys = [...Object.keys(settings), ...deprecatedKeys]
   // They say where this machine is, and must not become the --zone and --labels of a job.
   const { SETTEE_ZONE: _zone, SETTEE_LABELS: _labels, ...env } = process.env
   const parsed = parseConfig(options, { argv, env, otherKeys })

@@ -27,6 +27,7 @@ import {
   type Tracer,
 } from '@settee/kit'
 import { readTarget, TimerWheel, type AddressSource } from '@settee/wire'
+import { DeprecatedTx } from '../compat.ts'
 import { badOption, txError } from '../errors.ts'
 import { MessageType, type GlobalStatus } from '../protocol/index.ts'
 import { joinName, maxNameLength } from '../protocol/transaction-name.ts'
@@ -65,7 +66,7 @@ export interface TxRunOptions {
   readonly propagation?: Propagation
 }
 
-export interface Tx extends TransactionHost {
+export interface Tx extends TransactionHost, DeprecatedTx {
   /**
    * Runs `work` in a global transaction: commits when it resolves, rolls back when it throws, and
    * then throws the same error. If the rollback could not be delivered, the error says so in a
@@ -141,7 +142,7 @@ export function createTx(options: TxOptions): Tx {
   return new SeataTx(options)
 }
 
-class SeataTx implements Tx {
+class SeataTx extends DeprecatedTx implements Tx {
   readonly #clock: Clock
   readonly #tracer: Tracer
   readonly #onWarning: (error: unknown) => void
@@ -156,6 +157,7 @@ class SeataTx implements Tx {
   #closed: Promise<void> | undefined
 
   constructor(options: TxOptions) {
+    super()
     const { applicationId, transactionServiceGroup = 'default_tx_group' } = options
     const { clock = systemClock, random = systemRandom, address = '127.0.0.1:8091' } = options
     const { log = processLogger.component('tx') } = options

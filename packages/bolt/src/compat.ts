@@ -1,0 +1,65 @@
+/** The names of earlier releases that `bolt` keeps working; see docs/deprecated.md. */
+import { warnDeprecated } from '@settee/kit'
+import { Call, Calls } from '@settee/wire'
+import { createHeaderKey, type HeaderKey } from './header-map.ts'
+import type { BoltCall, BoltPeer } from './peer.ts'
+
+/** @deprecated Settee sends no baggage in responses; write the prefix in your own code. */
+export const responseBaggagePrefix = 'rpc_resp_baggage.'
+
+/** @deprecated Use `typeof sofaHeader`. */
+export interface SofaHeaderKeys {
+  readonly targetService: HeaderKey
+  readonly service: HeaderKey
+  readonly methodName: HeaderKey
+  readonly targetApp: HeaderKey
+  readonly app: HeaderKey
+  readonly protocol: HeaderKey
+  readonly type: HeaderKey
+  readonly deadlineRemainTime: HeaderKey
+  readonly responseError: HeaderKey
+  readonly traceContext: HeaderKey
+}
+
+/** The keys that `sofaHeader` had in earlier releases. */
+export const deprecatedSofaHeaders = {
+  /** @deprecated Use `createHeaderKey('sofa_head_target_app')`. */
+  targetApp: createHeaderKey('sofa_head_target_app'),
+  /** @deprecated Use `createHeaderKey('app')`. */
+  app: createHeaderKey('app'),
+  /** @deprecated Use `createHeaderKey('protocol')`. */
+  protocol: createHeaderKey('protocol'),
+  /** @deprecated Use `createHeaderKey('type')`. */
+  type: createHeaderKey('type'),
+} as const
+
+/** The fields that `BoltCall` had in earlier releases. */
+export abstract class DeprecatedBoltCall extends Call {
+  /** @deprecated Keep the peer in a field of your own. */
+  declare peer: BoltPeer | undefined
+
+  static {
+    // An accessor on the prototype costs a call no memory, and a subclass may still use the name.
+    Object.defineProperty(this.prototype, 'peer', {
+      get(this: Call) {
+        warnDeprecated('BoltCall.peer', 'keep the peer in a field of your own')
+        return this.owner instanceof Calls ? this.owner.peer : undefined
+      },
+      set(this: Call, value: unknown) {
+        Object.defineProperty(this, 'peer', { value, writable: true, enumerable: true })
+      },
+    })
+  }
+}
+
+/** The methods that `BoltPeer` had in earlier releases. */
+export abstract class DeprecatedBoltPeer {
+  /**
+   * Fails a pending call with SETTEE_WIRE_TIMEOUT.
+   * @deprecated Use `cancel`, which forgets the call without failing it.
+   */
+  giveUp(call: BoltCall): void {
+    warnDeprecated('BoltPeer.giveUp()', 'use cancel()')
+    call.expire()
+  }
+}

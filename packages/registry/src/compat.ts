@@ -1,0 +1,55 @@
+/** The names of earlier releases that `registry` keeps working; see docs/deprecated.md. */
+import { warnDeprecated, type Random, type SetteeError } from '@settee/kit'
+import type { Session } from './core/registry.ts'
+
+/** The fields that `RegistryClientOptions` had in earlier releases. */
+export interface DeprecatedClientOptions {
+  /**
+   * Receives refused registrations, which then do not reach `onWarning`.
+   * @deprecated Use `onWarning`, and test for the code SETTEE_REGISTRY_REFUSED.
+   */
+  readonly onRefused?: (error: SetteeError) => void
+}
+
+export function warnOfDeprecatedClientOptions({ onRefused }: DeprecatedClientOptions): void {
+  if (onRefused === undefined) return
+  warnDeprecated('the option "onRefused" of createRegistryClient()', 'use "onWarning"')
+}
+
+/** The fields that `RegistryServerOptions` had in earlier releases. */
+export interface DeprecatedServerOptions {
+  /** @deprecated Omit it: the server draws no random numbers. */
+  readonly random?: Random
+}
+
+export function warnOfDeprecatedServerOptions({ random }: DeprecatedServerOptions): void {
+  if (random === undefined) return
+  warnDeprecated(
+    'the option "random" of createRegistryServer()',
+    'omit it, because the server draws no random numbers',
+  )
+}
+
+/** The fields that `Publisher` and `Subscription` had in earlier releases. */
+export interface DeprecatedRegistrationFields {
+  /**
+   * `ip:port#number` of the connection.
+   * @deprecated Use `session.address` and `session.number`.
+   */
+  readonly connectionId: string
+}
+
+/** One getter for all registrations, so that they keep one shape and hold no further text. */
+const connectionId = {
+  get(this: { readonly session: Session }): string {
+    warnDeprecated('"connectionId" of a publisher or subscription', 'use "session"')
+    return `${this.session.address}#${this.session.number}`
+  },
+}
+
+export function withConnectionId<Registration extends { readonly session: Session }>(
+  registration: Registration,
+): Registration & DeprecatedRegistrationFields {
+  Object.defineProperty(registration, 'connectionId', connectionId)
+  return registration as Registration & DeprecatedRegistrationFields
+}

@@ -1,0 +1,25 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { currentContext, runWithContext } from '@settee/kit'
+import { createClient, createServer } from '../test/cluster.ts'
+import { defineContract, method } from './index.ts'
+
+const contract = defineContract('test.TraceId', { read: method<null, string | null>() })
+
+test('traceId of the context reaches a handler two calls away, and no later call', async (t) => {
+  const { mock } = t.mock.method(process, 'emitWarning', () => {})
+  const [inner, outer] = [createServer(t), createServer(t)]
+  inner.serve(contract, { read: () => currentContext().traceId ?? null })
+  await inner.start()
+  const onward = createClient(t).client(contract, { addresses: [inner.address] })
+  outer.serve(contract, { read: () => onward.read(null) })
+  await outer.start()
+  const client = createClient(t).client(contract, { addresses: [outer.address] })
+  assert.equal(
+    await runWithContext({ traceId: 'order 42/ü' }, () => client.read(null)),
+    'order 42/ü',
+  )
+  assert.equal(await client.read(null), null)
+  assert.equal(mock.callCount(), 1)
+  assert.match(String(mock.calls[0]!.arguments[0]), /traceId is deprecated; use "span\.traceId"/)
+})
