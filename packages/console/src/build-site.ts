@@ -14,6 +14,7 @@ import type * as Vite from 'vite'
 import { consoleDir } from './index.ts'
 
 const rootDir = join(import.meta.dirname, '..', '..', '..')
+const webDir = join(import.meta.dirname, '..', 'web')
 
 /** Everything that the site is made from; the lock stands for what is not ours. */
 const sources = [
@@ -47,8 +48,15 @@ function readStamp(): string | undefined {
 }
 
 async function buildSite({ build }: Pick<typeof Vite, 'build'>): Promise<void> {
+  const startup = {
+    tag: 'script',
+    children: await buildStartup({ build }),
+    injectTo: 'head',
+  } as const
   await build({
-    root: join(import.meta.dirname, '..', 'web'),
+    root: webDir,
+    // Before the tags that Vite adds, whose failures the script listens for.
+    plugins: [{ name: 'startup', transformIndexHtml: { order: 'pre', handler: () => [startup] } }],
     // Relative addresses, so that the site also works behind a path prefix.
     base: './',
     configFile: false,
@@ -68,6 +76,18 @@ async function buildSite({ build }: Pick<typeof Vite, 'build'>): Promise<void> {
       },
     },
   })
+}
+
+/** `web/startup.ts` with its imports, as the text of an inline script. */
+async function buildStartup({ build }: Pick<typeof Vite, 'build'>): Promise<string> {
+  const lib: Vite.LibraryOptions = { entry: 'startup.ts', formats: ['iife'], name: 'startup' }
+  const [bundle] = (await build({
+    root: webDir,
+    configFile: false,
+    logLevel: 'error',
+    build: { lib, write: false, target: 'es2023' },
+  })) as Vite.Rolldown.RolldownOutput[]
+  return bundle!.output[0].code.trim()
 }
 
 /** What changes only with its version stays cached when our own code changes. */

@@ -7,6 +7,9 @@ import type { PageProps } from './sections.ts'
 
 type Page = ComponentType<PageProps>
 
+/** The file of a page could not be fetched. */
+export class PageLoadError extends Error {}
+
 const fetchers = new Set<() => Promise<Page>>()
 
 /** A page in a file of its own: `latePage(async () => (await import('./queues.tsx')).QueuesPage)`. */
@@ -16,9 +19,9 @@ export function latePage(load: () => Promise<Page>): Page {
   function fetchPage(): Promise<Page> {
     if (page === undefined || hasFailed) {
       hasFailed = false
-      page = load()
-      page.catch(() => {
+      page = load().catch((cause: unknown) => {
         hasFailed = true
+        throw new PageLoadError('the file of a page could not be fetched', { cause })
       })
     }
     return page

@@ -6,17 +6,24 @@ import { pipeline } from 'node:stream/promises'
 import { isSetteeError, messageOf } from '@settee/kit'
 import type { PlainText } from '../module.ts'
 
+/** Styles may be inline, because the components make them while they run. */
+const securityPolicy =
+  "default-src 'self'; style-src 'self' 'unsafe-inline'; img-src 'self' data:; " +
+  "frame-ancestors 'none'; base-uri 'none'; form-action 'none'"
+
 /** Nothing from elsewhere is loaded, and nobody frames the console. */
 export function setSecurityHeaders(response: ServerResponse): void {
   response.setHeader('x-content-type-options', 'nosniff')
   response.setHeader('referrer-policy', 'no-referrer')
   response.setHeader('cross-origin-resource-policy', 'same-origin')
-  response.setHeader(
-    'content-security-policy',
-    // The components make their styles while they run.
-    "default-src 'self'; style-src 'self' 'unsafe-inline'; img-src 'self' data:; " +
-      "frame-ancestors 'none'; base-uri 'none'; form-action 'none'",
-  )
+  response.setHeader('content-security-policy', securityPolicy)
+}
+
+/** Lets a page run the inline scripts that have these SHA-256 hashes, and no others. */
+export function allowScripts(response: ServerResponse, hashes: readonly string[]): void {
+  if (hashes.length === 0) return
+  const sources = hashes.map((hash) => `'sha256-${hash}'`).join(' ')
+  response.setHeader('content-security-policy', `${securityPolicy}; script-src 'self' ${sources}`)
 }
 
 export function sendJson(response: ServerResponse, body: unknown): void {

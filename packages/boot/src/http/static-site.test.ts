@@ -20,6 +20,10 @@ describe('the files of the console', () => {
     await mkdir(join(site, 'assets'), { recursive: true })
     await writeFile(join(folder, 'secret.json'), '"do not serve"')
     await writeFile(join(site, 'index.html'), '<!doctype html>')
+    await writeFile(
+      join(site, 'inline.html'),
+      '<script>alert(1)</script><script src="a.js"></script>',
+    )
     await writeFile(join(site, 'sources.sha256'), 'of no use to a browser')
     await writeFile(join(site, 'assets', 'index-4f2a.js'), script)
     await writeFile(join(site, 'assets', 'index-4f2a.js.br'), brotliCompressSync(script))
@@ -42,6 +46,13 @@ describe('the files of the console', () => {
     assert.equal(asset.headers['content-type'], 'text/javascript; charset=utf-8')
     assert.equal(asset.headers['cache-control'], 'public, max-age=31536000, immutable')
     assert.equal(asset.headers['x-content-type-options'], 'nosniff')
+  })
+
+  test('a page may run its own inline scripts, by their hashes', async () => {
+    const policyOf = async (path: string): Promise<string> =>
+      String((await ask(server.url, path)).headers['content-security-policy'])
+    const scripts = "script-src 'self' 'sha256-bhHHL3z2vDgxUt0W3dWQOrprscmda2Y5pLsLg4GF+pI='"
+    assert.equal(await policyOf('/inline.html'), `${await policyOf('/')}; ${scripts}`)
   })
 
   test('brotli goes to those who take it', async () => {

@@ -2,10 +2,12 @@
  * Serves a folder of built files. They are listed once and addressed by exact path only, so that no
  * request can reach beyond the folder. Beside a file its build may have laid a `.br`, compressed.
  */
+import { hash } from 'node:crypto'
 import { readdirSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { extname, join, relative, sep } from 'node:path'
+import { allowScripts } from './answers.ts'
 
 export interface StaticSite {
   /** Answers when the path is a file of the site; resolves with whether it did. */
@@ -35,6 +37,9 @@ export function openStaticSite(folder: string): StaticSite | undefined {
       const isCompressed =
         files.has(`${wanted}.br`) && acceptsBrotli(request.headers['accept-encoding'])
       const body = await readFile(join(folder, isCompressed ? `${wanted}.br` : wanted))
+      if (extname(wanted) === '.html') {
+        allowScripts(response, hashInlineScripts(await readFile(join(folder, wanted), 'utf8')))
+      }
       response.setHeader('content-type', contentType)
       response.setHeader('content-length', body.length)
       response.setHeader('vary', 'accept-encoding')
@@ -49,6 +54,12 @@ export function openStaticSite(folder: string): StaticSite | undefined {
       return true
     },
   }
+}
+
+/** The SHA-256 in Base64 of each `<script>` without attributes, as the build has written it. */
+function hashInlineScripts(html: string): string[] {
+  const scripts = html.matchAll(/<script>(.*?)<\/script>/gs)
+  return Array.from(scripts, ([, text]) => hash('sha256', text!, 'base64'))
 }
 
 /** Paths from the folder, with a slash in front. */

@@ -3,8 +3,11 @@
  * the connection stay where they are. Tries again at another address and with each new connection.
  */
 import { Button } from 'antd'
-import { Component, type ReactNode } from 'react'
-import { useWords } from '../words/language.tsx'
+import { Component, useEffect, type ReactNode } from 'react'
+import { PageLoadError } from '../late-page.ts'
+import { reloadWhenReachable } from '../reload.ts'
+import { useLanguage, useWords } from '../words/language.tsx'
+import { unreachable } from '../words/unreachable.ts'
 import { useLive } from '../live/live.tsx'
 import { EmptyState } from './load-state.tsx'
 
@@ -38,8 +41,20 @@ class Guard extends Component<GuardProps, { readonly error: unknown }> {
 
   override render(): ReactNode {
     const { error } = this.state
-    return error === undefined ? this.props.children : <Broken error={error} />
+    if (error === undefined) return this.props.children
+    return error instanceof PageLoadError ? <Unreachable /> : <Broken error={error} />
   }
+}
+
+function Unreachable(): ReactNode {
+  const { title, hint } = unreachable[useLanguage().language]
+  useEffect(() => {
+    // The reader may go on to a page that works, where a reload would discard what they type.
+    const left = new AbortController()
+    void reloadWhenReachable(left.signal)
+    return () => left.abort()
+  }, [])
+  return <EmptyState title={title} hint={hint} />
 }
 
 function Broken({ error }: { readonly error: unknown }): ReactNode {

@@ -2,10 +2,10 @@
 import { createContext, useContext, useEffect, useMemo, useState, type ReactNode } from 'react'
 import { readSetting, writeSetting } from '../settings.ts'
 import { createFormat, type Format } from './format.ts'
+import { pickLanguage } from './pick-language.ts'
 import {
   sharedWords,
   createTranslate,
-  pickLanguage,
   type SharedKey,
   type Language,
   type Translate,

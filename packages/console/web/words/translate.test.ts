@@ -1,12 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import {
-  sharedWords,
-  createTranslate,
-  defineWords,
-  formatMessage,
-  pickLanguage,
-} from './translate.ts'
+import { pickLanguage } from './pick-language.ts'
+import { sharedWords, createTranslate, defineWords, formatMessage } from './translate.ts'
 
 const words = defineWords(
   { nav: 'Queues', count: '{count} queue | {count} queues' },

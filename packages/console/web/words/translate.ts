@@ -3,10 +3,11 @@
  * section brings its own words; the compiler sees that no sentence is missing in one language.
  */
 import { en } from './en.ts'
+import type { Language } from './pick-language.ts'
 import { told } from './told.ts'
 import { zh } from './zh.ts'
 
-export type Language = 'en' | 'zh'
+export type { Language } from './pick-language.ts'
 /** Keys of the words that all pages share. */
 export type SharedKey = keyof typeof en
 export type MessageValues = Readonly<Record<string, string | number>>
@@ -111,10 +112,4 @@ export function formatMessage(template: string, values: MessageValues): string {
 
 export function capitalize(sentence: string): string {
   return sentence.charAt(0).toUpperCase() + sentence.slice(1)
-}
-
-/** The stored choice if it is one, else the first language of the browser that we speak. */
-export function pickLanguage(stored: string | null, preferred: string): Language {
-  if (stored === 'en' || stored === 'zh') return stored
-  return preferred.toLowerCase().startsWith('zh') ? 'zh' : 'en'
 }

@@ -1,0 +1,36 @@
+/**
+ * Recovery from a script or stylesheet that could not be fetched. A browser may remember a failed
+ * module for as long as the page lives, and a newer control plane has other file names, so only a
+ * reload helps in all cases. It must wait until the control plane answers, because the browser
+ * would otherwise replace the console with its own error page.
+ */
+const pollMs = 1000
+/** After a reload that did not help, such as when a proxy keeps refusing one file. */
+const repeatMs = 5000
+const answerTimeoutMs = 5000
+
+/** Reloads the page as soon as the control plane serves it, unless `signal` is aborted first. */
+export async function reloadWhenReachable(signal?: AbortSignal): Promise<void> {
+  const [navigation] = performance.getEntriesByType('navigation') as PerformanceNavigationTiming[]
+  await pause(navigation?.type === 'reload' ? repeatMs : pollMs)
+  for (;;) {
+    const isReachable = await isPageServed()
+    if (signal?.aborted === true) return
+    if (isReachable) return location.reload()
+    await pause(pollMs)
+  }
+}
+
+async function isPageServed(): Promise<boolean> {
+  try {
+    const signal = AbortSignal.timeout(answerTimeoutMs)
+    return (await fetch(location.href, { cache: 'no-store', signal })).ok
+  } catch {
+    return false
+  }
+}
+
+/** With jitter, so that open consoles do not all return at the same moment. */
+function pause(delayMs: number): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, delayMs * (1 + Math.random() / 2)))
+}

@@ -1,0 +1,45 @@
+/**
+ * Shows a notice and retries when a file that the console needs for its start cannot be fetched.
+ * The build writes this script into `index.html`, because a file of its own could fail as well.
+ */
+import { reloadWhenReachable } from './reload.ts'
+import { readSetting } from './settings.ts'
+import { pickLanguage } from './words/pick-language.ts'
+import { unreachable } from './words/unreachable.ts'
+
+let hasFailed = false
+
+// The error event of an element does not bubble, so the listener captures it.
+addEventListener('error', ({ target }) => isRequired(target) && fail(), true)
+// Vite reports a failed dynamic import, which is how the sections are loaded.
+addEventListener('vite:preloadError', fail)
+
+function isRequired(target: EventTarget | null): boolean {
+  if (target instanceof HTMLLinkElement) return target.rel === 'stylesheet'
+  return target instanceof HTMLScriptElement
+}
+
+function fail(): void {
+  // Once the console runs, its page guard reports failures.
+  if (hasFailed || document.querySelector('#root')?.hasChildNodes() === true) return
+  hasFailed = true
+  // Not a child of the body, which may not have been parsed yet.
+  document.documentElement.append(createNotice())
+  void reloadWhenReachable()
+}
+
+/** It covers the page, because the console may still start, without its stylesheet. */
+function createNotice(): HTMLElement {
+  const language = pickLanguage(readSetting('language'), navigator.language)
+  const notice = document.createElement('div')
+  notice.role = 'alert'
+  notice.lang = language === 'zh' ? 'zh-CN' : 'en'
+  notice.style.cssText =
+    'position:fixed;inset:0;z-index:9999;display:grid;place-content:center;gap:8px;padding:24px;' +
+    'text-align:center;font:14px/1.5 system-ui,sans-serif;background:Canvas;color:CanvasText'
+  const title = notice.appendChild(document.createElement('h1'))
+  title.style.cssText = 'margin:0;font-size:20px'
+  title.textContent = unreachable[language].title
+  notice.appendChild(document.createElement('div')).textContent = unreachable[language].hint
+  return notice
+}

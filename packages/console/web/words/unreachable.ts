@@ -1,0 +1,11 @@
+/** The messages for files that cannot be fetched; apart, because `startup.ts` must stay small. */
+export const unreachable = {
+  en: {
+    title: 'The console cannot reach the control plane',
+    hint: 'A part of the console could not be fetched. It keeps trying, and loads by itself when the control plane answers.',
+  },
+  zh: {
+    title: '控制台无法连接控制面',
+    hint: '控制台的部分文件未能加载。正在自动重试，控制面恢复后会自行载入。',
+  },
+} as const

@@ -1,0 +1,88 @@
+/// <reference lib="dom" />
+/** The console in a real Chromium, when its own files cannot be fetched. */
+import assert from 'node:assert/strict'
+import { after, afterEach, before, describe, test } from 'node:test'
+import type { RunningApp } from '@settee/boot'
+import type { Page } from 'playwright-core'
+import { createControlPlane } from '../src/index.ts'
+import { keepScreenshot, narrow, openTestBrowser, type TestBrowser } from './test-browser.ts'
+
+const notice = 'The console cannot reach the control plane'
+
+function startControlPlane(httpPort = '0'): Promise<RunningApp> {
+  const argv = ['--tx.port=0', '--registry.port=0', '--observe.port=0', `--http.port=${httpPort}`]
+  return createControlPlane().start({ argv, onFailed: assert.ifError })
+}
+
+async function expectRecovery(page: Page, heading: string, text = notice): Promise<void> {
+  await page.getByText(text).waitFor({ state: 'detached' })
+  await page.getByRole('heading', { name: heading, exact: true }).first().waitFor()
+}
+
+describe('the console whose files cannot be fetched', () => {
+  let browser: TestBrowser
+  let controlPlane: RunningApp
+  let url: URL
+
+  before(async () => {
+    ;[browser, controlPlane] = await Promise.all([openTestBrowser(), startControlPlane()])
+    url = new URL(
+      `http://${controlPlane.doors.find(({ name }) => name === 'http')!.address.replace('http://', '')}`,
+    )
+  })
+  afterEach(() => {
+    const violations = browser.complaints.filter((text) => /policy/i.test(text))
+    assert.deepEqual(violations, [])
+  })
+  after(async () => {
+    await browser.close()
+    await controlPlane.stop()
+  })
+
+  test('says so when the control plane stops right after the HTML, and starts when it is back', async () => {
+    const page = await browser.openPage({ locale: 'zh-CN', viewport: narrow, colorScheme: 'dark' })
+    let stopped: Promise<void> | undefined
+    await page.route('**/assets/**', async (route) => {
+      await (stopped ??= controlPlane.stop())
+      await route.continue()
+    })
+    await page.goto(`${url.href}#/changes`)
+    await page.getByText('控制台无法连接控制面').waitFor()
+    await keepScreenshot(page, 'unreachable-start-zh')
+    // A failed attempt leaves the notice, and not the browser's error page.
+    await page.waitForEvent('requestfailed', (request) => request.resourceType() === 'fetch')
+    assert.ok(await page.getByText('控制台无法连接控制面').isVisible())
+    controlPlane = await startControlPlane(url.port)
+    await expectRecovery(page, '变更', '控制台无法连接控制面')
+    await page.context().close()
+  })
+
+  for (const file of ['react-*.js', 'sections-*.js', 'index-*.css']) {
+    test(`says so when ${file} is refused once, and starts`, async () => {
+      const page = await browser.openPage()
+      await page.route(`**/assets/${file}`, (route) => route.abort('connectionrefused'))
+      await page.goto(`${url.href}#/changes`)
+      await page.getByText(notice).waitFor()
+      await page.unrouteAll()
+      await keepScreenshot(page, 'unreachable-start-en')
+      await expectRecovery(page, 'Changes')
+      await page.context().close()
+    })
+  }
+
+  test('says so for a later page, keeps its navigation, and shows the page when it can', async () => {
+    const page = await browser.openPage()
+    await page.route('**/assets/changes-*.js', (route) => route.abort('connectionrefused'))
+    await page.goto(url.href)
+    await page.getByText('Live', { exact: true }).first().waitFor()
+    await controlPlane.stop()
+    await page.unrouteAll()
+    await page.getByRole('link', { name: 'Changes' }).first().click()
+    await page.getByText(notice).waitFor()
+    assert.doesNotMatch(await page.locator('body').innerText(), /TypeError|another version/)
+    await keepScreenshot(page, 'unreachable-page-en')
+    controlPlane = await startControlPlane(url.port)
+    await expectRecovery(page, 'Changes')
+    await page.context().close()
+  })
+})
