@@ -87,7 +87,15 @@ async function installMysql(): Promise<number> {
       return 1
     }
     const channel = ['--override-channels', '--channel', 'conda-forge']
-    const args = ['create', '--yes', '--quiet', '--prefix', mysqlFolder, ...channel, 'mysql-server=8.4']
+    const args = [
+      'create',
+      '--yes',
+      '--quiet',
+      '--prefix',
+      mysqlFolder,
+      ...channel,
+      'mysql-server=8.4',
+    ]
     console.log(`micromamba ${args.join(' ')}`)
     // micromamba refuses the folder that an interrupted installation has left.
     rmSync(mysqlFolder, { recursive: true, force: true })

@@ -115,7 +115,9 @@ async function commitAndRollBack(kind: TestDatabase['kind'], open: Open): Promis
       await run(`UPDATE account SET money = 5 WHERE id = ${id}`)
       if (id > 2) throw refusal
     })
-  await Promise.all(ids.map((id) => (id > 2 ? assert.rejects(purchase(id), refusal) : purchase(id))))
+  await Promise.all(
+    ids.map((id) => (id > 2 ? assert.rejects(purchase(id), refusal) : purchase(id))),
+  )
   const changed = async (): Promise<string> =>
     (await database.query('SELECT id FROM account WHERE money = 5 ORDER BY id'))
       .map(({ id }) => Number(id))

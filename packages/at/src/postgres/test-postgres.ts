@@ -42,7 +42,9 @@ export async function startTestPostgres(options: TestPostgresOptions = {}): Prom
     password,
     openPool,
     async createPool(database, options) {
-      await administration.query(`CREATE DATABASE ${pg.Client.prototype.escapeIdentifier(database)}`)
+      await administration.query(
+        `CREATE DATABASE ${pg.Client.prototype.escapeIdentifier(database)}`,
+      )
       return openPool(database, options)
     },
     async stop() {

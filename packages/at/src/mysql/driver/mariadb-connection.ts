@@ -125,10 +125,12 @@ export class MariadbInterception {
     replaceMethods(connection, {
       query: this.#statement(query, described(false)),
       prepareExecute: withPromise(this.#statement(prepareExecute, described(true))),
-      batch: withPromise(this.#statement(batch, (parameters, run) => ({
-        ...describeBatch(parameters, connection),
-        perform: performing(parameters, run, prepareAnew),
-      }))),
+      batch: withPromise(
+        this.#statement(batch, (parameters, run) => ({
+          ...describeBatch(parameters, connection),
+          perform: performing(parameters, run, prepareAnew),
+        })),
+      ),
       executePromise: (parameters, prepared, resolve, reject) => {
         const method: Method = (own, ...rest) =>
           executePromise.call(connection, own, prepared, ...rest)

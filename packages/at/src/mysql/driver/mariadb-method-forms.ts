@@ -33,7 +33,9 @@ export function prepareExecuteOf(connection: MariadbConnection): Method {
   if (prepareExecute !== undefined) return withCallbacks(prepareExecute)
   return (parameters, resolve, reject) => {
     const execute = (statement: unknown): void =>
-      void new Promise((fulfil, fail) => connection.executePromise(parameters, statement as never, fulfil, fail))
+      void new Promise((fulfil, fail) =>
+        connection.executePromise(parameters, statement as never, fulfil, fail),
+      )
         .finally(() => (statement as Statement).close())
         .then(resolve, reject)
     connection.prepare(parameters, execute, reject)
