@@ -4,6 +4,7 @@
  */
 import { hash } from 'node:crypto'
 import type { StateMachine } from '@settee/journal'
+import { refuseNewerMarker, refuseUnknownKind } from '@settee/kit'
 import type { ByteReader, ByteWriter } from '@settee/wire'
 import type { Chain, ChainExport, Change } from './api.ts'
 import { formatHead, origin, readLink, seal, type Head } from './change-chain.ts'
@@ -24,6 +25,8 @@ interface Link extends Head {
   /** The newest change when it was written. */
   readonly lastId: number
 }
+
+const kinds: Record<ChangeEntry['kind'], true> = { begin: true, end: true }
 
 const blank = {
   by: '',
@@ -116,11 +119,11 @@ export class ChangeMachine implements StateMachine<string, void> {
   }
 
   #add(line: string): void {
+    refuseNewerMarker('a link of the change log', line)
     const { fits, ...head } = readLink(this.head, line)
     const { kind, id = 0, at = 0, start, end, isFormer } = readEntry(line) ?? {}
     if (!fits) this.#noteBreak(head.link, line)
-    else if (kind !== 'begin' && kind !== 'end')
-      throw new Error(`a newer release has written link ${head.link}`)
+    else refuseUnknownKind(`link ${head.link} of the change log`, kind, kinds)
     this.#takesFormer = isFormer === true
     const known = this.changes.get(id)
     if (kind === 'begin') {

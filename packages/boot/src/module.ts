@@ -5,7 +5,14 @@
  *                                           announces      withdraws, drains
  */
 import { checkOptionNames } from '@settee/kit'
-import type { ConvertLegacyLog, Journal, JournalCut, Replica, ReplicaOptions, StateMachine } from '@settee/journal'
+import type {
+  ConvertLegacyLog,
+  Journal,
+  JournalCut,
+  Replica,
+  ReplicaOptions,
+  StateMachine,
+} from '@settee/journal'
 import type {
   Clock,
   Config,

@@ -72,7 +72,7 @@ function sayReady({ house, identity, doors }: RunningApp): void {
 
 /** State that each new start would refuse as well. */
 const refusedState =
-  /_(CLUSTER_(COMMITS_LOST|OTHER_JOURNAL|CORRUPT|NEWER_RELEASE)|JOURNAL_(FORMAT|CORRUPT)|FORGOTTEN_STATE)$/
+  /_(CLUSTER_(COMMITS_LOST|OTHER_JOURNAL|CORRUPT|NEWER_RELEASE)|JOURNAL_(FORMAT|CORRUPT)|FORGOTTEN_STATE|FORMAT_NEWER)$/
 
 /**
  * 2 when the process was called in a wrong way, 3 when its state needs a person, else 1: only then

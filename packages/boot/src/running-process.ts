@@ -346,6 +346,6 @@ function refuseForgotten(streams: readonly string[]): void {
   throw bootError(
     'SETTEE_BOOT_FORGOTTEN_STATE',
     `the journal holds state of ${streams.join(', ')}, which does not run here; add the module, or ` +
-      'start with another folder',
+      'start with another folder, or run the newer release of Settee if one has written it',
   )
 }

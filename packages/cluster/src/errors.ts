@@ -1,5 +1,5 @@
 /** The closed error table of `cluster`. */
-import { defineErrors, type ErrorFactory } from '@settee/kit'
+import { defineErrors, type ErrorFactory, type FormatErrorFactory } from '@settee/kit'
 
 export const clusterErrors = {
   SETTEE_CLUSTER_BAD_OPTION: {
@@ -45,6 +45,9 @@ export const clusterError: ErrorFactory<keyof typeof clusterErrors> = defineErro
 export function refused(why: string): Error {
   return clusterError('SETTEE_CLUSTER_REFUSED', why)
 }
+
+export const newerFormatError: FormatErrorFactory = (message, options) =>
+  clusterError('SETTEE_CLUSTER_NEWER_RELEASE', message, options)
 
 export function newerRelease(what: string, cause?: unknown): Error {
   return clusterError(

@@ -212,7 +212,11 @@ function checkDamage({ url }: Subject): void {
   const changed = { ...batchOf(origin, 'x'), bytes: batchOf(origin, 'y').bytes }
   for (const [what, batch, sentence] of [
     ['a changed byte', changed, /batch 1 of the journal is missing, or not as it was written/],
-    ['a newer batch', batchBehind(origin, Uint8Array.of(200)), newer],
+    [
+      'a newer batch',
+      batchBehind(origin, Uint8Array.of(200)),
+      /settee_batch .* newer release .* version 200, .* up to version 1/,
+    ],
     ['a newer stream', batchOf(origin, 'x', 'c'), newer],
     ['a newer record', batchOf(origin, 'of the future'), newer],
   ] as const) {

@@ -272,6 +272,17 @@ function testSequences(kind: DialectName): void {
     await assert.rejects(full, { code: 'SETTEE_DBPROXY_NO_ID' })
   })
 
+  test('a table of sequences from a newer release is refused, and stays as it is', async (t) => {
+    const home = shardOn(t, [await estate.createDatabase()])
+    const take = () => idsOn(home, systemClock).take('sequence', 'orders', 'id', 1)
+    await take()
+    await home.primary.ask("INSERT INTO settee_sequence VALUES ('#settee-v2', 0)")
+    const read = () => home.primary.ask('SELECT SUM(next_value) FROM settee_sequence')
+    const before = await read()
+    await assert.rejects(take(), /settee_sequence .* format version 2, and this release reads/)
+    assert.deepEqual(await read(), before)
+  })
+
   test('who may not make the table of sequences is told how to', async (t) => {
     const url = new URL(await estate.createDatabase())
     const mysqlUser = `CREATE USER clerk IDENTIFIED BY 'pw';

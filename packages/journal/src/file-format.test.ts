@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { crc32c, createSeededRandom } from '@settee/kit'
+import { createFileJournal } from './file-journal.ts'
 import { createFileJournalGroup } from './file-journal-group.ts'
 import { createDisk, openLog, readContents, type Contents } from './test-damage.ts'
 
@@ -35,7 +36,7 @@ for (const [name, file, checksumAt] of [
     view.setUint32(checksumAt, crc32c(bytes, 0, checksumAt))
     await assertRefused(
       contents,
-      /newer release of Settee: it has format 7, and this release reads format 1; start the newer/,
+      /newer release of Settee: it has format version 7, and this release reads up to version 1; run/,
     )
   })
 }
@@ -72,4 +73,19 @@ test('a file under the name of another is damage, not another format', async () 
   })
   const swapped = new Map(contents).set(segment, new Uint8Array(7608))
   await assert.rejects(openLog(await createDisk(swapped, createSeededRandom(1))), damaged)
+})
+
+test('a group of a newer format is named with both formats', async () => {
+  const files = await createDisk(new Map(), createSeededRandom(1))
+  const options = { dir: '/journal', files, segmentBytes: 8192, maxRecordBytes: 2000 }
+  const log = createFileJournal(options)
+  await log.open({ onSnapshot() {}, onRecord() {}, onDurable() {}, onFailed: assert.ifError })
+  log.append(Buffer.from('settee journal group 12'))
+  await log.close()
+  const contents = readContents(files)
+  await assert.rejects(createFileJournalGroup(options).start(), {
+    code: 'SETTEE_JOURNAL_FORMAT',
+    message: /journal in \/journal .* format version 12, and this release reads up to version 1/,
+  })
+  assert.deepEqual(readContents(files), contents, 'nothing is changed')
 })

@@ -3,7 +3,14 @@
  * version of its format. They stand there in every format to come, and the checksum that covers
  * them stays at its place too, so that an older release can tell a newer file from a damaged one.
  */
-import { isSetteeError, type SetteeError } from '@settee/kit'
+import {
+  isSetteeError,
+  messageOf,
+  refuseNewerMarker,
+  refuseNewerVersion,
+  type FormatErrorFactory,
+  type SetteeError,
+} from '@settee/kit'
 import { journalError } from './errors.ts'
 
 export const segmentMagic = 0x53_54_53_47 // STSG
@@ -39,14 +46,31 @@ export function checkFormat(file: string, view: DataView, magic: number): void {
   }
   if (found !== magic) throw corrupt(file, 0, 'it is another kind of file')
   const version = view.getUint32(4)
-  if (version === formatVersion) return
-  throw journalError(
-    'SETTEE_JOURNAL_FORMAT',
-    `${file} was written by a newer release of Settee: it has format ${version}, and this ` +
-      `release reads format ${formatVersion}; start the newer release again, or restore the ` +
-      'directory from a backup that is older than the update',
-    { details: { file, version, readVersion: formatVersion } },
+  refuseNewerVersion(file, version, formatVersion, (message, { details }) =>
+    formatError(message, { details: { file, ...details } }),
   )
+  if (version !== formatVersion) throw corrupt(file, 4, `there is no format version ${version}`)
+}
+
+export const formatError: FormatErrorFactory = (message, options) =>
+  journalError('SETTEE_JOURNAL_FORMAT', message, options)
+
+/**
+ * Throws the error for a record or snapshot that its state machine has refused. The journal's
+ * checksums were right, so the bytes are those that were once written. Looking for the version marker
+ * only now costs valid records nothing.
+ * @throws SETTEE_JOURNAL_FORMAT.
+ */
+export function refuseUnreadable(what: string, bytes: Uint8Array, cause: unknown): never {
+  refuseNewerMarker(what, bytes, formatError)
+  const { details = {} } = isSetteeError(cause) ? cause : {}
+  // The refusals of kit say what to do.
+  const advice =
+    'readVersion' in details || isSetteeError(cause, 'SETTEE_FORMAT_NEWER')
+      ? ''
+      : '; it is not damaged, but a newer release or another program wrote it: start that one, or ' +
+        'restore the directory from an older backup'
+  throw formatError(`${what} cannot be read: ${messageOf(cause)}${advice}`, { cause, details })
 }
 
 /** Whether {@link checkFormat} has refused a file because release 0157875 wrote it. */

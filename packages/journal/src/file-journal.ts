@@ -181,7 +181,10 @@ export class FileJournal implements Journal {
   }
 
   /** Reads the directory, which is locked. */
-  protected recover(options: Required<FileJournalOptions>, owner: JournalOwner): Promise<RecoveredLog> {
+  protected recover(
+    options: Required<FileJournalOptions>,
+    owner: JournalOwner,
+  ): Promise<RecoveredLog> {
     return recoverLog({ ...options, keeper: this.keeper }, owner)
   }
 
@@ -424,7 +427,10 @@ export class FileJournal implements Journal {
 
 /** The journal of one state machine, which is the only kind that release 0157875 had. */
 class StandaloneFileJournal extends FileJournal {
-  protected override async recover(options: Required<FileJournalOptions>, owner: JournalOwner): Promise<RecoveredLog> {
+  protected override async recover(
+    options: Required<FileJournalOptions>,
+    owner: JournalOwner,
+  ): Promise<RecoveredLog> {
     try {
       return await super.recover(options, owner)
     } catch (error) {

@@ -6,7 +6,7 @@ import path from 'node:path'
 import { assert, isSetteeError, messageOf, Queue, type SetteeError } from '@settee/kit'
 import type { StreamCut } from './cut.ts'
 import { journalError } from './errors.ts'
-import { corrupt } from './file-format.ts'
+import { corrupt, formatError } from './file-format.ts'
 import type { FileJournal } from './file-journal.ts'
 import type { FileJournalOptions } from './file-journal-options.ts'
 import { nodeFiles } from './files.ts'
@@ -130,7 +130,11 @@ export class LogStream implements Journal {
       if (this.#closing !== undefined) throw closedError(this.name, dir)
     } catch (error) {
       this.#phase = 'waiting'
-      throw describeOpenError(dir, segmentBytes, error)
+      if (!isSetteeError(error, 'SETTEE_JOURNAL_FORMAT'))
+        throw describeOpenError(dir, segmentBytes, error)
+      const details = { ...error.details, dir, stream: this.name }
+      const message = `in the stream "${this.name}" of ${dir}, ${error.message}`
+      throw formatError(message, { cause: error.cause, details })
     }
     this.#owner = owner
     this.#phase = 'open'

@@ -28,6 +28,7 @@ import {
 } from '@settee/kit'
 import { ByteReader, ByteWriter } from '@settee/wire'
 import { badOption, journalError } from './errors.ts'
+import { refuseUnreadable } from './file-format.ts'
 import { isNoSpace } from './files.ts'
 import type {
   AppendOptions,
@@ -263,7 +264,7 @@ class JournaledReplica<Command, Result> implements Replica<Command, Result>, Jou
     try {
       this.#machine.restore(bytes)
     } catch (cause) {
-      throw unreadable(`the snapshot at ${index}`, cause)
+      refuseUnreadable(`the snapshot at ${index}`, bytes, cause)
     }
     this.#appliedIndex = index
   }
@@ -275,11 +276,13 @@ class JournaledReplica<Command, Result> implements Replica<Command, Result>, Jou
     try {
       command = this.#machine.decode(this.#reader)
     } catch (cause) {
-      throw unreadable(`record ${index}`, cause)
+      refuseUnreadable(`record ${index}`, bytes, cause)
     }
     try {
       this.#machine.apply(command, index)
     } catch (cause) {
+      if (isSetteeError(cause, 'SETTEE_FORMAT_NEWER'))
+        refuseUnreadable(`record ${index}`, bytes, cause)
       throw journalError(
         'SETTEE_JOURNAL_APPLY_FAILED',
         `record ${index} cannot be applied again: ${messageOf(cause)}; ` +
@@ -421,16 +424,6 @@ class JournaledReplica<Command, Result> implements Replica<Command, Result>, Jou
         'try again in a moment',
     )
   }
-}
-
-/** The journal's checksums were right, so that the bytes are those that were once written. */
-function unreadable(what: string, cause: unknown): SetteeError {
-  return journalError(
-    'SETTEE_JOURNAL_FORMAT',
-    `${what} cannot be read: ${messageOf(cause)}; it is not damaged, but a newer release or ` +
-      'another program wrote it: start that one, or restore the directory from an older backup',
-    { cause },
-  )
 }
 
 /** An answer that throws is the proposer's defect: it surfaces, but stops nobody else's answer. */

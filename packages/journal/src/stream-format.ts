@@ -10,9 +10,10 @@
  *   those are files of their own (snapshot-file.ts).
  * - The first line stands in every directory, so that a journal of another kind is told apart.
  */
-import type { SetteeError } from '@settee/kit'
+import { refuseNewerVersion, type SetteeError } from '@settee/kit'
 import type { ByteReader, ByteWriter } from '@settee/wire'
 import { journalError } from './errors.ts'
+import { formatError } from './file-format.ts'
 
 const family = 'settee journal group '
 const firstLine = `${family}1`
@@ -42,13 +43,11 @@ export function checkGroupHead(dir: string, record: Uint8Array): void {
 
 function checkLine(dir: string, line: string): void {
   if (line === firstLine) return
-  if (!line.startsWith(family)) throw singleStreamError(dir)
-  throw journalError(
-    'SETTEE_JOURNAL_FORMAT',
-    `the journal in ${dir} was written by a newer release of Settee; start that one again, or ` +
-      'restore the directory from a backup that is older than the update',
-    { details: { dir } },
+  const version = line.startsWith(family) ? Number.parseInt(line.slice(family.length), 10) : 0
+  refuseNewerVersion(`the journal in ${dir}`, version, 1, (message, { details }) =>
+    formatError(message, { details: { dir, ...details } }),
   )
+  throw singleStreamError(dir)
 }
 
 /** What is told of a journal that holds one state machine alone. */

@@ -11,7 +11,9 @@ import { gzipSync } from 'node:zlib'
 import type * as journals from '../src/index.ts'
 import { payloadOf } from '../src/test-damage.ts'
 
-const old = (await import(resolve(process.argv[2]!, 'packages/journal/src/index.ts'))) as typeof journals
+const old = (await import(
+  resolve(process.argv[2]!, 'packages/journal/src/index.ts')
+)) as typeof journals
 const dir = mkdtempSync(join(tmpdir(), 'settee-legacy-'))
 const journal = old.createFileJournal({ dir, segmentBytes: 4096 + 3000, maxRecordBytes: 2000 })
 let flush = Promise.withResolvers<void>()

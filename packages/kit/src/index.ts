@@ -70,6 +70,12 @@ export {
 } from './core/leases.ts'
 export { RecentIds } from './core/recent-ids.ts'
 export {
+  refuseNewerMarker,
+  refuseNewerVersion,
+  refuseUnknownKind,
+  type FormatErrorFactory,
+} from './core/stored-format.ts'
+export {
   causesOf,
   defineErrors,
   findSetteeError,

@@ -2,6 +2,7 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { unpack, type JournalCut } from '@settee/journal'
+import { refuseNewerMarker } from '@settee/kit'
 import { ByteReader } from '@settee/wire'
 import { labelName, repairName } from './copies/folder.ts'
 import { RosterMachine } from './copies/roster-machine.ts'
@@ -18,7 +19,9 @@ export async function checkCopy(dir: string, cut: JournalCut): Promise<void> {
   const [members, names] = [machine.recorded?.members ?? [], await readdir(dir)]
   if (members.length === 0) return
   if (names.includes(labelName) && !names.includes(repairName)) {
-    const { id } = JSON.parse(await readFile(join(dir, labelName), 'utf8')) as Label
+    const label = await readFile(join(dir, labelName), 'utf8')
+    refuseNewerMarker(join(dir, labelName), label)
+    const { id } = JSON.parse(label) as Label
     if (includes(members, id)) return
   }
   const why = `${dir} may lack messages; take the folder of the node at ${members[0]!.address}`

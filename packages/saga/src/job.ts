@@ -1,4 +1,5 @@
 /** A saga as the scheduler has it: a durable job for each version, whose own payload is the outline. */
+import { refuseNewerMarker } from '@settee/kit'
 import type { Graph, Outline } from './core/graph.ts'
 
 export const jobPrefix = 'saga:'
@@ -16,6 +17,7 @@ export function packOutline(graph: Graph): string {
 }
 
 export function unpackOutline(packed: string): Outline {
+  refuseNewerMarker('the outline of a saga', packed)
   const json = process
     .getBuiltinModule('node:zlib')
     .inflateRawSync(Buffer.from(packed, 'base64'), { maxOutputLength: 2 ** 21 })

@@ -19,7 +19,10 @@ const { files, state } = JSON.parse(gunzipSync(fs.readFileSync(fixture)).toStrin
   files: Record<string, string>
   state: string
 }
-const lines = state.trim().split('\n').map((line) => JSON.parse(line) as Record<string, unknown>)
+const lines = state
+  .trim()
+  .split('\n')
+  .map((line) => JSON.parse(line) as Record<string, unknown>)
 const rollbackFailed = 12
 const failed = lines.find((one) => one['status'] === rollbackFailed && 'xid' in one)!
 

@@ -6,6 +6,7 @@
  * prepared, that alone says whose it is when the coordinator does not.
  */
 import { hash } from 'node:crypto'
+import { refuseNewerMarker } from '@settee/kit'
 import { mysqlBarrierDdl, postgresBarrierDdl } from '@settee/tx'
 import { badOption, txError } from '@settee/tx/resource'
 import type { Ending, XaBranch } from './database.ts'
@@ -45,6 +46,7 @@ export function endingIn([row]: readonly (readonly unknown[])[]): Ending | undef
   if (row === undefined) return undefined
   const ending = String(row[0]).trimEnd()
   if (ending === 'committed' || ending === 'rolled back') return ending
+  refuseNewerMarker('the row of an XA branch in settee_barrier', ending)
   throw badOption(`the row of an XA branch in settee_barrier says "${ending}", which is no ending`)
 }
 

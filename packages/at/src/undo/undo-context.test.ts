@@ -27,3 +27,10 @@ for (const [text, message] of unreadable) {
     )
   })
 }
+
+test('a row of a newer release is refused with both versions', () => {
+  assert.throws(() => checkUndoContext('serializer=#settee-v2&compressorType=NONE'), {
+    code: 'SETTEE_TX_BAD_UNDO_LOG',
+    message: /undo_log .* format version 2, and this release reads up to version 1/,
+  })
+})

@@ -7,6 +7,7 @@
  * serializer=jackson&compressorType=ZIP&map=4194304&subId=71,72
  * ```
  */
+import { refuseNewerMarker } from '@settee/kit'
 import { txError } from '@settee/tx/resource'
 
 /** The context of a log that is plain Jackson JSON. */
@@ -33,6 +34,9 @@ export function readUndoContext(text: string): UndoContext {
     if (equals > 0) entries.set(pair.slice(0, equals), pair.slice(equals + 1))
   }
   if (entries.get('serializer') !== 'jackson') {
+    refuseNewerMarker('a row of undo_log', entries.get('serializer') ?? '', (message, options) =>
+      txError('SETTEE_TX_BAD_UNDO_LOG', message, options),
+    )
     throw unreadable(text, 'serializer', 'set client.undo.logSerialization=jackson at its writer')
   }
   const subIds = entries.get('subId') ?? ''

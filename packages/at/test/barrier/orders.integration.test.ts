@@ -108,6 +108,16 @@ for (const [name, client] of Object.entries({ ioredis, nodeRedis })) {
     assert.equal(await ioredis.get(name), '1')
   })
 
+  test(`${name}: a record of a newer release is refused`, async () => {
+    const key = `newer ${name}`
+    const before = new Set(await ioredis.hkeys('settee_barrier'))
+    await once(key, { script: '' })
+    const id = (await ioredis.hkeys('settee_barrier')).find((one) => !before.has(one))!
+    await ioredis.hset('settee_barrier', id, '#settee-v2 more')
+    await assert.rejects(once(key, { script: '' }), { code: 'SETTEE_FORMAT_NEWER' })
+    assert.equal(await ioredis.hdel('settee_barrier', id), 1)
+  })
+
   test(`${name}: old records are forgotten, but no torn ones`, async () => {
     const old = Array.from({ length: 2500 }, (_, id) => [id, `${id ? 'done' : 'torn'} 1 old`])
     await ioredis.hset('settee_barrier', ...old.flat())

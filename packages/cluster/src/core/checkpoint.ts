@@ -5,8 +5,8 @@
  *
  * So what the lease names is whole, and a node that is reading the one before can end that.
  */
-import { crc32c } from '@settee/kit'
-import { newerRelease } from '../errors.ts'
+import { crc32c, refuseNewerVersion } from '@settee/kit'
+import { newerFormatError, newerRelease } from '../errors.ts'
 import type { Engine, Mark, SnapshotKey } from './engine.ts'
 import { corrupt, outdated, type Testimony } from './reading.ts'
 
@@ -37,6 +37,7 @@ export function encodeCheckpoint({ number, sum, snapshots, terms }: Checkpoint):
 export function decodeCheckpoint(text: string): Checkpoint {
   if (text === '') return { number: 0, sum: 0, snapshots: [] }
   const { format: written, ...checkpoint } = JSON.parse(text) as Checkpoint & { format: number }
+  refuseNewerVersion('the checkpoint in the table settee_lease', written, format, newerFormatError)
   if (written !== format) throw newerRelease(`the checkpoint has the format ${written}`)
   return checkpoint
 }

@@ -95,7 +95,12 @@ export class Stream implements Journal {
       this.owner?.[how](index, bytes)
     } catch (error) {
       if (!isSetteeError(error, 'SETTEE_JOURNAL_FORMAT')) throw error
-      throw newerRelease(`record ${index} of "${this.name}" cannot be read`, error.cause)
+      const { version, readVersion } = error.details
+      const versions =
+        typeof version === 'number'
+          ? ` (format version ${version}; this release reads up to version ${Number(readVersion)})`
+          : ''
+      throw newerRelease(`record ${index} of "${this.name}" cannot be read${versions}`, error.cause)
     }
   }
 }

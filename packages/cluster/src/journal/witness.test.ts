@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { mkdtempDisposableSync } from 'node:fs'
+import { mkdtempDisposableSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { it } from 'node:test'
@@ -17,4 +17,13 @@ it('a witness gives its last testimony back, and only for the same journal', (t)
   assert.deepEqual(witness.open('secret'), last)
   witness.close()
   assert.throws(() => witness.open('other'), { code: 'SETTEE_CLUSTER_OTHER_JOURNAL' })
+})
+
+it('the file of a newer release is refused, and not taken for that of another journal', (t) => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'settee-witness-'))
+  writeFileSync(join(folder.path, 'witness'), '#settee-v2 more')
+  const witness = createFileWitness(folder.path, () => assert.fail('it warns'))
+  t.after(() => witness.close())
+  const refusal = { code: 'SETTEE_CLUSTER_NEWER_RELEASE', message: /witness .* format version 2/ }
+  assert.throws(() => witness.open('secret'), refusal)
 })

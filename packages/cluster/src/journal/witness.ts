@@ -5,9 +5,9 @@
 import { hash } from 'node:crypto'
 import { closeSync, constants, mkdirSync, openSync, readFileSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
-import { messageOf, type Say } from '@settee/kit'
+import { messageOf, refuseNewerMarker, type Say } from '@settee/kit'
 import type { Testimony } from '../core/reading.ts'
-import { clusterError } from '../errors.ts'
+import { clusterError, newerFormatError } from '../errors.ts'
 
 export interface Witness {
   /** @throws SETTEE_CLUSTER_OTHER_JOURNAL when it has seen a journal with another secret. */
@@ -28,6 +28,7 @@ export function createFileWitness(dir: string, warn: Say): Witness {
       journal = hash('sha256', secret).slice(0, 16)
       file = openOrExplain(dir, path)
       const line = readFileSync(file, 'latin1')
+      refuseNewerMarker(path, line, newerFormatError)
       // As a loss of power leaves a file that was never flushed.
       if (line.replaceAll('\0', '') === '') return undefined
       const [, seen, history, number, sum, term] =

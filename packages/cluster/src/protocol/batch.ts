@@ -6,8 +6,9 @@
  * Records have no indexes: the checksums of batches form a chain, so they can be counted. The first
  * batch of a leader opens its term, with a record of no stream that holds its id.
  */
+import { refuseNewerVersion } from '@settee/kit'
 import { ByteReader, ByteWriter } from '@settee/wire'
-import { newerRelease } from '../errors.ts'
+import { newerFormatError, newerRelease } from '../errors.ts'
 
 const format = 1
 
@@ -35,6 +36,7 @@ export function decodeRecords(
 ): boolean {
   const reader = new ByteReader(bytes)
   const written = reader.u8()
+  refuseNewerVersion('a batch in the table settee_batch', written, format, newerFormatError)
   if (written !== format) throw newerRelease(`a batch has the format ${written}`)
   let opensTerm = false
   while (reader.remaining > 0) {

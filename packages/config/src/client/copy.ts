@@ -2,7 +2,7 @@
 import { readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { House, SettingTexts } from '@settee/boot'
-import { hashText, messageOf, type Secret } from '@settee/kit'
+import { hashText, isSetteeError, messageOf, refuseNewerMarker, type Secret } from '@settee/kit'
 import * as v from 'valibot'
 import { State } from '../protocol/messages.ts'
 import { writeWhole } from '../write-whole.ts'
@@ -27,6 +27,8 @@ export class Copy {
   #unsaved: State | undefined
   #writing: Promise<void> | undefined
   #hasFailed = false
+  /** The file of a newer release is not replaced. */
+  #isNewer = false
 
   /** @param sources whose settings they are, in a folder that nobody has chosen for them. */
   constructor(house: House, dir: string, sources: readonly string[]) {
@@ -42,15 +44,19 @@ export class Copy {
   async read(): Promise<Saved | undefined> {
     if (!this.#isChosen && !(await isOwn(this.path))) return undefined
     try {
-      return v.parse(Saved, JSON.parse(await readFile(this.path, 'utf8')))
+      const text = await readFile(this.path, 'utf8')
+      refuseNewerMarker(this.path, text)
+      return v.parse(Saved, JSON.parse(text))
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined
+      this.#isNewer = isSetteeError(error, 'SETTEE_FORMAT_NEWER')
       throw error
     }
   }
 
   /** Never rejects. Without `state` it makes up for what has failed. */
   async save(state = this.#unsaved): Promise<void> {
+    if (this.#isNewer) return
     this.#unsaved = state
     if (state !== undefined) this.#writing ??= this.#write()
     await this.#writing

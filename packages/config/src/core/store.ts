@@ -2,7 +2,7 @@
  * All documents with their versions, as a state machine. A document is replaced, never changed, so
  * whoever holds one holds a consistent one. Names are those of Nacos.
  */
-import type { Setting } from '@settee/kit'
+import { refuseUnknownKind, type Setting } from '@settee/kit'
 import type { Rollout } from './rollout.ts'
 
 export interface DocumentKey {
@@ -63,6 +63,8 @@ export type Command =
   | Publish
   | Move
   | { readonly kind: 'declare'; readonly key: DocumentKey; readonly declared: Declaration }
+
+const commandKinds: Record<Command['kind'], true> = { publish: true, move: true, declare: true }
 
 export interface Refusal {
   readonly code: 'SETTEE_CONFIG_CONFLICT' | 'SETTEE_CONFIG_LIMIT'
@@ -126,6 +128,7 @@ export class Store {
   }
 
   apply(command: Command): Document | Refusal {
+    refuseUnknownKind('a record of the settings', command.kind, commandKinds)
     const after = this.foresee(command)
     if ('code' in after) return after
     this.#put(after.key, undefined)

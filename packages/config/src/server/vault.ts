@@ -2,7 +2,7 @@
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { messageOf, type Secret } from '@settee/kit'
+import { isSetteeError, messageOf, refuseNewerMarker, type Secret } from '@settee/kit'
 import { configError } from '../errors.ts'
 import { writeWhole } from '../write-whole.ts'
 
@@ -44,8 +44,9 @@ export class Vault {
     return Buffer.concat(parts).toString('base64')
   }
 
-  /** undefined when no key opens it. `isStale` when a former one does. */
+  /** undefined when no key opens it. `isStale` when a former one does. Throws SETTEE_FORMAT_NEWER. */
   open(place: string, sealed: string): { text: string; isStale: boolean } | undefined {
+    refuseNewerMarker('an encrypted setting', sealed)
     const bytes = Buffer.from(sealed, 'base64')
     const [nonce, body] = [
       bytes.subarray(0, nonceBytes),
@@ -69,6 +70,7 @@ export class Vault {
       return (this.#keys ??= deriveKeys(readFileSync(this.#path!, 'utf8')))
     } catch (cause) {
       if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return []
+      if (isSetteeError(cause, 'SETTEE_FORMAT_NEWER')) throw cause
       const message = `${this.#path} cannot be read: ${messageOf(cause)}`
       throw configError('SETTEE_CONFIG_BAD_KEY', message, { cause })
     }
@@ -81,6 +83,7 @@ function unshared(key: string): Error {
 }
 
 function deriveKeys(text: string): readonly Buffer[] {
+  refuseNewerMarker('config.key', text)
   return text.split(',').map((one) => {
     if (one.trim().length < minKeyLength) {
       const message = `config.key needs ${minKeyLength} characters; make one: openssl rand -hex 32`

@@ -1,7 +1,7 @@
 /** Numbers that only grow, in the table `settee_sequence` of the first shard. */
 import { errnoOf } from '@settee/at/internal/mysql'
 import { sqlState } from '@settee/at/internal/postgres'
-import { messageOf } from '@settee/kit'
+import { messageOf, refuseNewerMarker } from '@settee/kit'
 import type { Shard } from '../engine/parts.ts'
 import type { DialectName } from '../engine/ports.ts'
 import { dbproxyError } from '../errors.ts'
@@ -11,6 +11,12 @@ export type Advance = (name: string, least: bigint, count: bigint) => Promise<bi
 
 const noSuchTable = { postgres: '42P01', mysql: 1146 } as const
 
+/** A later format of the table announces itself by a row whose name is the version marker. */
+const markersSql = {
+  postgres: "SELECT name FROM settee_sequence WHERE name LIKE '#settee-v%'",
+  mysql: "SELECT CAST(name AS CHAR) FROM settee_sequence WHERE name LIKE '#settee-v%'",
+} as const
+
 function sequenceDdl(dialect: DialectName): string {
   const [name, engine] = dialect === 'mysql' ? ['VARBINARY(600)', ' ENGINE = InnoDB'] : ['text', '']
   const columns = `name ${name} PRIMARY KEY, next_value BIGINT NOT NULL`
@@ -18,7 +24,14 @@ function sequenceDdl(dialect: DialectName): string {
 }
 
 export function openCounters(dialect: DialectName, home: Shard): Advance {
+  let isChecked = false
   const advance: Advance = async (name, least, count) => {
+    if (!isChecked) {
+      for (const [marker] of await home.primary.ask(markersSql[dialect])) {
+        refuseNewerMarker(`the table settee_sequence of ${home.primary.name}`, marker!)
+      }
+      isChecked = true
+    }
     const texts = advanceSql(dialect, Buffer.from(name).toString('hex'), least, count)
     const [[end] = []] = await home.primary.ask(...texts)
     return BigInt(end!) - count

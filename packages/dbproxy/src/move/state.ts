@@ -1,5 +1,6 @@
 /** Where a move stands: one row of `settee_move` on the first shard, which every process reads. */
 import { createHash } from 'node:crypto'
+import { refuseNewerMarker } from '@settee/kit'
 import type { SetteeError } from '@settee/kit'
 import type { CompiledRules, Table } from '../core/layout.ts'
 import type { RunSql, Shard, Side } from '../engine/parts.ts'
@@ -90,6 +91,7 @@ export async function readState(
   if (row === undefined) return undefined
   const stage = stages.find((name) => name === row[1])
   if (stage !== undefined && (row[0] === 'from' || row[0] === 'to')) return { side: row[0], stage }
+  refuseNewerMarker('a row of settee_move', String(row[1]))
   throw moveFailed(`settee_move says "${row.join(', ')}", which this version does not know`)
 }
 

@@ -9,8 +9,15 @@
 import { createHash } from 'node:crypto'
 import path from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
+import { refuseNewerMarker } from '@settee/kit'
 import { journalError } from '../errors.ts'
-import { corrupt, legacySegmentMagic, legacySnapshotMagic, segmentMagic } from '../file-format.ts'
+import {
+  corrupt,
+  formatError,
+  legacySegmentMagic,
+  legacySnapshotMagic,
+  segmentMagic,
+} from '../file-format.ts'
 import { readFully, writeFully, type JournalFiles } from '../files.ts'
 import { parseSegmentName } from '../segment.ts'
 import { parseSnapshotName, snapshotPath } from '../snapshot-file.ts'
@@ -104,6 +111,7 @@ export async function readReceipt(files: JournalFiles, file: string): Promise<Re
   if (!names.includes(path.basename(file))) return undefined
   const state = decodeLegacySnapshot(fenceIndex, await readWhole(files, file))
   if (state === undefined) throw corrupt(file, 0, 'its checksum is wrong')
+  refuseNewerMarker(file, state, formatError)
   return JSON.parse(state.toString()) as Receipt
 }
 

@@ -124,7 +124,10 @@ for (const [name, open] of Object.entries(migrations)) {
     for (const [what, damage] of Object.entries(damages)) {
       test(`refuses damage and changes nothing: ${what}`, async () => {
         const files = await diskWith(oldFiles(damage))
-        await assert.rejects(open(files), { code: 'SETTEE_JOURNAL_CORRUPT', message: /^\/journal\// })
+        await assert.rejects(open(files), {
+          code: 'SETTEE_JOURNAL_CORRUPT',
+          message: /^\/journal\//,
+        })
         assert.deepEqual(readContents(files), oldFiles(damage))
       })
     }
@@ -132,7 +135,10 @@ for (const [name, open] of Object.entries(migrations)) {
     test('gives the same result after a kill or a power cut at any step, also at two', async () => {
       const isInterrupted = async (files: SimulatedFiles, step: number): Promise<boolean> => {
         files.cutPowerAfter(step)
-        const isCut = await Promise.race([files.powerCut.then(() => true), open(files).then(() => false)])
+        const isCut = await Promise.race([
+          files.powerCut.then(() => true),
+          open(files).then(() => false),
+        ])
         // Whatever else the dying process has begun reaches the dead disk before the restart.
         for (let turn = 0; turn < 3; turn++) await new Promise(setImmediate)
         return isCut
@@ -179,12 +185,17 @@ for (const [name, open] of Object.entries(migrations)) {
         boot: read('sys/kernel/random/boot_id').trim(),
       }
       const lockedBy = (one: object): Contents =>
-        oldFiles((files) => files.set(`${dir}/lock-3`, new TextEncoder().encode(JSON.stringify(one))))
+        oldFiles((files) =>
+          files.set(`${dir}/lock-3`, new TextEncoder().encode(JSON.stringify(one))),
+        )
       const files = await diskWith(lockedBy(holder))
       const message = new RegExp(`in use by process ${process.pid}, which runs release 0157875`)
       await assert.rejects(open(files), { code: 'SETTEE_JOURNAL_LOCKED', message })
       assert.deepEqual(readContents(files), lockedBy(holder))
-      assert.equal((await open(await diskWith(lockedBy({ ...holder, started: '1' })))).lastIndex, 30)
+      assert.equal(
+        (await open(await diskWith(lockedBy({ ...holder, started: '1' })))).lastIndex,
+        30,
+      )
     })
 
     test('is given up when the old files change meanwhile', async () => {
@@ -193,7 +204,10 @@ for (const [name, open] of Object.entries(migrations)) {
         if (operation === 'create' && file.startsWith(fence)) files.content(segment(4))[7000] = 1
         return undefined
       }
-      await assert.rejects(open(files), { code: 'SETTEE_JOURNAL_LOCKED', message: /another process/ })
+      await assert.rejects(open(files), {
+        code: 'SETTEE_JOURNAL_LOCKED',
+        message: /another process/,
+      })
       assert.ok(!files.names.includes(fence))
     })
   })
@@ -218,7 +232,10 @@ describe('after the migration into a group', () => {
     const files = await goBack(oldFiles((all) => flipRecord(all, 30)))
     const before = [...readContents(files)].filter(([name]) => name.startsWith(dir))
     await assert.rejects(open(files), { code: 'SETTEE_JOURNAL_FORMAT', message: /both releases/ })
-    assert.deepEqual([...readContents(files)].filter(([name]) => name.startsWith(dir)), before)
+    assert.deepEqual(
+      [...readContents(files)].filter(([name]) => name.startsWith(dir)),
+      before,
+    )
     for (const name of oldFiles().keys()) await files.remove(name)
     assert.equal((await open(files)).lastIndex, 32)
   })

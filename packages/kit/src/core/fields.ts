@@ -7,6 +7,7 @@
  */
 import { assert } from '../assert.ts'
 import { defineErrors } from '../errors.ts'
+import { refuseNewerVersion } from './stored-format.ts'
 
 const fieldError = defineErrors({
   SETTEE_FIELD_FORMAT: {
@@ -97,6 +98,20 @@ export function oneOf<const Value>(values: readonly Value[]): Field<Value> {
       if (index < values.length) return values[index]!
       const message = `kind ${index} is unknown; a newer release of Settee has written it`
       throw fieldError('SETTEE_FIELD_FORMAT', message)
+    },
+  }
+}
+
+/** One byte at the start of a format: its version minus one. `newest` is the highest that is read. */
+export function formatVersion(what: string, newest: number): Field<number> {
+  return {
+    write: (writer, version) => writer.u8(version - 1),
+    read(reader) {
+      const version = reader.u8() + 1
+      refuseNewerVersion(what, version, newest, (message, options) =>
+        fieldError('SETTEE_FIELD_FORMAT', message, options),
+      )
+      return version
     },
   }
 }

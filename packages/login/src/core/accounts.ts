@@ -1,4 +1,5 @@
 /** Users and sessions. Of passwords and tokens it has hashes only: the journal lets nobody in. */
+import { refuseUnknownKind } from '@settee/kit'
 import type { PersonRole } from '../api.ts'
 
 export interface User {
@@ -37,6 +38,15 @@ export interface Accounts {
   readonly sessions: Map<string, Session>
 }
 
+const kinds: Record<Command['kind'], true> = {
+  add: true,
+  edit: true,
+  remove: true,
+  endAll: true,
+  open: true,
+  end: true,
+}
+
 const maxUsers = 1000
 /** Beyond these the oldest one ends. Logins and personal tokens of a person are counted apart. */
 const maxSessions = 50_000
@@ -44,6 +54,7 @@ const maxSessionsEach = 20
 
 /** @returns why it is refused; undefined when it is done. */
 export function stepAccounts(accounts: Accounts, command: Command): string | undefined {
+  refuseUnknownKind('a record of the login', command.kind, kinds)
   const { users, sessions } = accounts
   if (!holds(accounts, command.premise ?? {})) return 'the user has changed meanwhile; try again'
   switch (command.kind) {

@@ -1,6 +1,7 @@
 /** Passwords as `scrypt$N$r$p$salt$key`, so that a later release can raise the cost. */
 import { randomBytes, scrypt, timingSafeEqual } from 'node:crypto'
 import { bootError } from '@settee/boot'
+import { refuseNewerMarker, refuseUnknownKind } from '@settee/kit'
 
 /** 32 MiB; one of the sets that OWASP recommends. */
 const cost = 'scrypt$32768$8$3'
@@ -25,6 +26,9 @@ export class Passwords {
 
   /** Takes as long without a hash, so that the time does not tell who exists. */
   async matches(password: string, hash = `${cost}$none$${randomText(keyBytes)}`): Promise<boolean> {
+    const what = 'the password hash of this user'
+    refuseNewerMarker(what, hash)
+    refuseUnknownKind(what, hash.split('$', 1)[0], { scrypt: true })
     return timingSafeEqual(
       await this.#derive(password, hash),
       Buffer.from(hash.split('$')[5]!, 'base64url'),

@@ -11,7 +11,7 @@ import { hash } from 'node:crypto'
 import path from 'node:path'
 import { parseSegmentName, parseSnapshotName, readFully, writeFully } from '@settee/journal'
 import type { JournalFile, JournalFiles } from '@settee/journal'
-import { assert, type Random } from '@settee/kit'
+import { assert, refuseNewerMarker, type Random } from '@settee/kit'
 import type { Label, Look } from '../core/roster.ts'
 import { decodeFrame, encodeFrame, stagedSuffix } from '../protocol/copying.ts'
 import type { Block, Copy, Repair, Sums, Verbs } from '../protocol/copying.ts'
@@ -148,8 +148,10 @@ export class Folder implements Copy {
     await files.makeDir(dir)
     this.#unlock ??= await files.lockDir(dir)
     await this.#changeNames([], [])
-    if ((await files.list(dir)).includes(repairName)) {
-      await this.#redo(decodeFrame(await this.#readAll(repairName)) as Repair)
+    const found = await files.list(dir)
+    if (found.includes(labelName)) await this.#readVersioned(labelName)
+    if (found.includes(repairName)) {
+      await this.#redo(decodeFrame(await this.#readVersioned(repairName)) as Repair)
     }
     const names = await files.list(dir)
     const leftovers = names.filter((name) => name.endsWith(stagedSuffix) || name.endsWith('.tmp'))
@@ -165,6 +167,13 @@ export class Folder implements Copy {
     await this.#label(label)
     if (open !== undefined) await this.#write(open, await this.#readAll(open), 0)
     this.known = await this.#look(label)
+  }
+
+  /** @throws SETTEE_FORMAT_NEWER. */
+  async #readVersioned(name: string): Promise<Buffer> {
+    const bytes = await this.#readAll(name)
+    refuseNewerMarker(this.#pathOf(name), bytes)
+    return bytes
   }
 
   async #readLabel(): Promise<Label> {

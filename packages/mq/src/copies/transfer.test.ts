@@ -90,3 +90,15 @@ it('a peer reaches no file but those of the log, and a repair that names one lea
     assert.equal(await describe(files), 'a x')
   }
 })
+
+for (const name of ['copy.json', 'repair']) {
+  it(`the file "${name}" of a newer release is refused, and the folder stays as it is`, async () => {
+    const files = await createDisk('old', 1, ['ab'])
+    await flush(await files.create(`/mq/${name}`), Buffer.from('#settee-v2\n'), 0)
+    await files.create('/mq/later.staged')
+    const read = () => files.names.map((one) => [one, files.content(one).slice()])
+    const before = read()
+    await assert.rejects(open(files).ask('look', {}), { code: 'SETTEE_FORMAT_NEWER' })
+    assert.deepEqual(read(), before)
+  })
+}

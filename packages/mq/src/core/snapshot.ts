@@ -1,6 +1,15 @@
 /** The state as bytes. Messages and full pages are not in it: they stay where they are in the log. */
 import { taskPhases } from '@settee/kit'
-import { bytes, list, oneOf, struct, text, uint, type ValueOf } from '@settee/kit/fields'
+import {
+  bytes,
+  formatVersion,
+  list,
+  oneOf,
+  struct,
+  text,
+  uint,
+  type ValueOf,
+} from '@settee/kit/fields'
 import type { ByteReader, ByteWriter } from '@settee/wire'
 import { bytesOf, copyToView, entryBytes, nowhere, readEntry, writeEntry } from './entry.ts'
 import { place, policy, workFields } from './records.ts'
@@ -62,7 +71,7 @@ const topic = struct({
 })
 
 const snapshot = struct({
-  format: oneOf(['first']),
+  format: formatVersion('the snapshot of the queue', 1),
   counts: struct({ lastId: uint, steadyMs: uint, firstSegment: uint, segmentTimes: list(uint) }),
   topics: list(topic),
   subscriptions: list(subscription),
@@ -76,7 +85,7 @@ const noEntries = new Uint8Array(0)
 
 export function encodeSnapshot(writer: ByteWriter, state: QueueState): void {
   snapshot.write(writer, {
-    format: 'first',
+    format: 1,
     counts: state,
     topics: Array.from(state.topics.values(), saveTopic),
     subscriptions: Array.from(state.subscriptions.values(), saveSubscription),

@@ -3,7 +3,7 @@
  * it is durable. So a message and its first lease share one flush, and whatever a crash takes back,
  * nobody has seen.
  */
-import type { RecordPlace, RetainingJournal } from '@settee/journal'
+import { refuseUnreadable, type RecordPlace, type RetainingJournal } from '@settee/journal'
 import { isSetteeError, Queue, sizeRange, type Clock } from '@settee/kit'
 import { ByteReader, ByteWriter } from '@settee/wire'
 import { applyRecord } from '../core/apply.ts'
@@ -94,10 +94,14 @@ export class Store {
   async open(): Promise<void> {
     await this.journal.open({
       onSnapshot: (index, bytes) => {
-        restoreSnapshot(new ByteReader(bytes), this.state)
+        try {
+          restoreSnapshot(new ByteReader(bytes), this.state)
+        } catch (cause) {
+          refuseUnreadable(`the snapshot at ${index} of the queue`, bytes, cause)
+        }
         this.#snapshot = { index, appendedBytes: 0, sizeBytes: bytes.length }
       },
-      onRecord: (_index, bytes) => this.#apply(decodeRecord(new ByteReader(bytes)), bytes.length),
+      onRecord: (index, bytes) => this.#apply(decodeStored(index, bytes), bytes.length),
       onDurable: (index) => this.#onDurable(index),
       onFailed: (error) => this.#fail(error),
     })
@@ -341,4 +345,13 @@ export function stopping(): Error {
 
 function notKept({ name }: Topic, offset: number): Error {
   return mqError('SETTEE_MQ_NOT_FOUND', `${name} has no message at ${offset}, or not any more`)
+}
+
+/** @throws SETTEE_JOURNAL_FORMAT. */
+function decodeStored(index: number, bytes: Uint8Array): LogRecord {
+  try {
+    return decodeRecord(new ByteReader(bytes))
+  } catch (cause) {
+    return refuseUnreadable(`record ${index} of the queue`, bytes, cause)
+  }
 }

@@ -1,5 +1,6 @@
 /** What of alerts outlives the process: three tables, and commands that put or delete a row. */
 import { JsonCommands } from '@settee/boot'
+import { refuseUnknownKind } from '@settee/kit'
 import type { KeptAlert } from '../core/alerts.ts'
 import type { Quiet, Rule } from './api.ts'
 import { defaultRules } from './default-rules.ts'
@@ -37,6 +38,7 @@ export class AlertMachine extends JsonCommands<AlertCommand> {
   }
 
   apply({ table, key, row }: AlertCommand): void {
+    refuseUnknownKind('a record of the alerts', table, this.tables)
     const rows: Map<string, unknown> = this.tables[table]
     if (row === undefined) rows.delete(key)
     else rows.set(key, row)

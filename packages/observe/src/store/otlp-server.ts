@@ -10,7 +10,7 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { gunzipSync } from 'node:zlib'
 import { checkHost, checkToken, readHost } from '@settee/boot/access'
-import { messageOf, SetteeError, type Secret } from '@settee/kit'
+import { messageOf, refuseUnknownKind, SetteeError, type Secret } from '@settee/kit'
 import { listen, encodeMessage } from '@settee/wire'
 import { observeError } from '../errors.ts'
 import type { LatestMetrics } from './latest-metrics.ts'
@@ -153,6 +153,7 @@ export class OtlpServer {
           this.#takeOnce(kind, bytes, sink)
         }
       })
+      for (const { kind } of bodies) refuseUnknownKind('a body in recent.otlp', kind, decoders)
     } catch (error) {
       const message = `the last traces before the end of the process are lost: ${messageOf(error)}`
       this.#options.onWarning(observeError('SETTEE_OBSERVE_BUSY', message))

@@ -6,6 +6,7 @@
  */
 import { closeSync, openSync, readFileSync, renameSync, rmSync, writevSync } from 'node:fs'
 import { join } from 'node:path'
+import { refuseNewerMarker } from '@settee/kit'
 
 export interface RecentBody {
   /** What the server makes of it. */
@@ -31,6 +32,8 @@ export class RecentBodies {
   #file: number | undefined
   #sizeBytes = 0
   #startMs = 0
+  /** The files of a newer release are neither replaced nor removed. */
+  #isNewer = false
 
   constructor({ dir, maxWaitMs, maxBytes = 2 ** 26 }: RecentBodiesOptions) {
     this.#path = join(dir, 'recent.otlp')
@@ -39,10 +42,11 @@ export class RecentBodies {
     this.#maxBytes = maxBytes
   }
 
-  /** What the process before has left. To be called before anything is added. */
+  /** What the process before has left. To be called before anything is added. Throws SETTEE_FORMAT_NEWER. */
   *read(): Generator<RecentBody> {
     for (const path of [this.#olderPath, this.#path]) {
       const bytes = readIfThere(path)
+      this.#refuseNewer(path, bytes)
       let at = 0
       while (at + headSize <= bytes.length) {
         const end = at + headSize + bytes.readUInt32LE(at + 1)
@@ -56,6 +60,7 @@ export class RecentBodies {
 
   /** Throws when the disk refuses it. */
   add(kind: number, bytes: Buffer, nowMs: number): void {
+    if (this.#isNewer) return
     const isFull = this.#sizeBytes >= this.#maxBytes || nowMs - this.#startMs >= this.#maxWaitMs
     if (this.#file === undefined || isFull) this.#turn(nowMs)
     const head = Buffer.alloc(headSize)
@@ -67,8 +72,18 @@ export class RecentBodies {
 
   /** Forgets all, because it is kept elsewhere by now. */
   clear(): void {
+    if (this.#isNewer) return
     this.#close()
     for (const path of [this.#olderPath, this.#path]) rmSync(path, { force: true })
+  }
+
+  #refuseNewer(path: string, bytes: Buffer): void {
+    try {
+      refuseNewerMarker(path, bytes)
+    } catch (error) {
+      this.#isNewer = true
+      throw error
+    }
   }
 
   #turn(nowMs: number): void {

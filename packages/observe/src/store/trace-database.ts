@@ -12,6 +12,7 @@ import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { DatabaseSync, type StatementSync } from 'node:sqlite'
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib'
+import { refuseNewerVersion } from '@settee/kit'
 import type { TraceLog, TraceSpan } from '../api.ts'
 import { addCounts, type FlowCounts } from './flows.ts'
 import type { Figures } from './figures.ts'
@@ -64,14 +65,12 @@ export class TraceDatabase {
   constructor(dir: string | undefined) {
     if (dir !== undefined) mkdirSync(dir, { recursive: true })
     this.#db = new DatabaseSync(dir === undefined ? ':memory:' : join(dir, 'traces.db'))
+    const version = Number(this.#db.prepare('PRAGMA user_version').get()!['user_version'])
+    if (version > schemaVersion) this.#db.close()
+    refuseNewerVersion('traces.db', version, schemaVersion)
     // Without a flush for each transaction: a power cut costs the last seconds, never the file.
     this.#db.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL;')
-    const { user_version: version } = this.#db.prepare('PRAGMA user_version').get()!
     if (version === 0) this.#db.exec(schema)
-    else if (version !== schemaVersion) {
-      this.#db.close()
-      throw new Error(`its format ${Number(version)} is that of another version of Settee`)
-    }
     this.#statements = prepareAll(this.#db)
     this.#spanCount = Number(this.#statements.sums.get()!['span_count'])
   }

@@ -1,9 +1,11 @@
 /** One stretch at a desk that the test answers: what the simulation meets rarely, or not at all. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
+import { writeValue } from '@settee/bolt'
 import { createManualClock, createSeededRandom, silentTracer } from '@settee/kit'
 import type { Attempt, Checkpoint, Letter } from '@settee/scheduler/durable'
 import { sagaError } from '../errors.ts'
+import { unpackOutline } from '../job.ts'
 import { stateMachine } from '../seata/index.ts'
 import { defineSaga, sagaEvent, type Saga } from './define.ts'
 import { Drive } from './drive.ts'
@@ -12,7 +14,7 @@ const hourMs = 3_600_000
 const hanging = { kind: 'pivot', run: () => new Promise(() => {}) } as const
 
 /** Its start has been on its way for an hour. */
-function driveOf({ graph }: Saga, uses?: unknown) {
+function driveOf({ graph }: Saga, uses?: unknown, entries: readonly string[] = []) {
   const clock = createManualClock()
   const desk = {
     saved: [] as Checkpoint[],
@@ -24,7 +26,7 @@ function driveOf({ graph }: Saga, uses?: unknown) {
       return { at: hourMs + clock.monotonic(), signals: this.letters.slice(checkpoint.seen) }
     },
   }
-  const start = { key: 'one', token: 1, memory: { at: 0, entries: [], signals: [] } }
+  const start = { key: 'one', token: 1, memory: { at: 0, entries, signals: [] } }
   const attempt = { start, startMs: clock.monotonic(), say() {} } as unknown as Attempt
   const ports = { clock, random: createSeededRandom(1), tracer: silentTracer }
   const drive = new Drive(
@@ -147,4 +149,17 @@ it('a signal that cannot be read keeps no other out', async () => {
   )
   desk.letters.push({ at: 0, text: '{' }, { at: 0, text: '{"event":"paid","value":7}' })
   assert.match((await ended).entries.join(), /"index":1.*"money":7/)
+})
+
+it('a saga with an entry of a newer release runs no step, and waits with the reason', async () => {
+  const saga = defineSaga('it').step('a', { kind: 'query', run: () => assert.fail('it runs') })
+  for (const [entry, reason] of [
+    ['#settee-v2 more', /format version 2/],
+    [writeValue({ is: 'later', at: 0 }), /the kind \\"later/],
+  ] as const) {
+    const { entries, trouble, wakeAt } = await driveOf(saga, undefined, [entry]).ended
+    assert.deepEqual([entries, wakeAt], [[], 10_000])
+    assert.match(trouble!, reason)
+  }
+  assert.throws(() => unpackOutline('#settee-v2 more'), { code: 'SETTEE_FORMAT_NEWER' })
 })

@@ -28,9 +28,10 @@ import {
 import type { Attempt, Checkpoint, DurableDesk, Letter } from '@settee/scheduler/durable'
 import { decide, shapeOf } from '../core/engine.ts'
 import type { Ending, Graph, Outcome, Variables } from '../core/graph.ts'
-import { Ledger, undoMark, type Entry, type Signal } from '../core/ledger.ts'
+import { Ledger, undoMark, type Signal } from '../core/ledger.ts'
 import type { Call, Trouble } from '../core/pass.ts'
 import { sagaError } from '../errors.ts'
+import { readEntries } from './read-entries.ts'
 import type { Step } from './step.ts'
 
 export interface Stage extends Pick<House, 'clock' | 'random' | 'tracer'> {
@@ -52,6 +53,8 @@ export class Drive {
   readonly #attempt: Attempt
   readonly #input: unknown
   readonly #ledger: Ledger
+  /** Set when a newer release has written the entries: the saga then waits for a process of that release. */
+  readonly #newerFormat: string | undefined
   readonly #signals: Signal[] = []
   readonly #running = new Set<string>()
   /** The calls that are under way. */
@@ -69,7 +72,13 @@ export class Drive {
     this.#stage = stage
     this.#attempt = attempt
     this.#input = input
-    this.#ledger = new Ledger(entries.map((text) => readValue(text) as Entry))
+    try {
+      this.#ledger = new Ledger(readEntries(entries))
+    } catch (error) {
+      if (!isSetteeError(error, 'SETTEE_FORMAT_NEWER')) throw error
+      this.#ledger = new Ledger()
+      this.#newerFormat = error.message
+    }
     this.#savedCount = entries.length
     this.#savedLength = lengthOfEntries(entries)
     this.#heardAt = at
@@ -92,6 +101,9 @@ export class Drive {
   }
 
   #misfit(): Checkpoint | undefined {
+    if (this.#newerFormat !== undefined) {
+      return this.#checkpoint(this.#now + misfitPauseMs, { key: '', sentence: this.#newerFormat })
+    }
     const { graph } = this.#stage
     const [first] = this.#ledger.entries
     if (first?.is !== 'start' || first.shape === shapeOf(graph)) return undefined

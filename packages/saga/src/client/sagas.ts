@@ -1,15 +1,15 @@
 /** Starts sagas, signals them, and waits for them: from any application. */
 import { randomUUID } from 'node:crypto'
-import { readValue, writeValue } from '@settee/bolt'
+import { writeValue } from '@settee/bolt'
 import type { House } from '@settee/boot'
 import { checkOptionNames, currentContext, isSetteeError, Queue, sleep } from '@settee/kit'
 import { jobs, type EnqueueOptions } from '@settee/scheduler'
 import { linkOf } from '@settee/scheduler/durable'
 import type { Graph, Variables } from '../core/graph.ts'
-import type { Entry } from '../core/ledger.ts'
 import { badOption, sagaError } from '../errors.ts'
 import { jobNameOf } from '../job.ts'
 import type { Saga, SagaEvent } from './define.ts'
+import { readEntries } from './read-entries.ts'
 
 /** See {@link sagas}. Its functions can be handed on alone, and throw what `enqueue` of a job does. */
 export interface Sagas {
@@ -134,7 +134,7 @@ class Watcher {
 }
 
 function resultOf(graph: Graph, id: string, texts: readonly string[]): Variables {
-  const entries = texts.map((text) => readValue(text) as Entry)
+  const entries = readEntries(texts)
   const { verdict = 'cancelled', why = 'a person has given it up' } =
     entries.findLast((one) => one.is === 'finish') ?? {}
   if (verdict !== 'succeeded') {

@@ -1,6 +1,16 @@
 /** The whole state as bytes: format, counters, calendars, jobs, firings, history, recent calls. */
 import { taskPhases } from '@settee/kit'
-import { bytes, flag, list, oneOf, struct, text, uint, type Field } from '@settee/kit/fields'
+import {
+  bytes,
+  flag,
+  formatVersion,
+  list,
+  oneOf,
+  struct,
+  text,
+  uint,
+  type Field,
+} from '@settee/kit/fields'
 import type { ByteReader, ByteWriter } from '@settee/wire'
 import { letters } from '../protocol/durable.ts'
 import { specFields } from './commands.ts'
@@ -8,7 +18,7 @@ import { makeFiring, makeRun, open } from './firings.ts'
 import { index, type Memory } from './memory.ts'
 import { causes, endings, firingPhases, stops, type Firing, type Job, type State } from './state.ts'
 
-const format = oneOf(['first'])
+const format = formatVersion('the snapshot of the scheduler', 1)
 const counters = struct({
   lastJobId: uint,
   lastFiringId: uint,
@@ -44,7 +54,7 @@ const memory = struct<Memory>({
 })
 
 export function writeSnapshot(writer: ByteWriter, state: State): void {
-  format.write(writer, 'first')
+  format.write(writer, 1)
   counters.write(writer, state)
   bodyOf(state).write(writer, {
     lastToken: state.leases.lastToken,

@@ -6,6 +6,7 @@
  */
 import { createHash } from 'node:crypto'
 import { open, type FileHandle } from 'node:fs/promises'
+import { refuseNewerVersion, refuseUnknownKind } from '@settee/kit'
 import { serverError } from '../errors.ts'
 import { version } from '../version.ts'
 
@@ -24,6 +25,13 @@ type Head =
   | { readonly kind: 'records'; readonly name: string }
   /** Zeros fill the body up to its size. */
   | { readonly kind: 'queue'; readonly name: string; readonly sizeBytes: number }
+
+const entryKinds: Record<Head['kind'], true> = {
+  about: true,
+  snapshot: true,
+  records: true,
+  queue: true,
+}
 
 export type Entry = readonly [head: Head, body: Uint8Array]
 
@@ -65,9 +73,13 @@ export async function checkBackup(path: string): Promise<Summary> {
 
 export async function checkFile(file: FileHandle): Promise<Summary> {
   const { size } = await file.stat()
-  const line = (await read(file, 0, firstLine.length)).toString()
+  const line = (await read(file, 0, 2 * firstLine.length)).toString()
   if (!line.startsWith(family)) throw unreadable('is no backup of Settee')
-  if (line !== firstLine) throw unreadable('was made by a newer release; use that one')
+  const format = Number.parseInt(line.slice(family.length), 10)
+  refuseNewerVersion('the backup', format, 1, (message, options) =>
+    serverError('SETTEE_BACKUP_UNREADABLE', message, options),
+  )
+  if (!line.startsWith(firstLine)) throw damaged()
   const [hash, end] = [createHash('sha256'), Math.max(size - checksumBytes, 0)]
   for (let at = 0; at < end; at += pieceBytes) {
     hash.update(await read(file, at, Math.min(pieceBytes, end - at)))
@@ -92,6 +104,7 @@ export async function* readEntries(file: FileHandle): AsyncGenerator<Entry, unde
     if (at > end) throw damaged()
     const bytes = await read(file, start, at - start)
     const head = JSON.parse(bytes.toString('utf8', 0, headBytes)) as Head
+    refuseUnknownKind('an entry of the backup', head.kind, entryKinds)
     // A checksum is no signature, and names become paths.
     if (head.kind !== 'about' && !/^\w[\w.-]*$/.test(head.name)) throw damaged()
     yield [head, bytes.subarray(headBytes)]

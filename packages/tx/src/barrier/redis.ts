@@ -5,6 +5,7 @@
  * Redis has no rollback. A script that fails after it has written must be neither repeated nor taken
  * for done, so its record becomes `torn`, and stays so until a person has looked.
  */
+import { refuseNewerMarker } from '@settee/kit'
 import { badOption, txError } from '../errors.ts'
 import { moves, type State, type Store } from './rule.ts'
 import { idOf, plainNameOf } from './table.ts'
@@ -91,6 +92,7 @@ export function redisStore(given: object): Store<RedisScript> | undefined {
       const move = JSON.stringify({ ...moves[phase], id, name: plainNameOf(key) })
       const found = await evaluate(passScript(script), [...keys, hash], [...args, move])
       if (/^(?:none|done|confirmed|cancelled|barred)$/.test(found)) return found as State
+      refuseNewerMarker(`the field ${id} of the hash ${hash}`, found)
       throw txError(
         'SETTEE_TX_BARRIER_TORN',
         `the record of ${key} is ${found}: a script has failed after it had written. Take its ` +

@@ -10,7 +10,7 @@
  * parameters, which each of them spells differently.
  */
 import { hash, randomUUID } from 'node:crypto'
-import { causesOf, messageOf } from '@settee/kit'
+import { causesOf, messageOf, refuseNewerMarker } from '@settee/kit'
 import { badOption } from '../errors.ts'
 import { moves, type Phase, type State } from './rule.ts'
 
@@ -126,6 +126,7 @@ export function barrierRow(sql: Statements, key: string, phase: Phase): Row {
       if (row === undefined && first === 'none') return first
       const [holder = '', name] = row ?? []
       const state = states.find((one) => name === nameIn(one))
+      if (state === undefined) refuseNewerMarker('a row of settee_barrier', name ?? '')
       // What cannot be read must not pass for another attempt: the work would be left out.
       if (state === undefined || !/^[\da-f-]{36}$/.test(holder)) throw unreadable('settee_barrier')
       if (holder === attempt) return state === to ? from : 'none'

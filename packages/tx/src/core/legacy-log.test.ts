@@ -22,13 +22,17 @@ function comparable(snapshot: string): unknown[] {
     if (added.has(key)) return undefined
     return value?.kind === 'branchRefused' ? { ...value, reason: '' } : value
   }
-  return snapshot.trim().split('\n').map((line) => JSON.parse(line, reviver) as unknown)
+  return snapshot
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line, reviver) as unknown)
 }
 
 test('every transaction, outcome, lock and the last id are as the old release had them', async (t) => {
   const dir = mkdtempSync(join(tmpdir(), 'settee-legacy-'))
   t.after(() => rmSync(dir, { recursive: true }))
-  for (const [name, base64] of Object.entries(files)) writeFileSync(join(dir, name), base64, 'base64')
+  for (const [name, base64] of Object.entries(files))
+    writeFileSync(join(dir, name), base64, 'base64')
   const machine = createCoordinatorMachine()
   const small = { segmentBytes: 2 ** 14, maxRecordBytes: 2000 }
   const journal = createFileJournal({ dir, ...small, onWarning() {} })
@@ -41,9 +45,14 @@ test('every transaction, outcome, lock and the last id are as the old release ha
   const wouldBeVetoed = all.filter(
     ({ ending, branches }) =>
       ending?.by === 'commit' &&
-      branches.some((one) => one.type !== BranchType.AT && one.status === BranchStatus.PhaseOne_Failed),
+      branches.some(
+        (one) => one.type !== BranchType.AT && one.status === BranchStatus.PhaseOne_Failed,
+      ),
   )
-  assert.ok(wouldBeVetoed.length > 0, 'the fixture has commits that the rules of today would refuse')
+  assert.ok(
+    wouldBeVetoed.length > 0,
+    'the fixture has commits that the rules of today would refuse',
+  )
   assert.ok(machine.state.countOf(GlobalStatus.RollbackFailed) > 0)
   assert.ok(machine.state.locks.size > 0)
 })

@@ -12,7 +12,7 @@
  * Locks are stored with their branches and put back into the table from there. Version 3, of release
  * 0157875, has no `finishedCount`, and its branches have neither `marks` nor `xa`.
  */
-import { messageOf } from '@settee/kit'
+import { messageOf, refuseNewerVersion } from '@settee/kit'
 import { txError } from '../errors.ts'
 import { BranchType } from '../protocol/status.ts'
 import { noMarks, readBranch, type BranchMarks } from './application-data.ts'
@@ -105,8 +105,14 @@ export function restoreSnapshot(state: CoordinatorState, bytes: Uint8Array): voi
 function decodeSnapshot(bytes: Uint8Array): Snapshot {
   const lines = readLines(bytes)
   const head = lines.next().value as HeadLine | null | undefined
+  refuseNewerVersion(
+    'the snapshot of the transaction coordinator',
+    head?.version ?? 0,
+    version,
+    (message, options) => txError('SETTEE_TX_BAD_RECORD', message, options),
+  )
   if (head?.version !== version && head?.version !== oldestVersion) {
-    throw badSnapshot(`has version ${head?.version}, and this release reads version ${version}`)
+    throw badSnapshot(`has version ${head?.version}, which no release has written`)
   }
   const ends: EndRecord[] = []
   for (let i = head.endCount; i > 0; i--) ends.push(nextLine<EndRecord>(lines))

@@ -1,0 +1,71 @@
+/**
+ * How every reader of stored data refuses what a newer release has written (docs/stored-formats.md).
+ *
+ * A format either has a version field, or it has none and is then version 1. A later version of the
+ * second kind must begin with the marker `#settee-v` and its number. No valid value of version 1
+ * begins like that, so today's writers add nothing and earlier releases can read what they write.
+ */
+import { defineErrors, type SetteeError, type SetteeErrorOptions } from '../errors.ts'
+
+const formatError = defineErrors({
+  SETTEE_FORMAT_NEWER: {
+    retryable: false,
+    summary: 'A newer release has written stored data in a format that this one does not read.',
+  },
+})
+
+/** Makes the error of a reader whose callers expect a code of its own package. */
+export type FormatErrorFactory = (message: string, options: SetteeErrorOptions) => SetteeError
+
+const newerError: FormatErrorFactory = (message, options) =>
+  formatError('SETTEE_FORMAT_NEWER', message, options)
+const remedy = 'run the newer release, or restore a backup from before the upgrade'
+const marker = /^#settee-v(\d+)/
+/** Enough for the marker with any version. */
+const markerBytes = 24
+
+/**
+ * @param what names the file, table or record.
+ * @param readVersion the newest version that the caller reads.
+ * @throws SETTEE_FORMAT_NEWER, or the error of `createError`, when `version` is newer.
+ */
+export function refuseNewerVersion(
+  what: string,
+  version: number,
+  readVersion: number,
+  createError: FormatErrorFactory = newerError,
+): void {
+  if (!(version > readVersion)) return
+  throw createError(
+    `${what} was written by a newer release of Settee: it has format version ${version}, and ` +
+      `this release reads up to version ${readVersion}; ${remedy}`,
+    { details: { version, readVersion } },
+  )
+}
+
+/**
+ * For a format without a version field.
+ * @throws as {@link refuseNewerVersion} does when `stored` begins with the marker of a later version.
+ */
+export function refuseNewerMarker(
+  what: string,
+  stored: string | Uint8Array,
+  createError: FormatErrorFactory = newerError,
+): void {
+  const start =
+    typeof stored === 'string' ? stored : String.fromCodePoint(...stored.subarray(0, markerBytes))
+  refuseNewerVersion(what, Number(marker.exec(start)?.[1] ?? 1), 1, createError)
+}
+
+/**
+ * A later release may add kinds of records without a new version. None of them may be skipped.
+ * @throws SETTEE_FORMAT_NEWER unless `kind` is a key of `knownKinds`.
+ */
+export function refuseUnknownKind(what: string, kind: unknown, knownKinds: object): void {
+  if (Object.hasOwn(knownKinds, String(kind))) return
+  throw newerError(
+    `${what} was written by a newer release of Settee: it has the kind ${JSON.stringify(kind)}, ` +
+      `which this release does not know; ${remedy}`,
+    { details: { kind } },
+  )
+}

@@ -1,0 +1,95 @@
+/** The control plane refuses what a newer release has written into any stream, and keeps it. */
+import assert from 'node:assert/strict'
+import { mkdtempDisposableSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { exitCodeOf } from '@settee/boot'
+import { createFileJournal, createFileJournalGroup, unpack, type Journal } from '@settee/journal'
+import type { SetteeError } from '@settee/kit'
+import { createControlPlane } from './control-plane.ts'
+
+const streams = ['tx', 'job', 'mq', 'config', 'login', 'alerts', 'sharding', 'changes', 'xxl']
+const places = ['record', 'snapshot'] as const
+const small = { segmentBytes: 2 ** 18, maxRecordBytes: 2 ** 16 }
+const marked = Buffer.from('#settee-v2 and what a later release puts behind it')
+const bothVersions =
+  /it has format version 2, and this release reads up to version 1; run the newer/
+
+type Place = (typeof places)[number]
+
+async function write(journal: Journal, place: Place, bytes: Uint8Array): Promise<void> {
+  const { promise, resolve, reject } = Promise.withResolvers()
+  await journal.open({ onSnapshot() {}, onRecord() {}, onDurable: resolve, onFailed: reject })
+  journal.append(bytes)
+  await promise
+  if (place === 'snapshot') await journal.saveSnapshot(1, bytes)
+  await journal.close()
+}
+
+/** @returns the message of the refusal. */
+async function refusalOf(dataDir: string): Promise<string> {
+  const ports = ['http', 'tx', 'registry', 'observe'].map((name) => `--${name}.port=0`)
+  const error = await createControlPlane({ dataDir })
+    .start({ argv: ports })
+    .then(
+      (app) => app.stop().then(() => assert.fail('it has started')),
+      (cause: SetteeError) => cause,
+    )
+  assert.equal(exitCodeOf(error), 3, error.message)
+  return `${error.code} ${error.message}`
+}
+
+async function refusalOfStream(stream: string, place: Place, bytes: Uint8Array): Promise<string> {
+  using dir = mkdtempDisposableSync(join(tmpdir(), 'settee-newer-'))
+  const options = { dir: join(dir.path, 'journal'), ...small }
+  const before = createFileJournalGroup(options)
+  await before.start()
+  await write(before.journal(stream), place, bytes)
+  await before.stop()
+  const refusal = await refusalOf(dir.path)
+  const after = createFileJournalGroup(options)
+  await after.start()
+  const { snapshot, packs } = (await after.cut().finally(() => after.stop())).of(stream)
+  const kept = [snapshot, ...packs.flatMap((pack) => [...unpack(pack)])]
+  assert.deepEqual(Buffer.concat(kept), bytes, 'the stream is unchanged')
+  return refusal
+}
+
+for (const place of places) {
+  for (const stream of streams) {
+    test(`a ${place} of version 2 in the stream "${stream}"`, async () => {
+      const refusal = await refusalOfStream(stream, place, marked)
+      assert.match(refusal, new RegExp(`^SETTEE_JOURNAL_FORMAT in the stream "${stream}" of `))
+      assert.match(refusal, bothVersions)
+    })
+  }
+
+  test(`a ${place} of version 2 in the log of the queue`, async () => {
+    using dir = mkdtempDisposableSync(join(tmpdir(), 'settee-newer-'))
+    await write(createFileJournal({ dir: join(dir.path, 'mq'), ...small }), place, marked)
+    const refusal = await refusalOf(dir.path)
+    assert.match(refusal, /^SETTEE_JOURNAL_FORMAT .* of the queue/)
+    assert.match(refusal, bothVersions)
+  })
+}
+
+for (const [stream, record] of [
+  ['config', { kind: 'later', key: { namespace: 'a', group: 'b', dataId: 'c' } }],
+  ['login', { kind: 'later', name: 'ada' }],
+  ['alerts', { table: 'later', key: 'a' }],
+] as const) {
+  test(`a record of an unknown kind in the stream "${stream}"`, async () => {
+    const refusal = await refusalOfStream(stream, 'record', Buffer.from(JSON.stringify(record)))
+    assert.match(refusal, /^SETTEE_JOURNAL_FORMAT .* the kind "later", which this release does not/)
+  })
+}
+
+test('the version byte of the snapshot of the scheduler', async () => {
+  assert.match(await refusalOfStream('job', 'snapshot', Buffer.of(1)), bothVersions)
+})
+
+test('a stream that this release does not know', async () => {
+  const refusal = await refusalOfStream('later', 'record', marked)
+  assert.match(refusal, /^SETTEE_BOOT_FORGOTTEN_STATE .* state of later, .* newer release/)
+})
