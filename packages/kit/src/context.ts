@@ -13,7 +13,7 @@ import type { Span } from './tracer.ts'
  * Key of the object that stands for the request in the process that serves it: contexts that are
  * derived from that of the request have the same one. A symbol, so that it is in no log.
  */
-export const servedRequest: unique symbol = Symbol('servedRequest')
+export const servedRequest: unique symbol = Symbol.for('settee.servedRequest')
 
 /** Width of the column that holds xids in Seata's tables and in undo logs, in characters. */
 export const maxXidLength = 128
@@ -35,7 +35,14 @@ export interface RequestContext extends DeprecatedContextFields {
   readonly baggage?: Readonly<Record<string, string>>
 }
 
-const storage = new AsyncLocalStorage<RequestContext>()
+/**
+ * The store belongs to the process, not to this module. An installation can hold several copies of
+ * this module, such as the single package beside `@settee/at`. With a store each, a statement would
+ * run outside the transaction that the other copy has begun, and nobody would be told.
+ */
+const storageKey: unique symbol = Symbol.for('settee.requestContext')
+const holder = globalThis as { [storageKey]?: AsyncLocalStorage<RequestContext> }
+const storage = (holder[storageKey] ??= new AsyncLocalStorage())
 const empty: RequestContext = Object.freeze({})
 
 /** The context of the running request; an empty one outside of any. */

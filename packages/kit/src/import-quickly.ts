@@ -8,7 +8,7 @@
  *
  * It imports nothing of kit, which would be loaded the slow way.
  */
-import { registerHooks, type ResolveFnOutput, type ResolveHookSync } from 'node:module'
+import module, { type ResolveFnOutput, type ResolveHookSync } from 'node:module'
 
 /**
  * Runs `load`, which imports from `parentUrl`: `importQuickly(import.meta.url, () => import('./cli.ts'))`.
@@ -19,7 +19,7 @@ export async function importQuickly<Loaded>(
   parentUrl: string,
   load: () => Promise<Loaded>,
 ): Promise<Loaded> {
-  const hooks = registerHooks({ resolve: createResolver(parentUrl) })
+  const hooks = module.registerHooks({ resolve: createResolver(parentUrl) })
   try {
     return await load()
   } finally {

@@ -1,3 +1,5 @@
+import './node-version.ts'
+
 export { assert, AssertionError, unreachable } from './assert.ts'
 export { backoffMs, backoffOption, type BackoffOptions } from './backoff.ts'
 export { headerText, type TraceHeaders } from './baggage-headers.ts'

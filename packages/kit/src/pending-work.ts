@@ -6,7 +6,7 @@
 import { currentContext, type RequestContext } from './context.ts'
 
 /** A field, so that a copy of the context with a business key or a span has it too. */
-const pendingWork: unique symbol = Symbol('pendingWork')
+const pendingWork: unique symbol = Symbol.for('settee.pendingWork')
 type WatchedContext = RequestContext & { [pendingWork]?: PendingWork }
 
 /** `work`, which must have ended when the function does that runs in `context`. */

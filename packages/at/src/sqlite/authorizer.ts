@@ -3,7 +3,9 @@
  * every table, column, pragma and schema change, inside triggers and cascades too. So there is no
  * second parser that could disagree with the one that runs the statement.
  */
-import { constants } from 'node:sqlite'
+import { sqlite } from './node-sqlite.ts'
+
+const { constants } = sqlite
 
 export type Effect =
   | 'read'

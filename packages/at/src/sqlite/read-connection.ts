@@ -2,7 +2,8 @@
  * A second, read-only connection to a database file in WAL mode: reads outside of transactions see
  * what is committed and wait for no writer.
  */
-import { DatabaseSync } from 'node:sqlite'
+import type { DatabaseSync } from 'node:sqlite'
+import { sqlite } from './node-sqlite.ts'
 import {
   type CompiledStatement,
   createStatement,
@@ -21,7 +22,7 @@ export function openReadConnection(writer: DatabaseSync): ReadConnection | undef
   const location = writer.location()
   const journalMode = writer.prepare('PRAGMA main.journal_mode').get()!['journal_mode']
   if (location === null || journalMode !== 'wal') return undefined
-  const database = new DatabaseSync(location, { readOnly: true, timeout: 100 })
+  const database = new sqlite.DatabaseSync(location, { readOnly: true, timeout: 100 })
   // Lives as long as the writer's statement, which is compiled anew after changes of the schema.
   const compiled = new WeakMap<CompiledStatement, CompiledStatement | 'unportable'>()
   const temporary = writer.prepare('SELECT 1 FROM temp.sqlite_schema')

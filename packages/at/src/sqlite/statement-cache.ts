@@ -4,7 +4,8 @@
  * A statement is compiled under the authorizer (see authorizer.ts), once for use inside and once
  * for use outside of global transactions, because the two are compiled differently.
  */
-import { type DatabaseSync, type SQLInputValue, type StatementSync, constants } from 'node:sqlite'
+import type { DatabaseSync, SQLInputValue, StatementSync } from 'node:sqlite'
+import { sqlite } from './node-sqlite.ts'
 import { txError } from '@settee/tx/resource'
 import { type Analysis, StatementAnalyzer } from './authorizer.ts'
 import { findPlaceholders, hasStatement, type Placeholders } from './placeholders.ts'
@@ -43,7 +44,7 @@ export function createStatementCache(database: DatabaseSync, limit: number): Sta
   let analyzer: StatementAnalyzer | undefined
   database.setAuthorizer(
     (action, first, second, schema) =>
-      analyzer?.authorize(action, first, second, schema) ?? constants.SQLITE_OK,
+      analyzer?.authorize(action, first, second, schema) ?? sqlite.constants.SQLITE_OK,
   )
 
   function compileAnew(text: string, isTracked: boolean): CompiledStatement {

@@ -11,22 +11,14 @@
  * | BZIP2, LZ4, SEVENZ | | no | refused |
  *
  * ```
- * ZIP, as written   PK\3\4 20 0 8 0 0x21 crc32(4) packed(4) plain(4) 3 0 "zip" <data>
+ * ZIP, as written   PK\3\4 20 0 8 0 0x21 zlib.crc32(4) packed(4) plain(4) 3 0 "zip" <data>
  *      as read, too  PK\3\4 20 8 8 time date 0(4) 0(4) 0(4) 3 0 "zip" <data>
- *                    PK\7\8 crc32(4) packed(4) plain(4)      numbers little-endian, else of 2 bytes
+ *                    PK\7\8 zlib.crc32(4) packed(4) plain(4)      numbers little-endian, else of 2 bytes
  * ```
  * The original cuts its archives off in front of the directory at their end, and reads none.
  */
 import { promisify } from 'node:util'
-import {
-  crc32,
-  deflateRaw,
-  gunzip,
-  inflate,
-  inflateRaw,
-  zstdDecompress,
-  type InflateRaw,
-} from 'node:zlib'
+import zlib, { deflateRaw, gunzip, inflate, inflateRaw, type InflateRaw } from 'node:zlib'
 import { isSetteeError, messageOf } from '@settee/kit'
 import { txError } from '@settee/tx/resource'
 import { readUndoContext, undoContext, unreadable, zippedUndoContext } from './undo-context.ts'
@@ -102,7 +94,7 @@ const decompressors: Readonly<Record<string, Decompress | undefined>> = {
   ZIP: unzip,
   GZIP: limited(promisify(gunzip)),
   DEFLATER: limited(promisify(inflate)),
-  ZSTD: limited(promisify(zstdDecompress)),
+  ZSTD: limited(promisify(zlib.zstdDecompress)),
 }
 
 // ------------------------------------------------------------------------------------------ ZIP
@@ -126,7 +118,7 @@ async function zip(plain: Buffer): Promise<Buffer> {
   header.writeUInt16LE(version, 4)
   header.writeUInt16LE(deflated, 8)
   header.writeUInt16LE(firstDate, 12)
-  header.writeUInt32LE(crc32(plain), 14)
+  header.writeUInt32LE(zlib.crc32(plain), 14)
   header.writeUInt32LE(packed.length, 18)
   header.writeUInt32LE(plain.length, 22)
   header.writeUInt16LE(entryName.length, 26)
@@ -152,7 +144,7 @@ async function unzip(archive: Uint8Array, maxBytes: number): Promise<Uint8Array>
     checksumAt = descriptor + 4
   }
   const [checksum, , plainLength] = [0, 4, 8].map((at) => bytes.readUInt32LE(checksumAt + at))
-  if (plain.length !== plainLength || crc32(plain) !== checksum) {
+  if (plain.length !== plainLength || zlib.crc32(plain) !== checksum) {
     throw damaged('ZIP: its checksum is wrong')
   }
   return plain

@@ -18,7 +18,7 @@ export type BarrierKey =
     }
 
 /** Under this a key may have an {@link Overseer}. */
-export const oversee: unique symbol = Symbol('oversee')
+export const oversee: unique symbol = Symbol.for('settee.barrier.oversee')
 
 /** Stands around each passage with its key, and says where the record is. */
 export type Overseer = (

@@ -22,7 +22,7 @@ export interface BarrierDatabase<Connection> {
   rowsOf(connection: Connection, sql: string): unknown
 }
 
-export const shortcut: unique symbol = Symbol('shortcut')
+export const shortcut: unique symbol = Symbol.for('settee.barrier.shortcut')
 
 /** What a driver can do beyond that. */
 export interface KnownDatabase<Connection> extends BarrierDatabase<Connection> {

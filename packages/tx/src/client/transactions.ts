@@ -2,7 +2,7 @@
 import type { House } from '@settee/boot'
 import { createTx, type Tx, type TxOptions } from './tx.ts'
 
-const sharedKey = Symbol('transactions')
+const sharedKey = Symbol.for('settee.transactions')
 
 /**
  * Global transactions for what runs in an application; all of it shares one client.

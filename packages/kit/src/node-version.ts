@@ -1,0 +1,19 @@
+/**
+ * Importing this module stops a Node that is too old, with one sentence that names the version
+ * needed. Entry points import it first.
+ *
+ * Node links all modules before it runs any, so a named import of something that Node 20 lacks
+ * would fail earlier, with a message that names no version. Code that an entry point loads takes
+ * such things from a default import or from `process.getBuiltinModule`.
+ */
+
+/** The first version with `DatabaseSync.setAuthorizer`; the same as "engines" in the manifests. */
+const [oldestMajor, oldestMinor] = [24, 10]
+
+const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
+if (major < oldestMajor || (major === oldestMajor && minor < oldestMinor)) {
+  const message = `Settee needs Node ${oldestMajor}.${oldestMinor} or later, but this is Node ${process.versions.node}.`
+  const error = new Error(message)
+  error.stack = `Error: ${message}`
+  throw Object.defineProperty(error, 'code', { value: 'SETTEE_NODE_TOO_OLD' })
+}
