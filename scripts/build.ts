@@ -4,19 +4,17 @@
  * its manifest: it references what the package depends on, and leaves out what is not published.
  */
 import { spawnSync } from 'node:child_process'
-import { globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { join, sep } from 'node:path'
-import { workspacesOf, type Workspace } from './tidy/repository.ts'
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { buildDemo } from './pack/demo.ts'
+import { listFiles, lockBuild } from './pack/folders.ts'
+import { readPackages } from './pack/packages.ts'
+import type { Workspace } from './tidy/repository.ts'
 import { rootDirectory, toolCommand } from './tool.ts'
 
 const projectsDirectory = join(rootDirectory, 'node_modules', '.cache', 'settee-build')
 
-// Git is not asked: an image is built without it.
-const manifests = globSync('packages/*/package.json', { cwd: rootDirectory })
-const packages = workspacesOf({
-  files: manifests.map((path) => path.replaceAll(sep, '/')).toSorted(),
-  read: (path) => readFileSync(join(rootDirectory, path), 'utf8'),
-})
+const packages = readPackages()
 const projects = new Map(
   packages.map(({ directory, manifest }) => [
     manifest.name,
@@ -24,13 +22,34 @@ const projects = new Map(
   ]),
 )
 
-mkdirSync(projectsDirectory, { recursive: true })
-for (const workspace of packages) {
-  writeFileSync(projects.get(workspace.manifest.name)!, JSON.stringify(projectOf(workspace)))
+process.exitCode = build()
+
+function build(): number {
+  using _lock = lockBuild()
+  mkdirSync(projectsDirectory, { recursive: true })
+  for (const workspace of packages) {
+    removeStaleOutput(workspace)
+    const path = projects.get(workspace.manifest.name)!
+    const project = JSON.stringify(projectOf(workspace))
+    // The compiler would take a newer file for a change.
+    if (!existsSync(path) || readFileSync(path, 'utf8') !== project) writeFileSync(path, project)
+  }
+  const [command, ...first] = toolCommand('tsc', 'typescript')
+  const args = [...first, '-b', ...projects.values(), ...process.argv.slice(2)]
+  const { status } = spawnSync(command, args, { cwd: rootDirectory, stdio: 'inherit' })
+  if (status === 0) buildDemo()
+  return status ?? 1
 }
-const [command, ...first] = toolCommand('tsc', 'typescript')
-const args = [...first, '-b', ...projects.values(), ...process.argv.slice(2)]
-process.exitCode = spawnSync(command, args, { cwd: rootDirectory, stdio: 'inherit' }).status ?? 1
+
+/** The compiler leaves behind what it made of a source that has since been deleted. */
+function removeStaleOutput({ directory }: Workspace): void {
+  const home = join(rootDirectory, directory)
+  for (const path of listFiles(join(home, 'dist'))) {
+    const stem = /^(?!site\/|demo\/)(.+?)\.(d\.ts|js)(\.map)?$/.exec(path)?.[1]
+    if (stem === undefined || existsSync(join(home, 'src', `${stem}.ts`))) continue
+    rmSync(join(home, 'dist', path))
+  }
+}
 
 function projectOf({ directory, manifest }: Workspace): object {
   const home = join(rootDirectory, directory)

@@ -7,6 +7,7 @@ import './answer-help.ts'
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { checkEntries } from './pack/entries.ts'
 import { checkLinks, checkMachinePaths, checkTranslations } from './tidy/document-rules.ts'
 import {
   checkDependencies,
@@ -66,6 +67,7 @@ const steps: readonly Step[] = [
   tidy('dependencies', 'package.json lists exactly what the code imports', checkDependencies),
   tidy('relative imports', 'relative imports stay within a package', checkRelativeImports),
   tidy('exports', 'every entry needs its source file and its built names', checkExports),
+  tidy('entries', 'run `npm run entries`, then `npm install`', checkEntries),
   tidy('readmes', 'every package has a README.md', checkReadmes),
   tidy('file names', 'kebab-case, and a word that says what is inside', checkFileNames),
   tidy('identifiers', 'use a word that says what the thing does', checkIdentifiers),

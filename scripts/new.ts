@@ -4,6 +4,7 @@
  *     packages/NAME                           from new-package/greeter, which runs where it stands
  *     packages/server/src/control-plane.ts    a word in the list, and its import
  *     packages/server/package.json, lock      a dependency
+ *     packages/settee                         its entry points as settee/NAME, by `npm run entries`
  */
 import './answer-help.ts'
 import { execFileSync } from 'node:child_process'
@@ -40,6 +41,7 @@ if (refusal === undefined) {
   joinControlPlane()
   makePackage()
   execFileSync(...toolArguments('oxfmt', directory, listFile, serverFile))
+  await import('./write-entries.ts')
   install()
   console.log(`${directory} is made and stands in ${listFile}. Next:
 
@@ -77,6 +79,9 @@ function takenWords(): ReadonlySet<string> {
   return new Set([
     ...createControlPlane().modules.map((module) => module.name),
     ...Object.keys({ ...processSettings, ...systemApi.methods }),
+    ...Object.keys(readManifest('packages/settee/package.json').exports!).map((key) =>
+      key.slice(2),
+    ),
     ...(code.match(/\b[a-z]\w*/g) ?? []),
   ])
 }

@@ -17,7 +17,7 @@ import { once } from 'node:events'
 import { existsSync, readFileSync } from 'node:fs'
 import { chown, mkdtemp, open, readFile, rename, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
-import { delimiter, join } from 'node:path'
+import { delimiter, extname, join } from 'node:path'
 import { defineErrors, messageOf, sleep, type ErrorFactory } from '@settee/kit'
 import { freePort, host } from './free-port.ts'
 import { findIdentity } from './identity.ts'
@@ -313,7 +313,7 @@ async function makeFolder(kind: ServerKind): Promise<string> {
 
 /** See keeper.ts. */
 function startKeeper(folder: string, signal: NodeJS.Signals): ChildProcess {
-  const script = join(import.meta.dirname, 'keeper.ts')
+  const script = join(import.meta.dirname, `keeper${extname(import.meta.url)}`)
   const args = ['--disable-warning=ExperimentalWarning', script, folder, signal]
   return spawn(process.execPath, args, {
     env: environment(folder),

@@ -96,10 +96,16 @@ function findCircles(manifests: readonly Manifest[]): Problem[] {
  */
 export function checkDependencies(repository: Repository): Problem[] {
   const root = JSON.parse(repository.read('package.json')!) as Manifest
+  const tools = JSON.parse(repository.read('tools/package.json') ?? '{}') as Manifest
+  // What the root lists besides is what the packages list, so it would excuse every omission.
+  const shared = { ...tools, devDependencies: root.devDependencies ?? {} }
   const workspaces = workspacesOf(repository)
   const versions = new Map(workspaces.map(({ manifest }) => [manifest.name, manifest.version]))
   return workspaces.flatMap((workspace) => [
-    ...missingDependencies(repository, workspace, [root, ...workspaces.map((one) => one.manifest)]),
+    ...missingDependencies(repository, workspace, [
+      shared,
+      ...workspaces.map((one) => one.manifest),
+    ]),
     ...unusedDependencies(repository, workspace),
     ...versionProblems(workspace, versions, root.version),
   ])

@@ -30,6 +30,7 @@ export interface Manifest {
   /** What npm publishes. */
   readonly files?: readonly string[]
   readonly exports?: Readonly<Record<string, Readonly<Record<string, string>>>>
+  readonly imports?: Readonly<Record<string, Readonly<Record<string, string>>>>
   readonly bin?: Readonly<Record<string, string>>
   readonly dependencies?: Readonly<Record<string, string>>
   readonly devDependencies?: Readonly<Record<string, string>>

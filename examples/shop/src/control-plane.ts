@@ -1,9 +1,8 @@
 /** The control plane of the shop: one process on its files, or several nodes on one PostgreSQL. */
-import { join } from 'node:path'
+import { extname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { freePort } from '@settee/databases/free-port'
-import { startPostgres } from '@settee/databases/postgres'
-import { startPostgresPair, type PostgresPair } from '@settee/databases/standby'
+import type { PostgresPair } from '@settee/databases/standby'
 import { messageOf } from '@settee/kit'
 import { token } from './call-api.ts'
 import { openNetwork, type Network } from './nodes/network.ts'
@@ -24,7 +23,9 @@ export interface ControlPlaneOptions {
   readonly signal?: AbortSignal
 }
 
-const settee = fileURLToPath(new URL('bin.ts', import.meta.resolve('settee')))
+const settee = fileURLToPath(
+  new URL(`bin${extname(import.meta.url)}`, import.meta.resolve('settee')),
+)
 const portStep = 10
 
 export class ControlPlane {
@@ -114,6 +115,9 @@ export class ControlPlane {
   }
 
   async #startJournal(): Promise<string> {
+    // Only here: an installed Settee has no PostgreSQL and no driver.
+    const { startPostgres } = await import('@settee/databases/postgres')
+    const { startPostgresPair } = await import('@settee/databases/standby')
     const { standby } = this.#options
     const host = this.network?.host
     const options = { args: ['--fsync=on'], alsoOn: host === undefined ? [] : [host] }

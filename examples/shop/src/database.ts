@@ -5,13 +5,14 @@
 import { at as atMysql } from '@settee/at/mysql'
 import { at as atPostgres } from '@settee/at/postgres'
 import { at as atSqlite } from '@settee/at/sqlite'
+import { createRequire } from 'node:module'
 import { DatabaseSync } from 'node:sqlite'
 import type { House } from '@settee/boot'
 import { transactions } from '@settee/tx'
 import { xa as xaMysql } from '@settee/xa/mysql'
 import { xa as xaPostgres } from '@settee/xa/postgres'
-import { createPool } from 'mysql2/promise'
-import { Pool } from 'pg'
+import type * as Mysql from 'mysql2/promise'
+import type * as Pg from 'pg'
 import { createMysqlDatabase } from './mysql-database.ts'
 import { shardOrders } from './shards.ts'
 
@@ -28,6 +29,9 @@ export interface Database extends Queries {
   /** A local transaction; run again as a whole when another global transaction holds a row. */
   transaction<Result>(run: (local: Queries) => Promise<Result>): Promise<Result>
 }
+
+/** Loads a driver only when its database is chosen: a run on SQLite needs none installed. */
+const require = createRequire(import.meta.url)
 
 /** Connections of one service. */
 const connectionLimit = 20
@@ -50,9 +54,11 @@ function connect(house: House): Database {
   if (url.startsWith('sqlite:')) return atSqlite(tx, new DatabaseSync(url.slice('sqlite:'.length)))
   const isXa = process.env['DATABASE_MODE'] === 'xa'
   if (url.startsWith('mysql:')) {
+    const { createPool } = require('mysql2/promise') as typeof Mysql
     const pool = createPool({ uri: url, connectionLimit })
     return createMysqlDatabase(isXa ? xaMysql(tx, pool) : atMysql(tx, pool))
   }
+  const { Pool } = require('pg') as typeof Pg
   const pools = url.split(' ').map((connectionString) => {
     const pool = new Pool({ connectionString, max: connectionLimit })
     // Without a listener the end of an idle connection would be the end of the process.

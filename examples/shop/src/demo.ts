@@ -1,6 +1,6 @@
 /**
- * `npm start`: purchases at a steady pace until Ctrl-C, while now and then a process is killed. The
- * console shows what becomes of them.
+ * Purchases at a steady pace until Ctrl-C. Unless the run is calm, a process is killed now and then.
+ * The console shows what becomes of them.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isSetteeError } from '@settee/kit'
@@ -19,8 +19,8 @@ const victims: readonly Victim[] = ['account', 'server', 'stock', 'order', 'ship
 /** Runs until `signal` aborts. */
 export async function runDemo(
   shop: Shop,
+  { isCalm, signal }: { readonly isCalm: boolean; readonly signal: AbortSignal },
   progress: ProgressLine,
-  signal: AbortSignal,
 ): Promise<void> {
   const seed = Date.now() % 1_000_000
   const faults = new Faults(shop.controlPlane, progress, signal)
@@ -66,7 +66,7 @@ export async function runDemo(
     }
   }
 
-  await Promise.all([...Array.from({ length: buyerCount }, buyer), killer()])
+  await Promise.all([...Array.from({ length: buyerCount }, buyer), isCalm || killer()])
   progress.end()
 }
 

@@ -6,7 +6,7 @@ import { formatTable } from 'settee/table'
 import { auditSettlement, auditWhenQuiet, type Audit, type SettlementAudit } from './audit.ts'
 import { serviceNames } from './databases.ts'
 import { Buying, wrongPrice, type BuyingOptions } from './buying.ts'
-import { harmAlone, harmNodes, type NodeHarmOptions } from './harm.ts'
+import { harmAlone, harmNodes, type Harm, type NodeHarmOptions } from './harm.ts'
 import { Faults } from './nodes/faults.ts'
 import { auditDeliveries, auditPayments, waitOutDeliveries } from './outside-audit.ts'
 import { refused, Sale, type Check, type Verdict } from './sale.ts'
@@ -16,7 +16,10 @@ import { checkTakeover, settleAll } from './takeover.ts'
 import type { ProgressLine } from './terminal.ts'
 import { auditTraces, type TraceAudit } from './trace-audit.ts'
 
-export interface OnceOptions extends BuyingOptions, NodeHarmOptions {}
+export interface OnceOptions extends BuyingOptions, NodeHarmOptions {
+  /** Whether no process is killed. */
+  readonly isCalm: boolean
+}
 
 const doubtLimitMs = 120_000
 
@@ -33,8 +36,10 @@ export async function runOnce(
   const nodes = controlPlane.nodes.length
   const faults = nodes > 1 ? new Faults(controlPlane, progress, options.signal) : undefined
   await faults?.whenWhole()
+  const harmShop = (): Promise<Harm> =>
+    faults ? harmNodes(buying, faults, options) : harmAlone(buying)
   const { harm, ...changed } = await buying.during(
-    faults ? harmNodes(buying, faults, options) : harmAlone(buying),
+    options.isCalm ? Promise.resolve({ checks: [], counts: {} }) : harmShop(),
     faults?.gaps,
   )
   progress.update('rolling out a wrong rule')

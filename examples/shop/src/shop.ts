@@ -4,7 +4,7 @@
  */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { extname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { createApp, type RunningApp } from '@settee/boot'
 import { isSetteeError, longestTimerMs, type Tracer } from '@settee/kit'
@@ -210,7 +210,9 @@ class RunningShop implements Shop {
     const service = await startProcess({
       name: `${instance} service`,
       onTrouble: this.#options.onProgress,
-      script: fileURLToPath(new URL(`services/${name}.ts`, import.meta.url)),
+      script: fileURLToPath(
+        new URL(`services/${name}${extname(import.meta.url)}`, import.meta.url),
+      ),
       env: {
         ...this.controlPlane.env,
         // All callers are on this machine, even where the registry is not.

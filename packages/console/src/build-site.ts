@@ -1,7 +1,7 @@
 /**
  * Builds the site of the console into `dist/site`, in about two seconds; at once when it is there
- * already. npm runs it after an installation (`prepare` of the repository) and before it packs this
- * package (`prepack`), so that whoever starts the control plane finds the console.
+ * already. npm runs it after an installation and, with `--required`, before it packs a package
+ * (scripts/lifecycle.js), so that whoever starts the control plane finds the console.
  */
 import { createHash } from 'node:crypto'
 import { globSync, readFileSync } from 'node:fs'
@@ -117,7 +117,7 @@ async function loadBundler(): Promise<typeof Vite | undefined> {
   try {
     return await import('vite')
   } catch (error) {
-    if (process.env['npm_lifecycle_event'] === 'prepack') throw error
+    if (process.argv.includes('--required')) throw error
     process.stderr.write(`The web console is not built: ${messageOf(error)}\n`)
     return undefined
   }

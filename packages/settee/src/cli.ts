@@ -10,7 +10,7 @@ import { runBackup } from './commands/backup.ts'
 import { callApi, listCalls } from './commands/call-api.ts'
 import { runDatabaseCheck } from './commands/check-database.ts'
 import { runControlPlane } from './commands/control-plane.ts'
-import { initProject } from './commands/init.ts'
+import { runDemo } from './commands/demo.ts'
 import { cliError } from './errors.ts'
 import { helpText } from './help.ts'
 import { fail, print } from './terminal.ts'
@@ -20,7 +20,8 @@ type Command = (argv: readonly string[]) => Promise<void>
 const commands: Readonly<Record<string, Command>> = {
   dev: (argv) => runControlPlane('dev', argv),
   server: (argv) => runControlPlane('server', argv),
-  init: initProject,
+  demo: runDemo,
+  init: async (argv) => (await import('./commands/init.ts')).initProject(argv),
   apply: applyFolder,
   backup: (argv) => runBackup('backup', argv),
   restore: (argv) => runBackup('restore', argv),
@@ -29,7 +30,7 @@ const commands: Readonly<Record<string, Command>> = {
   schema: async () =>
     print(JSON.stringify(configJsonSchema(createControlPlane().settings), undefined, 2)),
   help: async (argv) =>
-    argv[0] === 'dbproxy' ? runCli([...argv, '--help']) : print(helpText(argv)),
+    withOwnHelp.has(argv[0] ?? '') ? runCli([...argv, '--help']) : print(helpText(argv)),
   version: async () => print(version),
 }
 
@@ -40,6 +41,9 @@ const aliases: Readonly<Record<string, string>> = {
   '-v': 'version',
 }
 
+/** Commands whose help is loaded with them. */
+const withOwnHelp: ReadonlySet<string> = new Set(['dbproxy', 'demo'])
+
 const longestEchoChars = 40
 
 /** Sets the exit code of the process, as {@link exitCodeOf} has it. */
@@ -48,8 +52,7 @@ export async function runCli(argv: readonly string[]): Promise<void> {
   try {
     const name = Object.hasOwn(aliases, given) ? aliases[given]! : given
     const command = Object.hasOwn(commands, name) ? commands[name] : undefined
-    // That one has a help of its own, which is loaded with it.
-    const wantsHelp = name !== 'dbproxy' && (rest.includes('--help') || rest.includes('-h'))
+    const wantsHelp = !withOwnHelp.has(name) && (rest.includes('--help') || rest.includes('-h'))
     if (wantsHelp) print(helpText(argv))
     else if (command !== undefined) await command(rest)
     else if (name === 'tx' && rest[0] === 'check') await runDatabaseCheck(rest.slice(1))

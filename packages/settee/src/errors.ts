@@ -23,7 +23,7 @@ export const cliErrors = {
   },
   SETTEE_CLI_PACK_FAILED: {
     retryable: false,
-    summary: 'The packages of a checkout could not be built and packed for a new project.',
+    summary: 'Settee could not be built and packed for a new project.',
   },
 } as const
 

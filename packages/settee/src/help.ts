@@ -21,6 +21,7 @@ export function helpText(argv: readonly string[] = []): string {
 Usage: settee COMMAND [OPTIONS]
 
 Run:
+  demo         run an example shop and watch it in the console; --once audits it
   dev          run the control plane for your own services;
                state is kept in .settee
   server       run the control plane for keeps; needs --data DIR

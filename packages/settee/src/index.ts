@@ -1,4 +1,6 @@
 /** The meta-package: what most applications need, under one name. */
+import '@settee/kit/node-version'
+
 export {
   contextHeaders,
   createFetch,

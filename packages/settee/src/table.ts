@@ -1,4 +1,5 @@
 /** Text tables for the terminal. */
+import '@settee/kit/node-version'
 
 const wide =
   /[\u1100-\u115f\u2e80-\u303e\u3041-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60]/u

@@ -1,4 +1,5 @@
 /** Tests of applications: the whole of Settee in one process, in memory, with time in your hand. */
+import '@settee/kit/node-version'
 import { createApp, type App, type RunningApp } from '@settee/boot'
 import { createManualClock, type Contract, type ManualClock, type Methods } from '@settee/kit'
 import { client, type ClientOf } from '@settee/rpc'

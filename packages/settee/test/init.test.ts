@@ -12,7 +12,6 @@ import { anyPorts, runSettee, start, startSettee, type Ended } from './process.t
 interface Manifest {
   readonly name: string
   readonly devDependencies: Readonly<Record<string, string>>
-  readonly optionalDependencies: Readonly<Record<string, string>>
 }
 
 let parent: string
@@ -55,11 +54,10 @@ test('init writes a project and says the next two commands', async () => {
   assert.match(await readFile(join(project, 'README.md'), 'utf8'), /^# my-shop\n/)
 })
 
-test('its tools and its Node have the versions of this repository', async () => {
+test('its tools have the versions of this repository', async () => {
   const manifest = await readManifest(project)
   const own = await readManifest(join(import.meta.dirname, '..', '..', '..'))
   assert.equal(manifest.name, 'my-shop')
-  assert.deepEqual(manifest.optionalDependencies, own.optionalDependencies)
   for (const [name, version] of Object.entries(manifest.devDependencies)) {
     assert.equal(version, own.devDependencies[name], name)
   }
@@ -77,8 +75,10 @@ test('npm install takes our packages from its tarballs', async () => {
 
 test('the packages hold what they need and no tests', async () => {
   const modules = join(project, 'node_modules')
-  const files = await readdir(join(modules, '@settee'), { recursive: true })
-  const strays = files.filter((file) => /\.test\.|\/test-|tsbuildinfo|building-/.test(file))
+  const files = await readdir(join(modules, 'settee', 'bundle'), { recursive: true })
+  const strays = files.filter((file) =>
+    /\/dist\/.*(\.test\.|\/test-|tsbuildinfo|building-)/.test(file),
+  )
   assert.deepEqual(strays, [])
   assert.ok(files.includes(join('console', 'dist', 'site', 'index.html')))
 })

@@ -87,6 +87,27 @@ test('npm run new makes one folder, and elsewhere adds it to the list and its ma
       "import { mailer } from '@settee/mailer/module'",
       '  mailer,',
     ],
+    'packages/settee/package.json': [
+      ...['api', 'module'].flatMap((entry) => [
+        `    "./mailer/${entry}": {`,
+        `      "@settee/source": "./src/entries/mailer/${entry}.ts",`,
+        `      "types": "./dist/entries/mailer/${entry}.d.ts",`,
+        `      "default": "./dist/entries/mailer/${entry}.js"`,
+      ]),
+      '    "@settee/mailer": "0.2.0",',
+    ],
+    ...Object.fromEntries(
+      ['api', 'module'].map((entry) => [
+        `packages/settee/src/entries/mailer/${entry}.ts`,
+        [
+          '// Written by `npm run entries`.',
+          "import '@settee/kit/node-version'",
+          '',
+          `export * from '@settee/mailer/${entry}'`,
+          '',
+        ],
+      ]),
+    ),
   })
   assert.ok(locked.length > 0 && locked.every((line) => line.includes('mailer')), locked.join('\n'))
 })

@@ -1,31 +1,22 @@
 /**
  * `settee init FOLDER`: writes a working project with two services; the folder's name is its own.
  *
- * The project depends on the packages of the same version as this command. Out of a checkout these
- * are not in any registry yet, so they are built, packed and laid into the project itself; it then
- * runs anywhere, from the very files that would be published.
+ * Settee is in no registry, so the project gets a tarball of the Settee that runs this command, in
+ * its folder `vendor`. It can then be moved and installed anywhere.
  */
 import { readdirSync, rmSync } from 'node:fs'
 import { cp, mkdir, readdir, readFile, rename, writeFile } from 'node:fs/promises'
-import { basename, join, resolve, sep } from 'node:path'
+import { basename, join, resolve } from 'node:path'
 import { messageOf, parseConfig } from '@settee/kit'
-import { version } from '@settee/server'
 import { cliError } from '../errors.ts'
 import { onInterrupt, print } from '../terminal.ts'
-import { packCheckout } from './pack-checkout.ts'
+import { packSettee } from './pack-settee.ts'
+import { addNodeIfNeeded, useTarballs, type ProjectManifest } from './project-manifest.ts'
 
-const packageDir = join(import.meta.dirname, '..', '..')
-const templateDir = join(packageDir, 'templates', 'two-services')
-const isInstalled = packageDir.split(sep).includes('node_modules')
+const templateDir = join(import.meta.dirname, '..', '..', 'templates', 'two-services')
 
 /** Files that npm would leave out of the package under their own names. */
 const hiddenFiles: readonly string[] = ['gitignore', 'npmrc']
-
-interface ProjectManifest {
-  name: string
-  dependencies: Record<string, string>
-  overrides?: Record<string, string>
-}
 
 export async function initProject(argv: readonly string[]): Promise<void> {
   const { positional } = parseConfig({}, { argv })
@@ -99,31 +90,14 @@ async function writeProject(folder: string, name: string): Promise<void> {
   } catch (error) {
     throw unusable(folder, error)
   }
-  const tarballs = isInstalled ? undefined : await packCheckout(join(folder, 'vendor'), print)
+  const tarballs = await packSettee(join(folder, 'vendor'), print)
   const path = join(folder, 'package.json')
   const manifest = JSON.parse(await readFile(path, 'utf8')) as ProjectManifest
   manifest.name = name
-  setVersions(manifest, tarballs)
+  const forPnpm = useTarballs(manifest, tarballs)
+  if (forPnpm !== undefined) await writeFile(join(folder, 'pnpm-workspace.yaml'), forPnpm)
+  addNodeIfNeeded(manifest)
   await writeFile(path, `${JSON.stringify(manifest, undefined, 2)}\n`)
-}
-
-/** @param tarballs file name of each package in `vendor`; undefined takes all from the registry. */
-function setVersions(
-  manifest: ProjectManifest,
-  tarballs: ReadonlyMap<string, string> | undefined,
-): void {
-  for (const [name, wanted] of Object.entries(manifest.dependencies)) {
-    if (wanted === 'SETTEE_VERSION') manifest.dependencies[name] = version
-  }
-  if (tarballs === undefined) return
-  const overrides: Record<string, string> = {}
-  for (const [name, file] of tarballs) {
-    const isDirect = Object.hasOwn(manifest.dependencies, name)
-    if (isDirect) manifest.dependencies[name] = `file:vendor/${file}`
-    // What the packages want of each other comes out of vendor as well.
-    overrides[name] = isDirect ? `$${name}` : `file:vendor/${file}`
-  }
-  manifest.overrides = overrides
 }
 
 /** At once, because a process that was interrupted ends with it. */

@@ -2,7 +2,7 @@
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
-import { at, type SqlitePool } from '@settee/at/sqlite'
+import { at, type SqlitePool } from 'settee/at/sqlite'
 import { transactions, type House } from 'settee'
 
 const { DATA_DIR = 'data' } = process.env

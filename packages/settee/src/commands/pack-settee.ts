@@ -1,0 +1,123 @@
+/**
+ * Packs the Settee that runs this command for a new project, which cannot get it from a registry.
+ *
+ *     a checkout                    is built and packed as the single package
+ *     the single package            is packed again, from its installed files
+ *     settee beside @settee/NAME    are packed again, one tarball each
+ */
+import { spawn } from 'node:child_process'
+import { existsSync } from 'node:fs'
+import { cp, mkdir, readFile, realpath, rm, writeFile } from 'node:fs/promises'
+import { findPackageJSON } from 'node:module'
+import { basename, dirname, join } from 'node:path'
+import { version } from '@settee/server'
+import { cliError } from '../errors.ts'
+
+const packageDir = join(import.meta.dirname, '..', '..')
+/** The root of the checkout, or of the single package. */
+const rootDir = join(packageDir, '..', '..')
+
+/** The most of npm's output that is kept for the error, in UTF-16 units. */
+const outputLimitLength = 16_384
+
+interface Manifest {
+  readonly name: string
+  readonly dependencies?: Readonly<Record<string, string>>
+  readonly scripts?: unknown
+}
+
+/**
+ * @param vendorDir is made and filled with the tarballs.
+ * @returns their file names, by package.
+ * @throws SETTEE_CLI_PACK_FAILED.
+ */
+export async function packSettee(
+  vendorDir: string,
+  onProgress: (sentence: string) => void,
+): Promise<ReadonlyMap<string, string>> {
+  await mkdir(vendorDir)
+  if (existsSync(join(rootDir, 'scripts', 'lifecycle.js'))) {
+    onProgress('Building and packing this checkout for the new project.')
+    await npmPack(rootDir, [], vendorDir)
+    return tarballsOf(['settee'], vendorDir)
+  }
+  onProgress('Packing this installation of Settee for the new project.')
+  const isSingle = basename(dirname(packageDir)) === 'bundle'
+  const folders = await findInstalled(isSingle ? rootDir : packageDir, new Map())
+  const copies = join(vendorDir, 'copies')
+  for (const [name, folder] of folders) await copyPackage(folder, join(copies, name))
+  const specs = [...folders.keys()].map((name) => `./${name}`)
+  await npmPack(copies, specs, vendorDir)
+  await rm(copies, { recursive: true })
+  return tarballsOf([...folders.keys()], vendorDir)
+}
+
+/** Adds the package in `folder` and all of ours that it depends on: their folders, by name. */
+async function findInstalled(
+  folder: string,
+  found: Map<string, string>,
+): Promise<Map<string, string>> {
+  const { name, dependencies = {} } = await readManifest(folder)
+  found.set(name, folder)
+  for (const other of Object.keys(dependencies)) {
+    if (!other.startsWith('@settee/') || found.has(other)) continue
+    const manifest = findPackageJSON(other, join(folder, 'package.json'))!
+    await findInstalled(await realpath(dirname(manifest)), found)
+  }
+  return found
+}
+
+/** The copy has no scripts, because those build the package and work only in a checkout. */
+async function copyPackage(folder: string, target: string): Promise<void> {
+  const filter = (path: string): boolean => path !== join(folder, 'node_modules')
+  await cp(folder, target, { recursive: true, filter })
+  const { scripts: _, ...manifest } = await readManifest(folder)
+  await rm(join(target, 'package.json'))
+  await writeFile(join(target, 'package.json'), `${JSON.stringify(manifest, undefined, 2)}\n`)
+}
+
+async function readManifest(folder: string): Promise<Manifest> {
+  return JSON.parse(await readFile(join(folder, 'package.json'), 'utf8')) as Manifest
+}
+
+function tarballsOf(names: readonly string[], vendorDir: string): ReadonlyMap<string, string> {
+  return new Map(
+    names.map((name) => {
+      const file = `${name.replace('@', '').replace('/', '-')}-${version}.tgz`
+      if (existsSync(join(vendorDir, file))) return [name, file]
+      throw cliError('SETTEE_CLI_PACK_FAILED', `"npm pack" made no ${file}; use npm 9 or later`)
+    }),
+  )
+}
+
+function npmPack(cwd: string, specs: readonly string[], destination: string): Promise<void> {
+  const isWindows = process.platform === 'win32'
+  const child = spawn(isWindows ? 'npm.cmd' : 'npm', ['pack', ...specs], {
+    cwd,
+    env: {
+      ...process.env,
+      npm_config_pack_destination: destination,
+      npm_config_loglevel: 'error',
+      // Whatever the user has set for installations: without its scripts, a checkout is not built.
+      npm_config_ignore_scripts: 'false',
+    },
+    stdio: ['ignore', 'ignore', 'pipe'],
+    shell: isWindows,
+  })
+  let output = ''
+  child.stderr.setEncoding('utf8').on('data', (text: string) => {
+    output = (output + text).slice(-outputLimitLength)
+  })
+  return new Promise((resolve, reject) => {
+    const refuse = (said: string, cause?: unknown): void => {
+      const [firstLine] = said.trim().split('\n')
+      const message = `"npm pack" failed in ${cwd}: ${firstLine}`
+      reject(cliError('SETTEE_CLI_PACK_FAILED', message, { cause, details: { said } }))
+    }
+    child.once('error', (error) => refuse(error.message, error))
+    child.once('close', (code) => {
+      if (code === 0) resolve()
+      else refuse(output || `it ended with exit code ${code}`)
+    })
+  })
+}

@@ -1,0 +1,89 @@
+/** The tarballs of the single packages, for projects that depend on `@settee/NAME`. */
+import assert from 'node:assert/strict'
+import { cpSync, existsSync, readdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { before, test } from 'node:test'
+import {
+  createScratch,
+  importEach,
+  listEntries,
+  pack,
+  Project,
+  rollbackProgram,
+  root,
+  version,
+} from './test-project.ts'
+
+const scratch = createScratch()
+const packed = join(scratch, 'packed')
+const project = new Project(join(scratch, 'app'))
+
+before(async () => {
+  await pack(packed, '--workspace=packages')
+  await project.run(
+    'npm',
+    'install',
+    '--prefix=.',
+    ...readdirSync(packed).map((file) => join(packed, file)),
+  )
+})
+
+test('a package that cannot be built is not packed', async () => {
+  const clone = new Project(join(scratch, 'clone', 'packages', 'settee'))
+  for (const path of [
+    'scripts/lifecycle.js',
+    'packages/settee/bin',
+    'packages/settee/package.json',
+  ]) {
+    cpSync(join(root, path), join(scratch, 'clone', path), { recursive: true })
+  }
+  cpSync(join(root, 'package.json'), join(scratch, 'clone', 'package.json'))
+  const { code, stderr } = await clone.start('npm', 'pack').ended
+  assert.equal(code, 1)
+  assert.match(stderr, /cannot be built and packed yet: run "npm ci"/)
+})
+
+test('the packages hold their licence, the console and no tests', () => {
+  const files = readdirSync(join(project.folder, 'node_modules/@settee'), {
+    recursive: true,
+    encoding: 'utf8',
+  })
+  assert.deepEqual(
+    files.filter((file) => /\.test\.|\/test-|tsbuildinfo|building-/.test(file)),
+    [],
+  )
+  assert.ok(files.includes('console/dist/site/index.html'))
+  assert.ok(files.includes('kit/LICENSE'))
+})
+
+test('every entry point loads under both of its names', async () => {
+  const names = listEntries().filter((name) => name !== 'observe/opentelemetry')
+  project.write({ 'import-each.mjs': importEach })
+  const both = names.flatMap((name) => [`@settee/${name}`, `settee/${name}`])
+  assert.equal((await project.run('node', 'import-each.mjs', ...both)).stdout, '{}\n')
+})
+
+test('the project that init writes there can be installed with npm and with pnpm', async () => {
+  await project.run('npx', 'settee', 'init', '../shop')
+  cpSync(join(scratch, 'shop'), join(scratch, 'pnpm-shop'), { recursive: true })
+  const shop = new Project(join(scratch, 'shop'))
+  await shop.run('npm', 'install', '--omit=dev')
+  assert.match((await shop.run('npm', 'start', '--', '--once')).stdout, /databases agree/)
+  const other = new Project(join(scratch, 'pnpm-shop'))
+  await other.pnpm('install', '--prod')
+  assert.equal((await other.run('node_modules/.bin/settee', 'version')).stdout, `${version}\n`)
+})
+
+test('beside the single package, @settee/at sees its transactions', async () => {
+  await pack(join(scratch, 'single'))
+  const mixed = new Project(join(scratch, 'mixed'))
+  const scoped = readdirSync(packed).filter((file) => file !== `settee-${version}.tgz`)
+  const tarballs = [
+    join(scratch, 'single', `settee-${version}.tgz`),
+    ...scoped.map((file) => join(packed, file)),
+  ]
+  await mixed.run('npm', 'install', '--prefix=.', ...tarballs)
+  assert.ok(existsSync(join(mixed.folder, 'node_modules/settee/bundle/kit')))
+  mixed.write({ 'rollback.mjs': rollbackProgram('@settee/at/sqlite', '@settee/kit') })
+  assert.equal((await mixed.run('node', 'rollback.mjs')).stdout, '70 true\n100\n')
+})

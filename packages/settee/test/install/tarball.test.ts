@@ -1,0 +1,206 @@
+/** The tarball of `npm pack` in the root, installed in an empty folder. */
+import assert from 'node:assert/strict'
+import { fork } from 'node:child_process'
+import { once } from 'node:events'
+import { lstatSync, readdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { before, suite, test } from 'node:test'
+import { until } from '@settee/boot/testing'
+import { anyPorts } from '../process.ts'
+import {
+  assertDemoPasses,
+  createScratch,
+  importEach,
+  installNode,
+  listEntries,
+  pack,
+  Project,
+  readJson,
+  rollbackProgram,
+  root,
+  version,
+} from './test-project.ts'
+
+const scratch = createScratch()
+const tarball = join(scratch, 'packed', `settee-${version}.tgz`)
+const project = new Project(join(scratch, 'app'))
+const modules = join(project.folder, 'node_modules')
+const entries = ['', '/testing', '/seata', '/table', ...listEntries().map((name) => `/${name}`)]
+  .map((name) => `settee${name}`)
+  // That one is the bridge to an optional peer, which it imports.
+  .filter((name) => name !== 'settee/observe/opentelemetry')
+
+before(async () => {
+  await pack(join(scratch, 'packed'))
+  project.write({ 'import-each.mjs': importEach })
+  await project.run('npm', 'install', '--prefix=.', tarball)
+})
+
+test('the installation is under 60 MB, and has no Node, driver, tool or test', () => {
+  const files = readdirSync(modules, { recursive: true, encoding: 'utf8' })
+  const diskBytes = files.reduce(
+    (sum, file) => sum + lstatSync(join(modules, file)).blocks * 512,
+    0,
+  )
+  assert.ok(diskBytes < 60e6, `${diskBytes} bytes`)
+  const unwanted = /^(node-(bin|linux|win|darwin)|pg$|mysql2$|typescript$|ox|@settee)/
+  assert.deepEqual(
+    readdirSync(modules).filter((name) => unwanted.test(name)),
+    [],
+  )
+  assert.deepEqual(
+    files.filter((file) => /^settee\/bundle\/\w+\/dist\/.*(\.test\.|\/test-)/.test(file)),
+    [],
+  )
+  assert.ok(files.includes('settee/LICENSE'))
+})
+
+test('settee demo --once kills processes and passes its audit', async () => {
+  assert.deepEqual(await assertDemoPasses(project), ['account', 'server', 'shipping'])
+})
+
+test('settee demo serves the console until it is interrupted', async () => {
+  const demo = project.start('node', 'node_modules/.bin/settee', 'demo', ...anyPorts)
+  const url = /console: +(http:\S+)/.exec(await demo.waitFor(/Ctrl-C/))![1]!
+  try {
+    const script = /src="\.?(\/[^"]+\.js)"/.exec(await (await fetch(url)).text())![1]!
+    assert.match((await fetch(url + script)).headers.get('content-type')!, /javascript/)
+  } finally {
+    demo.child.kill('SIGINT')
+  }
+  assert.equal((await demo.ended).code, 0)
+  await assert.rejects(fetch(url))
+})
+
+test('a demo on a database whose driver is missing names the package', async () => {
+  const { code, stderr } = await project.start('npx', 'settee', 'demo', '--db=postgres').ended
+  assert.equal(code, 1)
+  assert.match(stderr, /npm install pg\b/)
+})
+
+test('every entry point loads from ESM and from CommonJS, as one copy', async () => {
+  assert.equal((await project.run('node', 'import-each.mjs', ...entries)).stdout, '{}\n')
+  project.write({
+    'require-each.cjs': `
+      for (const name of process.argv.slice(2)) require(name)
+      import('settee/kit').then((kit) => console.log(kit.currentContext === require('settee').currentContext))`,
+  })
+  assert.equal((await project.run('node', 'require-each.cjs', ...entries)).stdout, 'true\n')
+})
+
+test('AT mode rolls back through settee/at/sqlite', async () => {
+  project.write({ 'rollback.mjs': rollbackProgram('settee/at/sqlite', 'settee/kit') })
+  assert.equal((await project.run('node', 'rollback.mjs')).stdout, '70 true\n100\n')
+})
+
+test('every entry point has types, for ESM and CommonJS, without those of a driver', async () => {
+  const program = `${entries.map((name, index) => `export * as entry${index} from '${name}'`).join('\n')}
+    import { at } from 'settee/at/postgres'
+    // @ts-expect-error it takes a transaction client and a pool
+    at()`
+  const compilerOptions = {
+    module: 'NodeNext',
+    target: 'ESNext',
+    strict: true,
+    noEmit: true,
+    types: ['node'],
+    typeRoots: [join(root, 'node_modules/@types')],
+  }
+  project.write({
+    'typed/a.mts': program,
+    'typed/b.cts': program,
+    'typed/tsconfig.json': { compilerOptions },
+  })
+  await project.run('node', join(root, 'node_modules/typescript/bin/tsc'), '-p', 'typed')
+})
+
+test('pnpm installs it, and the project that its init writes', async () => {
+  const first = new Project(join(scratch, 'with-pnpm'))
+  first.write({ 'package.json': {} })
+  await first.pnpm('add', tarball)
+  await first.run('node_modules/.bin/settee', 'init', '../shop')
+  const shop = new Project(join(scratch, 'shop'))
+  const manifest = readJson(join(shop.folder, 'package.json')) as object
+  assert.ok(!('optionalDependencies' in manifest), 'a recent Node needs no second one')
+  await shop.pnpm('install', '--prod')
+  assert.match((await shop.run('npm', 'start', '--', '--once')).stdout, /databases agree/)
+})
+
+suite('on Node 20', () => {
+  let old: Project
+  let node: string
+  before(async () => {
+    node = await installNode(scratch, '20.20.2')
+    old = new Project(project.folder, node)
+  })
+
+  test('importing any entry point names the version that is needed', async () => {
+    const { stdout } = await old.run('node', 'import-each.mjs', ...entries)
+    const sentence = 'Settee needs Node 24.10 or later, but this is Node 20.20.2.'
+    assert.deepEqual(
+      JSON.parse(stdout),
+      Object.fromEntries(entries.map((name) => [name, sentence])),
+    )
+  })
+
+  test('without npm, the command says what to install', async () => {
+    const alone = new Project(project.folder, node)
+    alone.env['PATH'] = scratch
+    const { code, stderr } = await alone.start(node, 'node_modules/.bin/settee', 'version').ended
+    assert.equal(code, 1)
+    assert.match(
+      stderr,
+      /needs Node 24\.10 or later, but this is 20\.20\.2, and "npm install node-.* failed .*nodejs\.org\n$/,
+    )
+  })
+
+  test('the command fetches a Node once, says so, and passes its exit code on', async () => {
+    const first = await old.run('npx', 'settee', 'version')
+    assert.equal(first.stdout, `${version}\n`)
+    assert.match(first.stderr, /fetching Node 26\.\S+ through npm[^]*using Node 26\./)
+    const second = await old.start('npx', 'settee', 'no-such-command').ended
+    assert.equal(second.code, 2)
+    assert.doesNotMatch(second.stderr, /fetching/)
+  })
+
+  async function startDev() {
+    const child = fork(join(modules, '.bin/settee'), ['dev', '--data=', ...anyPorts], {
+      execPath: node,
+      execArgv: [],
+      env: old.env,
+      stdio: 'ignore',
+    })
+    const [{ doors }] = await once(child, 'message')
+    const { address } = doors.find(({ name }: { name: string }) => name === 'http')
+    assert.ok((await fetch(`${address}/health`)).ok)
+    return { child, address }
+  }
+
+  test('a server reports to its parent, and stops cleanly on SIGTERM', async () => {
+    const { child, address } = await startDev()
+    child.kill('SIGTERM')
+    assert.deepEqual(await once(child, 'exit'), [0, null])
+    await assert.rejects(fetch(address))
+  })
+
+  test('a server does not outlive the command when that is killed', async () => {
+    const dev = old.start('node', 'node_modules/.bin/settee', 'dev', '--data=', ...anyPorts)
+    const url = /console: +(http:\S+)/.exec(await dev.waitFor(/Ctrl-C/))![1]!
+    dev.child.kill('SIGKILL')
+    await until(() =>
+      fetch(url).then(
+        () => false,
+        () => true,
+      ),
+    )
+  })
+
+  test('init adds a Node to the project', async () => {
+    await old.run('npx', 'settee', 'init', '../old-shop')
+    const manifest = readJson(join(scratch, 'old-shop/package.json')) as {
+      optionalDependencies: object
+    }
+    const tools = readJson(join(root, 'tools/package.json')) as typeof manifest
+    assert.deepEqual(manifest.optionalDependencies, tools.optionalDependencies)
+  })
+})

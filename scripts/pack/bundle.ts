@@ -1,0 +1,63 @@
+/**
+ * Writes `bundle/`, the content of the single package that `npm pack` makes in the root. It is a
+ * copy of each built package, in which imports of `@settee/NAME` have become relative paths, so
+ * that every package manager installs it without asking a registry for a package of ours.
+ */
+import { readFileSync } from 'node:fs'
+import { join, posix } from 'node:path'
+import type { Workspace } from '../tidy/repository.ts'
+import { rootDirectory } from '../tool.ts'
+import { listFiles, lockBuild, relativeSpecifier, writeFolder } from './folders.ts'
+import { builtEntriesOf, readPackages } from './packages.ts'
+import { rewriteSpecifiers } from './specifiers.ts'
+
+/** Source maps point at sources, which the bundle does not have. */
+const leftOut = /\.map$|\.tsbuildinfo$/
+const compiled = /^dist\/(?!site\/).*\.(js|d\.ts)$/
+
+const packages = readPackages()
+const targets = new Map(
+  packages.flatMap((one) =>
+    builtEntriesOf(one).map(([specifier, path]) => [specifier, posix.join(folderOf(one), path)]),
+  ),
+)
+
+{
+  using _lock = lockBuild()
+  writeFolder(join(rootDirectory, 'bundle'), new Map(packages.flatMap(filesOf)))
+}
+
+function folderOf({ directory }: Workspace): string {
+  return posix.basename(directory)
+}
+
+function filesOf(workspace: Workspace): [path: string, content: string | Buffer][] {
+  const home = join(rootDirectory, workspace.directory)
+  const { version, files = [], imports = {} } = workspace.manifest
+  const paths = files
+    .filter((folder) => folder !== 'src' && !folder.startsWith('!'))
+    .flatMap((folder) => listFiles(join(home, folder)).map((file) => `${folder}/${file}`))
+    .filter((path) => !leftOut.test(path))
+  const builtImports = Object.entries(imports).map(([key, target]) => [key, target['default']])
+  const manifest = { version, type: 'module', imports: Object.fromEntries(builtImports) as object }
+  return [
+    [`${folderOf(workspace)}/package.json`, `${JSON.stringify(manifest, undefined, 2)}\n`],
+    ...paths.map((file): [string, string | Buffer] => {
+      const path = `${folderOf(workspace)}/${file}`
+      const bytes = readFileSync(join(home, file))
+      return [path, compiled.test(file) ? link(path, bytes.toString()) : bytes]
+    }),
+  ]
+}
+
+function link(path: string, text: string): string {
+  const code = text.replace(/^\/\/# sourceMappingURL=.*\n?/m, '')
+  return rewriteSpecifiers(path, code, (specifier) => {
+    // Declarations keep the extension of the sources, which older compilers do not resolve.
+    if (specifier.startsWith('.')) return specifier.replace(/\.ts$/, '.js')
+    if (!/^(@settee\/|settee(\/|$))/.test(specifier)) return specifier
+    const target = targets.get(specifier)
+    if (target === undefined) throw new Error(`${path} imports "${specifier}", which is not built`)
+    return relativeSpecifier(path, target)
+  })
+}

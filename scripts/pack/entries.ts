@@ -1,0 +1,109 @@
+/**
+ * What the manifests of the packages imply for the package `settee`:
+ *
+ * - `settee/NAME` re-exports each `@settee/NAME`, by a file in `packages/settee/src/entries`.
+ * - The root, which is packed as the single package, depends on all that the packages take from
+ *   outside. A database driver is an optional peer there.
+ *
+ * `npm run entries` writes this down, and `npm run check` compares it with what is written.
+ */
+import type { Manifest, Problem, Repository, Workspace } from '../tidy/repository.ts'
+import { builtEntriesOf, packagesOf } from './packages.ts'
+
+const entriesFolder = 'packages/settee/src/entries'
+const ownManifest = 'packages/settee/package.json'
+
+type Ranges = Record<string, string>
+
+/** The text of every file that is derived, by its path from the root. */
+export function deriveFiles(repository: Repository): Map<string, string> {
+  const packages = packagesOf(repository)
+  const scoped = packages.filter(({ manifest }) => manifest.name !== 'settee')
+  const names = scoped.flatMap(builtEntriesOf).map(([name]) => name.slice('@settee/'.length))
+  const read = (path: string): Manifest => JSON.parse(repository.read(path)!) as Manifest
+  return new Map([
+    ...names.map((name): [string, string] => [`${entriesFolder}/${name}.ts`, entryText(name)]),
+    [ownManifest, manifestText(withEntries(read(ownManifest), scoped, names))],
+    ['package.json', manifestText(withOutsideDependencies(read('package.json'), packages))],
+  ])
+}
+
+/** The derived files are as `npm run entries` would write them. */
+export function checkEntries(repository: Repository): Problem[] {
+  const derived = deriveFiles(repository)
+  const stale = [...derived].filter(([path, text]) => repository.read(path) !== text)
+  const extra = repository.files.filter((path) => isEntryFile(path) && !derived.has(path))
+  return [...stale.map(([path]) => path), ...extra].map((path) => `${path} is out of date`)
+}
+
+export function isEntryFile(path: string): boolean {
+  return path.startsWith(`${entriesFolder}/`)
+}
+
+function entryText(name: string): string {
+  return `// Written by \`npm run entries\`.
+import '@settee/kit/node-version'
+
+export * from '@settee/${name}'
+`
+}
+
+function manifestText(manifest: object): string {
+  return `${JSON.stringify(manifest, undefined, 2)}\n`
+}
+
+function withEntries(
+  own: Manifest,
+  scoped: readonly Workspace[],
+  names: readonly string[],
+): object {
+  const exported = Object.entries(own.exports ?? {}).filter(
+    ([, target]) => target['@settee/source']?.startsWith('./src/entries/') !== true,
+  )
+  for (const name of names.toSorted()) {
+    if (exported.some(([key]) => key === `./${name}`)) {
+      throw new Error(`"settee/${name}" exists already, so "@settee/${name}" needs another name`)
+    }
+    const built = `./dist/entries/${name}`
+    const source = `./src/entries/${name}.ts`
+    exported.push([
+      `./${name}`,
+      { '@settee/source': source, types: `${built}.d.ts`, default: `${built}.js` },
+    ])
+  }
+  const ours = scoped.map(({ manifest }): [string, string] => [manifest.name, manifest.version])
+  const dependencies = sorted({ ...own.dependencies, ...Object.fromEntries(ours) })
+  return { ...own, exports: Object.fromEntries(exported), dependencies }
+}
+
+function withOutsideDependencies(root: Manifest, packages: readonly Workspace[]): object {
+  const peers = collect(packages, 'peerDependencies')
+  const required = Object.entries(collect(packages, 'dependencies'))
+  return {
+    ...root,
+    dependencies: Object.fromEntries(required.filter(([name]) => !Object.hasOwn(peers, name))),
+    peerDependencies: peers,
+    peerDependenciesMeta: Object.fromEntries(
+      Object.keys(peers).map((name) => [name, { optional: true }]),
+    ),
+  }
+}
+
+function collect(
+  packages: readonly Workspace[],
+  kind: 'dependencies' | 'peerDependencies',
+): Ranges {
+  const own = new Set(packages.map(({ manifest }) => manifest.name))
+  const ranges: Ranges = {}
+  for (const { directory, manifest } of packages) {
+    for (const [name, range] of Object.entries(manifest[kind] ?? {})) {
+      if (own.has(name) || (ranges[name] ??= range) === range) continue
+      throw new Error(`${directory} wants ${name} ${range}, but another package ${ranges[name]}`)
+    }
+  }
+  return sorted(ranges)
+}
+
+function sorted(ranges: Ranges): Ranges {
+  return Object.fromEntries(Object.entries(ranges).toSorted(([a], [b]) => (a < b ? -1 : 1)))
+}
