@@ -29,6 +29,9 @@ interface LockEntry {
   readonly link?: boolean
   /** Nothing that we publish depends on it. */
   readonly dev?: boolean
+  /** Besides tests, only optional dependencies or optional peers lead to it. */
+  readonly devOptional?: boolean
+  readonly optionalDependencies?: Readonly<Record<string, string>>
   readonly license?: string
 }
 
@@ -54,13 +57,20 @@ export function checkLicenses(repository: Repository): Problem[] {
   const problems: Problem[] = []
   for (const [path, entry] of lockEntries(repository)) {
     if (entry.link === true || !path.startsWith('node_modules/')) continue
-    if (allowedForTests.has(path) && entry.dev === true) continue
+    if (allowedForTests.has(path) && !reachesUsers(repository, path, entry)) continue
     const license = licenseOf(repository.read(`${path}/package.json`)) ?? entry.license
     if (license === undefined || !isAllowedLicense(license)) {
       problems.push(`${path} has licence ${license ?? '(none)'}: replace it, or allow it here`)
     }
   }
   return problems
+}
+
+/** npm installs an optional dependency for users, but never an optional peer. */
+function reachesUsers(repository: Repository, path: string, entry: LockEntry): boolean {
+  if (entry.devOptional !== true) return entry.dev !== true
+  const name = path.slice('node_modules/'.length)
+  return lockEntries(repository).some(([, one]) => name in (one.optionalDependencies ?? {}))
 }
 
 /** Evaluates the SPDX expressions that occur: one AND or OR level, perhaps in parentheses. */
