@@ -12,6 +12,7 @@
  *              └────────────▶ closed
  */
 import type { SetteeError } from '@settee/kit'
+import type { ByteReader } from '@settee/wire'
 
 export type JournalState = 'following' | 'open' | 'full' | 'failed' | 'closed'
 
@@ -38,6 +39,8 @@ export interface LegacyLog {
   readonly snapshot: { readonly index: number; readonly bytes: Uint8Array } | undefined
   /** The records after the snapshot, in order. */
   readonly records: readonly Uint8Array[]
+  /** The same records, each as `decode` of a state machine reads it. */
+  decodeRecords<Command>(decode: (reader: ByteReader) => Command): Iterable<Command>
   /** The index of the last record; 0 when there never was one. */
   readonly lastIndex: number
 }

@@ -11,6 +11,7 @@
  */
 import path from 'node:path'
 import { crc32c } from '@settee/kit'
+import { ByteReader } from '@settee/wire'
 import { corrupt, legacySegmentMagic, legacySnapshotMagic, missing } from '../file-format.ts'
 import { readFully, type JournalFiles } from '../files.ts'
 import type { LegacyLog } from '../journal.ts'
@@ -66,7 +67,12 @@ export async function readLegacyLog(
   const lastIndex = snapshotIndex + records.length
   // A damaged snapshot is dispensable only if the log still has all the records that it covers.
   if (lastIndex < newestIndex) throw damaged()
-  return { snapshot, records, lastIndex }
+  return {
+    snapshot,
+    records,
+    lastIndex,
+    decodeRecords: (decode) => records.values().map((one) => decode(new ByteReader(one))),
+  }
 }
 
 export async function readWhole(files: JournalFiles, file: string): Promise<Buffer> {

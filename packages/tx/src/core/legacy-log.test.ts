@@ -3,10 +3,11 @@ import assert from 'node:assert/strict'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { test } from 'node:test'
+import { test, type TestContext } from 'node:test'
 import { gunzipSync } from 'node:zlib'
-import { createFileJournal, createReplica } from '@settee/journal'
+import { createFileJournal, createReplica, type Journal } from '@settee/journal'
 import { BranchStatus, BranchType, GlobalStatus } from '../protocol/status.ts'
+import { createTxServer } from '../server.ts'
 import { createCoordinatorMachine } from './machine.ts'
 
 const fixture = new URL('../../test/fixtures/journal-0157875.json.gz', import.meta.url)
@@ -28,14 +29,18 @@ function comparable(snapshot: string): unknown[] {
     .map((line) => JSON.parse(line, reviver) as unknown)
 }
 
-test('every transaction, outcome, lock and the last id are as the old release had them', async (t) => {
+function createOldJournal(t: TestContext): Journal {
   const dir = mkdtempSync(join(tmpdir(), 'settee-legacy-'))
   t.after(() => rmSync(dir, { recursive: true }))
-  for (const [name, base64] of Object.entries(files))
+  for (const [name, base64] of Object.entries(files)) {
     writeFileSync(join(dir, name), base64, 'base64')
+  }
+  return createFileJournal({ dir, segmentBytes: 2 ** 14, maxRecordBytes: 2000, onWarning() {} })
+}
+
+test('every transaction, outcome, lock and the last id are as the old release had them', async (t) => {
   const machine = createCoordinatorMachine()
-  const small = { segmentBytes: 2 ** 14, maxRecordBytes: 2000 }
-  const journal = createFileJournal({ dir, ...small, onWarning() {} })
+  const journal = createOldJournal(t)
   const replica = createReplica({ journal, machine })
   await replica.start()
   await replica.stop()
@@ -66,4 +71,17 @@ test('a snapshot of version 3 gets the fields that version 4 has added', () => {
   const xa = active.flatMap(({ branches }) => branches).filter(({ type }) => type === BranchType.XA)
   assert.ok(sagaCalls.length > 0 && sagaCalls.every(({ marks }) => marks !== undefined))
   assert.ok(xa.length > 0 && xa.every((branch) => branch.xa!.since > 0))
+})
+
+test('createTxServer on the old directory keeps the decision of every transaction', async (t) => {
+  const old = createCoordinatorMachine()
+  old.restore(Buffer.from(oldState))
+  const server = createTxServer({ journal: createOldJournal(t), port: 0, onFailed: assert.ifError })
+  await server.start()
+  await server.stop()
+  for (const { xid, ending } of [...old.state.transactions.values(), ...old.state.history()]) {
+    const now = server.state.transactions.get(xid) ?? server.state.endOf(xid)
+    assert.ok(now !== undefined)
+    if (ending !== null) assert.deepEqual(now.ending, ending)
+  }
 })

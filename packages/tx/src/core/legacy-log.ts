@@ -10,7 +10,6 @@
  * Transactions that are still open continue by today's rules.
  */
 import type { LegacyLog } from '@settee/journal'
-import { ByteReader } from '@settee/wire'
 import { BranchType } from '../protocol/status.ts'
 import { legacyMarks, noMarks } from './application-data.ts'
 import { decodeCommand } from './command-codec.ts'
@@ -31,7 +30,7 @@ export function convertLegacyLog(log: LegacyLog, options: CoordinatorOptions = {
   }
   if (log.snapshot !== undefined) restoreSnapshot(state, log.snapshot.bytes)
   markAll(legacyMarks)
-  for (const record of log.records) applyLegacy(state, decodeCommand(new ByteReader(record)))
+  for (const command of log.decodeRecords(decodeCommand)) applyLegacy(state, command)
   markAll(noMarks)
   return encodeSnapshot(state)
 }
