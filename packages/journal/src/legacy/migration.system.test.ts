@@ -254,3 +254,38 @@ describe('after the migration into a group', () => {
     await assert.rejects(openLog(files), { message: /was migrated into \/group/ })
   })
 })
+
+test('a group with the state of other streams takes the old journal and keeps that state', async () => {
+  const files = await diskWith(oldFiles())
+  /** Opens the other stream, appends with a snapshot in between, and gives what it has found. */
+  const useOther = async (): Promise<number[]> => {
+    const group = createFileJournalGroup({
+      dir: '/group',
+      segmentBytes: 8192,
+      maxRecordBytes: 2000,
+      files,
+    })
+    await group.start()
+    const [other, found] = [group.journal('other'), [] as number[]]
+    let flush = Promise.withResolvers<void>()
+    const note = (index: number): void => void found.push(index)
+    await other.open({
+      onSnapshot: note,
+      onRecord: note,
+      onDurable: () => flush.resolve(),
+      onFailed: assert.ifError,
+    })
+    for (let count = 1; count <= 8; count++) {
+      flush = Promise.withResolvers()
+      const index = other.append(Buffer.alloc(1500))
+      await flush.promise
+      if (count === 5) await other.saveSnapshot(index, Buffer.from('state'))
+    }
+    await group.stop()
+    return found
+  }
+  await useOther()
+  assert.equal((await migrations['into a group']!(files)).lastIndex, 30)
+  assert.deepEqual(await useOther(), [5, 6, 7, 8])
+  assert.deepEqual(await migrations['into a group']!(files), { lastIndex: 30, lines: [] })
+})

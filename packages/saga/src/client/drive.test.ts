@@ -155,11 +155,11 @@ it('a saga with an entry of a newer release runs no step, and waits with the rea
   const saga = defineSaga('it').step('a', { kind: 'query', run: () => assert.fail('it runs') })
   for (const [entry, reason] of [
     ['#settee-v2 more', /format version 2/],
-    [writeValue({ is: 'later', at: 0 }), /the kind \\"later/],
+    [writeValue({ is: 'later', at: 0 })!, /the kind \\"later/],
   ] as const) {
     const { entries, trouble, wakeAt } = await driveOf(saga, undefined, [entry]).ended
     assert.deepEqual([entries, wakeAt], [[], 10_000])
-    assert.match(trouble!, reason)
+    assert.match(trouble, reason)
   }
   assert.throws(() => unpackOutline('#settee-v2 more'), { code: 'SETTEE_FORMAT_NEWER' })
 })
