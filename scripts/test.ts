@@ -15,7 +15,7 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { planJobs, readDurations, recordDurations } from './testing/schedule.ts'
 import { useTemporaryFolder } from './testing/temporary-folder.ts'
-import { runTestFiles, TestRunStopped, type FileResult } from './testing/test-run.ts'
+import { defaultLimits, runTestFiles, TestRunStopped, type FileResult } from './testing/test-run.ts'
 import { findTestFiles, selectFiles, tierCommands, type Tier } from './testing/tiers.ts'
 import { rootDirectory } from './tool.ts'
 
@@ -48,9 +48,13 @@ if (files.length === 0) refuse(`the tier "${flags.tier}" has no test file`)
 useTemporaryFolder()
 // Tests start hundreds of processes, each of which would strip the types of the same files.
 process.env['NODE_COMPILE_CACHE'] ??= join(rootDirectory, 'node_modules', '.cache', 'node')
+// Loaded here because the module reads the variables that useTemporaryFolder sets.
+const { ServerProvider } = await import('@settee/databases/shared')
+const databases = new ServerProvider()
 const ended: FileResult[] = []
 try {
   await runJobs(planJobs(files, readDurations()))
+  await databases.stop()
   if (flags.record) recordDurations(ended, allFiles)
   process.exitCode = summarize(ended)
 } catch (error) {
@@ -69,7 +73,7 @@ function refuse(reason: string): never {
 async function runJobs(waiting: string[][]): Promise<void> {
   async function work(): Promise<void> {
     for (let job = waiting.shift(); job !== undefined; job = waiting.shift()) {
-      await runTestFiles(job, printProgress)
+      await runTestFiles(job, printProgress, defaultLimits, (child) => databases.serve(child))
     }
   }
   await Promise.all(Array.from({ length: processLimit }, work))

@@ -20,11 +20,15 @@ export async function startPostgres(options: ServerOptions = {}): Promise<Databa
 
 /** For `standby.ts`. */
 export async function findKind(): Promise<ServerKind> {
-  // What these say is about another server, and `pg` would take from them what we leave open.
-  for (const name of Object.keys(process.env)) if (name.startsWith('PG')) delete process.env[name]
+  clearPostgresVariables()
   const programs = findPrograms()
   await completeLibraries(programs)
   return createKind(programs)
+}
+
+/** These variables describe another server, and `pg` would take its defaults from them. */
+export function clearPostgresVariables(): void {
+  for (const name of Object.keys(process.env)) if (name.startsWith('PG')) delete process.env[name]
 }
 
 function createKind(programs: string): ServerKind {

@@ -15,7 +15,7 @@ export interface TestLimits {
   readonly exitMs: number
 }
 
-export const defaultLimits: TestLimits = { silenceMs: 10 * 60_000, exitMs: 10_000 }
+export const defaultLimits: TestLimits = { silenceMs: 10 * 60_000, exitMs: 60_000 }
 
 export interface FileResult {
   readonly file: string
@@ -33,7 +33,7 @@ const outputTailChars = 32_768
 /**
  * Runs `files` one after the other in a process of their own. `onFile` is called as each ends;
  * resolves with one result for each. A file that brings the process down does not spoil the others:
- * they run in a new one.
+ * they run in a new one. `onProcess` is called with each process as it starts.
  *
  * @throws TestRunStopped when what many tests need cannot start.
  */
@@ -41,16 +41,21 @@ export async function runTestFiles(
   files: readonly string[],
   onFile: (result: FileResult) => void,
   limits: TestLimits = defaultLimits,
+  onProcess: (child: ChildProcess) => void = () => {},
 ): Promise<readonly FileResult[]> {
   const results: FileResult[] = []
   let waiting = files
   while (waiting.length > 0) {
-    const done = await new TestRun(waiting, onFile, limits).finished
+    const run = new TestRun(waiting, onFile, limits)
+    onProcess(run.child)
+    const done = await run.finished
     results.push(...done)
     const rest = waiting.filter((file) => !done.some((result) => result.file === file))
     if (done.length === 0) {
       // All files load before the first one runs, and one of them ended the process: which?
-      for (const file of rest) results.push(...(await runTestFiles([file], onFile, limits)))
+      for (const file of rest) {
+        results.push(...(await runTestFiles([file], onFile, limits, onProcess)))
+      }
       break
     }
     waiting = rest
@@ -64,11 +69,11 @@ export class TestRunStopped extends Error {}
 /** One process. Its result leaves out the files that it did not get to, unless it has only one. */
 class TestRun {
   readonly finished: Promise<readonly FileResult[]>
+  readonly child: ChildProcess
   readonly #stop: (error: TestRunStopped) => void
   readonly #results: Map<string, FileResult>
   readonly #onFile: (result: FileResult) => void
   readonly #limits: TestLimits
-  readonly #child: ChildProcess
   readonly #ended = new Set<FileResult>()
   #running: FileResult | undefined
   #runningTest = ''
@@ -82,16 +87,16 @@ class TestRun {
     this.#results = new Map(files.map((file) => [file, createResult(file)]))
     this.#onFile = onFile
     this.#limits = limits
-    this.#child = startTestProcess(files)
-    for (const stream of [this.#child.stdout!, this.#child.stderr!]) {
+    this.child = startTestProcess(files)
+    for (const stream of [this.child.stdout!, this.child.stderr!]) {
       stream.on('data', (chunk: Buffer) => this.#keepOutput(chunk))
     }
-    this.#child.on('message', (message) => this.#receive(message as TestMessage))
+    this.child.on('message', (message) => this.#receive(message as TestMessage))
     this.#watchForSilence()
     const { promise, resolve, reject } = Promise.withResolvers<readonly FileResult[]>()
     this.finished = promise
     this.#stop = reject
-    this.#child.on('close', (code, signal) => {
+    this.child.on('close', (code, signal) => {
       clearTimeout(this.#watchdog)
       this.#settle(signal ?? `exit code ${code}`)
       resolve([...this.#ended])
@@ -106,7 +111,7 @@ class TestRun {
     }
     if (message.type === 'stop') {
       this.#stop(new TestRunStopped(message.reason))
-      this.#child.kill('SIGKILL')
+      this.child.kill('SIGKILL')
       return
     }
     this.#watchForSilence()
@@ -123,7 +128,7 @@ class TestRun {
     } else if (this.#running !== undefined) {
       if (message.type === 'fail') fail(this.#running, message.report)
       else if (message.type === 'pass') this.#running.passed++
-      else this.#running.skipped++
+      else if (message.type === 'skip') this.#running.skipped++
     }
   }
 
@@ -146,7 +151,7 @@ class TestRun {
     clearTimeout(this.#watchdog)
     this.#watchdog = setTimeout(() => {
       this.#killedBecause = reason
-      this.#child.kill('SIGKILL')
+      this.child.kill('SIGKILL')
     }, ms)
   }
 

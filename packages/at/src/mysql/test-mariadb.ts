@@ -1,5 +1,6 @@
 /** A real MariaDB server for integration tests, with connections that end with it. */
 import { startMariadb } from '@settee/databases/mariadb'
+import { shareMariadb, type SharedServer } from '@settee/databases/shared'
 import { createConnection, type Connection, type ConnectionOptions } from 'mysql2/promise'
 
 export interface TestMariadb {
@@ -8,8 +9,6 @@ export interface TestMariadb {
   /** Has every right on every database. */
   readonly user: string
   readonly password: string
-  /** Process id of the server, for tests that kill it. */
-  readonly pid: number
   /** Creates an empty database of this name; one that exists is dropped before. */
   createDatabase(name: string): Promise<void>
   /** A connection of `mysql2/promise`; {@link TestMariadb.stop} closes it. */
@@ -23,11 +22,19 @@ export interface TestMariadbOptions {
   readonly args?: readonly string[]
 }
 
-/** Starts a server; takes two to five seconds. */
+/** Starts a private server, for tests that use its global settings, users or process list. */
 export async function startTestMariadb(options: TestMariadbOptions = {}): Promise<TestMariadb> {
   const args = ['--innodb-lock-wait-timeout=5', ...(options.args ?? [])]
-  const server = await startMariadb({ args })
-  const { host, port, user, password, pid } = server
+  return withConnections(await startMariadb({ args }))
+}
+
+/** Uses the server of the test run; database names must be unique in the run. */
+export async function shareTestMariadb(): Promise<TestMariadb> {
+  return withConnections(await shareMariadb())
+}
+
+async function withConnections(server: SharedServer): Promise<TestMariadb> {
+  const { host, port, user, password } = server
   const connections = new Set<Connection>()
 
   async function connect(own: ConnectionOptions = {}): Promise<Connection> {
@@ -43,7 +50,6 @@ export async function startTestMariadb(options: TestMariadbOptions = {}): Promis
     port,
     user,
     password,
-    pid,
     connect,
     async createDatabase(name) {
       await administration.query('DROP DATABASE IF EXISTS ??', [name])

@@ -1,5 +1,6 @@
 /** A database with a resource, a wrapped pool and a coordinator, for the tests of this folder. */
 import assert from 'node:assert/strict'
+import { uniqueDatabaseName } from '@settee/databases/shared'
 import { isSetteeError } from '@settee/kit'
 import type pg from 'pg'
 import type { Resource } from '@settee/tx/resource'
@@ -24,8 +25,6 @@ export interface Fixture {
   undoCount(): Promise<number>
 }
 
-let databaseCount = 0
-
 /** A fresh database with the given tables. */
 export async function createFixture(
   server: TestPostgres,
@@ -35,7 +34,7 @@ export async function createFixture(
     ...options
   }: Partial<PostgresResourceOptions<pg.Pool>> & { wrap?: (pool: pg.Pool) => pg.Pool } = {},
 ): Promise<Fixture> {
-  const plain = await server.createPool(`at_${++databaseCount}`)
+  const plain = await server.createPool(uniqueDatabaseName('at'))
   await plain.query(`${postgresUndoLogDdl()}\n${schema}`)
   const coordinator = new MemoryCoordinator()
   const dirty: DirtyReport[] = []
@@ -74,6 +73,10 @@ export async function until(condition: () => boolean | Promise<boolean>): Promis
   }
   assert.fail('the condition never came true')
 }
+
+/** Selects the lock requests that wait in this database; other tests share the server. */
+export const waitingLocksSql = `SELECT FROM pg_locks WHERE NOT granted AND pid IN (
+  SELECT pid FROM pg_locks JOIN pg_database ON oid = database WHERE datname = current_database())`
 
 export function isRefused(message: RegExp): (error: unknown) => boolean {
   return (error) => {

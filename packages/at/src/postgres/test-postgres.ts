@@ -1,5 +1,6 @@
 /** A real PostgreSQL server for tests, with a pool for each database. */
 import { startPostgres } from '@settee/databases/postgres'
+import { sharePostgres, type SharedServer } from '@settee/databases/shared'
 import pg from 'pg'
 
 export interface TestPostgres {
@@ -19,9 +20,26 @@ export interface TestPostgresOptions {
   readonly args?: readonly string[]
 }
 
-/** Starts a server; takes one to two seconds. */
+/** Starts a private server, for tests that change its settings or roles, or stall connections. */
 export async function startTestPostgres(options: TestPostgresOptions = {}): Promise<TestPostgres> {
   const server = await startPostgres(options)
+  const own: TestPostgres = withPools(server, (name) =>
+    administration.query(`CREATE DATABASE ${pg.Client.prototype.escapeIdentifier(name)}`),
+  )
+  const administration = own.openPool('postgres', { max: 1 })
+  return own
+}
+
+/** Uses the server of the test run; database names must come from `uniqueDatabaseName`. */
+export async function shareTestPostgres(): Promise<TestPostgres> {
+  const server = await sharePostgres()
+  return withPools(server, (name) => server.createDatabase(name))
+}
+
+function withPools(
+  server: SharedServer,
+  createDatabase: (name: string) => Promise<unknown>,
+): TestPostgres {
   const { host, port, user, password } = server
   const pools: pg.Pool[] = []
 
@@ -33,7 +51,6 @@ export async function startTestPostgres(options: TestPostgresOptions = {}): Prom
     pools.push(pool)
     return pool
   }
-  const administration = openPool('postgres', { max: 1 })
 
   return {
     url: server.url,
@@ -42,9 +59,7 @@ export async function startTestPostgres(options: TestPostgresOptions = {}): Prom
     password,
     openPool,
     async createPool(database, options) {
-      await administration.query(
-        `CREATE DATABASE ${pg.Client.prototype.escapeIdentifier(database)}`,
-      )
+      await createDatabase(database)
       return openPool(database, options)
     },
     async stop() {
