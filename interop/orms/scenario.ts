@@ -6,6 +6,7 @@
  */
 import assert from 'node:assert/strict'
 import { after, before, suite, test } from 'node:test'
+import { uniqueDatabaseName } from '@settee/databases/shared'
 import { shardOf, type Finding } from '@settee/dbproxy'
 import { createMemoryJournal } from '@settee/journal'
 import { createTx, mysqlBarrierDdl, postgresBarrierDdl, type Tx } from '@settee/tx'
@@ -57,8 +58,6 @@ const dumps = {
   mariadb: `SELECT CONCAT_WS('|', id, HEX(owner), money, HEX(note), changed_at) AS line
     FROM account ORDER BY id`,
 } as const
-
-let databaseCount = 0
 
 /** Registers the tests of one ORM. */
 export function testOrm(name: string, openers: Openers): void {
@@ -127,7 +126,7 @@ function connect({ address }: TxServer, stack: AsyncDisposableStack): Tx {
 }
 
 async function createAccounts(servers: TestDatabases, kind: Kind): Promise<TestDatabase> {
-  const database = await createDatabase(servers, kind, `orm_${++databaseCount}`)
+  const database = await createDatabase(servers, kind, uniqueDatabaseName('orm'))
   await database.query(schemas[kind])
   return database
 }

@@ -1,9 +1,9 @@
 /** The two databases of the interop runs, each a real server that goes when the run ends. */
 import type { Connection } from 'mysql2/promise'
 import type { Pool } from 'pg'
-import { startTestMariadb, type TestMariadb } from '../../packages/at/src/mysql/test-mariadb.ts'
+import { shareTestMariadb, type TestMariadb } from '../../packages/at/src/mysql/test-mariadb.ts'
 import {
-  startTestPostgres,
+  shareTestPostgres,
   type TestPostgres,
 } from '../../packages/at/src/postgres/test-postgres.ts'
 
@@ -13,9 +13,9 @@ export interface TestDatabases {
   stop(): Promise<void>
 }
 
-/** Starts both; takes three to six seconds. */
+/** In a test run these are its shared servers; an interop run starts its own. */
 export async function startDatabases(): Promise<TestDatabases> {
-  const [mariadb, postgres] = await Promise.allSettled([startTestMariadb(), startTestPostgres()])
+  const [mariadb, postgres] = await Promise.allSettled([shareTestMariadb(), shareTestPostgres()])
   if (mariadb.status === 'fulfilled' && postgres.status === 'fulfilled') {
     return {
       mariadb: mariadb.value,

@@ -91,10 +91,10 @@ function parseCount(option: string, text: string): number {
 
 /** The tests that reach a mutant: first its own, then quick ones that know much of its file. */
 function findReaching(mutant: Mutant, tests: readonly MeasuredTests[]): readonly MeasuredTests[] {
-  const ownTest = mutant.file.replace(/\.ts$/, '.test.ts')
+  const ownTests = ['.test.ts', '.system.test.ts'].map((end) => mutant.file.replace(/\.ts$/, end))
   const rankOf = ({ file, durationMs, reached }: MeasuredTests): number => {
     const known = [...reached].filter((one) => one.file === mutant.file)
-    return file === ownTest ? 0 : durationMs / known.length ** knowledgeWeight
+    return ownTests.includes(file) ? 0 : durationMs / known.length ** knowledgeWeight
   }
   const reaching = tests.filter(({ reached }) => reached.has(mutant))
   return reaching.toSorted((a, b) => rankOf(a) - rankOf(b))

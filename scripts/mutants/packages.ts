@@ -71,8 +71,8 @@ export function findTests(repository: Repository, name: string): readonly string
   if (Object.hasOwn(parts, name)) return parts[name]!.tests
   const tests =
     findCore(repository, name).length === 0
-      ? /\/(src|test)\/.*\.test\.ts$|\/sim\/.*\/simulation\.test\.ts$/
-      : /\/src\/.*(?<!\.integration)\.test\.ts$|\/sim\/.*\/simulation\.test\.ts$/
+      ? /\/(src|test)\/.*(?<!\.long)\.test\.ts$|\/sim\/.*\/simulation(\.system)?\.test\.ts$/
+      : /\/src\/.*(?<!\.integration|\.long)\.test\.ts$|\/sim\/.*\/simulation(\.system)?\.test\.ts$/
   const own = codeFiles(repository, `packages/${name}`).filter(
     (file) => tests.test(file) && (widerCores[name]?.test(file) ?? true),
   )

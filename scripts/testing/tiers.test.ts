@@ -34,8 +34,10 @@ test('a word that selects nothing is reported, with the command that would run i
 
 test('unit tests share jobs of bounded length, and the longest job comes first', () => {
   const durations = { 'a.test.ts': 15, 'b.test.ts': 15, [smoke]: 3, [scenario]: 60 }
-  assert.deepEqual(
-    planJobs(['a.test.ts', smoke, 'b.test.ts', 'c.test.ts', scenario], durations),
-    [[scenario], ['a.test.ts', 'b.test.ts'], [smoke], ['c.test.ts']],
-  )
+  assert.deepEqual(planJobs(['a.test.ts', smoke, 'b.test.ts', 'c.test.ts', scenario], durations), [
+    [scenario],
+    ['a.test.ts', 'b.test.ts'],
+    [smoke],
+    ['c.test.ts'],
+  ])
 })

@@ -1,6 +1,8 @@
 /**
  * The promise of the whole: processes of the shop are killed at random instants while purchases go
  * on, and in the end every purchase is done everywhere or nowhere.
+ *
+ * `KILL_ROUNDS` sets the number of kills on each database.
  */
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
@@ -23,10 +25,12 @@ interface Run {
   readonly longestPauseMs: number
 }
 
+const rounds = process.env['KILL_ROUNDS']
+
 const runs: readonly Run[] = [
-  { db: 'sqlite', killCount: 20, seed: 2026, longestPauseMs: 500 },
+  { db: 'sqlite', killCount: Number(rounds ?? 20), seed: 2026, longestPauseMs: 500 },
   // A service opens its connections and reads the catalogue first: that takes a second.
-  { db: 'postgres', killCount: 6, seed: 7, longestPauseMs: 3000 },
+  { db: 'postgres', killCount: Number(rounds ?? 6), seed: 7, longestPauseMs: 3000 },
 ]
 
 describe('nothing is half done after', () => {

@@ -4,7 +4,7 @@ import { connect } from 'node:net'
 import { after, test } from 'node:test'
 import { createApp, defineModule, http, type RunningApp } from '@settee/boot'
 import { ask, until } from '@settee/boot/testing'
-import { startPostgres } from '@settee/databases/postgres'
+import { sharePostgres } from '@settee/databases/shared'
 import { defineContract, method } from '@settee/kit'
 import { parseAddress } from '@settee/wire'
 import * as v from 'valibot'
@@ -15,7 +15,7 @@ import { readNote, writeNote } from '../src/protocol/notes.ts'
 import { TestCluster } from '../src/testing.ts'
 import type { Node } from '../src/server/node.ts'
 
-const database = await startPostgres()
+const database = await sharePostgres()
 after(() => database.stop())
 
 const shape = { summary: '', request: v.object({}), response: v.string() }

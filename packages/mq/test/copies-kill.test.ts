@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { rm } from 'node:fs/promises'
 import { test } from 'node:test'
 import { until } from '@settee/boot/testing'
-import { startPostgres } from '@settee/databases/postgres'
+import { sharePostgres } from '@settee/databases/shared'
 import { sleep } from '@settee/kit'
 import { ack, type Delivery, type Engine } from '../src/protocol/engine.ts'
 import { blankEnvelope } from '../src/protocol/message.ts'
@@ -61,7 +61,7 @@ class Books {
 }
 
 test('no answered message is lost, and no acknowledged one comes again', async (t) => {
-  const database = await startPostgres()
+  const database = await sharePostgres()
   t.after(() => database.stop())
   await using nodes = new NodeProcesses(database.url)
   await nodes.start(0)

@@ -7,12 +7,12 @@ import { createApp, needsOf, type RunningApp } from '@settee/boot'
 import { until } from '@settee/boot/testing'
 import { cluster } from '@settee/cluster/module'
 import { TestCluster } from '@settee/cluster/testing'
-import { startPostgres } from '@settee/databases/postgres'
+import { sharePostgres } from '@settee/databases/shared'
 import { nodeFiles } from '@settee/journal'
 import type { CopyView, MessageList } from '../src/api.ts'
 import { mq } from '../src/module.ts'
 
-const database = await startPostgres()
+const database = await sharePostgres()
 after(() => database.stop())
 
 const app = createApp({ name: 'settee' }).use(cluster).use(mq)

@@ -1,7 +1,7 @@
 /** What a message may hold: values of all kinds, and up to which size. */
 import assert from 'node:assert/strict'
 import { describe, test, type TestContext } from 'node:test'
-import { messageOf, SetteeError } from '@settee/kit'
+import { createManualClock, messageOf, SetteeError } from '@settee/kit'
 import { createClient, createServer } from '../test/cluster.ts'
 import { defineContract, method, type RpcClientOptions, type RpcServerOptions } from './index.ts'
 
@@ -30,7 +30,10 @@ async function connect(
 ): Promise<Pair> {
   const warnings: string[] = []
   const onWarning = (error: unknown): void => void warnings.push(messageOf(error))
-  const server = createServer(t, { onWarning, ...(options.server as Partial<RpcServerOptions>) })
+  // This clock never advances, so no call times out however long its megabytes take to encode.
+  const clock = createManualClock()
+  const serverOptions = options.server as Partial<RpcServerOptions>
+  const server = createServer(t, { clock, onWarning, ...serverOptions })
   server.serve(contract, {
     echo: (value) => value,
     make: (name) => made[name],
@@ -40,7 +43,7 @@ async function connect(
     size: (text) => text.length,
   })
   await server.start()
-  const rpc = createClient(t, options.client)
+  const rpc = createClient(t, { clock, ...options.client })
   return { client: rpc.client(contract, { addresses: [server.address] }), warnings }
 }
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { connect, createServer as createTcpServer, type AddressInfo } from 'node:net'
 import { describe, test, type TestContext } from 'node:test'
-import { isSetteeError } from '@settee/kit'
+import { createManualClock, isSetteeError, systemClock, type Clock } from '@settee/kit'
 import { createRegistryClient, type RegistryClient } from '@settee/registry'
 import { createRegistryServer, type RegistryServer } from '@settee/registry/server'
 import { createClient, createServer, createSignal } from '../test/cluster.ts'
@@ -28,8 +28,9 @@ async function startProvider(
   t: TestContext,
   registry: RegistryServer,
   name: string,
+  clock: Clock = systemClock,
 ): Promise<RpcServer> {
-  const server = createServer(t, { registry: join(t, registry, name), drainLimitMs: 10_000 })
+  const server = createServer(t, { registry: join(t, registry, name), drainLimitMs: 10_000, clock })
   server.serve(contract, {
     who: async () => {
       await new Promise(setImmediate)
@@ -118,15 +119,23 @@ describe('with a registry', () => {
 
   test('providers that come and go under load cost no call', async (t) => {
     const registry = await startRegistry(t)
-    const first = await startProvider(t, registry, 'a')
-    const rpc = createClient(t, { registry: join(t, registry, 'consumer'), connectWaitMs: 10_000 })
-    const client = rpc.client(contract)
+    const clock = createManualClock()
+    const first = await startProvider(t, registry, 'a', clock)
+    const { address } = first
+    const consumer = join(t, registry, 'consumer')
+    const client = createClient(t, { registry: consumer, clock: createManualClock() }).client(
+      contract,
+    )
     let isOver = false
+    const calls = new Set<Promise<string>>()
     const answered = { a: 0, b: 0 }
     const heardOfB = createSignal()
     const lane = async (): Promise<void> => {
       while (!isOver) {
-        const name = (await client.who(1)) as 'a' | 'b'
+        const call = client.who(1, { timeoutMs: 600_000 })
+        calls.add(call)
+        const name = (await call) as 'a' | 'b'
+        calls.delete(call)
         answered[name]++
         if (name === 'b') heardOfB.send()
       }
@@ -134,9 +143,22 @@ describe('with a registry', () => {
     const lanes = Promise.all(Array.from({ length: 16 }, lane))
     await startProvider(t, registry, 'b')
     await heardOfB.came
-    await first.stop()
+    const delisted = createSignal()
+    consumer.subscribe('test.Who:1.0@DEFAULT', (urls) => {
+      if (!urls.some((url) => url.startsWith(`${address}?`))) delisted.send()
+    })
+    // A stopping provider serves for a moment longer, so that callers can learn of its withdrawal.
+    // On its manual clock, that moment ends only when the consumer has learnt of it.
+    let hasStopped = false
+    void first.stop().then(() => (hasStopped = true))
+    await delisted.came
+    await Promise.all(calls)
+    while (!hasStopped) {
+      clock.advance(100)
+      await new Promise(setImmediate)
+    }
     const before = { ...answered }
-    while (answered.b < before.b + 100) await new Promise(setImmediate)
+    while (answered.b < before.b + 100) await Promise.race([lanes, new Promise(setImmediate)])
     isOver = true
     await lanes
     assert.ok(before.a > 0 && answered.a === before.a, 'nobody calls a provider that has stopped')

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { TestCluster } from '@settee/cluster/testing'
-import { startPostgres } from '@settee/databases/postgres'
+import { sharePostgres } from '@settee/databases/shared'
 import { createControlPlane } from '../src/index.ts'
 import {
   assertNoHorizontalScrolling,
@@ -14,7 +14,7 @@ import {
 import { doorOf, quiet } from './test-nodes.ts'
 
 test('the console of a follower shows the nodes, and stays live when the leader steps down', async (t) => {
-  const database = await startPostgres()
+  const database = await sharePostgres()
   t.after(() => database.stop())
   const browser = await openTestBrowser()
   t.after(() => browser.close())

@@ -6,7 +6,7 @@ import { createApp, defineSettings, type App, type Overview, type RunningApp } f
 import { ask, follow, until } from '@settee/boot/testing'
 import { TestCluster } from '@settee/cluster/testing'
 import { dynamicSettings } from '@settee/config'
-import { startPostgres } from '@settee/databases/postgres'
+import { sharePostgres } from '@settee/databases/shared'
 import { systemClock } from '@settee/kit'
 import { defineSaga, orchestrate, sagas } from '@settee/saga'
 import { schedule } from '@settee/scheduler'
@@ -14,7 +14,7 @@ import { scheduler } from '@settee/scheduler/module'
 import { createControlPlane } from '../src/index.ts'
 import { call, doorOf, quiet, startPair } from './test-nodes.ts'
 
-const database = await startPostgres()
+const database = await sharePostgres()
 after(() => database.stop())
 
 test('a follower passes the API on, and applications go to whoever leads', async (t) => {

@@ -6,7 +6,7 @@ import { after, test } from 'node:test'
 import { openGate, type RunningApp } from '@settee/boot'
 import { until } from '@settee/boot/testing'
 import { TestCluster } from '@settee/cluster/testing'
-import { startPostgres } from '@settee/databases/postgres'
+import { sharePostgres } from '@settee/databases/shared'
 import { systemClock } from '@settee/kit'
 import { createControlPlane } from '@settee/server'
 import * as settee from '../src/index.ts'
@@ -16,7 +16,7 @@ const [token, password] = ['a-long-secret-of-services', 'the first way in']
 const stack = new AsyncDisposableStack()
 after(() => stack.disposeAsync())
 const authority = stack.adopt(new TestAuthority(), (one) => one.remove())
-const database = stack.adopt(await startPostgres(), (one) => one.stop())
+const database = stack.adopt(await sharePostgres(), (one) => one.stop())
 const cluster = stack.use(new TestCluster(database.url, createControlPlane()))
 const forAll = { token, 'tls.name': 'member', 'gate.handshake-limit': '1m', 'log.level': 'error' }
 const filesOf = (name: string) => authority.settingsOf(name, { hosts: ['member'] })

@@ -12,7 +12,7 @@ import { at as atPostgres, postgresUndoLogDdl } from '@settee/at/postgres'
 import { at as atSqlite } from '@settee/at/sqlite'
 import { createApp, type House, type Need } from '@settee/boot'
 import { ask } from '@settee/boot/testing'
-import { startPostgres } from '@settee/databases/postgres'
+import { sharePostgres } from '@settee/databases/shared'
 import { defineContract, method, serve } from '@settee/rpc'
 import type { OrphanedBranch } from '@settee/tx/api'
 import { transactions } from '@settee/tx'
@@ -100,7 +100,7 @@ async function openSqlite(t: TestContext): Promise<Account> {
 }
 
 async function openPostgres(t: TestContext): Promise<Account> {
-  const server = await startPostgres()
+  const server = await sharePostgres()
   const connect = (): Pool => new Pool({ connectionString: server.url, max: 4 })
   const beside = connect()
   const pools = [beside]

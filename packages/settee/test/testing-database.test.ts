@@ -3,13 +3,13 @@ import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { at, postgresUndoLogDdl } from '@settee/at/postgres'
 import { createApp } from '@settee/boot'
-import { startPostgres } from '@settee/databases/postgres'
+import { sharePostgres } from '@settee/databases/shared'
 import { defineContract, method, serve } from '@settee/rpc'
 import { transactions } from '@settee/tx'
 import { Pool } from 'pg'
 import { testApp } from '../src/testing.ts'
 
-const server = await startPostgres()
+const server = await sharePostgres()
 const database = new Pool({ connectionString: server.url })
 after(async () => {
   await database.end()

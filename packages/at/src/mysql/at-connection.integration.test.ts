@@ -5,7 +5,7 @@ import type { PoolConnection } from 'mysql2/promise'
 import { createManualClock } from '@settee/kit'
 import { BranchStatus } from '@settee/tx/resource'
 import { createFixture, isRefused, type Fixture } from './test-fixture.ts'
-import { startTestMariadb, type TestMariadb } from './test-mariadb.ts'
+import { shareTestMariadb, type TestMariadb } from './test-mariadb.ts'
 
 const schema = 'CREATE TABLE t (id INT PRIMARY KEY, v INT); INSERT INTO t VALUES (1, 1), (2, 2)'
 const change = 'UPDATE t SET v = 9 WHERE id = 1'
@@ -17,7 +17,7 @@ let fixture: Fixture
 let connection: PoolConnection
 let xid: string
 before(async () => {
-  server = await startTestMariadb()
+  server = await shareTestMariadb()
 })
 after(() => server.stop())
 beforeEach(async () => {

@@ -4,7 +4,7 @@ import { after, before, test } from 'node:test'
 import type { ResultSetHeader } from 'mysql2/promise'
 import { BranchStatus } from '@settee/tx/resource'
 import { createFixture, isRefused, type Fixture } from './test-fixture.ts'
-import { startTestMariadb, type TestMariadb } from './test-mariadb.ts'
+import { shareTestMariadb, type TestMariadb } from './test-mariadb.ts'
 
 const schema = `
 CREATE TABLE t (id INT PRIMARY KEY, v INT, code INT UNIQUE, doc JSON);
@@ -35,7 +35,7 @@ let server: TestMariadb
 let fixture: Fixture
 let earlier: unknown
 before(async () => {
-  server = await startTestMariadb()
+  server = await shareTestMariadb()
   fixture = await createFixture(server, schema, { maxRows: 3 })
   earlier = await fixture.rows(`CHECKSUM TABLE ${tables}`)
 })

@@ -3,7 +3,7 @@ import { after, before, test, type TestContext } from 'node:test'
 import { BranchStatus, repairChoices, type DirtyRows } from '@settee/tx/resource'
 import { until } from '../postgres/test-fixture.ts'
 import { createFixture, type Fixture } from './test-fixture.ts'
-import { startTestMariadb, type TestMariadb } from './test-mariadb.ts'
+import { shareTestMariadb, type TestMariadb } from './test-mariadb.ts'
 
 const schema = String.raw`
 CREATE TABLE item (id INT PRIMARY KEY, name VARCHAR(20) UNIQUE, price DECIMAL(10, 2), is_open BIT(1),
@@ -18,7 +18,7 @@ const allNew = `name = CONCAT(name, '2'), price = -7, is_open = 0, photo = 'x', 
 
 let server: TestMariadb
 before(async () => {
-  server = await startTestMariadb()
+  server = await shareTestMariadb()
 })
 after(() => server.stop())
 

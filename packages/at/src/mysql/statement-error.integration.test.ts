@@ -3,13 +3,13 @@ import { after, before, test } from 'node:test'
 import * as mariadb from 'mariadb'
 import { createMysqlResource } from './mysql-resource.ts'
 import { createFixture, type Fixture } from './test-fixture.ts'
-import { startTestMariadb, type TestMariadb } from './test-mariadb.ts'
+import { shareTestMariadb, type TestMariadb } from './test-mariadb.ts'
 
 let server: TestMariadb
 let fixture: Fixture
 let pool: mariadb.Pool
 before(async () => {
-  server = await startTestMariadb()
+  server = await shareTestMariadb()
   fixture = await createFixture(
     server,
     'CREATE TABLE a (id INT PRIMARY KEY, n INT CHECK (n < 100)); INSERT INTO a VALUES (1, 1), (2, 2)',

@@ -9,7 +9,7 @@ import type { PoolConnection } from 'mysql2/promise'
 import { isSetteeError } from '@settee/kit'
 import { BranchStatus } from '@settee/tx/resource'
 import { createFixture, type Fixture } from './test-fixture.ts'
-import { startTestMariadb, type TestMariadb } from './test-mariadb.ts'
+import { shareTestMariadb, type TestMariadb } from './test-mariadb.ts'
 import { TableMaker, typeCount, type RandomTable } from './test-random-table.ts'
 
 const tableCount = Number(process.env.TEST_TABLES ?? 30)
@@ -19,7 +19,7 @@ const firstSeed = Number(process.env.TEST_SEED ?? 1)
 let server: TestMariadb
 let fixture: Fixture
 before(async () => {
-  server = await startTestMariadb()
+  server = await shareTestMariadb()
   fixture = await createFixture(server, 'SELECT 1')
 })
 after(async () => {

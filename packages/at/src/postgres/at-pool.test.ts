@@ -6,8 +6,15 @@ import { currentContext, PendingWork, runWithContext } from '@settee/kit'
 import { BranchStatus, branchXid } from '@settee/tx/resource'
 import type { PgResult } from './pg-driver.ts'
 import { createPostgresResource } from './postgres-resource.ts'
-import { createFixture, hasCode, isRefused, until, type Fixture } from './test-fixture.ts'
-import { startTestPostgres, type TestPostgres } from './test-postgres.ts'
+import {
+  createFixture,
+  hasCode,
+  isRefused,
+  until,
+  waitingLocksSql,
+  type Fixture,
+} from './test-fixture.ts'
+import { shareTestPostgres, type TestPostgres } from './test-postgres.ts'
 
 const schema = `
 CREATE TABLE account (id int8 PRIMARY KEY, money int NOT NULL CHECK (money >= 0), at timestamptz,
@@ -20,7 +27,7 @@ let server: TestPostgres
 let fixture: Fixture
 describe('AT mode of a pool', () => {
   before(async () => {
-    server = await startTestPostgres()
+    server = await shareTestPostgres()
     fixture = await createFixture(server, schema, { lockWaitMs: 300, lockWaitWithRowLocksMs: 20 })
   })
   after(() => server.stop())
@@ -414,7 +421,7 @@ function testPool(): void {
       pool.query('UPDATE account SET money = 1 WHERE money >= 50'),
     )
     await until(async () => {
-      const { rowCount } = await plain.query('SELECT FROM pg_locks WHERE NOT granted')
+      const { rowCount } = await plain.query(waitingLocksSql)
       return rowCount! > 0
     })
     await other.query("INSERT INTO account VALUES (8, 60, NULL, 'c8')")

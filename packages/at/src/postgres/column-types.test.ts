@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { createFixture, isRefused, type Fixture } from './test-fixture.ts'
-import { startTestPostgres, type TestPostgres } from './test-postgres.ts'
+import { shareTestPostgres, type TestPostgres } from './test-postgres.ts'
 
 /** Column type, a value that must survive, and another one to overwrite it with. */
 const types: [type: string, value: string, other: string][] = [
@@ -89,7 +89,7 @@ describe('column types', () => {
   let server: TestPostgres
   let fixture: Fixture
   before(async () => {
-    server = await startTestPostgres()
+    server = await shareTestPostgres()
     fixture = await createFixture(server, schema)
   })
   after(() => server.stop())

@@ -12,7 +12,7 @@ import {
   createPostgresResource,
 } from './postgres-resource.ts'
 import { createFixture, isRefused, type Fixture } from './test-fixture.ts'
-import { startTestPostgres, type TestPostgres } from './test-postgres.ts'
+import { shareTestPostgres, type TestPostgres } from './test-postgres.ts'
 
 const schema = 'CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1), (2, 2)'
 
@@ -21,7 +21,7 @@ describe('drivers of PostgreSQL', () => {
   let fixture: Fixture
   let config: pg.ClientConfig
   before(async () => {
-    server = await startTestPostgres()
+    server = await shareTestPostgres()
   })
   after(() => server.stop())
   beforeEach(async () => {

@@ -6,9 +6,16 @@ import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import type pg from 'pg'
 import { BranchStatus } from '@settee/tx/resource'
-import { createFixture, hasCode, isRefused, until, type Fixture } from './test-fixture.ts'
+import {
+  createFixture,
+  hasCode,
+  isRefused,
+  until,
+  waitingLocksSql,
+  type Fixture,
+} from './test-fixture.ts'
 import { asOlderServer } from './test-older-server.ts'
-import { startTestPostgres, type TestPostgres } from './test-postgres.ts'
+import { shareTestPostgres, type TestPostgres } from './test-postgres.ts'
 
 const schema = `
 CREATE TABLE t (id int PRIMARY KEY, v int, u int UNIQUE, w text
@@ -146,7 +153,7 @@ const sorted = (rows: readonly unknown[]): readonly unknown[] =>
 describe('forms of statements in PostgreSQL', () => {
   let server: TestPostgres
   before(async () => {
-    server = await startTestPostgres()
+    server = await shareTestPostgres()
   })
   after(() => server.stop())
 
@@ -357,7 +364,7 @@ describe('forms of statements in PostgreSQL', () => {
           const xid = coordinator.begin()
           const running = coordinator.within(xid, () => pool.query(sql))
           await until(async () => {
-            const { rows } = await plain.query('SELECT FROM pg_locks WHERE NOT granted')
+            const { rows } = await plain.query(waitingLocksSql)
             return rows.length > 0
           })
           await other.query('COMMIT')

@@ -4,7 +4,7 @@ import type pg from 'pg'
 import { BranchStatus } from '@settee/tx/resource'
 import { createPostgresResource } from './postgres-resource.ts'
 import { createFixture, hasCode, until, type Fixture } from './test-fixture.ts'
-import { startTestPostgres, type TestPostgres } from './test-postgres.ts'
+import { shareTestPostgres, type TestPostgres } from './test-postgres.ts'
 
 const schema = 'CREATE TABLE account (id int PRIMARY KEY, money int NOT NULL, code text)'
 const rows = "INSERT INTO account SELECT i, 100, 'c' || i FROM generate_series(1, 4) i"
@@ -21,7 +21,7 @@ async function moneyOf(id: number): Promise<unknown> {
 
 describe('global locks in PostgreSQL', () => {
   before(async () => {
-    server = await startTestPostgres()
+    server = await shareTestPostgres()
     const lockWaitWithRowLocksMs = 20
     fixture = await createFixture(server, schema, { lockWaitMs: 60_000, lockWaitWithRowLocksMs })
     const { pool } = createPostgresResource({

@@ -7,8 +7,8 @@ import Cursor from 'pg-cursor'
 import { currentContext } from '@settee/kit'
 import { BranchStatus } from '@settee/tx/resource'
 import { createPostgresDriver, createPostgresResource } from './postgres-resource.ts'
-import { createFixture, isRefused, until, type Fixture } from './test-fixture.ts'
-import { startTestPostgres, type TestPostgres } from './test-postgres.ts'
+import { createFixture, isRefused, until, waitingLocksSql, type Fixture } from './test-fixture.ts'
+import { shareTestPostgres, type TestPostgres } from './test-postgres.ts'
 
 const fill = `DROP SCHEMA IF EXISTS other CASCADE; DROP TABLE IF EXISTS t;
 CREATE TABLE t (id int PRIMARY KEY, v int, code int UNIQUE); INSERT INTO t VALUES (1, 1, 1), (2, 2, 2)`
@@ -18,7 +18,7 @@ const inClause = `WITH c AS (${change}) SELECT * FROM c`
 let server: TestPostgres
 let fixture: Fixture
 before(async () => {
-  server = await startTestPostgres()
+  server = await shareTestPostgres()
   fixture = await createFixture(server, '', { lockWaitMs: 60_000 })
 })
 after(() => server.stop())
@@ -301,9 +301,7 @@ test('a rollback that comes while phase one commits takes back what that has don
   await late.query('CREATE TEMP TABLE kept AS TABLE undo_log; DELETE FROM undo_log')
   await late.query('BEGIN; INSERT INTO undo_log TABLE kept')
   const rollback = coordinator.rollback(xid)
-  await until(
-    async () => (await late.query('SELECT FROM pg_locks WHERE NOT granted')).rowCount === 1,
-  )
+  await until(async () => (await late.query(waitingLocksSql)).rowCount === 1)
   await late.query('COMMIT')
   late.release(true)
   await rollback

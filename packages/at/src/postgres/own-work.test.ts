@@ -22,7 +22,7 @@ import { openSqlBeside } from './postgres-js/sql-beside.ts'
 import { createSpareConnection, type PgSingle } from './spare-connection.ts'
 import { createTableCache } from './table-meta.ts'
 import { createFixture, until, type Fixture } from './test-fixture.ts'
-import { startTestPostgres, type TestPostgres } from './test-postgres.ts'
+import { shareTestPostgres, type TestPostgres } from './test-postgres.ts'
 import { createUndoTable, postgresUndoLogDdl } from './undo-table.ts'
 import { createFunctionCache } from './volatile-functions.ts'
 
@@ -34,7 +34,7 @@ const limit = { clock, firstAnswerMs: 1e9, furtherAnswerMs: 1e9 }
 let server: TestPostgres
 let fixture: Fixture
 before(async () => {
-  server = await startTestPostgres()
+  server = await shareTestPostgres()
   fixture = await createFixture(server, schema)
 })
 after(() => server.stop())

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { createFixture, isRefused, type Fixture } from './test-fixture.ts'
-import { startTestPostgres, type TestPostgres } from './test-postgres.ts'
+import { shareTestPostgres, type TestPostgres } from './test-postgres.ts'
 
 const schema = `
 CREATE TABLE t (id int PRIMARY KEY, v int, u int UNIQUE);
@@ -152,7 +152,7 @@ describe('statements that cannot be undone', () => {
   let server: TestPostgres
   let fixture: Fixture
   before(async () => {
-    server = await startTestPostgres()
+    server = await shareTestPostgres()
     fixture = await createFixture(server, schema)
   })
   after(() => server.stop())

@@ -4,7 +4,7 @@ import { BranchStatus } from '@settee/tx/resource'
 import { repairChoices } from '@settee/tx/resource'
 import type { DirtyRow, DirtyRows, RepairChoice } from '@settee/tx/resource'
 import { createFixture, type Fixture } from './test-fixture.ts'
-import { startTestPostgres, type TestPostgres } from './test-postgres.ts'
+import { shareTestPostgres, type TestPostgres } from './test-postgres.ts'
 
 const schema = `
 CREATE TABLE account (id int PRIMARY KEY, owner text UNIQUE, money numeric(10,2));
@@ -83,7 +83,7 @@ suite('repair of dirty rows on PostgreSQL', () => {
   let fixture: Fixture
 
   before(async () => {
-    server = await startTestPostgres()
+    server = await shareTestPostgres()
     fixture = await createFixture(server, schema)
   })
   after(() => server.stop())

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { BranchStatus } from '@settee/tx/resource'
 import { createFixture, hasCode, until, type Fixture } from './test-fixture.ts'
-import { startTestPostgres, type TestPostgres } from './test-postgres.ts'
+import { shareTestPostgres, type TestPostgres } from './test-postgres.ts'
 
 const schema = `
 CREATE TABLE account (id int8 PRIMARY KEY, owner text, money numeric(20, 2) NOT NULL, note text);
@@ -127,7 +127,7 @@ describe('undo in PostgreSQL', () => {
   let server: TestPostgres
   let fixture: Fixture
   before(async () => {
-    server = await startTestPostgres()
+    server = await shareTestPostgres()
     fixture = await createFixture(server, schema)
   })
   after(() => server.stop())

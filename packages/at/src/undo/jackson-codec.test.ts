@@ -1,71 +1,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
-import { isSetteeError } from '@settee/kit'
 import { decodeUndoLog, encodeUndoLog } from './jackson-codec.ts'
 import { encodeJacksonValue } from './jackson-values.ts'
 import { timestampText } from './jackson-time.ts'
-import type { BranchUndoLog, Field, UndoValue } from './undo-log.ts'
-
-const struct = 'org.apache.seata.rm.datasource.sql.struct'
-
-/** The form of the Java original, written by hand. */
-const golden =
-  '{"@class":"org.apache.seata.rm.datasource.undo.BranchUndoLog","xid":"127.0.0.1:8091:1",' +
-  '"branchId":2,"sqlUndoLogs":["java.util.ArrayList",[' +
-  '{"@class":"org.apache.seata.rm.datasource.undo.SQLUndoLog","sqlType":"UPDATE",' +
-  '"tableName":"account","beforeImage":' +
-  `{"@class":"${struct}.TableRecords","tableName":"account","rows":["java.util.ArrayList",[` +
-  `{"@class":"${struct}.Row","fields":["java.util.ArrayList",[` +
-  `{"@class":"${struct}.Field","name":"id","keyType":"PRIMARY_KEY","type":-5,` +
-  '"value":["java.lang.Long",1]},' +
-  `{"@class":"${struct}.Field","name":"money","keyType":"NULL","type":4,"value":999}]]}]]},` +
-  `"afterImage":{"@class":"${struct}.TableRecords$EmptyTableRecords","tableName":"account",` +
-  '"rows":["java.util.ArrayList",[]]}}]]}'
-
-const log: BranchUndoLog = {
-  xid: '127.0.0.1:8091:1',
-  branchId: 2,
-  statements: [
-    {
-      sqlType: 'UPDATE',
-      tableName: 'account',
-      beforeImage: {
-        tableName: 'account',
-        rows: [
-          {
-            fields: [
-              field('id', -5, { javaType: 'java.lang.Long', text: '1' }, true),
-              field('money', 4, { javaType: 'java.lang.Integer', text: '999' }),
-            ],
-          },
-        ],
-      },
-      afterImage: { tableName: 'account', rows: [] },
-    },
-  ],
-}
-
-function field(name: string, jdbcType: number, value: UndoValue, isPrimaryKey = false): Field {
-  return { name, isPrimaryKey, jdbcType, value }
-}
-
-function withValue(value: UndoValue, jdbcType = 12): BranchUndoLog {
-  const image = { tableName: 't', rows: [{ fields: [field('v', jdbcType, value)] }] }
-  const none = { tableName: 't', rows: [] }
-  return {
-    xid: 'x',
-    branchId: 1,
-    statements: [{ sqlType: 'DELETE', tableName: 't', beforeImage: image, afterImage: none }],
-  }
-}
+import { golden, isBadLog, log, values, withValue } from './test-jackson-logs.ts'
+import type { BranchUndoLog, UndoValue } from './undo-log.ts'
 
 function valueOf({ statements }: BranchUndoLog): UndoValue {
   return statements[0]!.beforeImage.rows[0]!.fields[0]!.value
-}
-
-function isBadLog(error: unknown): boolean {
-  return isSetteeError(error, 'SETTEE_TX_BAD_UNDO_LOG')
 }
 
 test('writes and reads the form of the Java original', () => {
@@ -104,65 +47,6 @@ test('writes the objects of the PostgreSQL driver with their classes', () => {
 test('reads the packages of Seata 1.x', () => {
   assert.deepEqual(decodeUndoLog(golden.replaceAll('org.apache.seata', 'io.seata')), log)
 })
-
-const values: [name: string, value: NonNullable<UndoValue>, jdbcType: number, json: string][] = [
-  ['true', { javaType: 'java.lang.Boolean', text: 'true' }, -7, 'true'],
-  ['a string', { javaType: 'java.lang.String', text: 'a"\n\u0000é😀' }, 12, '"a\\"\\n\\u0000é😀"'],
-  ['an int', { javaType: 'java.lang.Integer', text: '-5' }, 4, '-5'],
-  [
-    'a long beyond 2^53',
-    { javaType: 'java.lang.Long', text: '9007199254740993' },
-    -5,
-    '["java.lang.Long",9007199254740993]',
-  ],
-  [
-    'a decimal with its scale',
-    { javaType: 'java.math.BigDecimal', text: '1.10' },
-    2,
-    '["java.math.BigDecimal",1.10]',
-  ],
-  [
-    'a big integer',
-    { javaType: 'java.math.BigInteger', text: '18446744073709551615' },
-    -5,
-    '["java.math.BigInteger",18446744073709551615]',
-  ],
-  ['a whole double', { javaType: 'java.lang.Double', text: '5' }, 8, '5.0'],
-  ['a double', { javaType: 'java.lang.Double', text: '1.5e+300' }, 8, '1.5e+300'],
-  ['NaN', { javaType: 'java.lang.Double', text: 'NaN' }, 8, '["java.lang.Double","NaN"]'],
-  ['a float', { javaType: 'java.lang.Float', text: '1.5' }, 7, '["java.lang.Float",1.5]'],
-  [
-    'a date',
-    { javaType: 'java.sql.Date', text: '2024-02-29' },
-    91,
-    '["java.sql.Date",1709164800000]',
-  ],
-  ['a time', { javaType: 'java.sql.Time', text: '23:59:59' }, 92, '["java.sql.Time","23:59:59"]'],
-  [
-    'a timestamp with microseconds',
-    { javaType: 'java.sql.Timestamp', text: '1969-12-31 23:59:59.999999' },
-    93,
-    '["java.sql.Timestamp",[-1,999999000]]',
-  ],
-  [
-    'a blob',
-    { javaType: 'javax.sql.rowset.serial.SerialBlob', text: '00ff' },
-    2004,
-    '["javax.sql.rowset.serial.SerialBlob","AP8="]',
-  ],
-  [
-    'bytes of a BINARY column',
-    { javaType: 'javax.sql.rowset.serial.SerialBlob', text: '00ff' },
-    -2,
-    '["[B","AP8="]',
-  ],
-  [
-    'a clob',
-    { javaType: 'javax.sql.rowset.serial.SerialClob', text: 'x' },
-    2005,
-    '["javax.sql.rowset.serial.SerialClob","x"]',
-  ],
-]
 
 for (const [name, value, jdbcType, json] of values) {
   test(`${name} is written as ${json}`, () => {
@@ -311,35 +195,4 @@ test('whatever is written comes back', () => {
     assert.deepEqual(valueOf(decodeUndoLog(encodeUndoLog(withValue(value)))), value)
   })
   fc.assert(property, { seed: 26, numRuns: 3000 })
-})
-
-test('100,000 mutations of a log give a log or the typed error', () => {
-  const rich = encodeUndoLog({
-    ...log,
-    statements: values.map(([, value, jdbcType]) => withValue(value, jdbcType).statements[0]!),
-  })
-  const pieces = ['"', '[', ']', '{', '}', ',', ':', '\\', '0', '-', 'null', '1e999', '__proto__']
-  let refused = 0
-  // Stacks are most of an error's cost, and nobody reads these.
-  const { stackTraceLimit } = Error
-  Error.stackTraceLimit = 0
-  let seed = 7
-  const below = (bound: number): number => {
-    seed = (Math.imul(seed, 1_103_515_245) + 12_345) >>> 0
-    return Math.floor((seed / 2 ** 32) * bound)
-  }
-  for (let run = 0; run < 100_000; run++) {
-    const base = run % 50 === 0 ? rich : golden
-    const at = below(base.length)
-    const cut = at + below(4)
-    const mutated = base.slice(0, at) + pieces[below(pieces.length)]! + base.slice(cut)
-    try {
-      decodeUndoLog(mutated)
-    } catch (error) {
-      if (!isBadLog(error)) throw error
-      refused++
-    }
-  }
-  Error.stackTraceLimit = stackTraceLimit
-  assert.ok(refused > 50_000, `${refused} refused`)
 })

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict'
 import { DatabaseSync } from 'node:sqlite'
 import { after, before, test } from 'node:test'
 import { createFixture } from '../../src/postgres/test-fixture.ts'
-import { startTestPostgres, type TestPostgres } from '../../src/postgres/test-postgres.ts'
+import { shareTestPostgres, type TestPostgres } from '../../src/postgres/test-postgres.ts'
 import { openTestDatabase, temporaryFile } from '../../src/sqlite/test-database.ts'
 
 /** Makes the undo log that is there an old one of ours, and adds an older one of 64 bits. */
@@ -19,7 +19,7 @@ const addForeign = (minuteAgo: string, hourAgo: string): string => `
 
 let server: TestPostgres
 before(async () => {
-  server = await startTestPostgres()
+  server = await shareTestPostgres()
 })
 after(() => server.stop())
 

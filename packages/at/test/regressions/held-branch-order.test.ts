@@ -8,13 +8,13 @@ import type pg from 'pg'
 import type { AtPool } from '../../src/postgres/at-pool.ts'
 import { createPostgresResource } from '../../src/postgres/postgres-resource.ts'
 import { createFixture, until } from '../../src/postgres/test-fixture.ts'
-import { startTestPostgres, type TestPostgres } from '../../src/postgres/test-postgres.ts'
+import { shareTestPostgres, type TestPostgres } from '../../src/postgres/test-postgres.ts'
 import type { BranchPort } from '@settee/tx/resource'
 import { BranchStatus } from '@settee/tx/resource'
 
 let server: TestPostgres
 before(async () => {
-  server = await startTestPostgres()
+  server = await shareTestPostgres()
 })
 after(() => server.stop())
 

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict'
 import { after, before, test, type TestContext } from 'node:test'
 import type { PoolConnection } from 'mysql2/promise'
 import { createFixture, isRefused, type Fixture } from '../../src/mysql/test-fixture.ts'
-import { startTestMariadb, type TestMariadb } from '../../src/mysql/test-mariadb.ts'
+import { shareTestMariadb, type TestMariadb } from '../../src/mysql/test-mariadb.ts'
 
 const schema = `
 CREATE TABLE account (id INT AUTO_INCREMENT PRIMARY KEY, money INT, name VARCHAR(20) UNIQUE);
@@ -22,7 +22,7 @@ const tables = ['account', 'word', 'choice', 'parent']
 
 let server: TestMariadb
 before(async () => {
-  server = await startTestMariadb()
+  server = await shareTestMariadb()
 })
 after(() => server.stop())
 

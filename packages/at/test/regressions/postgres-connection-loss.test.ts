@@ -8,11 +8,11 @@ import { after, before, test } from 'node:test'
 import pg from 'pg'
 import { createPostgresResource } from '../../src/postgres/postgres-resource.ts'
 import { createFixture } from '../../src/postgres/test-fixture.ts'
-import { startTestPostgres, type TestPostgres } from '../../src/postgres/test-postgres.ts'
+import { shareTestPostgres, type TestPostgres } from '../../src/postgres/test-postgres.ts'
 
 let server: TestPostgres
 before(async () => {
-  server = await startTestPostgres()
+  server = await shareTestPostgres()
 })
 after(() => server.stop())
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { createPostgresResource } from '../../src/postgres/postgres-resource.ts'
 import { createFixture, hasCode } from '../../src/postgres/test-fixture.ts'
-import { startTestPostgres, type TestPostgres } from '../../src/postgres/test-postgres.ts'
+import { shareTestPostgres, type TestPostgres } from '../../src/postgres/test-postgres.ts'
 
 const schema = `
 CREATE TABLE account (id int PRIMARY KEY, money int);
@@ -12,7 +12,7 @@ INSERT INTO account VALUES (1, 100), (2, 100), (3, 100);
 
 let server: TestPostgres
 before(async () => {
-  server = await startTestPostgres()
+  server = await shareTestPostgres()
 })
 after(() => server.stop())
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { createFixture } from '../../src/postgres/test-fixture.ts'
-import { startTestPostgres, type TestPostgres } from '../../src/postgres/test-postgres.ts'
+import { shareTestPostgres, type TestPostgres } from '../../src/postgres/test-postgres.ts'
 
 const schema = `
 CREATE TABLE amounts (amount numeric PRIMARY KEY);
@@ -11,7 +11,7 @@ INSERT INTO amounts VALUES (1.0);
 
 let server: TestPostgres
 before(async () => {
-  server = await startTestPostgres()
+  server = await shareTestPostgres()
 })
 after(() => server.stop())
 

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { createFixture, isRefused } from '../../src/postgres/test-fixture.ts'
-import { startTestPostgres, type TestPostgres } from '../../src/postgres/test-postgres.ts'
+import { shareTestPostgres, type TestPostgres } from '../../src/postgres/test-postgres.ts'
 
 const schema = `
 CREATE TABLE spans (span tstzrange PRIMARY KEY, v int);
@@ -14,7 +14,7 @@ INSERT INTO spans VALUES ('[2024-01-01 00:00+00,2024-01-02 00:00+00)', 1);
 
 let server: TestPostgres
 before(async () => {
-  server = await startTestPostgres()
+  server = await shareTestPostgres()
 })
 after(() => server.stop())
 

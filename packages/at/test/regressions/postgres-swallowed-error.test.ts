@@ -4,7 +4,7 @@ import { after, before, test } from 'node:test'
 import type pg from 'pg'
 import Cursor from 'pg-cursor'
 import { createFixture, hasCode } from '../../src/postgres/test-fixture.ts'
-import { startTestPostgres, type TestPostgres } from '../../src/postgres/test-postgres.ts'
+import { shareTestPostgres, type TestPostgres } from '../../src/postgres/test-postgres.ts'
 
 const schema = `
 CREATE TABLE account (id int PRIMARY KEY, money int);
@@ -15,7 +15,7 @@ INSERT INTO audit VALUES (1);
 
 let server: TestPostgres
 before(async () => {
-  server = await startTestPostgres()
+  server = await shareTestPostgres()
 })
 after(() => server.stop())
 

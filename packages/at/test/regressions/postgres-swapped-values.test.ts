@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { createFixture } from '../../src/postgres/test-fixture.ts'
-import { startTestPostgres, type TestPostgres } from '../../src/postgres/test-postgres.ts'
+import { shareTestPostgres, type TestPostgres } from '../../src/postgres/test-postgres.ts'
 import { BranchStatus } from '@settee/tx/resource'
 
 const schema = `
@@ -12,7 +12,7 @@ INSERT INTO seats VALUES (1, 1), (2, 2);
 
 let server: TestPostgres
 before(async () => {
-  server = await startTestPostgres()
+  server = await shareTestPostgres()
 })
 after(() => server.stop())
 

@@ -1,4 +1,4 @@
-/** A follower before leaders that fail at chosen moments; test/cluster.test.ts has real nodes. */
+/** A follower before leaders that fail at chosen moments; test/cluster.smoke.test.ts has real nodes. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'

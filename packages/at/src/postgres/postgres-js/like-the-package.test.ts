@@ -8,8 +8,8 @@ import { after, before, beforeEach, test, type TestContext } from 'node:test'
 import postgres from 'postgres'
 import { currentContext, silentMeter, type Meter } from '@settee/kit'
 import { createPostgresJsResource } from '../postgres-resource.ts'
-import { createFixture, isRefused, until, type Fixture } from '../test-fixture.ts'
-import { startTestPostgres, type TestPostgres } from '../test-postgres.ts'
+import { createFixture, isRefused, until, waitingLocksSql, type Fixture } from '../test-fixture.ts'
+import { shareTestPostgres, type TestPostgres } from '../test-postgres.ts'
 
 const fill = "TRUNCATE t; INSERT INTO t VALUES (1, 1, '::1'), (2, 2, NULL), (3, 3, NULL)"
 const change = 'UPDATE t SET my_value = my_value + 1 RETURNING *'
@@ -17,7 +17,7 @@ const change = 'UPDATE t SET my_value = my_value + 1 RETURNING *'
 let server: TestPostgres
 let fixture: Fixture
 before(async () => {
-  server = await startTestPostgres()
+  server = await shareTestPostgres()
   fixture = await createFixture(
     server,
     'CREATE TABLE t (id int PRIMARY KEY, my_value int, ip inet UNIQUE INITIALLY DEFERRED)',
@@ -92,7 +92,7 @@ const uses: readonly Use[] = [
             async () =>
               (
                 await fixture.plain.query(
-                  "SELECT FROM pg_stat_activity WHERE wait_event = 'PgSleep'",
+                  "SELECT FROM pg_stat_activity WHERE wait_event = 'PgSleep' AND datname = current_database()",
                 )
               ).rowCount === 1,
           )
@@ -225,9 +225,7 @@ const uses: readonly Use[] = [
       await holder.query(`BEGIN; ${change}`)
       const query = sql.unsafe(change)
       const answer = query.catch(codeOf)
-      await until(
-        async () => (await holder.query('SELECT FROM pg_locks WHERE NOT granted')).rowCount === 1,
-      )
+      await until(async () => (await holder.query(waitingLocksSql)).rowCount === 1)
       query.cancel()
       return answer.finally(() => holder.release(true))
     },

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
 import type { Change, Need, Overview, RunningApp, StoryEntry } from '@settee/boot'
 import { ask, follow, type Following } from '@settee/boot/testing'
-import { checkValue, type AnyMethod } from '@settee/kit'
+import { checkValue, sleep, type AnyMethod } from '@settee/kit'
 import { createRegistryClient, type RegistryClient } from '@settee/registry'
 import { registryApi, type ServiceDetail, type ServiceSummary } from '@settee/registry/api'
 import {
@@ -59,6 +59,8 @@ describe('a control plane with transactions of every state', () => {
   before(async () => {
     controlPlane = await start()
     url = addressOf(controlPlane, 'http')
+    // Searches ask the thread of the trace store, and give up on it while it is still loading.
+    while ((await ask(url, '/api/v1/observe/store')).status !== 200) await sleep(20)
     shop = openTestShop(addressOf(controlPlane, 'tx'))
     registry = createRegistryClient({
       application: 'account',

@@ -9,7 +9,7 @@ import type pg from 'pg'
 import { BranchStatus } from '@settee/tx/resource'
 import { createFixture, type Fixture } from './test-fixture.ts'
 import { asOlderServer } from './test-older-server.ts'
-import { startTestPostgres, type TestPostgres } from './test-postgres.ts'
+import { shareTestPostgres, type TestPostgres } from './test-postgres.ts'
 
 const types: Readonly<Record<string, readonly string[]>> = {
   bool: ['t', 'f'],
@@ -185,13 +185,14 @@ const newerForms: typeof forms = [
       .join(', ')})`,
 ]
 
-const caseCount = 220
+/** The short form of `.ci/run` sets a smaller number. */
+const caseCount = Number(process.env['UNDO_SEEDS'] ?? 220)
 
 describe('undo of anything in PostgreSQL', () => {
   let server: TestPostgres
   const fixtures: Fixture[] = []
   before(async () => {
-    server = await startTestPostgres()
+    server = await shareTestPostgres()
     fixtures.push(await createFixture(server, ddl, { tableTtlMs: 0 }))
     fixtures.push(await createFixture(server, ddl, { tableTtlMs: 0, wrap: asOlderServer }))
   })

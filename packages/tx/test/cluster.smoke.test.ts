@@ -5,14 +5,14 @@ import { createApp, type App, type RunningApp } from '@settee/boot'
 import { until } from '@settee/boot/testing'
 import { cluster } from '@settee/cluster/module'
 import { TestCluster } from '@settee/cluster/testing'
-import { startPostgres } from '@settee/databases/postgres'
+import { sharePostgres } from '@settee/databases/shared'
 import { systemClock, type Clock } from '@settee/kit'
 import { tx } from '../src/module.ts'
 import { BranchType } from '../src/protocol/index.ts'
 import { cleanUpAll, connectClient, stockResource } from '../src/server/test-clients.ts'
 import type { CleanUps, ClientOptions, TestClient } from '../src/server/test-clients.ts'
 
-const database = await startPostgres()
+const database = await sharePostgres()
 const cleanUps: CleanUps = []
 afterEach(() => cleanUpAll(cleanUps))
 after(() => database.stop())

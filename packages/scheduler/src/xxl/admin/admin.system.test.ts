@@ -259,7 +259,7 @@ it('strangers, browsers, foreign addresses and one executor too many are refused
     [tell(url, '/api/callback', [], { origin: 'http://page.example' }), /not for browsers/],
     [tell(url, '/api/callback', [{ logId: 'x' }]), /logId is not as/],
     [tell(url, '/api/constructor', {}), /no such/],
-    [stage.register({ registryValue: 'http://169.254.169.254/' }), /--xxl.peers/],
+    [stage.register({ registryValue: 'http://elsewhere.invalid/' }), /--xxl.peers/],
     [stage.register({ registryValue: 'http://127.0.0.1:7091/api/v1/any?' }), /must be like/],
     [stage.register({ registryValue: 'http://127.0.0.1:1/' }), /--xxl.max-executors/],
   ] as const) {

@@ -4,7 +4,7 @@ import { after, before, describe, test } from 'node:test'
 import type pg from 'pg'
 import { createFixture, type Fixture } from './test-fixture.ts'
 import { asOlderServer } from './test-older-server.ts'
-import { startTestPostgres, type TestPostgres } from './test-postgres.ts'
+import { shareTestPostgres, type TestPostgres } from './test-postgres.ts'
 import { watchWire } from './test-wire.ts'
 
 /** A pool whose connections write down what they are asked. */
@@ -18,7 +18,7 @@ const undo = 'INSERT, COMMIT'
 describe('round trips of a statement of its own, when its table is known', () => {
   let server: TestPostgres
   before(async () => {
-    server = await startTestPostgres()
+    server = await shareTestPostgres()
   })
   after(() => server.stop())
 
@@ -53,7 +53,7 @@ describe('round trips of a statement of its own, when its table is known', () =>
 })
 
 test('an undo log of many megabytes is compressed and read again', async () => {
-  const server = await startTestPostgres()
+  const server = await shareTestPostgres()
   try {
     const schema = "CREATE TABLE t (id int PRIMARY KEY, v text); INSERT INTO t VALUES (1, 'a')"
     const { coordinator, pool, plain } = await createFixture(server, schema)
