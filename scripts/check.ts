@@ -8,6 +8,7 @@ import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { checkEntries } from './pack/entries.ts'
+import { findTestFiles } from './testing/tiers.ts'
 import { checkLinks, checkMachinePaths, checkTranslations } from './tidy/document-rules.ts'
 import {
   checkDependencies,
@@ -16,7 +17,7 @@ import {
   checkReadmes,
   checkRelativeImports,
 } from './tidy/package-rules.ts'
-import { openRepository, type Rule } from './tidy/repository.ts'
+import { openRepository, type Repository, type Rule } from './tidy/repository.ts'
 import {
   checkErrorCodes,
   checkFileNames,
@@ -70,6 +71,7 @@ const steps: readonly Step[] = [
   tidy('entries', 'run `npm run entries`, then `npm install`', checkEntries),
   tidy('readmes', 'every package has a README.md', checkReadmes),
   tidy('file names', 'kebab-case, and a word that says what is inside', checkFileNames),
+  tidy('test files', 'move it, or add its folder in scripts/testing/tiers.ts', checkTestsAreFound),
   tidy('identifiers', 'use a word that says what the thing does', checkIdentifiers),
   tidy('pure cores', 'src/core/ is (state, input, now) -> state and effects', checkPureCores),
   tidy('error codes', 'give each error a code of its own', checkErrorCodes),
@@ -105,6 +107,15 @@ function runStep({ name, remedy, run }: Step): boolean {
 
 function tidy(name: string, remedy: string, rule: Rule): Step {
   return { name, remedy, run: () => rule(repository).join('\n') }
+}
+
+/** The tests of a project template run in the project that is made from it. */
+function checkTestsAreFound({ files }: Repository): string[] {
+  const found = new Set(findTestFiles())
+  return files
+    .filter((file) => /\.test\.tsx?$/.test(file) && !/\/(templates|fixtures)\//.test(file))
+    .filter((file) => !found.has(file))
+    .map((file) => `no tier runs ${file}`)
 }
 
 function checkTypes(project: string): string {

@@ -5,7 +5,7 @@
  * them; once they are there, it needs no network.
  */
 import { spawnSync } from 'node:child_process'
-import { accessSync, constants, mkdirSync, readFileSync } from 'node:fs'
+import { accessSync, constants, existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { rootDirectory } from './tool.ts'
@@ -35,7 +35,10 @@ function isInstalled(): boolean {
   return Object.entries(wanted.packages).every(
     ([path, { version, peer, optional }]) =>
       // What is optional is for some systems only, and comes with what needs it.
-      peer !== true || optional === true || installed.packages[path]?.version === version,
+      peer !== true ||
+      optional === true ||
+      // `npm install --package-lock-only` lists packages that it has not installed.
+      (installed.packages[path]?.version === version && existsSync(join(rootDirectory, path))),
   )
 }
 
