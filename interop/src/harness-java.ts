@@ -10,14 +10,17 @@
 import { spawn, spawnSync, type ChildProcessByStdio } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
-import { globSync, openSync, readFileSync, writeFileSync } from 'node:fs'
+import { globSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
+import { DatabaseSync } from 'node:sqlite'
 import type { Readable, Writable } from 'node:stream'
 
 /** The first build downloads the jars. */
 const buildTimeoutMs = 10 * 60_000
+/** A build is too short for the optimizing compiler and a parallel collector to pay off. */
+const mavenOptions = '-XX:TieredStopAtLevel=1 -XX:+UseSerialGC'
 /** A first start shares the machine with the builds of all other parts. */
 const startTimeoutMs = 180_000
 /** A request without an answer has failed, in ms. */
@@ -32,7 +35,8 @@ export interface JavaBuild {
 
 /**
  * Builds a project with Maven, unless neither pom nor sources have changed. Its pom must write
- * classes to `target/PROFILE/classes` and copy its dependencies to `target/PROFILE/lib`.
+ * classes to `target/PROFILE/classes` and copy its dependencies to `target/PROFILE/lib`, both in the
+ * phase `compile`.
  * @param folder absolute path of the project.
  * @param profile of the pom; also the name of the folder in `target`.
  * @throws with what to install when there is no Maven or JDK, or the output of a failed build.
@@ -43,8 +47,11 @@ export function buildJava(folder: string, profile: string): JavaBuild {
   const stamp = join(target, 'stamp')
   const state = hashSources(folder)
   if (readIfThere(stamp) === state) return build
-  const maven = spawnSync('mvn', ['-B', '-q', '-P', profile, 'package'], {
+  using _lock = lockMaven()
+  if (readIfThere(stamp) === state) return build
+  const maven = spawnSync('mvn', ['-B', '-q', '-P', profile, 'compile'], {
     cwd: folder,
+    env: { ...process.env, MAVEN_OPTS: `${mavenOptions} ${process.env['MAVEN_OPTS'] ?? ''}` },
     encoding: 'utf8',
     timeout: buildTimeoutMs,
   })
@@ -53,12 +60,21 @@ export function buildJava(folder: string, profile: string): JavaBuild {
     throw new Error(
       isMissing
         ? 'interop needs a JDK 17 and Maven: install them with "npm run setup:integration"'
-        : `mvn -P ${profile} package failed in ${folder}:\n${maven.stdout}${maven.stderr}`,
+        : `mvn -P ${profile} compile failed in ${folder}:\n${maven.stdout}${maven.stderr}`,
       { cause: maven.error },
     )
   }
   writeFileSync(stamp, state)
   return build
+}
+
+/** Two builds at once can damage Maven's local repository. The lock also ends with its process. */
+function lockMaven(): Disposable {
+  const folder = join(import.meta.dirname, '../../node_modules/.cache')
+  mkdirSync(folder, { recursive: true })
+  const lock = new DatabaseSync(join(folder, 'maven-lock'), { timeout: buildTimeoutMs })
+  lock.exec('BEGIN IMMEDIATE')
+  return lock
 }
 
 export type Json = null | boolean | number | string | readonly Json[] | JsonObject

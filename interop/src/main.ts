@@ -4,7 +4,8 @@
  * says which there are.
  *
  * `--only TEXT` runs the checks whose `group: name` contains TEXT. `--capture` writes what the
- * originals put on the wire and into the databases as fixtures, which `npm test` replays.
+ * originals put on the wire and into the databases as fixtures, which the tests replay.
+ * `--short` is the form of `.ci/run`, with fewer repetitions; interop/README.md lists what it omits.
  * `--all` adds to `cluster` what takes minutes.
  * `--jaeger FILE` names a binary of Jaeger 2, which then takes part in `observe`.
  */
@@ -27,6 +28,7 @@ async function main(): Promise<number> {
     options: {
       only: { type: 'string', default: '' },
       all: { type: 'boolean', default: false },
+      short: { type: 'boolean', default: false },
       capture: { type: 'boolean', default: false },
       jaeger: { type: 'string', default: '' },
       suites: { type: 'string', default: '' },
@@ -36,15 +38,18 @@ async function main(): Promise<number> {
   const [suiteName, partName] = positionals
   const suite = await loadProgram<Suite>('interop', suiteName)
   const { parts: all, runsInTurn = false, timeoutMinutes = 30 } = suite
-  const parts = partName === undefined ? Object.values(all) : [choose(all, partName)]
+  const defaultNames = (values.short ? suite.shortParts : undefined) ?? Object.keys(all)
+  const names = partName === undefined ? defaultNames : [partName]
+  const parts = await Promise.all(names.map((name) => choose(all, name)()))
+  for (const part of parts) part.build?.()
   const report = new Report(values.only)
   const deadline = setTimeout(() => {
     report.fail('the run ends', new Error(`not within ${timeoutMinutes} minutes`))
     process.exit(report.summarize())
   }, timeoutMinutes * 60_000)
   if (runsInTurn) {
-    for (const load of parts) await runPart(await load(), report, values)
-  } else await Promise.all(parts.map(async (load) => runPart(await load(), report, values)))
+    for (const part of parts) await runPart(part, report, values)
+  } else await Promise.all(parts.map((part) => runPart(part, report, values)))
   clearTimeout(deadline)
   return report.summarize()
 }

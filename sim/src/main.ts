@@ -1,6 +1,7 @@
 /**
  * `npm run sim -- NAME [--seeds N] [--seed S] [--mutant NAME] [--workers N]`: simulates whole
  * systems from seeds. Without `--seeds` it runs the one seed S; with it N seeds from S, or 1, on.
+ * `--seeds short` and `--seeds long` are the numbers that `.ci/run` and `.ci/run --long` use.
  * The last line says `N passed, N failed`. Without NAME it says which there are.
  */
 import '../../scripts/answer-help.ts'
@@ -9,6 +10,8 @@ import { parseArgs } from 'node:util'
 import { messageOf } from '@settee/kit'
 import { loadProgram } from '../../scripts/programs.ts'
 import type { Simulation } from './world/simulation.ts'
+
+const defaultSeedCounts = { short: 100, long: 2000 } as const
 
 try {
   process.exitCode = (await main()) ? 0 : 1
@@ -30,7 +33,10 @@ async function main(): Promise<boolean> {
   })
   const simulation = await loadProgram<Simulation>('sim', positionals[0])
   const firstSeed = readCount('seed', values.seed) ?? 1
-  const seedCount = readCount('seeds', values.seeds) ?? (values.seed === undefined ? 100 : 1)
+  const seedCount =
+    values.seeds === 'short' || values.seeds === 'long'
+      ? (simulation.seedCounts ?? defaultSeedCounts)[values.seeds]
+      : (readCount('seeds', values.seeds) ?? (values.seed === undefined ? 100 : 1))
   const workerCount = readCount('workers', values.workers) ?? availableParallelism()
   return simulation.run({
     firstSeed,

@@ -23,6 +23,7 @@ const knownDifferences: Readonly<Record<string, string>> = {
   'test-pool-disconnect.test.mts': 'KILL is refused beside another statement',
 }
 
+export const needsClones = true
 export const runsInTurn = true
 export const timeoutMinutes = 60
 

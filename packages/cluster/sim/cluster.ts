@@ -1,7 +1,9 @@
 /** `npm run sim -- cluster`: nodes and their database under every fault, many seeds on all cores. */
 import { runStoriesWithMutants } from '@settee/sim/seed-run'
-import type { SimulationOptions } from '@settee/sim/simulation'
+import type { SeedCounts, SimulationOptions } from '@settee/sim/simulation'
 import { loadSimulation } from './cluster/mutants.ts'
+
+export const seedCounts: SeedCounts = { short: 150, long: 2000 }
 
 /** Whether all seeds passed. */
 export async function run(options: SimulationOptions): Promise<boolean> {

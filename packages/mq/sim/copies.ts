@@ -1,7 +1,9 @@
 /** `npm run sim -- copies`: the queue on three nodes under every fault, many seeds on all cores. */
 import { runStories } from '@settee/sim/seed-run'
-import type { SimulationOptions } from '@settee/sim/simulation'
+import type { SeedCounts, SimulationOptions } from '@settee/sim/simulation'
 import { simulateSeed } from './copies/simulate.ts'
+
+export const seedCounts: SeedCounts = { short: 10, long: 200 }
 
 /** Whether all seeds passed. */
 export async function run(options: SimulationOptions): Promise<boolean> {

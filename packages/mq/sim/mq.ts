@@ -1,7 +1,9 @@
 /** `npm run sim -- mq`: the embedded queue under every fault, many seeds on all cores. */
 import { runStories } from '@settee/sim/seed-run'
-import type { SimulationOptions } from '@settee/sim/simulation'
+import type { SeedCounts, SimulationOptions } from '@settee/sim/simulation'
 import { simulateSeed } from './mq/simulate.ts'
+
+export const seedCounts: SeedCounts = { short: 60, long: 2000 }
 
 /** Whether all seeds passed. */
 export async function run(options: SimulationOptions): Promise<boolean> {

@@ -1,7 +1,9 @@
 /** `npm run sim -- scheduler`: scheduler and workers under every fault, many seeds on all cores. */
 import { runStoriesWithMutants } from '@settee/sim/seed-run'
-import type { SimulationOptions } from '@settee/sim/simulation'
+import type { SeedCounts, SimulationOptions } from '@settee/sim/simulation'
 import { loadSimulation } from './scheduler/mutants.ts'
+
+export const seedCounts: SeedCounts = { short: 200, long: 2000 }
 
 /** Whether all seeds passed. */
 export async function run(options: SimulationOptions): Promise<boolean> {

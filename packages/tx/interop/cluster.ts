@@ -6,4 +6,5 @@ export const parts: Suite['parts'] = {
   takeover: () => import('./cluster/takeover.ts'),
 }
 
+export const shortParts = ['takeover']
 export const runsInTurn = true

@@ -1,29 +1,27 @@
 /**
  * `npm run sim -- tx`: global transactions under every fault, many seeds on all cores. A seed that
- * fails is made smaller and shown with its last events and the command that runs it again. When all
- * have passed, as many seeds of `npm run sim -- saga` follow.
+ * fails is made smaller and shown with its last events and the command that runs it again.
  */
 import { runSeeds } from '@settee/sim/seed-run'
-import type { Simulation, SimulationOptions } from '@settee/sim/simulation'
-import { loadProgram } from '../../../scripts/programs.ts'
+import type { SeedCounts, SimulationOptions } from '@settee/sim/simulation'
 import { loadSimulation } from './tx/load-core.ts'
 import { findMutant } from './tx/mutants/all.ts'
 import { planSeed } from './tx/plan.ts'
 import { shrink } from './tx/shrink.ts'
+
+export const seedCounts: SeedCounts = { short: 500, long: 2000 }
 
 /** Whether all seeds passed. */
 export async function run(options: SimulationOptions): Promise<boolean> {
   // Names the mistake before workers start.
   if (options.mutant !== undefined) findMutant(options.mutant)
   const worker = new URL('./tx/seed-worker.ts', import.meta.url)
-  const hasPassed = await runSeeds({
+  return runSeeds({
     ...options,
     name: 'tx',
     worker,
     explain: (seed) => explain(seed, options.mutant),
   })
-  if (!hasPassed || options.mutant !== undefined || options.seedCount === 1) return hasPassed
-  return (await loadProgram<Simulation>('sim', 'saga')).run(options)
 }
 
 /** Runs a failing seed again, smaller if it can be, and prints what happened. */

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createApp } from '@settee/boot'
 import type { JavaProgram, JsonObject } from '@settee/interop/java'
+import type { PartOptions } from '@settee/interop/part'
 import { eventually, type CheckGroup, type Report } from '@settee/interop/report'
 import { messageOf } from '@settee/kit'
 import { config, documentsOf } from '../../src/module.ts'
@@ -15,8 +16,10 @@ const password = 'night-shift'
 const key = { namespace: 'default', group: 'DEFAULT_GROUP', dataId: 'pay.properties' }
 const text = 'limit=5\nmotto=余额 + 100% & more'
 
-export async function runPart(report: Report): Promise<void> {
-  const stories = peers.map(async (peer) => {
+export async function runPart(report: Report, { short }: PartOptions): Promise<void> {
+  // The releases of a client are listed oldest first.
+  const newest = new Map(peers.map((peer) => [peer.name, peer]))
+  const stories = (short ? [...newest.values()] : peers).map(async (peer) => {
     const name = `${peer.name} ${peer.version}`
     // The checks build on each other, so `--only` chooses among peers.
     if (!report.isWanted(name)) return

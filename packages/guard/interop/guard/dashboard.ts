@@ -100,6 +100,7 @@ async function startDashboard(stack: AsyncDisposableStack): Promise<string> {
   const url = `http://127.0.0.1:${port}`
   await startServer(stack, `${url}/app/names.json`, 'java', [
     '-Xmx256m',
+    '-XX:+UseSerialGC',
     '-XX:TieredStopAtLevel=1',
     '--add-opens=java.base/java.lang=ALL-UNNAMED',
     `-Duser.home=${home.path}`,

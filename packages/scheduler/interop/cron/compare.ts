@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { buildJava, startJava, textIn } from '@settee/interop/java'
+import type { PartOptions } from '@settee/interop/part'
 import type { Report } from '@settee/interop/report'
 import { describeDifference, explain } from './differences.ts'
 import { loadPeer, peerVersions, settee, type Engine, type Question } from './engines.ts'
@@ -10,13 +11,14 @@ import { askAroundChanges, drawQuestions } from './questions.ts'
 /** L and W were written anew between the two. */
 const quartzVersions = ['2.3.2', '2.5.2']
 
-export async function runPart(report: Report): Promise<void> {
+export async function runPart(report: Report, { short }: PartOptions): Promise<void> {
   for (const name of ['croner', 'cron-parser'] as const) {
     const engine = await loadPeer(name)
     report.peer(name, peerVersions[name])
     await compare(report, name, async (question) => answerOf(engine, question))
   }
-  for (const version of quartzVersions) await compareQuartz(report, version)
+  for (const version of short ? quartzVersions.slice(-1) : quartzVersions)
+    await compareQuartz(report, version)
 }
 
 async function compareQuartz(report: Report, version: string): Promise<void> {

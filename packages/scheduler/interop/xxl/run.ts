@@ -2,6 +2,7 @@
 import { join } from 'node:path'
 import { installPip } from '@settee/interop/install'
 import { buildJava, startJava, startProgram, type JavaBuild } from '@settee/interop/java'
+import type { PartOptions } from '@settee/interop/part'
 import type { Report } from '@settee/interop/report'
 import {
   scenes as workerScenes,
@@ -15,10 +16,11 @@ import { Stage, target, type Peer } from './stage.ts'
 const javaVersions = ['2.3.1', '2.4.2', '3.3.2']
 const pyxxlVersion = '0.4.8'
 
-export async function runPart(report: Report): Promise<void> {
+export async function runPart(report: Report, { short }: PartOptions): Promise<void> {
   const installing = installPip(target, `pyxxl==${pyxxlVersion}`)
   const project = join(import.meta.dirname, '..', 'java', 'xxl-job-core')
-  const builds = javaVersions.map((version) => ({ version, build: buildJava(project, version) }))
+  const versions = short ? javaVersions.slice(-2) : javaVersions
+  const builds = versions.map((version) => ({ version, build: buildJava(project, version) }))
   const python = ['-X', 'utf8', join(import.meta.dirname, 'pyxxl-peer.py'), await installing]
   const peers = builds.map(({ version, build }): Peer => ({
     name: 'xxl-job-core',

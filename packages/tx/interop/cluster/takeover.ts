@@ -10,14 +10,15 @@ import { buildJavaClient, clientVersions } from '../seata/java-clients/java-clie
 import { Bank, patienceMs } from './bank.ts'
 import { byLead, signals, startNodes, whenReplaced, type Fate } from './nodes.ts'
 
-export async function runPart(report: Report, { all }: PartOptions): Promise<void> {
-  for (const version of clientVersions) buildJavaClient(version)
+export async function runPart(report: Report, { all, short }: PartOptions): Promise<void> {
+  const versions = short ? clientVersions.slice(-1) : clientVersions
+  for (const version of versions) buildJavaClient(version)
   await using stack = new AsyncDisposableStack()
   const servers = stack.adopt(await startDatabases(), (one) => one.stop())
   const nodes = await startNodes(stack, 2, servers.postgres.url, ['--cluster.lease=5s'])
   const grouplist = nodes.map(({ address }) => address).join(';')
   const banks = await Promise.all(
-    clientVersions.map(async (version) => {
+    versions.map(async (version) => {
       report.peer('seata-all', version)
       return stack.adopt(await Bank.open(version, servers, grouplist), ({ client }) =>
         client.stop(),

@@ -29,7 +29,7 @@
         <executions>
           <execution>
             <id>server</id>
-            <phase>package</phase>
+            <phase>compile</phase>
             <goals><goal>copy</goal></goals>
             <configuration>
               <artifactItems>

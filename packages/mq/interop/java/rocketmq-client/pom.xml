@@ -37,7 +37,7 @@
         <version>3.7.1</version>
         <executions>
           <execution>
-            <phase>package</phase>
+            <phase>compile</phase>
             <goals><goal>copy-dependencies</goal></goals>
             <configuration><outputDirectory>${project.build.directory}/lib</outputDirectory></configuration>
           </execution>

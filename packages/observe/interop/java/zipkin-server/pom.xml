@@ -30,7 +30,7 @@
         <executions>
           <execution>
             <id>server</id>
-            <phase>package</phase>
+            <phase>compile</phase>
             <goals><goal>copy</goal></goals>
             <configuration>
               <artifactItems>

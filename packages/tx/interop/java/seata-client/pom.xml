@@ -128,7 +128,7 @@
         <executions>
           <execution>
             <id>lib</id>
-            <phase>package</phase>
+            <phase>compile</phase>
             <goals><goal>copy-dependencies</goal></goals>
             <configuration><outputDirectory>${target}/lib</outputDirectory></configuration>
           </execution>

@@ -64,7 +64,7 @@
         <executions>
           <execution>
             <id>lib</id>
-            <phase>package</phase>
+            <phase>compile</phase>
             <goals><goal>copy-dependencies</goal></goals>
             <configuration>
               <includeScope>runtime</includeScope>

@@ -17,9 +17,11 @@ import { buildJavaClient, JavaClient } from '../java-clients/java-client.ts'
 const version = '2.6.0'
 const stop = (one: { stop(): Promise<void> }): Promise<void> => one.stop()
 
-export async function runPart(report: Report): Promise<void> {
-  // First, for Maven holds up this process, in which the control plane will run.
+export function build(): void {
   buildJavaClient(version)
+}
+
+export async function runPart(report: Report): Promise<void> {
   await using all = new AsyncDisposableStack()
   const servers = all.adopt(await startDatabases(), stop)
   const postgres = await createDatabase(servers, 'postgres', 'all_modes')

@@ -15,8 +15,11 @@ export const logFolder = fileURLToPath(
   new URL('../../java/seata-client/target/logs', import.meta.url),
 )
 
-export async function runPart(report: Report, options: PartOptions): Promise<void> {
+export function build(): void {
   for (const version of clientVersions) buildJavaClient(version)
+}
+
+export async function runPart(report: Report, options: PartOptions): Promise<void> {
   report.note(`logs of the Java clients: ${logFolder}`)
   const servers = await startDatabases()
   const scenes: Scene[] = []

@@ -6,6 +6,7 @@ import { mkdtemp } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { startDatabases } from '@settee/interop/databases'
+import type { PartOptions } from '@settee/interop/part'
 import type { Report } from '@settee/interop/report'
 import { clientVersions } from '../java-clients/java-client.ts'
 import { checkColumns } from './column-checks.ts'
@@ -13,7 +14,7 @@ import { checkOutcomes } from './outcome-checks.ts'
 import { MixedScene, startMixedCoordinator, type MixedOptions } from './scene.ts'
 import { checkTcc } from './tcc-checks.ts'
 
-export async function runPart(report: Report): Promise<void> {
+export async function runPart(report: Report, { short }: PartOptions): Promise<void> {
   const logFolder = await mkdtemp(join(tmpdir(), 'settee-interop-mixed-'))
   report.note(`logs of the Java clients beside TypeScript: ${logFolder}`)
   const servers = await startDatabases()
@@ -21,7 +22,7 @@ export async function runPart(report: Report): Promise<void> {
     for (const kind of ['settee', 'seata-server'] as const) {
       const coordinator = await startMixedCoordinator(kind)
       try {
-        for (const version of clientVersions) {
+        for (const version of short ? clientVersions.slice(-1) : clientVersions) {
           await checkVersion({ coordinator, version, servers, logFolder, report })
         }
       } finally {

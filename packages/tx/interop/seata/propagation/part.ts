@@ -10,6 +10,10 @@ import { checkHttp } from './http-checks.ts'
 const version = '2.6.0'
 const project = join(import.meta.dirname, '../../java/seata-propagation')
 
+export function build(): void {
+  buildJava(project, version)
+}
+
 export async function runPart(report: Report): Promise<void> {
   const folder = await mkdtemp(join(tmpdir(), 'settee-interop-propagation-'))
   const java: JavaProgram = await startJava({

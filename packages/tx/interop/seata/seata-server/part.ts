@@ -6,8 +6,10 @@ import { checkAtClient, checkWrongOrder } from './at-checks.ts'
 import { checkFunctionBranches } from './branch-checks.ts'
 import { checkHeartbeats, checkKills } from './connection-checks.ts'
 import { openServerScene } from './scene.ts'
-import { seataServerVersion } from './seata-server.ts'
+import { buildSeataServer, seataServerVersion } from './seata-server.ts'
 import { checkWire } from './wire-checks.ts'
+
+export const build = buildSeataServer
 
 export async function runPart(report: Report): Promise<void> {
   const servers: TestDatabases = await startDatabases()

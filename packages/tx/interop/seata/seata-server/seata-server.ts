@@ -42,12 +42,16 @@ const quickStart = ['-Xmx512m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1']
 const startTimeoutMs = 240_000
 const project = join(import.meta.dirname, '../../java/seata-server')
 
+export function buildSeataServer(): void {
+  buildJava(project, seataServerVersion)
+}
+
 /**
  * Fetches the jars when that is needed, starts the server and waits until it listens: 5 to 10 s.
  * @throws with what to install, or with the log of a server that did not start.
  */
 export async function startSeataServer(options: SeataServerOptions = {}): Promise<SeataServer> {
-  buildJava(project, seataServerVersion)
+  buildSeataServer()
   const folder = await mkdtemp(join(tmpdir(), 'settee-seata-server-'))
   const logFile = join(folder, 'out.log')
   const [port, consolePort] = [await freePort(), await freePort()]
