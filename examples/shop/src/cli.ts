@@ -151,7 +151,7 @@ async function main(command: ShopCommand, argv: readonly string[]): Promise<numb
         )
       : runDemo(shop, { isCalm, signal }, progress).then(() => true)
   try {
-    return (await runShop({ ...options, signal }, run)) ? 0 : 1
+    return (await runShop({ ...options, signal }, describeKills(isOnce, isCalm), run)) ? 0 : 1
   } catch (error) {
     // Whatever fails after a request to stop fails because of it.
     if (!signal.aborted) throw error
@@ -173,22 +173,28 @@ function findMistake(config: Config<typeof schema>): string | undefined {
 
 async function runShop(
   options: ShopOptions,
+  kills: string,
   run: (shop: Shop) => Promise<boolean>,
 ): Promise<boolean> {
   const shop = await startShop(options)
   try {
-    printStartTable(shop)
+    printStartTable(shop, kills)
     return await run(shop)
   } finally {
     await shop.stop()
   }
 }
 
-function printStartTable(shop: Shop): void {
+function describeKills(isOnce: boolean, isCalm: boolean): string {
+  if (isCalm) return isOnce ? 'none' : 'none; --chaos kills a process every 20 s'
+  return `${isOnce ? 'during the purchases' : 'a process every 20 s'}; --calm kills none`
+}
+
+function printStartTable(shop: Shop, kills: string): void {
   const table = formatTable(['component', 'address', 'protocol', 'runs in'], shop.components())
   process.stdout.write(
     `\n${table}\n\n  databases: ${shop.databases.description}\n` +
-      `  console:   ${shop.httpUrl}\n  stop:      Ctrl-C\n\n`,
+      `  console:   ${shop.httpUrl}\n  kills:     ${kills}\n  stop:      Ctrl-C\n\n`,
   )
 }
 

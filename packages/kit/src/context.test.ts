@@ -108,3 +108,9 @@ test('a request that arrives has its own context, and none of the code that read
   assert.deepEqual(await seen, [1, 2, { span }, undefined])
   assert.deepEqual(currentContext(), {})
 })
+
+test('a second copy of this module sees the same context', async () => {
+  const copy = await import(`${import.meta.resolve('./context.ts')}?copy`)
+  assert.notEqual(copy.currentContext, currentContext)
+  assert.equal(runWithContext({ xid: '1' }, copy.currentContext).xid, '1')
+})

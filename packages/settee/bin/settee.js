@@ -18,6 +18,12 @@ function runHere() {
       throw error
     }
     const checkout = fileURLToPath(new URL('../../..', import.meta.url))
+    if (/[\\/]node_modules[\\/]/.test(checkout)) {
+      fail(
+        'this installation was not built, because npm did not run the script "prepare"; install it again with scripts allowed, or install the tarball of "npm pack"',
+      )
+      return
+    }
     fail(`this checkout is not built; from anywhere, run it as: npx --prefix ${checkout} settee`)
   })
 }

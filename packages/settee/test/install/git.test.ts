@@ -34,5 +34,9 @@ test('settee demo --once passes its audit after an installation from git', async
   assert.ok(
     existsSync(join(project.folder, 'node_modules/settee/bundle/console/dist/site/index.html')),
   )
-  assert.deepEqual(await assertDemoPasses(project), ['account', 'server', 'shipping'])
+  assert.deepEqual(await assertDemoPasses(project, '--purchases=150'), [
+    'account',
+    'server',
+    'shipping',
+  ])
 })

@@ -19,7 +19,10 @@ const packed = join(scratch, 'packed')
 const project = new Project(join(scratch, 'app'))
 
 before(async () => {
-  await pack(packed, '--workspace=packages')
+  // Packing the root builds all packages, which spares each of the others a build of its own.
+  await pack(join(scratch, 'single'))
+  await pack(join(scratch, 'kit'), '--workspace=packages/kit')
+  await pack(packed, '--workspace=packages', '--ignore-scripts')
   await project.run(
     'npm',
     'install',
@@ -63,19 +66,7 @@ test('every entry point loads under both of its names', async () => {
   assert.equal((await project.run('node', 'import-each.mjs', ...both)).stdout, '{}\n')
 })
 
-test('the project that init writes there can be installed with npm and with pnpm', async () => {
-  await project.run('npx', 'settee', 'init', '../shop')
-  cpSync(join(scratch, 'shop'), join(scratch, 'pnpm-shop'), { recursive: true })
-  const shop = new Project(join(scratch, 'shop'))
-  await shop.run('npm', 'install', '--omit=dev')
-  assert.match((await shop.run('npm', 'start', '--', '--once')).stdout, /databases agree/)
-  const other = new Project(join(scratch, 'pnpm-shop'))
-  await other.pnpm('install', '--prod')
-  assert.equal((await other.run('node_modules/.bin/settee', 'version')).stdout, `${version}\n`)
-})
-
 test('beside the single package, @settee/at sees its transactions', async () => {
-  await pack(join(scratch, 'single'))
   const mixed = new Project(join(scratch, 'mixed'))
   const scoped = readdirSync(packed).filter((file) => file !== `settee-${version}.tgz`)
   const tarballs = [

@@ -61,8 +61,10 @@ test('settee demo --once kills processes and passes its audit', async () => {
 
 test('settee demo serves the console until it is interrupted', async () => {
   const demo = project.start('node', 'node_modules/.bin/settee', 'demo', ...anyPorts)
-  const url = /console: +(http:\S+)/.exec(await demo.waitFor(/Ctrl-C/))![1]!
+  const said = await demo.waitFor(/Ctrl-C/)
+  const url = /console: +(http:\S+)/.exec(said)![1]!
   try {
+    assert.match(said, /kills: +none/)
     const script = /src="\.?(\/[^"]+\.js)"/.exec(await (await fetch(url)).text())![1]!
     assert.match((await fetch(url + script)).headers.get('content-type')!, /javascript/)
   } finally {

@@ -1,0 +1,42 @@
+/** The lower end of the supported Node versions, on the real builds at both sides of it. */
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import { before, test } from 'node:test'
+import {
+  assertDemoPasses,
+  createScratch,
+  importEach,
+  installNode,
+  pack,
+  Project,
+  version,
+} from './test-project.ts'
+
+const scratch = createScratch()
+const project = new Project(join(scratch, 'app'))
+
+before(async () => {
+  await pack(join(scratch, 'packed'))
+  project.write({ 'import-each.mjs': importEach })
+  await project.run(
+    'npm',
+    'install',
+    '--prefix=.',
+    join(scratch, 'packed', `settee-${version}.tgz`),
+  )
+})
+
+test('on Node 24.10 the demo passes its audit, and no other Node is used', async () => {
+  const oldest = new Project(project.folder, await installNode(scratch, '24.10.0'))
+  assert.equal((await oldest.run('npx', 'settee', 'version')).stderr, '')
+  assert.deepEqual(await assertDemoPasses(oldest), ['account', 'server', 'shipping'])
+})
+
+for (const nodeVersion of ['22.12.0', '24.9.0']) {
+  test(`on Node ${nodeVersion} an import names the version that is needed`, async () => {
+    const old = new Project(project.folder, await installNode(scratch, nodeVersion))
+    const { stdout } = await old.run('node', 'import-each.mjs', 'settee', 'settee/at/sqlite')
+    const sentence = `Settee needs Node 24.10 or later, but this is Node ${nodeVersion}.`
+    assert.deepEqual(Object.values(JSON.parse(stdout)), [sentence, sentence])
+  })
+}

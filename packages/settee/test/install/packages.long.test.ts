@@ -1,0 +1,35 @@
+/** The tarballs of the separate packages, each built by its own `prepack`, and `init` among them. */
+import assert from 'node:assert/strict'
+import { cpSync, readdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { before, test } from 'node:test'
+import { assertDemoPasses, createScratch, pack, Project, version } from './test-project.ts'
+
+const scratch = createScratch()
+const packed = join(scratch, 'packed')
+const project = new Project(join(scratch, 'app'))
+
+before(async () => {
+  await pack(packed, '--workspace=packages')
+  await project.run(
+    'npm',
+    'install',
+    '--prefix=.',
+    ...readdirSync(packed).map((file) => join(packed, file)),
+  )
+})
+
+test('settee demo --once passes its audit there', async () => {
+  assert.deepEqual(await assertDemoPasses(project), ['account', 'server', 'shipping'])
+})
+
+test('the project that init writes there can be installed with npm and with pnpm', async () => {
+  await project.run('npx', 'settee', 'init', '../shop')
+  cpSync(join(scratch, 'shop'), join(scratch, 'pnpm-shop'), { recursive: true })
+  const shop = new Project(join(scratch, 'shop'))
+  await shop.run('npm', 'install', '--omit=dev')
+  assert.match((await shop.run('npm', 'start', '--', '--once')).stdout, /databases agree/)
+  const other = new Project(join(scratch, 'pnpm-shop'))
+  await other.pnpm('install', '--prod')
+  assert.equal((await other.run('node_modules/.bin/settee', 'version')).stdout, `${version}\n`)
+})
