@@ -76,6 +76,12 @@ export function checkMysql2Tls(module: object): void {
   check(module as Members, 'mysql2', { ...drivers.mysql2, lowest: '3.15.0' }, ' for TLS')
 }
 
+/** Whether the release that made `object` is known to be older than `version`. */
+export function isDriverOlder(object: object, name: DriverName, version: string): boolean {
+  const found = findVersion(name, drivers[name].filesOf(object as Members))
+  return found !== undefined && compareVersions(found, version) < 0
+}
+
 /**
  * Imports and checks a driver with which Settee opens connections of its own.
  * @param load the `import()` of the driver, which must resolve from the caller's package.

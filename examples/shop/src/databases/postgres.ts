@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { messageOf } from '@settee/kit'
 import { postgresUndoLogDdl } from '@settee/at/postgres'
-import { Client } from 'pg'
+import pg from 'pg'
 import { postgresBarrierDdl } from 'settee'
 import { shopError } from '../errors.ts'
 import type { DatabaseName } from '../contracts.ts'
@@ -41,8 +41,8 @@ async function run(url: string, sql: string): Promise<readonly Row[]> {
   }
 }
 
-async function connect(url: string): Promise<Client> {
-  const client = new Client({ connectionString: url, connectionTimeoutMillis: 5000 })
+async function connect(url: string): Promise<pg.Client> {
+  const client = new pg.Client({ connectionString: url, connectionTimeoutMillis: 5000 })
   client.on('error', () => {})
   try {
     await client.connect()

@@ -190,7 +190,7 @@ function recognize(value: unknown): Found | undefined {
   if (has(value, 'getConnection', 'batch', 'totalConnections')) {
     return { kind: 'mariadb pool', target: value as unknown as MariadbPool }
   }
-  if (has(value, 'batch', 'queryStream', 'beginTransaction')) {
+  if (has(value, 'batch', 'changeUser', 'beginTransaction')) {
     return { kind: 'mariadb connection', target: value as unknown as MariadbWrapper }
   }
   if (has(value, 'add', 'of', 'remove', 'getConnection', 'once')) {

@@ -308,7 +308,8 @@ export class MariadbInterception {
     asCaller(parameters?.opts, () => {
       bindCommand(command)
       const xid = branchXid()
-      const sql = parameters?.sql
+      // Old releases give a ping `null` as its statement.
+      const sql = parameters?.sql ?? undefined
       if (sql !== undefined) this.session.noteStatement(sql)
       if (!this.#isInUse && (xid === undefined || sql === undefined)) {
         this.#send.call(this.#connection, command, expectsAnswer)

@@ -1,6 +1,6 @@
 /** Logs in to a server: `mysql2` does it, with all that its pool was told, and hands the socket over. */
 import { connect, type Socket } from 'node:net'
-import { checkMysql2Tls } from '@settee/kit/drivers'
+import { checkMysql2Tls, isDriverOlder } from '@settee/kit/drivers'
 import type { Connection } from 'mysql2'
 import type { Server } from '../../engine/ports.ts'
 import { dbproxyError } from '../../errors.ts'
@@ -54,6 +54,11 @@ export const mirroredCapabilities: number =
 
 /** All links read into it. A copy of a small reply costs less than a buffer for each read. */
 const readBuffer = Buffer.allocUnsafeSlow(64 * 1024)
+
+/** Whether the installed `mysql2` can ask a MariaDB for its extended metadata of columns. */
+export async function canAskForMetadata(): Promise<boolean> {
+  return !isDriverOlder((await import('mysql2')).default, 'mysql2', '3.23.0')
+}
 
 /** Within `connectTimeout` of the pool. */
 export async function dial(server: Server, wishes: Wishes): Promise<Line> {

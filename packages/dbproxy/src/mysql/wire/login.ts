@@ -65,12 +65,14 @@ export class Doorman {
   /** Printable, since clients take it for a string. */
   readonly #nonce = Buffer.from(randomBytes(15).toString('base64'))
 
-  constructor(channel: Channel, options: ProxyOptions, version: string) {
+  /** @param hasMetadata whether links to the shards can carry MariaDB's extended metadata. */
+  constructor(channel: Channel, options: ProxyOptions, version: string, hasMetadata: boolean) {
     this.#channel = channel
     this.#options = options
     this.version = version
     this.#isMariadb = version.includes('MariaDB')
-    this.#offersExtendedMetadata = this.#isMariadb && !/^(?:5|10\.[0-4])\./.test(version)
+    this.#offersExtendedMetadata =
+      hasMetadata && this.#isMariadb && !/^(?:5|10\.[0-4])\./.test(version)
   }
 
   async logIn(connectionId: number): Promise<Login> {

@@ -5,6 +5,7 @@ import { openPort, type ProxyOptions, type ProxyPort } from '../../proxy/port.ts
 import { Channel } from './channel.ts'
 import { Client, explain, type House } from './client.ts'
 import { errorKind, ServerError } from './error-packet.ts'
+import { canAskForMetadata } from './dial.ts'
 import { Doorman } from './login.ts'
 
 /** Clients take an id for a signed number. */
@@ -16,11 +17,12 @@ const maxConnectionId = 2 ** 31 - 1
  *
  * @throws SETTEE_DBPROXY_BAD_OPTION, SETTEE_WIRE_LISTEN_FAILED.
  */
-export function listenMysql(options: ProxyOptions): Promise<ProxyPort> {
+export async function listenMysql(options: ProxyOptions): Promise<ProxyPort> {
   const startedAt = (options.clock ?? systemClock).now()
   const house: House = { options, clients: new Map(), startedAt }
   // So that a KILL that a balancer takes to another proxy finds nobody there.
   let lastId = randomInt(maxConnectionId)
+  const hasMetadata = await canAskForMetadata()
   let version: Promise<string> | undefined
 
   async function askVersion(): Promise<string> {
@@ -36,7 +38,7 @@ export function listenMysql(options: ProxyOptions): Promise<ProxyPort> {
       // A stranger is not told the names of servers.
       throw new ServerError(errorKind.unreachable, 'the proxy cannot reach its first shard')
     })
-    const doorman = new Doorman(channel, options, await version)
+    const doorman = new Doorman(channel, options, await version, hasMetadata)
     const login = await doorman.logIn(id)
     if (!channel.isClosed) house.clients.set(id, new Client(house, id, channel, doorman, login))
   }
