@@ -3,10 +3,11 @@ import { once } from 'node:events'
 import { connect, createServer, type AddressInfo } from 'node:net'
 import { test } from 'node:test'
 import { createManualClock, type SetteeError } from '@settee/kit'
-import { Connection, TimerWheel } from '@settee/wire'
+import { ByteWriter, Connection, TimerWheel } from '@settee/wire'
 import {
   BoltCall,
   BoltPeer,
+  createBytesCodec,
   createHeaderKey,
   createRequestTemplate,
   frameLength,
@@ -34,6 +35,15 @@ test('the SOFARPC header names of the first release are there', () => {
     ['sofa_head_target_app', 'app', 'protocol', 'type'].map(createHeaderKey),
   )
   assert.equal(responseBaggagePrefix, 'rpc_resp_baggage.')
+})
+
+test('the built-in codecs encode without maxBytes', (t) => {
+  const { mock } = t.mock.method(process, 'emitWarning', () => {})
+  const writer = new ByteWriter()
+  jsonCodec.encode(writer, { a: 1 })
+  createBytesCodec(1).encode(writer, Buffer.from('!'))
+  assert.equal(Buffer.from(writer.bytes()).toString(), '{"a":1}!')
+  assert.equal(mock.callCount(), 1)
 })
 
 test('a call knows its peer, and giveUp fails it once with a timeout', async (t) => {

@@ -1,6 +1,6 @@
 /** The names of earlier releases that `bolt` keeps working; see docs/deprecated.md. */
 import { warnDeprecated } from '@settee/kit'
-import { Call, Calls } from '@settee/wire'
+import { Call, Calls, type ByteWriter } from '@settee/wire'
 import { createHeaderKey, type HeaderKey } from './header-map.ts'
 import type { BoltCall, BoltPeer } from './peer.ts'
 
@@ -32,6 +32,18 @@ export const deprecatedSofaHeaders = {
   /** @deprecated Use `createHeaderKey('type')`. */
   type: createHeaderKey('type'),
 } as const
+
+/** How earlier releases called the built-in codecs. */
+export interface DeprecatedCodec {
+  /** @deprecated Pass `maxBytes` as the third argument. */
+  encode(writer: ByteWriter, value: unknown): void
+}
+
+/** The default of `maxBytes` in the built-in codecs: earlier releases had no such argument. */
+export function defaultMaxBytes(): number {
+  warnDeprecated('encode() of a codec without "maxBytes"', 'pass it as the third argument')
+  return Infinity
+}
 
 /** The fields that `BoltCall` had in earlier releases. */
 export abstract class DeprecatedBoltCall extends Call {
