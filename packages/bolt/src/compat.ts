@@ -1,6 +1,7 @@
 /** The names of earlier releases that `bolt` keeps working; see docs/deprecated.md. */
 import { warnDeprecated } from '@settee/kit'
 import { Call, Calls, type ByteWriter } from '@settee/wire'
+import type { ContentCodec } from './content-codec.ts'
 import { createHeaderKey, type HeaderKey } from './header-map.ts'
 import type { BoltCall, BoltPeer } from './peer.ts'
 
@@ -33,10 +34,9 @@ export const deprecatedSofaHeaders = {
   type: createHeaderKey('type'),
 } as const
 
-/** How earlier releases called the built-in codecs. */
-export interface DeprecatedCodec {
-  /** @deprecated Pass `maxBytes` as the third argument. */
-  encode(writer: ByteWriter, value: unknown): void
+/** A codec of this package. Leaving out `maxBytes`, as earlier releases did, is deprecated. */
+export interface BuiltInCodec extends ContentCodec {
+  encode(writer: ByteWriter, value: unknown, maxBytes?: number): void
 }
 
 /** The default of `maxBytes` in the built-in codecs: earlier releases had no such argument. */

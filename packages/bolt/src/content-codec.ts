@@ -7,7 +7,7 @@ import { constants } from 'node:buffer'
 import { messageOf } from '@settee/kit'
 import type { ByteWriter } from '@settee/wire'
 import { codecId } from './codec-id.ts'
-import { defaultMaxBytes, type DeprecatedCodec } from './compat.ts'
+import { defaultMaxBytes, type BuiltInCodec } from './compat.ts'
 import { boltError } from './errors.ts'
 import { checkMessageSize, messageTooLarge } from './frame.ts'
 import { utf8Text } from './text.ts'
@@ -30,11 +30,7 @@ export interface ContentCodec {
  * silently is refused, but a Date becomes its ISO text. A `__proto__` key is a property like
  * others.
  */
-export const jsonCodec: ContentCodec & DeprecatedCodec = createTextCodec(
-  codecId.json,
-  writeJson,
-  JSON.parse,
-)
+export const jsonCodec: BuiltInCodec = createTextCodec(codecId.json, writeJson, JSON.parse)
 
 /**
  * As {@link jsonCodec}, for peers of Settee: Date, Map, Set, bigint, bytes, NaN and the like arrive
@@ -46,10 +42,10 @@ function createTextCodec(
   id: number,
   write: (value: unknown) => string | undefined,
   read: (text: string) => unknown,
-): ContentCodec & DeprecatedCodec {
+): BuiltInCodec {
   return {
     id,
-    encode(writer: ByteWriter, value: unknown, maxBytes: number = defaultMaxBytes()) {
+    encode(writer, value, maxBytes = defaultMaxBytes()) {
       const text = toText(write, value, maxBytes)
       if (text === undefined) return
       // Three bytes hold any UTF-16 unit, so the exact size is asked for only near the limit.
@@ -75,10 +71,10 @@ function createTextCodec(
  * Content that is bytes already, whatever its codec id says: for relays and for content that was
  * encoded once for many receivers.
  */
-export function createBytesCodec(id: number): ContentCodec & DeprecatedCodec {
+export function createBytesCodec(id: number): BuiltInCodec {
   return {
     id,
-    encode(writer: ByteWriter, value: unknown, maxBytes: number = defaultMaxBytes()) {
+    encode(writer, value, maxBytes = defaultMaxBytes()) {
       if (!(value instanceof Uint8Array)) {
         throw boltError(
           'SETTEE_BOLT_UNENCODABLE_VALUE',

@@ -306,7 +306,9 @@ export function joinTransaction(
 ): void {
   warnDeprecated('joinTransaction()', 'use httpMiddleware() of @settee/boot')
   // Nobody would await the promise that runWithXid makes of an asynchronous `next`.
-  runWithXid(readXid(request.headers), () => void next())
+  runWithXid(readXid(request.headers), () => {
+    next()
+  })
 }
 
 function readXid(headers: ArrivedHeaders): string | undefined {
