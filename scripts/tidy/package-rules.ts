@@ -206,7 +206,7 @@ function versionProblems(
 }
 
 /** What is not published may use the test support of every package. */
-const unpublished = /^(bench|interop|sim|examples|packages\/[^/]+\/(bench|interop|sim))\//
+const unpublished = /^(bench|interop|releases|sim|examples|packages\/[^/]+\/(bench|interop|sim))\//
 const shared =
   /^(packages\/[^/]+\/(src|test)\/(.*\/)?test-[^/]+|scripts\/(answer-help|programs))\.ts$/
 

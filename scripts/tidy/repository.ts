@@ -77,7 +77,9 @@ export function openRepository(root: string): Repository {
 export function workspacesOf(repository: Repository): Workspace[] {
   return repository.files
     .filter((path) =>
-      /^((packages|examples)\/[^/]+|bench|databases|interop|sim)\/package\.json$/.test(path),
+      /^((packages|examples)\/[^/]+|bench|databases|interop|releases|sim)\/package\.json$/.test(
+        path,
+      ),
     )
     .map((path) => ({
       directory: posix.dirname(path),

@@ -1,0 +1,38 @@
+/** Installs an earlier release from the history of this repository. */
+import { execFile } from 'node:child_process'
+import { cpSync } from 'node:fs'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { createTemporaryFolder, rootDirectory, type TemporaryFolder } from './releases.ts'
+
+const run = promisify(execFile)
+
+/**
+ * Unpacks `commit` and installs the runtime dependencies of its lock file. The checkout also gets a copy of
+ * today's `releases/src`, whose imports of Settee then resolve to the earlier release.
+ */
+export async function checkOut(commit: string): Promise<TemporaryFolder> {
+  const folder = createTemporaryFolder()
+  try {
+    const archive = join(folder.path, 'source.tar')
+    const git = ['-c', 'safe.directory=*', 'archive', `--output=${archive}`, commit]
+    await run('git', git, { cwd: rootDirectory }).catch((cause: unknown) => {
+      const advice = 'in a shallow clone, run "git fetch --unshallow"'
+      throw new Error(`git cannot read the commit "${commit}"; ${advice}`, { cause })
+    })
+    await run('tar', ['-xf', archive], { cwd: folder.path })
+    // Under `npm run`, these variables would point npm at today's workspace.
+    const env = Object.fromEntries(
+      Object.entries(process.env).filter(([name]) => !/^npm_config_(local_)?prefix$/.test(name)),
+    )
+    const install = ['ci', '--omit=dev', '--omit=optional', '--omit=peer', '--ignore-scripts']
+    await run('npm', [...install, '--prefer-offline'], { cwd: folder.path, env })
+    for (const path of ['releases/package.json', 'releases/src']) {
+      cpSync(join(rootDirectory, path), join(folder.path, path), { recursive: true })
+    }
+    return folder
+  } catch (error) {
+    folder.remove()
+    throw error
+  }
+}

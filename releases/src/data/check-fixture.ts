@@ -1,0 +1,150 @@
+/** Opens a data fixture with today's code, compares its state, and lets its unfinished work end. */
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { existsSync, readFileSync, rmSync } from 'node:fs'
+import { createServer } from 'node:net'
+import { join } from 'node:path'
+import { sagas } from 'settee'
+import { anyPorts, eventually, runSettee } from '../processes.ts'
+import { readJson } from '../releases.ts'
+import { startExecutor, type Executor } from './executor.ts'
+import {
+  findExecutorAdmin,
+  logIn,
+  startServer,
+  type FixtureRecord,
+  type Server,
+} from './fixture.ts'
+import { refundOnce, takeTicketId, withPool } from './postgres.ts'
+import { findDifferences, tracePath } from './responses.ts'
+import { approved, credentials, payout, readCopiedLimit, startShop, type Shop } from './shop.ts'
+
+/**
+ * Starts on the folder that the release left.
+ *
+ * @param databaseUrl an empty database, which a cluster fixture needs for its dump.
+ */
+export async function checkFolder(folder: string, databaseUrl?: string): Promise<void> {
+  const record = readJson<FixtureRecord>(join(folder, 'record.json'))
+  if (databaseUrl === undefined) return checkServer(folder, record, [])
+  await withPool(databaseUrl, async (pool) => {
+    await pool.query(readFileSync(join(folder, 'database.sql'), 'utf8'))
+    assert.equal(await refundOnce(pool), false, 'the barrier has forgotten its key')
+    assert.ok((await takeTicketId(pool)) > record.ticketId!, 'the sequence has repeated an id')
+  })
+  await eventually(() => assertPortIsFree(record.ports.cluster))
+  await checkServer(folder, record, [
+    `--journal=${databaseUrl}`,
+    `--cluster.port=${record.ports.cluster}`,
+  ])
+}
+
+/** Restores the backup of the release into an empty folder, and starts on that. */
+export async function checkBackup(folder: string): Promise<void> {
+  const record = readJson<FixtureRecord>(join(folder, 'record.json'))
+  const data = join(folder, 'data')
+  const keyFile = join(data, 'config.key')
+  const key = existsSync(keyFile) ? readFileSync(keyFile, 'utf8').trim() : credentials.configKey
+  rmSync(data, { recursive: true })
+  await runSettee(['restore', join(folder, 'backup.settee'), `--data=${data}`])
+  const responses = Object.entries(record.responses).filter(([path]) => path !== tracePath)
+  const withoutTraces = { ...record, responses: Object.fromEntries(responses) }
+  await checkServer(folder, withoutTraces, [], { SETTEE_CONFIG_KEY: key })
+}
+
+async function checkServer(
+  folder: string,
+  record: FixtureRecord,
+  args: readonly string[],
+  env: Record<string, string> = {},
+): Promise<void> {
+  await using executor = await eventually(() => startExecutor(record.ports.executor))
+  await using server = await startServer(folder, [...anyPorts, ...args], env)
+  const differences: string[] = []
+  for (const [path, recorded] of Object.entries(record.responses)) {
+    differences.push(...findDifferences(recorded, await server.api(`GET ${path}`), path))
+  }
+  assert.deepEqual(differences, [])
+  await logIn(server.url, 'ada', record.operatorPassword)
+  await runSettee(['verify', `--head=${record.chainHead}`, `--url=${server.url}`], {
+    env: { SETTEE_TOKEN: server.adminToken },
+  })
+  await finishExecutorRun(server, executor, record)
+
+  // The shop replaces its copy of the settings as soon as it reaches the server.
+  await using silent = createServer((socket) => socket.destroy())
+  await once(silent.listen(0, '127.0.0.1'), 'listening')
+  const { port } = silent.address() as { port: number }
+  assert.equal(await readCopiedLimit(`http://127.0.0.1:${port}`, folder), 7)
+
+  const shop = await startShop(server.url, folder, false)
+  try {
+    await finishShopWork(server, shop, record)
+  } finally {
+    await shop.stop()
+  }
+}
+
+async function finishExecutorRun(
+  server: Server,
+  executor: Executor,
+  record: FixtureRecord,
+): Promise<void> {
+  await executor.reportSuccess(await findExecutorAdmin(server), record.executorRun)
+  const { items } = await server.api<{ items: { standing: string }[] }>(
+    'GET /job/jobs/report/firings',
+  )
+  assert.deepEqual(
+    items.map(({ standing }) => standing),
+    ['succeeded'],
+  )
+  assert.deepEqual(executor.runs, [], 'the run was sent a second time')
+}
+
+async function finishShopWork({ api }: Server, shop: Shop, { xids }: FixtureRecord): Promise<void> {
+  await eventually(() => assert.equal(shop.settings.key.reveal(), credentials.bankKey))
+  assert.equal(shop.settings.limit, 7)
+  await api('POST /job/jobs/invoice/retry', {})
+  await api('POST /mq/topics/paid/groups/mail/replay', { from: 'start' })
+  await sagas(shop.context).signal(payout, 'payout-1', approved, { by: 'grace' })
+
+  const endings = {
+    failed: 'rolledBack',
+    committing: 'committed',
+    aborting: 'rolledBack',
+    open: 'rolledBack',
+  }
+  await eventually(async () => {
+    for (const [name, ending] of Object.entries(endings)) {
+      const { state } = await api<{ state: string }>(`GET /tx/transactions/${xids[name]}`)
+      assert.equal(state, ending, `the transaction "${name}" is ${state}`)
+    }
+    const balances = shop.file.prepare('SELECT id, balance FROM account').all()
+    assert.deepEqual(Object.fromEntries(balances.map(({ id, balance }) => [id, balance])), {
+      failed: 100,
+      committing: 70,
+      aborting: 100,
+      open: 100,
+    })
+    assert.deepEqual(shop.file.prepare('SELECT xid FROM undo_log WHERE log_status = 0').all(), [])
+    assert.match(JSON.stringify(await api('GET /saga/sagas/payout/payout-1')), /500 by grace/)
+    // Neither the delayed work nor the message of the open transaction may appear here.
+    assert.deepEqual(shop.calls.toSorted(), [
+      'cancel seat-2',
+      'confirm seat-1',
+      'invoice order-dead',
+      'mail order-dead',
+      'ship order-1',
+      'ship order-2',
+      'ship order-dead',
+      'skip mail order-1',
+      'skip mail order-2',
+    ])
+  })
+}
+
+async function assertPortIsFree(port: number): Promise<void> {
+  const probe = createServer()
+  await once(probe.listen(port, '127.0.0.1'), 'listening')
+  await probe[Symbol.asyncDispose]()
+}

@@ -1,0 +1,106 @@
+/** Records what a release answers about its stored state, and compares later answers with it. */
+import assert from 'node:assert/strict'
+import { eventually, type Api } from '../processes.ts'
+
+/** Each recorded path, with a pattern that proves that the response holds the intended state. */
+const recordedPaths: Readonly<Record<string, RegExp>> = {
+  '/mq/topics/paid': /"delayedCount":1.*"group":"shipping","lag":3/,
+  '/mq/topics/paid/messages': /order-1.*order-dead.*order-2/,
+  '/mq/topics/paid/messages/@0': /"acknowledged"/,
+  '/mq/topics/paid/messages/late': /"delayed"/,
+  '/mq/topics/paid/groups/mail/dead': /cannot mail order-dead/,
+  '/job/jobs/settle': /Asia\/Shanghai/,
+  '/job/jobs/invoice/firings': /"dead".*"deferred"/,
+  '/job/jobs/report/firings': /"running"/,
+  '/job/calendars/bank': /12-25/,
+  '/saga/sagas/payout/payout-1': /"resting"/,
+  '/config/documents/shop/history': /"version":2.*"version":1/,
+  '/config/documents/shop/difference?from=1': /shop\.Account:1\.0\.debit/,
+  '/config/documents/notes.yaml?group=DEFAULT_GROUP': /你好/,
+  '/alerts/quiets': /22:00-07:00/,
+  '/alerts/rules': /shop_refunds_total/,
+  '/sharding/rules/shop': /user_id/,
+  '/login/users': /"ada"/,
+  '/system/changes': /fixture/,
+}
+
+/** A backup has no traces, so only the data folder is asked for this path. */
+export const tracePath = '/observe/traces?key=order-failed'
+
+/** Fields that describe the running processes or the time of the request; they only have to exist. */
+const volatileFields: ReadonlySet<string> = new Set([
+  'now',
+  'lagMs',
+  'readyMs',
+  'durationMs',
+  'consumers',
+  'consumerCount',
+  'workerCount',
+  'sessionCount',
+  'seriesCount',
+  'attemptCount',
+  'nextAttemptAt',
+  'waitingFor',
+  'lastError',
+  // A later release may reword these texts.
+  'sentence',
+  'summary',
+])
+
+/** Lists that may gain items, by a later release or by the test's own login. */
+const growingLists = /^\/alerts\/rules$|^\/system\/changes$|\.options$/
+
+/** Waits until each response shows the intended state. */
+export async function recordResponses(
+  api: Api,
+  more: Readonly<Record<string, RegExp>>,
+): Promise<Record<string, unknown>> {
+  const responses: Record<string, unknown> = {}
+  for (const [path, pattern] of Object.entries({ ...recordedPaths, ...more })) {
+    responses[path] = await eventually(async () => {
+      const body = await api(`GET ${path}`)
+      assert.match(JSON.stringify(body), pattern)
+      return body
+    })
+  }
+  return responses
+}
+
+/**
+ * Describes each value of `recorded` that `current` lacks or has changed. An object may have gained
+ * fields, but an array must have the same items in the same order unless it is a growing list.
+ */
+export function findDifferences(recorded: unknown, current: unknown, path: string): string[] {
+  if (Array.isArray(recorded) && Array.isArray(current)) {
+    if (growingLists.test(path)) {
+      const items = new Map(current.map((item) => [keyOf(item), item]))
+      return recorded.flatMap((item) =>
+        findDifferences(item, items.get(keyOf(item)), `${path}[${keyOf(item)}]`),
+      )
+    }
+    const [before, now] = [recorded.filter(isStable), current.filter(isStable)]
+    if (before.length !== now.length)
+      return [`${path} had ${before.length} items and has ${now.length}`]
+    return before.flatMap((item, i) => findDifferences(item, now[i], `${path}[${i}]`))
+  }
+  if (isObject(recorded) && isObject(current)) {
+    return Object.entries(recorded)
+      .filter(([field]) => !(volatileFields.has(field) && field in current))
+      .flatMap(([field, value]) => findDifferences(value, current[field], `${path}.${field}`))
+  }
+  if (recorded === current) return []
+  return [`${path} was ${JSON.stringify(recorded)} and is ${JSON.stringify(current)}`]
+}
+
+function keyOf(item: { readonly id?: number; readonly name?: string }): string {
+  return String(item.id ?? item.name)
+}
+
+/** Each start and each retry adds an entry to the timeline of an unfinished transaction. */
+function isStable(item: unknown): boolean {
+  return !isObject(item) || (item['kind'] !== 'resumed' && item['kind'] !== 'branchRetry')
+}
+
+function isObject(value: unknown): value is Record<string, unknown> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value)
+}

@@ -1,0 +1,53 @@
+/** Finds the releases: each folder of `fixtures/` is one, named by its version or its commit. */
+import { execFileSync } from 'node:child_process'
+import { existsSync, mkdtempDisposableSync, readdirSync, readFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+
+export const rootDirectory: string = join(import.meta.dirname, '..', '..')
+
+/** The files that `npm run release:snapshot` writes into the folder of a release. */
+export const snapshotFiles = {
+  names: 'names.json',
+  project: 'project.tar.gz',
+  standalone: 'standalone.tar.gz',
+  cluster: 'cluster.tar.gz',
+} as const
+
+export type TemporaryFolder = ReturnType<typeof mkdtempDisposableSync>
+
+export function folderOf(release: string): string {
+  return join(rootDirectory, 'releases', 'fixtures', release)
+}
+
+/** The names of all releases, or of those whose folder has `file`. */
+export function listReleases(file = ''): string[] {
+  return readdirSync(folderOf(''))
+    .filter((release) => existsSync(join(folderOf(release), file)))
+    .toSorted()
+}
+
+export function currentVersion(): string {
+  return readJson<{ version: string }>(join(rootDirectory, 'package.json')).version
+}
+
+export function readJson<Value>(path: string): Value {
+  return JSON.parse(readFileSync(path, 'utf8')) as Value
+}
+
+export function createTemporaryFolder(): TemporaryFolder {
+  return mkdtempDisposableSync(join(tmpdir(), 'settee-release-'))
+}
+
+/** Unpacks an archive of a release into a new temporary folder. */
+export function unpackFixture(release: string, file: string): TemporaryFolder {
+  const folder = createTemporaryFolder()
+  execFileSync('tar', ['-xmzf', join(folderOf(release), file), '-C', folder.path])
+  return folder
+}
+
+/** Packs `entry` of `folder` without the name of the user who owns the files. */
+export function packFixture(archive: string, folder: string, entry = '.'): void {
+  const anonymous = ['--owner=0', '--group=0', '--numeric-owner']
+  execFileSync('tar', [...anonymous, '-czf', archive, '-C', folder, entry])
+}

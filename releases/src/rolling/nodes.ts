@@ -1,0 +1,104 @@
+/** Three nodes over one journal, each of which can be replaced by the code of another checkout. */
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import { freePort } from '@settee/databases/free-port'
+import {
+  createApi,
+  eventually,
+  startControlPlane,
+  type Api,
+  type ControlPlane,
+} from '../processes.ts'
+
+interface NodeRow {
+  readonly address: string
+  readonly role: string
+  readonly version: string
+  readonly problem: string
+}
+
+export interface ClusterNode {
+  readonly args: readonly string[]
+  /** The address at which the other nodes reach it. */
+  readonly address: string
+  server: ControlPlane
+}
+
+export class Nodes implements AsyncDisposable {
+  readonly all: ClusterNode[] = []
+
+  get urls(): string {
+    return this.all.map(({ server }) => server.url).join(',')
+  }
+
+  get api(): Api {
+    return createApi(this.all[0]!.server.url)
+  }
+
+  async add(root: string, folder: string, journalUrl: string): Promise<void> {
+    const port = await freePort()
+    const args = [
+      'server',
+      `--data=${join(folder, `node-${this.all.length}`)}`,
+      `--journal=${journalUrl}`,
+      `--cluster.port=${port}`,
+      // Each release must also read the checkpoints of the other, not only its records.
+      '--cluster.checkpoint-size=64KiB',
+      // On a busy machine, a shorter lease would move the lead when the test does not expect it.
+      '--cluster.lease=10s',
+      '--mq.min-free=64MiB',
+    ]
+    for (const name of ['http', 'tx', 'registry', 'observe'])
+      args.push(`--${name}.port=${await freePort()}`)
+    this.all.push({
+      args,
+      address: `127.0.0.1:${port}`,
+      server: await startControlPlane(args, { root }),
+    })
+  }
+
+  /** Stops a node as a service manager does, and starts the code of `root` on its folder. */
+  async replace(node: ClusterNode, root: string): Promise<void> {
+    assert.equal(await node.server.stop('SIGTERM'), 0, node.server.output())
+    node.server = await startControlPlane(node.args, { root })
+  }
+
+  /**
+   * Waits for what the manual asks before each step: three nodes without a problem and three
+   * complete replicas of the queue. Resolves with the leader, and the versions with its own first.
+   */
+  async waitUntilHealthy(): Promise<{ leader: ClusterNode; versions: string[] }> {
+    return eventually(async () => {
+      for (const { server } of this.all) assert.ok(server.isRunning(), server.output())
+      const { nodes } = await this.api<{ nodes: NodeRow[] }>('GET /cluster/nodes')
+      const rows = nodes.toSorted(
+        (a, b) => b.role.localeCompare(a.role) || a.version.localeCompare(b.version),
+      )
+      assert.deepEqual(
+        rows.map(({ role, problem }) => role + problem),
+        ['leader', 'follower', 'follower'],
+      )
+      const replicas = await this.api<{ state: string }[]>('GET /mq/copies')
+      assert.deepEqual(
+        replicas.map(({ state }) => state),
+        ['complete', 'complete', 'complete'],
+      )
+      const leader = this.all.find(({ address }) => address === rows[0]!.address)!
+      return { leader, versions: rows.map(({ version }) => version) }
+    })
+  }
+
+  /** A leader cannot choose its successor, so each leader steps down until a wanted node leads. */
+  async moveLeadTo(wanted: readonly ClusterNode[]): Promise<void> {
+    for (let attempt = 0; attempt < 40; attempt++) {
+      const { leader } = await this.waitUntilHealthy()
+      if (wanted.includes(leader)) return
+      await this.api('POST /cluster/step-down', { by: 'test', address: leader.address })
+    }
+    assert.fail('the wanted node has not taken the lead in 40 handovers')
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all(this.all.map(({ server }) => server.stop('SIGKILL')))
+  }
+}

@@ -1,0 +1,120 @@
+/** Three nodes go from an earlier release to the working tree, one at a time and under load. */
+import assert from 'node:assert/strict'
+import { fork } from 'node:child_process'
+import { once } from 'node:events'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { startPostgres } from '@settee/databases/postgres'
+import pg from 'pg'
+import { checkOut } from '../src/checkout.ts'
+import { createDatabase, findCheckpoint } from '../src/data/postgres.ts'
+import { environmentWith, eventually } from '../src/processes.ts'
+import { createTemporaryFolder, currentVersion, readJson, rootDirectory } from '../src/releases.ts'
+import {
+  countEffects,
+  createTables,
+  describeOutcomes,
+  findViolations,
+} from '../src/rolling/audit.ts'
+import { Nodes, type ClusterNode } from '../src/rolling/nodes.ts'
+
+/** The release before the current one. */
+const previousCommit = '6ed8e4b'
+
+/** Effects of each kind that every stage must see. */
+const effectsPerStage = 50
+const stageLimitMs = 300_000
+
+test(`three nodes go from ${previousCommit} to the working tree, and lose or double nothing`, async () => {
+  await using stack = new AsyncDisposableStack()
+  const previous = stack.use(await checkOut(previousCommit)).path
+  const old = readJson<{ version: string }>(join(previous, 'package.json')).version
+  const now = currentVersion()
+  assert.notEqual(old, now)
+  const folder = stack.use(createTemporaryFolder()).path
+  const postgres = stack.adopt(await startPostgres(), (server) => server.stop())
+  const journalUrl = await createDatabase(postgres.url, 'rolling_journal')
+  const bankUrl = await createDatabase(postgres.url, 'rolling_bank')
+  const bank = stack.adopt(new pg.Pool({ connectionString: bankUrl }), (pool) => pool.end())
+  await createTables(bank)
+  const nodes = stack.use(new Nodes())
+  for (let i = 0; i < 3; i++) await nodes.add(previous, folder, journalUrl)
+
+  /** Starts the load with the packages of `root`, and returns the function that ends the load. */
+  function startApplication(root: string, name: string): () => Promise<void> {
+    const script = join(root, 'releases', 'src', 'rolling', 'application-process.ts')
+    const env = environmentWith({ SETTEE_CONFIG_COPY_DIR: folder })
+    const child = fork(script, [name, nodes.urls, bankUrl], { env, execArgv: [] })
+    const exited = once(child, 'exit')
+    stack.defer(async () => void (child.kill('SIGKILL'), await exited))
+    return async () => {
+      child.send('end')
+      assert.equal((await Promise.race([once(child, 'message'), exited]))[0], 'ended')
+    }
+  }
+
+  /** Lets the load run while the leader and the two followers have these versions. */
+  async function runStage(leader: string, followers: string[], idPattern = '%'): Promise<void> {
+    const expected = [leader, ...followers.toSorted()]
+    assert.deepEqual((await nodes.waitUntilHealthy()).versions, expected)
+    const kinds = ['transfer', 'message', 'job']
+    const count = () => Promise.all(kinds.map((kind) => countEffects(bank, kind, idPattern)))
+    const before = await count()
+    await eventually(async () => {
+      const gains = (await count()).map((total, i) => total - before[i]!)
+      assert.ok(Math.min(...gains) >= effectsPerStage, `the load has stalled at ${gains.join()}`)
+    }, stageLimitMs)
+    assert.deepEqual((await nodes.waitUntilHealthy()).versions, expected)
+    console.log(
+      `leader ${leader}, followers ${followers.join(' ')}: ${await describeOutcomes(bank)}`,
+    )
+  }
+
+  const endOldLoad = startApplication(previous, 'old')
+  await runStage(old, [old, old])
+  const followers = async (): Promise<ClusterNode[]> => {
+    const { leader } = await nodes.waitUntilHealthy()
+    return nodes.all.filter((node) => node !== leader)
+  }
+  const [first] = (await followers()) as [ClusterNode]
+  const others = nodes.all.filter((node) => node !== first)
+  await nodes.replace(first, rootDirectory)
+  await runStage(old, [old, now])
+
+  // A failover can make a new node the leader early. An old node must then start from what it wrote.
+  await nodes.moveLeadTo([first])
+  const checkpoint = await findCheckpoint(journalUrl)
+  await runStage(now, [old, old])
+  await eventually(
+    async () => assert.ok((await findCheckpoint(journalUrl)) > checkpoint),
+    stageLimitMs,
+  )
+  await nodes.replace(others[0]!, previous)
+  await runStage(now, [old, old])
+  await nodes.moveLeadTo(others)
+  await runStage(old, [old, now])
+
+  const second = (await followers()).find((node) => node !== first)!
+  await nodes.replace(second, rootDirectory)
+  await runStage(old, [now, now])
+  await nodes.replace(
+    others.find((node) => node !== second)!,
+    rootDirectory,
+  )
+  await runStage(now, [now, now])
+
+  const endNewLoad = startApplication(rootDirectory, 'new')
+  await endOldLoad()
+  await runStage(now, [now, now], '%-new-%')
+  await endNewLoad()
+
+  await eventually(async () => {
+    const { counts } = await nodes.api<{ counts: Record<string, number> }>('GET /tx/overview')
+    const { activeCount, retryingCount, failedCount, lockCount } = counts
+    assert.deepEqual([activeCount, retryingCount, failedCount, lockCount], [0, 0, 0, 0])
+    assert.deepEqual(await findViolations(bank), [])
+    // The barrier would hide a message that the queue has stored twice.
+    const { messageTotal } = await nodes.api<{ messageTotal: number }>('GET /mq/topics/transfers')
+    assert.equal(messageTotal, await countEffects(bank, 'message'))
+  })
+})
