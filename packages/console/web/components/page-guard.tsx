@@ -26,7 +26,7 @@ interface GuardProps {
 
 /** A class, because only these are told of errors. */
 class Guard extends Component<GuardProps, { readonly error: unknown }> {
-  override state = { error: undefined }
+  override state: { readonly error: unknown } = { error: undefined }
 
   static getDerivedStateFromError(error: unknown): { readonly error: unknown } {
     return { error }
