@@ -10,7 +10,6 @@ import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { dirname, isAbsolute, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { getCallSites } from 'node:util'
 import { defineErrors } from './errors.ts'
 
 const driverError = defineErrors({
@@ -142,7 +141,10 @@ function filesOfTag(sql: unknown): readonly string[] {
   let files: readonly string[] = []
   const template = Object.defineProperty([''], 'raw', {
     get() {
-      files = getCallSites(4).map(({ scriptName }) => scriptName)
+      files = process
+        .getBuiltinModule('node:util')
+        .getCallSites(4)
+        .map(({ scriptName }) => scriptName)
       return ['']
     },
   })

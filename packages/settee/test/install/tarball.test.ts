@@ -95,6 +95,14 @@ test('AT mode rolls back through settee/at/sqlite', async () => {
   assert.equal((await project.run('node', 'rollback.mjs')).stdout, '70 true\n100\n')
 })
 
+test('the deprecated tx.at finds AT mode in the single package', async () => {
+  const program = rollbackProgram('settee/at/sqlite', 'settee/kit')
+  project.write({ 'old.mjs': program.replace('at(tx, file,', 'tx.at(file,') })
+  const { stdout, stderr } = await project.run('node', 'old.mjs')
+  assert.equal(stdout, '70 true\n100\n')
+  assert.match(stderr, /DeprecationWarning: .*tx\.at/)
+})
+
 test('every entry point has types, for ESM and CommonJS, without those of a driver', async () => {
   const program = `${entries.map((name, index) => `export * as entry${index} from '${name}'`).join('\n')}
     import { at } from 'settee/at/postgres'
