@@ -8,7 +8,7 @@ import './answer-help.ts'
 import { spawnSync } from 'node:child_process'
 import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { findMysqld, mysqlFolder, startMysql } from '../databases/src/mysql.ts'
+import { findMysqld, mysqlFolder, startMysql } from '@settee/databases/mysql'
 
 /** Debian packages, each with what needs it. */
 const debianPackages: Readonly<Record<string, string>> = {

@@ -127,7 +127,7 @@ function filesOfClass(object: unknown): readonly string[] {
   for (let next = object; next !== null; next = Object.getPrototypeOf(next)) {
     wanted.add((next as object).constructor)
   }
-  for (const common of [undefined, Object]) wanted.delete(common)
+  for (const unspecific of [undefined, Object]) wanted.delete(unspecific)
   return Object.entries(createRequire(process.execPath).cache)
     .filter(([, module]) => wanted.has(module?.exports))
     .map(([file]) => file)
