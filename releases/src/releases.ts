@@ -27,6 +27,10 @@ export function listReleases(file = ''): string[] {
     .toSorted()
 }
 
+export function listEarlierReleases(file = ''): string[] {
+  return listReleases(file).filter((release) => release !== currentVersion())
+}
+
 export function currentVersion(): string {
   return readJson<{ version: string }>(join(rootDirectory, 'package.json')).version
 }

@@ -14,7 +14,6 @@ import { join, relative } from 'node:path'
 import { parseArgs } from 'node:util'
 import { startPostgres } from '@settee/databases/postgres'
 import { checkOut } from './checkout.ts'
-import { createDatabase } from './data/postgres.ts'
 import { encodeNames } from './names/names.ts'
 import { readNames } from './names/read-names.ts'
 import { environmentWith } from './processes.ts'
@@ -58,8 +57,7 @@ async function writeSnapshot(root: string, folder: string): Promise<void> {
   await writeData(root, join(folder, snapshotFiles.standalone), [])
   const postgres = await startPostgres()
   try {
-    const url = await createDatabase(postgres.url, 'release_snapshot')
-    await writeData(root, join(folder, snapshotFiles.cluster), [url])
+    await writeData(root, join(folder, snapshotFiles.cluster), [postgres.url])
   } finally {
     await postgres.stop()
   }

@@ -16,7 +16,7 @@ import {
   describeOutcomes,
   findViolations,
 } from '../src/rolling/audit.ts'
-import { Nodes, type ClusterNode } from '../src/rolling/nodes.ts'
+import { Nodes } from '../src/rolling/nodes.ts'
 
 /** The release before the current one. */
 const previousCommit = '6ed8e4b'
@@ -72,35 +72,26 @@ test(`three nodes go from ${previousCommit} to the working tree, and lose or dou
 
   const endOldLoad = startApplication(previous, 'old')
   await runStage(old, [old, old])
-  const followers = async (): Promise<ClusterNode[]> => {
-    const { leader } = await nodes.waitUntilHealthy()
-    return nodes.all.filter((node) => node !== leader)
-  }
-  const [first] = (await followers()) as [ClusterNode]
-  const others = nodes.all.filter((node) => node !== first)
+  const { leader } = await nodes.waitUntilHealthy()
+  const first = nodes.all.find((node) => node !== leader)!
   await nodes.replace(first, rootDirectory)
   await runStage(old, [old, now])
 
-  // A failover can make a new node the leader early. An old node must then start from what it wrote.
-  await nodes.moveLeadTo([first])
+  // A failover can make a new node the leader early. Old nodes must then follow it, start from its
+  // checkpoint, and lead again.
+  await nodes.moveLeadTo(first, previous)
   const checkpoint = await findCheckpoint(journalUrl)
   await runStage(now, [old, old])
   await eventually(
     async () => assert.ok((await findCheckpoint(journalUrl)) > checkpoint),
     stageLimitMs,
   )
-  await nodes.replace(others[0]!, previous)
-  await runStage(now, [old, old])
-  await nodes.moveLeadTo(others)
-  await runStage(old, [old, now])
+  await nodes.replace(leader, previous)
 
-  const second = (await followers()).find((node) => node !== first)!
-  await nodes.replace(second, rootDirectory)
+  // The second follower comes back from this handover with the new release.
+  await nodes.moveLeadTo(leader, rootDirectory)
   await runStage(old, [now, now])
-  await nodes.replace(
-    others.find((node) => node !== second)!,
-    rootDirectory,
-  )
+  await nodes.replace(leader, rootDirectory)
   await runStage(now, [now, now])
 
   const endNewLoad = startApplication(rootDirectory, 'new')

@@ -4,9 +4,10 @@ import { once } from 'node:events'
 import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
+import { sharePostgres } from '@settee/databases/shared'
 import { sagas } from 'settee'
 import { anyPorts, eventually, runSettee } from '../processes.ts'
-import { readJson } from '../releases.ts'
+import { readJson, snapshotFiles, unpackFixture } from '../releases.ts'
 import { startExecutor, type Executor } from './executor.ts'
 import {
   findExecutorAdmin,
@@ -19,29 +20,32 @@ import { refundOnce, takeTicketId, withPool } from './postgres.ts'
 import { findDifferences, tracePath } from './responses.ts'
 import { approved, credentials, payout, readCopiedLimit, startShop, type Shop } from './shop.ts'
 
-/**
- * Starts on the folder that the release left.
- *
- * @param databaseUrl an empty database, which a cluster fixture needs for its dump.
- */
-export async function checkFolder(folder: string, databaseUrl?: string): Promise<void> {
-  const record = readJson<FixtureRecord>(join(folder, 'record.json'))
-  if (databaseUrl === undefined) return checkServer(folder, record, [])
-  await withPool(databaseUrl, async (pool) => {
+/** Starts on the folder that a server of the release left. */
+export async function checkStandalone(release: string): Promise<void> {
+  using folder = unpackFixture(release, snapshotFiles.standalone)
+  await checkServer(folder.path, readRecord(folder.path), [])
+}
+
+/** Loads the dump into a real PostgreSQL, and starts on that and on the folder that a node left. */
+export async function checkCluster(release: string): Promise<void> {
+  await using stack = new AsyncDisposableStack()
+  const folder = stack.use(unpackFixture(release, snapshotFiles.cluster)).path
+  const record = readRecord(folder)
+  const { url } = stack.adopt(await sharePostgres(), (database) => database.stop())
+  await withPool(url, async (pool) => {
     await pool.query(readFileSync(join(folder, 'database.sql'), 'utf8'))
     assert.equal(await refundOnce(pool), false, 'the barrier has forgotten its key')
     assert.ok((await takeTicketId(pool)) > record.ticketId!, 'the sequence has repeated an id')
   })
   await eventually(() => assertPortIsFree(record.ports.cluster))
-  await checkServer(folder, record, [
-    `--journal=${databaseUrl}`,
-    `--cluster.port=${record.ports.cluster}`,
-  ])
+  await checkServer(folder, record, [`--journal=${url}`, `--cluster.port=${record.ports.cluster}`])
 }
 
-/** Restores the backup of the release into an empty folder, and starts on that. */
-export async function checkBackup(folder: string): Promise<void> {
-  const record = readJson<FixtureRecord>(join(folder, 'record.json'))
+/** Restores a backup of the release into an empty folder, and starts on that. */
+export async function checkBackup(release: string, kind: 'standalone' | 'cluster'): Promise<void> {
+  using unpacked = unpackFixture(release, snapshotFiles[kind])
+  const folder = unpacked.path
+  const record = readRecord(folder)
   const data = join(folder, 'data')
   const keyFile = join(data, 'config.key')
   const key = existsSync(keyFile) ? readFileSync(keyFile, 'utf8').trim() : credentials.configKey
@@ -50,6 +54,10 @@ export async function checkBackup(folder: string): Promise<void> {
   const responses = Object.entries(record.responses).filter(([path]) => path !== tracePath)
   const withoutTraces = { ...record, responses: Object.fromEntries(responses) }
   await checkServer(folder, withoutTraces, [], { SETTEE_CONFIG_KEY: key })
+}
+
+function readRecord(folder: string): FixtureRecord {
+  return readJson(join(folder, 'record.json'))
 }
 
 async function checkServer(
@@ -62,7 +70,10 @@ async function checkServer(
   await using server = await startServer(folder, [...anyPorts, ...args], env)
   const differences: string[] = []
   for (const [path, recorded] of Object.entries(record.responses)) {
-    differences.push(...findDifferences(recorded, await server.api(`GET ${path}`), path))
+    const current = await server.api(`GET ${path}`).catch((cause: unknown) => {
+      throw new Error(`the server does not answer "${path}": ${server.output()}`, { cause })
+    })
+    differences.push(...findDifferences(recorded, current, path))
   }
   assert.deepEqual(differences, [])
   await logIn(server.url, 'ada', record.operatorPassword)
@@ -94,10 +105,8 @@ async function finishExecutorRun(
   const { items } = await server.api<{ items: { standing: string }[] }>(
     'GET /job/jobs/report/firings',
   )
-  assert.deepEqual(
-    items.map(({ standing }) => standing),
-    ['succeeded'],
-  )
+  // "wasLong" is a success that took more than half of the timeout, as it does in an older fixture.
+  assert.match(items.map(({ standing }) => standing).join(), /^(succeeded|wasLong)$/)
   assert.deepEqual(executor.runs, [], 'the run was sent a second time')
 }
 

@@ -30,6 +30,7 @@ export const tracePath = '/observe/traces?key=order-failed'
 /** Fields that describe the running processes or the time of the request; they only have to exist. */
 const volatileFields: ReadonlySet<string> = new Set([
   'now',
+  'owed',
   'lagMs',
   'readyMs',
   'durationMs',
@@ -46,6 +47,9 @@ const volatileFields: ReadonlySet<string> = new Set([
   'sentence',
   'summary',
 ])
+
+/** The run on the executor is shown as long once the fixture is older than half of its timeout. */
+const volatilePaths = /^\/job\/jobs\/report\/firings\.items\[0\]\.(standing|why)$/
 
 /** Lists that may gain items, by a later release or by the test's own login. */
 const growingLists = /^\/alerts\/rules$|^\/system\/changes$|\.options$/
@@ -88,7 +92,7 @@ export function findDifferences(recorded: unknown, current: unknown, path: strin
       .filter(([field]) => !(volatileFields.has(field) && field in current))
       .flatMap(([field, value]) => findDifferences(value, current[field], `${path}.${field}`))
   }
-  if (recorded === current) return []
+  if (recorded === current || volatilePaths.test(path)) return []
   return [`${path} was ${JSON.stringify(recorded)} and is ${JSON.stringify(current)}`]
 }
 

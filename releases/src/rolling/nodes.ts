@@ -53,14 +53,14 @@ export class Nodes implements AsyncDisposable {
     this.all.push({
       args,
       address: `127.0.0.1:${port}`,
-      server: await startControlPlane(args, { root }),
+      server: await startNode(args, root),
     })
   }
 
   /** Stops a node as a service manager does, and starts the code of `root` on its folder. */
   async replace(node: ClusterNode, root: string): Promise<void> {
     assert.equal(await node.server.stop('SIGTERM'), 0, node.server.output())
-    node.server = await startControlPlane(node.args, { root })
+    node.server = await startNode(node.args, root)
   }
 
   /**
@@ -88,17 +88,36 @@ export class Nodes implements AsyncDisposable {
     })
   }
 
-  /** A leader cannot choose its successor, so each leader steps down until a wanted node leads. */
-  async moveLeadTo(wanted: readonly ClusterNode[]): Promise<void> {
-    for (let attempt = 0; attempt < 40; attempt++) {
-      const { leader } = await this.waitUntilHealthy()
-      if (wanted.includes(leader)) return
-      await this.api('POST /cluster/step-down', { by: 'test', address: leader.address })
-    }
-    assert.fail('the wanted node has not taken the lead in 40 handovers')
+  /**
+   * A leader cannot choose its successor. So the third node is stopped for the time of the
+   * handover, and then starts again with the code of `thirdRoot`.
+   */
+  async moveLeadTo(successor: ClusterNode, thirdRoot: string): Promise<void> {
+    const { leader } = await this.waitUntilHealthy()
+    const third = this.all.find((node) => node !== leader && node !== successor)!
+    assert.equal(await third.server.stop('SIGTERM'), 0, third.server.output())
+    const api = createApi(successor.server.url)
+    await eventually(async () => {
+      const { nodes } = await api<{ nodes: NodeRow[] }>('GET /cluster/nodes')
+      const address = nodes.find(({ role }) => role === 'leader')?.address
+      if (address === leader.address) await api('POST /cluster/step-down', { by: 'test', address })
+      assert.equal(address, successor.address)
+    })
+    third.server = await startNode(third.args, thirdRoot)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.all.map(({ server }) => server.stop('SIGKILL')))
+  }
+}
+
+/** On a busy machine the database may miss a node's time limit. A service manager restarts it then. */
+async function startNode(args: readonly string[], root: string): Promise<ControlPlane> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await startControlPlane(args, { root })
+    } catch (error) {
+      if (attempt === 5 || !String(error).includes('cannot be used: no answer within')) throw error
+    }
   }
 }
