@@ -16,6 +16,9 @@ import { loadProgram } from '../../scripts/programs.ts'
 import type { Part, PartOptions, Suite } from './harness-part.ts'
 import { Report } from './harness-report.ts'
 
+/** Parts mostly wait, but more JVMs that start at once miss each other's deadlines on two cores. */
+const maxConcurrentParts = 3
+
 try {
   process.exitCode = await main()
 } catch (error) {
@@ -47,9 +50,11 @@ async function main(): Promise<number> {
     report.fail('the run ends', new Error(`not within ${timeoutMinutes} minutes`))
     process.exit(report.summarize())
   }, timeoutMinutes * 60_000)
-  if (runsInTurn) {
-    for (const part of parts) await runPart(part, report, values)
-  } else await Promise.all(parts.map((part) => runPart(part, report, values)))
+  const waiting = parts.values()
+  async function work(): Promise<void> {
+    for (const part of waiting) await runPart(part, report, values)
+  }
+  await Promise.all(Array.from({ length: runsInTurn ? 1 : maxConcurrentParts }, work))
   clearTimeout(deadline)
   return report.summarize()
 }

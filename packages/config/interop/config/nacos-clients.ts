@@ -17,9 +17,10 @@ const key = { namespace: 'default', group: 'DEFAULT_GROUP', dataId: 'pay.propert
 const text = 'limit=5\nmotto=余额 + 100% & more'
 
 export async function runPart(report: Report, { short }: PartOptions): Promise<void> {
-  // The releases of a client are listed oldest first.
-  const newest = new Map(peers.map((peer) => [peer.name, peer]))
-  const stories = (short ? [...newest.values()] : peers).map(async (peer) => {
+  // The client for Node speaks HTTP, and the newest one for Java speaks gRPC. Installing the one for
+  // Python builds packages from source, which takes longer than all checks.
+  const chosen = short ? [peers[0]!, peers.at(-1)!] : peers
+  const stories = chosen.map(async (peer) => {
     const name = `${peer.name} ${peer.version}`
     // The checks build on each other, so `--only` chooses among peers.
     if (!report.isWanted(name)) return
