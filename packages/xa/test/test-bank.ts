@@ -1,6 +1,7 @@
 /** A server of either dialect with accounts, as an application and as its administrator have it. */
 import { startMariadb } from '@settee/databases/mariadb'
 import { startPostgres } from '@settee/databases/postgres'
+import { sleep } from '@settee/kit'
 import { mysqlBarrierDdl, postgresBarrierDdl } from '@settee/tx'
 import type { TransactionHost } from '@settee/tx/resource'
 import mysql from 'mysql2/promise'
@@ -104,8 +105,15 @@ export async function startMariadbBank(): Promise<Bank> {
       const holder = await mysql.createConnection(login)
       const xid = encodeXid(branch)
       await holder.query(`XA START ${xid}; ${sql}; XA END ${xid}; XA PREPARE ${xid}`)
-      // Unlike the end of a connection, its reset is answered when the branch is free.
-      return () => holder.reset().then(() => holder.end())
+      const held = `SELECT 1 FROM information_schema.INNODB_TRX
+        WHERE trx_mysql_thread_id = ${holder.threadId}`
+      return async () => {
+        await holder.reset()
+        await holder.end()
+        // The client is done before InnoDB has released the branch. The server refreshes this table
+        // only when nobody has read it for 100 ms.
+        while ((await query(held)).length > 0) await sleep(150)
+      }
     },
     async killAndRestart() {
       plain.destroy()
