@@ -26,7 +26,7 @@ const schema = {
     default: false,
     summary: 'Run a bounded workload with kills, and audit it.',
   },
-  calm: { type: 'boolean', default: false, summary: 'Kill no process.' },
+  calm: { type: 'boolean', default: false, summary: 'Kill no process and lose no answer.' },
   chaos: { type: 'boolean', default: false, summary: 'Kill and restart a process every 20 s.' },
   db: {
     type: 'string',
@@ -124,6 +124,7 @@ async function main(command: ShopCommand, argv: readonly string[]): Promise<numb
   let isOver = false
   const options: ShopOptions = {
     db: config['db'],
+    isCalm,
     nodeCount: nodes,
     standby,
     wantsNetwork: isOnce && nodes > 1 && !rolling && !isCalm && standby === undefined,

@@ -27,6 +27,8 @@ import { arrived, delivery } from './services/delivery.ts'
 export interface ShopOptions extends ControlPlaneOptions {
   /** `sqlite`, `postgres`, `mariadb`, `mixed`, `sharded` or a URL. */
   readonly db: string
+  /** Whether the bank and the couriers lose no answer. Default false. */
+  readonly isCalm?: boolean
   /** Whether the stock service runs twice, on one database. Default false. */
   readonly hasSecondStock?: boolean
   /** Services whose database takes part by XA instead of AT; not on SQLite. Default none. */
@@ -116,7 +118,7 @@ class RunningShop implements Shop {
   }
 
   async start(): Promise<void> {
-    const { db, onProgress, signal } = this.#options
+    const { db, isCalm, onProgress, signal } = this.#options
     onProgress('Preparing four databases')
     this.#databases = await createDatabases(db, this.#folder, seedSql)
     signal?.throwIfAborted()
@@ -126,8 +128,8 @@ class RunningShop implements Shop {
     const opening = { values: released, undeclared: true, why: 'the shop opens' }
     await changeSettings(this.httpUrl, 'stock/replace', opening)
     signal?.throwIfAborted()
-    this.bank = this.#firms.use(await openCardBank())
-    this.couriers = this.#firms.use(await openCouriers((id, name) => this.#ring(id, name)))
+    this.bank = this.#firms.use(await openCardBank(isCalm))
+    this.couriers = this.#firms.use(await openCouriers((id, name) => this.#ring(id, name), isCalm))
     onProgress('Starting the services order, stock, account, shipping and mail')
     await Promise.all(this.#instances.map((instance) => this.#startService(instance)))
     this.#buyer = await createApp({ name: 'buyer' })

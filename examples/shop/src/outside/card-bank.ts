@@ -14,9 +14,9 @@ export interface Hold {
   state: 'held' | 'charged' | 'released' | 'declined'
 }
 
-export function openCardBank(): Promise<Firm<Hold>> {
+export function openCardBank(isCalm = false): Promise<Firm<Hold>> {
   const holds = new Map<string, Hold>()
-  return openFirm(holds, (verb, id, fields) => {
+  return openFirm(holds, isCalm, (verb, id, fields) => {
     if (!holds.has(id) && (verb === 'hold' || verb === 'release')) {
       holds.set(id, {
         reference: fields.get('reference') ?? '',

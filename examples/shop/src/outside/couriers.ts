@@ -18,6 +18,7 @@ const maxRings = 300
 /** @param ring calls the webhook of the customer, and says whether that has answered. */
 export function openCouriers(
   ring: (id: string, courier: string) => Promise<boolean>,
+  isCalm = false,
 ): Promise<Firm<Booking>> {
   const bookings = new Map<string, Booking>()
 
@@ -32,7 +33,7 @@ export function openCouriers(
     }
   }
 
-  return openFirm(bookings, (verb, id) => {
+  return openFirm(bookings, isCalm, (verb, id) => {
     if (verb !== 'book' && verb !== 'cancel') return 404
     const booking = bookings.get(id) ?? { hasCome: false, isCancelled: false }
     booking.isCancelled ||= verb === 'cancel'

@@ -13,9 +13,13 @@ export interface Firm<Entry> extends AsyncDisposable {
 /** Of so many requests one is carried out, and its connection cut. */
 const lossPeriod = 47
 
-/** @param handle carries out `POST /VERB?id=…`, and gives the status. */
+/**
+ * @param isCalm whether every answer arrives.
+ * @param handle carries out `POST /VERB?id=…`, and gives the status.
+ */
 export async function openFirm<Entry>(
   books: ReadonlyMap<string, Entry>,
+  isCalm: boolean,
   handle: (verb: string, id: string, fields: URLSearchParams) => number,
 ): Promise<Firm<Entry>> {
   let requestCount = 0
@@ -23,7 +27,7 @@ export async function openFirm<Entry>(
     const [path, query] = request.url!.split('?')
     const fields = new URLSearchParams(query)
     const status = handle(path!.slice(1), fields.get('id') ?? '', fields)
-    if (++requestCount % lossPeriod === 0) response.destroy()
+    if (!isCalm && ++requestCount % lossPeriod === 0) response.destroy()
     else response.writeHead(status).end()
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
