@@ -141,7 +141,7 @@ describe('a release outside of the range is refused by name', () => {
   const code = 'SETTEE_DRIVER_UNSUPPORTED'
   const refusals = {
     pg: 'Settee needs "pg" 8.7.0 or later, but was given "pg" 8.6.0; run npm install pg@8',
-    postgres: /needs "postgres" 3\.4\.2 or later, below 4\.0\.0, but was given "postgres" 3\.4\.1;/,
+    postgres: /needs "postgres" 3\.4\.5 or later, below 4\.0\.0, but was given "postgres" 3\.4\.4;/,
     mysql2: /needs "mysql2" 2\.3\.3 or later, but was given "mysql2" 2\.3\.2;/,
     mariadb: /needs "mariadb" 3\.1\.0 or later, but was given "mariadb" 3\.0\.2;/,
   }

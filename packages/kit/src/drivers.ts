@@ -43,7 +43,7 @@ const drivers: Readonly<Record<DriverName, Driver>> = {
     hasMethods: (object) => 'unref' in Object(pgClientOf(object)),
   },
   postgres: {
-    lowest: '3.4.2',
+    lowest: '3.4.5',
     major: 3,
     refusesNewer: true,
     filesOf: filesOfTag,
