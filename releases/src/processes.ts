@@ -7,7 +7,7 @@ import { promisify } from 'node:util'
 import { rootDirectory } from './releases.ts'
 
 /** Makes Node load the TypeScript sources of a checkout instead of its build. */
-export const sourceCondition = '--conditions=@settee/source'
+const sourceCondition = '--conditions=@settee/source'
 
 export const anyPorts: readonly string[] = ['http', 'tx', 'registry', 'observe'].map(
   (listener) => `--${listener}.port=0`,
@@ -37,7 +37,7 @@ interface ReadyMessage {
   readonly doors: readonly { readonly name: string; readonly address: string }[]
 }
 
-export function binOf(root = rootDirectory): string {
+function binOf(root = rootDirectory): string {
   return join(root, 'packages', 'settee', 'bin', 'settee.js')
 }
 
@@ -96,7 +96,7 @@ export async function startControlPlane(
   }
 }
 
-export function isRunning(child: ChildProcess): boolean {
+function isRunning(child: ChildProcess): boolean {
   return child.exitCode === null && child.signalCode === null
 }
 

@@ -105,8 +105,8 @@ async function finishExecutorRun(
   const { items } = await server.api<{ items: { standing: string }[] }>(
     'GET /job/jobs/report/firings',
   )
-  // "wasLong" is a success that took more than half of the timeout, as it does in an older fixture.
-  assert.match(items.map(({ standing }) => standing).join(), /^(succeeded|wasLong)$/)
+  // All three are successes at the first attempt; a run in an older fixture counts as long.
+  assert.match(items.map(({ standing }) => standing).join(), /^(succeeded|wasLong|wasLate)$/)
   assert.deepEqual(executor.runs, [], 'the run was sent a second time')
 }
 
