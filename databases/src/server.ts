@@ -315,8 +315,10 @@ async function makeFolder(kind: ServerKind): Promise<string> {
 function startKeeper(folder: string, signal: NodeJS.Signals): ChildProcess {
   const script = join(import.meta.dirname, `keeper${extname(import.meta.url)}`)
   const args = ['--disable-warning=ExperimentalWarning', script, folder, signal]
+  // Without the cache, each keeper spends most of its time stripping the types of its script.
+  const { NODE_COMPILE_CACHE } = process.env
   return spawn(process.execPath, args, {
-    env: environment(folder),
+    env: { ...environment(folder), ...(NODE_COMPILE_CACHE && { NODE_COMPILE_CACHE }) },
     stdio: ['pipe', 'ignore', 'inherit'],
     detached: true,
     windowsHide: true,

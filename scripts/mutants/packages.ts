@@ -18,7 +18,7 @@ export const defaultPackages: readonly string[] = [
 const widerCores: Readonly<Record<string, RegExp>> = {
   kit: /\/src\//,
   cluster: /\/(core|sim)\//,
-  mq: /\/(core|sim)\/|\/server\/(broker|dispatcher|store|retention|upkeep)\.(test\.)?ts$/,
+  mq: /\/(core|sim)\/|\/server\/(broker|dispatcher|store|retention|upkeep)\.((system\.)?test\.)?ts$/,
   scheduler: /\/(core|sim)\/|\/(time\/.*|server\/scheduler)\.test\.ts$/,
 }
 
