@@ -4,7 +4,7 @@
  * Modules with a bug are loaded under an address of their own, so many of them live in one process.
  */
 import { readFileSync } from 'node:fs'
-import { registerHooks, stripTypeScriptTypes } from 'node:module'
+import { registerHooks } from 'node:module'
 import { fileURLToPath } from 'node:url'
 import { assert } from '@settee/kit'
 import type { SeedResult } from './seeded-world.ts'
@@ -32,8 +32,6 @@ const root = new URL('../../../', import.meta.url).href
 const loaded = new Map<string, PlantedBug>()
 /** Snippets that were replaced, by mutant. */
 const patchCounts = new Map<string, number>()
-/** JavaScript by its TypeScript source. Stripping is most of the time that loading a mutant takes. */
-const stripped = new Map<string, string>()
 let isHooked = false
 
 /** The modules at `urls`; without a bug, as they are. */
@@ -93,16 +91,10 @@ function hook(): void {
     load(url, context, nextLoad) {
       const name = mutantOf(url)
       if (name === null) return nextLoad(url, context)
-      const source = stripTypes(patch(url, loaded.get(name)!))
-      return { format: 'module', source, shortCircuit: true }
+      const source = patch(url, loaded.get(name)!)
+      return { format: 'module-typescript', source, shortCircuit: true }
     },
   })
-}
-
-function stripTypes(source: string): string {
-  const code = stripped.get(source) ?? stripTypeScriptTypes(source)
-  stripped.set(source, code)
-  return code
 }
 
 function isMutable(url: string, name: string): boolean {
