@@ -118,7 +118,7 @@ function check(object: Members, name: DriverName, driver: Driver, purpose: strin
 
 /** Pool and module have the class of the clients as `Client`. */
 function pgClientOf(object: Members): unknown {
-  return typeof object['Client'] === 'function' ? object['Client'].prototype : object
+  return (typeof object['Client'] === 'function' ? object['Client'].prototype : undefined) ?? object
 }
 
 /** The CommonJS files that export `object` itself, or its class or a superclass. */
