@@ -12,6 +12,19 @@ export function fail(sentence: string): void {
   process.stderr.write(`settee: ${sentence}\n`)
 }
 
+/**
+ * A reader that has gone, as in `settee help | true`, is no failure and must not end a server. Any
+ * other lost output, as on a full disk, is reported and makes the exit code 1.
+ */
+export function handleOutputErrors(): void {
+  process.stderr.on('error', () => {})
+  process.stdout.on('error', (error: NodeJS.ErrnoException) => {
+    if (error.code === 'EPIPE') return
+    fail(`the output cannot be written: ${error.message}`)
+    process.exitCode = 1
+  })
+}
+
 /** Waits for a slow reader; false when there is none. */
 export function write(text: string): Promise<boolean> {
   return new Promise((resolve, reject) => {

@@ -28,7 +28,6 @@ export async function tail(
   first: Fields,
   isJson: boolean,
 ): Promise<void> {
-  process.stdout.on('error', () => {})
   for (let request = first; ;) {
     const { firing, attempt, nextAttempt, next, lines, goneCount, isLive, isKept } = (await ask(
       request,

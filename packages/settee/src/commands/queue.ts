@@ -57,8 +57,6 @@ export async function tail(
   let last: MessageList | undefined
   let trouble = ''
   const goOn = (offset: number) => (request = { ...first, from: `@${offset}`, limit: batchLength })
-  // The callback of the write is told too.
-  process.stdout.on('error', () => {})
   for (;;) {
     let list: MessageList
     try {
