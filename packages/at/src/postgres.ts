@@ -89,8 +89,8 @@ export function atDriver<Module extends PgModuleLike>(
       'atDriver() of @settee/at/postgres takes the module of pg',
     )
   }
-  checkDriver(module, 'pg')
   checkOptionNames('atDriver()', options, optionNames, badOption)
+  checkDriver(module, 'pg')
   const register = resources.add.bind(resources)
   return createPostgresDriver({ ...options, ...resources, module, register })
 }
