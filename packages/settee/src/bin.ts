@@ -1,7 +1,5 @@
 /** The `settee` command, started by bin/settee.js. */
 import { importQuickly } from '@settee/kit/import-quickly'
-import { handleOutputErrors } from './terminal.ts'
 
-handleOutputErrors()
 const { runCli } = await importQuickly(import.meta.url, () => import('./cli.ts'))
 await runCli(process.argv.slice(2))

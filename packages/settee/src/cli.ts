@@ -13,7 +13,9 @@ import { runControlPlane } from './commands/control-plane.ts'
 import { runDemo } from './commands/demo.ts'
 import { cliError } from './errors.ts'
 import { helpText } from './help.ts'
-import { fail, print } from './terminal.ts'
+import { fail, handleOutputErrors, print } from './terminal.ts'
+
+handleOutputErrors()
 
 type Command = (argv: readonly string[]) => Promise<void>
 
