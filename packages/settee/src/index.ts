@@ -1,4 +1,7 @@
-/** The meta-package: what most applications need, under one name. */
+/**
+ * The meta-package: what most applications need, under one name. It also exports the types that
+ * these functions return, because the compiler must name them in an application's declarations.
+ */
 import '@settee/kit/node-version'
 
 export {
@@ -14,12 +17,31 @@ export {
   type App,
   type House,
   type Module,
+  type RunningApp,
+  type SettingsModule,
 } from '@settee/boot'
 export { registry, rpc, tx } from './compat.ts'
 export { createApp } from './create-app.ts'
-export { currentContext, defineErrors, isSetteeError, withBusinessKey } from '@settee/kit'
+export {
+  currentContext,
+  defineErrors,
+  isSetteeError,
+  withBusinessKey,
+  type ErrorFactory,
+  type RequestContext,
+  type SetteeError,
+} from '@settee/kit'
 export { consume, producer, topic, type Message, type Producer, type Topic } from '@settee/mq'
-export { client, defineContract, method, oneway, serve } from '@settee/rpc'
+export {
+  client,
+  defineContract,
+  method,
+  oneway,
+  serve,
+  type ClientOf,
+  type Contract,
+  type Method,
+} from '@settee/rpc'
 export {
   defineSaga,
   orchestrate,
@@ -27,8 +49,10 @@ export {
   sagaEvent,
   sagas,
   type Saga,
+  type SagaEvent,
   type Sagas,
   type Step,
+  type Steps,
 } from '@settee/saga'
 export { job, jobs, schedule, type Job, type Jobs, type Run } from '@settee/scheduler'
 export {
@@ -38,4 +62,5 @@ export {
   tcc,
   transactions,
   type TccStep,
+  type Tx,
 } from '@settee/tx'

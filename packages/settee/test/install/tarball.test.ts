@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
-import { lstatSync, readdirSync } from 'node:fs'
+import { lstatSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { before, suite, test } from 'node:test'
 import { until } from '@settee/boot/testing'
@@ -24,6 +24,7 @@ import {
 const scratch = createScratch()
 const tarball = join(scratch, 'packed', `settee-${version}.tgz`)
 const project = new Project(join(scratch, 'app'))
+const tsc = join(root, 'node_modules/typescript/bin/tsc')
 const modules = join(project.folder, 'node_modules')
 const entries = ['', '/testing', '/seata', '/table', ...listEntries().map((name) => `/${name}`)]
   .map((name) => `settee${name}`)
@@ -121,7 +122,29 @@ test('every entry point has types, for ESM and CommonJS, without those of a driv
     'typed/b.cts': program,
     'typed/tsconfig.json': { compilerOptions },
   })
-  await project.run('node', join(root, 'node_modules/typescript/bin/tsc'), '-p', 'typed')
+  await project.run('node', tsc, '-p', 'typed')
+})
+
+test("an application's declarations name the types of Settee by the package", async () => {
+  project.write({
+    'declared.mts': `
+      import * as s from 'settee'
+      export const contract = s.defineContract('a.A', { get: s.method<{ id: string }, number>(), tell: s.oneway<string>() })
+      export const paid = s.topic<{ id: string }>('paid')
+      export const invoice = s.job<{ id: string }>('invoice')
+      export const settings = s.defineSettings('shop', { sale: { type: 'boolean', default: false, summary: '' } })
+      export const errors = s.defineErrors({ A_B: { retryable: false, summary: '' } })
+      export const arrived = s.sagaEvent<string>('arrived')
+      export const saga = s.defineSaga<{ id: string }>('x')
+      export const app = s.createApp({ name: 'a' }).use(s.serve(contract, { get: () => 1, tell() {} }))
+      export const use = (h: s.House) => ({ tx: s.transactions(h), c: s.client(h, contract), p: s.producer(h), j: s.jobs(h) })`,
+  })
+  const flags = ['--declaration', '--emitDeclarationOnly', '--module', 'nodenext', '--skipLibCheck']
+  const types = ['--types', 'node', '--typeRoots', join(root, 'node_modules/@types')]
+  await project.run('node', tsc, 'declared.mts', ...flags, ...types)
+  const declarations = readFileSync(join(project.folder, 'declared.d.mts'), 'utf8')
+  assert.match(declarations, /contract: s\.Contract</)
+  assert.doesNotMatch(declarations, /bundle/)
 })
 
 test('pnpm installs it, and the project that its init writes', async () => {
