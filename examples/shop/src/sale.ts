@@ -44,7 +44,7 @@ export class Sale {
 
   /** Resolves when all instances have acknowledged it. */
   async begin(): Promise<Check> {
-    const before = await this.#quote(otherProduct)
+    const before = await this.#firstQuote()
     await Promise.all(
       serviceNames.map(async (name) => {
         await this.#until(name, isAcknowledged)
@@ -107,6 +107,17 @@ export class Sale {
       reason.startsWith('errors rose') &&
       price === salePriceOf(otherProduct)
     return ['bad rollout took itself back', holds ? reason : `${state}; ${reason}; ${price}`, holds]
+  }
+
+  /** The first call must also find and connect to the service, which may outlast it on a busy machine. */
+  async #firstQuote(): Promise<number | string> {
+    const endMs = performance.now() + waitLimitMs
+    for (;;) {
+      this.#signal.throwIfAborted()
+      const answer = await this.#quote(otherProduct)
+      if (typeof answer === 'number' || performance.now() > endMs) return answer
+      await sleep(pollMs)
+    }
   }
 
   /** The price, or the code of an error. */
