@@ -31,6 +31,7 @@ Run:
   tx check URL try AT and XA mode on your database, in a scratch schema
   dbproxy      make many databases look like one; also explain, audit, move
   schema       print the JSON schema of a file for --config, for your editor
+  version      print the version of Settee
 
 Log in and audit:
   login as NAME  read a password, and print a token for SETTEE_TOKEN
