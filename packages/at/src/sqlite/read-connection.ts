@@ -4,12 +4,8 @@
  */
 import type { DatabaseSync } from 'node:sqlite'
 import { sqlite } from './node-sqlite.ts'
-import {
-  type CompiledStatement,
-  createStatement,
-  exactArrays,
-  type QueryResult,
-} from './statement-cache.ts'
+import { prepareExactArrays } from './exact-statements.ts'
+import { type CompiledStatement, createStatement, type QueryResult } from './statement-cache.ts'
 
 export interface ReadConnection {
   /** Undefined when the statement must run on the writing connection. */
@@ -33,7 +29,7 @@ export function openReadConnection(writer: DatabaseSync): ReadConnection | undef
     try {
       return createStatement(
         statement.text,
-        database.prepare(statement.text, exactArrays),
+        prepareExactArrays(database, statement.text),
         statement,
       )
     } catch {

@@ -6,6 +6,7 @@
  */
 import type { DatabaseSync, SQLInputValue, StatementSync } from 'node:sqlite'
 import { sqlite } from './node-sqlite.ts'
+import { prepareExactArrays } from './exact-statements.ts'
 import { txError } from '@settee/tx/resource'
 import { type Analysis, StatementAnalyzer } from './authorizer.ts'
 import { findPlaceholders, hasStatement, type Placeholders } from './placeholders.ts'
@@ -52,7 +53,7 @@ export function createStatementCache(database: DatabaseSync, limit: number): Sta
     analyzer = current
     let statement: StatementSync
     try {
-      statement = database.prepare(text, exactArrays)
+      statement = prepareExactArrays(database, text)
     } catch (error) {
       const { refusal } = current.result
       throw refusal === undefined || !isDenied(error) ? error : unsupported(text, refusal, error)
@@ -89,10 +90,7 @@ export function createStatementCache(database: DatabaseSync, limit: number): Sta
   }
 }
 
-/** How statements for {@link createStatement} are prepared. */
-export const exactArrays = { readBigInts: true, returnArrays: true } as const
-
-/** Puts a compiled statement into the manners of `pg`: parameters, rows, counts. */
+/** Puts a statement of {@link prepareExactArrays} into the manners of `pg`: parameters, rows, counts. */
 export function createStatement(
   text: string,
   statement: StatementSync,

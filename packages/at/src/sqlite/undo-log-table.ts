@@ -6,6 +6,7 @@ import type { UndoLogKey } from '@settee/tx/resource'
 import type { DatabaseSync } from 'node:sqlite'
 import { checkUndoContext, undoContext } from '../undo/undo-context.ts'
 import type { BranchKey } from '../undo/undo-log.ts'
+import { prepareExact } from './exact-statements.ts'
 
 const createSql = `
 CREATE TABLE IF NOT EXISTS undo_log (
@@ -45,37 +46,35 @@ export interface UndoLogTable {
 /** Creates the table when it is missing. */
 export function createUndoLogTable(database: DatabaseSync): UndoLogTable {
   database.exec(createSql)
-  // Without bigints even `run` fails, when the rowid last inserted is beyond safe integers.
-  const exact = { readBigInts: true } as const
-  const insertRow = database.prepare(
+  const insertRow = prepareExact(
+    database,
     `INSERT INTO main.undo_log
        (branch_id, xid, context, rollback_info, log_status, log_created, log_modified)
      VALUES ($1, $2, $3, $4, $5, $6, $6)`,
-    exact,
   )
-  const selectRow = database.prepare(
+  const selectRow = prepareExact(
+    database,
     `SELECT context, log_status, rollback_info FROM main.undo_log
      WHERE xid = $1 AND branch_id = $2`,
-    exact,
   )
-  const deleteRow = database.prepare(
+  const deleteRow = prepareExact(
+    database,
     `DELETE FROM main.undo_log WHERE xid = $1 AND branch_id = $2`,
-    exact,
   )
-  const deleteOldRows = database.prepare(
+  const deleteOldRows = prepareExact(
+    database,
     `DELETE FROM main.undo_log WHERE rowid IN
        (SELECT rowid FROM main.undo_log
         WHERE log_created < $1 AND log_status <> ${logStatus.normal}
         ORDER BY log_created LIMIT $2)`,
-    exact,
   )
 
-  const findRows = database.prepare(
+  const findRows = prepareExact(
+    database,
     `SELECT xid, branch_id, log_created FROM main.undo_log
      WHERE log_created < $1 AND log_status = ${logStatus.normal}
        AND branch_id <= ${Number.MAX_SAFE_INTEGER}
      ORDER BY log_created LIMIT $2`,
-    exact,
   )
 
   function insert(branch: BranchKey, log: string, status: bigint, nowMs: number): void {

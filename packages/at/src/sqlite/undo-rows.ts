@@ -23,6 +23,7 @@ import {
 } from '../dirty-report.ts'
 import type { BranchUndoLog, Row, StatementUndoLog } from '../undo/undo-log.ts'
 import { findBrokenReferences, type ChangedRow } from './foreign-keys.ts'
+import { prepareExact, prepareExactArrays } from './exact-statements.ts'
 import {
   fromUndoValue,
   isSameValue,
@@ -32,9 +33,6 @@ import {
   toUndoValue,
 } from './sqlite-value.ts'
 import { quoteName, readTableSchema, readTriggers, type TableSchema } from './table-schema.ts'
-
-/** Without bigints even `run` fails, when the rowid last inserted is beyond safe integers. */
-const exact = { readBigInts: true } as const
 
 /** A row as it is in the database, by the names of its columns. */
 type Image = ReadonlyMap<string, SqliteValue>
@@ -241,7 +239,7 @@ function findRow(database: DatabaseSync, table: TableSchema, key: Image): Image 
   const sql =
     `SELECT ${names.map(quoteName).join(', ')} FROM main.${quoteName(table.name)} ` +
     `WHERE ${keyCondition(table)}`
-  const statement = database.prepare(sql, { ...exact, returnArrays: true })
+  const statement = prepareExactArrays(database, sql)
   const values = statement.get(...keyValues(table, key)) as unknown as SqliteValue[] | undefined
   if (values === undefined) return undefined
   return new Map(names.map((name, i) => [name, values[i]!]))
@@ -254,7 +252,7 @@ function isPresent({ current }: RowUndo): boolean {
 function takeOut(database: DatabaseSync, { table, current }: RowUndo): void {
   if (current === undefined) return
   const sql = `DELETE FROM main.${quoteName(table.name)} WHERE ${keyCondition(table)}`
-  database.prepare(sql, exact).run(...keyValues(table, current))
+  prepareExact(database, sql).run(...keyValues(table, current))
 }
 
 /** @returns what does not let the row back. */
@@ -265,7 +263,7 @@ function putBack(database: DatabaseSync, { table, restored }: RowUndo): SetteeEr
     `INSERT INTO main.${quoteName(table.name)} (${names.map(quoteName).join(', ')}) ` +
     `VALUES (${names.map(() => '?').join(', ')})`
   try {
-    database.prepare(sql, exact).run(...([...restored.values()] as SQLInputValue[]))
+    prepareExact(database, sql).run(...([...restored.values()] as SQLInputValue[]))
     return undefined
   } catch (error) {
     // SQLITE_CONSTRAINT: somebody put a row there that excludes the old one.

@@ -1,0 +1,19 @@
+/**
+ * Statements that read integers as bigint, so that none is rounded. Without that even `run` fails when
+ * the rowid last inserted is beyond the safe integers. The statements are configured by their
+ * setters, because Node 24.10 silently ignores the options of `prepare`.
+ */
+import type { DatabaseSync, StatementSync } from 'node:sqlite'
+
+export function prepareExact(database: DatabaseSync, sql: string): StatementSync {
+  const statement = database.prepare(sql)
+  statement.setReadBigInts(true)
+  return statement
+}
+
+/** As {@link prepareExact}, with each row as an array. */
+export function prepareExactArrays(database: DatabaseSync, sql: string): StatementSync {
+  const statement = prepareExact(database, sql)
+  statement.setReturnArrays(true)
+  return statement
+}
