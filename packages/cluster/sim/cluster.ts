@@ -3,7 +3,7 @@ import { runStoriesWithMutants } from '@settee/sim/seed-run'
 import type { SeedCounts, SimulationOptions } from '@settee/sim/simulation'
 import { loadSimulation } from './cluster/mutants.ts'
 
-export const seedCounts: SeedCounts = { short: 150, long: 2000 }
+export const seedCounts: SeedCounts = { short: 200, long: 2000 }
 
 /** Whether all seeds passed. */
 export async function run(options: SimulationOptions): Promise<boolean> {

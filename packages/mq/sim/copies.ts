@@ -3,7 +3,7 @@ import { runStories } from '@settee/sim/seed-run'
 import type { SeedCounts, SimulationOptions } from '@settee/sim/simulation'
 import { simulateSeed } from './copies/simulate.ts'
 
-export const seedCounts: SeedCounts = { short: 10, long: 200 }
+export const seedCounts: SeedCounts = { short: 20, long: 200 }
 
 /** Whether all seeds passed. */
 export async function run(options: SimulationOptions): Promise<boolean> {

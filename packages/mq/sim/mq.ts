@@ -3,7 +3,7 @@ import { runStories } from '@settee/sim/seed-run'
 import type { SeedCounts, SimulationOptions } from '@settee/sim/simulation'
 import { simulateSeed } from './mq/simulate.ts'
 
-export const seedCounts: SeedCounts = { short: 60, long: 2000 }
+export const seedCounts: SeedCounts = { short: 300, long: 2000 }
 
 /** Whether all seeds passed. */
 export async function run(options: SimulationOptions): Promise<boolean> {

@@ -3,7 +3,7 @@ import { runStories } from '@settee/sim/seed-run'
 import type { SeedCounts, SimulationOptions } from '@settee/sim/simulation'
 import { simulateSeed } from './saga/simulate.ts'
 
-export const seedCounts: SeedCounts = { short: 400, long: 2000 }
+export const seedCounts: SeedCounts = { short: 500, long: 2000 }
 
 /** Whether all seeds passed. */
 export async function run(options: SimulationOptions): Promise<boolean> {
