@@ -101,8 +101,6 @@ export const en = {
   'map.quiet': 'No calls in this period',
   'map.quietHint': 'Choose a longer time range, or check again later.',
 
-  'range.label': 'Time range',
-
   'chart.calls': 'Calls',
   'chart.all': 'All',
   'chart.moreChanges': 'and {count} more change | and {count} more changes',

@@ -8,6 +8,7 @@ import {
   PageHead,
   Panel,
   RecordTable,
+  TimeRangePicker,
   useAnswer,
   useMessages,
   type Column,
@@ -21,7 +22,7 @@ import { MapPicture } from './map-picture.tsx'
 import { NoTraces } from './no-traces.tsx'
 import { ObserveTabs } from './observe-tabs.tsx'
 import { shortText } from './plain-text.ts'
-import { TimeRange, minutesOf } from './time-range.tsx'
+import { defaultMinutes, minutesOf } from './period.ts'
 import { pageMessages } from './page-messages.ts'
 import './section.css'
 
@@ -35,7 +36,12 @@ export function MapPage({ fields }: PageProps): ReactNode {
       <PageHead title={t('tab.map')} />
       <div className="toolbar">
         <ObserveTabs current="/map" />
-        <TimeRange page="/map" fields={{}} minutes={minutes} />
+        <TimeRangePicker
+          page="/map"
+          fields={{}}
+          range={{ minutes }}
+          defaultMinutes={defaultMinutes}
+        />
       </div>
       <Loaded query={query}>
         {(map) => {

@@ -8,6 +8,7 @@ import {
   linkTo,
   Loaded,
   SeriesChart,
+  TimeRangePicker,
   useAnswer,
   useServerNow,
   useTitle,
@@ -22,7 +23,7 @@ import { useCallStatsFormatter } from './call-stats.tsx'
 import { Operations } from './operations.tsx'
 import { shortText } from './plain-text.ts'
 import { fillIntervals } from './fill-intervals.ts'
-import { minutesOf, TimeRange } from './time-range.tsx'
+import { defaultMinutes, minutesOf } from './period.ts'
 import { pageMessages } from './page-messages.ts'
 import './section.css'
 
@@ -49,7 +50,12 @@ export function ServicePage({ fields }: PageProps): ReactNode {
           )}
           <a href={linkTo('/traces', { service, name })}>{t('service.traces')}</a>
         </div>
-        <TimeRange page={page} fields={{ service, name }} minutes={minutes} />
+        <TimeRangePicker
+          page={page}
+          fields={{ service, name }}
+          range={{ minutes }}
+          defaultMinutes={defaultMinutes}
+        />
       </div>
       <Loaded query={series}>
         {(points) =>

@@ -3,6 +3,7 @@ import {
   EmptyState,
   Loaded,
   PageHead,
+  TimeRangePicker,
   useAnswer,
   useMessages,
   type PageProps,
@@ -11,7 +12,7 @@ import type { ReactNode } from 'react'
 import { observe } from './api.ts'
 import { ObserveTabs } from './observe-tabs.tsx'
 import { Operations } from './operations.tsx'
-import { minutesOf, TimeRange } from './time-range.tsx'
+import { defaultMinutes, minutesOf } from './period.ts'
 import { pageMessages } from './page-messages.ts'
 import './section.css'
 
@@ -27,7 +28,12 @@ export function StatementsPage({ fields }: PageProps): ReactNode {
       <PageHead title={t('statements.title')} />
       <div className="toolbar">
         <ObserveTabs current="/statements" />
-        <TimeRange page="/statements" fields={{}} minutes={minutes} />
+        <TimeRangePicker
+          page="/statements"
+          fields={{}}
+          range={{ minutes }}
+          defaultMinutes={defaultMinutes}
+        />
       </div>
       <Loaded query={query}>
         {(operations) => {

@@ -101,8 +101,6 @@ export const zh: Readonly<Record<keyof typeof en, string>> = {
   'map.quiet': '这段时间内没有调用',
   'map.quietHint': '请选择更长的时间范围，或稍后再查看。',
 
-  'range.label': '时间范围',
-
   'chart.calls': '调用',
   'chart.all': '全部',
   'chart.moreChanges': '另有 {count} 项变更',

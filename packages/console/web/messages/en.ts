@@ -106,6 +106,15 @@ export const en = {
   'changes.undoTitle': 'Revert this change?',
   'changes.final': 'Cannot be reverted',
 
+  'range.label': 'Time range',
+  'range.any': 'Any time',
+  'range.custom': 'Custom',
+  'range.from': 'From',
+  'range.to': 'To',
+  'range.apply': 'Apply',
+  'range.zone': 'Time zone: {zone}',
+  'range.reversed': 'The start must be before the end.',
+
   'chart.peak': 'peak {value}',
   'reason.by': 'Your name',
   'reason.why': 'Reason',

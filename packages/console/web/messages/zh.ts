@@ -103,6 +103,15 @@ export const zh: Readonly<Record<keyof typeof en, string>> = {
   'changes.undoTitle': '撤回这次变更？',
   'changes.final': '无法撤回',
 
+  'range.label': '时间范围',
+  'range.any': '不限时间',
+  'range.custom': '自定义',
+  'range.from': '开始',
+  'range.to': '结束',
+  'range.apply': '应用',
+  'range.zone': '时区：{zone}',
+  'range.reversed': '开始时间必须早于结束时间。',
+
   'chart.peak': '最高 {value}',
   'reason.by': '您的姓名',
   'reason.why': '原因',

@@ -1,0 +1,8 @@
+/** The period up to now that the map and the statistics cover. It is stored in the URL. */
+import { defaultPresets, timeRangeOf, type PageProps } from '@settee/console/web'
+
+export const defaultMinutes = 15
+
+export function minutesOf(fields: PageProps['fields']): number {
+  return defaultPresets.find((preset) => preset === timeRangeOf(fields).minutes) ?? defaultMinutes
+}
