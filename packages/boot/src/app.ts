@@ -107,13 +107,14 @@ export interface RunningApp {
 export interface App {
   readonly name: string
   /**
-   * Adds a module, unless it has been added before, and returns the same application. Modules start
-   * in this order. At shutdown they all close concurrently, and then stop in reverse order.
+   * Adds a module, or each module of a list, unless it has been added before. Returns the same
+   * application. Modules start in this order. At shutdown they all close concurrently, and then
+   * stop in reverse order.
    *
    * @throws SETTEE_BOOT_BAD_MODULE if the application is running, because the module would never
    *   start.
    */
-  use(module: Module): App
+  use(module: Module | readonly Module[]): App
   /** Every setting by its key. */
   readonly settings: ConfigSchema
   readonly modules: readonly Module[]
@@ -199,6 +200,7 @@ export function createApp(options: AppOptions): App {
       return settingsOf(options, modules)
     },
     use(module) {
+      if (isModuleList(module)) return module.reduce<App>((app, one) => app.use(one), this)
       if (modules.includes(module)) return this
       if (activeStarts.size > 0) {
         const message = `application "${options.name}" has started, so the module "${module.name}" would never run; call use() before start() or run()`
@@ -234,6 +236,8 @@ export function createApp(options: AppOptions): App {
     },
   }
 }
+
+const isModuleList: (value: unknown) => value is readonly Module[] = Array.isArray
 
 function settingsOf({ dataDir = '' }: AppOptions, modules: readonly Module[]): ConfigSchema {
   const moduleSettings = modules.flatMap(({ name, settings }) =>
