@@ -12,12 +12,19 @@ export interface ErrorSpec {
   readonly retryable: boolean
   /** One sentence for the reference page. */
   readonly summary: string
+  /**
+   * The status, from 400 to 599, with which an HTTP route answers the error. Default 422, or 503 if
+   * the error is retryable.
+   */
+  readonly status?: number
 }
 
 export interface SetteeErrorOptions {
   readonly cause?: unknown
   /** Structured values behind the message, for logs and consoles; must be JSON. */
   readonly details?: Readonly<Record<string, unknown>>
+  /** Replaces {@link ErrorSpec.status}. Anything but a whole number from 400 to 599 is ignored. */
+  readonly status?: number | undefined
 }
 
 /**
@@ -33,6 +40,8 @@ export class SetteeError extends Error {
   readonly code: string
   readonly retryable: boolean
   readonly details: Readonly<Record<string, unknown>>
+  /** The HTTP status that was declared for the error, if any. */
+  declare readonly status?: number
 
   constructor(code: string, retryable: boolean, message: string, options: SetteeErrorOptions = {}) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause })
@@ -40,6 +49,8 @@ export class SetteeError extends Error {
     this.code = code
     this.retryable = retryable
     this.details = options.details ?? {}
+    const { status = 0 } = options
+    if (Number.isInteger(status) && status >= 400 && status <= 599) this.status = status
   }
 }
 
@@ -55,8 +66,9 @@ export function defineErrors<const Table extends Readonly<Record<Uppercase<strin
   table: Table,
 ): ErrorFactory<keyof Table & string> {
   return (code, message, options) => {
-    const spec = table[code as keyof Table] as ErrorSpec
-    return new SetteeError(code, spec.retryable, message, options)
+    const { retryable, status } = table[code as keyof Table] as ErrorSpec
+    const allOptions = status === undefined ? options : { status, ...options }
+    return new SetteeError(code, retryable, message, allOptions)
   }
 }
 
@@ -104,8 +116,8 @@ export function findSetteeError(error: unknown): SetteeError | undefined {
   if (setteeError === undefined) return undefined
   const message = String((setteeError as unknown as Readonly<Record<string, unknown>>)[brand])
   if (setteeError.message === message) return setteeError
-  const { code, retryable, details } = setteeError
-  return new SetteeError(code, retryable, message, { cause: setteeError, details })
+  const { code, retryable, details, status } = setteeError
+  return new SetteeError(code, retryable, message, { cause: setteeError, details, status })
 }
 
 /**

@@ -6,9 +6,10 @@
  *     TX_XID                 xid of the global transaction, as Seata's SOFARPC filter sends it
  *     new_rpc_trace_context  position in the trace, as SOFATracer writes it
  *     rpc_req_baggage.NAME   baggage, as SOFARPC sends it
- *     settee_error           on a failure: {"code", "retryable", "details"} of the typed error, and
- *                            "isPassedOn" if the failure came from a call that the handler made. The
- *                            content is the message as a JSON string, as in SOFARPC.
+ *     settee_error           on a failure: {"code", "retryable", "details"} of the typed error, its
+ *                            HTTP "status" if it declares one, and "isPassedOn" if the failure came
+ *                            from a call that the handler made. The content is the message as a JSON
+ *                            string, as in SOFARPC.
  *
  * To cancel a call, the client sends a oneway request of class `settee.rpc.Cancel` whose content is
  * the request id.

@@ -146,9 +146,11 @@ export class ClientCall extends BoltCall {
     const message = readMessageText(frame)
     const errorJson = responseHeaders.text(errorHeader)
     if (errorJson === undefined) return this.reject(rpcError('SETTEE_RPC_HANDLER_FAILED', message))
-    const { code, retryable, details, isPassedOn } = readValue(errorJson) as Record<string, unknown>
+    const fields = readValue(errorJson) as Record<string, unknown>
+    const { code, retryable, details, status, isPassedOn } = fields
     const error = new SetteeError(String(code), retryable === true, message, {
       details: (details ?? {}) as Record<string, unknown>,
+      status: status as number | undefined,
     })
     this.reject(error, isPassedOn === true)
   }

@@ -1,7 +1,7 @@
 /**
  * Decides how much of a handler's exception is sent to the caller.
  *
- *     a SetteeError, or one in the chain of causes    code, message, retryable, details
+ *     a SetteeError, or one in the chain of causes    code, message, retryable, status, details
  *     anything else                                   only that the handler failed, because the
  *                                                     message may contain SQL, values and secrets
  *
@@ -80,9 +80,9 @@ export function explainFailure(
 
 /** @param overrides fields that replace those of the error. */
 export function encodeFailure(error: SetteeError, report: Report, overrides: object = {}): Failure {
-  const { code, retryable, details } = error
+  const { code, retryable, details, status } = error
   const message = error.message.slice(0, maxMessageLength)
-  const fields = { code, retryable, ...overrides }
+  const fields = { code, retryable, ...(status !== undefined && { status }), ...overrides }
   const shortHeader = writeValue(fields)!
   let problem: string
   try {
