@@ -72,6 +72,7 @@ export { leaderMeter } from './metrics.ts'
 export { describeApi } from './open-api.ts'
 export {
   contextHeaders,
+  joinCaller,
   type Observer,
   type PropagationOptions,
 } from './propagation/request-context.ts'

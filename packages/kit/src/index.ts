@@ -174,7 +174,7 @@ export {
   spanIdOf,
   wideTraceId,
 } from './span-ids.ts'
-export { readTrace, writeTrace } from './trace-headers.ts'
+export { readSpan, readTrace, writeTrace } from './trace-headers.ts'
 export {
   formatSpan,
   parseSpan,

@@ -138,7 +138,16 @@ interface ParsedTrace {
   readonly entries?: readonly Entry[]
 }
 
-function readSpan(headers: TraceHeaders): Span | undefined {
+/** Reads only the caller's span. Never throws. */
+export function readSpan(headers: TraceHeaders): Span | undefined {
+  const anyTraceId =
+    headers['traceparent'] ??
+    headers['new_rpc_trace_context'] ??
+    headers['sofa-traceid'] ??
+    headers['tri-trace-traceid'] ??
+    headers['b3'] ??
+    headers['x-b3-traceid']
+  if (anyTraceId === undefined) return undefined
   const text = (name: string): string => headerText(headers, name)
   const [traceId = '', spanId = '', sampled = ''] = text('b3').split('-', 3)
   const b3Sampled = text('x-b3-flags') === '1' ? '1' : text('x-b3-sampled')

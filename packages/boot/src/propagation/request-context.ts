@@ -61,14 +61,27 @@ export function beginIncomingRequest(
 ): IncomingRequest {
   const headers = isPublic ? {} : receivedHeaders
   const receivedTrace = ctx === undefined ? currentContext() : readTrace(headers)
-  const parentSpan = receivedTrace.span
+  return joinCaller(headers, receivedTrace, ctx?.tracer.open('server', name, receivedTrace.span))
+}
+
+/**
+ * For adapters of frameworks: creates the context of a request whose caller is trusted, with the
+ * caller's xid, baggage and idempotency key.
+ *
+ * @param receivedTrace what `readTrace` has found in the headers.
+ * @param span the server span of the request.
+ */
+export function joinCaller(
+  headers: TraceHeaders,
+  receivedTrace: Pick<RequestContext, 'span' | 'baggage'>,
+  span: Span | undefined,
+): IncomingRequest {
   const baggage = addMessageIdempotencyKey(receivedTrace.baggage, headers)
-  const span = ctx?.tracer.open('server', name, parentSpan)
   const key = baggage?.[businessKeyName]
   if (key !== undefined) span?.set('business.key', key)
   // If the header has several values, the first is used.
   const [xid = ''] = headerText(headers, 'tx_xid').split(',', 1)
-  const activeSpan = span ?? parentSpan
+  const activeSpan = span ?? receivedTrace.span
   const context = receiveIdempotencyKey({
     ...(activeSpan !== undefined && { span: activeSpan }),
     ...(baggage !== undefined && { baggage }),

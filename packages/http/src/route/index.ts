@@ -1,0 +1,9 @@
+/** What an adapter for another framework needs: routes, their requests, and error responses. */
+export {
+  errorResponseOf,
+  isFrameworkError,
+  type ErrorBody,
+  type ErrorResponse,
+} from './error-response.ts'
+export type { RouteRequest } from './route-request.ts'
+export { routesOf, type RequestHead, type Routes } from './routes.ts'

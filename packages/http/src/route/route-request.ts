@@ -1,0 +1,253 @@
+/**
+ * One request to a route, for any framework:
+ *
+ *     begin ─► admit ─► the handler, in `context` ─► checkAwaited ─► response ─► end
+ *                └────────────────┴──────── fail ─────────┴───────────▲
+ */
+import { bootError, joinCaller } from '@settee/boot'
+import {
+  callWithContext,
+  findSetteeError,
+  readSpan,
+  readTrace,
+  runWithContext,
+  Span,
+  type RequestContext,
+  type Tracer,
+} from '@settee/kit'
+import { errorResponseOf, isRefusal, type ErrorResponse } from './error-response.ts'
+import type { RequestHead, Route, Routes } from './routes.ts'
+
+/** Receives the refusal, or nothing if the request may go on. */
+type OnAdmission = (refusal?: Error) => void
+
+/** The guard classifies a request by an error. These stand for responses that have only a status. */
+const clientFailure = bootError(
+  'SETTEE_HTTP_BAD_REQUEST',
+  'the caller made a mistake or has left',
+  {
+    status: 400,
+  },
+)
+const serverFailure = bootError('SETTEE_HTTP_INTERNAL', 'the response has a status of 500 or more')
+
+/** The callbacks of a route's guard resource. */
+export const admission = {
+  start: (_params: unknown, request: RouteRequest): Promise<void> => request.onPermit(),
+  findReason: (request: RouteRequest): Error | undefined =>
+    request.isAborted ? clientFailure : undefined,
+}
+
+export class RouteRequest {
+  /** The context in which the application's code must run. `trustCaller` replaces it. */
+  context: RequestContext
+  /** Set this when the caller disconnects before the response is complete. */
+  isAborted = false
+  readonly #routes: Routes
+  readonly #head: RequestHead
+  #name: string
+  #span: Span | undefined
+  #route: Route | undefined
+  /** Defined if the caller is trusted. */
+  #finish: (() => Promise<void>) | undefined
+  #onAdmission: OnAdmission | undefined
+  #permit: PromiseWithResolvers<void> | undefined
+  #error: unknown
+  #hasEnded = false
+
+  constructor(routes: Routes, head: RequestHead, methodName: string) {
+    const { method, pattern, headers, trustsCaller } = head
+    this.#routes = routes
+    this.#head = head
+    this.#route = pattern === undefined ? undefined : routes.declare(method, pattern)
+    this.#name = this.#route?.name ?? methodName
+    const span =
+      trustsCaller === true
+        ? undefined
+        : openPublicSpan(routes.ctx.tracer, this.#name, readSpan(headers))
+    this.#span = span
+    this.context = span === undefined ? {} : { span }
+    if (trustsCaller === true) this.trustCaller()
+  }
+
+  /** Sets the route, for a framework that finds it after the request has begun. */
+  setPattern(pattern: string): void {
+    this.#route = this.#routes.declare(this.#head.method, pattern)
+    this.#name = this.#route.name
+    this.#span?.rename(this.#name)
+  }
+
+  /** Adds the caller's xid, baggage and idempotency key to `context`. */
+  trustCaller(): void {
+    if (this.#finish !== undefined) return
+    const { headers } = this.#head
+    const trace = readTrace(headers)
+    const caller = trace.span
+    // A span that is already open may have children, so it is replaced only if it lacks something.
+    const isComplete =
+      this.#span !== undefined &&
+      (caller === undefined || (caller.isSampled === this.#span.isSampled && caller.baggage === ''))
+    if (!isComplete) this.#span = this.#routes.ctx.tracer.open('server', this.#name, caller)
+    const { context, finish } = joinCaller(headers, trace, this.#span)
+    this.context = context
+    this.#finish = finish
+  }
+
+  /**
+   * Applies the rules of the route, and calls `next` once, in `context`. Without a route it admits
+   * the request. An admitted request holds its permit until `end`, or until the next `admit`.
+   *
+   * @param params what hot-parameter rules read.
+   */
+  admit(params: unknown, next: OnAdmission): void {
+    const route = this.#route
+    if (route === undefined || this.#hasEnded) return callWithContext(this.context, next)
+    this.#release(undefined)
+    this.#onAdmission = next
+    if (this.#routes.isClosed) {
+      return this.#onRefusal(bootError('SETTEE_HTTP_UNAVAILABLE', 'the application is stopping'))
+    }
+    route.enter(params, this).catch((error: Error) => this.#onRefusal(error))
+  }
+
+  /** For the guard: the rules have admitted the request. Settles when the request ends. */
+  onPermit(): Promise<void> {
+    const next = this.#onAdmission!
+    const permit = (this.#permit = Promise.withResolvers())
+    this.#onAdmission = undefined
+    this.#routes.onAdmitted()
+    // The request may have ended while it waited in the queue of a rule.
+    if (this.#hasEnded) this.#release(clientFailure)
+    try {
+      callWithContext(this.context, next)
+    } catch (error) {
+      // If this were thrown to the guard, the guard would release the permit a second time.
+      this.fail(error)
+    }
+    return permit.promise
+  }
+
+  /**
+   * Admits the request, runs `handle` in `context`, and checks that it has awaited its work.
+   * Rejects with the refusal or the error of `handle`. The caller must still call `end`.
+   */
+  async run<Result>(params: unknown, handle: () => Result): Promise<Awaited<Result>> {
+    await new Promise<void>((resolve, reject) =>
+      this.admit(params, (refusal) => (refusal === undefined ? resolve() : reject(refusal))),
+    )
+    const result = await runWithContext(this.context, handle)
+    await this.checkAwaited()
+    return result
+  }
+
+  /**
+   * Call this before a successful response is sent. Rejects with SETTEE_BOOT_NOT_AWAITED if work of
+   * the caller's global transaction is still running. Undefined outside such a transaction.
+   */
+  checkAwaited(): Promise<void> | undefined {
+    return this.context.xid === undefined ? undefined : this.#finish!()
+  }
+
+  /** Records an error that somebody else answers, for the span and the guard. */
+  recordError(thrown: unknown): void {
+    this.#error = thrown
+  }
+
+  /** Records an error, logs it if the server is at fault, and returns the response to send. */
+  fail(thrown: unknown): ErrorResponse {
+    this.#error = thrown
+    const response = errorResponseOf(thrown, this.context.span?.traceId)
+    // The guard logs refusals itself, at most once a minute.
+    if (response.status >= 500 && !isRefusal(findSetteeError(thrown))) {
+      const fields = { route: this.#name, status: response.status }
+      callWithContext(this.context, () => this.#routes.log.error(thrown, fields))
+    }
+    return response
+  }
+
+  /**
+   * Ends the span and releases the permit. Call it when both the handler and the response have
+   * ended. Only the first call has an effect.
+   */
+  end(status: number): void {
+    if (this.#hasEnded) return
+    this.#hasEnded = true
+    this.#endSpan(status)
+    this.#release(this.#outcomeOf(status))
+    if (this.#finish === undefined && this.#head.headers['tx_xid'] !== undefined && status < 400) {
+      this.#reportIgnoredXid()
+    }
+  }
+
+  #onRefusal(refusal: Error): void {
+    const next = this.#onAdmission
+    // The guard's promise also rejects when an admitted request ends with a failure.
+    if (next === undefined) return
+    this.#onAdmission = undefined
+    this.#error = refusal
+    callWithContext(this.context, () => next(refusal))
+  }
+
+  /** Returns the error by which the guard classifies the request; undefined for a success. */
+  #outcomeOf(status: number): Error | undefined {
+    if (status < 400) return undefined
+    const error = findSetteeError(this.#error)
+    if (error?.code === 'SETTEE_GUARD_REFUSED') return error
+    if (status >= 500) return serverFailure
+    // A declared error shows that the service works. A mistake of the caller shows nothing.
+    return error === undefined || error.code.startsWith('SETTEE_') ? clientFailure : undefined
+  }
+
+  #release(failure: Error | undefined): void {
+    const permit = this.#permit
+    if (permit === undefined) return
+    this.#permit = undefined
+    if (failure === undefined) permit.resolve()
+    else permit.reject(failure)
+    this.#routes.onEnded()
+  }
+
+  #endSpan(status: number): void {
+    const span = this.#span
+    if (span === undefined) return
+    const { method, url } = this.#head
+    const queryStart = url.indexOf('?')
+    span.set('http.request.method', method)
+    span.set('url.path', queryStart === -1 ? url : url.slice(0, queryStart))
+    if (this.#route !== undefined) span.set('http.route', this.#route.pattern)
+    span.set('http.response.status_code', status)
+    if (this.isAborted) span.set('http.request.aborted', true)
+    if (status >= 500) return span.end(this.#error ?? statusError(status))
+    // A client error is not a failure of the server, but its code helps to read the trace.
+    const code = findSetteeError(this.#error)?.code
+    if (code !== undefined) span.set('error.type', code)
+    span.end()
+  }
+
+  #reportIgnoredXid(): void {
+    const route = this.#route
+    if (route === undefined || route.hasReportedIgnoredXid) return
+    route.hasReportedIgnoredXid = true
+    this.#routes.log.warn(
+      `the route "${route.name}" ignored the xid of a request, so its work was not part of the caller's global transaction; if only your own services can reach the route, give it trustsCaller`,
+    )
+  }
+}
+
+/**
+ * Opens the span for a caller that is not trusted. The span joins the caller's trace, but takes
+ * neither its baggage nor its sampling decision. The sampler decides on a new trace id, because the
+ * caller could choose an id that is always sampled.
+ */
+function openPublicSpan(tracer: Tracer, name: string, caller: Span | undefined): Span | undefined {
+  const rootSpan = tracer.open('server', name, undefined)
+  if (caller === undefined) return rootSpan
+  const { traceId, id } = caller
+  if (rootSpan?.isSampled === false) return new Span(traceId, id, { isSampled: false }, 'server')
+  return tracer.open('server', name, new Span(traceId, id))
+}
+
+/** Spans show the name of an error. */
+function statusError(status: number): Error {
+  return Object.assign(new Error(String(status)), { name: String(status) })
+}

@@ -1,0 +1,110 @@
+/** The HTTP routes of one application: their guard resources, and the requests that are running. */
+import type { AppContext } from '@settee/boot'
+import type { Logger, TraceHeaders } from '@settee/kit'
+import { admission, RouteRequest } from './route-request.ts'
+
+/** A method with a path pattern. */
+export interface Route {
+  /** The name of its spans and of its guard resource, such as `GET /orders/:id`. */
+  readonly name: string
+  readonly pattern: string
+  /** Applies the rules. The promise settles when the request is refused or has ended. */
+  readonly enter: (params: unknown, request: RouteRequest) => Promise<unknown>
+  hasReportedIgnoredXid: boolean
+}
+
+/** The parts of a request that {@link Routes.begin} reads. */
+export interface RequestHead {
+  readonly method: string
+  /** The path, with or without the query. */
+  readonly url: string
+  readonly headers: TraceHeaders
+  /** The pattern of the matched route. Omit it if no route matches, or if it is not known yet. */
+  readonly pattern?: string | undefined
+  /** Whether to accept the caller's xid, baggage, idempotency key and sampling decision. */
+  readonly trustsCaller?: boolean | undefined
+}
+
+/** Further routes share the pattern {@link overflowPattern}. */
+const maxRoutes = 2000
+const overflowPattern = '(others)'
+
+/** A caller can invent methods, so all other methods share one name. */
+const methodNames: ReadonlyMap<string, string> = new Map([
+  ...['GET', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS', 'QUERY'].map((m) => [m, m] as const),
+  // HEAD runs the handler of GET, so it must not get around the limits of GET.
+  ['HEAD', 'GET'],
+])
+
+const routesKey = Symbol.for('settee.http.routes')
+
+/**
+ * Returns the routes of an application. When the application stops, they refuse new requests, and
+ * the application waits for the running requests.
+ */
+export function routesOf(ctx: AppContext): Routes {
+  return ctx.share(routesKey, () => {
+    const routes = new Routes(ctx)
+    return { name: 'routes', value: routes, instance: { close: () => routes.close() } }
+  })
+}
+
+export class Routes {
+  readonly ctx: AppContext
+  readonly log: Logger
+  /** Set when the application begins to stop; resolves when no request is running. */
+  #drained: PromiseWithResolvers<void> | undefined
+  readonly #byMethodAndPattern = new Map<string, Map<string, Route>>()
+  #routeCount = 0
+  #runningCount = 0
+
+  constructor(ctx: AppContext) {
+    this.ctx = ctx
+    this.log = ctx.log.component('http')
+  }
+
+  get isClosed(): boolean {
+    return this.#drained !== undefined
+  }
+
+  /** Opens the span of a request. The caller must call {@link RouteRequest.end}. */
+  begin(head: RequestHead): RouteRequest {
+    return new RouteRequest(this, head, methodNames.get(head.method) ?? 'HTTP')
+  }
+
+  /** Returns a route. The first call makes it a guard resource, which rules can then name. */
+  declare(method: string, pattern: string): Route {
+    const methodName = methodNames.get(method) ?? 'HTTP'
+    let byPattern = this.#byMethodAndPattern.get(methodName)
+    if (byPattern === undefined) this.#byMethodAndPattern.set(methodName, (byPattern = new Map()))
+    let route = byPattern.get(pattern)
+    if (route !== undefined) return route
+    if (this.#routeCount >= maxRoutes && pattern !== overflowPattern) {
+      return this.declare(method, overflowPattern)
+    }
+    if (this.#routeCount++ === maxRoutes) {
+      this.log.warn(
+        `there are more than ${maxRoutes} routes, so further routes share the pattern "${overflowPattern}"; use parameters in patterns instead of ids`,
+      )
+    }
+    const name = `${methodName} ${pattern}`
+    const enter = this.ctx.guard.around(name, 'inbound', admission.start, admission)
+    route = { name, pattern, enter, hasReportedIgnoredXid: false }
+    byPattern.set(pattern, route)
+    return route
+  }
+
+  onAdmitted(): void {
+    this.#runningCount++
+  }
+
+  onEnded(): void {
+    if (--this.#runningCount === 0) this.#drained?.resolve()
+  }
+
+  close(): Promise<void> {
+    this.#drained ??= Promise.withResolvers()
+    if (this.#runningCount === 0) this.#drained.resolve()
+    return this.#drained.promise
+  }
+}
