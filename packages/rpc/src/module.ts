@@ -12,12 +12,13 @@ import { createRegistryClient, findListCopies, type RegistryClient } from '@sett
 import type { Config, ConfigSchema, Contract, Methods } from '@settee/kit'
 import { hostSetting } from '@settee/kit'
 import {
-  createRpcClient,
+  createLinkedClient,
   type ClientOf,
   type ClientOptions,
   type RpcClient,
 } from './client/rpc-client.ts'
-import { createRpcServer, type HandlersOf, type RpcServer } from './server/rpc-server.ts'
+import { LocalLink } from './local/local-link.ts'
+import { BoltRpcServer, type HandlersOf, type RpcServer } from './server/rpc-server.ts'
 
 const settings = {
   host: { ...hostSetting, summary: 'Address on which the application serves calls.' },
@@ -36,6 +37,12 @@ const settings = {
     type: 'durationMs',
     default: 10_000,
     summary: 'Maximum wait for running calls when the application stops.',
+  },
+  'prefer-local': {
+    type: 'boolean',
+    default: true,
+    summary:
+      'Whether calls to a contract that the application serves itself stay in the process; false spreads them over all instances.',
   },
 } as const satisfies ConfigSchema
 
@@ -83,7 +90,8 @@ export function serve<ContractMethods extends Methods>(
 
 /**
  * Returns the typed client of a contract, for code in an application. All clients of a process
- * share their connections, and find the providers in the control plane's registry.
+ * share their connections, and find the providers in the control plane's registry. If the
+ * application serves the contract itself, calls stay in the process and behave as remote calls do.
  *
  * ```ts
  * const account = client(ctx, accountContract)
@@ -100,12 +108,15 @@ export function client<ContractMethods extends Methods>(
 
 const serverKey = Symbol('rpc server')
 const clientKey = Symbol('rpc client')
+const linkKey = Symbol('rpc local link')
+const localDrainKey = Symbol('rpc local drain')
 const registryKey = Symbol('registry client')
 
 function createSharedServer(ctx: AppContext, config: Config<typeof settings>): Shared<RpcServer> {
   const { host, port, advertise, 'drain-limit': drainLimitMs } = config
   const { identity, clock, tracer, meter, log, allowRemote } = ctx
-  const server = createRpcServer({
+  const link = config['prefer-local'] ? linkOf(ctx) : undefined
+  const options = {
     application: identity.name,
     identity,
     registry: registryOf(ctx),
@@ -120,10 +131,18 @@ function createSharedServer(ctx: AppContext, config: Config<typeof settings>): S
     tracer,
     meter,
     log: log.component('rpc'),
-  })
+  }
+  const server = new BoltRpcServer(options, link)
   const instance = {
     open: () => server.start(),
-    close: () => server.stop(),
+    close() {
+      // Other modules make local calls until they have closed. The value that was shared last stops
+      // first, so those calls end before any module releases what their handlers need.
+      const stop = (): Promise<void> => server.stopLocalCalls()
+      if (link !== undefined) ctx.share(localDrainKey, () => ({ value: link, instance: { stop } }))
+      return server.stop()
+    },
+    stop: async () => link?.close(),
     get listeners() {
       return [{ address: server.address, protocol: 'Bolt v1, v2', connectionCount: 0 }]
     },
@@ -133,7 +152,7 @@ function createSharedServer(ctx: AppContext, config: Config<typeof settings>): S
 
 function createSharedClient(ctx: AppContext): Shared<RpcClient> {
   const { identity, clock, random, tracer, meter, log } = ctx
-  const value = createRpcClient({
+  const options = {
     application: identity.name,
     registry: registryOf(ctx),
     clock,
@@ -143,8 +162,13 @@ function createSharedClient(ctx: AppContext): Shared<RpcClient> {
     guard: ctx.guard,
     meter,
     log: log.component('rpc'),
-  })
+  }
+  const value = createLinkedClient(options, linkOf(ctx))
   return { value, instance: { stop: async () => value.close() } }
+}
+
+function linkOf(ctx: AppContext): LocalLink {
+  return ctx.share(linkKey, () => ({ value: new LocalLink(), instance: {} }))
 }
 
 function registryOf(ctx: AppContext): RegistryClient {

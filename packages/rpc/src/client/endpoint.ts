@@ -12,12 +12,15 @@ import {
   type TimerWheel,
   type Admission,
 } from '@settee/wire'
+import { localAddress, type LocalLink } from '../local/local-link.ts'
 import { ProviderHealth } from './provider-health.ts'
 
 export interface EndpointOptions {
   readonly clock: Clock
   readonly random: Random
   readonly admission?: Admission | undefined
+  /** The way to the application's own server, whose address is `localAddress`. */
+  readonly link?: LocalLink | undefined
   readonly wheel: TimerWheel
   readonly log: Logger
   /** The maximum size of a message in either direction. */
@@ -40,6 +43,8 @@ export class Endpoint {
   readonly port: number
   /** Whether the provider is a Settee server, which supports Settee's protocol extensions. */
   isSettee: boolean
+  /** Whether the provider is the application's own server. */
+  readonly isLocal: boolean
   /** One listener for each service that uses the endpoint. */
   readonly listeners: Set<EndpointListener> = new Set()
   readonly health: ProviderHealth
@@ -51,6 +56,7 @@ export class Endpoint {
     const { clock, random, wheel, maxFrameBytes, log } = options
     this.address = address
     this.isSettee = isSettee
+    this.isLocal = address === localAddress && options.link !== undefined
     this.#clock = clock
     const target = parseAddress(address)
     assert(target !== undefined, 'providers without an address were filtered out')
@@ -66,9 +72,11 @@ export class Endpoint {
         else log.warn(`the provider at ${address} ${problem}; other providers are preferred`)
       },
     }))
+    // The own process cannot freeze while its caller runs, and no other provider would replace it.
+    if (this.isLocal) health.close()
     this.#dialer = new Dialer({
       ...target,
-      admission: options.admission,
+      admission: this.isLocal ? options.link : options.admission,
       kind: 'providers',
       clock,
       random,
@@ -79,6 +87,7 @@ export class Endpoint {
           connection,
           clock,
           wheel,
+          ...(this.isLocal && { heartbeatIdleMs: 0, readIdleMs: 0 }),
           onClose: () => {
             this.#peer = undefined
             health.onDisconnected()

@@ -95,6 +95,7 @@ export class ProviderHealth {
   /** @param answerCount the value of `answerCount` when the call was sent. */
   onTimeout(timeoutMs: number, answerCount: number): void {
     const isAlreadyUnhealthy = this.isSilent || this.#ejectionMs > 0
+    if (this.#isClosed) return
     if (isAlreadyUnhealthy || timeoutMs < minTimeoutMs || answerCount !== this.answerCount) return
     if (++this.#timeoutCount < maxTimeouts) return
     this.#ports.onStatus(`has not answered ${maxTimeouts} calls in a row`)

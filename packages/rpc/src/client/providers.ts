@@ -34,6 +34,8 @@ export interface ServiceState {
   /** The most recent connection error of any endpoint. */
   readonly lastError: SetteeError | undefined
   readonly isClosed: boolean
+  /** Whether the calling application serves the service itself, but has not opened yet. */
+  readonly isPendingLocally?: boolean
   /** The current outage of the registry, if the providers come from a registry. */
   readonly outage: SetteeError | undefined
 }
@@ -116,9 +118,11 @@ export class Providers {
    */
   refresh(): void {
     const { members, kept, isClosed } = this.#service
+    const suitable = [...members.values()].filter((member) => this.#hasMethod(member))
+    const local = suitable.find(({ endpoint }) => endpoint.isLocal)
     const connected = preferResponsive(
-      [...members.values()].filter(
-        (member) => this.#hasMethod(member) && member.endpoint.peer !== undefined,
+      (local === undefined ? suitable : [local]).filter(
+        ({ endpoint }) => endpoint.peer !== undefined,
       ),
     )
     const liveEndpoints = connected
@@ -153,6 +157,8 @@ export class Providers {
     if (isClosed) {
       return rpcError('SETTEE_RPC_CLOSED', `${serviceName} was not called: the client is closed`)
     }
+    if (members.size === 0 && this.#service.isPendingLocally)
+      return notOpenError(serviceName, outage)
     if (members.size === 0) return noProviderError(serviceName, outage)
     const membersWithMethod = [...members].filter(([, member]) => this.#hasMethod(member))
     if (membersWithMethod.length === 0)
@@ -197,6 +203,15 @@ function noProviderError(serviceName: string, outage: SetteeError | undefined): 
   }
   const message = `the providers of "${serviceName}" are unknown: ${outage.message}`
   return rpcError('SETTEE_RPC_UNREACHABLE', message, { cause: outage })
+}
+
+function notOpenError(serviceName: string, outage: SetteeError | undefined): SetteeError {
+  return rpcError(
+    outage === undefined ? 'SETTEE_RPC_NO_PROVIDER' : 'SETTEE_RPC_UNREACHABLE',
+    `this application serves "${serviceName}" only after it has started and its readiness checks have passed, and ` +
+      `no other provider is known${outage === undefined ? '' : ` (${outage.message})`}; make the call after the start`,
+    { cause: outage },
+  )
 }
 
 function unknownMethodError(

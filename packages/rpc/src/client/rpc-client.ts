@@ -28,6 +28,7 @@ import {
 import type { RegistryClient, Subscription } from '@settee/registry'
 import { TimerWheel, type Admission } from '@settee/wire'
 import { badOption, messageRange, rpcError } from '../errors.ts'
+import type { LocalLink } from '../local/local-link.ts'
 import { createMethodTemplates, dataIdOf } from '../protocol.ts'
 import { createBalancer, isBalancing, type Balancing } from './balancer.ts'
 import { Endpoints } from './endpoints.ts'
@@ -74,6 +75,11 @@ export interface RpcClientOptions {
 export interface ClientOptions {
   /** Fixed providers such as `127.0.0.1:12200`, instead of the registry. */
   readonly addresses?: readonly ProviderUrl[]
+  /**
+   * For `client(ctx, contract)` in an application that also serves the contract: with false, calls
+   * are spread over all instances instead of staying in this process. Default true.
+   */
+  readonly prefersLocal?: boolean
 }
 
 /** The typed client of a contract. */
@@ -108,24 +114,43 @@ export interface RpcClient {
  * @throws SETTEE_RPC_BAD_OPTION, naming the option and its value.
  */
 export function createRpcClient(options: RpcClientOptions): RpcClient {
+  return createLinkedClient(options, undefined)
+}
+
+/** Creates a client that prefers the services of `link` to those of the registry. */
+export function createLinkedClient(
+  options: RpcClientOptions,
+  link: LocalLink | undefined,
+): RpcClient {
   const { application, clock = systemClock, random = systemRandom, tracer = silentTracer } = options
   const { meter = silentMeter, guard = openGuard } = options
   const ports = { clock, random, tracer, meter, guard }
   const { balancing, maxFrameBytes, ...limits } = readLimits(options)
   const wheel = new TimerWheel({ clock })
   const { admission = options.gate, log = processLogger.component('rpc') } = options
-  const endpoints = new Endpoints({ clock, random, wheel, maxFrameBytes, admission, log })
+  const endpoints = new Endpoints({ clock, random, wheel, maxFrameBytes, admission, log, link })
   const servicesByKey = new Map<string, { service: Service; subscription?: Subscription }>()
   let isClosed = false
 
-  function serviceOf(serviceName: string, addresses: readonly ProviderUrl[] | undefined): Service {
-    const key = addresses === undefined ? serviceName : `${serviceName} ${addresses.join(' ')}`
+  function serviceOf(
+    serviceName: string,
+    { addresses, prefersLocal = true }: ClientOptions,
+  ): Service {
+    const ownLink = prefersLocal && addresses === undefined ? link : undefined
+    const key = JSON.stringify([serviceName, addresses, ownLink !== undefined])
     const existingEntry = servicesByKey.get(key)
     if (existingEntry !== undefined) return existingEntry.service
     const balancer = createBalancer(balancing, random)
     const findOutage = (): SetteeError | undefined =>
       addresses === undefined ? options.registry?.outage : undefined
-    const service = new Service({ serviceName, balancer, endpoints, clock, findOutage })
+    const service = new Service({
+      serviceName,
+      balancer,
+      endpoints,
+      clock,
+      findOutage,
+      link: ownLink,
+    })
     if (addresses !== undefined) {
       const [invalidUrl] = service.update(addresses)
       if (invalidUrl !== undefined) throw invalidAddressError(serviceName, invalidUrl)
@@ -148,10 +173,10 @@ export function createRpcClient(options: RpcClientOptions): RpcClient {
 
   return {
     client(contract, clientOptions = {}) {
-      checkOptionNames('client()', clientOptions, { addresses: true }, badOption)
+      checkOptionNames('client()', clientOptions, clientOptionNames, badOption)
       if (isClosed) throw rpcError('SETTEE_RPC_CLOSED', 'the client is closed; create another one')
       const { serviceName, methods } = contract
-      const service = serviceOf(serviceName, clientOptions.addresses)
+      const service = serviceOf(serviceName, clientOptions)
       const client: Record<string, unknown> = Object.create(null) as Record<string, unknown>
       for (const [methodName, method] of Object.entries(methods)) {
         const { isOneway } = method
@@ -179,6 +204,8 @@ export function createRpcClient(options: RpcClientOptions): RpcClient {
     },
   }
 }
+
+const clientOptionNames: OptionNames<ClientOptions> = { addresses: true, prefersLocal: true }
 
 type Limits = Required<Pick<RpcClientOptions, keyof typeof numberRules | 'backoff' | 'balancing'>>
 

@@ -6,6 +6,7 @@ import type { Clock, SetteeError } from '@settee/kit'
 import { parseAddress } from '@settee/wire'
 import type { Balancer } from './balancer.ts'
 import type { Endpoints } from './endpoints.ts'
+import type { LocalLink } from '../local/local-link.ts'
 import { decodeMethods } from '../protocol.ts'
 import { Providers, type Provider, type ServiceState } from './providers.ts'
 import { RetryBudget } from './retry-budget.ts'
@@ -17,6 +18,8 @@ export interface ServiceOptions {
   readonly clock: Clock
   /** Returns the current outage of the registry. */
   readonly findOutage: () => SetteeError | undefined
+  /** If set, the application's own server gets the calls of the methods that it has. */
+  readonly link?: LocalLink | undefined
 }
 
 /**
@@ -37,14 +40,22 @@ export class Service implements ServiceState {
   readonly #endpoints: Endpoints
   readonly #findOutage: () => SetteeError | undefined
   readonly #providersByMethod = new Map<string, Providers>()
+  readonly #link: LocalLink | undefined
+  #listedUrls: readonly ProviderUrl[] = []
   #invalidUrls: ReadonlySet<ProviderUrl> = new Set()
 
-  constructor({ serviceName, balancer, endpoints, clock, findOutage }: ServiceOptions) {
+  constructor({ serviceName, balancer, endpoints, clock, findOutage, link }: ServiceOptions) {
     this.serviceName = serviceName
     this.balancer = balancer
     this.clock = clock
     this.#endpoints = endpoints
     this.#findOutage = findOutage
+    this.#link = link
+    link?.listeners.add(this.#updateMembers)
+  }
+
+  get isPendingLocally(): boolean {
+    return this.#link?.isPending(this.serviceName) === true
   }
 
   get outage(): SetteeError | undefined {
@@ -57,6 +68,7 @@ export class Service implements ServiceState {
     if (cachedProviders !== undefined) return cachedProviders
     const providers = new Providers(this, methodName)
     this.#providersByMethod.set(methodName, providers)
+    if (this.#link?.findUrl(this.serviceName) !== undefined) this.#updateMembers()
     return providers
   }
 
@@ -73,7 +85,24 @@ export class Service implements ServiceState {
     const { good: validUrls = [], bad: invalidUrls = [] } = Object.groupBy(urls, (url) =>
       parseAddress(addressOf(url)) === undefined ? 'bad' : 'good',
     )
-    const urlsByAddress = new Map(validUrls.map((url) => [addressOf(url), url]))
+    this.#listedUrls = validUrls
+    this.#updateMembers()
+    const newInvalidUrls = invalidUrls.filter((url) => !this.#invalidUrls.has(url))
+    this.#invalidUrls = new Set(invalidUrls)
+    return newInvalidUrls
+  }
+
+  /** Returns the providers to connect to. Other instances are omitted if no method needs them. */
+  #chooseUrls(): readonly ProviderUrl[] {
+    const localUrl = this.isClosed ? undefined : this.#link?.findUrl(this.serviceName)
+    if (localUrl === undefined) return this.#listedUrls
+    const localMethods = methodsOf(localUrl)!
+    const hasAllMethods = this.#providersByMethod.keys().every((name) => localMethods.has(name))
+    return hasAllMethods ? [localUrl] : [localUrl, ...this.#listedUrls]
+  }
+
+  readonly #updateMembers = (): void => {
+    const urlsByAddress = new Map(this.#chooseUrls().map((url) => [addressOf(url), url]))
     for (const [address, { endpoint }] of this.members) {
       if (urlsByAddress.has(address)) continue
       this.members.delete(address)
@@ -87,14 +116,12 @@ export class Service implements ServiceState {
       this.members.set(address, { url, endpoint, methods: methodsOf(url) })
     }
     this.#refresh()
-    const newInvalidUrls = invalidUrls.filter((url) => !this.#invalidUrls.has(url))
-    this.#invalidUrls = new Set(invalidUrls)
-    return newInvalidUrls
   }
 
   /** Releases all endpoints; waiting calls fail. */
   close(): void {
     this.isClosed = true
+    this.#link?.listeners.delete(this.#updateMembers)
     this.update([])
   }
 

@@ -19,7 +19,7 @@ import {
   type SetteeError,
   type Tracer,
 } from '@settee/kit'
-import { TimerWheel, type Connection } from '@settee/wire'
+import { TimerWheel, type Connection, type IdleOptions } from '@settee/wire'
 import { describeUnsendable, rpcError } from '../errors.ts'
 import { describeCall } from '../metrics.ts'
 import { cancelClass, findCodec } from '../protocol.ts'
@@ -64,23 +64,28 @@ export class Dispatcher {
     this.#wheel = new TimerWheel({ clock: options.clock })
   }
 
-  /** Resolves when no call is running, or after `limitMs`. */
-  drain(limitMs: number): Promise<void> {
-    if (this.#runningCount === 0) return Promise.resolve()
+  get isIdle(): boolean {
+    return this.#runningCount === 0
+  }
+
+  /** Resolves with true when no call is running, or with false after `limitMs`. */
+  drain(limitMs: number): Promise<boolean> {
+    if (this.#runningCount === 0) return Promise.resolve(true)
     const callCountText = this.#runningCount === 1 ? 'a call' : `${this.#runningCount} calls`
     this.#options.log.info(`waiting at most ${limitMs} ms for ${callCountText} to end`)
     return new Promise((resolve) => {
       const end = (): void => {
         this.#onIdle = undefined
         timer.cancel()
-        resolve()
+        resolve(this.isIdle)
       }
       const timer = this.#clock.after(limitMs, end)
       this.#onIdle = end
     })
   }
 
-  accept(connection: Connection): BoltPeer {
+  /** @param idle overrides when an idle connection is closed. */
+  accept(connection: Connection, idle: IdleOptions = {}): BoltPeer {
     const runningCalls = new CallRing<ServerCall>()
     const peer = new BoltPeer({
       connection,
@@ -88,6 +93,7 @@ export class Dispatcher {
       wheel: this.#wheel,
       // Only the client sends heartbeats.
       heartbeatIdleMs: 0,
+      ...idle,
       onRequest: (frame) => this.#onRequest(frame, caller),
       onLargeRequest: (frame, error) => this.#refuseLarge(new ServerCall(frame, {}, caller), error),
       onClose: (cause) => {

@@ -26,8 +26,9 @@ import {
   type Tracer,
 } from '@settee/kit'
 import type { RegistryClient } from '@settee/registry'
-import { Listener, type Admission } from '@settee/wire'
+import { Connection, Listener, type Admission } from '@settee/wire'
 import { badOption, messageRange, rpcError } from '../errors.ts'
+import type { LocalLink } from '../local/local-link.ts'
 import { Dispatcher } from './dispatcher.ts'
 import { Publisher } from './publisher.ts'
 import { createServedMethods, type ServedMethod } from './served-methods.ts'
@@ -144,7 +145,7 @@ export function createRpcServer(options: RpcServerOptions): RpcServer {
   return new BoltRpcServer(options)
 }
 
-class BoltRpcServer implements RpcServer {
+export class BoltRpcServer implements RpcServer {
   readonly name = 'rpc'
   readonly #options: RpcServerOptions
   readonly #listener: Listener
@@ -153,13 +154,19 @@ class BoltRpcServer implements RpcServer {
   readonly #services = new Map<string, ReadonlyMap<string, ServedMethod>>()
   readonly #drainLimitMs: number
   readonly #log: Logger
+  readonly #link: LocalLink | undefined
+  readonly #maxFrameBytes: number
+  #hasDrainTimedOut = false
   #isStarted = false
   #lastChange: Promise<void> = Promise.resolve()
 
-  constructor(options: RpcServerOptions) {
+  /** @param link gets the services too. It stays open after `stop`, until `stopLocalCalls`. */
+  constructor(options: RpcServerOptions, link?: LocalLink) {
     const { application, clock = systemClock, tracer = silentTracer } = options
     const { port, maxFrameBytes, ...limits } = numberOptions('', options, numberRules, badOption)
     this.#options = options
+    this.#link = link
+    this.#maxFrameBytes = maxFrameBytes
     this.#drainLimitMs = limits.drainLimitMs
     this.#log = options.log ?? processLogger.component('rpc')
     this.#dispatcher = new Dispatcher({
@@ -215,6 +222,7 @@ class BoltRpcServer implements RpcServer {
       report: this.#report,
     })
     this.#services.set(serviceName, servedMethods)
+    this.#link?.add(serviceName, servedMethods.keys())
     if (this.#isStarted) this.#publisher.publish(serviceName, servedMethods.keys())
   }
 
@@ -223,12 +231,34 @@ class BoltRpcServer implements RpcServer {
       if (this.#isStarted) return
       await this.#listener.start()
       this.#isStarted = true
+      this.#link?.open((socket, all) => {
+        const accept = (connection: Connection) =>
+          this.#dispatcher.accept(connection, { readIdleMs: 0 })
+        const options = { maxFrameBytes: this.#maxFrameBytes, isAccepted: true, all }
+        return new Connection(socket, frameLength, accept, options)
+      })
       for (const [name, methods] of this.#services) this.#publisher.publish(name, methods.keys())
     })
   }
 
   async stop(): Promise<void> {
     return this.#serialize(() => this.#stop())
+  }
+
+  /**
+   * Waits for the local calls that other modules have made while they closed, such as oneway calls,
+   * and then closes the link. It does not wait again for calls that `stop` has given up on.
+   */
+  async stopLocalCalls(): Promise<void> {
+    const { clock = systemClock } = this.#options
+    const endMs = clock.monotonic() + (this.#hasDrainTimedOut ? 0 : this.#drainLimitMs)
+    while (this.#link?.isInUse === true) {
+      const hasDelivered = await this.#link.waitForDelivery()
+      const remainingMs = endMs - clock.monotonic()
+      if (remainingMs <= 0 || (this.#dispatcher.isIdle && !hasDelivered)) break
+      await this.#dispatcher.drain(remainingMs)
+    }
+    this.#link?.close()
   }
 
   /** Serialises starts and stops, because a stop may be requested during the start. */
@@ -243,7 +273,7 @@ class BoltRpcServer implements RpcServer {
     this.#isStarted = false
     // Unregister first, so that callers choose other providers while the last calls finish.
     await this.#publisher.withdrawAll()
-    await this.#dispatcher.drain(this.#drainLimitMs)
+    this.#hasDrainTimedOut = !(await this.#dispatcher.drain(this.#drainLimitMs))
     await this.#listener.stop()
   }
 

@@ -45,7 +45,7 @@ export interface CallInfo {
    * SETTEE_RPC_TIMEOUT at the deadline, and SETTEE_RPC_CONNECTION_LOST if it disconnects.
    */
   readonly signal: AbortSignal
-  /** `ip:port` of the caller. */
+  /** `ip:port` of the caller; `127.0.0.1:0` for a call from the same application and process. */
   readonly remoteAddress: string
 }
 
