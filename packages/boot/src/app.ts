@@ -2,7 +2,7 @@
  * Creates an application from modules. Both Settee's control plane and the services that users
  * write are such applications.
  *
- *     settings ─► create all ─► journal ─► start each ─► open each ─► … ─► close all ─► stop all
+ *     settings ─► create all ─► journal ─► start ─► checks ─► open each ─► … ─► close all ─► stop all
  */
 import { join } from 'node:path'
 import {
@@ -28,13 +28,13 @@ import {
   type Secret,
 } from '@settee/kit'
 import type { ListenerInfo } from './api.ts'
-import { rewriteWithFlagNames } from './name-flags.ts'
 import { badOption, bootError } from './errors.ts'
 import { defaultUrl, admissionSettings, openAdmission } from './admission-settings.ts'
 import type { AppContext, Module } from './module.ts'
 import { RejoiningApp } from './rejoining-app.ts'
 import { RunningProcess } from './running-process.ts'
 import { exitCodeOf, runUntilStopped } from './run-until-stopped.ts'
+import { StartupRecorder } from './startup/recorder.ts'
 import { systemModule } from './system.ts'
 
 /** The identity of the process. Settings can override its namespace, zone and labels. */
@@ -69,6 +69,13 @@ export interface StartOptions {
   readonly random?: Random
   /** Called after a failure that only a restart can fix. Default: the process exits. */
   readonly onFailed?: (error: Error) => void
+  /** Aborts the start, which then rejects with SETTEE_BOOT_START_ABORTED. */
+  readonly signal?: AbortSignal
+  /**
+   * For a framework with its own lifecycle: the modules start, but the readiness checks, the
+   * registration, the consumers and the jobs wait for {@link RunningApp.open}. Default false.
+   */
+  readonly opensLater?: boolean
 }
 
 const startOptionNames: OptionNames<StartOptions> = {
@@ -78,6 +85,8 @@ const startOptionNames: OptionNames<StartOptions> = {
   clock: true,
   random: true,
   onFailed: true,
+  signal: true,
+  opensLater: true,
 }
 
 /** An application that has started. */
@@ -97,6 +106,16 @@ export interface RunningApp {
   /** The folder for persistent state; null if state is kept in memory only. */
   readonly dataDir: string | null
   /**
+   * Completes a start with `opensLater`: runs the readiness checks, and opens the modules. If it
+   * fails, the application is stopped. Further calls return the same result.
+   */
+  open(): Promise<void>
+  /**
+   * The first half of {@link RunningApp.stop}: stops accepting new work, and waits for running
+   * work. Clients and resources remain usable until `stop`.
+   */
+  close(): Promise<void>
+  /**
    * Stops accepting new work, waits for running work, then stops all modules, within
    * `--stop-limit`.
    */
@@ -108,8 +127,8 @@ export interface App {
   readonly name: string
   /**
    * Adds a module, or each module of a list, unless it has been added before. Returns the same
-   * application. Modules start in this order. At shutdown they all close concurrently, and then
-   * stop in reverse order.
+   * application. Modules start in this order, unless they have `dependsOn`. At shutdown they all
+   * close concurrently, and then stop in reverse order.
    *
    * @throws SETTEE_BOOT_BAD_MODULE if the application is running, because the module would never
    *   start.
@@ -161,6 +180,11 @@ export const processSettings = {
     summary: 'Folder for persistent state; empty keeps state in memory only.',
   },
   ...admissionSettings,
+  'start-limit': {
+    type: 'durationMs',
+    default: 0,
+    summary: "Maximum time for each module to start; 0 leaves it to the module's own limit.",
+  },
   'stop-limit': {
     type: 'durationMs',
     default: 25_000,
@@ -261,6 +285,7 @@ async function start(
   startOptions: StartOptions,
 ): Promise<RunningApp> {
   checkOptionNames('start()', startOptions, startOptionNames, badOption)
+  const recorder = new StartupRecorder()
   const { argv = [], env = {}, userDir = null, onFailed = exitAfterFailure } = startOptions
   const { clock = systemClock, random = systemRandom } = startOptions
   const compat = modules.find((one) => one.compat)?.compat
@@ -289,12 +314,9 @@ async function start(
     clock,
     random,
     onFailed,
+    recorder,
   })
-  try {
-    await running.start()
-  } catch (error) {
-    throw rewriteWithFlagNames(error)
-  }
+  await running.start(startOptions)
   return running
 }
 

@@ -7,6 +7,24 @@ export const bootErrors = {
     retryable: false,
     summary: 'A module was added twice or after the start, or lacks a handler of its contract.',
   },
+  SETTEE_BOOT_MISSING_DEPENDENCY: {
+    retryable: false,
+    summary: 'A module depends on a module that is not in the application.',
+  },
+  SETTEE_BOOT_DEPENDENCY_CYCLE: {
+    retryable: false,
+    summary: 'Modules depend on each other in a cycle.',
+  },
+  SETTEE_BOOT_START_TIMEOUT: {
+    retryable: false,
+    summary: 'A module did not start or open within its time limit.',
+  },
+  SETTEE_BOOT_START_FAILED: { retryable: false, summary: 'A resource failed to start.' },
+  SETTEE_BOOT_START_ABORTED: {
+    retryable: false,
+    summary: 'The application was stopped before it had started.',
+  },
+  SETTEE_BOOT_NOT_READY: { retryable: false, summary: 'A required readiness check failed.' },
   SETTEE_BOOT_FORGOTTEN_STATE: {
     retryable: false,
     summary: 'The journal holds state of a module that does not run here.',

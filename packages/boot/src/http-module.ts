@@ -22,8 +22,8 @@ export interface HttpModuleOptions {
 }
 
 /**
- * Gives a process an HTTP port, with `/health` and `/ready` for its supervisor. Add it last, so
- * that it starts after all other modules.
+ * Gives a process an HTTP port, with `/health`, `/ready` and `/actuator/…` for its supervisor.
+ * Add it last, so that it starts after all other modules.
  */
 export function http(options: HttpModuleOptions): Module {
   checkOptionNames('http()', options, { port: true, siteDir: true, compat: true }, badOption)
@@ -65,6 +65,8 @@ export function http(options: HttpModuleOptions): Module {
             (await import('./http/forward-to-leader.ts')).forwardToLeader(ctx, ...forwardArguments),
         }),
         login: () => ctx.modules.find(({ instance }) => instance.login)?.instance.login,
+        actuate: async (target, showsDetails) =>
+          (await import('./actuator.ts')).answerActuator(ctx, target, { showsDetails }),
         textAt: (path) =>
           ctx.modules.find(({ instance }) => instance.texts?.[path])?.instance.texts?.[path],
         compat,

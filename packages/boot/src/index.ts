@@ -21,6 +21,7 @@ export {
   type RunningApp,
   type StartOptions,
 } from './app.ts'
+export { answerActuator, type ActuatorAnswer, type ActuatorOptions } from './actuator.ts'
 export { ChangeMachine } from './change-machine.ts'
 export type { ChangeEnd, ChangeLog, ChangeStart } from './changes.ts'
 export type { CallApi, Compat, DeprecatedRoute } from './compat.ts'
@@ -78,6 +79,11 @@ export {
 } from './propagation/request-context.ts'
 export { grpcClientInterceptor, grpcServerInterceptor } from './propagation/grpc.ts'
 export { createFetch, honoMiddleware, httpMiddleware } from './propagation/http.ts'
+export { readinessCheck, type ReadinessCheckOptions } from './readiness-check.ts'
+export { defineResource, resourceOf, type Resource, type ResourceDefinition } from './resource.ts'
+export type { CheckResult } from './startup/readiness.ts'
+export type { StageName, StartupReport, StartupStage, StartupStep } from './startup/recorder.ts'
+export type { Startup } from './startup/startup.ts'
 export { exitCodeOf, runUntilStopped } from './run-until-stopped.ts'
 export type { ProcessSettings, Settings, SettingTexts, Trial } from './settings.ts'
 export { listenersOf, incidentsOf } from './system.ts'

@@ -7,6 +7,8 @@ export const bootCatalog = defineMessageCatalog({
     former: ['this needs the role {least}, and {name} has the role {role}'],
   },
   'boot.starting': { text: '{name} is starting' },
+  'boot.checkPending': { text: 'readiness check "{check}" has not passed yet' },
+  'boot.checkFailed': { text: 'readiness check "{check}" failed and is retried: {problem}' },
   'boot.stopping': { text: '{name} is stopping' },
   /** A `cannotLeadReason` of the queue, which the cluster shows as the problem of a node. */
   'boot.diskLow': {

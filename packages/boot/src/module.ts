@@ -2,10 +2,10 @@
  * The module contract. Settee's own services and the modules of an application both implement it.
  * The process calls the hooks of all modules in this order:
  *
- *     create ─► start ─► (all have started) ─► open ─► … ─► close ─► (all have closed) ─► stop
+ *     create ─► start ─► (readiness checks) ─► open ─► … ─► close ─► (all have closed) ─► stop
  *                                           announces      withdraws, drains
  */
-import { checkOptionNames } from '@settee/kit'
+import { checkOptionNames, durationRange, numberOption } from '@settee/kit'
 import type {
   ConvertLegacyLog,
   Journal,
@@ -45,6 +45,8 @@ import type {
   DeprecatedRunningMembers,
 } from './renamed.ts'
 import type { ProcessSettings, Settings } from './settings.ts'
+import type { ReadinessCheck } from './startup/readiness.ts'
+import type { Startup } from './startup/startup.ts'
 
 /** A unit that can be added to a process; created by {@link defineModule}. */
 export interface Module {
@@ -57,6 +59,8 @@ export interface Module {
   readonly summary: string
   readonly settings: ConfigSchema
   readonly api: Contract | undefined
+  readonly dependsOn?: readonly string[]
+  readonly startTimeoutMs?: number
   readonly cli?: LoadCli
   readonly loadMembership?: () => Promise<CreateMembership>
   readonly convertLegacyLog?: ConvertLegacyLog
@@ -81,6 +85,14 @@ export interface ModuleDefinition<Schema extends ConfigSchema, Offered extends M
    * `settee NAME METHOD` commands are all derived from this contract.
    */
   readonly api?: Contract<Offered>
+  /**
+   * The modules and resources, or their names, that must have started before this one. The module
+   * then starts concurrently with others that have this option; `[]` is allowed. Default: it starts
+   * alone, in the order of `use`.
+   */
+  readonly dependsOn?: readonly (string | Module)[]
+  /** The time limit of `start`, and of `open`, in ms. Default: 60,000 with `dependsOn`, else none. */
+  readonly startTimeoutMs?: number
   /** Loads the module's commands and their output formats: `() => import('./cli.ts')`. */
   readonly cli?: LoadCli<NoInfer<Offered>>
   /**
@@ -120,8 +132,17 @@ export function defineModule<const Schema extends ConfigSchema = {}, Offered ext
   definition: ModuleDefinition<Schema, Offered>,
 ): Module {
   checkOptionNames('defineModule()', definition, definitionNames, badOption)
-  const { settings = {}, api } = definition
-  return { ...definition, settings, api } as unknown as Module
+  const { settings = {}, api, dependsOn } = definition
+  numberOption('startTimeoutMs', definition.startTimeoutMs, 0, durationRange, badOption)
+  const names = dependsOn === undefined ? {} : { dependsOn: namesOf(definition.name, dependsOn) }
+  return { ...definition, settings, api, ...names } as unknown as Module
+}
+
+function namesOf(dependent: string, modules: readonly (string | Module)[]): readonly string[] {
+  // An element is undefined if two files import each other.
+  if (!Array.isArray(modules as unknown) || modules.some((module) => !module))
+    throw badOption(`dependsOn of module "${dependent}" must be an array of modules or their names`)
+  return modules.map((module) => (typeof module === 'string' ? module : module.name))
 }
 
 const definitionNames = {
@@ -129,6 +150,8 @@ const definitionNames = {
   summary: true,
   settings: true,
   api: true,
+  dependsOn: true,
+  startTimeoutMs: true,
   cli: true,
   loadMembership: true,
   convertLegacyLog: true,
@@ -256,7 +279,8 @@ export interface ModuleInstance<Offered extends Methods = Methods> extends Depre
    */
   start?(): Promise<void>
   /**
-   * Called when all modules have started. Announce the service here, for example in the registry.
+   * Called when all modules have started and the readiness checks have passed. Announce the service
+   * here, for example in the registry.
    */
   open?(): Promise<void>
   /**
@@ -271,6 +295,8 @@ export interface ModuleInstance<Offered extends Methods = Methods> extends Depre
    * `/ready` respond with 503.
    */
   notReadyReason?(): string | undefined
+  /** The checks that must pass before any module opens; see `readinessCheck`. */
+  readonly readinessChecks?: readonly ReadinessCheck[]
   /** Returns the module's call counters. The health gate of a settings rollout compares them. */
   traffic?(): Traffic
   /**
@@ -406,6 +432,8 @@ export interface AppContext extends DeprecatedContextMembers {
   readonly controlPlane: ControlPlaneAddresses
   /** All modules of this process. The list is complete when the first module starts. */
   readonly modules: readonly RunningModule[]
+  /** The progress of the start, the readiness checks, and what each module cost. */
+  readonly startup: Startup
   /** Returns the reasons why the process is not ready; empty if it is ready. */
   readonly notReadyReasons: () => readonly { readonly module: string; readonly message: string }[]
   /**
@@ -435,12 +463,17 @@ interface SharedValue<Value> {
    * that first requests the value.
    */
   readonly name?: string
+  /** Set by `defineResource`, whose values stop after all modules. */
+  readonly resource?: Module
   readonly value: Value
   readonly instance: ModuleInstance
   readonly part?: undefined
 }
 
-interface DeprecatedSharedValue<Value> extends Pick<SharedValue<Value>, 'name' | 'value'> {
+interface DeprecatedSharedValue<Value> extends Pick<
+  SharedValue<Value>,
+  'name' | 'resource' | 'value'
+> {
   readonly instance?: undefined
   /** @deprecated Use `instance`. */
   readonly part: ModuleInstance

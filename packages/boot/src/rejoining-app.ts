@@ -1,7 +1,9 @@
 /** A cluster node that replaces its {@link RunningProcess} whenever it must rejoin the cluster. */
 import { isSetteeError, messageOf, runWithContext, type SetteeError, type Timer } from '@settee/kit'
-import type { ProcessConfig, RunningApp } from './app.ts'
+import type { ProcessConfig, RunningApp, StartOptions } from './app.ts'
+import { badOption } from './errors.ts'
 import { RunningProcess, type ProcessOptions } from './running-process.ts'
+import { StartupRecorder } from './startup/recorder.ts'
 
 /** The pause between attempts while the journal's database is unavailable, in ms. */
 const retryDelayMs = 500
@@ -23,7 +25,7 @@ export class RejoiningApp implements RunningApp {
   constructor(options: ProcessOptions) {
     this.#options = options
     this.#config = options.config
-    this.#process = this.#create()
+    this.#process = this.#create(options.recorder)
   }
 
   get identity(): RunningApp['identity'] {
@@ -47,20 +49,28 @@ export class RejoiningApp implements RunningApp {
     return this.#process.dataDir
   }
 
-  start(): Promise<void> {
-    const started = this.#startFirst(1)
+  start(options: StartOptions): Promise<void> {
+    const started = this.#startFirst(1, options)
     this.#transition = started.catch(() => void (this.#isStopped = true))
     return started
   }
 
-  async stop(): Promise<void> {
+  /** A node opens during its start. */
+  async open(): Promise<void> {}
+
+  async close(): Promise<void> {
     this.#isStopped = true
     this.#retryTimer?.cancel()
     await this.#transition
+    await this.#process.close()
+  }
+
+  async stop(): Promise<void> {
+    await this.close()
     await this.#process.stop()
   }
 
-  #create(): RunningProcess {
+  #create(recorder = new StartupRecorder()): RunningProcess {
     const onLeft = (reason: SetteeError): void => {
       // Each process is replaced at most once, even if `onLeft` is called repeatedly. Its successor
       // must not inherit the context of the current request.
@@ -68,18 +78,27 @@ export class RejoiningApp implements RunningApp {
         newProcess === this.#process ? this.#rejoin(reason) : undefined
       this.#transition = this.#transition.then(() => runWithContext({}, replaceProcess))
     }
-    const newProcess = new RunningProcess({ ...this.#options, config: this.#config, onLeft })
+    const newProcess = new RunningProcess({
+      ...this.#options,
+      config: this.#config,
+      onLeft,
+      recorder,
+    })
     return newProcess
   }
 
-  async #startFirst(attempt: number): Promise<void> {
+  async #startFirst(attempt: number, options: StartOptions): Promise<void> {
     try {
-      await this.#process.start()
+      if (options.opensLater) {
+        await this.#process.stop()
+        throw badOption('a node of a cluster opens by itself; start it without opensLater')
+      }
+      await this.#process.start(options)
     } catch (error) {
       if (!isSetteeError(error, 'SETTEE_CLUSTER_OUTDATED') || attempt === maxFirstAttempts)
         throw error
       this.#process = this.#create()
-      await this.#startFirst(attempt + 1)
+      await this.#startFirst(attempt + 1, options)
     }
   }
 

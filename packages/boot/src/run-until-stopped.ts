@@ -28,7 +28,8 @@ export async function runUntilStopped(
   }
   const stopRequest = listenForStop()
   try {
-    const running = await app.start({ argv, env: process.env, userDir: findUserDir() })
+    const { signal } = stopRequest
+    const running = await app.start({ argv, env: process.env, userDir: findUserDir(), signal })
     onReady(running)
     logReady(running)
     const { listeners } = running
@@ -44,15 +45,36 @@ export async function runUntilStopped(
     await running.stop()
     process.exit()
   } catch (error) {
-    if (!isSetteeError(error)) throw error
+    const failure = explainFailure(error, stopRequest.signal)
+    if (failure === undefined) throw error
     // Exit explicitly, because resources that the application has opened itself, such as a pool,
     // would keep the process alive.
-    process.stderr.write(printable(`${app.name}: ${error.message}\n`), () =>
-      process.exit(exitCodeOf(error)),
+    process.stderr.write(printable(`${app.name}: ${failure.message}\n`), () =>
+      process.exit(failure.exitCode),
     )
   } finally {
     stopRequest.close()
   }
+}
+
+/** Returns undefined for an unexpected error, which needs its stack trace. */
+function explainFailure(
+  error: unknown,
+  stopSignal: AbortSignal,
+): { readonly message: string; readonly exitCode: number } | undefined {
+  if (isSetteeError(error, 'SETTEE_BOOT_START_ABORTED')) {
+    const remedy =
+      stopSignal.reason === 'SIGTERM'
+        ? '. If a supervisor sent the signal because the start is slow, give it a longer start timeout'
+        : ''
+    return { message: `${String(stopSignal.reason)}: ${error.message}${remedy}`, exitCode: 0 }
+  }
+  if (isSetteeError(error)) return { message: error.message, exitCode: exitCodeOf(error) }
+  // A server that a module has created itself.
+  const { code, address, port } = (error ?? {}) as Record<string, string | number | undefined>
+  if (code !== 'EADDRINUSE' || !(Number(port) > 0)) return undefined
+  const message = `port ${port} of ${address} is in use by another program; stop it or choose another port`
+  return { message, exitCode: 1 }
 }
 
 function findUserDir(): string | null {
@@ -97,7 +119,9 @@ const storedStateErrorCode =
  */
 export function exitCodeOf({ code }: SetteeError): number {
   if (storedStateErrorCode.test(code)) return 3
-  return /^SETTEE_CONFIG_(?!UNREACHABLE)|_USAGE$|_BAD_OPTION$|_HTTP_TOKEN_NEEDED$/.test(code)
+  return /^SETTEE_CONFIG_(?!UNREACHABLE)|_USAGE$|_BAD_OPTION$|_BOOT_(MISSING_DEPENDENCY|DEPENDENCY_CYCLE)$|_HTTP_TOKEN_NEEDED$/.test(
+    code,
+  )
     ? 2
     : 1
 }
@@ -105,6 +129,8 @@ export function exitCodeOf({ code }: SetteeError): number {
 interface StopRequest {
   /** Resolves at the first request to stop. A second signal ends the process immediately. */
   readonly received: Promise<void>
+  /** Aborts at the same time. Its reason is a text that names the request. */
+  readonly signal: AbortSignal
   /** Removes the listener that keeps the process alive. */
   close(): void
 }
@@ -112,16 +138,20 @@ interface StopRequest {
 function listenForStop(): StopRequest {
   const { promise, resolve } = Promise.withResolvers<void>()
   let signalCount = 0
-  const onSignal = (): void => {
+  const controller = new AbortController()
+  controller.signal.addEventListener('abort', () => resolve())
+  const onSignal = (name: string) => (): void => {
     if (++signalCount > 1) process.exit(interruptedExitCode)
-    resolve()
+    controller.abort(name)
   }
+  const onDisconnect = (): void => controller.abort('the parent process has disconnected')
   const isChild = process.send !== undefined
-  process.on('SIGTERM', onSignal)
-  process.on('SIGINT', isChild ? () => {} : onSignal)
+  process.on('SIGTERM', onSignal('SIGTERM'))
+  process.on('SIGINT', isChild ? () => {} : onSignal('SIGINT'))
   // This listener keeps the IPC channel open, which in turn keeps the process alive.
-  if (isChild) process.on('disconnect', resolve)
+  if (isChild) process.on('disconnect', onDisconnect)
   // The parent may have exited before the listener was added.
-  if (isChild && !process.connected) resolve()
-  return { received: promise, close: () => process.off('disconnect', resolve) }
+  if (isChild && !process.connected) onDisconnect()
+  const close = (): void => void process.off('disconnect', onDisconnect)
+  return { received: promise, signal: controller.signal, close }
 }

@@ -2,12 +2,10 @@
 import { createReplica, type JournalGroup, type StateMachine } from '@settee/journal'
 import {
   isSetteeError,
-  messageOf,
   openGuard,
   processLogger,
   silentMeter,
   silentTracer,
-  startAll,
   stopAll,
   TokenList,
   type Clock,
@@ -20,7 +18,7 @@ import {
 } from '@settee/kit'
 import type { Admission } from '@settee/wire'
 import type { ListenerInfo } from './api.ts'
-import type { ProcessConfig, RunningApp } from './app.ts'
+import type { ProcessConfig, RunningApp, StartOptions } from './app.ts'
 import { ChangeMachine } from './change-machine.ts'
 import { createChangeLog, type ChangeLog } from './changes.ts'
 import type { CreateMembership, Membership } from './cluster.ts'
@@ -29,13 +27,16 @@ import {
   type ControlPlaneAddresses,
 } from './control-plane-addresses.ts'
 import { bootError } from './errors.ts'
-import { LeaderModules, type Lifecycle } from './leader-modules.ts'
+import { LeaderModules } from './leader-modules.ts'
 import { measureJournal } from './metrics.ts'
-import type { AppContext, Module, ModuleInstance, RunningModule, Shared } from './module.ts'
-import { addDeprecatedMembers, createRunningModule } from './renamed.ts'
+import type { AppContext, Module, ModuleInstance, RunningModule } from './module.ts'
+import { rewriteWithFlagNames } from './name-flags.ts'
+import { ProcessModules } from './process-modules.ts'
+import { addDeprecatedMembers } from './renamed.ts'
 import { ProcessSettings } from './settings.ts'
+import type { StartupRecorder } from './startup/recorder.ts'
+import { ProcessStartup } from './startup/startup.ts'
 import { listenersOf } from './system.ts'
-import { bootCatalog } from './message-catalog.ts'
 
 export interface ProcessOptions {
   readonly identity: Identity
@@ -54,10 +55,8 @@ export interface ProcessOptions {
   readonly clock: Clock
   readonly random: Random
   readonly onFailed: (error: Error) => void
+  readonly recorder: StartupRecorder
 }
-
-/** If a module takes longer than this many ms to start or stop, its name is logged. */
-const slowStepMs = 3000
 
 export class RunningProcess implements RunningApp {
   readonly identity: Identity
@@ -67,25 +66,38 @@ export class RunningProcess implements RunningApp {
   readonly #log: () => Logger = findLog(this.modules, 'system')
   readonly #warn = (problem: unknown): void => this.#log().warn(problem)
   readonly #replicas: Service[] = []
-  readonly #shared = new Map<symbol, object>()
-  readonly #lifecycles = new Map<RunningModule, Service>()
-  readonly #openings = new Map<RunningModule, Service>()
+  readonly #processModules: ProcessModules
+  readonly #startup: ProcessStartup
   readonly #settings: ProcessSettings
   readonly #token: TokenList
   readonly #membership: Membership | undefined
   readonly #journals: JournalGroup
   readonly #leaderModules = new LeaderModules()
-  readonly #lifecyclesInCluster = new Map<RunningModule, Lifecycle>()
   readonly #changes: ChangeLog
   readonly #controlPlane: ControlPlaneAddresses
-  #services: Service[] = []
-  #phase: 'starting' | 'running' | 'stopping' = 'starting'
+  /** The journals and replicas that have started. */
+  readonly #storage: Service[] = []
+  #opened: Promise<void> | undefined
+  #closed: Promise<readonly string[]> | undefined
   #stopped: Promise<void> | undefined
+  /** The time of `clock.monotonic()` at which `--stop-limit` ends. */
+  #stopDeadlineMs: number | undefined
 
   constructor(options: ProcessOptions) {
-    const { identity, modules, config, clock } = options
+    const { identity, modules, config, clock, recorder, onFailed } = options
     this.identity = identity
     this.#options = options
+    recorder.beginStage('create')
+    this.#startup = new ProcessStartup(identity.name, recorder)
+    this.#processModules = new ProcessModules({
+      modules: this.modules,
+      clock,
+      log: this.#log,
+      recorder,
+      signal: this.#startup.signal,
+      startLimitMs: config['start-limit'],
+      onFailed,
+    })
     this.#token = new TokenList(config['token'])
     this.#settings = new ProcessSettings(config, this.#warn)
     for (const module of modules) this.#settings.of(module)
@@ -104,14 +116,21 @@ export class RunningProcess implements RunningApp {
     const machine = new ChangeMachine()
     this.#changes = createChangeLog(machine, this.#replicate('changes', machine), clock, this.#log)
     this.context = this.#contextOf(applicationModule)
+    this.#createModules()
+  }
+
+  #createModules(): void {
     try {
-      for (const module of modules) {
-        const instance = module.create(this.#contextOf(module), this.#settings.of(module))
-        this.modules.push(createRunningModule(module, instance))
-        checkHandlers(module, instance)
+      for (const module of this.#options.modules) {
+        const create = () => module.create(this.#contextOf(module), this.#settings.of(module))
+        checkHandlers(module, this.#processModules.create(module, create))
       }
+      this.#startup.addChecks(
+        this.modules.flatMap(({ instance }) => instance.readinessChecks ?? []),
+      )
     } catch (error) {
-      void this.#stopModulesWithoutStart()
+      this.#abortStart()
+      void this.#processModules.stop(this.#findRemainingMs())
       throw error
     }
   }
@@ -143,7 +162,7 @@ export class RunningProcess implements RunningApp {
       ctx,
       house: ctx,
       settings: this.#settings.of(module),
-      onLead: () => void (this.#phase === 'running' && this.#takeOver().catch(onFailed)),
+      onLead: () => void (this.#startup.phase === 'running' && this.#takeOver().catch(onFailed)),
       onLeft,
     })
   }
@@ -154,134 +173,111 @@ export class RunningProcess implements RunningApp {
    */
   #takeOver(): Promise<void> {
     return this.#leaderModules.takeOver().catch((error: unknown) => {
-      if (this.#journals.leader === undefined || this.#phase === 'stopping') return
+      if (this.#journals.leader === undefined || this.#startup.phase === 'stopping') return
       if (!isSetteeError(error) || !error.retryable) throw error
       this.#options.onLeft?.(error)
     })
   }
 
-  async start(): Promise<void> {
-    const [journals, membership] = [this.#journals, this.#membership]
-    for (const runningModule of membership === undefined ? [] : this.modules) {
-      this.#lifecyclesInCluster.set(
-        runningModule,
-        this.#leaderModules.lifecycleOf(runningModule, membership!),
-      )
-    }
-    measureJournal(this.context, journals)
-    const stateCheck: Service = {
-      name: 'state',
-      start: async () =>
-        membership ? membership.join() : refuseUnclaimedStreams(journals.unclaimed),
-      stop: async () => {},
-    }
-    this.#services = [
-      journals,
-      ...this.#replicas,
-      ...this.modules.map(this.#lifecycleOf),
-      stateCheck,
-      ...this.modules.map(this.#openingOf),
-    ]
+  async start({ signal, opensLater = false }: StartOptions = {}): Promise<void> {
+    const onAbort = (): void => this.#abortStart()
+    if (signal?.aborted) onAbort()
+    signal?.addEventListener('abort', onAbort)
     try {
-      await startAll(this.#services)
-    } catch (error) {
-      await this.#stopModulesWithoutStart()
-      throw error
+      await this.#stopOnFailure(this.#startModules())
+      if (!opensLater) await this.open()
+    } finally {
+      signal?.removeEventListener('abort', onAbort)
     }
-    this.#phase = 'running'
-    if (membership === undefined || membership.epoch === 0) return
-    await this.#takeOver().catch(async (error: unknown) => {
-      await this.stop()
-      throw error
-    })
+  }
+
+  async #startModules(): Promise<void> {
+    const [journals, membership, startup] = [this.#journals, this.#membership, this.#startup]
+    startup.phase = 'starting'
+    this.#processModules.plan((running) =>
+      membership ? this.#leaderModules.lifecycleOf(running, membership) : running.instance,
+    )
+    measureJournal(this.context, journals)
+    startup.recorder.beginStage('journal')
+    for (const service of [journals, ...this.#replicas]) {
+      startup.signal.throwIfAborted()
+      await service.start()
+      this.#storage.push(service)
+    }
+    startup.recorder.beginStage('start')
+    await this.#processModules.start()
+    if (membership === undefined) refuseUnclaimedStreams(journals.unclaimed)
+    else await membership.join()
+    startup.signal.throwIfAborted()
+    startup.recorder.endStage()
+  }
+
+  open(): Promise<void> {
+    return (this.#opened ??= this.#stopOnFailure(this.#openModules()))
+  }
+
+  async #openModules(): Promise<void> {
+    const startup = this.#startup
+    await startup.runChecks(this.#log())
+    await this.#processModules.open()
+    startup.signal.throwIfAborted()
+    startup.phase = 'running'
+    startup.recorder.endStage()
+    if (this.#membership !== undefined && this.#membership.epoch > 0) await this.#takeOver()
+  }
+
+  async #stopOnFailure(step: Promise<void>): Promise<void> {
+    try {
+      await step
+    } catch (error) {
+      // After `close`, the caller decides when the clients and resources stop.
+      if (this.#closed === undefined) await this.stop()
+      throw rewriteWithFlagNames(error)
+    }
+  }
+
+  #abortStart(): void {
+    this.#startup.abort(this.#processModules.busyNames)
+  }
+
+  async close(): Promise<void> {
+    await this.#close()
+  }
+
+  #close(): Promise<readonly string[]> {
+    if (this.#closed !== undefined) return this.#closed
+    const { promise, resolve } = Promise.withResolvers<readonly string[]>()
+    // Set first, because a hook or an abort listener may call `stop`.
+    this.#closed = promise
+    this.#abortStart()
+    this.#startup.phase = 'stopping'
+    resolve(this.#processModules.close(this.#findRemainingMs()))
+    return promise
   }
 
   stop(): Promise<void> {
-    this.#stopped ??= this.#stop()
-    return this.#stopped
+    return (this.#stopped ??= this.#stop())
   }
 
   async #stop(): Promise<void> {
-    this.#phase = 'stopping'
     const { config, clock } = this.#options
-    const limitMs = config['stop-limit']
-    const endMs = clock.monotonic() + limitMs
-    // All modules close concurrently, because a module that had to wait for the others would keep
-    // accepting work.
-    const closings = this.modules.map(this.#openingOf)
-    for (const closing of closings.toReversed()) void closing.stop()
-    const unstoppedNames = new Set(await stopAll(closings, limitMs, clock))
-    // Modules stop only after all have closed, so that running work can still use its clients,
-    // including clients that it has created itself.
-    const remainingMs = Math.max(endMs - clock.monotonic(), 0)
-    for (const name of await stopAll(this.#services, remainingMs, clock)) unstoppedNames.add(name)
-    if (unstoppedNames.size > 0)
-      this.#warn(`${[...unstoppedNames].join(', ')} had not stopped after ${limitMs} ms`)
+    const unstoppedNames = new Set([
+      ...(await this.#close()),
+      // Modules stop only after all have closed, so that running work can still use its clients,
+      // including clients that it has created itself.
+      ...(await this.#processModules.stop(this.#findRemainingMs())),
+      ...(await stopAll(this.#storage, this.#findRemainingMs(), clock)),
+    ])
+    if (unstoppedNames.size === 0) return
+    this.#warn(`${[...unstoppedNames].join(', ')} had not stopped after ${config['stop-limit']} ms`)
   }
 
-  /**
-   * Stops the modules that have no `start` hook, such as clients. They are active from their
-   * creation, so they must be stopped even if the start fails before it reaches them.
-   */
-  #stopModulesWithoutStart(): Promise<unknown> {
-    const activeModules = this.modules.filter(({ instance }) => instance.start === undefined)
-    return stopAll(activeModules.map(this.#lifecycleOf))
-  }
-
-  readonly #lifecycleOf = (running: RunningModule): Service => {
-    const lifecycle = this.#lifecycles.get(running) ?? this.#createLifecycle(running)
-    this.#lifecycles.set(running, lifecycle)
-    return lifecycle
-  }
-
-  #createLifecycle(running: RunningModule): Service {
-    const [{ name }, instance] = [
-      running.module,
-      this.#lifecyclesInCluster.get(running) ?? running.instance,
-    ]
-    return {
-      name,
-      start: () => this.#logIfSlow(`${name} is still starting`, async () => instance.start?.()),
-      stop: this.#createStopOnce(name, async () => instance.stop?.()),
-    }
-  }
-
-  readonly #openingOf = (running: RunningModule): Service => {
-    const [{ name }, instance] = [
-      running.module,
-      this.#lifecyclesInCluster.get(running) ?? running.instance,
-    ]
-    const opening = this.#openings.get(running) ?? {
-      name,
-      start: () => this.#logIfSlow(`${name} is still opening`, async () => instance.open?.()),
-      stop: this.#createStopOnce(name, async () => instance.close?.()),
-    }
-    this.#openings.set(running, opening)
-    return opening
-  }
-
-  /**
-   * Returns a function that calls `end` once. A failure is only logged, so that the other modules
-   * still stop.
-   */
-  #createStopOnce(name: string, end: () => Promise<void>): () => Promise<void> {
-    let ended: Promise<void> | undefined
-    return () =>
-      (ended ??= this.#logIfSlow(`${name} is still stopping`, end).catch((cause: unknown) =>
-        this.#warn(new Error(`${name} failed while it stopped: ${messageOf(cause)}`, { cause })),
-      ))
-  }
-
-  /**
-   * Logs `message` if `work` is slow, so that an operator sees what a start or stop is waiting for.
-   */
-  async #logIfSlow(message: string, work: () => Promise<void>): Promise<void> {
-    const timer = this.#options.clock.after(slowStepMs, () => this.#log().info(message))
-    try {
-      await work()
-    } finally {
-      timer.cancel()
-    }
+  /** The time that is left of `--stop-limit`, which begins at the first call. */
+  #findRemainingMs(): number {
+    const { config, clock } = this.#options
+    const nowMs = clock.monotonic()
+    this.#stopDeadlineMs ??= nowMs + config['stop-limit']
+    return Math.max(this.#stopDeadlineMs - nowMs, 0)
   }
 
   /** Returns the reasons why the process is not ready. */
@@ -290,10 +286,7 @@ export class RunningProcess implements RunningApp {
       const message = leaderProxy === undefined ? instance.notReadyReason?.() : undefined
       return message === undefined ? [] : [{ module: module.name, message }]
     })
-    if (this.#phase === 'running') return notReadyReasons
-    const { name } = this.identity
-    const message = bootCatalog.format(`boot.${this.#phase}`, { name })
-    return [{ module: 'system', message }, ...notReadyReasons]
+    return [...this.#startup.notReadyReasons(), ...notReadyReasons]
   }
 
   #contextOf({ name }: Module): AppContext {
@@ -333,8 +326,9 @@ export class RunningProcess implements RunningApp {
       changes: this.#changes,
       controlPlane: this.#controlPlane,
       modules,
+      startup: this.#startup,
       notReadyReasons: () => this.notReadyReasons(),
-      share: (key, create) => this.#share(name, key, create),
+      share: (key, create) => this.#processModules.share(name, key, create),
       fail: onFailed,
     })
   }
@@ -344,7 +338,7 @@ export class RunningProcess implements RunningApp {
     machine: StateMachine<Command, Result>,
     options: Parameters<AppContext['replicate']>[1] = {},
   ) {
-    if (this.#services.length > 0) {
+    if (this.#startup.phase !== 'creating') {
       const message = `${stream} calls replicate() after the start, so its state would never be loaded; call it in create()`
       throw bootError('SETTEE_BOOT_BAD_MODULE', message)
     }
@@ -360,44 +354,6 @@ export class RunningProcess implements RunningApp {
     })
     this.#replicas.push(replica)
     return replica
-  }
-
-  #share<Value extends object>(owner: string, key: symbol, create: () => Shared<Value>): Value {
-    const existingValue = this.#shared.get(key) as Value | undefined
-    if (existingValue !== undefined) return existingValue
-    const shared = create()
-    const { value, name = owner } = shared
-    const instance = shared.instance ?? shared.part
-    this.#shared.set(key, value)
-    // A shared value has no API or settings; those belong to the module that owns it.
-    const module = { name, summary: '', settings: {}, api: undefined, create: () => instance }
-    const running = createRunningModule(module, instance)
-    this.modules.push(running)
-    // A value that is created before the start is started with all modules.
-    if (this.#services.length > 0) this.#addAfterStart(running)
-    return value
-  }
-
-  /**
-   * Adds a shared value that was first used after the start began. It is stopped before the other
-   * modules.
-   */
-  #addAfterStart(running: RunningModule): void {
-    const [lifecycle, opening] = [this.#lifecycleOf(running), this.#openingOf(running)]
-    this.#services.push(lifecycle, opening)
-    // If a start is in progress, it also starts the entries that were just added.
-    if (this.#phase === 'starting') return
-    const { module, instance } = running
-    if (instance.start === undefined && instance.open === undefined) return
-    const started = lifecycle
-      .start()
-      .then(() => (this.#phase === 'running' ? opening.start() : undefined))
-    const settled = started.catch((cause: unknown) => {
-      const message = `${module.name} failed to start: ${messageOf(cause)}`
-      this.#options.onFailed(new Error(message, { cause }))
-    })
-    this.#openings.set(running, { ...opening, stop: () => settled.then(() => opening.stop()) })
-    this.#services.push(this.#openingOf(running))
   }
 }
 

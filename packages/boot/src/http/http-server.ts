@@ -2,6 +2,7 @@
  * The HTTP port of a process: its API, event streams, health, and a site such as the console.
  *
  *     request ─► name ─► /health, /ready
+ *                     ─► /actuator/…     details only with the token
  *                     ─► /api/v1/events  origin ─► token ─► event streams
  *                     ─► /api/v1/…       origin ─► token ─► routes of the modules
  *                     ─► /api/login/…    origin ─► the login, which replaces the token check
@@ -21,6 +22,7 @@ import {
 } from '@settee/kit'
 import { listen, type Admission } from '@settee/wire'
 import type { Hono } from 'hono'
+import type { ActuatorAnswer } from '../actuator.ts'
 import type { Compat } from '../compat.ts'
 import { badOption, bootError } from '../errors.ts'
 import { checkRole, type Caller, type Login } from '../login.ts'
@@ -69,6 +71,8 @@ export interface HttpServerOptions {
   readonly versionOf: (address: string) => number
   /** Returns the reasons why the process is not ready; empty if it is ready. */
   readonly notReadyReasons: () => readonly string[]
+  /** Answers a request below `/actuator`. Default: there is nothing at these paths. */
+  readonly actuate?: (target: string, showsDetails: boolean) => Promise<ActuatorAnswer | undefined>
   /**
    * Returns a module's producer of text for a path outside of the API, such as `/metrics`. Default:
    * none.
@@ -217,6 +221,7 @@ class NodeHttpServer implements HttpServer {
         troubles: reasons,
       })
     }
+    if (url.pathname.startsWith('/actuator/')) return this.#actuate(request, response, url)
     const readText = textAt?.(url.pathname)
     if (readText !== undefined) {
       checkToken(request, url, token)
@@ -234,6 +239,17 @@ class NodeHttpServer implements HttpServer {
       )
     }
     throw bootError('SETTEE_HTTP_NOT_FOUND', `there is nothing at ${url.pathname}`)
+  }
+
+  /** Probes have no token, so they get the status, but no names or error messages. */
+  async #actuate(request: IncomingMessage, response: ServerResponse, url: URL): Promise<void> {
+    const { token, actuate } = this.#options
+    if (url.pathname === '/actuator/startup') checkToken(request, url, token)
+    const answer = await actuate?.(url.pathname + url.search, hasToken(request, url, token))
+    if (answer === undefined)
+      throw bootError('SETTEE_HTTP_NOT_FOUND', `there is nothing at ${url.pathname}`)
+    response.statusCode = answer.status
+    sendJson(response, answer.body)
   }
 
   async #dispatchApiRequest(
@@ -259,12 +275,7 @@ class NodeHttpServer implements HttpServer {
     const login = this.#options.login?.()
     const user = login?.identify(request)
     if (login === undefined || user !== undefined) return user
-    try {
-      checkToken(request, url, token)
-      return { name: 'a service', role: 'service' }
-    } catch {
-      return undefined
-    }
+    return hasToken(request, url, token) ? { name: 'a service', role: 'service' } : undefined
   }
 
   /**
@@ -329,6 +340,15 @@ class NodeHttpServer implements HttpServer {
       this.#options.login?.() === login && login?.identify(request)?.role === caller?.role
     if (request.method === 'HEAD') response.end()
     else this.#streams.open(response, topics, isStillAllowed)
+  }
+}
+
+function hasToken(request: IncomingMessage, url: URL, token: Secret): boolean {
+  try {
+    checkToken(request, url, token)
+    return true
+  } catch {
+    return false
   }
 }
 

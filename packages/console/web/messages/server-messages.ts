@@ -27,6 +27,8 @@ export const sharedCatalogs: readonly TranslatedCatalog[] = [
   translateCatalog(bootCatalog, {
     'boot.roleTooLow': '此请求需要{least}角色，而用户“{name}”的角色是{role}',
     'boot.starting': '{name} 正在启动',
+    'boot.checkPending': '就绪检查“{check}”尚未通过',
+    'boot.checkFailed': '就绪检查“{check}”失败，正在重试：{problem}',
     'boot.stopping': '{name} 正在停止',
     'boot.diskLow': '它的磁盘剩余空间不足 {size} MiB（--mq.min-free）；请释放空间',
   }),
