@@ -129,6 +129,10 @@ const Offer = v.object({
 })
 export type Offer = ShownBy<typeof Offer>
 
+/** A wait at which the saga would consume an event now. */
+const AwaitedEvent = v.object({ step: string, event: string, hasSchema: boolean })
+export type AwaitedEvent = ShownBy<typeof AwaitedEvent>
+
 export const SagaDetail = v.object({
   ...SagaView.entries,
   input: string,
@@ -139,6 +143,8 @@ export const SagaDetail = v.object({
   finalStep: string,
   /** The actions that a worker would apply now. */
   offers: v.array(Offer),
+  /** Absent in the responses of earlier releases. */
+  awaitedEvents: v.optional(v.array(AwaitedEvent)),
   /** Events and actions that the saga has not processed yet. Their kind starts with `pending.`. */
   pending: v.array(EntryView),
   entries: v.array(EntryView),
@@ -203,11 +209,19 @@ export const sagaApi = defineContract('settee.Saga', {
       ...ofSaga,
       event: text('Name of the event.'),
       value: json('As JSON.'),
+      step: v.optional(
+        text('Refuse the event unless the saga is waiting for it at this step now.', 2000),
+      ),
       signalId: v.optional(
         text('Deduplication id: an event with the same id is delivered only once.'),
       ),
     }),
-    response: v.object({ ...SagaView.entries, isNew: boolean }),
+    response: v.object({
+      ...SagaView.entries,
+      isNew: boolean,
+      /** Whether a step has consumed the event. Set only with `step`, or if the event has a schema. */
+      isConsumed: v.optional(boolean),
+    }),
   }),
   forward: method({
     http: 'POST /sagas/:saga/:id/forward',

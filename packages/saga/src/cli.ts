@@ -1,11 +1,11 @@
 /** `settee saga`. */
-import { describeOmitted, paragraphs, quoteArgument, quoteName } from '@settee/boot/cli'
+import { describeOmitted, paragraphs, quoteArgument } from '@settee/boot/cli'
 import type { ModuleCli } from '@settee/boot/cli'
 import { several } from '@settee/kit'
 import type { sagaApi } from './api.ts'
 import { checkCommand } from './cli/check.ts'
 import { renderActionResult, renderDefinition, renderDefinitions } from './cli/render.ts'
-import { renderSaga, renderSagas } from './cli/render.ts'
+import { renderSaga, renderSagas, renderSentEvent } from './cli/render.ts'
 
 export const cli: ModuleCli<typeof sagaApi.methods> = {
   summary: 'Sagas: their definitions, progress and compensation.',
@@ -24,12 +24,7 @@ export const cli: ModuleCli<typeof sagaApi.methods> = {
           : 'Nothing was started: that id has already been used.') +
         ` See: settee saga show ${saga} ${quoteArgument(id)}`,
     },
-    signal: {
-      render: ({ saga, id, isNew }, { event }) =>
-        isNew === false
-          ? 'Nothing was stored: that signal id has already been used.'
-          : `Stored the event ${quoteName(event)}. The saga ${quoteName(saga)} with the id ${quoteName(id)} receives it when it waits for that event.`,
-    },
+    signal: { render: renderSentEvent },
     forward: { render: renderActionResult },
     compensate: { render: renderActionResult },
     skip: { render: renderActionResult },

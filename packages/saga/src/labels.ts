@@ -38,5 +38,5 @@ export const entryLabels = {
   'entry.heard': 'Action by {name} applied: {action}',
   'entry.refused': 'Action by {name} refused: {action}',
   'entry.pending': 'Action by {name} is waiting for a worker: {action}',
-  'entry.refused.event': 'Event "{name}" dismissed',
+  'entry.refused.event': 'Event "{name}" not used',
 } as const

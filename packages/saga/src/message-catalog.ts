@@ -19,6 +19,10 @@ export const messageCatalog = defineMessageCatalog({
     text: 'an operator dismissed the event',
     former: ['an operator has dismissed it'],
   },
+  'saga.invalidEvent': { text: 'the data of event "{event}" is invalid: {problem}' },
+  'saga.notWaitingForEvent': {
+    text: 'the saga is not waiting for event "{event}" at step "{key}", so the event was not delivered',
+  },
   'saga.unusedEvents': {
     text: 'no step will handle the event {names}; handle it manually, then dismiss it',
     former: ['no step will handle the event {names}; deal with it by hand, then dismiss it'],

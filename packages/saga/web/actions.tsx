@@ -9,6 +9,7 @@ import { sagas } from './api.ts'
 import { pageMessages } from './page-messages.ts'
 import { stepLabel } from './components.tsx'
 import { undoSuffix } from './progress.ts'
+import { SendEvent } from './send-event.tsx'
 
 export function labelKeyOf(action: string, step: string) {
   if (action === 'dismiss') return action
@@ -19,20 +20,25 @@ export function labelKeyOf(action: string, step: string) {
 
 export function Actions({ detail }: { readonly detail: SagaDetail }): ReactNode {
   // Freeze the buttons while a dialog is open, so that a new attempt does not close the dialog.
-  const [frozenOffers, setFrozenOffers] = useState<readonly Offer[]>()
+  const [frozenDetail, setFrozenDetail] = useState<SagaDetail>()
+  const { offers, awaitedEvents = [] } = frozenDetail ?? detail
+  const freeze = (): void => setFrozenDetail(detail)
   useEffect(() => {
-    const unfreeze = (): void => setFrozenOffers(undefined)
+    const unfreeze = (): void => setFrozenDetail(undefined)
     document.addEventListener('close', unfreeze, true)
     return () => document.removeEventListener('close', unfreeze, true)
   }, [])
   return (
     <div className="head-row head-row-end saga-actions">
-      {(frozenOffers ?? detail.offers).map((offer) => (
+      {awaitedEvents.map((awaited) => (
+        <SendEvent key={awaited.step} detail={detail} awaited={awaited} onOpen={freeze} />
+      ))}
+      {offers.map((offer) => (
         <ActionButton
           key={offer.action + offer.step}
           detail={detail}
           offer={offer}
-          onOpen={() => setFrozenOffers(detail.offers)}
+          onOpen={freeze}
         />
       ))}
     </div>

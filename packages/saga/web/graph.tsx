@@ -92,6 +92,8 @@ function State({ box, ...props }: GraphProps & { readonly box: Box }): ReactNode
   const undoVisit = props.progress?.visits.get(flow + name + undoSuffix)
   // A compensated step must not look as if it were still in effect.
   const status = undoVisit?.status === 'succeeded' ? 'compensated' : (undoVisit ?? visit)?.status
+  // A wait fails only when its time limit is exceeded.
+  const hasTimedOut = type === 'wait' && visit?.status === 'failed'
   return (
     <div
       className="saga-state"
@@ -106,10 +108,10 @@ function State({ box, ...props }: GraphProps & { readonly box: Box }): ReactNode
         <FindingMarkers {...props} box={box} />
       </p>
       <p>
-        <StatusSymbol visit={visit} />
+        <StatusSymbol visit={visit} hasTimedOut={hasTimedOut} />
         {(type === 'task' ? marks.filter((one) => one !== 'compensable') : [type]).map((mark) => (
           <span key={mark} data-mark={mark} title={event}>
-            {t.orElse(mark, `mark.${mark}`, { event })}
+            {t.orElse(mark, `mark.${hasTimedOut ? 'noEvent' : mark}`, { event })}
           </span>
         ))}
       </p>
@@ -139,13 +141,19 @@ function State({ box, ...props }: GraphProps & { readonly box: Box }): ReactNode
   )
 }
 
-function StatusSymbol({ visit }: { readonly visit: Visit | undefined }): ReactNode {
+function StatusSymbol({
+  visit,
+  hasTimedOut = false,
+}: {
+  readonly visit: Visit | undefined
+  readonly hasTimedOut?: boolean
+}): ReactNode {
   const { t } = useMessages(pageMessages)
   if (visit === undefined) return null
   const { status, count } = visit
   return (
     <span className="saga-sign" data-tone={toneOf(status)}>
-      {statusSymbols[status]} {t(`status.${status}`)}
+      {statusSymbols[status]} {t(hasTimedOut ? 'status.timedOut' : `status.${status}`)}
       {count > 1 ? ` ×${count}` : ''}
     </span>
   )

@@ -54,6 +54,8 @@ export const sagaMessages = defineMessages(
     'saga.endedWithProblem': 'Saga 已结束（{verdict}），但{error}',
     'saga.noUnusedEvents': 'Saga 没有未使用的事件',
     'saga.eventDismissed': '运维人员已忽略该事件',
+    'saga.invalidEvent': '事件“{event}”的数据无效：{problem}',
+    'saga.notWaitingForEvent': 'Saga 未在步骤“{key}”处等待事件“{event}”，因此事件未被投递',
     'saga.unusedEvents': '没有步骤会处理事件 {names}；请手动处理后忽略',
     'saga.unrecorded':
       '该步骤可能已生效，但屏障中没有记录；若已生效，请运行 settee saga compensate 撤销，否则请运行 settee saga skip',

@@ -72,6 +72,8 @@ export const pageMessages = extendMessages(
     compensable: 'compensable',
     'status.halted': 'Stopped',
     'status.reached': 'Reached',
+    'status.timedOut': 'Timed out',
+    'mark.noEvent': 'no event "{event}"',
     'mark.pivot': '◆ pivot',
     'mark.retriable': 'retriable',
     'mark.query': 'query',
@@ -98,6 +100,16 @@ export const pageMessages = extendMessages(
     dismiss: 'Dismiss unused events',
     'dismiss.hint':
       'No step will handle these events. Handle them manually first, for example by refunding a late payment.',
+    signal: 'Send event "{event}"',
+    'signal.hint':
+      'Step {step} receives the event "{event}" as if an application had sent it, and the saga continues. You cannot cancel this.',
+    'signal.value': 'Data of the event, as JSON',
+    'signal.unrecorded':
+      'Leave it empty if the event has no data. The change log does not store it.',
+    'signal.schema':
+      "A worker validates the data with the event's schema. If the data is invalid, the saga keeps waiting.",
+    'signal.noSchema':
+      'This event has no schema, so Settee cannot validate the data. Wrong data can make later steps fail.',
     revive: 'Resume',
     'revive.hint': 'The workers continue the saga from the end of its log. Fix the cause first.',
     forward: 'Retry {step}',
@@ -166,6 +178,8 @@ export const pageMessages = extendMessages(
     compensable: '可补偿',
     'status.halted': '已中止',
     'status.reached': '已到达',
+    'status.timedOut': '已超时',
+    'mark.noEvent': '未收到“{event}”',
     'mark.pivot': '◆ 关键点',
     'mark.retriable': '可重试',
     'mark.query': '查询',
@@ -207,6 +221,13 @@ export const pageMessages = extendMessages(
     'entry.heard': '已执行 {name} 的操作：{action}',
     'entry.refused': '已拒绝 {name} 的操作：{action}',
     'entry.pending': '{name} 的操作正在等待执行器：{action}',
+    signal: '发送事件“{event}”',
+    'signal.hint':
+      '步骤 {step} 将收到事件“{event}”，效果与应用发送相同，随后 Saga 继续执行。此操作无法撤回。',
+    'signal.value': '事件数据（JSON）',
+    'signal.unrecorded': '事件没有数据时请留空。变更记录不会保存这些数据。',
+    'signal.schema': '执行器会用事件的 schema 校验数据。数据无效时，Saga 继续等待。',
+    'signal.noSchema': '此事件没有 schema，Settee 无法校验数据。错误的数据可能导致后续步骤失败。',
     revive: '恢复',
     'revive.hint': '执行器将从 Saga 日志的末尾继续。请先排除原因。',
     forward: '重试 {step}',
@@ -221,7 +242,7 @@ export const pageMessages = extendMessages(
     skip: '跳过 {step}',
     'skip.hint':
       'Saga 将视 {step} 为已成功并继续执行。仅在已手动完成或不再需要时跳过。此操作无法撤回。',
-    'entry.refused.event': '已忽略事件“{name}”',
+    'entry.refused.event': '未使用事件“{name}”',
     dismiss: '忽略未使用的事件',
     'dismiss.hint': '没有步骤会处理这些事件。请先手动处理，例如退还迟到的付款。',
     skipUndo: '跳过 {step}',

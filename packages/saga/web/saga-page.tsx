@@ -51,7 +51,7 @@ function Head({ detail }: { readonly detail: SagaDetail }): ReactNode {
     endedAt === null && detail.isPaused && t('isPaused', { saga }),
   ]
   const lastAction = detail.entries
-    .filter(({ kind }) => /^(heard|refused)\.(?!event)/.test(kind))
+    .filter(({ kind }) => /^(heard\.(?!event)|refused\.)/.test(kind))
     .slice(-1)
   return (
     <div className="panel stack saga-text">
@@ -93,7 +93,7 @@ function Head({ detail }: { readonly detail: SagaDetail }): ReactNode {
             t('trace'),
             traceId === '' ? null : (
               <a key="trace" href={linkTo('/traces/:traceId', { traceId })}>
-                {traceId.slice(0, 8)}
+                <code className="breakable">{traceId}</code>
               </a>
             ),
           ],

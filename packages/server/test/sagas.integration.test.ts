@@ -1,3 +1,4 @@
+/// <reference lib="dom" />
 /** Tests in a real Chromium, with a real worker, that sagas are drawn, replayed and controlled. */
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
@@ -5,6 +6,7 @@ import { createApp } from '@settee/boot'
 import { defineSaga, orchestrate, refuse, sagaEvent, sagas, type Sagas } from '@settee/saga'
 import { stateMachine } from '@settee/saga/seata'
 import type { Page } from 'playwright-core'
+import * as v from 'valibot'
 import { createControlPlane } from '../src/index.ts'
 import {
   assertNoHorizontalScrolling,
@@ -17,6 +19,9 @@ import {
 const hostile = `<img src=x onerror=alert(1)>/?#%${'x'.repeat(100)}`
 const rest = () => {}
 const pickedUp = sagaEvent<string>('pickedUp')
+const paid = sagaEvent('paid', { schema: v.object({ cents: v.bigint() }) })
+const collect = defineSaga('collect').waitFor('payment', paid)
+const expire = defineSaga('expire').waitFor('courier', sagaEvent('arrived'), { timeoutMs: 1 })
 const deliver = defineSaga<{ cents: bigint }>('deliver')
   .step('charge', { money: 'debit', run: ({ input }) => input, compensate: rest })
   .parallel(
@@ -91,6 +96,8 @@ before(async () => {
   const app = await createApp({ name: 'shipping' })
     .use(orchestrate(deliver))
     .use(orchestrate(payroll))
+    .use(orchestrate(collect))
+    .use(orchestrate(expire))
     .start({ argv: ['--url', url] })
   stack.defer(() => app.stop())
   client = sagas(app.context)
@@ -178,4 +185,44 @@ test('a state machine shows its findings and its failed compensation; in Chinese
   await act(page, '补偿')
   await see(page, '已中止', 'courier')
   assert.deepEqual(browser.complaints, [])
+})
+
+test('a waiting saga is sent its event once, after invalid data was refused', async () => {
+  const page = await browser.openPage()
+  browser.expectFailures = true
+  await client.start(collect, undefined, { id: 'bill-7' })
+  await page.goto(`${url}/#/sagas/collect/bill-7`)
+  const data = page.getByLabel('Data of the event')
+  await page.getByRole('button', { name: 'Send event "paid"' }).click()
+  await page.fill('dialog [autocomplete=name]', 'Ada')
+  await page.getByLabel('Reason').fill('paid at the counter')
+  await data.fill('{"cents":"many"}')
+  await page.click('dialog [type=submit]')
+  await page.getByRole('alert').getByText('"paid" is invalid: value.cents').waitFor()
+  await keepScreenshot(page, 'saga-send-event')
+  await data.fill('{"cents":9007199254740993}')
+  // Two submissions in one task both start before React can disable the button.
+  await page.locator('dialog form').evaluate((form: HTMLFormElement) => {
+    form.requestSubmit()
+    form.requestSubmit()
+  })
+  await page.locator('dialog').waitFor({ state: 'detached' })
+  assert.deepEqual(await client.result(collect, 'bill-7'), {
+    payment: { cents: 9_007_199_254_740_993n },
+  })
+  await see(page, 'Ended successfully')
+  assert.equal(await page.getByText('Event "paid" consumed').count(), 1)
+  assert.equal(await page.locator('.saga-log').getByText('Event "paid" not used').count(), 1)
+  assert.match(await page.locator('a[href^="#/traces/"]').innerText(), /^[0-9a-f]{32}$/)
+  assert.deepEqual(browser.complaints, [])
+})
+
+test('a wait whose event did not come says so', async () => {
+  const page = await browser.openPage()
+  await client.start(expire, undefined, { id: 'late' })
+  await page.goto(`${url}/#/sagas/expire/late`)
+  await see(page, '✕ Timed out', 'courier')
+  await see(page, 'no event "arrived"', 'courier')
+  await keepScreenshot(page, 'saga-timed-out')
+  assert.equal(await page.locator('.saga-actions button').count(), 0)
 })

@@ -5,6 +5,7 @@ import type { Change, Incident, TimelineEntry } from '@settee/boot'
 import { checkValue } from '@settee/kit'
 import type { SagaDetail } from '@settee/saga/api'
 import { HandledRun, never } from '@settee/scheduler/durable'
+import * as v from 'valibot'
 import { callCommand } from '../test/support/call-command.ts'
 import { createApp, defineSaga, orchestrate, refuse, sagaEvent, sagas, schedule } from './index.ts'
 import { testApp } from './testing.ts'
@@ -23,6 +24,7 @@ async function open(module: ReturnType<typeof orchestrate>) {
   const ask = async <Answer>(line: string) => (await run(line)).answer as Answer
   return {
     ...test,
+    ...sagas(test.app.context),
     ask,
     restart: () => test.add(app),
     saga: async (line: string) => (await run(`saga ${line}`)).render(),
@@ -175,4 +177,67 @@ it('a dead saga can be resumed, and unreadable data is reported as such', async 
   )
   assert.match(await saga('show pay a'), /(this entry cannot be read.*){3}/s)
   for (const line of ['list', 'definition pay']) assert.match(await saga(line), /cannot be read/)
+})
+
+const paid = sagaEvent('paid', {
+  schema: v.object({ cents: v.bigint(), at: v.optional(v.date()) }),
+})
+const collect = defineSaga('pay')
+  .waitFor('payment', paid)
+  .waitFor('receipt', sagaEvent<unknown>('filed'))
+
+it("an operator's event is validated, keeps its digits, is delivered once and is not in the change log", async () => {
+  await using test = await open(orchestrate(collect))
+  const { saga, ask, incidents } = test
+  await saga('start pay a')
+  assert.match(await saga('show pay a'), /settee saga signal pay a paid --step payment/)
+  const send = (rest: string) => saga(`signal pay a paid ${rest}`)
+  for (const step of ['', '--step payment '])
+    await assert.rejects(send(`${step}--value {"cents":"private"}`), /is invalid: value\.cents: /)
+  await assert.rejects(send('--value {"cents":1,"at":"2026-02-30T00:00:00Z"}'), /value\.at/)
+  await assert.rejects(send('--value {"cents":0.12345678901234567891}'), /more digits/)
+  await assert.rejects(saga('signal pay a filed --step receipt'), /not waiting for event "filed"/)
+  const valid = '--step payment --value {"cents":5,"at":"2026-03-01T12:00:00Z"}'
+  assert.match(await send(`${valid} --signal-id x`), /has consumed the event "paid"/)
+  assert.match(await send(`${valid} --signal-id x`), /Nothing was stored/)
+  await assert.rejects(send(valid), /not waiting for event "paid" at step "payment"/)
+  await saga('signal pay a filed --value ["private",9223372036854775807,1.5]')
+  assert.deepEqual(await test.result(collect, 'a'), {
+    payment: { cents: 5n, at: new Date('2026-03-01T12:00:00Z') },
+    receipt: ['private', 9_223_372_036_854_775_807n, 1.5],
+  })
+  assert.deepEqual(await incidents(), [])
+  const changes = JSON.stringify(await ask<Change[]>('changes'))
+  assert.match(changes, /sent event \\"paid\\"/)
+  assert.doesNotMatch(changes, /private|9223372|0\.12345/)
+})
+
+it('of two events that operators send to one wait, the worker consumes one and refuses the other', async () => {
+  await using test = await open(orchestrate(collect))
+  await test.saga('start pay a')
+  await test.ask('job pause saga:pay@1')
+  for (const cents of [1, 2])
+    assert.match(
+      await test.saga(`signal pay a paid --step payment --value {"cents":${cents}}`),
+      /A worker may still refuse it/,
+    )
+  await test.ask('job resume saga:pay@1')
+  assert.match(await test.saga('show pay a'), /cents: 1n.*"paid" not used.*not waiting/s)
+  assert.deepEqual(await test.incidents(), [])
+})
+
+it("an application's invalid event is refused by the sender, or else is an incident and is not consumed", async () => {
+  await using test = await open(orchestrate(collect))
+  await test.saga('start pay a')
+  await assert.rejects(test.signal(collect, 'a', paid, { cents: 5 as never }), {
+    code: 'SETTEE_SAGA_BAD_OPTION',
+  })
+  await test.signal(collect, 'a', sagaEvent<object>('paid'), { cents: 5 })
+  await test.advance(500)
+  assert.match((await test.incidents()).join(), /no step will handle the event "paid"/)
+  await test.signal(collect, 'a', paid, { cents: 6n })
+  await test.saga('dismiss pay a')
+  await test.saga('signal pay a filed')
+  assert.deepEqual((await test.result(collect, 'a')).payment, { cents: 6n })
+  assert.deepEqual(await test.incidents(), [])
 })

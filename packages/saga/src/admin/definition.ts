@@ -3,6 +3,7 @@ import type { Job } from '@settee/scheduler/module'
 import * as v from 'valibot'
 import { Drawing, type StateView } from '../api.ts'
 import { checkSaga } from '../core/check.ts'
+import { findWaitWithSchema } from '../core/events.ts'
 import type { Flow, Outline, State } from '../core/graph.ts'
 import { unpackOutline } from '../job.ts'
 
@@ -38,6 +39,12 @@ export class Definition {
       states: [...this.states.values()],
       findings: this.outline === undefined ? [] : checkSaga(this.outline),
     })
+  }
+
+  /** Whether workers validate this event, at any wait or at the wait `key`. */
+  hasSchema(event: string, key?: string): boolean {
+    const flow = this.outline as Flow | undefined
+    return flow !== undefined && !!findWaitWithSchema(flow, { at: 0, event, ...(key && { key }) })
   }
 
   /** Returns the state for a key of the saga log. All iterations of a loop share one flow. */

@@ -5,17 +5,18 @@
 import { randomUUID } from 'node:crypto'
 import { writeValue } from '@settee/bolt'
 import type { ApiCall } from '@settee/boot'
-import { sleep } from '@settee/kit'
+import { hash53, sleep } from '@settee/kit'
 import { isOver, type Firing } from '@settee/scheduler/module'
-import type { Offer, ActionResult } from '../api.ts'
+import type { Offer, ActionResult, SagaView } from '../api.ts'
 import { eventsKey } from '../core/events.ts'
 import { undoSuffix } from '../core/saga-log.ts'
 import { badOption, sagaError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { definitionOf } from './definition.ts'
 import { firingOf, jobOf, queryHandlers, versionsOf, type Handlers } from './queries.ts'
-import { read, readEntry } from './log-views.ts'
-import { hasEnded, availableActionsOf, viewOf } from './views.ts'
+import { readEntry } from './log-views.ts'
+import { parseJsonOption } from './parse-json.ts'
+import { hasEnded, availableActionsOf, awaitedEventsOf, viewOf } from './views.ts'
 import { hasUnhandledEvents, sanitize, titleOf, type SagaMonitor } from './monitor.ts'
 
 interface ActionRequest {
@@ -50,24 +51,7 @@ export function createHandlers(monitor: SagaMonitor): Handlers {
       })
       return { isNew, version: titleOf(job).version, workerCount: monitor.workerCountOf(job) }
     },
-    async signal({ saga, id, event, value, signalId = randomUUID() }, { describe }) {
-      const firing = firingOf(monitor, { saga, id })
-      const { states } = definitionOf(firing.job)
-      const events = new Set(
-        states
-          .values()
-          .map((one) => one.event)
-          .filter(Boolean),
-      )
-      if (states.size > 0 && !events.has(event))
-        throw badOption(
-          `saga "${saga}" never waits for event "${event}"; its events: ${[...events].join(', ') || 'none'}`,
-        )
-      const text = writeValue({ event, value: parseJsonOption('value', value) })!
-      const isNew = await scheduler.durables.signal({ job: firing.job.name, id, signalId, text })
-      describe({ message: `sent event "${event}" to saga "${saga}" with id "${id}"` })
-      return { ...viewOf(firing), isNew }
-    },
+    signal: (request, call) => sendEvent(monitor, request, call),
     forward: (request, call) => requestAction(monitor, 'forward', request, call),
     compensate: (request, call) => requestAction(monitor, 'compensate', request, call),
     skip: (request, call) => requestAction(monitor, 'skip', request, call),
@@ -130,6 +114,53 @@ function dismissHandlers(monitor: SagaMonitor): Pick<Handlers, 'dismiss' | 'dism
       return { count: endedSagas.length }
     },
   }
+}
+
+async function sendEvent(
+  monitor: SagaMonitor,
+  request: Parameters<Handlers['signal']>[0],
+  { by, describe }: ApiCall,
+): Promise<SagaView & { isNew: boolean; isConsumed?: boolean }> {
+  const { saga, id, event, signalId = randomUUID() } = request
+  const key = request.step || undefined
+  const firing = firingOf(monitor, { saga, id })
+  const definition = definitionOf(firing.job)
+  const events = new Set(
+    definition.states
+      .values()
+      .map((one) => one.event)
+      .filter(Boolean),
+  )
+  if (definition.states.size > 0 && !events.has(event))
+    throw badOption(
+      `saga "${saga}" never waits for event "${event}"; its events: ${[...events].join(', ') || 'none'}`,
+    )
+  const text = writeValue({ event, value: parseJsonOption('value', request.value), key, by })!
+  const findIndex = (): number => firing.memory!.signalIds.indexOf(hash53(signalId))
+  // A repeated request gets the outcome of the first one, although the wait has ended by then.
+  if (key !== undefined && findIndex() < 0) {
+    if (!awaitedEventsOf(firing).some((one) => one.step === key && one.event === event))
+      throw refusalError(messageCatalog.format('saga.notWaitingForEvent', { event, key }))
+  }
+  const isNew = await monitor.scheduler.durables.signal({
+    job: firing.job.name,
+    id,
+    signalId,
+    text,
+  })
+  const index = findIndex()
+  const mayBeRefused = key !== undefined || definition.hasSchema(event)
+  // An early event gets no log entry when a worker has read and accepted it.
+  const isRead = (): boolean => firing.memory!.seen > index
+  const isConsumed = mayBeRefused
+    ? (await waitForActionOutcome(monitor, firing, index, 0, isRead)) === 'followed'
+    : undefined
+  describe({
+    message: isNew
+      ? `sent event "${event}" to saga "${saga}" with id "${id}"`
+      : `did not send event "${event}" to saga "${saga}" with id "${id}" again: its signal id was already used`,
+  })
+  return { ...viewOf(firing), isNew, ...(isConsumed !== undefined && { isConsumed }) }
 }
 
 async function requestAction(
@@ -199,12 +230,14 @@ function resultToWrites({ job }: Firing, key: string, result: unknown): unknown 
 
 /**
  * Waits until a worker logs that it has processed signal `index`. Only entries after `from` count.
+ * @param isRead ends the wait for a signal that needs no log entry.
  */
 async function waitForActionOutcome(
   monitor: SagaMonitor,
   firing: Firing,
   index: number,
   from: number,
+  isRead = (): boolean => false,
 ): Promise<ActionResult['outcome']> {
   const { clock, durables } = monitor.scheduler
   for (const untilMs = clock.monotonic() + actionTimeoutMs; ;) {
@@ -213,6 +246,7 @@ async function waitForActionOutcome(
       if (entry.refusal !== undefined) throw refusalError(sanitize(entry.refusal))
       return 'followed'
     }
+    if (isRead()) return 'waiting'
     if (hasEnded(firing)) throw refusalError(messageCatalog.format('saga.ended'))
     if (!hasActiveWorker(monitor, firing) || clock.monotonic() >= untilMs) return 'waiting'
     await Promise.race([
@@ -224,17 +258,6 @@ async function waitForActionOutcome(
 
 function hasActiveWorker(monitor: SagaMonitor, { job }: Firing): boolean {
   return !job.isPaused && monitor.workerCountOf(job) > 0
-}
-
-/**
- * Parses JSON. The error message omits the input, because refused requests are stored in the change
- * log.
- */
-function parseJsonOption(name: string, text = ''): unknown {
-  const value = read(text)
-  if (value === undefined && text !== '')
-    throw badOption(`the ${name} is not valid JSON; put a string in double quotes`)
-  return value
 }
 
 function refusalError(reason: string): Error {

@@ -2,7 +2,7 @@
 import { readTrace } from '@settee/kit'
 import { never } from '@settee/scheduler/durable'
 import { isOver, type Firing } from '@settee/scheduler/module'
-import type { Offer, SagaDetail, SagaView } from '../api.ts'
+import type { AwaitedEvent, Offer, SagaDetail, SagaView } from '../api.ts'
 import { isSucceededOrSkipped, SagaLog, undoSuffix, type Slot } from '../core/saga-log.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { definitionOf } from './definition.ts'
@@ -85,6 +85,7 @@ export function detailOf(monitor: SagaMonitor, firing: Firing): SagaDetail {
     isPaused: firing.job.isPaused,
     finalStep: sagaLog?.finalKey(true) ?? '',
     offers: availableActionsOf(firing, sagaLog),
+    awaitedEvents: awaitedEventsOf(firing, sagaLog),
     pending: pendingSignals.slice(-maxPendingSignals).map((one) => signalViewOf('pending', one)),
     entries: entryViewsOf(firing),
   }
@@ -95,6 +96,15 @@ export function availableActionsOf(firing: Firing, sagaLog = sagaLogOf(firing)):
   if (sagaLog === undefined || hasEnded(firing) || firing.stop !== '') return []
   const dismissals: Offer[] = hasUnhandledEvents(firing) ? [createOffer('dismiss')] : []
   return isOver(firing) ? dismissals : [...stepActionsOf(firing, sagaLog), ...dismissals]
+}
+
+export function awaitedEventsOf(firing: Firing, sagaLog = sagaLogOf(firing)): AwaitedEvent[] {
+  if (sagaLog === undefined || hasEnded(firing) || isOver(firing) || firing.stop !== '') return []
+  const definition = definitionOf(firing.job)
+  return waitsOf(firing, sagaLog)
+    .filter(({ kind, event }) => kind === 'event' && event !== '')
+    .map(({ step, event }) => ({ step, event, hasSchema: definition.hasSchema(event, step) }))
+    .toArray()
 }
 
 function stepActionsOf(firing: Firing, sagaLog: SagaLog): Offer[] {

@@ -56,6 +56,19 @@ export function renderActionResult({ outcome, saga }: ActionResult): string {
   )
 }
 
+export function renderSentEvent(
+  { saga, id, isNew, isConsumed }: MethodResponse<'signal'>,
+  { event }: { readonly event: string },
+): string {
+  const receiver = `The saga ${quoteName(saga)} with the id ${quoteName(id)}`
+  if (isNew === false) return 'Nothing was stored: that signal id has already been used.'
+  if (isConsumed === true) return `${receiver} has consumed the event ${quoteName(event)}.`
+  const stored = `Stored the event ${quoteName(event)}. ${receiver} receives it when it waits for that event.`
+  return isConsumed === false
+    ? `${stored} A worker may still refuse it. Check with settee saga show.`
+    : stored
+}
+
 export function renderSagas(items: readonly SagaView[]): string {
   return renderTable(items, {
     columns: {
@@ -79,6 +92,12 @@ export function renderSaga(detail: SagaDetail): string {
       `settee saga ${action} ${saga} ${quoteArgument(id)} ${step && `--step ${quoteArgument(step)}`} ${writes.length > 0 ? '[--result JSON]' : ''}`,
     ),
   )
+  for (const { step, event } of detail.awaitedEvents ?? [])
+    actions.push(
+      oneLine(
+        `settee saga signal ${saga} ${quoteArgument(id)} ${event} --step ${quoteArgument(step)} [--value JSON]`,
+      ),
+    )
   return paragraphs(
     renderSagas([detail]),
     detail.waits.map(describeWait).join('\n'),

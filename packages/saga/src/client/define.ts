@@ -12,8 +12,10 @@ import {
   messageOf,
 } from '@settee/kit'
 import { numberOption, numberOptions, systemRandom, type BackoffOptions } from '@settee/kit'
+import type { StandardSchema } from '@settee/kit'
 import type { Action, Flow, Graph, State, Task } from '../core/graph.ts'
 import { badOption } from '../errors.ts'
+import { checkEventData } from './check-event.ts'
 import { readsOf } from './reads.ts'
 import type { Step } from './step.ts'
 
@@ -43,6 +45,7 @@ export interface SagaOptions {
 export interface SagaEvent<Value> {
   readonly name: string
   readonly mayBeUnused?: boolean
+  readonly schema?: StandardSchema<Value>
   /** Exists only for type inference, and is never set. */
   readonly type?: Value
 }
@@ -148,15 +151,21 @@ export function defineSaga<Input = void>(
  * Defines an event that sagas wait for, and the type of its data:
  * `sagaEvent<{ courier: string }>('pickedUp')`. A saga may accept an event that it will never wait
  * for, because the event is late or is a duplicate. Settee then raises an incident, unless
- * `mayBeUnused` is set.
+ * `mayBeUnused` is set. A `schema` validates the data when an application sends the event, and
+ * again before the saga consumes it, which also covers the events that operators send.
  */
 export function sagaEvent<Value = void>(
   name: string,
-  options: { readonly mayBeUnused?: boolean } = {},
+  options: { readonly mayBeUnused?: boolean; readonly schema?: StandardSchema<Value> } = {},
 ): SagaEvent<Value> {
   checkName('an event', name)
-  checkOptionNames('sagaEvent()', options, { mayBeUnused: true }, badOption)
-  return { name, ...(options.mayBeUnused === true && { mayBeUnused: true }) }
+  checkOptionNames('sagaEvent()', options, { mayBeUnused: true, schema: true }, badOption)
+  const { mayBeUnused, schema } = options
+  if (schema !== undefined && typeof schema?.['~standard']?.validate !== 'function')
+    throw badOption(
+      `the schema of event "${name}" must be a Standard Schema, such as one of Valibot or Zod`,
+    )
+  return { name, ...(mayBeUnused === true && { mayBeUnused }), ...(schema && { schema }) }
 }
 
 /** The immutable builder of a saga. Each method returns a new builder. */
@@ -232,6 +241,7 @@ export class Steps<Input, Results, Uses> implements Saga<Input, Results> {
     if (typeof event?.name !== 'string')
       throw badOption("waitFor() needs an event; write waitFor('courier', sagaEvent('pickedUp'))")
     const timeoutMs = numberOption('timeoutMs', options.timeoutMs, 0, longDurationRange, badOption)
+    const { schema } = event
     return this.#add({
       type: 'wait',
       name,
@@ -241,6 +251,10 @@ export class Steps<Input, Results, Uses> implements Saga<Input, Results> {
       timeoutMs,
       isOptional: options.isOptional === true,
       ...(event.mayBeUnused === true && { mayBeUnused: true }),
+      ...(schema && {
+        hasSchema: true,
+        check: (data: unknown, isJson: boolean) => checkEventData(schema, data, isJson),
+      }),
     })
   }
 

@@ -27,7 +27,8 @@ import {
 } from '@settee/scheduler/durable'
 import type { Attempt, Checkpoint, DurableApi, StoredSignal } from '@settee/scheduler/durable'
 import { decide, shapeOf } from '../core/engine.ts'
-import type { Ending, Graph, Outcome, Variables } from '../core/graph.ts'
+import { findWaitWithSchema } from '../core/events.ts'
+import type { Ending, Graph, Outcome, Variables, Wait } from '../core/graph.ts'
 import { SagaLog, undoSuffix, type Signal } from '../core/saga-log.ts'
 import type { Call, Problem } from '../core/pass.ts'
 import { decideUnrecorded } from '../core/unrecorded.ts'
@@ -65,6 +66,8 @@ export class SagaRunner {
    */
   readonly #newerFormatError: string | undefined
   readonly #signals: Signal[] = []
+  /** The events that a schema has yet to validate, by their index among the signals. */
+  readonly #uncheckedEvents = new Map<number, Wait>()
   readonly #runningKeys = new Set<string>()
   /** The steps that are running. */
   readonly #runningSteps = new Set<RunningStep>()
@@ -137,6 +140,7 @@ export class SagaRunner {
     const [input, code] = [this.#input, release?.code]
     const [sagaLog, signals, running] = [this.#sagaLog, this.#signals, this.#runningKeys]
     for (;;) {
+      if (this.#uncheckedEvents.size > 0) await this.#checkEvents()
       const [now, confirmedAt] = [this.#now, this.#confirmedAt]
       const { calls, wakeAt, problem, isFinished } = isDraining()
         ? {
@@ -255,7 +259,11 @@ export class SagaRunner {
   #addSignals(storedSignals: readonly StoredSignal[]): void {
     for (const { at, text } of storedSignals) {
       try {
-        this.#signals.push({ ...(readValue(text) as Signal), at })
+        const signal = { ...(readValue(text) as Signal), at }
+        const index = this.#signals.push(signal) - 1
+        if (signal.event === undefined || this.#sagaLog.processed.has(index)) continue
+        const wait = findWaitWithSchema(this.#options.graph, signal)
+        if (wait !== undefined) this.#uncheckedEvents.set(index, wait)
       } catch {
         // Ignore an unreadable signal. It cannot be removed, so failing here would block all later
         // operator actions.
@@ -265,6 +273,18 @@ export class SagaRunner {
         this.#signals.push({ at })
       }
     }
+  }
+
+  async #checkEvents(): Promise<void> {
+    for (const [index, wait] of this.#uncheckedEvents) {
+      const signal = this.#signals[index]!
+      const { value, problem } = await wait.check!(signal.value, signal.by !== undefined)
+      this.#signals[index] = problem === undefined ? { ...signal, value } : { ...signal, problem }
+      if (problem === undefined) continue
+      const message = messageCatalog.format('saga.invalidEvent', { event: wait.event, problem })
+      this.#attempt.writeLog('warn', message, { id: this.#attempt.start.key })
+    }
+    this.#uncheckedEvents.clear()
   }
 
   async #runStep(call: Call): Promise<void> {

@@ -2,12 +2,20 @@
 import { randomUUID } from 'node:crypto'
 import { writeValue } from '@settee/bolt'
 import type { AppContext } from '@settee/boot'
-import { checkOptionNames, currentContext, isSetteeError, Queue, sleep } from '@settee/kit'
+import {
+  checkOptionNames,
+  checkQuietly,
+  currentContext,
+  isSetteeError,
+  Queue,
+  sleep,
+} from '@settee/kit'
 import { jobs, type Enqueued, type EnqueueOptions } from '@settee/scheduler'
 import { linkOf } from '@settee/scheduler/durable'
 import type { Graph, Variables } from '../core/graph.ts'
 import { badOption, sagaError } from '../errors.ts'
 import { jobNameOf } from '../job.ts'
+import { messageCatalog } from '../message-catalog.ts'
 import type { Saga, SagaEvent } from './define.ts'
 import { readEntries } from './read-entries.ts'
 
@@ -31,7 +39,7 @@ export interface Sagas {
    * It is delivered once per `signalId`; `isDuplicate` means that this call stored nothing. An
    * event that the saga will never wait for raises an incident.
    * @throws SETTEE_JOB_NOT_FOUND before the saga has started, SETTEE_JOB_CONFLICT after it has
-   *   ended.
+   *   ended, SETTEE_SAGA_BAD_OPTION if `value` does not match the event's schema.
    */
   readonly signal: <Value>(
     saga: Saga,
@@ -83,6 +91,11 @@ export function sagas(ctx: AppContext): Sagas {
         checkOptionNames('signal()', options, { signalId: true }, badOption)
         if (typeof event?.name !== 'string')
           throw badOption('signal() needs an event created by sagaEvent()')
+        const { problem } = event.schema ? await checkQuietly(event.schema, eventData, 'value') : {}
+        if (problem !== undefined)
+          throw badOption(
+            messageCatalog.format('saga.invalidEvent', { event: event.name, problem }),
+          )
         const text = writeValue({ event: event.name, value: eventData })!
         const isNew = await linkOf(ctx).signal({
           job: jobNameOf(graph),

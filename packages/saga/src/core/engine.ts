@@ -9,7 +9,7 @@
  */
 import { hash53 } from '@settee/kit'
 import { messageCatalog } from '../message-catalog.ts'
-import { eventsKey, unusedEventsProblem, unhandledEvents } from './events.ts'
+import { eventsKey, refuseOperatorEvents, unusedEventsProblem, unhandledEvents } from './events.ts'
 import type { Flow, Graph, Outline, Variables } from './graph.ts'
 import { undoSuffix, type Verdict } from './saga-log.ts'
 import { Pass, type Call, type EngineInput, type Problem } from './pass.ts'
@@ -43,6 +43,7 @@ export function decide(engineInput: EngineInput): Decision {
     calls.push(...pass.calls)
     if (index >= 0) pass.add({ is: 'heard', index, ...(pass.pendingAction && { refusal }) })
     if (index >= 0 || pass.isStale) continue
+    refuseOperatorEvents(pass)
     if (verdict !== undefined && !sagaLog.isFinished) {
       pass.add({
         is: 'finish',

@@ -1,10 +1,11 @@
 /**
- * Finds the events that a saga has accepted but will never wait for, so that they raise an
- * incident.
+ * Finds the events that a saga has accepted but will never consume. They raise an incident, unless
+ * the worker can refuse them to the operator who sent them.
  */
 import { messageCatalog } from '../message-catalog.ts'
 import type { Flow, Wait } from './graph.ts'
-import type { EngineInput, Problem } from './pass.ts'
+import type { EngineInput, Pass, Problem } from './pass.ts'
+import type { Signal } from './saga-log.ts'
 
 /** The key of the `skip` action that dismisses unused events. No state can have this name. */
 export const eventsKey = '!events'
@@ -27,12 +28,38 @@ export function unhandledEvents({ graph, sagaLog, signals }: EngineInput): numbe
     )
     .map(([, { event }]) => event)
   return unprocessed.filter((index) => {
+    if (signals[index]!.problem !== undefined) return true
     const event = signals[index]!.event!
     const wait = awaitedEvents.indexOf(event)
     if (wait >= 0) awaitedEvents.splice(wait, 1)
     const mayBeUnused = waits.some(([, one]) => one.event === event && one.mayBeUnused === true)
     return wait < 0 && !mayBeUnused
   })
+}
+
+/**
+ * Refuses an operator's event if its data is invalid, or if the wait that it names has not consumed
+ * it. Call it after the last pass.
+ */
+export function refuseOperatorEvents(pass: Pass): void {
+  const { sagaLog, signals } = pass.engineInput
+  for (const [index, { event, key, by, problem }] of signals.entries()) {
+    if (event === undefined || by === undefined || sagaLog.processed.has(index)) continue
+    if (problem !== undefined) {
+      const refusal = messageCatalog.format('saga.invalidEvent', { event, problem })
+      pass.add({ is: 'heard', index, refusal })
+    } else if (key !== undefined) {
+      const refusal = messageCatalog.format('saga.notWaitingForEvent', { event, key })
+      pass.add({ is: 'heard', index, refusal })
+    }
+  }
+}
+
+/** Returns the wait whose schema applies to an event, if there is one. */
+export function findWaitWithSchema(flow: Flow, { event, key }: Signal): Wait | undefined {
+  return waitsOf(flow, '').find(
+    ([waitKey, wait]) => wait.hasSchema && wait.event === event && (key ?? waitKey) === waitKey,
+  )?.[1]
 }
 
 export function unusedEventsProblem(engineInput: EngineInput): Problem | undefined {

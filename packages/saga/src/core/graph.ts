@@ -126,6 +126,13 @@ export interface Wait extends Named {
   readonly isOptional: boolean
   /** Whether an unused event with this name is dropped without raising an incident. */
   readonly mayBeUnused?: boolean
+  /** Set together with `check`, because the outline has no functions. */
+  readonly hasSchema?: boolean
+  /** Validates the data of an event. The runner calls it, because it may be asynchronous. */
+  readonly check?: (
+    data: unknown,
+    isJson: boolean,
+  ) => Promise<{ readonly value?: unknown; readonly problem?: string | undefined }>
 }
 
 /** A state with nested flows: parallel branches, a loop over items, or a called state machine. */

@@ -51,7 +51,12 @@ export interface Signal {
   readonly at: number
   readonly event?: string
   readonly order?: (typeof operatorActions)[number]
+  /** For an event: the only wait that may consume it. */
   readonly key?: string
+  /** The operator who sent the signal. Absent if an application sent it. */
+  readonly by?: string
+  /** Why the data of an event is invalid. The runner sets it; it is not stored. */
+  readonly problem?: string
   /** The data of an event. For `skip`, the variables that the step would have written. */
   readonly value?: unknown
 }

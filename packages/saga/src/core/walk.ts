@@ -247,7 +247,12 @@ export class Walk implements Branch {
       state.type === 'sleep'
         ? -1
         : signals.findIndex(
-            ({ event, at }, i) => event === state.event && at <= until && !sagaLog.processed.has(i),
+            (one, i) =>
+              one.event === state.event &&
+              one.at <= until &&
+              (one.key ?? key) === key &&
+              one.problem === undefined &&
+              !sagaLog.processed.has(i),
           )
     if (index >= 0) {
       pass.add({ is: 'heard', index })

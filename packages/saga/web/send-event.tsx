@@ -1,0 +1,52 @@
+/** The button that sends a waiting saga its event. */
+import { ReasonDialog, useMessages } from '@settee/console/web'
+import { Input } from 'antd'
+import { useState, type ReactNode } from 'react'
+import type { AwaitedEvent, SagaDetail } from '../src/api.ts'
+import { sagas } from './api.ts'
+import { pageMessages } from './page-messages.ts'
+
+export function SendEvent(props: {
+  readonly detail: SagaDetail
+  readonly awaited: AwaitedEvent
+  readonly onOpen: () => void
+}): ReactNode {
+  const { t } = useMessages(pageMessages)
+  const { saga, id } = props.detail
+  const { step, event, hasSchema } = props.awaited
+  // The id changes only with the data, so a request that is sent twice stores one event.
+  const [{ value, signalId }, setDraft] = useState(() => draftOf(''))
+  return (
+    <ReasonDialog
+      api={sagas}
+      method="signal"
+      request={{ saga, id, event, step, signalId, value: value.trim() }}
+      action={t('signal', { event })}
+      title={`${saga} ${id}`}
+      isPrimary
+      onOpen={props.onOpen}
+    >
+      <p>{t('signal.hint', { step, event })}</p>
+      <div>
+        <label>
+          {t('signal.value')}
+          <Input.TextArea
+            rows={3}
+            value={value}
+            spellCheck={false}
+            onChange={({ target }) => setDraft(draftOf(target.value))}
+          />
+        </label>
+        <p className="quiet">{t('signal.unrecorded')}</p>
+      </div>
+      <p className="toned-notice" data-tone={hasSchema ? 'calm' : 'waiting'}>
+        {t(hasSchema ? 'signal.schema' : 'signal.noSchema')}
+      </p>
+    </ReasonDialog>
+  )
+}
+
+function draftOf(value: string): { readonly value: string; readonly signalId: string } {
+  // Browsers offer `crypto.randomUUID` only over HTTPS and on loopback.
+  return { value, signalId: `console-${crypto.getRandomValues(new Uint32Array(4)).join('-')}` }
+}
