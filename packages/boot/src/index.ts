@@ -74,6 +74,7 @@ export { describeApi } from './open-api.ts'
 export {
   contextHeaders,
   joinCaller,
+  type IncomingRequest,
   type Observer,
   type PropagationOptions,
 } from './propagation/request-context.ts'

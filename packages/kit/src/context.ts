@@ -21,6 +21,12 @@ export const servedRequest: unique symbol = Symbol.for('settee.servedRequest')
  */
 export const currentWork: unique symbol = Symbol.for('settee.currentWork')
 
+/**
+ * Set this key in the options of a `fetch` that Settee makes for itself, or whose headers are
+ * already chosen. A global `fetch` that propagates the context then sends the request unchanged.
+ */
+export const skipsPropagation: unique symbol = Symbol.for('settee.skipsPropagation')
+
 /** One attempt at a piece of work. Each attempt is a new object with the same idempotency key. */
 export interface WorkAttempt {
   readonly idempotencyKey: string

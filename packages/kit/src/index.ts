@@ -58,6 +58,7 @@ export {
   runRequest,
   runWithContext,
   servedRequest,
+  skipsPropagation,
   type RequestContext,
 } from './context.ts'
 export { branchXid, lockOnlyXid } from './branch-context.ts'

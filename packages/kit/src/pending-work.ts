@@ -36,6 +36,10 @@ export class PendingWork {
     if (context.xid !== undefined) context[pendingWork] = this
   }
 
+  get isEmpty(): boolean {
+    return this.#names.size === 0
+  }
+
   track<Result>(name: string, work: Promise<Result>): Promise<Result> {
     // Uses `then` because it creates half as many promises as `finally`, and this code runs for
     // each statement.

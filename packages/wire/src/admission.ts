@@ -4,6 +4,7 @@
  */
 import type { Agent } from 'node:https'
 import { connect, type Server, type Socket, type TcpNetConnectOpts } from 'node:net'
+import { skipsPropagation } from '@settee/kit'
 import { formatAddress, type AddressFinder } from './address.ts'
 
 /** Where a connection comes from, even if another process has forwarded it. */
@@ -103,7 +104,8 @@ export class Admission {
 
   /** Sends an HTTP request to another process. Rejects as `fetch` does. */
   fetch(url: string, init: AdmissionRequest): Promise<Response> {
-    return fetch(url, init)
+    const ownInit = { ...init, [skipsPropagation]: true }
+    return fetch(url, ownInit)
   }
 
   /** The TLS options for a connection to the host; undefined without TLS. */

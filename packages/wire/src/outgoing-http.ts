@@ -7,6 +7,7 @@ import type { Agent, IncomingMessage } from 'node:http'
 import type * as Https from 'node:https'
 import type { Socket } from 'node:net'
 import { unescape } from 'node:querystring'
+import { skipsPropagation } from '@settee/kit'
 import { wireError } from './errors.ts'
 import { findProxy, type Environment } from './proxy-rules.ts'
 
@@ -50,7 +51,8 @@ export async function fetchOutside(
 ): Promise<Response> {
   const url = new URL(address)
   const agent = proxyAgentFor(url, env)
-  if (agent === undefined) return fetch(url, { ...init, redirect: 'manual' })
+  const directInit = { ...init, redirect: 'manual', [skipsPropagation]: true } as const
+  if (agent === undefined) return fetch(url, directInit)
   const request = new Request(url, init)
   const body = Buffer.from(await request.arrayBuffer())
   const headers = { 'user-agent': 'node', ...Object.fromEntries(request.headers) }

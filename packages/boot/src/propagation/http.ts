@@ -1,6 +1,6 @@
 /** HTTP middleware and a `fetch` that propagate traces and global transactions. */
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { callWithContext, processLogger, trackWork, type Span } from '@settee/kit'
+import { callWithContext, processLogger, skipsPropagation, trackWork, type Span } from '@settee/kit'
 import { matchedRoutes } from 'hono/route'
 import {
   beginIncomingRequest,
@@ -125,10 +125,11 @@ export function createFetch(ctx?: Observer, options: PropagationOptions = {}): t
     span?.set('url.full', origin + pathname)
     try {
       for (const [name, value] of Object.entries(headers)) allHeaders.set(name, value)
+      const addedInit = { headers: allHeaders, [skipsPropagation]: true }
       // A proxy may pass the incoming `Request` as `init`, and its fields cannot be spread.
       const response = await (init instanceof Request
-        ? plainFetch(new Request(input, init), { headers: allHeaders })
-        : plainFetch(input, { ...init, headers: allHeaders }))
+        ? plainFetch(new Request(input, init), addedInit)
+        : plainFetch(input, { ...init, ...addedInit }))
       endWithStatus(span, response.status)
       return response
     } catch (error) {

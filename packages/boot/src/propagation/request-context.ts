@@ -47,6 +47,8 @@ export interface IncomingRequest {
    * running.
    */
   readonly finish: () => Promise<void>
+  /** If this returns false, `finish` is not needed. */
+  readonly hasPendingWork: () => boolean
 }
 
 /**
@@ -90,7 +92,12 @@ export function joinCaller(
   const pendingWork = new PendingWork(context)
   const fail = (message: string): Error =>
     bootError('SETTEE_BOOT_NOT_AWAITED', `a request in the global transaction ${xid}: ${message}`)
-  return { context, span, finish: () => pendingWork.finish<void>(undefined, fail) }
+  return {
+    context,
+    span,
+    finish: () => pendingWork.finish<void>(undefined, fail),
+    hasPendingWork: () => !pendingWork.isEmpty,
+  }
 }
 
 /**

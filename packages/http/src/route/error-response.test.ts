@@ -20,7 +20,7 @@ test('a declared error is sent with its status and message, but not its details'
     headers: {},
     body: { error: { code: 'SOLD_OUT', message: 'no seats' } },
   }
-  assert.deepEqual(errorResponseOf(soldOut, 'trace'), expected)
+  assert.deepEqual(errorResponseOf(soldOut), expected)
   // ORMs wrap the error, or write the statement into its message.
   assert.deepEqual(errorResponseOf(new Error(secret, { cause: soldOut })), expected)
   assert.deepEqual(errorResponseOf(Object.assign(soldOut, { message: secret })), expected)

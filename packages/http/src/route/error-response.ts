@@ -6,18 +6,18 @@ import { causesOf, findSetteeError, isSetteeError, type SetteeError } from '@set
 
 /** The JSON body of a failed request. */
 export interface ErrorBody {
-  readonly error: {
-    readonly code: string
-    readonly message: string
-    /** Finds the log line and the trace. Present if the status is 500 or higher. */
-    readonly traceId?: string
-  }
+  readonly error: { readonly code: string; readonly message: string }
 }
 
 export interface ErrorResponse {
   readonly status: number
   readonly headers: Readonly<Record<string, string>>
   readonly body: ErrorBody
+}
+
+/** Whether a header describes a response's content, so that an error in its place must drop it. */
+export function describesContent(headerName: string): boolean {
+  return /^(?:content-(?!security)|(?:etag|last-modified|location|cache-control)$)/.test(headerName)
 }
 
 const retryHeaders = { 'retry-after': '1' } as const
@@ -39,13 +39,13 @@ const publicMessages = {
  *     a retryable error of Settee  503
  *     anything else                500
  */
-export function errorResponseOf(thrown: unknown, traceId?: string): ErrorResponse {
+export function errorResponseOf(thrown: unknown): ErrorResponse {
   const error = findSetteeError(thrown)
   const code = error?.code ?? 'SETTEE_HTTP_INTERNAL'
   const respond = (status: number, message: string, invitesRetry: boolean): ErrorResponse => ({
     status,
     headers: invitesRetry ? retryHeaders : {},
-    body: { error: { code, message, ...(status >= 500 && traceId !== undefined && { traceId }) } },
+    body: { error: { code, message } },
   })
   if (error !== undefined && isDeclared(error)) {
     return respond(error.status ?? (error.retryable ? 503 : 422), error.message, error.retryable)
@@ -82,14 +82,19 @@ function isAbortTimeout(error: unknown): boolean {
 /**
  * Whether the framework should answer `thrown` itself: a failed validation, an `HTTPException` of
  * Hono, an error of `http-errors`, or any other error that carries a 4xx status.
+ *
+ * @param chosenStatus the status that the handler had set before it failed.
  */
-export function isFrameworkError(thrown: unknown): boolean {
-  if (!(thrown instanceof Error) || isSetteeError(thrown)) return false
-  const fields = thrown as unknown as Readonly<Record<string, unknown>>
+export function isFrameworkError(thrown: unknown, chosenStatus = 200): boolean {
+  if (typeof thrown !== 'object' || thrown === null || isSetteeError(thrown)) return false
+  const fields = thrown as Readonly<Record<string, unknown>>
   if (typeof fields['getResponse'] === 'function') return true
+  if (chosenStatus >= 400 && chosenStatus < 500) return true
   const status = fields['statusCode'] ?? fields['status']
   // The status in the error of an HTTP client is that of another server's response.
   if (typeof status !== 'number' || fields['response'] !== undefined) return false
   if (status >= 400 && status < 500) return true
-  return typeof fields['expose'] === 'boolean' || (status > 500 && thrown.name === 'FastifyError')
+  return (
+    typeof fields['expose'] === 'boolean' || (status > 500 && fields['name'] === 'FastifyError')
+  )
 }

@@ -4,13 +4,15 @@
  *     begin ─► admit ─► the handler, in `context` ─► checkAwaited ─► response ─► end
  *                └────────────────┴──────── fail ─────────┴───────────▲
  */
-import { bootError, joinCaller } from '@settee/boot'
+import { bootError, joinCaller, type IncomingRequest } from '@settee/boot'
 import {
   callWithContext,
+  currentContext,
   findSetteeError,
   readSpan,
   readTrace,
   runWithContext,
+  servedRequest,
   Span,
   type RequestContext,
   type Tracer,
@@ -21,12 +23,15 @@ import type { RequestHead, Route, Routes } from './routes.ts'
 /** Receives the refusal, or nothing if the request may go on. */
 type OnAdmission = (refusal?: Error) => void
 
+/** The status of a request whose caller has left before the response began, as in nginx. */
+export const abortedStatus = 499
+
 /** The guard classifies a request by an error. These stand for responses that have only a status. */
 const clientFailure = bootError(
   'SETTEE_HTTP_BAD_REQUEST',
   'the caller made a mistake or has left',
   {
-    status: 400,
+    status: abortedStatus,
   },
 )
 const serverFailure = bootError('SETTEE_HTTP_INTERNAL', 'the response has a status of 500 or more')
@@ -39,7 +44,7 @@ export const admission = {
 }
 
 export class RouteRequest {
-  /** The context in which the application's code must run. `trustCaller` replaces it. */
+  /** The context in which the application's code must run. Read it again for each use. */
   context: RequestContext
   /** Set this when the caller disconnects before the response is complete. */
   isAborted = false
@@ -49,7 +54,8 @@ export class RouteRequest {
   #span: Span | undefined
   #route: Route | undefined
   /** Defined if the caller is trusted. */
-  #finish: (() => Promise<void>) | undefined
+  #caller: IncomingRequest | undefined
+  #admittedRoute: Route | undefined
   #onAdmission: OnAdmission | undefined
   #permit: PromiseWithResolvers<void> | undefined
   #error: unknown
@@ -66,7 +72,7 @@ export class RouteRequest {
         ? undefined
         : openPublicSpan(routes.ctx.tracer, this.#name, readSpan(headers))
     this.#span = span
-    this.context = span === undefined ? {} : { span }
+    this.context = span === undefined ? { [servedRequest]: this } : { [servedRequest]: this, span }
     if (trustsCaller === true) this.trustCaller()
   }
 
@@ -79,7 +85,7 @@ export class RouteRequest {
 
   /** Adds the caller's xid, baggage and idempotency key to `context`. */
   trustCaller(): void {
-    if (this.#finish !== undefined) return
+    if (this.#caller !== undefined) return
     const { headers } = this.#head
     const trace = readTrace(headers)
     const caller = trace.span
@@ -88,9 +94,19 @@ export class RouteRequest {
       this.#span !== undefined &&
       (caller === undefined || (caller.isSampled === this.#span.isSampled && caller.baggage === ''))
     if (!isComplete) this.#span = this.#routes.ctx.tracer.open('server', this.#name, caller)
-    const { context, finish } = joinCaller(headers, trace, this.#span)
-    this.context = context
-    this.#finish = finish
+    this.#caller = joinCaller(headers, trace, this.#span)
+    this.context = { ...this.context, ...this.#caller.context }
+  }
+
+  /**
+   * Call this where the framework passes control from one middleware to the next, and continue in
+   * the result. It keeps what a middleware has added, such as a business key. It restores the
+   * context if a middleware has lost it, or has called back in the context of another request.
+   */
+  restoreContext(): RequestContext {
+    const context = currentContext()
+    if (context[servedRequest] === this) this.context = context
+    return this.context
   }
 
   /**
@@ -101,7 +117,9 @@ export class RouteRequest {
    */
   admit(params: unknown, next: OnAdmission): void {
     const route = this.#route
-    if (route === undefined || this.#hasEnded) return callWithContext(this.context, next)
+    if (route === undefined || route === this.#admittedRoute || this.#hasEnded) {
+      return callWithContext(this.context, next)
+    }
     this.#release(undefined)
     this.#onAdmission = next
     if (this.#routes.isClosed) {
@@ -115,6 +133,7 @@ export class RouteRequest {
     const next = this.#onAdmission!
     const permit = (this.#permit = Promise.withResolvers())
     this.#onAdmission = undefined
+    this.#admittedRoute = this.#route
     this.#routes.onAdmitted()
     // The request may have ended while it waited in the queue of a rule.
     if (this.#hasEnded) this.#release(clientFailure)
@@ -142,10 +161,10 @@ export class RouteRequest {
 
   /**
    * Call this before a successful response is sent. Rejects with SETTEE_BOOT_NOT_AWAITED if work of
-   * the caller's global transaction is still running. Undefined outside such a transaction.
+   * the caller's global transaction is still running. Undefined if there is no such work.
    */
   checkAwaited(): Promise<void> | undefined {
-    return this.context.xid === undefined ? undefined : this.#finish!()
+    return this.#caller?.hasPendingWork() === true ? this.#caller.finish() : undefined
   }
 
   /** Records an error that somebody else answers, for the span and the guard. */
@@ -156,7 +175,7 @@ export class RouteRequest {
   /** Records an error, logs it if the server is at fault, and returns the response to send. */
   fail(thrown: unknown): ErrorResponse {
     this.#error = thrown
-    const response = errorResponseOf(thrown, this.context.span?.traceId)
+    const response = errorResponseOf(thrown)
     // The guard logs refusals itself, at most once a minute.
     if (response.status >= 500 && !isRefusal(findSetteeError(thrown))) {
       const fields = { route: this.#name, status: response.status }
@@ -174,7 +193,10 @@ export class RouteRequest {
     this.#hasEnded = true
     this.#endSpan(status)
     this.#release(this.#outcomeOf(status))
-    if (this.#finish === undefined && this.#head.headers['tx_xid'] !== undefined && status < 400) {
+    if (status >= 400) return
+    // The handler has sent its response in a way that the adapter could not hold back.
+    this.checkAwaited()?.catch(this.#routes.log.error)
+    if (this.#caller === undefined && this.#head.headers['tx_xid'] !== undefined) {
       this.#reportIgnoredXid()
     }
   }

@@ -1,0 +1,103 @@
+/**
+ * Ties a request to Node's request and response objects, for frameworks whose handlers may respond
+ * from a callback. The request ends when the response has closed and the handlers have ended.
+ */
+import type { ServerResponse } from 'node:http'
+import { callWithContext, type Timer } from '@settee/kit'
+import { abortedStatus, type RouteRequest } from '../route/route-request.ts'
+import type { Adapter } from './options.ts'
+import { onResponseClosed } from './response-close.ts'
+
+export class NodeExchange {
+  readonly request: RouteRequest
+  readonly #adapter: Adapter
+  readonly #response: ServerResponse
+  #isTrusted = false
+  #isClosed = false
+  #callCount = 0
+  #runningCount = 0
+  /** False if the last handler has returned a promise, which shows when that handler has ended. */
+  #mayRespondLater = true
+  #hasRespondedAfterAbort = false
+  #timer: Timer | undefined
+
+  constructor(adapter: Adapter, request: RouteRequest, response: ServerResponse) {
+    this.request = request
+    this.#adapter = adapter
+    this.#response = response
+    onResponseClosed(response, () => this.#onClosed())
+  }
+
+  /** Accepts the caller's context. Returns false if that has been done before. */
+  trustCaller(): boolean {
+    if (this.#isTrusted) return false
+    this.#isTrusted = true
+    const { request } = this
+    request.trustCaller()
+    if (request.context.xid === undefined && request.context.baggage === undefined) return true
+    // The events of the body would otherwise fire in the context of the connection, and a handler
+    // that waits for them would write outside the transaction.
+    const body: NodeJS.EventEmitter = this.#response.req
+    const emit = body.emit.bind(body)
+    body.emit = (...event) => callWithContext(request.context, () => emit(...event))
+    return true
+  }
+
+  /**
+   * Calls a handler, and keeps the request open until the promise that it returns has settled.
+   *
+   * @param reply a thenable that a handler may return without having ended.
+   */
+  callHandler(handle: () => unknown, reply?: unknown): unknown {
+    const callNumber = ++this.#callCount
+    this.#mayRespondLater = true
+    const result = handle() as Partial<PromiseLike<unknown>> | undefined
+    if (result === reply || typeof result?.then !== 'function') return result
+    // The `then` of a lazy query runs the query, so it must be called only once.
+    const promise = Promise.resolve(result)
+    this.#runningCount++
+    promise.then(
+      () => this.#onSettled(callNumber === this.#callCount),
+      // An error handler will respond.
+      () => this.#onSettled(false),
+    )
+    return promise
+  }
+
+  #onSettled(wasLast: boolean): void {
+    this.#runningCount--
+    if (wasLast) this.#mayRespondLater = false
+    this.#endIfDone()
+  }
+
+  #onClosed(): void {
+    this.#isClosed = true
+    const response = this.#response
+    if (!response.writableEnded) {
+      this.request.isAborted = true
+      const end = response.end.bind(response)
+      response.end = ((...args: Parameters<typeof end>) => {
+        this.#hasRespondedAfterAbort = true
+        this.#endIfDone()
+        return end(...args)
+      }) as typeof end
+    }
+    this.#endIfDone()
+  }
+
+  #endIfDone(): void {
+    if (!this.#isClosed || this.#runningCount > 0) return
+    const { request } = this
+    const { headersSent, statusCode } = this.#response
+    const hasResponded = !request.isAborted || headersSent || this.#hasRespondedAfterAbort
+    if (hasResponded || !this.#mayRespondLater) {
+      this.#timer?.cancel()
+      return request.end(hasResponded ? statusCode : abortedStatus)
+    }
+    const { routes, abortedHandlerTimeoutMs } = this.#adapter
+    this.#timer ??= routes.ctx.clock.after(abortedHandlerTimeoutMs, () => {
+      this.#timer = undefined
+      if (this.#runningCount === 0) request.end(abortedStatus)
+    })
+  }
+}

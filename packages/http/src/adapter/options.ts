@@ -1,0 +1,98 @@
+/** The options that the adapters of all frameworks have in common. */
+import { answerActuator, bootError, type AppContext } from '@settee/boot'
+import {
+  checkOptionNames,
+  durationRange,
+  numberOption,
+  type OptionNames,
+  type SetteeError,
+} from '@settee/kit'
+import { propagateFetch, type FetchOptions } from '../fetch.ts'
+import { routesOf, type Routes } from '../route/routes.ts'
+
+/** True, or a function that returns true for the requests whose caller is trusted. */
+export type TrustsCaller<Request> = boolean | ((request: Request) => boolean)
+
+export interface AdapterOptions<Request> {
+  /** The context of a running application: `(await app.start(…)).context`. */
+  readonly context: AppContext
+  /**
+   * Whether all routes accept the caller's xid, baggage and idempotency key. Default false, because
+   * a route may be public; single routes can opt in.
+   */
+  readonly trustsCaller?: TrustsCaller<Request>
+  /**
+   * Serves `/actuator/health` and `/actuator/readiness`, with only the status. `showsDetails` adds
+   * names, error messages and `/actuator/startup`, for every caller. Default false.
+   */
+  readonly actuator?: boolean | { readonly showsDetails?: boolean }
+  /** Makes the global `fetch` propagate the context until the application stops. Default: no. */
+  readonly fetch?: FetchOptions
+  /**
+   * How long a handler that returns no promise counts as running after its caller has disconnected,
+   * unless it ends the response earlier. In ms; default 10,000.
+   */
+  readonly abortedHandlerTimeoutMs?: number
+}
+
+export const adapterOptionNames: OptionNames<AdapterOptions<never>> = {
+  context: true,
+  trustsCaller: true,
+  actuator: true,
+  fetch: true,
+  abortedHandlerTimeoutMs: true,
+}
+
+/** What an adapter needs for each request. */
+export interface Adapter {
+  readonly routes: Routes
+  readonly abortedHandlerTimeoutMs: number
+  /** Undefined unless the request is for an actuator endpoint that is served. */
+  readonly answerActuator: (method: string, url: string) => ReturnType<typeof answerActuator>
+}
+
+export function badOption(message: string): SetteeError {
+  return bootError('SETTEE_BOOT_BAD_OPTION', message)
+}
+
+/** Checks the options, and installs the `fetch` that they ask for. */
+export function createAdapter(functionName: string, options: AdapterOptions<never>): Adapter {
+  const { context: ctx, trustsCaller = false, actuator = false, fetch } = options ?? {}
+  if (typeof ctx?.share !== 'function') {
+    throw badOption(
+      `${functionName} needs the context of a running application; pass { context: (await app.start({ env: process.env })).context }`,
+    )
+  }
+  checkOptionNames(functionName, options, adapterOptionNames, badOption)
+  if (typeof trustsCaller !== 'boolean' && typeof trustsCaller !== 'function') {
+    throw badOption(`trustsCaller of ${functionName} must be true, false or a function`)
+  }
+  const actuatorOptions = typeof actuator === 'object' ? actuator : {}
+  checkOptionNames('actuator', actuatorOptions, { showsDetails: true }, badOption)
+  const abortedHandlerTimeoutMs = numberOption(
+    'abortedHandlerTimeoutMs',
+    options.abortedHandlerTimeoutMs,
+    10_000,
+    durationRange,
+    badOption,
+  )
+  if (fetch !== undefined) propagateFetch(ctx, fetch)
+  return {
+    routes: routesOf(ctx),
+    abortedHandlerTimeoutMs,
+    answerActuator: (method, url) =>
+      actuator !== false && (method === 'GET' || method === 'HEAD')
+        ? answerActuator(ctx, url, actuatorOptions)
+        : undefined,
+  }
+}
+
+/** Only `true` counts, because the promise of an async function would trust every caller. */
+export function isTrusted<Request>(
+  trustsCaller: TrustsCaller<Request> | undefined,
+  request: Request,
+): boolean {
+  const verdict: unknown = typeof trustsCaller === 'function' ? trustsCaller(request) : trustsCaller
+  if (!(verdict instanceof Promise)) return verdict === true
+  throw badOption('trustsCaller must return true or false, not a promise')
+}

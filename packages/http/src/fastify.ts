@@ -1,0 +1,166 @@
+/** The plugin for Fastify 5. */
+import type { App, AppContext, RunningApp, StartOptions } from '@settee/boot'
+import { callWithContext, checkOptionNames } from '@settee/kit'
+import type { FastifyInstance, FastifyReply, FastifyRequest, RouteOptions } from 'fastify'
+import { NodeExchange } from './adapter/node-exchange.ts'
+import {
+  adapterOptionNames,
+  badOption,
+  createAdapter,
+  isTrusted,
+  type Adapter,
+  type AdapterOptions,
+  type TrustsCaller,
+} from './adapter/options.ts'
+import { errorResponseOf, isFrameworkError } from './route/error-response.ts'
+
+declare module 'fastify' {
+  interface FastifyInstance {
+    /** The context of the Settee application: `client(fastify.settee, contract)`. */
+    readonly settee: AppContext
+  }
+  interface FastifyContextConfig {
+    /** Whether the route accepts the caller's xid, baggage and idempotency key. */
+    readonly trustsCaller?: TrustsCaller<FastifyRequest>
+  }
+}
+
+/** Pass either `app` or `context`. */
+export interface SetteeFastifyOptions extends Partial<AdapterOptions<FastifyRequest>> {
+  /** An application that starts now, opens when Fastify is ready, and stops when Fastify closes. */
+  readonly app?: App
+  /** The options with which `app` starts. Default `{ env: process.env }`. */
+  readonly start?: Omit<StartOptions, 'opensLater'>
+}
+
+const optionNames = { ...adapterOptionNames, app: true, start: true }
+const exchangeKey = Symbol('settee.exchange')
+type ServedRequest = FastifyRequest & { [exchangeKey]?: NodeExchange | null }
+
+/**
+ * Gives each route a span, limits and responses for declared errors. Register it before the routes.
+ *
+ * ```ts
+ * await fastify.register(setteeFastify, { app: createApp({ name: 'shop' }) })
+ * ```
+ */
+export const setteeFastify: (
+  fastify: FastifyInstance,
+  options: SetteeFastifyOptions,
+) => Promise<void> = Object.assign(register, {
+  // Without this, the hooks would apply only to routes inside the plugin.
+  [Symbol.for('skip-override')]: true,
+  [Symbol.for('fastify.display-name')]: 'settee',
+  [Symbol.for('plugin-meta')]: { name: 'settee', fastify: '>=5' },
+})
+
+async function register(fastify: FastifyInstance, options: SetteeFastifyOptions): Promise<void> {
+  checkOptionNames('setteeFastify', options, optionNames, badOption)
+  const { app, start, context, ...otherOptions } = options
+  if ((app === undefined) === (context === undefined) || (start !== undefined && !app)) {
+    throw badOption(
+      'setteeFastify needs either "app" (and optionally "start"), to start an application, or "context", to use one that is running',
+    )
+  }
+  const running = await app?.start({ env: process.env, ...start, opensLater: true })
+  try {
+    const ctx = running?.context ?? context!
+    const adapter = createAdapter('setteeFastify', { ...otherOptions, context: ctx })
+    fastify.decorate('settee', { getter: () => ctx })
+    fastify.decorateRequest(exchangeKey, null)
+    fastify.addHook('onRoute', (route) => prepareRoute(adapter, route))
+    addRequestHooks(fastify, adapter, options.trustsCaller)
+    addErrorHandler(fastify)
+  } catch (error) {
+    await running?.stop()
+    throw error
+  }
+  if (running !== undefined) followLifecycle(fastify, running)
+}
+
+function followLifecycle(fastify: FastifyInstance, running: RunningApp): void {
+  fastify.addHook('onReady', () => running.open())
+  // Not awaited, because it waits for responses that a later `preClose` hook may have to end.
+  // `stop` waits for it and reports its failure.
+  fastify.addHook('preClose', async () => void running.close().catch(() => {}))
+  fastify.addHook('onClose', () => running.stop())
+}
+
+function prepareRoute({ routes }: Adapter, route: RouteOptions): void {
+  for (const method of [route.method].flat()) routes.declare(method, route.url)
+  const { handler } = route
+  route.handler = function (request: ServedRequest, reply) {
+    const exchange = request[exchangeKey]!
+    return callWithContext(exchange.request.restoreContext(), () =>
+      exchange.callHandler(() => handler.call(this, request, reply), reply),
+    )
+  }
+}
+
+function addRequestHooks(
+  fastify: FastifyInstance,
+  adapter: Adapter,
+  trustsAll: SetteeFastifyOptions['trustsCaller'],
+): void {
+  fastify.addHook('onRequest', (request: ServedRequest, reply, done) => {
+    const { method, url, headers } = request
+    const actuatorAnswer = adapter.answerActuator(method, url)
+    if (actuatorAnswer !== undefined) {
+      return void actuatorAnswer.then(({ status, body }) => void sendJson(reply, status, body))
+    }
+    const pattern = request.routeOptions.url
+    const served = adapter.routes.begin({ method, url, headers, pattern })
+    request[exchangeKey] = new NodeExchange(adapter, served, reply.raw)
+    callWithContext(served.context, done)
+  })
+  // Runs after the `onRequest` hooks, such as CORS and authentication, and before the body is read.
+  fastify.addHook('preParsing', (request: ServedRequest, reply, _payload, done) => {
+    const exchange = request[exchangeKey]!
+    const served = exchange.request
+    served.restoreContext()
+    if (isTrusted(request.routeOptions.config.trustsCaller ?? trustsAll, request)) {
+      exchange.trustCaller()
+    }
+    served.admit(request.params, (refusal) =>
+      refusal === undefined ? done() : sendError(request, reply, refusal),
+    )
+  })
+  // Parsers of multipart bodies lose the context.
+  fastify.addHook('preHandler', (request: ServedRequest, _reply, done) => {
+    callWithContext(request[exchangeKey]?.request.restoreContext() ?? {}, done)
+  })
+  fastify.addHook('onSend', (request: ServedRequest, reply, _payload, done) => {
+    const check = reply.statusCode < 400 ? request[exchangeKey]?.request.checkAwaited() : undefined
+    if (check === undefined) done()
+    else check.then(() => done(), done)
+  })
+  fastify.addHook('onError', (request: ServedRequest, _reply, error, done) => {
+    request[exchangeKey]?.request.recordError(error)
+    done()
+  })
+}
+
+/** Takes the place of Fastify's default handler, behind the handlers that are set later. */
+function addErrorHandler(fastify: FastifyInstance): void {
+  if (fastify.errorHandler.name !== 'defaultErrorHandler') return
+  fastify.setErrorHandler((error, request, reply) => {
+    // Fastify would send a thrown value that is not an Error as a success, but not a rejection.
+    if (isFrameworkError(error, reply.statusCode)) return Promise.reject(error)
+    return sendError(request, reply, error)
+  })
+  // Fastify would warn that the application's own handler overrides this one, although it keeps both.
+  const isSetKey = Object.getOwnPropertySymbols(fastify).find(
+    ({ description }) => description === 'fastify.errorHandlerAlreadySet',
+  )
+  if (isSetKey !== undefined) Reflect.set(fastify, isSetKey, false)
+}
+
+function sendError(request: ServedRequest, reply: FastifyReply, error: unknown): void {
+  const response = request[exchangeKey]?.request.fail(error) ?? errorResponseOf(error)
+  sendJson(reply.headers(response.headers), response.status, response.body)
+}
+
+/** Sends text, because the route's response schema would remove the fields that it does not name. */
+function sendJson(reply: FastifyReply, status: number, body: object): void {
+  void reply.code(status).type('application/json; charset=utf-8').send(JSON.stringify(body))
+}

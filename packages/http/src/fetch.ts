@@ -1,0 +1,96 @@
+/** Makes the global `fetch` propagate the request context to the application's own services. */
+import { bootError, createFetch, type AppContext } from '@settee/boot'
+import {
+  checkOptionNames,
+  currentContext,
+  skipsPropagation,
+  trackWork,
+  type SetteeError,
+} from '@settee/kit'
+import { followRedirects } from './fetch/redirects.ts'
+import { parseOrigins } from './fetch/trusted-origins.ts'
+
+export interface FetchOptions {
+  /**
+   * The origins that get the trace, xid and baggage, such as `http://stock:8080`. A host may begin
+   * with `*.`, and a port may be `*`. Any other origin gets none of them.
+   */
+  readonly trustedOrigins: readonly string[]
+}
+
+/** Further origins that are called inside a transaction are not logged. */
+const maxReportedOrigins = 100
+
+/** The `fetch` that each wrapper has replaced, for wrappers whose application has stopped. */
+const replacedByStopped = new WeakMap<typeof fetch, typeof fetch>()
+
+/**
+ * Replaces the global `fetch` until the application stops. A request that is made inside a trace
+ * gets a span. If several applications of one process call this, the last call applies.
+ *
+ * ```ts
+ * propagateFetch(ctx, { trustedOrigins: ['http://*.shop.svc.cluster.local:*'] })
+ * ```
+ */
+export function propagateFetch(ctx: AppContext, options: FetchOptions): void {
+  if (!Array.isArray(options?.trustedOrigins)) {
+    throw badOption(
+      "fetch needs the origins of your own services, such as { trustedOrigins: ['http://stock:8080'] }",
+    )
+  }
+  checkOptionNames('fetch', options, { trustedOrigins: true }, badOption)
+  const send = createSend(ctx, parseOrigins(options.trustedOrigins, badOption))
+  const { fetch: plainFetch } = globalThis
+  const wrapper: typeof fetch = (input, init) => {
+    const { span, xid, baggage } = currentContext()
+    const isUnchanged =
+      (span ?? xid ?? baggage) === undefined ||
+      (init && skipsPropagation in init) ||
+      replacedByStopped.has(wrapper)
+    return isUnchanged ? plainFetch(input, init) : send(input, init)
+  }
+  const stop = async (): Promise<void> => {
+    // Other code may have wrapped `fetch` again. This wrapper then stays, and does nothing.
+    replacedByStopped.set(wrapper, plainFetch)
+    while (replacedByStopped.has(globalThis.fetch)) {
+      globalThis.fetch = replacedByStopped.get(globalThis.fetch)!
+    }
+  }
+  ctx.share(Symbol('fetch'), () => ({ name: 'fetch', value: wrapper, instance: { stop } }))
+  globalThis.fetch = wrapper
+}
+
+function createSend(ctx: AppContext, isTrusted: (url: URL) => boolean): typeof fetch {
+  const trustedFetch = createFetch(ctx)
+  const publicFetch = createFetch(ctx, { isPublic: true })
+  const reportedOrigins = new Set<string>()
+  const reportMissingXid = ({ origin }: URL): void => {
+    if (origin === 'null' || reportedOrigins.has(origin)) return
+    if (reportedOrigins.size === maxReportedOrigins) return
+    reportedOrigins.add(origin)
+    const message = `a request to "${origin}" inside a global transaction was sent without the xid, so a rollback will not undo it; if this is your own service, add it to trustedOrigins`
+    ctx.log.component('http').warn(message)
+  }
+  const sendOnce: typeof fetch = (input, init) => {
+    const url = urlOf(input)!
+    if (isTrusted(url)) return trustedFetch(input, init)
+    if (currentContext().xid !== undefined) reportMissingXid(url)
+    return publicFetch(input, init)
+  }
+  return (input, init) => {
+    const url = urlOf(input)
+    // This rejects as `fetch` does for an invalid URL.
+    if (url === null) return publicFetch(input, init)
+    if (!isTrusted(url)) return sendOnce(input, init)
+    // `fetch` itself would send the headers on to whatever origin a redirect names.
+    return trackWork('a request of fetch', followRedirects(sendOnce, input, init))
+  }
+}
+
+function urlOf(input: string | URL | Request): URL | null {
+  return URL.parse(input instanceof Request ? input.url : String(input))
+}
+
+function badOption(message: string): SetteeError {
+  return bootError('SETTEE_BOOT_BAD_OPTION', message)
+}

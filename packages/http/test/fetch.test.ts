@@ -1,0 +1,155 @@
+/** The global `fetch` with a context, against servers that report what they receive. */
+import assert from 'node:assert/strict'
+import { createServer } from 'node:http'
+import { text } from 'node:stream/consumers'
+import { test, type TestContext } from 'node:test'
+import { runWithContext, Span } from '@settee/kit'
+import { createFetch, transactions } from 'settee'
+import { propagateFetch } from '../src/fetch.ts'
+import { parseOrigins } from '../src/fetch/trusted-origins.ts'
+import { listenUntilEnd, startApp } from './support/applications.ts'
+
+const plainFetch = fetch
+
+interface Echo {
+  readonly method: string
+  readonly body: string
+  readonly headers: Record<string, string>
+}
+
+/** `/307?to=URL` redirects, `/loop` redirects to itself, and any other path echoes the request. */
+function startServer(t: TestContext): Promise<string> {
+  const server = createServer(async (request, response) => {
+    const { method, headers, url } = request
+    const body = await text(request)
+    const { pathname, searchParams } = new URL(url!, 'http://echo')
+    const location = pathname === '/loop' ? '/loop' : searchParams.get('to')
+    if (location !== null) response.writeHead(Number(pathname.slice(1)) || 302, { location })
+    response.end(JSON.stringify({ method, body, headers }))
+  })
+  return listenUntilEnd(t, server)
+}
+
+async function startAll(t: TestContext) {
+  const [own, bank, shop] = await Promise.all([startServer(t), startServer(t), startApp(t)])
+  propagateFetch(shop.running.context, { trustedOrigins: [own] })
+  return { own, bank, shop }
+}
+
+function inPurchase<Result>(work: () => Result): Result {
+  const span = new Span('abc123', '0', { baggage: 'user=ada&' }, 'server')
+  return runWithContext({ span, xid: 'x:1:2', baggage: { 'business-key': 'order-42' } }, work)
+}
+
+const echoOf = async (response: Promise<Response>) => (await (await response).json()) as Echo
+const anyContext = /abc123|x:1:2|order-42|ada/
+
+test('only a trusted origin gets the context, and any other is logged once', async (t) => {
+  const { own, bank, shop } = await startAll(t)
+  const { headers } = await inPurchase(() => echoOf(fetch(own)))
+  assert.deepEqual([headers['tx_xid'], headers['baggage']], ['x:1:2', 'business-key=order-42'])
+  assert.match(headers['traceparent']!, /abc123/)
+  for (const input of [bank, new Request(bank)]) {
+    assert.doesNotMatch(JSON.stringify(await inPurchase(() => echoOf(fetch(input)))), anyContext)
+  }
+  assert.equal(shop.spans().length, 3)
+  assert.deepEqual(
+    shop.logs.map(({ message }) => message.includes(`"${bank}"`)),
+    [true],
+  )
+})
+
+test('a redirect carries the context only as far as it is trusted', async (t) => {
+  const { own, bank } = await startAll(t)
+  const toBank = await inPurchase(() => echoOf(fetch(`${own}/302?to=${bank}`)))
+  assert.doesNotMatch(JSON.stringify(toBank), anyContext)
+  const toOwn = await inPurchase(() => echoOf(fetch(`${own}/302?to=/echo`)))
+  assert.equal(toOwn.headers['tx_xid'], 'x:1:2')
+})
+
+test('redirects have the same outcome as with the plain fetch', async (t) => {
+  const { own, bank } = await startAll(t)
+  const outcomeOf = async (pending: Promise<Response>) => {
+    const response = await pending
+    const { method, body, headers } = (await response.json()) as Echo
+    const { status, url, redirected } = response
+    return [
+      status,
+      url,
+      redirected,
+      method,
+      body,
+      headers['authorization'],
+      headers['content-type'],
+    ]
+  }
+  for (const status of [301, 302, 303, 307, 308]) {
+    for (const [method, to] of [
+      ['POST', bank],
+      ['PUT', '/echo'],
+    ] as const) {
+      const url = `${own}/${status}?to=${to}`
+      const init = { method, body: 'seat', headers: { authorization: 'secret' } }
+      const expected = await outcomeOf(plainFetch(url, init))
+      assert.deepEqual(await outcomeOf(inPurchase(() => fetch(url, init))), expected)
+      assert.deepEqual(await outcomeOf(inPurchase(() => fetch(new Request(url, init)))), expected)
+    }
+  }
+  await inPurchase(async () => {
+    assert.equal((await fetch(`${own}/loop`, { redirect: 'manual' })).status, 302)
+    const streamed = { method: 'POST', body: new Blob(['x']).stream(), duplex: 'half' } as const
+    await assert.rejects(fetch(`${own}/307?to=/echo`, streamed), TypeError)
+    for (const url of [`${own}/loop`, `${own}/302?to=data:,x`, 'no url']) {
+      await assert.rejects(fetch(url), TypeError)
+    }
+  })
+})
+
+test("Settee's own requests and those of createFetch are left alone", async (t) => {
+  const { bank, shop } = await startAll(t)
+  const ctx = shop.running.context
+  await inPurchase(async () => {
+    await (await ctx.admission.fetch(bank, {})).text()
+    assert.equal((await echoOf(createFetch(ctx)(bank))).headers['tx_xid'], 'x:1:2')
+  })
+  assert.deepEqual([shop.spans().length, shop.logs], [1, []])
+})
+
+test('a request to a trusted origin must be awaited in a transaction', async (t) => {
+  const shop = await startApp(t)
+  const silent = await listenUntilEnd(t, createServer())
+  propagateFetch(shop.running.context, { trustedOrigins: [silent] })
+  const hasty = async () => void fetch(silent).catch(() => {})
+  await assert.rejects(transactions(shop.running.context).run({ name: 'hasty' }, hasty), {
+    code: 'SETTEE_TX_NOT_AWAITED',
+  })
+})
+
+test('the plain fetch returns when the applications have stopped, in any order', async (t) => {
+  const [first, second] = [await startAll(t), await startAll(t)]
+  await first.shop.running.stop()
+  assert.equal((await inPurchase(() => echoOf(fetch(second.own)))).headers['tx_xid'], 'x:1:2')
+  await second.shop.running.stop()
+  assert.equal(fetch, plainFetch)
+})
+
+test('an origin matches by scheme, whole labels and port', () => {
+  const origins = ['http://Stock:8080', 'https://*.shop.internal', 'http://[::1]:*', 'http://a:80/']
+  const isTrusted = parseOrigins(origins, (message) => new Error(message))
+  const trusted = ['http://stock:8080/x', 'https://a.b.shop.internal', 'http://[::1]:5', 'http://a']
+  const others = [
+    'https://stock:8080',
+    'http://stock',
+    'http://stock:8080@bank.example',
+    'https://evilshop.internal',
+    'https://a.shop.internal.example',
+    'https://a.shop.internal:444',
+  ]
+  assert.deepEqual(
+    [...trusted, ...others].filter((url) => isTrusted(new URL(url))),
+    trusted,
+  )
+  for (const origin of ['stock:8080', '*', 'http://*', 'http://stock/api', 'http://a*.b', '']) {
+    assert.throws(() => parseOrigins([origin], (message) => new Error(message)), /not an origin/)
+  }
+})
