@@ -33,7 +33,8 @@ async function dispatch(argv: readonly string[]): Promise<void> {
   const [first = '--help', ...rest] = argv
   if (versionFlags.has(first)) return dispatch(['version', ...rest])
   if (first === 'help' || helpFlags.has(first)) {
-    if (wordsOf(rest).length > 0) return dispatch([...wordsOf(rest), '--help'])
+    const flags = rest.includes('--all') ? ['--help', '--all'] : ['--help']
+    if (wordsOf(rest).length > 0) return dispatch([...wordsOf(rest), ...flags])
     return print(first === 'help' ? await fullHelp() : await shortHelp())
   }
   // Arguments after `--` belong to another program.
@@ -41,16 +42,23 @@ async function dispatch(argv: readonly string[]): Promise<void> {
   const wantsHelp = setteeArguments.some((argument) => helpFlags.has(argument))
   const match = await findCommand(argv)
   if (match === undefined) {
-    if (wantsHelp) return print(await helpFor(wordsOf(argv)[0]))
+    if (wantsHelp && (await namesNoCommand(argv))) return print(await helpFor(wordsOf(argv)[0]))
     throw await explainUnknown(argv)
   }
   const { command, args } = match
-  if (wantsHelp && !command.printsOwnHelp) return print(await describeCommand(command))
+  if (wantsHelp && !command.printsOwnHelp)
+    return print(await describeCommand(command, setteeArguments.includes('--all')))
   // Warn only on a terminal, so that the output that scripts receive does not change.
   if (command.replacedBy !== undefined && process.stderr.isTTY) {
     printError(`"${command.words}" is deprecated; use settee ${command.replacedBy}`)
   }
   await command.main(args)
+}
+
+/** Whether the arguments are only flags, or a noun and flags, and so hold no misspelt command. */
+async function namesNoCommand([first = '', second = '-']: readonly string[]): Promise<boolean> {
+  if (first.startsWith('-')) return true
+  return second.startsWith('-') && verbsOf(await loadAllCommands(), first).length > 0
 }
 
 async function explainUnknown(argv: readonly string[]): Promise<Error> {

@@ -13,7 +13,8 @@ for (const command of process.argv.slice(3)) {
     text += String(chunk)
     return true
   }
-  await runCli([...command.split(' '), '--help'])
+  // Without --all, `dev` lists only its main options. Earlier releases ignore the flag.
+  await runCli([...command.split(' '), '--help', ...(command === 'dev' ? ['--all'] : [])])
   texts.push(text)
 }
 write(JSON.stringify(texts))

@@ -6,6 +6,10 @@ export const cliErrors = {
     retryable: false,
     summary: 'The command or its arguments are not valid.',
   },
+  SETTEE_CLI_BAD_OPTION: {
+    retryable: false,
+    summary: 'A key or value under "settee" in package.json is not valid.',
+  },
   SETTEE_CLI_UNREACHABLE: { retryable: true, summary: 'No control plane could be reached.' },
   SETTEE_CLI_UNANSWERED: {
     retryable: false,

@@ -5,6 +5,8 @@ import * as v from 'valibot'
 import { parseLevels } from './levels.ts'
 import { createLogs } from './logs.ts'
 
+export { formatForTerminal } from './terminal-line.ts'
+
 const LevelText = v.pipe(
   v.string(),
   v.rawCheck(({ dataset, addIssue }) => {

@@ -18,8 +18,15 @@ const hiddenFields = new Set(['time', 'level', 'service', 'component', 'message'
  * Converts a JSON log line to this form:
  *
  *     10:42:07 warn  tx        a branch in orders could not be rolled back: timeout  xid=…
+ *
+ * @param stream where the text will be written. Only a terminal gets colours.
  */
-export function formatForTerminal(json: string): string {
+export function formatForTerminal(
+  json: string,
+  stream: NodeJS.WritableStream = process.stderr,
+): string {
+  const colorize = (style: Parameters<typeof styleText>[0], text: string): string =>
+    text === '' ? '' : styleText(style, text, { stream })
   const line = JSON.parse(json) as Line
   const { time, level, component, message } = line
   const colour = colours[level as keyof typeof colours] ?? 'red'
@@ -35,7 +42,8 @@ export function formatForTerminal(json: string): string {
         !hiddenFields.has(name) && !(name === 'error' && typeof value === 'object'),
     )
     .map(([name, value]) => `  ${escapeAndIndent(name)}=${escapeAndIndent(textOf(value))}`)
-  return `${head}${colorize('dim', fields.join(''))}\n${describeCauses(line['error'])}`
+  const causes = describeCauses(line['error']).replaceAll(/.+/g, (text) => colorize('dim', text))
+  return `${head}${colorize('dim', fields.join(''))}\n${causes}`
 }
 
 /** Lists the chain of causes, with the stack of each unexpected error. */
@@ -52,7 +60,7 @@ function describeCauses(error: unknown): string {
     }
     currentError = cause
   }
-  return text === '' ? '' : colorize('dim', text)
+  return text
 }
 
 function textOf(value: unknown): string {
@@ -62,8 +70,4 @@ function textOf(value: unknown): string {
 /** Untrusted text must not inject terminal escapes or look like a separate log line. */
 function escapeAndIndent(text: string): string {
   return printable(text).replaceAll('\n', '\n      ')
-}
-
-function colorize(style: Parameters<typeof styleText>[0], text: string): string {
-  return text === '' ? '' : styleText(style, text, { stream: process.stderr })
 }

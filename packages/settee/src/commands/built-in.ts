@@ -3,20 +3,40 @@ import { print, printJson, type ModuleCli, type UnparsedCommand } from '@settee/
 import { configJsonSchema } from '@settee/kit'
 import { createControlPlane, version } from '@settee/server'
 import { toRunnable, type RunnableCommand } from '../cli/runnable-command.ts'
-import { runControlPlane } from './control-plane.ts'
+import { serviceOptions } from '../dev/flags.ts'
+import { runDev, runServer } from './control-plane.ts'
 import { loadDemoOptions, runDemo } from './demo.ts'
 
-function controlPlaneCommand(mode: 'dev' | 'server', summary: string): UnparsedCommand {
-  return {
-    words: mode,
-    summary,
-    group: 'Run',
-    details: `Each option is also an environment variable (--http.port is SETTEE_HTTP_PORT)
+const server: UnparsedCommand = {
+  words: 'server',
+  summary: 'Run the control plane in production; requires --data DIR.',
+  group: 'Run',
+  details: `Each option is also an environment variable (--http.port is SETTEE_HTTP_PORT)
 and a key in a JSON or YAML file (--config FILE).`,
-    loadOptions: async () => createControlPlane().settings,
-    main: (argv) => runControlPlane(mode, argv),
-  }
+  loadOptions: async () => createControlPlane().settings,
+  main: runServer,
 }
+
+const dev: UnparsedCommand = {
+  words: 'dev',
+  summary: 'Run the control plane and your services for development; state is kept in .settee.',
+  group: 'Run',
+  details: `If package.json lists services, they start too, restart when their files
+change, and log here:
+
+  "settee": { "services": { "orders": "src/orders.ts" } }
+
+--only NAMES starts some of them, and --no-services none. Each other option is
+also an environment variable (--http.port is SETTEE_HTTP_PORT) and a key in a
+JSON or YAML file (--config FILE).`,
+  loadOptions: async () => ({ ...serviceOptions, ...createControlPlane().settings }),
+  main: runDev,
+}
+
+const mainDevOptions = [
+  ...Object.keys(serviceOptions),
+  ...'data host token http.port tx.port registry.port observe.port log.level'.split(' '),
+]
 
 const demo: UnparsedCommand = {
   words: 'demo',
@@ -63,15 +83,10 @@ const showVersion: UnparsedCommand = {
 export function createBuiltInCommands(
   loadClis: () => Promise<readonly ModuleCli[]>,
 ): readonly RunnableCommand[] {
-  const simpleCommands = [
-    controlPlaneCommand('dev', 'Run the control plane for development; state is kept in .settee.'),
-    controlPlaneCommand('server', 'Run the control plane in production; requires --data DIR.'),
-    init,
-    schema,
-    showVersion,
-  ]
+  const simpleCommands = [server, init, schema, showVersion]
   return [
     { ...toRunnable(demo), printsOwnHelp: true },
+    { ...toRunnable(dev), mainOptions: mainDevOptions },
     ...simpleCommands.map((command) => toRunnable(command)),
     createApply(loadClis),
   ]

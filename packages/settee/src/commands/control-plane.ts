@@ -3,23 +3,16 @@
  *
  * Both run the same code. `dev` keeps its state in `.settee` below the working directory. `server`
  * requires `--data`, so that production state never ends up in memory or in an accidental folder.
+ * `dev` also runs the services that package.json lists; the code for that is loaded only then.
  */
-import {
-  defineModule,
-  runUntilStopped,
-  type App,
-  type Cluster,
-  type RunningApp,
-} from '@settee/boot'
+import { readFileSync } from 'node:fs'
+import { defineModule, runUntilStopped, type Cluster, type RunningApp } from '@settee/boot'
 import { formatTable, print, usageError } from '@settee/boot/cli'
 import { createControlPlane, version } from '@settee/server'
+import { readDevFlags } from '../dev/flags.ts'
 
 const devDataDir = '.settee'
-
-const controlPlanes: Readonly<Record<'dev' | 'server', () => App>> = {
-  dev: () => createControlPlane({ dataDir: devDataDir }),
-  server: () => createControlPlane().use(durable),
-}
+const manifestPath = 'package.json'
 
 /** Refuses to run with state in memory. */
 const durable = defineModule({
@@ -31,11 +24,34 @@ const durable = defineModule({
   },
 })
 
-export async function runControlPlane(
-  mode: 'dev' | 'server',
-  argv: readonly string[],
-): Promise<void> {
-  await runUntilStopped(controlPlanes[mode](), argv, announce)
+export async function runServer(argv: readonly string[]): Promise<void> {
+  await runUntilStopped(createControlPlane().use(durable), argv, announce)
+}
+
+export async function runDev(argv: readonly string[]): Promise<void> {
+  const { startsServices, only, controlPlaneArgv } = readDevFlags(argv)
+  const project =
+    only.length > 0 || (startsServices && mayListServices())
+      ? (await import('../dev/project.ts')).openProject(manifestPath, only)
+      : undefined
+  const app = createControlPlane({ dataDir: devDataDir })
+  await runUntilStopped(app, controlPlaneArgv, (running) => {
+    announce(running)
+    if (project === undefined) return
+    const stopServices = project.start(running)
+    // Services need the control plane to withdraw and to finish their transactions.
+    const stopControlPlane = running.stop.bind(running)
+    running.stop = () => stopServices().then(stopControlPlane)
+  })
+}
+
+/** True for a manifest that cannot be read or parsed, so that the full reader reports the cause. */
+function mayListServices(): boolean {
+  try {
+    return 'settee' in (JSON.parse(readFileSync(manifestPath, 'utf8')) as object)
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code !== 'ENOENT'
+  }
 }
 
 function announce({ listeners, dataDir, context: ctx }: RunningApp): void {
