@@ -4,6 +4,9 @@
  * second, and with ten more services the control plane takes less than 400 ms of CPU time and 100
  * MB. The trace thread is added at the first trace or trace query, and the router and Node's
  * `Request` at the first request. There is no peer.
+ *
+ * The case `start` measures that. The case `restart` is the time from writing a file of a small service until `settee dev` has
+ * stopped that service and the new process is ready.
  */
 import { execFileSync, fork } from 'node:child_process'
 import { once } from 'node:events'
@@ -11,6 +14,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import {
+  casesOf,
   createReport,
   fromAsync,
   measure,
@@ -20,6 +24,7 @@ import {
   type Row,
 } from '@settee/bench'
 import type { Usage } from './dev/large-process.ts'
+import { startProject } from './dev/project.ts'
 
 const settee = fileURLToPath(import.meta.resolve('settee/bin'))
 const large = fileURLToPath(new URL('dev/large-process.ts', import.meta.url))
@@ -47,11 +52,17 @@ export async function run(options: BenchOptions): Promise<Row[]> {
     'and the first request': async () => void usages.push(await start<Usage>(large, 'asked')),
     'or the first trace': async () => void usages.push(await start<Usage>(large, 'traces')),
   }
-  for (const [name, call] of Object.entries(cases)) {
+  const wanted = casesOf(options, ['start', 'restart'])
+  for (const [name, call] of wanted.includes('start') ? Object.entries(cases) : []) {
     const { p50Ms, p99Ms } = await measure({ inFlight: 1, start: fromAsync(call) }, options)
     const figures = { p50Ms: p50Ms!, p99Ms: p99Ms!, ...medianOf(usages.splice(0)) }
     report.add({ case: name, system: 'settee', version, ours: true, figures })
   }
+  if (!wanted.includes('restart')) return report.rows()
+  await using project = await startProject(settee, flags, env)
+  const { p50Ms, p99Ms } = await measure({ inFlight: 1, start: fromAsync(project.save) }, options)
+  const figures = { p50Ms: p50Ms!, p99Ms: p99Ms! }
+  report.add({ case: 'save to ready', system: 'settee', version, ours: true, figures })
   return report.rows()
 }
 
