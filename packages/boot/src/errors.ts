@@ -84,6 +84,10 @@ export const bootErrors = {
     summary:
       'A change was forwarded to the leader, which did not answer; it may have taken effect.',
   },
+  SETTEE_HTTP_TIMEOUT: {
+    retryable: false,
+    summary: 'A request to a public API was not handled in time; it may have taken effect.',
+  },
   SETTEE_HTTP_INTERNAL: {
     retryable: false,
     summary: 'The server failed unexpectedly; its log has the cause.',

@@ -70,7 +70,12 @@ export {
 } from './module.ts'
 export { findCopyFolder, isOwnFile, type CopyFolder } from './local-cache.ts'
 export { leaderMeter } from './metrics.ts'
-export { describeApi } from './open-api.ts'
+export {
+  describeApi,
+  describeErrorResponse,
+  describeParameters,
+  toOpenApiPath,
+} from './open-api.ts'
 export {
   contextHeaders,
   joinCaller,

@@ -2,7 +2,7 @@
  * Derives JSON Schemas from Standard Schemas, for OpenAPI and for converting strings to typed
  * values.
  */
-import type { StandardSchema } from '@settee/kit'
+import { parseExactJson, type StandardSchema } from '@settee/kit'
 import { toJsonSchema } from '@valibot/to-json-schema'
 import type { GenericSchema } from 'valibot'
 
@@ -15,8 +15,11 @@ export interface JsonSchema {
   readonly properties?: Readonly<Record<string, JsonSchema>>
   readonly additionalProperties?: JsonSchema | boolean
   readonly items?: JsonSchema
+  readonly prefixItems?: readonly JsonSchema[]
   readonly required?: readonly string[]
   readonly anyOf?: readonly JsonSchema[]
+  readonly oneOf?: readonly JsonSchema[]
+  readonly allOf?: readonly JsonSchema[]
   readonly enum?: readonly unknown[]
   readonly description?: string
   readonly default?: unknown
@@ -24,37 +27,51 @@ export interface JsonSchema {
 
 /** The property through which a schema library provides JSON Schema (Standard JSON Schema). */
 interface JsonSchemaProvider {
-  readonly jsonSchema?: { input(options: { target: string }): JsonSchema }
+  readonly jsonSchema?: { input(options: { target: string; libraryOptions: object }): JsonSchema }
 }
 
 const cache = new WeakMap<object, JsonSchema>()
 
-/** @returns `{}`, which allows any value, if the schema cannot be converted. */
-export function jsonSchemaOf(schema: StandardSchema<unknown> | undefined): JsonSchema {
+/**
+ * @param libraryOptions options for the converter of the schema's library.
+ * @returns `{}`, which allows any value, if the schema cannot be converted.
+ */
+export function jsonSchemaOf(
+  schema: StandardSchema<unknown> | undefined,
+  libraryOptions?: object,
+): JsonSchema {
   if (schema === undefined) return {}
+  if (libraryOptions !== undefined) return convertSchema(schema, libraryOptions)
   const cachedSchema = cache.get(schema)
   if (cachedSchema !== undefined) return cachedSchema
-  const jsonSchema = convertSchema(schema)
+  const jsonSchema = convertSchema(schema, {})
   cache.set(schema, jsonSchema)
   return jsonSchema
 }
 
-function convertSchema(schema: StandardSchema<unknown>): JsonSchema {
+function convertSchema(schema: StandardSchema<unknown>, libraryOptions: object): JsonSchema {
   const standard = schema['~standard']
   if (standard.vendor === 'valibot') {
     const { $schema: _dialect, ...jsonSchema } = toJsonSchema(schema as unknown as GenericSchema, {
       typeMode: 'input',
       errorMode: 'ignore',
       target: 'draft-2020-12',
+      ...libraryOptions,
     })
     return jsonSchema as JsonSchema
   }
-  return (standard as JsonSchemaProvider).jsonSchema?.input({ target: 'draft-2020-12' }) ?? {}
+  return (
+    (standard as JsonSchemaProvider).jsonSchema?.input({
+      target: 'draft-2020-12',
+      libraryOptions,
+    }) ?? {}
+  )
 }
 
 /**
  * Converts the strings of a query or of flags to the types that the schema expects, such as
- * `limit=50` to a number. A string that does not convert is kept, so that validation refuses it.
+ * `limit=50` to a number. A string that does not convert, or whose number would be rounded, is
+ * kept, so that validation refuses it.
  */
 export function readTexts(
   schema: JsonSchema,
@@ -70,7 +87,18 @@ export function readTexts(
 function readText(schema: JsonSchema | undefined, text: string): unknown {
   const types = [schema, ...(schema?.anyOf ?? [])].flatMap((one) => one?.type ?? [])
   const isNumber = types.includes('number') || types.includes('integer')
-  if (isNumber && /^-?\d+(\.\d+)?$/.test(text)) return Number(text)
+  if (isNumber && /^-?\d+(\.\d+)?$/.test(text) && isExact(text)) return Number(text)
   if (types.includes('boolean') && (text === 'true' || text === 'false')) return text === 'true'
   return text
+}
+
+function isExact(decimal: string): boolean {
+  // A JavaScript number holds any 15 digits.
+  if (decimal.length <= 15) return true
+  try {
+    parseExactJson(decimal.replace(/^(-?)0+(?=\d)/, '$1'), 'the number')
+    return true
+  } catch {
+    return false
+  }
 }

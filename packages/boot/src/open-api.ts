@@ -18,7 +18,7 @@ export function describeApi(modules: readonly Module[], version: string): object
     ] of Object.entries(api?.methods ?? {})) {
       if (http === undefined) continue
       const [verb, path] = http.split(' ') as [string, string]
-      const address = `/api/v1/${name}${path.replaceAll(/:(\w+)/g, '{$1}')}`
+      const address = `/api/v1/${name}${toOpenApiPath(path)}`
       paths[address] ??= {}
       paths[address][verb.toLowerCase()] = {
         operationId: `${name}.${methodName}`,
@@ -42,47 +42,61 @@ export function describeApi(modules: readonly Module[], version: string): object
     paths,
     components: {
       securitySchemes: { token: { type: 'http', scheme: 'bearer' } },
-      responses: { error: errorResponse },
+      responses: { error: describeErrorResponse() },
     },
     // The token is optional, because a process without a token listens only on loopback.
     security: [{ token: [] }, {}],
   }
 }
 
-const errorResponse = {
-  description: 'What went wrong, and what to do.',
-  content: {
-    'application/json': {
-      schema: {
-        type: 'object',
-        required: ['error'],
-        properties: {
-          error: {
-            type: 'object',
-            required: ['code', 'message'],
-            properties: { code: { type: 'string' }, message: { type: 'string' } },
-          },
-        },
-      },
-    },
-  },
+/** Converts `/orders/:id` to `/orders/{id}`. */
+export function toOpenApiPath(path: string): string {
+  return path.replaceAll(/:(\w+)/g, '{$1}')
 }
 
-function describeRequest(verb: string, path: string, schema: JsonSchema): object {
-  const { properties = {}, required = [] } = schema
+/** Describes the response of a failed request, whose error may have `optionalFields`. */
+export function describeErrorResponse(optionalFields: object = {}): object {
+  const error = {
+    type: 'object',
+    required: ['code', 'message'],
+    properties: { code: { type: 'string' }, message: { type: 'string' }, ...optionalFields },
+  }
+  return {
+    description: 'What went wrong, and what to do.',
+    content: {
+      'application/json': {
+        schema: { type: 'object', required: ['error'], properties: { error } },
+      },
+    },
+  }
+}
+
+/** Describes the fields in the path of a route and, if `hasQuery`, all others as its query. */
+export function describeParameters(
+  path: string,
+  { properties = {}, required = [] }: JsonSchema,
+  hasQuery: boolean,
+): readonly { readonly name: string }[] {
   const pathFields = [...path.matchAll(/:(\w+)/g)].map(([, field]) => field!)
-  const otherFields = Object.keys(properties).filter((field) => !pathFields.includes(field))
+  const queryFields = Object.keys(properties).filter(
+    (field) => hasQuery && !pathFields.includes(field),
+  )
   const parameter = (location: 'path' | 'query') => (field: string) => ({
     name: field,
     in: location,
     required: location === 'path' || required.includes(field),
     schema: properties[field] ?? { type: 'string' },
   })
-  if (verb === 'GET') {
-    return {
-      parameters: [...pathFields.map(parameter('path')), ...otherFields.map(parameter('query'))],
-    }
-  }
+  return [...pathFields.map(parameter('path')), ...queryFields.map(parameter('query'))]
+}
+
+function describeRequest(verb: string, path: string, schema: JsonSchema): object {
+  const { properties = {}, required = [] } = schema
+  const parameters = describeParameters(path, schema, verb === 'GET')
+  if (verb === 'GET') return { parameters }
+  const otherFields = Object.keys(properties).filter((field) =>
+    parameters.every(({ name }) => name !== field),
+  )
   const fields = Object.fromEntries(otherFields.map((field) => [field, properties[field]]))
   const body = {
     type: 'object',
@@ -90,7 +104,7 @@ function describeRequest(verb: string, path: string, schema: JsonSchema): object
     required: [...required.filter((field) => otherFields.includes(field)), 'by'],
   }
   return {
-    parameters: pathFields.map(parameter('path')),
+    parameters,
     requestBody: { required: true, content: { 'application/json': { schema: body } } },
   }
 }

@@ -11,10 +11,12 @@ import { metrics } from './metrics.ts'
 import { defineModule, type AppContext, type ModuleInstance } from './module.ts'
 
 /**
- * The listeners that check a secret themselves, and refuse to bind beyond loopback without one.
- * Every other listener requires a client certificate, so a new listener is closed by default.
+ * The listeners that check a secret themselves, and refuse to bind beyond loopback without one,
+ * and the public API, whose callers have no certificate. Every other listener requires a client
+ * certificate, so a new listener is closed by default.
  */
-const listenersWithSecret = 'http observe config mq job nacos nacos-grpc rocketmq xxl'.split(' ')
+const listenersWithSecret =
+  'http http-api observe config mq job nacos nacos-grpc rocketmq xxl'.split(' ')
 /** At most one refusal per listener and reason is logged in this time, in ms. */
 const logIntervalMs = 10_000
 const minCheckMs = 10

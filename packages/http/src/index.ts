@@ -1,1 +1,7 @@
-export {}
+export {
+  serveHttp,
+  type Authenticate,
+  type HttpCall,
+  type HttpCaller,
+  type ServeHttpOptions,
+} from './api/serve-http.ts'

@@ -60,7 +60,7 @@ export interface MethodOptions<Request, Response> {
   readonly request?: StandardSchema<Request>
   /** Checked by the client before it returns the result. */
   readonly response?: StandardSchema<Response>
-  /** The method's route in the HTTP API of a module. */
+  /** The method's route in the HTTP API of a module, or in `serveHttp`. */
   readonly http?: HttpRoute
   /** The lowest role that may call it over HTTP. Default `viewer` for GET, otherwise `operator`. */
   readonly role?: Role
@@ -297,11 +297,26 @@ export function readVerdict<Value>(
   name: string,
 ): Checked<Value> {
   if (result.issues === undefined) return { value: result.value }
-  const problems = result.issues.slice(0, maxProblems).map(({ path, message }) => {
-    const keys = Array.isArray(path) ? path.map(pathKey) : []
-    return `${pathText(name, keys)}: ${rewordKeyIssue(message)}`
-  })
-  return { problem: problems.join('; ') }
+  const problems = listProblems(result.issues.slice(0, maxProblems), name)
+  return { problem: problems.map(({ path, message }) => `${path}: ${message}`).join('; ') }
+}
+
+/** One invalid field. */
+export interface FieldProblem {
+  /** Such as `request.items[0].count`. */
+  readonly path: string
+  readonly message: string
+}
+
+/** Converts a schema's issues for the value `name` to texts. */
+export function listProblems(
+  issues: NonNullable<StandardSchemaResult<unknown>['issues']>,
+  name: string,
+): FieldProblem[] {
+  return Array.from(issues, ({ path, message }) => ({
+    path: pathText(name, Array.isArray(path) ? path.map(pathKey) : []),
+    message: rewordKeyIssue(message),
+  }))
 }
 
 /**

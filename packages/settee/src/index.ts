@@ -28,6 +28,7 @@ export {
   type RunningApp,
   type SettingsModule,
 } from '@settee/boot'
+export { serveHttp, type HttpCall, type HttpCaller } from '@settee/http'
 export { registry, rpc, tx } from './compat.ts'
 export { createApp } from './create-app.ts'
 export {

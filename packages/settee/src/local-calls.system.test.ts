@@ -54,6 +54,19 @@ test('calls stay in the process unless an address, an option or a missing method
   for (let count = 0; count < 20; count++) assert.equal(await client(ctx, newer).who(), 'one local')
 })
 
+test('a handler does not run inside the call, nor in its microtasks', async (t) => {
+  const handler = t.mock.fn(() => 'one')
+  await using tested = await testApp(
+    createApp({ name: 'one' }).use(serve(contract, { who: handler })),
+  )
+  const local = client(tested.app.context, contract)
+  await local.who()
+  const call = local.who()
+  for (let count = 0; count < 100; count++) await Promise.resolve()
+  assert.equal(handler.mock.callCount(), 1)
+  await call
+})
+
 test('--rpc.prefer-local=false sends all calls over the network', async () => {
   await using tested = await testApp(createApp({ name: 'one' }).use(serveWho('one')), [
     '--rpc.prefer-local=false',

@@ -1,6 +1,6 @@
 /** Support for application tests: all of Settee in one process, in memory, with a manual clock. */
 import '@settee/kit/node-version'
-import { createApp, type App, type RunningApp } from '@settee/boot'
+import { bootError, createApp, type App, type RunningApp } from '@settee/boot'
 import { createManualClock, type Contract, type ManualClock, type Methods } from '@settee/kit'
 import { client, type ClientOf } from '@settee/rpc'
 import { createControlPlane } from '@settee/server'
@@ -26,6 +26,13 @@ export interface TestedApp extends AsyncDisposable {
   readonly controlPlane: RunningApp
   /** Returns a client that calls the application as another service would. */
   client<Offered extends Methods>(contract: Contract<Offered>): ClientOf<Offered>
+  /**
+   * Returns the URL of the API that `serveHttp` serves, which has a free port in tests.
+   *
+   * @param moduleName another module that reports an address in its `listeners`, such as `http`.
+   * @param app an application that {@link TestedApp.add} has returned. Default: the tested one.
+   */
+  urlOf(moduleName?: string, app?: RunningApp): string
   /** Starts another application, such as a service that the tested application calls. */
   add(app: App): Promise<RunningApp>
   /** Stops everything. */
@@ -53,9 +60,10 @@ export async function testApp(app: App, argv: readonly string[] = []): Promise<T
   const start = async (appToStart: App, flags: readonly string[]): Promise<RunningApp> => {
     // Tests log only warnings and errors.
     const logFlags = 'log.level' in appToStart.settings ? ['--log.level=warn'] : []
+    const portFlags = 'http-api.port' in appToStart.settings ? ['--http-api.port=0'] : []
     // The last spans are sent in real time, during which minutes can pass on the manual clock.
     const runningApp = await appToStart.start({
-      argv: [...logFlags, '--stop-limit=1h', ...flags],
+      argv: [...logFlags, ...portFlags, '--stop-limit=1h', ...flags],
       clock,
     })
     runningApps.unshift(runningApp)
@@ -80,7 +88,7 @@ export async function testApp(app: App, argv: readonly string[] = []): Promise<T
   }
   try {
     const controlPlane = await start(createControlPlane(), controlPlaneFlags)
-    const url = controlPlane.listeners.find(({ name }) => name === 'http')!.address
+    const url = findUrl(controlPlane, 'http')
     const runningApp = await start(app, ['--url', url, ...argv])
     const caller = await start(createApp({ name: 'test' }), ['--url', url])
     return {
@@ -95,6 +103,7 @@ export async function testApp(app: App, argv: readonly string[] = []): Promise<T
       app: runningApp,
       controlPlane,
       client: (contract) => client(caller.context, contract),
+      urlOf: (moduleName = 'http-api', ofApp = runningApp) => findUrl(ofApp, moduleName),
       add: (otherApp) => start(otherApp, ['--url', url]),
       stop,
       [Symbol.asyncDispose]: stop,
@@ -103,6 +112,15 @@ export async function testApp(app: App, argv: readonly string[] = []): Promise<T
     await stop()
     throw error
   }
+}
+
+function findUrl({ identity, listeners }: RunningApp, moduleName: string): string {
+  const address = listeners.find(({ name }) => name === moduleName)?.address
+  if (address !== undefined) return address.includes('://') ? address : `http://${address}`
+  throw bootError(
+    'SETTEE_BOOT_BAD_OPTION',
+    `application "${identity.name}" has no listener "${moduleName}"; use serveHttp(), or return \`listeners\` from your module`,
+  )
 }
 
 /**

@@ -96,6 +96,11 @@ const tlsHandshake = 0x16
  * are exempt from the per-address limits.
  */
 const clusterListener = 'cluster'
+/**
+ * On this listener status 401 is not counted as a failure. Its callers usually share the address of
+ * a proxy, so one of them could otherwise lock out all others.
+ */
+const publicListener = 'http-api'
 
 /** Admission control with TLS, access checks and limits per client address. */
 export class StrictAdmission extends Admission {
@@ -215,8 +220,8 @@ export class StrictAdmission extends Admission {
     if (socket.destroyed) return false
     const pendingResponses = this.#pendingResponses.get(socket) ?? new Set<ServerResponse>()
     const settle = (pendingResponse: ServerResponse): void => {
-      if (pendingResponses.delete(pendingResponse) && pendingResponse.statusCode === 401)
-        this.countFailure(listenerName, ip)
+      const hasFailed = pendingResponse.statusCode === 401 && listenerName !== publicListener
+      if (pendingResponses.delete(pendingResponse) && hasFailed) this.countFailure(listenerName, ip)
     }
     // A failed login counts even if the connection closes before the response is sent, because a
     // correct guess would have taken effect.

@@ -1,13 +1,14 @@
 /** The reference of settings, read from the control plane and from an application. */
 import { describeConfig, environmentName, type ConfigSchema, type Setting } from '@settee/kit'
 import { createControlPlane } from '@settee/server'
-import { createApp, defineContract, http, serve, type App } from 'settee'
+import { createApp, defineContract, http, serve, serveHttp, type App } from 'settee'
 import { code, prose, renderPage, renderTable } from './markdown.ts'
 
 /** An application with every module of Settee that has settings. */
 function createFullApplication(): App {
   return createApp({ name: 'application' })
     .use(serve(defineContract('docs.Empty', {}), {}))
+    .use(serveHttp(defineContract('docs.Empty', {}), {}))
     .use(http({ port: 0 }))
 }
 
@@ -20,7 +21,7 @@ export function renderSettings(): string {
     'These are the settings of `settee dev` and `settee server`.',
     ...renderGroups(createControlPlane().settings, 'Control plane'),
     '## Applications',
-    'These are the settings of a process made with `createApp`. The `rpc` settings exist if it uses `serve`, and the `http` settings if it uses `http`.',
+    'These are the settings of a process made with `createApp`. The `rpc` settings exist if it uses `serve`, the `http-api` settings if it uses `serveHttp`, and the `http` settings if it uses `http`.',
     ...renderGroups(createFullApplication().settings, 'Application'),
   )
 }
