@@ -189,7 +189,8 @@ test('an application connects with token and TLS, and Ctrl-C stops it before the
   await project.waitFor('orders', /^ready in/)
   await project.waitFor('orders', /^red pid \d+$/)
   child.kill('SIGINT')
-  const { code, stdout } = await ended
+  const { code, stdout, stderr } = await ended
+  assert.match(stderr, /^settee {3}\| \S+ info +tx +"orders" is connected/m)
   assert.match(stdout, /^orders {3}\| .* last commit[^]*^database \| stopped$/m)
   assert.equal(existsSync(project.pathOf('other-ran')), false)
   assert.equal(code, 0)

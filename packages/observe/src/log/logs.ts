@@ -45,6 +45,8 @@ export class Logs implements LogWriter {
   readonly info: LogFunction
   readonly warn: LogFunction
   readonly error: LogFunction
+  /** Converts a JSON line to the text for stderr. It must escape control characters. */
+  format: (json: string) => string = printable
   readonly #listeners: ((line: LogLine) => void)[] = []
   readonly #root: pino.Logger
   readonly #output: LogOutput | undefined
@@ -78,8 +80,8 @@ export class Logs implements LogWriter {
       this.#output = output
       // Escape JSON lines too, because they can reach a terminal, for example through
       // `kubectl logs`, and pino escapes only the C0 control characters.
-      const format = isTTY ? formatForTerminal : printable
-      write = (line) => output.write(format(line))
+      if (isTTY) this.format = formatForTerminal
+      write = (line) => output.write(this.format(line))
     }
     const options = {
       base: { service },

@@ -1,9 +1,9 @@
 /** The `log` module. */
-import { defineModule, type Module } from '@settee/boot'
+import { defineModule, type AppContext, type Module } from '@settee/boot'
 import { messageOf } from '@settee/kit'
 import * as v from 'valibot'
 import { parseLevels } from './levels.ts'
-import { createLogs } from './logs.ts'
+import { createLogs, Logs } from './logs.ts'
 
 export { formatForTerminal } from './terminal-line.ts'
 
@@ -57,3 +57,15 @@ export const log: Module = defineModule({
     }
   },
 })
+
+/**
+ * Changes how a running process writes its log to stderr.
+ *
+ * @param format converts a JSON line to text that ends with a line break. It must escape control
+ *   characters, as {@link formatForTerminal} does.
+ */
+export function setLogFormat(ctx: AppContext, format: (json: string) => string): void {
+  for (const { instance } of ctx.modules) {
+    if (instance.log instanceof Logs) instance.log.format = format
+  }
+}

@@ -28,22 +28,18 @@ export function createOutput(
   names: readonly string[],
   stream: Writable,
 ): (name: string) => ServiceOutput {
-  const width = Math.max(...names.map(widthOf))
-  const style = (format: Parameters<typeof styleText>[0], text: string): string =>
-    styleText(format, text, { stream })
   // Once the reader is gone, output is discarded, and the services keep running.
   let isClosed = false
   stream.on('error', () => (isClosed = true))
   return (name) => {
-    const colour = colours[names.indexOf(name) % colours.length]!
-    const prefix = style(colour, `${name}${' '.repeat(width - widthOf(name))} |`)
+    const prefix = prefixOf(name, names, stream)
     const write = (lines: readonly string[], onWritten: () => void = () => {}): void => {
       if (isClosed || lines.length === 0) return onWritten()
       stream.write(lines.map((line) => `${prefix} ${line}\n`).join(''), () => onWritten())
     }
     const report = (format: 'bold' | 'red', message: string): void => {
       const lines = printable(message).split('\n')
-      write(lines.map((line) => style(format, line)))
+      write(lines.map((line) => styleText(format, line, { stream })))
     }
     return {
       report: (message) => report('bold', message),
@@ -63,10 +59,27 @@ export function createOutput(
   }
 }
 
+/** Gives the control plane's own log, which it writes to stderr, the same layout. */
+export function createLogFormat(name: string, names: readonly string[]): (json: string) => string {
+  const prefix = prefixOf(name, names, process.stderr)
+  return (json) =>
+    renderLine(json, process.stderr)
+      .map((line) => `${prefix} ${line}\n`)
+      .join('')
+}
+
+function prefixOf(name: string, names: readonly string[], stream: Writable): string {
+  const padding = ' '.repeat(Math.max(...names.map(widthOf)) - widthOf(name))
+  return styleText(colours[names.indexOf(name) % colours.length]!, `${name}${padding} |`, {
+    stream,
+  })
+}
+
 function renderLine(line: string, stream: Writable): readonly string[] {
-  return isLogRecord(line)
-    ? formatForTerminal(line, stream).trimEnd().split('\n')
-    : [printable(line)]
+  if (!isLogRecord(line)) return [printable(line)]
+  // The line that announces a start has its listeners twice, once under a deprecated name.
+  const json = line.replace(/("listeners":(\{[^{}]*\})),"doors":\2/, '$1')
+  return formatForTerminal(json, stream).trimEnd().split('\n')
 }
 
 /** Whether Settee's logger wrote the line. Other JSON is printed as it is. */

@@ -4,11 +4,12 @@ import { dirname, resolve } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import type { RunningApp } from '@settee/boot'
 import { messageOf } from '@settee/kit'
+import { setLogFormat } from '@settee/observe/log'
 import { startCleaner } from './cleaner.ts'
 import { createEnvironment } from './environment.ts'
 import { FileWatcher } from './file-watcher.ts'
 import { readServices, selectServices, type ServiceSpec } from './manifest.ts'
-import { createOutput, type ServiceOutput } from './output.ts'
+import { createLogFormat, createOutput, type ServiceOutput } from './output.ts'
 import { Service } from './service.ts'
 
 export interface Project {
@@ -16,7 +17,7 @@ export interface Project {
   start(controlPlane: RunningApp): () => Promise<void>
 }
 
-/** The name before messages that concern no single service. */
+/** The name before the control plane's log, and messages that concern no single service. */
 const ownName = 'settee'
 
 /**
@@ -31,7 +32,9 @@ export function openProject(manifestPath: string, only: readonly string[]): Proj
   if (specs.length === 0) return undefined
   return {
     start(controlPlane) {
-      const outputOf = createOutput([...specs.map(({ name }) => name), ownName], process.stdout)
+      const names = [...specs.map(({ name }) => name), ownName]
+      const outputOf = createOutput(names, process.stdout)
+      setLogFormat(controlPlane.context, createLogFormat(ownName, names))
       const services = createServices(specs, dirname(resolve(manifestPath)), controlPlane, outputOf)
       for (const service of services) service.start()
       const stopWatching = watchManifest(manifestPath, listed, outputOf(ownName))
