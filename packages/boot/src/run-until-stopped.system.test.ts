@@ -52,3 +52,14 @@ test('the ready message has the listeners under their current and their deprecat
   assert.partialDeepStrictEqual(ready, { kind: 'ready', listeners: [{ name: 'http' }] })
   assert.deepEqual(ready['doors'], ready['listeners'])
 })
+
+test('a Ctrl-C that npm forwards does not cut the graceful stop short', async () => {
+  const script = `
+    const { createApp, defineModule } = await import(${JSON.stringify(import.meta.resolve('./index.ts'))})
+    const { runUntilStopped } = await import(${JSON.stringify(import.meta.resolve('./run-until-stopped.ts'))})
+    const create = () => ({ stop: async () => console.log('stopped') })
+    const app = createApp({ name: 'a' }).use(defineModule({ name: 'b', summary: '', create }))
+    await runUntilStopped(app, [], () => (process.emit('SIGINT'), process.emit('SIGINT')))`
+  const args = ['--conditions=@settee/source', '--input-type=module', '--eval', script]
+  assert.equal((await promisify(execFile)(process.execPath, args)).stdout, 'stopped\n')
+})

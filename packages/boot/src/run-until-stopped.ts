@@ -12,6 +12,11 @@ import type { App, RunningApp } from './app.ts'
 
 /** The exit code that shells use for an interrupted process. */
 const interruptedExitCode = 130
+/**
+ * Under `npm run`, one Ctrl-C can arrive twice: from the terminal, and forwarded by npm. A SIGINT
+ * within this time after the first one is therefore not a second request.
+ */
+const forwardedInterruptMs = 500
 
 /**
  * @param onReady called when all modules are open. Default: prints a line, unless a parent has an
@@ -137,12 +142,18 @@ interface StopRequest {
 
 function listenForStop(): StopRequest {
   const { promise, resolve } = Promise.withResolvers<void>()
-  let signalCount = 0
+  let first: { readonly name: string; readonly atMs: number } | undefined
   const controller = new AbortController()
   controller.signal.addEventListener('abort', () => resolve())
   const onSignal = (name: string) => (): void => {
-    if (++signalCount > 1) process.exit(interruptedExitCode)
-    controller.abort(name)
+    const atMs = performance.now()
+    if (first === undefined) {
+      first = { name, atMs }
+      return controller.abort(name)
+    }
+    const isForwarded =
+      name === 'SIGINT' && first.name === name && atMs - first.atMs < forwardedInterruptMs
+    if (!isForwarded) process.exit(interruptedExitCode)
   }
   const onDisconnect = (): void => controller.abort('the parent process has disconnected')
   const isChild = process.send !== undefined
