@@ -33,6 +33,7 @@ export {
   createReplica,
   type Done,
   type Replica,
+  type ReplicaObserver,
   type ReplicaOptions,
   type ReplicaState,
   type ReplicaStats,

@@ -66,6 +66,18 @@ export interface StateMachine<Command, Result> {
   readonly convertLegacyLog?: ConvertLegacyLog
 }
 
+/** Stores data that is derived from the applied commands, such as an archive. No method rejects. */
+export interface ReplicaObserver {
+  /** Called before the replay. `appliedIndex` returns the index of the last applied record. */
+  open(appliedIndex: () => number): Promise<void>
+  /** Called when a snapshot has replaced the state. */
+  onRestored(): void
+  /** Called before a snapshot, after which the earlier commands are not replayed again. */
+  flush(): Promise<void>
+  /** Called after the last command has been applied. */
+  close(): Promise<void>
+}
+
 /** Called once, with either `error` or `result`. */
 export type Done<Result> = (error: SetteeError | undefined, result: Result | undefined) => void
 
@@ -132,6 +144,8 @@ export interface Replica<Command, Result> extends Service {
   /** {@link Replica.propose} as a promise. */
   proposeAsync(command: Command, options?: AppendOptions): Promise<Result>
   stats(): ReplicaStats
+  /** Sets the one observer of this replica. Call it before `start`. */
+  observe(observer: ReplicaObserver): void
   /** Refuses new commands, waits for those that are pending, closes the journal. */
   stop(): Promise<void>
 }
@@ -181,6 +195,7 @@ class JournaledReplica<Command, Result> implements Replica<Command, Result>, Jou
   readonly #reader = new ByteReader()
   readonly #pending = new Queue<PendingCommand<Command, Result>>()
   #phase: 'stopped' | 'starting' | 'running' = 'stopped'
+  #observer: ReplicaObserver | undefined
   #failure: SetteeError | undefined
   #appliedIndex = 0
   #isSavingSnapshot = false
@@ -222,13 +237,20 @@ class JournaledReplica<Command, Result> implements Replica<Command, Result>, Jou
     return state === 'closed' ? 'stopped' : state
   }
 
+  observe(observer: ReplicaObserver): void {
+    assert(this.#observer === undefined, 'a replica can have only one observer')
+    this.#observer = observer
+  }
+
   async start(): Promise<void> {
     assert(this.#phase === 'stopped', 'a replica can be started only once')
     this.#phase = 'starting'
     try {
+      if (this.#observer !== undefined) await this.#observer.open(() => this.#appliedIndex)
       await this.#journal.open(this)
     } catch (error) {
       this.#phase = 'stopped'
+      await this.#observer?.close()
       throw error
     }
     this.#phase = 'running'
@@ -285,6 +307,7 @@ class JournaledReplica<Command, Result> implements Replica<Command, Result>, Jou
     this.#refuseAllPending(
       journalError('SETTEE_JOURNAL_CLOSED', 'the replica stopped before the command was durable'),
     )
+    if (this.#observer !== undefined) await this.#observer.close()
   }
 
   /** Called by the journal. */
@@ -295,6 +318,7 @@ class JournaledReplica<Command, Result> implements Replica<Command, Result>, Jou
       refuseUnreadable(`the snapshot at ${index}`, bytes, cause)
     }
     this.#appliedIndex = index
+    this.#observer?.onRestored()
   }
 
   /** Called by the journal. */
@@ -411,6 +435,12 @@ class JournaledReplica<Command, Result> implements Replica<Command, Result>, Jou
   /** Never rejects. A failed snapshot only costs disk space, and is retried after a delay. */
   async #saveSnapshot(): Promise<void> {
     try {
+      if (this.#observer !== undefined) {
+        await this.#observer.flush()
+        if (this.#phase !== 'running' || this.#failure !== undefined) return
+        // The snapshot also covers the commands that were applied during that flush.
+        void this.#observer.flush()
+      }
       await this.#takeSnapshot()
       this.#snapshotCount++
       this.#workerFailures = 0
