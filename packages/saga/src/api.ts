@@ -1,5 +1,6 @@
 /** The admin API of sagas, used by the console and the command line. */
 import { countUpTo, deprecatedField, requestFields, type ShownBy } from '@settee/boot/api'
+import { ArchiveStatus, timeRangeFields } from '@settee/boot/archive-api'
 import { defineContract, method } from '@settee/kit/contract'
 import * as v from 'valibot'
 
@@ -22,7 +23,7 @@ export const DefinitionView = v.object({
   app: string,
   workerCount: number,
   isPaused: boolean,
-  /** Number of sagas per group. Only the last few thousand ended sagas are kept. */
+  /** Number of sagas per group. Only the last few thousand ended sagas are counted. */
   counts: v.record(string, number),
 })
 export type DefinitionView = ShownBy<typeof DefinitionView>
@@ -77,6 +78,8 @@ export const SagaView = v.object({
   why: string,
   startedAt: number,
   endedAt: instant,
+  /** Present if the saga was read from the archive. */
+  isArchived: v.optional(boolean),
   /**
    * Up to ten steps at which the saga is waiting. The kind `person` means that the step is waiting
    * for an operator.
@@ -148,10 +151,12 @@ export const SagaDetail = v.object({
   /** Events and actions that the saga has not processed yet. Their kind starts with `pending.`. */
   pending: v.array(EntryView),
   entries: v.array(EntryView),
+  /** Present only for an archived saga, whose version may have been removed. */
+  drawing: v.optional(Drawing),
 })
 export type SagaDetail = ShownBy<typeof SagaDetail>
 
-const { text, flag } = requestFields
+const { text, flag, whole } = requestFields
 const saga = text('Name of the saga, as NAME or NAME@VERSION.')
 const ofSaga = { saga, id: text('Id of the saga, usually a business key.') }
 const json = (summary: string) => v.optional(text(summary, 32_768), '')
@@ -169,13 +174,31 @@ export type Ordered = ActionResult
 export const sagaApi = defineContract('settee.Saga', {
   list: method({
     http: 'GET /sagas',
-    summary: 'List sagas: stuck ones first, then the oldest open ones, then recently ended ones.',
+    summary:
+      'List sagas: stuck ones first, then the oldest open ones, then ended and archived ones.',
     request: v.object({
       saga: v.optional(saga, ''),
       only: v.optional(v.picklist(groups)),
+      app: v.optional(text('List only the sagas that this application orchestrates.')),
+      id: v.optional(text('List only the sagas with this id.')),
+      text: v.optional(text('Part of an id.')),
+      ...timeRangeFields,
       limit: countUpTo(500, 50),
+      before: v.optional(
+        v.pipe(
+          text('The "next" value of a page; lists the sagas that follow that page.'),
+          v.regex(/^((stuck|open)\.|ended\.\d+\.-?)\d+$/, 'must be the "next" value of a page'),
+        ),
+      ),
     }),
-    response: v.object({ count: number, items: v.array(SagaView) }),
+    response: v.object({
+      /** The matches in memory on all pages, plus the archived sagas of this page. */
+      count: number,
+      items: v.array(SagaView),
+      /** Pass this as `before` to get the next page; null on the last page. */
+      next: v.optional(v.nullable(string)),
+      archive: v.optional(ArchiveStatus),
+    }),
   }),
   definitions: method({
     http: 'GET /definitions',
@@ -193,7 +216,14 @@ export const sagaApi = defineContract('settee.Saga', {
     http: 'GET /sagas/:saga/:id',
     role: 'operator',
     summary: "Show a saga's current wait, step history and available actions.",
-    request: v.object(ofSaga),
+    request: v.object({
+      ...ofSaga,
+      startedAt: v.optional(
+        whole(
+          'If the id was used again: the start of an earlier saga, in ms since the Unix epoch.',
+        ),
+      ),
+    }),
     response: SagaDetail,
   }),
   start: method({

@@ -1,6 +1,6 @@
 /** `settee saga`. */
 import { describeOmitted, paragraphs, quoteArgument } from '@settee/boot/cli'
-import type { ModuleCli } from '@settee/boot/cli'
+import { formatArchiveStatus, readTimeRange, type ModuleCli } from '@settee/boot/cli'
 import { several } from '@settee/kit'
 import type { sagaApi } from './api.ts'
 import { checkCommand } from './cli/check.ts'
@@ -11,8 +11,14 @@ export const cli: ModuleCli<typeof sagaApi.methods> = {
   summary: 'Sagas: their definitions, progress and compensation.',
   methods: {
     list: {
-      render: ({ count, items }) =>
-        paragraphs(renderSagas(items), describeOmitted(count - items.length, '--saga or --only')),
+      completeRequests: (requests) => requests.map(readTimeRange),
+      render: ({ count, items, next, archive }, { before }) =>
+        paragraphs(
+          renderSagas(items),
+          before === undefined && describeOmitted(count - items.length, '--saga or --only'),
+          typeof next === 'string' && `For the next page, add --before ${next}`,
+          formatArchiveStatus(archive).join('\n'),
+        ),
     },
     definitions: { render: renderDefinitions },
     definition: { render: renderDefinition },

@@ -1,23 +1,28 @@
 /**
- * The saga module of the control plane. It has no state, because the scheduler stores the sagas.
+ * The saga module of the control plane. The scheduler stores the sagas; this module stores only the
+ * archive of the ended ones.
  */
 import { defineModule, lazyHandlers, leaderMeter, type Module } from '@settee/boot'
+import { archiveSettings, findArchiveIncidents } from '@settee/boot/archive'
 import { schedulerOf } from '@settee/scheduler/module'
 import { sagaApi } from './api.ts'
+import { createSagaArchive } from './admin/archive.ts'
 import { SagaMonitor } from './admin/monitor.ts'
 
 /** Serves the admin API of sagas. It must come after the scheduler in the list of modules. */
 export const saga: Module = defineModule({
   name: 'saga',
   summary: 'Shows sagas and accepts operator actions for them.',
+  settings: archiveSettings,
   api: sagaApi,
   cli: () => import('./cli.ts'),
-  create(ctx) {
+  create(ctx, settings) {
     const monitor = new SagaMonitor(schedulerOf(ctx), leaderMeter(ctx))
-    const serve = async () => (await import('./admin/handlers.ts')).createHandlers(monitor)
+    const archive = createSagaArchive(ctx, settings, monitor.scheduler)
+    const serve = async () => (await import('./admin/handlers.ts')).createHandlers(monitor, archive)
     return {
       ...lazyHandlers(sagaApi, 'SETTEE_SAGA_NOT_FOUND', serve),
-      incidents: () => monitor.incidents(),
+      incidents: () => [...monitor.incidents(), ...findArchiveIncidents(archive, 'saga', '/sagas')],
       recordOf: ({ input: _input, value: _value, result: _result, ...rest }) => rest,
       leaderPorts: [],
       start: async () => monitor.start(),

@@ -1,9 +1,9 @@
 /** The page of one saga: what it waits for, and its log, which can be replayed on the graph. */
-import { BackLink, Facts, Found, linkTo, Loaded, Panel, Timeline } from '@settee/console/web'
+import { BackLink, Facts, Found, Label, linkTo, Loaded, Panel, Timeline } from '@settee/console/web'
 import { useAnswer, useServerNow, useTitle, useMessages, type PageProps } from '@settee/console/web'
 import { Button } from 'antd'
 import { useState, type ReactNode } from 'react'
-import type { EntryView, SagaDetail } from '../src/api.ts'
+import type { Drawing, EntryView, SagaDetail } from '../src/api.ts'
 import { sagas } from './api.ts'
 import { Findings, Graph } from './graph.tsx'
 import { Actions, labelKeyOf } from './actions.tsx'
@@ -22,16 +22,25 @@ const maxShownEntries = 200
 
 export function SagaPage({ fields }: PageProps): ReactNode {
   const { t } = useMessages(pageMessages)
-  const { saga = '', id = '' } = fields
+  const { saga = '', id = '', startedAt } = fields
   useTitle(`${saga} ${id}`)
+  const query = useAnswer(sagas, 'show', {
+    saga,
+    id,
+    startedAt: startedAt === undefined ? undefined : Number(startedAt),
+  })
   return (
     <>
       <BackLink to={linkTo('/sagas')}>{t('nav')}</BackLink>
-      <Found key={`${saga}/${id}`} query={useAnswer(sagas, 'show', { saga, id })}>
+      <Found key={`${saga}/${id}/${startedAt}`} query={query}>
         {(detail) => (
           <>
             <Head detail={detail} />
-            <History {...detail} />
+            {detail.drawing ? (
+              <History {...detail} drawing={detail.drawing} />
+            ) : (
+              <LiveHistory {...detail} />
+            )}
           </>
         )}
       </Found>
@@ -58,6 +67,7 @@ function Head({ detail }: { readonly detail: SagaDetail }): ReactNode {
       <div className="head-row">
         <h1>{detail.id}</h1>
         <StatusLabel {...detail} />
+        {detail.isArchived ? <Label tone="calm">{t('archive.label')}</Label> : null}
         <Actions detail={detail} />
       </div>
       {notices.filter(Boolean).map((notice, index) => (
@@ -104,7 +114,16 @@ function Head({ detail }: { readonly detail: SagaDetail }): ReactNode {
   )
 }
 
-function History({ saga, version, status, entries }: SagaDetail): ReactNode {
+function LiveHistory(detail: SagaDetail): ReactNode {
+  const query = useAnswer(sagas, 'definition', { saga: `${detail.saga}@${detail.version}` })
+  return <Loaded query={query}>{(drawing) => <History {...detail} drawing={drawing} />}</Loaded>
+}
+
+function History({
+  status,
+  entries,
+  drawing,
+}: SagaDetail & { readonly drawing: Drawing }): ReactNode {
   const [selectedCount, setSelectedCount] = useState<number>()
   const count = selectedCount ?? entries.length
   const replay = {
@@ -114,21 +133,16 @@ function History({ saga, version, status, entries }: SagaDetail): ReactNode {
       setSelectedCount(next < entries.length ? Math.max(next, 1) : undefined),
   }
   const isOver = selectedCount === undefined && (status === 'abandoned' || status === 'dead')
-  const query = useAnswer(sagas, 'definition', { saga: `${saga}@${version}` })
   return (
     <div className="saga-columns">
-      <Loaded query={query}>
-        {(drawing) => (
-          <Graph
-            drawing={drawing}
-            progress={progressOf(drawing.states, entries.slice(0, count), isOver)}
-          >
-            {entries.length === 0 ? null : <Replay {...replay} />}
-          </Graph>
-        )}
-      </Loaded>
+      <Graph
+        drawing={drawing}
+        progress={progressOf(drawing.states, entries.slice(0, count), isOver)}
+      >
+        {entries.length === 0 ? null : <Replay {...replay} />}
+      </Graph>
       <div className="stack">
-        {query.data && <Findings {...query.data} />}
+        <Findings {...drawing} />
         <SagaLog {...replay} />
       </div>
     </div>

@@ -11,7 +11,8 @@ import { Scheduler, type SchedulerLimits } from './server/scheduler.ts'
 
 // Internal exports for `@settee/saga`, which reads the scheduler's state. They are not a stable
 // API.
-export { historyOf } from './core/history.ts'
+export { makeEndedFiring } from './core/ended-firing.ts'
+export { historyCompleteSince, historyOf } from './core/history.ts'
 export { shortageOf } from './core/limits.ts'
 export { callName, isOver, isSaga } from './core/memory.ts'
 export type { Firing, Job } from './core/state.ts'

@@ -26,10 +26,17 @@ const inFlight = 64
 const { version } = manifest
 const cases = [
   [0, 'plain'],
+  [0, 'unarchived'],
   [0, 'observed'],
   [2, 'plain'],
+  [2, 'unarchived'],
   [2, 'observed'],
 ] as const
+const systems = {
+  plain: 'settee',
+  unarchived: 'settee, without the archive',
+  observed: 'settee, everything observed',
+}
 
 export async function run(options: BenchOptions): Promise<Row[]> {
   const report = createReport('tx', options)
@@ -54,7 +61,7 @@ export async function run(options: BenchOptions): Promise<Row[]> {
     await rm(folder, { recursive: true })
     report.add({
       case: `${branchCount} branches`,
-      system: mode === 'plain' ? 'settee' : 'settee, everything observed',
+      system: systems[mode],
       version,
       ours: mode === 'plain',
       figures,

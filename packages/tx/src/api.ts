@@ -1,5 +1,6 @@
 /** The coordinator's admin API, which the console and the command line call. */
 import { countUpTo, type ShownBy } from '@settee/boot/api'
+import { ArchiveStatus, timeRangeFields } from '@settee/boot/archive-api'
 import { defineContract, method } from '@settee/kit/contract'
 import * as v from 'valibot'
 
@@ -42,8 +43,9 @@ export const TransactionPage = v.object({
   items: v.array(TransactionSummary),
   /** Pass this as `before` to get the next, older page; null on the last page. */
   next: v.nullable(v.string()),
-  /** The maximum number of finished transactions that the coordinator keeps. */
+  /** The maximum number of finished transactions that the coordinator keeps in memory. */
   historyLimit: v.number(),
+  archive: v.optional(ArchiveStatus),
 })
 export type TransactionPage = ShownBy<typeof TransactionPage>
 
@@ -215,6 +217,8 @@ export const TransactionDetail = v.object({
   ...TransactionSummary.entries,
   /** Present only while a branch can be retried or resolved. */
   failingBranch: v.optional(FailingBranch),
+  /** Present if the transaction was read from the archive. */
+  isArchived: v.optional(v.boolean()),
   branches: v.array(Branch),
   locks: v.array(Lock),
   timeline: v.array(TimelineEntry),
@@ -286,6 +290,9 @@ const branchId = v.pipe(
   v.description('Id of the branch.'),
 )
 
+const filter = (summary: string) =>
+  v.optional(v.pipe(v.string(), v.maxLength(200), v.description(summary)))
+
 export const txApi = defineContract('settee.Tx', {
   overview: method({
     http: 'GET /overview',
@@ -295,7 +302,7 @@ export const txApi = defineContract('settee.Tx', {
   }),
   transactions: method({
     http: 'GET /transactions',
-    summary: 'List transactions, newest first.',
+    summary: 'List transactions, including archived ones, newest first.',
     request: v.object({
       state: v.optional(TransactionState),
       text: v.optional(
@@ -306,6 +313,10 @@ export const txApi = defineContract('settee.Tx', {
         ),
         '',
       ),
+      name: filter('List only the transactions with this name.'),
+      application: filter('List only the transactions that this application began.'),
+      key: filter('List only the transactions with this business key.'),
+      ...timeRangeFields,
       limit: countUpTo(200, 50),
       before: v.optional(
         v.pipe(

@@ -1,5 +1,11 @@
 /** `settee tx`. The command `tx check` comes from `@settee/xa`. */
-import { paragraphs, quoteName, renderFields, type ModuleCli } from '@settee/boot/cli'
+import {
+  paragraphs,
+  quoteName,
+  readTimeRange,
+  renderFields,
+  type ModuleCli,
+} from '@settee/boot/cli'
 import { printableLine, several } from '@settee/kit'
 import type { txApi } from './api.ts'
 import { renderOrphans, renderOverview, renderStuck } from './cli/render.ts'
@@ -21,7 +27,7 @@ export const cli: ModuleCli<typeof txApi.methods> = {
             'One of active, retrying, committed, rolledBack, failed; or as the list prints them: running, waiting, committed, rolled-back, needs-an-operator.',
         },
       },
-      completeRequests: (requests) => requests.map(readStateLabel),
+      completeRequests: (requests) => requests.map(readStateLabel).map(readTimeRange),
       render: renderTransactions,
     },
     transaction: {

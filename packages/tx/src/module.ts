@@ -1,8 +1,11 @@
 /** The coordinator as a module of the control plane. */
 import { defineModule, leaderMeter, type Module } from '@settee/boot'
+import { archiveSettings, createModuleArchive, findArchiveIncidents } from '@settee/boot/archive'
 import { hostSetting } from '@settee/kit'
 import { txApi } from './api.ts'
 import { convertLegacyLog } from './core/legacy-log.ts'
+import { transactionCodec } from './admin/archive-codec.ts'
+import { listFinished, type TransactionArchive } from './admin/archive.ts'
 import { createHandlers } from './admin/handlers.ts'
 import { measureCoordinator } from './metrics.ts'
 import { createTxServer } from './server.ts'
@@ -43,8 +46,10 @@ export const tx: Module = defineModule({
     history: {
       type: 'integer',
       default: 2000,
-      summary: 'Number of finished transactions that are kept with all details.',
+      summary:
+        'Number of finished transactions that are kept in memory; older ones are read from the archive.',
     },
+    ...archiveSettings,
     'stuck-after': {
       type: 'durationMs',
       default: 300_000,
@@ -59,8 +64,14 @@ export const tx: Module = defineModule({
   api: txApi,
   cli: () => import('./cli.ts'),
   convertLegacyLog,
-  create({ clock, random, allowRemote, admission, cluster, journal, log, meter, fail }, settings) {
+  create(ctx, settings) {
+    const { clock, random, allowRemote, admission, cluster, journal, log, meter, fail } = ctx
     const { host, port, advertise } = settings
+    const archive: TransactionArchive = createModuleArchive(ctx, settings, {
+      name: 'tx',
+      codec: transactionCodec,
+      listRestored: () => listFinished(server.state),
+    })
     const server = createTxServer({
       host,
       port,
@@ -68,6 +79,7 @@ export const tx: Module = defineModule({
       admission,
       cluster,
       journal,
+      archive,
       ...(advertise !== '' && { advertisedAddress: advertise }),
       maxBeginsPerSecond: settings['max-begins'],
       maxBeginsPerApplication: settings['max-begins-each'],
@@ -101,9 +113,10 @@ export const tx: Module = defineModule({
         ...findStoppedRollbacks(server.state, server.schedule),
         ...findStuckIncidents(server.state, stuckBefore()),
         ...describeOrphans(server.orphans),
+        ...findArchiveIncidents(archive, 'tx', '/transactions'),
       ],
-      timeline: (key) => findTimelineEvents(server.state, server.schedule, key),
-      handlers: createHandlers(server, throughput, stuckBefore),
+      timeline: (key) => findTimelineEvents(server, archive, key),
+      handlers: createHandlers(server, archive, throughput, stuckBefore),
     }
   },
 })

@@ -17,6 +17,7 @@ import {
 import type { Cluster } from '@settee/boot'
 import type { Journal, ReplicaStats } from '@settee/journal'
 import { Listener, parseAddress, TimerWheel, type Connection, type Admission } from '@settee/wire'
+import type { TransactionArchive } from './admin/archive.ts'
 import type { OrphanedBranch } from './api.ts'
 import type { CoordinatorOptions } from './core/limits.ts'
 import type { LockQueueOptions } from './core/lock-queue.ts'
@@ -97,6 +98,8 @@ export interface TxServerOptions {
   readonly log?: Logger
   /** Records the durations of begins, registrations, lock waits and phase two. Default: none. */
   readonly meter?: Meter
+  /** Receives the finished transactions. The `tx` module passes one. Default: none. */
+  readonly archive?: TransactionArchive | undefined
   /** Limits of transactions, branches, locks and history. */
   readonly limits?: CoordinatorOptions
   /** Retries, breakers and calls in flight of phase two. */
@@ -187,6 +190,7 @@ const optionNames: OptionNames<TxServerOptions> = {
   onBadPeer: true,
   log: true,
   meter: true,
+  archive: true,
   limits: true,
   phaseTwo: true,
   lockQueue: true,
@@ -259,6 +263,7 @@ class SeataTxServer implements TxServer {
       callBranch: (call, done) => this.#callBranch(call, done),
       onFailed: options.onFailed,
       meter: options.meter,
+      archive: options.archive,
       onLead: () => this.#onLead(),
       ...(options.limits !== undefined && { core: options.limits }),
       ...(options.phaseTwo !== undefined && { phaseTwo: options.phaseTwo }),

@@ -12,7 +12,9 @@ export const en = {
   'list.duration': 'Duration',
   'list.older': 'Older',
   'list.newest': 'Newest',
-  'list.history': 'The last {count} finished transactions are kept.',
+  'list.remove.name': 'Only the name "{value}" (remove)',
+  'list.remove.application': 'Only the application "{value}" (remove)',
+  'list.remove.key': 'Only the key "{value}" (remove)',
   'list.emptyTitle': 'No transaction yet',
   'list.emptyHint': 'A service begins a transaction like this:',
   'list.noMatch': 'No transaction matches',
@@ -25,7 +27,8 @@ export const en = {
 
   'transaction.unnamed': 'Unnamed transaction',
   'transaction.gone': 'There is no transaction {xid}',
-  'transaction.goneHint': 'It may be older than the history that is kept, or the xid is mistyped.',
+  'transaction.goneHint':
+    'It may be older than the archive, or in a gap of it, or the xid is mistyped.',
   'transaction.keyTimeline': 'Timeline of {key}',
   'transaction.began': 'Began',
   'transaction.ended': 'Ended',

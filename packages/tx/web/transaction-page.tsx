@@ -8,6 +8,7 @@ import {
   CopyButton,
   EmptyState,
   Facts,
+  Label,
   linkTo,
   Loaded,
   useAnswer,
@@ -91,6 +92,7 @@ function Head({ transaction }: { readonly transaction: TransactionDetail }): Rea
           </a>
         )}
         <StatusLabel state={state} status={status} />
+        {transaction.isArchived ? <Label tone="calm">{t('archive.label')}</Label> : null}
         <span className="xid">
           <code className="breakable">{xid}</code>
           <CopyButton what="xid" text={xid} />

@@ -1,6 +1,7 @@
-/** The live list of transactions, with a state filter and a text search. */
-import { LeftOutlined, RightOutlined } from '@ant-design/icons'
+/** The list of live and archived transactions, with a state filter, a time range and a search. */
 import {
+  ArchivePager,
+  archivePresets,
   CodeSnippet,
   EmptyState,
   FilterLinks,
@@ -10,12 +11,16 @@ import {
   PageHead,
   RecordTable,
   SearchField,
+  sinceAndUntilOf,
   StillList,
+  timeRangeFields,
+  timeRangeOf,
+  TimeRangePicker,
   useAnswer,
   useMessages,
   type PageProps,
+  type TimeRange,
 } from '@settee/console/web'
-import { Button } from 'antd'
 import type { ReactNode } from 'react'
 import type { TransactionPage, TransactionState } from '../src/api.ts'
 import { tx } from './api.ts'
@@ -32,43 +37,58 @@ const states: readonly TransactionState[] = [
   'rolledBack',
 ]
 
+/** The fields of the address, which also has those of the time range. */
 interface Filter {
   readonly state: TransactionState | undefined
   /** Part of an xid, a key, a name or an application. */
   readonly text: string | undefined
+  readonly name: string | undefined
+  readonly application: string | undefined
+  readonly key: string | undefined
   /** The cursor of an older page. */
   readonly before: string | undefined
 }
 
 export function TransactionsPage({ fields }: PageProps): ReactNode {
   const { t } = useMessages(pageMessages)
-  const { text, before } = fields
-  const filter = { state: states.find((candidate) => candidate === fields['state']), text, before }
-  const query = useAnswer(tx, 'transactions', filter, true)
+  const { text, name, application, key, before } = fields
+  const state = states.find((candidate) => candidate === fields['state'])
+  const range = timeRangeOf(fields)
+  const request = { state, text, name, application, key, before }
+  const filter = { ...request, ...timeRangeFields(range) }
+  const query = useAnswer(tx, 'transactions', { ...request, ...sinceAndUntilOf(range) }, true)
+  const pageLink = (cursor?: string) => linkTo('/transactions', { ...filter, before: cursor })
   return (
     <>
       <PageHead title={t('nav')} />
-      <Toolbar filter={filter} />
+      <Toolbar filter={filter} range={range} />
       <Loaded query={query}>
-        {(page) =>
-          page.items.length === 0 ? (
-            <NoTransactions filter={filter} />
-          ) : (
-            // A new filter gets a new list, so that rows that were frozen under the pointer are
-            // discarded.
-            <TransactionList
-              key={query.isPlaceholderData ? 'earlier' : linkTo('', filter)}
-              page={page}
-              filter={filter}
+        {(page) => (
+          <>
+            {page.items.length === 0 ? (
+              <NoTransactions filter={filter} page={page} />
+            ) : (
+              // A new filter gets a new list, so that rows that were frozen under the pointer are
+              // discarded.
+              <TransactionList
+                key={query.isPlaceholderData ? 'earlier' : linkTo('', filter)}
+                page={page}
+              />
+            )}
+            <ArchivePager
+              archive={page.archive}
+              first={before !== undefined && { to: pageLink(undefined), name: t('list.newest') }}
+              next={page.next !== null && { to: pageLink(page.next), name: t('list.older') }}
             />
-          )
-        }
+          </>
+        )}
       </Loaded>
     </>
   )
 }
 
-function Toolbar({ filter }: { readonly filter: Filter }): ReactNode {
+function Toolbar(props: { readonly filter: Filter; readonly range: TimeRange }): ReactNode {
+  const { filter, range } = props
   const { t } = useMessages(pageMessages)
   const links = [undefined, ...states].map((state) => ({
     to: linkTo('/transactions', { ...filter, state, before: undefined }),
@@ -85,52 +105,45 @@ function Toolbar({ filter }: { readonly filter: Filter }): ReactNode {
           follow(linkTo('/transactions', { ...filter, text, before: undefined }), { replace: true })
         }
       />
+      <TimeRangePicker
+        page="/transactions"
+        fields={{ ...filter, before: undefined }}
+        range={range}
+        presets={archivePresets}
+      />
+      {(['name', 'application', 'key'] as const).map((field) =>
+        filter[field] === undefined ? null : (
+          <a
+            key={field}
+            href={linkTo('/transactions', { ...filter, [field]: undefined, before: undefined })}
+          >
+            {t(`list.remove.${field}`, { value: filter[field] })}
+          </a>
+        ),
+      )}
     </div>
   )
 }
 
-function TransactionList(props: {
-  readonly page: TransactionPage
-  readonly filter: Filter
-}): ReactNode {
-  const { t, format } = useMessages(pageMessages)
-  const { page, filter } = props
+function TransactionList({ page }: { readonly page: TransactionPage }): ReactNode {
+  const { t } = useMessages(pageMessages)
   const columns = useTransactionColumns()
   return (
-    <>
-      <StillList rows={page.items} rowKey={({ xid }) => xid}>
-        {(rows) => (
-          <RecordTable label={t('nav')} columns={columns} rows={rows} rowKey={({ xid }) => xid} />
-        )}
-      </StillList>
-      <div className="pager">
-        <span className="quiet">
-          {t('list.history', { count: format.count(page.historyLimit) })}
-        </span>
-        {filter.before === undefined ? null : (
-          <Button
-            href={linkTo('/transactions', { ...filter, before: undefined })}
-            icon={<LeftOutlined />}
-          >
-            {t('list.newest')}
-          </Button>
-        )}
-        {page.next === null ? null : (
-          <Button
-            href={linkTo('/transactions', { ...filter, before: page.next })}
-            icon={<RightOutlined />}
-            iconPlacement="end"
-          >
-            {t('list.older')}
-          </Button>
-        )}
-      </div>
-    </>
+    <StillList rows={page.items} rowKey={({ xid }) => xid}>
+      {(rows) => (
+        <RecordTable label={t('nav')} columns={columns} rows={rows} rowKey={({ xid }) => xid} />
+      )}
+    </StillList>
   )
 }
 
-function NoTransactions({ filter }: { readonly filter: Filter }): ReactNode {
+function NoTransactions(props: {
+  readonly filter: Filter
+  readonly page: TransactionPage
+}): ReactNode {
   const { t } = useMessages(pageMessages)
+  const { filter, page } = props
+  if (page.next !== null) return <p className="quiet">{t('archive.searchOn')}</p>
   if (Object.values(filter).every((value) => value === undefined)) {
     return (
       <EmptyState title={t('list.emptyTitle')} hint={t('list.emptyHint')}>

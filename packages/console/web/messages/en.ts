@@ -106,6 +106,16 @@ export const en = {
   'changes.undoTitle': 'Revert this change?',
   'changes.final': 'Cannot be reverted',
 
+  'archive.label': 'Archived',
+  'archive.off': 'The archive is switched off, so only recent records are listed.',
+  'archive.reach': 'The archive reaches back to {time} ({size} of {limit}).',
+  'archive.reachInMemory': 'The archive reaches back to {time} ({size} of {limit}, in memory).',
+  'archive.before': 'before {to}',
+  'archive.between': 'between {from} and {to}',
+  'archive.missing': "Records that ended {period} may be missing from this node's archive.",
+  'archive.unreadable': "Records that ended {period} are unreadable in this node's archive.",
+  'archive.searchOn':
+    'Nothing was found within the time limit. The next page continues the search.',
   'range.label': 'Time range',
   'range.any': 'Any time',
   'range.custom': 'Custom',

@@ -16,6 +16,11 @@ export const serverMessagesInChinese = {
     '无法读取模块 {module} 的待处理事件：“{problem}”。请查看该模块的页面，并报告此缺陷',
   'incident.journalDamaged':
     '日志文件 {file} 已损坏（{ranges}），下次启动可能被拒绝；请停止进程，执行 settee repair --data {dir} 后再启动',
+  'incident.archiveUnwritable':
+    '无法写入 {name} 的归档：“{problem}”。请释放磁盘空间或修复目录，否则归档会出现缺口',
+  'incident.archiveUnreadable':
+    '{name} 的归档中有 {count} 个文件无法读取：“{problem}”。请用副本恢复该文件，或删除它并接受缺口',
+  'timeline.archiveIncomplete': '未能完整搜索归档',
   'incident.chainBroken':
     '变更记录在第 {link} 环被改动过。请与备份比对，查明谁能写入日志，再运行 settee acknowledge-break {mark}',
 

@@ -12,6 +12,7 @@ import { eventsKey } from '../core/events.ts'
 import { undoSuffix } from '../core/saga-log.ts'
 import { badOption, sagaError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
+import type { SagaArchive } from './archive.ts'
 import { definitionOf } from './definition.ts'
 import { firingOf, jobOf, queryHandlers, versionsOf, type Handlers } from './queries.ts'
 import { readEntry } from './log-views.ts'
@@ -34,10 +35,10 @@ const actionTimeoutMs = 3000
 const actionPollIntervalMs = 50
 const dismissBatchSize = 200
 
-export function createHandlers(monitor: SagaMonitor): Handlers {
+export function createHandlers(monitor: SagaMonitor, archive: SagaArchive): Handlers {
   const { scheduler } = monitor
   return {
-    ...queryHandlers(monitor),
+    ...queryHandlers(monitor, archive),
     async start({ saga, id, input }, { describe }) {
       const job = jobOf(monitor, saga)
       const payload = writeValue(input === '' ? [] : [parseJsonOption('input', input)])!

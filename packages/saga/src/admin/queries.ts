@@ -1,12 +1,15 @@
 /** Read-only admin handlers. They parse only the logs of the sagas that they return. */
 import { setImmediate as turn } from 'node:timers/promises'
 import type { AdminHandlers, TimelineEvent } from '@settee/boot'
+import { describeIncompleteSearch, explainNotFound, parseTimeRange } from '@settee/boot/archive'
 import { messageOf } from '@settee/kit'
 import { callName, historyOf, type Firing, type Job } from '@settee/scheduler/module'
-import { groups, type DefinitionView, type sagaApi } from '../api.ts'
+import { groups, type DefinitionView, type sagaApi, type SagaDetail } from '../api.ts'
 import { sagaError } from '../errors.ts'
 import { jobPrefix } from '../job.ts'
+import type { SagaArchive } from './archive.ts'
 import { definitionOf } from './definition.ts'
+import { findEnded, findInHistory, listSagas } from './list.ts'
 import { entryViewsOf } from './log-views.ts'
 import { detailOf, outcomeOf, viewOf } from './views.ts'
 import { pageOf, titleOf, type SagaMonitor } from './monitor.ts'
@@ -18,49 +21,33 @@ export type Handlers = AdminHandlers<typeof sagaApi.methods>
  * event loop after parsing a log that is longer than this.
  */
 const maxTimelineEntries = 60
+/** The maximum number of ended sagas in a timeline. */
+const maxTimelineSagas = 20
 const byName = new Intl.Collator('en', { numeric: true })
 
 export function queryHandlers(
   monitor: SagaMonitor,
+  archive: SagaArchive,
 ): Pick<Handlers, 'list' | 'definitions' | 'definition' | 'show' | 'timeline'> {
-  const { state } = monitor.scheduler
+  const { scheduler } = monitor
   return {
-    async list({ saga, only: groupFilter, limit }) {
-      const jobs = saga === '' ? monitor.jobs() : versionsOf(monitor, saga)
-      const stuckByJob = monitor.stuck()
-      const openJobs = groupFilter === undefined || groupFilter === 'open' ? jobs : []
-      const stuck = (groupFilter === 'stuck' ? jobs : openJobs).map(
-        (job) => stuckByJob.get(job) ?? [],
-      )
-      const openSagas = openJobs.map(({ backlog }) => backlog?.firings ?? new Set<Firing>())
-      const endedSagas = jobs.map((job) =>
-        historyOf(state, job).filter(
-          (one) => groupFilter === undefined || outcomeOf(one).status === groupFilter,
-        ),
-      )
-      const counts = [
-        ...(groupFilter === 'stuck' ? stuck : endedSagas).map(({ length }) => length),
-        ...openSagas.map(({ size }) => size),
-      ]
-      const takeOldest = (lists: readonly Iterable<Firing>[]) =>
-        lists
-          .flatMap((list) => [...Iterator.from(list).take(limit)])
-          .sort((one, other) => one.id - other.id)
-      const recentlyEnded = endedSagas
-        .flatMap((list) => list.slice(-limit))
-        .sort((one, other) => other.endedAt - one.endedAt)
+    async list(request) {
+      const { saga, before } = request
+      const query = { ...request, ...parseTimeRange(request, scheduler.now) }
+      // A removed version is known only to the archive.
+      if (saga !== '' && monitor.jobs(saga).length === 0) {
+        const page = await findEnded(archive, { saga, limit: 1 }, [])
+        if (page.items.length === 0)
+          throw await explainNotFound(archive, page, `there is no saga "${saga}"`)
+      }
+      const { items: firings, liveCount, next } = await listSagas(monitor, archive, query, before)
       const items = []
-      for (const firing of new Set([
-        ...takeOldest(stuck),
-        ...takeOldest(openSagas),
-        ...recentlyEnded,
-      ])
-        .values()
-        .take(limit)) {
-        items.push(viewOf(firing))
+      for (const firing of firings) {
+        items.push({ ...viewOf(firing), ...(isArchived(firing) && { isArchived: true }) })
         if (firing.memory!.entries.length > maxTimelineEntries) await turn()
       }
-      return { count: counts.reduce((sum, count) => sum + count, 0), items }
+      const count = liveCount + firings.filter(isArchived).length
+      return { count, items, next, archive: await archive.status() }
     },
     definitions() {
       const stuck = monitor.stuck()
@@ -69,14 +56,49 @@ export function queryHandlers(
       )
     },
     definition: ({ saga }) => definitionOf(jobOf(monitor, saga)).drawing,
-    show: (request) => detailOf(monitor, firingOf(monitor, request)),
-    timeline(key) {
-      const firings = monitor
+    show: (request) => showSaga(monitor, archive, request),
+    async timeline(key) {
+      const inMemory = monitor
         .jobs()
-        .flatMap(({ name }) => state.durables.get(callName(name, key)) ?? [])
-      return [...new Set(firings)].flatMap(timelineOf)
+        .flatMap(({ name }) => scheduler.state.durables.get(callName(name, key)) ?? [])
+      const page = await findEnded(archive, { saga: '', id: key, limit: maxTimelineSagas }, [])
+      const firings = new Map([...page.items, ...inMemory].map((one) => [one.id, one]))
+      return [
+        ...firings.values().flatMap(timelineOf),
+        ...describeIncompleteSearch(page, 'saga', scheduler.now),
+      ]
     },
   }
+}
+
+/** A saga that was read from the archive has a job of its own. */
+function isArchived({ job }: Firing): boolean {
+  return job.id === 0
+}
+
+/** An id can be used again once the scheduler has forgotten it. `startedAt` selects one use. */
+async function showSaga(
+  monitor: SagaMonitor,
+  archive: SagaArchive,
+  request: Record<'saga' | 'id', string> & { readonly startedAt?: number | undefined },
+): Promise<SagaDetail> {
+  const { id, startedAt } = request
+  const [saga = ''] = request.saga.split('@')
+  const live = monitor.scheduler.state.durables.get(callName(`${jobPrefix}${saga}@`, id))
+  if (live !== undefined && (startedAt ?? live.scheduledAt) === live.scheduledAt)
+    return detailOf(monitor, live)
+  const query = { saga, id, startedAt, limit: 1 }
+  const page = await findEnded(archive, query, findInHistory(monitor, query))
+  const [firing] = saga === '' || id === '' ? [] : page.items
+  if (firing === undefined) {
+    const isKnown = monitor.scheduler.state.recentCalls.get(callName(`${jobPrefix}${saga}@`, id))
+    const detail = isKnown
+      ? 'has ended and is no longer stored'
+      : 'was not started, or ended long ago'
+    throw await explainNotFound(archive, page, `"${jobPrefix}${saga}" with id "${id}" ${detail}`)
+  }
+  const { drawing } = definitionOf(firing.job)
+  return { ...detailOf(monitor, firing), ...(isArchived(firing) && { isArchived: true, drawing }) }
 }
 
 export function firingOf(

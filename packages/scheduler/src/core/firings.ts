@@ -213,6 +213,7 @@ function closeFiring(state: State, firing: Firing, phase: FiringPhase): void {
   job.backlog!.firings.delete(firing)
   if (job.backlog!.firings.size === 0) job.backlog = undefined
   addToHistory(state, firing)
+  if (firing.memory !== undefined) state.onDurableEnded?.(firing)
 }
 
 function isLive({ phase }: Firing): boolean {

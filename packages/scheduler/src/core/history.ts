@@ -3,6 +3,7 @@
  * not evict the history of a nightly job. Beyond 1,000 jobs, the jobs that are not declared in code
  * share one list.
  */
+import { maxEntriesLength, maxSignalsLength } from '../protocol/durable.ts'
 import { lengthOf, unindexDurable } from './memory.ts'
 import type { Firing, Job, State } from './state.ts'
 
@@ -57,8 +58,11 @@ export function toHistoryPayload(payload: string): string {
 /** The total size of each list of durable firings. It is recomputed after a restart. */
 const listSizes = new WeakMap<Firing[], number>()
 
+function sizeOf(firing: Firing): number {
+  return durableOverhead + firing.payload.length + lengthOf(firing)
+}
+
 function trimBySize(state: State, entries: Firing[]): void {
-  const sizeOf = (one: Firing): number => durableOverhead + one.payload.length + lengthOf(one)
   const previousSize =
     listSizes.get(entries) ?? entries.slice(0, -1).reduce((sum, one) => sum + sizeOf(one), 0)
   let totalSize = previousSize + sizeOf(entries.at(-1)!)
@@ -70,6 +74,21 @@ function trimBySize(state: State, entries: Firing[]): void {
 /** Returns the ended firings of a job, in the order in which they ended. */
 export function historyOf({ history }: State, job: Job): readonly Firing[] {
   return history.get(job.name) ?? history.get(sharedList)?.filter((one) => one.job === job) ?? []
+}
+
+/**
+ * The history has all durable firings of the job that ended after the returned time. That is 0 if
+ * the list is so small that even the largest firing would not have been evicted from it.
+ */
+export function historyCompleteSince({ history }: State, job: Job): number {
+  const ownList = history.get(job.name)
+  const entries = ownList ?? history.get(sharedList) ?? []
+  const maxFiringSize = 2 * (maxEntriesLength + maxSignalsLength)
+  const mayBeFull =
+    ownList === undefined
+      ? entries.length >= minListLength
+      : entries.reduce((sum, one) => sum + sizeOf(one), 0) > durableBudget - maxFiringSize
+  return mayBeFull ? entries[0]!.endedAt : 0
 }
 
 /** Finds an ended firing of the job. */

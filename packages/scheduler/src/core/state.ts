@@ -162,6 +162,11 @@ export class State {
   at = 0
   steadyMs = 0
   observer: Observer | undefined
+  /**
+   * Called when a durable firing has ended. Unlike `observer`, it is also set during a replay and
+   * on a follower. It must not change the state.
+   */
+  onDurableEnded: ((firing: Firing) => void) | undefined
 
   constructor(rememberedCalls = recentCallCount) {
     this.recentCalls = new RecentIds(rememberedCalls)
@@ -178,13 +183,17 @@ export class State {
   }
 
   addJob(id: number, name: string): Job {
-    // prettier-ignore
-    const job: Job = {
-      id, name, version: 0, timing: defaultTiming, policy: defaultPolicy, payload: '', declared: '', edits: '',
-      isPaused: false, cursor: 0, firedAt: 0, backlog: undefined, dueAt: Infinity, plan: 'none',
-    }
+    const job = makeJob(id, name)
     this.jobs.set(name, job)
     return job
+  }
+}
+
+export function makeJob(id: number, name: string): Job {
+  // prettier-ignore
+  return {
+    id, name, version: 0, timing: defaultTiming, policy: defaultPolicy, payload: '', declared: '', edits: '',
+    isPaused: false, cursor: 0, firedAt: 0, backlog: undefined, dueAt: Infinity, plan: 'none',
   }
 }
 

@@ -7,6 +7,7 @@
  *                  ▲─────────────────── ready runs ──────┴── ends ────┘
  */
 import type { AppContext } from '@settee/boot'
+import type { Replica } from '@settee/journal'
 import {
   isSetteeError,
   runRequest,
@@ -66,6 +67,7 @@ export class Scheduler {
   readonly log: Logger
   readonly limits: SchedulerLimits
   readonly state: State
+  readonly replica: Pick<Replica<unknown, unknown>, 'observe'>
   readonly writer: JournalWriter
   readonly roster = new Roster()
   readonly attemptLogs = new AttemptLogs()
@@ -95,7 +97,9 @@ export class Scheduler {
     this.state = machine.state
     this.#measures = measureScheduler(meter, this.state, this.roster)
     const stamp = () => ({ at: this.now, steadyMs: this.steadyMs })
-    this.writer = new JournalWriter({ replica: replicate(machine), stamp, wake: this.wake })
+    const replica = replicate(machine)
+    this.replica = replica
+    this.writer = new JournalWriter({ replica, stamp, wake: this.wake })
   }
 
   get now(): number {

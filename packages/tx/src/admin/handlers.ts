@@ -1,15 +1,20 @@
 /** Serves the coordinator's admin API. */
 import { bootError, type ApiHandlers } from '@settee/boot'
+import { explainNotFound, parseTimeRange } from '@settee/boot/archive'
 import type { DirtyRows, RepairChoice, TransactionDetail, txApi } from '../api.ts'
 import { statusOf } from '../core/coordinator.ts'
-import { countTransactions, describeTransaction, listTransactions } from '../core/read-model.ts'
+import { countTransactions, describeTransaction } from '../core/read-model.ts'
+import { summarize, viewTransaction } from '../core/read-model.ts'
 import { GlobalStatus, nameOf } from '../protocol/status.ts'
 import type { TxServer } from '../server.ts'
 import type { OrphanKey } from '../server/orphaned-branches.ts'
+import { findArchived, searchTransactions, type TransactionArchive } from './archive.ts'
 import { describeFailingBranch, listStuckBranches } from './stuck-branches.ts'
 import type { Throughput } from './throughput.ts'
 import { txMessageCatalog } from '../message-catalog.ts'
 import { listWaits } from './waits.ts'
+
+type Handlers = ApiHandlers<typeof txApi.methods>
 
 /**
  * @param stuckBefore returns a time; a branch that has been failing since that time or earlier is
@@ -17,9 +22,10 @@ import { listWaits } from './waits.ts'
  */
 export function createHandlers(
   server: TxServer,
+  archive: TransactionArchive,
   throughput: Throughput,
   stuckBefore: () => number,
-): ApiHandlers<typeof txApi.methods> {
+): Handlers {
   const findFailingBranch = (xid: string, branchId?: string) => {
     const transaction = server.state.transactions.get(xid)
     return transaction && describeFailingBranch(transaction, stuckBefore(), branchId)
@@ -41,8 +47,7 @@ export function createHandlers(
       waits: listWaits(server.state),
       series: throughput.points,
     }),
-    transactions: (query) => listTransactions(server.state, query, server.schedule),
-    transaction: ({ xid }) => find(xid),
+    ...createSearchHandlers(server, archive, find),
     async repairBranch({ xid, branchId, choice }, { by, why, describe }) {
       const branch = find(xid).branches.find((one) => one.branchId === branchId)
       await server.repairBranch({ xid, branchId, choice, by, note: why })
@@ -82,6 +87,36 @@ export function createHandlers(
       await server.settleOrphan(orphan, choice)
       describe({ message: describeOrphanDecision(orphan, choice) })
       return server.orphans
+    },
+  }
+}
+
+/** The handlers that also read the archive. */
+function createSearchHandlers(
+  server: TxServer,
+  archive: TransactionArchive,
+  findInMemory: (xid: string) => TransactionDetail,
+): Pick<Handlers, 'transactions' | 'transaction'> {
+  const { state, schedule } = server
+  return {
+    async transactions(request) {
+      const query = { ...request, ...parseTimeRange(request, server.now()) }
+      const { items, next } = await searchTransactions(state, archive, query)
+      return {
+        items: items.map((transaction) => summarize(transaction, schedule)),
+        next: next === undefined ? null : String(next.order),
+        historyLimit: state.limits.maxFinishedTransactions,
+        archive: await archive.status(),
+      }
+    },
+    async transaction({ xid }) {
+      if (state.transactions.has(xid) || state.finished(xid) !== undefined) return findInMemory(xid)
+      const page = await findArchived(archive, xid)
+      const [archived] = page.items
+      if (archived !== undefined)
+        return { ...viewTransaction(archived, schedule), isArchived: true }
+      const message = txMessageCatalog.format('tx.unknownTransaction', { xid })
+      throw await explainNotFound(archive, page, message)
     },
   }
 }

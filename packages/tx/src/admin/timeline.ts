@@ -1,7 +1,10 @@
 /** The transactions' events for the timeline search of the control plane. */
 import type { TimelineEvent } from '@settee/boot'
-import { describeTransaction, listTransactions, type RetrySchedule } from '../core/read-model.ts'
-import type { CoordinatorState } from '../core/state.ts'
+import { describeIncompleteSearch } from '@settee/boot/archive'
+import type { TransactionDetail } from '../api.ts'
+import { viewTransaction } from '../core/read-model.ts'
+import type { TxServer } from '../server.ts'
+import { searchTransactions, type TransactionArchive } from './archive.ts'
 import { nameOf, pageOf } from './labels.ts'
 
 /** The maximum number of transactions whose timelines one search returns. */
@@ -11,38 +14,43 @@ const maxTransactions = 50
  * The timelines of the transactions whose xid or business key is `text`. Without an exact match,
  * searches for `text` as a substring.
  */
-export function findTimelineEvents(
-  state: CoordinatorState,
-  schedule: RetrySchedule,
+export async function findTimelineEvents(
+  server: TxServer,
+  archive: TransactionArchive,
   text: string,
-): readonly TimelineEvent[] {
-  const exactMatches = listTransactions(state, { belongsTo: text, limit: maxTransactions }).items
-  const items =
-    exactMatches.length > 0
-      ? exactMatches
-      : listTransactions(state, { text, limit: maxTransactions }).items
-  return items.flatMap(({ xid, name, key }) =>
-    (describeTransaction(state, xid, schedule)?.timeline ?? []).map(
-      ({ at, kind, actor: address, status, reason }) => {
-        const [actor = ''] = address.split(':', 1)
-        const actorName = kind === 'branchResolved' ? 'an operator' : actor
-        const isStopped = kind === 'ended' && /Failed|RetryTimeout/.test(status ?? '')
-        return {
-          at,
-          kind: isStopped ? 'stopped' : kind,
-          message: isStopped
-            ? 'stopped until an operator decides'
-            : `${splitCamelCase(kind)} by ${actorName}`,
-          subject: nameOf(name, key),
-          why: reason.replaceAll(statusNamePattern, (_whole, name: string) =>
-            splitCamelCase(name).trim(),
-          ),
-          values: { actor },
-          page: pageOf(xid),
-        }
-      },
+): Promise<readonly TimelineEvent[]> {
+  const search = (query: { readonly text: string } | { readonly belongsTo: string }) =>
+    searchTransactions(server.state, archive, { ...query, limit: maxTransactions })
+  const exactPage = await search({ belongsTo: text })
+  const page =
+    exactPage.items.length > 0 || exactPage.hasTimedOut ? exactPage : await search({ text })
+  return [
+    ...page.items.flatMap((transaction) =>
+      listEvents(viewTransaction(transaction, server.schedule)),
     ),
-  )
+    ...describeIncompleteSearch(page, 'tx', server.now()),
+  ]
+}
+
+function listEvents({ xid, name, key, timeline }: TransactionDetail): TimelineEvent[] {
+  return timeline.map(({ at, kind, actor: address, status, reason }) => {
+    const [actor = ''] = address.split(':', 1)
+    const actorName = kind === 'branchResolved' ? 'an operator' : actor
+    const isStopped = kind === 'ended' && /Failed|RetryTimeout/.test(status ?? '')
+    return {
+      at,
+      kind: isStopped ? 'stopped' : kind,
+      message: isStopped
+        ? 'stopped until an operator decides'
+        : `${splitCamelCase(kind)} by ${actorName}`,
+      subject: nameOf(name, key),
+      why: reason.replaceAll(statusNamePattern, (_whole, name: string) =>
+        splitCamelCase(name).trim(),
+      ),
+      values: { actor },
+      page: pageOf(xid),
+    }
+  })
 }
 
 /** Seata's names of the statuses of branches, such as `PhaseTwo_RollbackFailed_Unretryable`. */

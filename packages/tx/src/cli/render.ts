@@ -1,7 +1,7 @@
 /** The output of the `settee tx` commands that list or show transactions. */
 import type { Shown } from '@settee/boot/api'
 import { formatAge, formatInstant, formatLabel, formatPairs, paragraphs } from '@settee/boot/cli'
-import { renderFields, renderTable, section } from '@settee/boot/cli'
+import { formatArchiveStatus, renderFields, renderTable, section } from '@settee/boot/cli'
 import type { ResponseOf } from '@settee/kit'
 import type { txApi } from '../api.ts'
 import { stateLabels, statusLabels, xaOutcomeLabels } from '../labels.ts'
@@ -35,7 +35,7 @@ export function renderOverview({ counts, waits, series }: Response<'overview'>):
   )
 }
 
-export function renderTransactions({ items, next }: Response<'transactions'>): string {
+export function renderTransactions({ items, next, archive }: Response<'transactions'>): string {
   return paragraphs(
     renderTable(items, {
       columns: {
@@ -52,6 +52,7 @@ export function renderTransactions({ items, next }: Response<'transactions'>): s
       footnote: ({ xid, waitingFor }) => waitingFor && `${xid}: ${waitingFor}`,
     }),
     next !== null && `For older transactions, add --before ${next}`,
+    formatArchiveStatus(archive).join('\n'),
   )
 }
 

@@ -37,6 +37,14 @@ export interface TransactionQuery {
   readonly text?: string
   /** Matches only this exact xid or business key. */
   readonly belongsTo?: string
+  /** `name`, `application` and `key` match only whole values. */
+  readonly name?: string | undefined
+  readonly application?: string | undefined
+  readonly key?: string | undefined
+  /** Omits transactions that finished before this time, in ms. */
+  readonly since?: number
+  /** Omits transactions that began at or after this time, in ms. */
+  readonly until?: number
   /** Default 50, at most 500. */
   readonly limit?: number
   /** The `next` value of the previous page. */
@@ -63,25 +71,34 @@ export function listTransactions(
   schedule: RetrySchedule = noSchedule,
 ): TransactionPage {
   const limit = Math.min(Math.max(query.limit ?? defaultPageSize, 1), maxPageSize)
-  // A heap of the youngest `limit + 1` transactions so far, so that one pass is enough for any
-  // number of transactions.
+  const youngest = selectTransactions(state, query, limit + 1)
+  const page = youngest.slice(0, limit)
+  return {
+    items: page.map((transaction) => summarize(transaction, schedule)),
+    next: youngest.length > limit ? String((page.at(-1) as Transaction).transactionId) : null,
+    historyLimit: state.limits.maxFinishedTransactions,
+  }
+}
+
+/** Returns the youngest `count` matching transactions, newest first. */
+export function selectTransactions(
+  state: CoordinatorState,
+  query: TransactionQuery,
+  count: number,
+): Transaction[] {
+  // A heap of the youngest transactions so far, so that one pass is enough for any number of them.
   const youngestHeap = new MinHeap<Transaction>()
   for (const source of [state.transactions.values(), state.history()]) {
     for (const transaction of source) {
       if (!matches(transaction, query)) continue
       youngestHeap.push(transaction.transactionId, transaction)
-      if (youngestHeap.length > limit + 1) youngestHeap.pop()
+      if (youngestHeap.length > count) youngestHeap.pop()
     }
   }
   const oldestFirst: Transaction[] = []
   for (let one = youngestHeap.pop(); one !== undefined; one = youngestHeap.pop())
     oldestFirst.push(one)
-  const page = oldestFirst.toReversed().slice(0, limit)
-  return {
-    items: page.map((transaction) => summarize(transaction, schedule)),
-    next: oldestFirst.length > limit ? String((page.at(-1) as Transaction).transactionId) : null,
-    historyLimit: state.limits.maxFinishedTransactions,
-  }
+  return oldestFirst.reverse()
 }
 
 /** The details of one transaction; null if it is unknown or no longer in the history. */
@@ -91,7 +108,13 @@ export function describeTransaction(
   schedule: RetrySchedule,
 ): TransactionDetail | null {
   const transaction = state.transactions.get(xid) ?? state.finished(xid)
-  if (transaction === undefined) return null
+  return transaction === undefined ? null : viewTransaction(transaction, schedule)
+}
+
+export function viewTransaction(
+  transaction: Transaction,
+  schedule: RetrySchedule,
+): TransactionDetail {
   return {
     ...summarize(transaction, schedule),
     branches: transaction.branches.map((branch) => viewBranch(transaction, branch, schedule)),
@@ -172,13 +195,28 @@ export function countTransactions(
   }
 }
 
-function matches(transaction: Transaction, query: TransactionQuery): boolean {
+export function matches(transaction: Transaction, query: TransactionQuery): boolean {
   const { state, text = '', belongsTo, before } = query
   if (before !== undefined && transaction.transactionId >= Number(before)) return false
   if (state !== undefined && stateOf(transaction.status) !== state) return false
+  if (!isInRange(transaction, query) || !hasNames(transaction, query)) return false
   const { xid, name, applicationId } = transaction
   if (belongsTo !== undefined) return xid === belongsTo || splitName(name).key === belongsTo
   return xid.includes(text) || name.includes(text) || applicationId.includes(text)
+}
+
+function isInRange(transaction: Transaction, query: TransactionQuery): boolean {
+  const { beganAt, endedAt, status } = transaction
+  const { since = 0, until = Infinity } = query
+  // A failed transaction has an end time, but it stays open until an operator acts.
+  return beganAt < until && (endedAt === null || endedAt >= since || isFailed(status))
+}
+
+function hasNames(transaction: Transaction, { name, application, key }: TransactionQuery): boolean {
+  if (application && transaction.applicationId !== application) return false
+  if (!name && !key) return true
+  const parts = splitName(transaction.name)
+  return (!name || parts.name === name) && (!key || parts.key === key)
 }
 
 function stateOf(status: GlobalStatus): TransactionState {
@@ -192,7 +230,7 @@ function stateOf(status: GlobalStatus): TransactionState {
     : 'active'
 }
 
-function summarize(transaction: Transaction, schedule: RetrySchedule): TransactionSummary {
+export function summarize(transaction: Transaction, schedule: RetrySchedule): TransactionSummary {
   return {
     xid: transaction.xid,
     ...splitName(transaction.name),

@@ -22,6 +22,8 @@ export class CoordinatorState {
   committedTotal = 0
   /** Counted since the journal began. */
   rolledBackTotal = 0
+  /** Called in the middle of the command that finishes a transaction. It must change nothing. */
+  onFinished: ((transaction: Transaction) => void) | undefined
   readonly #history = new Map<string, Transaction>()
   readonly #historyOrder = new Queue<string>()
   readonly #ends = new Map<string, EndRecord>()
@@ -37,6 +39,10 @@ export class CoordinatorState {
 
   constructor(options: CoordinatorOptions = {}) {
     this.limits = resolveLimits(options)
+  }
+
+  get historySize(): number {
+    return this.#history.size
   }
 
   /** A finished transaction that is still remembered. */
@@ -81,6 +87,7 @@ export class CoordinatorState {
     this.transactions.delete(transaction.xid)
     this.#adjustCount(transaction.status, -1)
     this.remember(transaction)
+    this.onFinished?.(transaction)
   }
 
   /** Puts a finished transaction at the end of the history. */

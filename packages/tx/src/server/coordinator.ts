@@ -23,6 +23,7 @@ import {
   type Timer,
 } from '@settee/kit'
 import { createReplica, type Journal, type Replica, type ReplicaStats } from '@settee/journal'
+import type { TransactionArchive } from '../admin/archive.ts'
 import type {
   BeginCommand,
   BranchOutcome,
@@ -75,6 +76,7 @@ export interface CoordinatorShellOptions {
   /** Called when this process becomes the leader. */
   readonly onLead?: () => void
   readonly meter?: Meter | undefined
+  readonly archive?: TransactionArchive | undefined
   readonly core?: CoordinatorOptions
   readonly phaseTwo?: PhaseTwoOptions
   readonly lockQueue?: LockQueueOptions
@@ -149,6 +151,9 @@ export class CoordinatorShell implements Service {
       onFollow: () => this.#resign(),
       onFailed: (error) => this.#fail(error),
     })
+    const { archive } = options
+    if (archive !== undefined) this.#replica.observe(archive)
+    this.state.onFinished = archive?.add.bind(archive)
     this.#phaseTwo = new PhaseTwo(this.#machine.state, options.phaseTwo)
     const ports = {
       now: () => this.#now(),

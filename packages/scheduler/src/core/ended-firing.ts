@@ -1,0 +1,28 @@
+/** Rebuilds an ended durable firing outside the state, for the archive of sagas. */
+import { makeFiring, makeRun } from './firings.ts'
+import type { Memory } from './memory.ts'
+import { makeJob, type Firing } from './state.ts'
+
+export interface EndedFiring
+  extends
+    Pick<Firing, 'id' | 'key' | 'scheduledAt' | 'endedAt' | 'phase' | 'payload'>,
+    Pick<Memory, 'entries' | 'signals'> {
+  readonly job: Record<'name' | 'app' | 'payload', string>
+  /** The trace of the last attempt. */
+  readonly traceId: string
+}
+
+/** The firing belongs to a job of its own, which has the id 0 and no workers. */
+export function makeEndedFiring(ended: EndedFiring): Firing {
+  const { id, key, scheduledAt, endedAt, phase, payload, entries, signals, traceId } = ended
+  const job = makeJob(0, ended.job.name)
+  job.policy = { ...job.policy, app: ended.job.app }
+  job.payload = ended.job.payload
+  const firing = makeFiring(id, job, 'call', scheduledAt, { key, payload })
+  const run = makeRun(0, firing, 0, 1, '')
+  run.attempts = [
+    { token: 0, worker: '', startedAt: endedAt, endedAt, ending: 'succeeded', reason: '', traceId },
+  ]
+  Object.assign(firing.memory!, { entries, signals })
+  return Object.assign(firing, { phase, endedAt, runs: [run] })
+}

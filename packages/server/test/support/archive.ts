@@ -1,0 +1,65 @@
+/** A control plane with a data folder, and work that ends up in its archives. */
+import { cp, mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { createApp, type RunningApp } from '@settee/boot'
+import { withBusinessKey } from '@settee/kit'
+import { defineSaga, orchestrate, refuse, sagaEvent } from '@settee/saga'
+import { createTx } from '@settee/tx'
+import { createControlPlane } from '../../src/index.ts'
+import { listenerAddressOf } from './nodes.ts'
+
+export const approved = sagaEvent<string>('approved')
+export const refund = defineSaga<{ cents: bigint; note?: string }>('refund')
+  .step('reserve', { run: ({ input }) => input.cents, compensate: () => {} })
+  .step('pay', {
+    run: ({ input }) => (input.cents < 0n ? Promise.reject(refuse('no such amount')) : 'paid'),
+    compensate: () => {},
+  })
+export const review = defineSaga<string>('review').waitFor('approval', approved)
+
+/** With `hasFixture`, the folder has the archives of fixtures/archive-1, and no journal. */
+export async function createFolder(stack: AsyncDisposableStack, hasFixture = false) {
+  const dir = await mkdtemp(join(tmpdir(), 'settee-archive-'))
+  stack.defer(() => rm(dir, { recursive: true }))
+  const fixture = new URL('../fixtures/archive-1', import.meta.url)
+  if (hasFixture) await cp(fixture, join(dir, 'archive'), { recursive: true })
+  return dir
+}
+
+/** It keeps two transactions in memory, and archived records for a hundred years. */
+export async function startPlane(stack: AsyncDisposableStack, dir: string): Promise<RunningApp> {
+  const ports = ['http', 'tx', 'registry', 'observe'].map((one) => `--${one}.port=0`)
+  const ages = ['tx', 'saga'].map((one) => `--${one}.archive-age=36500d`)
+  const argv = [...ports, ...ages, `--data=${dir}`, '--tx.history=2', '--log.level=error']
+  const plane = await createControlPlane().start({ argv })
+  stack.defer(() => plane.stop())
+  return plane
+}
+
+export async function startWorker(stack: AsyncDisposableStack, plane: RunningApp) {
+  const app = await createApp({ name: 'billing' })
+    .use(orchestrate(refund))
+    .use(orchestrate(review))
+    .start({ argv: ['--url', listenerAddressOf(plane)] })
+  stack.defer(() => app.stop())
+  return app
+}
+
+/** Runs one transaction per key, and returns the xids. The key `order-2` is rolled back. */
+export async function purchase(plane: RunningApp, keys: readonly string[]): Promise<string[]> {
+  const tx = createTx({ applicationId: 'shop', address: listenerAddressOf(plane, 'tx') })
+  const xids: string[] = []
+  for (const key of keys) {
+    const soldOut = new Error('sold out')
+    const work = (): void => {
+      xids.push(tx.currentXid()!)
+      if (key === 'order-2') throw soldOut
+    }
+    await withBusinessKey(key, () => tx.run({ name: 'purchase' }, work)).catch((error: unknown) => {
+      if (error !== soldOut) throw error
+    })
+  }
+  await tx.close()
+  return xids
+}
