@@ -83,7 +83,12 @@ export function isAllowedLicense(expression: string): boolean {
 
 function licenseOf(manifest: string | undefined): string | undefined {
   if (manifest === undefined) return undefined
-  return (JSON.parse(manifest) as { license?: string }).license
+  // Old packages have the field `licenses`, which lists alternatives.
+  const { license, licenses } = JSON.parse(manifest) as {
+    readonly license?: string
+    readonly licenses?: readonly { readonly type: string }[]
+  }
+  return license ?? licenses?.map(({ type }) => type).join(' OR ')
 }
 
 function lockEntries(repository: Repository): [path: string, entry: LockEntry][] {
