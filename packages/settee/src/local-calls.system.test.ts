@@ -159,7 +159,7 @@ function defineFeature(name: string, events: string[], group?: string) {
       cancel: () => {},
     }
     const reserve = tcc(transactions(ctx), { name, ...action })
-    return { reserve: async () => void (await reserve({})) }
+    return { reserve: () => reserve({}) }
   }
   const modules = [
     settings,

@@ -200,7 +200,7 @@ for (const [index, name] of ['leader', 'follower'].entries()) {
     t.after(() => app.stop())
     const long = 'x'.repeat(500_000)
     const work = async () => {
-      assert.ok((await client(app.context, echo).say(long)) === long)
+      assert.ok((await client(app.context, echo, { prefersLocal: false }).say(long)) === long)
       await producer(app.context).send(news, 'message')
       await jobs(app.context).enqueue(chore, 'run')
     }

@@ -125,10 +125,10 @@ export class RequestConverter {
   ): unknown {
     const plainSchemas = schemas.filter((schema) => schema[typeKey] === undefined)
     const accepts = (type: string): boolean => plainSchemas.some((schema) => hasType(schema, type))
-    const standsFor = (type: string): boolean => schemas.some((schema) => schema[typeKey] === type)
+    const encodes = (type: string): boolean => schemas.some((schema) => schema[typeKey] === type)
     const acceptsNumber = accepts('number') || accepts('integer')
     const refuse = (message: string): void => void this.issues.push({ path, message })
-    if (typeof value === 'number' && standsFor('bigint') && !acceptsNumber) {
+    if (typeof value === 'number' && encodes('bigint') && !acceptsNumber) {
       return Number.isSafeInteger(value) ? BigInt(value) : refuse(bigintAdvice)
     }
     if (typeof value !== 'string' || accepts('string')) return value
@@ -136,9 +136,9 @@ export class RequestConverter {
       ? readTexts({ properties: { value: { anyOf: plainSchemas } } }, { value })['value']
       : value
     if (typeof converted !== 'string') return converted
-    if (standsFor('bigint') && bigintPattern.test(value)) return BigInt(value)
-    if (standsFor('Date')) return parseDate(value) ?? refuse(dateAdvice)
-    if (standsFor('bigint')) return refuse(bigintAdvice)
+    if (encodes('bigint') && bigintPattern.test(value)) return BigInt(value)
+    if (encodes('Date')) return parseDate(value) ?? refuse(dateAdvice)
+    if (encodes('bigint')) return refuse(bigintAdvice)
     // Refused here, because a schema that coerces strings would round the number.
     return acceptsNumber && (isText || Number.isFinite(Number(value)))
       ? refuse(numberAdvice)

@@ -114,55 +114,38 @@ export interface RpcClient {
  * @throws SETTEE_RPC_BAD_OPTION, naming the option and its value.
  */
 export function createRpcClient(options: RpcClientOptions): RpcClient {
-  return createLinkedClient(options, undefined)
+  return createLinkedClient(options)
 }
 
-/** Creates a client that prefers the services of `link` to those of the registry. */
-export function createLinkedClient(
-  options: RpcClientOptions,
-  link: LocalLink | undefined,
-): RpcClient {
+/** Creates a client that prefers the services of `localLink` to those of the registry. */
+export function createLinkedClient(options: RpcClientOptions, localLink?: LocalLink): RpcClient {
   const { application, clock = systemClock, random = systemRandom, tracer = silentTracer } = options
   const { meter = silentMeter, guard = openGuard } = options
   const ports = { clock, random, tracer, meter, guard }
   const { balancing, maxFrameBytes, ...limits } = readLimits(options)
   const wheel = new TimerWheel({ clock })
   const { admission = options.gate, log = processLogger.component('rpc') } = options
-  const endpoints = new Endpoints({ clock, random, wheel, maxFrameBytes, admission, log, link })
+  const endpointOptions = { clock, random, wheel, maxFrameBytes, admission, log, link: localLink }
+  const endpoints = new Endpoints(endpointOptions)
   const servicesByKey = new Map<string, { service: Service; subscription?: Subscription }>()
   let isClosed = false
 
-  function serviceOf(
-    serviceName: string,
-    { addresses, prefersLocal = true }: ClientOptions,
-  ): Service {
-    const ownLink = prefersLocal && addresses === undefined ? link : undefined
-    const key = JSON.stringify([serviceName, addresses, ownLink !== undefined])
+  function serviceOf(serviceName: string, { addresses, prefersLocal }: ClientOptions): Service {
+    const link = prefersLocal === false || addresses !== undefined ? undefined : localLink
+    const key = JSON.stringify([serviceName, addresses, link !== undefined])
     const existingEntry = servicesByKey.get(key)
     if (existingEntry !== undefined) return existingEntry.service
     const balancer = createBalancer(balancing, random)
     const findOutage = (): SetteeError | undefined =>
       addresses === undefined ? options.registry?.outage : undefined
-    const service = new Service({
-      serviceName,
-      balancer,
-      endpoints,
-      clock,
-      findOutage,
-      link: ownLink,
-    })
+    const service = new Service({ serviceName, balancer, endpoints, clock, findOutage, link })
     if (addresses !== undefined) {
       const [invalidUrl] = service.update(addresses)
       if (invalidUrl !== undefined) throw invalidAddressError(serviceName, invalidUrl)
       servicesByKey.set(key, { service })
       return service
     }
-    if (options.registry === undefined) {
-      throw rpcError(
-        'SETTEE_RPC_BAD_CONTRACT',
-        `"${serviceName}" has neither addresses nor a registry to find them; pass one of the two`,
-      )
-    }
+    if (options.registry === undefined) throw noRegistryError(serviceName)
     const subscription = options.registry.subscribe(dataIdOf(serviceName), (urls, kept) => {
       const [invalidUrl] = service.update(urls, kept)
       if (invalidUrl !== undefined) log.warn(invalidAddressError(serviceName, invalidUrl))
@@ -240,6 +223,13 @@ function readLimits(options: RpcClientOptions): Limits {
   const defaultBackoff = { minMs: 20, maxMs: 1000 }
   const backoff = backoffOption('backoff', options.backoff, defaultBackoff, badOption)
   return { ...numberOptions('', options, numberRules, badOption), backoff, balancing }
+}
+
+function noRegistryError(serviceName: string): SetteeError {
+  return rpcError(
+    'SETTEE_RPC_BAD_CONTRACT',
+    `"${serviceName}" has neither addresses nor a registry to find them; pass one of the two`,
+  )
 }
 
 function invalidAddressError(serviceName: string, url: ProviderUrl): SetteeError {
