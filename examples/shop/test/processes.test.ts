@@ -1,13 +1,15 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { createServer, type AddressInfo } from 'node:net'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { until } from '@settee/test-support/until'
 import { startProcess } from '../src/processes.ts'
 
 test('a service that starts while the control plane is down is not advised to correct SETTEE_URL', async (t) => {
-  const server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1')
+  const server = createServer((_request, response) => response.writeHead(503).end())
+  server.listen(0, '127.0.0.1')
   t.after(() => server.close())
   await once(server, 'listening')
   const problems: string[] = []

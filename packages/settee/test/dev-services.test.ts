@@ -73,7 +73,7 @@ describe('a change of a file', () => {
   /** Keeps its port for a while after SIGTERM, when the shell that started it has already exited. */
   function listenOn(port: number): string {
     return `import { createServer } from 'node:net'
-      process.on('SIGTERM', () => setTimeout(process.exit, 400))
+      process.on('SIGTERM', () => setTimeout(() => process.exit(console.log('drained')), 400))
       const server = createServer().listen(${port}, '127.0.0.1', () => console.log('port', server.address().port))`
   }
 
@@ -126,6 +126,7 @@ describe('a change of a file', () => {
     const [, port] = await project.waitFor('port', /^port (\d+)$/)
     project.write('port.js', listenOn(Number(port)))
     assert.equal((await project.waitFor('port', /^port \d+$|EADDRINUSE/, 2))[0], `port ${port}`)
+    assert.match(project.linesOf('port').join('\n'), /^drained\nstarting/m)
   })
 
   test('runs the build first, and waits for the next change if the build fails', async () => {
