@@ -1,0 +1,97 @@
+/**
+ * The CPU time and memory of a service from the creation of its process until it is ready, and until
+ * it has served one call with a transaction. Both services run as JavaScript, Settee from the files
+ * of its package, and without a compile cache. The starts alternate, and the median counts.
+ */
+import { execFileSync, fork } from 'node:child_process'
+import { once } from 'node:events'
+import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { stripTypeScriptTypes } from 'node:module'
+import { join } from 'node:path'
+import { versionOf, type BenchOptions, type Report } from '@settee/bench'
+import { startPostgres } from '@settee/databases/postgres'
+import { createControlPlane } from '@settee/server'
+import { freePort } from '@settee/databases/free-port'
+import pg from 'pg'
+import { postgresUndoLogDdl } from 'settee/at/postgres'
+
+const root = join(import.meta.dirname, '..', '..', '..', '..')
+/** Below the repository's node_modules, from which both services get their dependencies. */
+const project = join(root, 'node_modules', '.cache', 'bench-boot')
+
+const systems = [
+  { system: 'settee', file: 'settee-service', packageName: 'settee' },
+  { system: 'NestJS microservice', file: 'nest-service', packageName: '@nestjs/core' },
+] as const
+
+const stages = ['start until ready', 'start and first call'] as const
+
+export async function measureStartup(report: Report, { quick }: BenchOptions): Promise<void> {
+  install()
+  await using stack = new AsyncDisposableStack()
+  const database = stack.adopt(await startPostgres(), (server) => server.stop())
+  await createTables(database.url)
+  const argv = ['http', 'tx', 'registry', 'observe'].map((name) => `--${name}.port=0`)
+  argv.push('--registry.warm-up=0', '--log.level=warn')
+  const controlPlane = stack.adopt(await createControlPlane().start({ argv }), (app) => app.stop())
+  const url = controlPlane.listeners.find(({ name }) => name === 'http')!.address
+  const runs = systems.map((): NodeJS.ResourceUsage[][] => [])
+  for (let round = 0; round < (quick ? 3 : 21); round++) {
+    for (const [index, { file }] of systems.entries())
+      runs[index]!.push(await runService(file, database.url, url))
+  }
+  for (const [stage, name] of stages.entries()) {
+    for (const [index, { system, packageName }] of systems.entries()) {
+      const usages = runs[index]!.map((run) => run[stage]!)
+      const figures = {
+        cpuUsPerOp: medianOf(usages.map((usage) => usage.userCPUTime + usage.systemCPUTime)),
+        peakMiB: medianOf(usages.map(({ maxRSS }) => maxRSS / 1024)),
+      }
+      const version = await versionOf(packageName)
+      report.add({ case: name, system, version, ours: index === 0, figures })
+    }
+  }
+}
+
+/** Writes a project with the files that `npm pack` puts into the package. */
+function install(): void {
+  for (const script of [['scripts/build.ts', '--noCheck'], ['scripts/pack/bundle.ts']])
+    execFileSync(process.execPath, script, { cwd: root, stdio: ['ignore', 'ignore', 'inherit'] })
+  const installed = join(project, 'node_modules', 'settee')
+  rmSync(project, { recursive: true, force: true })
+  mkdirSync(installed, { recursive: true })
+  for (const path of ['package.json', 'bundle'])
+    cpSync(join(root, path), join(installed, path), { recursive: true })
+  for (const { file } of systems) {
+    const source = readFileSync(join(import.meta.dirname, `${file}.ts`), 'utf8')
+    writeFileSync(join(project, `${file}.mjs`), stripTypeScriptTypes(source))
+  }
+}
+
+async function createTables(connectionString: string): Promise<void> {
+  const client = new pg.Client({ connectionString })
+  await client.connect()
+  await client.query(`${postgresUndoLogDdl};
+    CREATE TABLE stock (sku text PRIMARY KEY, count int); INSERT INTO stock VALUES ('book', 100)`)
+  await client.end()
+}
+
+async function runService(
+  file: string,
+  databaseUrl: string,
+  controlPlaneUrl: string,
+): Promise<NodeJS.ResourceUsage[]> {
+  const child = fork(join(project, `${file}.mjs`), [databaseUrl, String(await freePort())], {
+    execArgv: [],
+    env: { SETTEE_URL: controlPlaneUrl, SETTEE_LOG_LEVEL: 'warn' },
+  })
+  let usages: NodeJS.ResourceUsage[] | undefined
+  child.once('message', (message) => (usages = message as NodeJS.ResourceUsage[]))
+  const [code] = (await once(child, 'exit')) as [number | null]
+  if (code !== 0 || usages === undefined) throw new Error(`${file} ended with code ${code}`)
+  return usages
+}
+
+function medianOf(values: readonly number[]): number {
+  return values.toSorted((one, other) => one - other)[values.length >> 1]!
+}
