@@ -90,7 +90,7 @@ export { defineResource, resourceOf, type Resource, type ResourceDefinition } fr
 export type { CheckResult } from './startup/readiness.ts'
 export type { StageName, StartupReport, StartupStage, StartupStep } from './startup/recorder.ts'
 export type { Startup } from './startup/startup.ts'
-export { exitCodeOf, runUntilStopped } from './run-until-stopped.ts'
+export { exitCodeOf, findUserDir, runUntilStopped } from './run-until-stopped.ts'
 export type { ProcessSettings, Settings, SettingTexts, Trial } from './settings.ts'
 export { listenersOf, incidentsOf } from './system.ts'
 export type {

@@ -82,7 +82,8 @@ function explainFailure(
   return { message, exitCode: 1 }
 }
 
-function findUserDir(): string | null {
+/** Returns the folder for {@link App.run} to pass as `userDir`; null if there is none. */
+export function findUserDir(): string | null {
   try {
     const base = process.env['XDG_STATE_HOME'] || join(homedir(), '.local', 'state')
     return isAbsolute(base) ? join(base, 'settee') : null

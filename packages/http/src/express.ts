@@ -33,7 +33,7 @@ export function setteeExpress<Request extends IncomingMessage = IncomingMessage>
   return (request: AppRequest, response, next) => {
     // A mounted application may have the middleware too.
     if (expressExchangeOf(request) !== undefined) return next()
-    const { method = 'GET', url = '/', originalUrl = url, headers, app } = request
+    const { method = 'GET', originalUrl: url = '/', headers, app } = request
     const actuatorAnswer = adapter.answerActuator(method, url)
     if (actuatorAnswer !== undefined) {
       return void actuatorAnswer
@@ -41,7 +41,7 @@ export function setteeExpress<Request extends IncomingMessage = IncomingMessage>
         .catch(next)
     }
     prepareApp(app)
-    const served = adapter.routes.begin({ method, url: originalUrl, headers })
+    const served = adapter.routes.begin({ method, url, headers })
     const exchange = new ExpressExchange(adapter, served, response)
     if (isTrusted(options.trustsCaller, request as Request)) exchange.trustCaller()
     callWithContext(served.context, next)
@@ -74,6 +74,9 @@ function prepareApp(innerApp: ExpressApp | undefined): void {
   }
   let app = innerApp
   while (app.parent !== undefined) app = app.parent
+  if ('lazyrouter' in app) {
+    throw badOption('setteeExpress() needs Express 5; with Express 4 use httpMiddleware')
+  }
   const { stack } = app.router
   if (layerCounts.get(app) === stack.length) return
   wrapLayers(stack[0]!)

@@ -1,5 +1,11 @@
 /** The plugin for Fastify 5. */
-import type { App, AppContext, RunningApp, StartOptions } from '@settee/boot'
+import {
+  findUserDir,
+  type App,
+  type AppContext,
+  type RunningApp,
+  type StartOptions,
+} from '@settee/boot'
 import { callWithContext, checkOptionNames } from '@settee/kit'
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteOptions } from 'fastify'
 import { NodeExchange } from './adapter/node-exchange.ts'
@@ -62,7 +68,9 @@ async function register(fastify: FastifyInstance, options: SetteeFastifyOptions)
       'setteeFastify needs either "app" (and optionally "start"), to start an application, or "context", to use one that is running',
     )
   }
-  const running = await app?.start({ env: process.env, ...start, opensLater: true })
+  // As with `run()`, cached settings and addresses let the process start without the control plane.
+  const userDir = start?.env === undefined ? findUserDir() : null
+  const running = await app?.start({ env: process.env, userDir, ...start, opensLater: true })
   try {
     const ctx = running?.context ?? context!
     const adapter = createAdapter('setteeFastify', { ...otherOptions, context: ctx })

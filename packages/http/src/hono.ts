@@ -133,11 +133,7 @@ async function serve(
   }
   try {
     const params = pattern?.includes(':') === true ? paramsOf(req, routeIndex) : undefined
-    await new Promise<void>((resolve, reject) =>
-      request.admit(params, (refusal) =>
-        refusal === undefined ? void next().then(resolve, reject) : reject(refusal),
-      ),
-    )
+    await request.start(params, next)
     if (hono.error !== undefined) await replaceDefaultResponse(hono, request, hono.error)
     const check = hono.res.status < 400 ? request.checkAwaited() : undefined
     if (check !== undefined) await check

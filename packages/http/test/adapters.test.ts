@@ -162,6 +162,16 @@ const scenarios: Record<
     assert.deepEqual(statuses, [200, 200, 429])
   },
 
+  async 'requests that wait in the queue of a rule keep their own contexts'(start) {
+    const rule = { resource: 'GET /xid', count: 20, controlBehavior: 2, maxQueueingTimeMs: 60_000 }
+    const route = { path: '/xid', trustsCaller: true, handle: () => [currentContext().xid] }
+    const shop = await start([route], { rules: { flow: [rule] } })
+    const xids = ['x:1:1', 'x:1:2', 'x:1:3']
+    const answers = xids.map((xid) => shop.json('/xid', { headers: { tx_xid: xid } }))
+    assert.deepEqual((await Promise.all(answers)).flat(), xids)
+    await shop.idle()
+  },
+
   async 'only failures of the server open a breaker and count for the health gate'(start) {
     const [soldOut, bug] = [shopError('SOLD_OUT', 'no'), new Error(secret)]
     const errors = [soldOut, soldOut, bug, bug]

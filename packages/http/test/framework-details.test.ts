@@ -31,7 +31,10 @@ test('Fastify starts the application from the environment, opens it, drains it a
     defineModule({ name: 'notes', summary: '', create: () => hooks }),
   )
   const fastify = Fastify()
-  await fastify.register(setteeFastify, { app, start: { argv: ['--log.level=warn'] } })
+  await fastify.register(setteeFastify, {
+    app,
+    start: { argv: ['--log.level=warn'], userDir: null },
+  })
   assert.equal(fastify.settee.identity.zone, 'east')
   const work = Promise.withResolvers<void>()
   fastify.get('/slow', () => note('handler')().then(() => work.promise.then(note('handled'))))

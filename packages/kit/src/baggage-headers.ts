@@ -38,7 +38,8 @@ const token = /^[\w!#$%&'*+.^`|~-]+$/
 /** Returns a header's value, or '' if it is absent. Repeated headers are joined with commas. */
 export function headerText(headers: TraceHeaders, name: string): string {
   const value = headers[name]
-  return (typeof value === 'string' ? value : (value ?? []).join(',')).trim()
+  if (!value) return ''
+  return (typeof value === 'string' ? value : value.join(',')).trim()
 }
 
 /**
@@ -174,6 +175,7 @@ function readPrefixedHeaders(headers: TraceHeaders, prefix: string): Entry[] {
 }
 
 function split(text: string, separator: string): Entry[] {
+  if (text === '') return []
   return text.split(separator, maxEntries).flatMap((field): Entry[] => {
     const nameEnd = field.indexOf('=')
     return nameEnd < 1 ? [] : [[field.slice(0, nameEnd), field.slice(nameEnd + 1)]]

@@ -175,7 +175,7 @@ export {
   spanIdOf,
   wideTraceId,
 } from './span-ids.ts'
-export { readSpan, readTrace, writeTrace } from './trace-headers.ts'
+export { readSpanPosition, readTrace, writeTrace } from './trace-headers.ts'
 export {
   formatSpan,
   parseSpan,

@@ -138,16 +138,31 @@ interface ParsedTrace {
   readonly entries?: readonly Entry[]
 }
 
-/** Reads only the caller's span. Never throws. */
-export function readSpan(headers: TraceHeaders): Span | undefined {
+/**
+ * Reads only the position of the caller's span in its trace, without its baggage and its sampling
+ * decision. Never throws.
+ */
+export function readSpanPosition(headers: TraceHeaders): Span | undefined {
+  if (hasOtherThanW3c(headers)) {
+    const span = readSpan(headers)
+    return span && new Span(span.traceId, span.id)
+  }
+  const parsedTrace = readW3c(headerText(headers, 'traceparent'), '')
+  return parsedTrace && new Span(parsedTrace.traceId, pathBelow(parsedTrace.id))
+}
+
+function hasOtherThanW3c(headers: TraceHeaders): boolean {
   const anyTraceId =
-    headers['traceparent'] ??
     headers['new_rpc_trace_context'] ??
     headers['sofa-traceid'] ??
     headers['tri-trace-traceid'] ??
     headers['b3'] ??
     headers['x-b3-traceid']
-  if (anyTraceId === undefined) return undefined
+  return anyTraceId !== undefined
+}
+
+function readSpan(headers: TraceHeaders): Span | undefined {
+  if (headers['traceparent'] === undefined && !hasOtherThanW3c(headers)) return undefined
   const text = (name: string): string => headerText(headers, name)
   const [traceId = '', spanId = '', sampled = ''] = text('b3').split('-', 3)
   const b3Sampled = text('x-b3-flags') === '1' ? '1' : text('x-b3-sampled')
@@ -205,7 +220,7 @@ function findNewestTrace(parsedTraces: readonly ParsedTrace[]): ParsedTrace {
 }
 
 function readSofaRpc(text: string): ParsedTrace | undefined {
-  const span = parseSpan(text)
+  const span = text === '' ? undefined : parseSpan(text)
   if (span === undefined) return undefined
   const parsedTrace = readSofa(span.traceId, span.id, String(span.isSampled))
   return parsedTrace && { ...parsedTrace, entries: parseSpanBaggage(span.baggage) }
@@ -218,7 +233,7 @@ function readSofaRpc(text: string): ParsedTrace | undefined {
 const maxIdsLength = 320
 
 function readSofa(traceId: string, id: string, sampled: string): ParsedTrace | undefined {
-  if (traceId.length + id.length > maxIdsLength) return undefined
+  if (traceId === '' || traceId.length + id.length > maxIdsLength) return undefined
   const span = parseSpan(`tcid=${traceId}&spid=${id}`)
   if (span?.traceId !== traceId || span.id !== id) return undefined
   return { traceId, id, hasPath: true, isSampled: readSampled(sampled) }
@@ -236,20 +251,26 @@ function readSampled(text: string): boolean | undefined {
 }
 
 /** Later versions may append more fields. */
-const traceParent = /^([\da-f]{2})-([\da-f]{32})-([\da-f]{16})-([\da-f]{2})(-.*)?$/
+const traceParent =
+  /^(?!ff)[\da-f]{2}-(?!0{32})[\da-f]{32}-(?!0{16})[\da-f]{16}-[\da-f]{2}(?:-.*)?$/
+const traceParentLength = 55
 
 function readW3c(parent: string, stateText: string): ParsedTrace | undefined {
-  const [, version, traceId = '', spanId = '', digits = '', extraFields] =
-    traceParent.exec(parent) ?? []
-  if (version === undefined || version === 'ff') return undefined
-  if (version === '00' && extraFields !== undefined) return undefined
-  const flags = Number.parseInt(digits, 16)
+  if (!traceParent.test(parent)) return undefined
+  if (parent.length > traceParentLength && parent.startsWith('00')) return undefined
+  const flags = Number.parseInt(parent.slice(53, 55), 16)
   const state = sanitizeTraceState(stateText)
   const entries: Entry[] = []
   if (state !== '') entries.push([stateName, state])
   if ((flags & 2) !== 0) entries.push([randomName, '1'])
-  const parsedTrace = readB3(traceId, spanId, String(flags & 1))
-  return parsedTrace && { ...parsedTrace, entries }
+  const isSampled = (flags & 1) !== 0
+  return {
+    traceId: parent.slice(3, 35),
+    id: parent.slice(36, 52),
+    hasPath: false,
+    isSampled,
+    entries,
+  }
 }
 
 const maxMembers = 32
@@ -264,6 +285,7 @@ const stateMember = /^[a-z\d][a-z\d_\-*/@]{0,255}=[ -+\--<>-~]{0,255}[!-+\--<>-~
  * Returns '' if any member is invalid. Of two members with the same name, the first is the newer.
  */
 function sanitizeTraceState(state: string): string {
+  if (state === '') return ''
   const members = state
     .split(',')
     .map((member) => member.trim())

@@ -75,9 +75,10 @@ export function wrapLayers(anyLayer: object): void {
 function enterRoute(
   { path, methods }: NonNullable<Layer['route']>,
   exchange: ExpressExchange,
-  { method, params }: RoutedRequest,
+  { params }: RoutedRequest,
   dispatch: () => void,
 ): void {
+  const { method } = exchange.request
   // Express offers a HEAD request also to the routes that have no handler for it.
   if (method === 'HEAD' && !(methods['get'] ?? methods['head'] ?? methods['_all']))
     return dispatch()

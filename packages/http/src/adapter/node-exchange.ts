@@ -88,11 +88,11 @@ export class NodeExchange {
   #endIfDone(): void {
     if (!this.#isClosed || this.#runningCount > 0) return
     const { request } = this
-    const { headersSent, statusCode } = this.#response
-    const hasResponded = !request.isAborted || headersSent || this.#hasRespondedAfterAbort
+    const response = this.#response
+    const hasResponded = !request.isAborted || response.headersSent || this.#hasRespondedAfterAbort
     if (hasResponded || !this.#mayRespondLater) {
       this.#timer?.cancel()
-      return request.end(hasResponded ? statusCode : abortedStatus)
+      return request.end(hasResponded ? response.statusCode : abortedStatus)
     }
     const { routes, abortedHandlerTimeoutMs } = this.#adapter
     this.#timer ??= routes.ctx.clock.after(abortedHandlerTimeoutMs, () => {

@@ -9,9 +9,8 @@ import {
   callWithContext,
   currentContext,
   findSetteeError,
-  readSpan,
+  readSpanPosition,
   readTrace,
-  runWithContext,
   servedRequest,
   Span,
   type RequestContext,
@@ -70,10 +69,14 @@ export class RouteRequest {
     const span =
       trustsCaller === true
         ? undefined
-        : openPublicSpan(routes.ctx.tracer, this.#name, readSpan(headers))
+        : openPublicSpan(routes.ctx.tracer, this.#name, readSpanPosition(headers))
     this.#span = span
     this.context = span === undefined ? { [servedRequest]: this } : { [servedRequest]: this, span }
     if (trustsCaller === true) this.trustCaller()
+  }
+
+  get method(): string {
+    return this.#head.method
   }
 
   /** Sets the route, for a framework that finds it after the request has begun. */
@@ -147,14 +150,23 @@ export class RouteRequest {
   }
 
   /**
-   * Admits the request, runs `handle` in `context`, and checks that it has awaited its work.
-   * Rejects with the refusal or the error of `handle`. The caller must still call `end`.
+   * Admits the request and calls `handle` in `context`. Rejects with the refusal or the error of
+   * `handle`.
    */
+  start<Result>(params: unknown, handle: () => Promise<Result>): Promise<Result> {
+    let result: Promise<Result> | undefined
+    let resolve: ((result: Promise<Result>) => void) | undefined
+    this.admit(params, (refusal) => {
+      result = refusal === undefined ? handle() : Promise.reject(refusal)
+      resolve?.(result)
+    })
+    // Most requests are admitted at once, and need no further promise.
+    return result ?? new Promise((resolveLater) => (resolve = resolveLater))
+  }
+
+  /** Like `start`, and checks that `handle` has awaited its work. The caller must still call `end`. */
   async run<Result>(params: unknown, handle: () => Result): Promise<Awaited<Result>> {
-    await new Promise<void>((resolve, reject) =>
-      this.admit(params, (refusal) => (refusal === undefined ? resolve() : reject(refusal))),
-    )
-    const result = await runWithContext(this.context, handle)
+    const result = await this.start(params, async () => await handle())
     await this.checkAwaited()
     return result
   }
@@ -266,7 +278,7 @@ function openPublicSpan(tracer: Tracer, name: string, caller: Span | undefined):
   if (caller === undefined) return rootSpan
   const { traceId, id } = caller
   if (rootSpan?.isSampled === false) return new Span(traceId, id, { isSampled: false }, 'server')
-  return tracer.open('server', name, new Span(traceId, id))
+  return tracer.open('server', name, caller)
 }
 
 /** Spans show the name of an error. */
