@@ -123,7 +123,8 @@ test('a rule that matches no resource gives a warning when it is published, and 
   }
   const kinds = async () =>
     (await get<Incident[]>('/system/incidents')).map(({ kind }) => kind).join()
-  const [typo, unknown] = (await publish('shop.stock.dedcut', 'x'))!
+  const [typo, unknown, route] = (await publish('shop.stock.dedcut', 'x', 'GET /orders/:id'))!
+  assert.match(route!, /matches no resource.* never behind httpMiddleware/)
   assert.match(typo!, /shop\.stock\.dedcut" matches no resource .* "shop\.Stock:1\.0\.deduct"\?$/)
   assert.match(unknown!, /for "x" matches no resource/)
   await until(async () => (await kinds()) === 'misnamedRule')

@@ -128,7 +128,10 @@ function describeUnmatchedRule(
     nearest === undefined
       ? 'settee guard list shows the resources; local code appears there after its first call'
       : `did you mean "${nearest.name}"?`
-  return `the guard rule for "${resource}" matches no resource of "${application}", so it limits nothing; ${remedy}`
+  const routeAdvice = /^(?:[A-Z]+ )?\//.test(resource)
+    ? ' (a route is a resource from its first request behind setteeFastify, setteeExpress or setteeHono, but never behind httpMiddleware or honoMiddleware)'
+    : ''
+  return `the guard rule for "${resource}" matches no resource of "${application}", so it limits nothing; ${remedy}${routeAdvice}`
 }
 
 /**
