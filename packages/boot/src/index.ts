@@ -92,7 +92,7 @@ export type { StageName, StartupReport, StartupStage, StartupStep } from './star
 export type { Startup } from './startup/startup.ts'
 export { exitCodeOf, findUserDir, runUntilStopped } from './run-until-stopped.ts'
 export type { ProcessSettings, Settings, SettingTexts, Trial } from './settings.ts'
-export { listenersOf, incidentsOf } from './system.ts'
+export { createIncidentReader, listenersOf, incidentsOf } from './system.ts'
 export type {
   Cluster,
   ClusterNode,

@@ -135,7 +135,7 @@ export function incidentsOf({ module, instance, leaderProxy }: RunningModule): r
  * Creates a reader for the incidents of all modules, oldest first. A hook that throws becomes an
  * incident itself.
  */
-function createIncidentReader({ modules, clock }: AppContext): () => readonly Incident[] {
+export function createIncidentReader({ modules, clock }: AppContext): () => readonly Incident[] {
   const failingSince = new Map<RunningModule, number>()
   function read(running: RunningModule): readonly Incident[] {
     try {

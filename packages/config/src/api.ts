@@ -7,6 +7,8 @@ import { countUpTo, type ShownBy } from '@settee/boot/api'
 import { defineContract, method } from '@settee/kit/contract'
 import * as v from 'valibot'
 
+export { Startup } from './protocol/status.ts'
+
 /** The group of the documents that hold the settings of applications. */
 export const settingsGroup = 'SETTEE'
 /** Shown in place of a secret. Setting a secret to this text leaves the secret unchanged. */

@@ -3,8 +3,11 @@ import { defineModule, type AppContext, type Module } from '@settee/boot'
 import { assert, type Timer, hostSetting } from '@settee/kit'
 import { configApi } from './api.ts'
 import { SettingsReceiver } from './client/settings-receiver.ts'
+import { StatusReporter } from './client/status-reporter.ts'
 import type { MessageHandlers, Link } from './protocol/messages.ts'
 import { createDocuments, type Documents } from './server/documents.ts'
+import { recordStatus, type ConnectedInstance } from './server/instance-status.ts'
+import type { Session } from './server/instance-tracker.ts'
 import { createConfigListener } from './server/listener.ts'
 import { createHandlers } from './admin/handlers.ts'
 import { findIncidents, listTimelineEvents } from './admin/read-model.ts'
@@ -16,6 +19,7 @@ import { isSettings } from './server/values.ts'
 
 export type { DocumentKey } from './core/store.ts'
 export type { Documents } from './server/documents.ts'
+export type { ConnectedInstance } from './server/instance-status.ts'
 
 /** Stores and distributes dynamic settings and other documents. */
 export const config: Module = defineModule({
@@ -49,17 +53,25 @@ export const config: Module = defineModule({
       }))
     }
     const allDocuments = () => [...store.documents.values()]
+    // The control plane lists its own incidents already.
+    const ownReporter = new StatusReporter(ctx, () => [])
+    let ownSession: Session | undefined
     let timer: Timer | undefined
     const tick = (): void => {
       timer = ctx.clock.after(tickMs, tick)
       tracker.tick()
       rollouts.tick()
+      const report = ownReporter.nextReport(ownSession!)
+      if (report === undefined) return
+      recordStatus(ownSession!, report, ctx.clock.now())
+      ownReporter.markDelivered(ownSession!, report)
     }
     return {
       documents: createDocuments(components),
+      connectedInstances: () => tracker.allSessions,
       leaderPorts: [{ name: 'config', host, port }],
       async start() {
-        await subscribeToOwnSettings(components, receiver)
+        ownSession = await subscribeToOwnSettings(components, receiver)
         await listener.start()
       },
       open: async () => tick(),
@@ -97,12 +109,24 @@ export function documentsOf({ modules }: AppContext): Documents {
   return moduleInstance.documents as Documents
 }
 
+/** Returns the instances that are connected to this node. In a cluster, only the leader has any. */
+export function connectedInstancesOf({ modules }: AppContext): readonly ConnectedInstance[] {
+  const moduleInstance = modules.find(({ module }) => module === config)?.instance
+  assert(
+    moduleInstance !== undefined && 'connectedInstances' in moduleInstance,
+    'only a process with the config module knows the connected instances',
+  )
+  return (moduleInstance.connectedInstances as () => readonly ConnectedInstance[])()
+}
+
 /** Registers the control plane as an instance of its own settings, without a socket. */
 async function subscribeToOwnSettings(
   { tracker }: Components,
   receiver: SettingsReceiver,
-): Promise<void> {
+): Promise<Session> {
   const handlers: MessageHandlers = receiver
   const link: Link = { request: async (kind, request) => handlers[kind]!(request), close() {} }
-  await tracker.sendInitialState(tracker.register(receiver.buildHello(), '127.0.0.1', link))
+  const session = tracker.register(receiver.buildHello(), '127.0.0.1', link)
+  await tracker.sendInitialState(session)
+  return session
 }

@@ -12,9 +12,11 @@ import {
 import { configError, refused } from '../errors.ts'
 import { BoltLink } from '../protocol/link.ts'
 import type { Link } from '../protocol/messages.ts'
+import { statusReportKey } from '../protocol/status.ts'
 import { minKeyLength } from '../server/vault.ts'
 import { findCache, type SettingsCache, type CachedSettings } from './settings-cache.ts'
 import { SettingsReceiver } from './settings-receiver.ts'
+import { StatusReporter } from './status-reporter.ts'
 
 const settings = {
   'copy-dir': {
@@ -71,6 +73,7 @@ class ConfigClient implements ModuleInstance<{}> {
   readonly #ctx: AppContext
   readonly #options: Config<typeof settings>
   readonly #receiver: SettingsReceiver
+  readonly #statusReporter: StatusReporter
   readonly #cache: SettingsCache | undefined
   #dialer: Pick<Dialer, 'start' | 'close'>
   /** Resolves when startup can stop waiting for settings. */
@@ -95,6 +98,7 @@ class ConfigClient implements ModuleInstance<{}> {
     const wheel = new TimerWheel({ clock })
     this.#ctx = ctx
     this.#options = options
+    this.#statusReporter = new StatusReporter(ctx)
     this.#cache = findCache(ctx, options.nacos)
     this.#receiver = new SettingsReceiver(ctx, (state) => void this.#cache?.save(state))
     this.#dialer = new Dialer({
@@ -258,10 +262,13 @@ class ConfigClient implements ModuleInstance<{}> {
       const report = instance.report?.()
       if (report !== undefined) reports[name] = report
     })
+    const statusReport = this.#statusReporter.nextReport(link)
+    if (statusReport !== undefined) reports[statusReportKey] = statusReport
     const { traffic } = this.#receiver
     if (Object.keys(reports).length === 0 && traffic.callCount === this.#reportedCallCount) return
     const responses = await link.request('report', { traffic, reports })
     this.#reportedCallCount = traffic.callCount
+    if (statusReport !== undefined) this.#statusReporter.markDelivered(link, statusReport)
     this.#forEachModule((instance, name) => {
       if (Object.hasOwn(responses, name)) instance.onAnswer?.(responses[name])
     })

@@ -15,6 +15,7 @@ import type { ConfigMetrics } from '../metrics.ts'
 import { Declaration as DeclarationSchema } from '../protocol/messages.ts'
 import type { Link, Request, State } from '../protocol/messages.ts'
 import type { DurableStore } from './durable-store.ts'
+import type { ConnectedInstance } from './instance-status.ts'
 import { contentOf, parseValues, decryptTexts } from './values.ts'
 import type { Vault } from './vault.ts'
 import { configCatalog } from '../message-catalog.ts'
@@ -31,8 +32,7 @@ interface Program {
   declarationWrite?: Promise<unknown> | undefined
 }
 
-export interface Session {
-  readonly instance: Instance
+export interface Session extends ConnectedInstance {
   readonly program: Program
   readonly link: Link
   /** The last version that the instance has applied or cached, and its publish time. */
@@ -115,6 +115,10 @@ export class InstanceTracker {
       const document = store.get(key)
       for (const session of this.sessionsOf(key)) this.#reconcile(document, session)
     })
+  }
+
+  get allSessions(): Session[] {
+    return [...this.#applications.values()].flatMap((sessions) => [...sessions.values()])
   }
 
   sessionsOf(key: DocumentKey): Session[] {

@@ -8,6 +8,8 @@ import { isLoopback, Listener, TimerWheel, type Connection } from '@settee/wire'
 import { refused } from '../errors.ts'
 import { BoltLink } from '../protocol/link.ts'
 import type { MessageHandlers, Request, Response } from '../protocol/messages.ts'
+import { statusReportKey } from '../protocol/status.ts'
+import { recordStatus } from './instance-status.ts'
 import type { Session } from './instance-tracker.ts'
 import type { Components } from './components.ts'
 
@@ -64,10 +66,12 @@ class ClientConnection implements MessageHandlers {
   }
 
   async report({ traffic, reports }: Request<'report'>): Promise<Response<'report'>> {
-    const { modules, log } = this.#components.ctx
+    const { modules, log, clock } = this.#components.ctx
     const session = this.#requireSession()
     const responses: Record<string, unknown> = {}
     session.traffic = traffic
+    if (Object.hasOwn(reports, statusReportKey))
+      recordStatus(session, reports[statusReportKey], clock.now())
     for (const { module, instance } of modules) {
       if (instance.onReport === undefined || !Object.hasOwn(reports, module.name)) continue
       try {
