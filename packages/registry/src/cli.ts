@@ -1,6 +1,7 @@
 /** `settee registry`. */
 import { cliError, formatInstant, paragraphs, quoteName, renderFields } from '@settee/boot/cli'
 import {
+  quoteArgument,
   renderTable,
   section,
   type CommandContext,
@@ -8,7 +9,7 @@ import {
   type ModuleCli,
 } from '@settee/boot/cli'
 import { isSetteeError, several } from '@settee/kit'
-import { registryApi } from './api.ts'
+import { registryApi, type Endpoint } from './api.ts'
 
 export const cli: ModuleCli<typeof registryApi.methods> = {
   summary: 'Registered services, their providers and subscribers.',
@@ -21,7 +22,9 @@ export const cli: ModuleCli<typeof registryApi.methods> = {
           columns: {
             service: (one) => one.dataId,
             endpoints: (one) =>
-              one.endpointCount + (one.keptCount > 0 ? ` (${one.keptCount} kept)` : ''),
+              one.endpointCount +
+              (one.keptCount > 0 ? ` (${one.keptCount} kept)` : '') +
+              (one.drainedCount > 0 ? ` (${one.drainedCount} drained)` : ''),
             subscribers: (one) => one.subscriberCount,
             changed: (one) => formatInstant(one.changedAt),
           },
@@ -43,7 +46,7 @@ export const cli: ModuleCli<typeof registryApi.methods> = {
                 application: (one) => one.application,
                 zone: (one) => one.zone,
                 registered: (one) => formatInstant(one.registeredAt),
-                state: (one) => (one.isKept ? 'offline, kept by protection' : 'online'),
+                state: describeState,
               },
               empty: '  none',
             }),
@@ -66,7 +69,41 @@ export const cli: ModuleCli<typeof registryApi.methods> = {
       render: ({ releasedCount }, { dataId }) =>
         `Removed ${several(releasedCount, 'offline endpoint')} of ${quoteName(dataId)}.`,
     },
+    // `settee application show` prints this.
+    applications: false,
+    drains: {
+      render: (drains) =>
+        renderTable(drains, {
+          columns: {
+            application: (one) => one.application,
+            address: (one) => one.address,
+            state: (one) => (one.isRegistered ? 'registered' : 'not registered'),
+            since: (one) => formatInstant(one.since),
+            by: (one) => one.by,
+          },
+          uncut: ['application', 'address'],
+          empty: 'No instance is drained.',
+        }),
+    },
+    drain: {
+      render: ({ application, address, unserved }) =>
+        paragraphs(
+          `Drained the instance ${quoteName(address)} of ${quoteName(application)}. Its consumers and jobs keep running.`,
+          unserved.length > 0 &&
+            `These services have no provider now: ${unserved.map(quoteName).join(', ')}.`,
+          `Undo this with: settee registry undrain ${quoteArgument(application)} ${quoteArgument(address)}`,
+        ),
+    },
+    undrain: {
+      render: ({ application, address }) =>
+        `The instance ${quoteName(address)} of ${quoteName(application)} is no longer drained.`,
+    },
   },
+}
+
+function describeState({ isKept, isDrained }: Endpoint): string {
+  if (isDrained) return 'drained'
+  return isKept ? 'offline, kept by protection' : 'online'
 }
 
 /** Also accepts a name without its version or protocol, if exactly one service has that name. */

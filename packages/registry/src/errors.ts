@@ -26,6 +26,14 @@ export const registryErrors = {
     retryable: false,
     summary: 'An option of the client or server has an invalid value.',
   },
+  SETTEE_REGISTRY_LAST_PROVIDER: {
+    retryable: false,
+    summary: 'Draining the instance would leave a service without a provider; `--force` allows it.',
+  },
+  SETTEE_REGISTRY_DRAIN_REFUSED: {
+    retryable: false,
+    summary: 'The instance is already drained, or the list of drains cannot be read or stored.',
+  },
   SETTEE_REGISTRY_CLOSED: {
     retryable: false,
     summary: 'The registry client or the publication was closed.',

@@ -84,6 +84,25 @@ export function countKept({ publishers }: Datum): number {
   return publishers.values().reduce((count, { isKept }) => count + Number(isKept), 0)
 }
 
+function countDrained({ publishers }: Datum): number {
+  return publishers.values().reduce((count, { isDrained }) => count + Number(isDrained), 0)
+}
+
+/** Returns an incident for each service that has subscribers, and only drained providers. */
+export function findDrainedServices(data: Data): readonly Omit<Incident, 'module'>[] {
+  return [...data.values()]
+    .filter(({ publishers, subscriptions }) => publishers.size > 0 && subscriptions.size > 0)
+    .filter(({ publishers }) => publishers.values().every(({ isDrained }) => isDrained))
+    .map(({ dataId, changedAt }) => ({
+      id: `registry:drained:${dataId}`,
+      kind: 'allDrained',
+      message: `all providers of the service "${dataId}" are drained, but it has callers; undrain a provider, or start another one`,
+      values: { dataId },
+      since: changedAt,
+      page: `/services/${encodeURIComponent(dataId)}`,
+    }))
+}
+
 /** Returns the timeline of provider registrations for a service or an application. */
 export function listRegistrationEvents(data: Data, key: string): readonly TimelineEvent[] {
   return [...data.values()].flatMap(({ dataId, publishers }) =>
@@ -101,13 +120,14 @@ export function listRegistrationEvents(data: Data, key: string): readonly Timeli
   )
 }
 
-function summarize(datum: Datum): ServiceSummary {
+export function summarize(datum: Datum): ServiceSummary {
   const { dataId, group, version, changedAt, publishers, subscriptions } = datum
   return {
     dataId,
     group,
     endpointCount: publishers.size,
     keptCount: countKept(datum),
+    drainedCount: countDrained(datum),
     subscriberCount: subscriptions.size,
     version,
     changedAt,
@@ -115,7 +135,7 @@ function summarize(datum: Datum): ServiceSummary {
 }
 
 /** Parses a publication such as `127.0.0.1:12200?app_name=stock&weight=100`. */
-function describeEndpoints({ register, registeredAt, isKept }: Publisher): Endpoint[] {
+function describeEndpoints({ register, registeredAt, isKept, isDrained }: Publisher): Endpoint[] {
   return register.dataList.map(({ data }) => {
     const queryStart = data.indexOf('?')
     const parameters = new URLSearchParams(queryStart === -1 ? '' : data.slice(queryStart + 1))
@@ -125,6 +145,7 @@ function describeEndpoints({ register, registeredAt, isKept }: Publisher): Endpo
       zone: register.zone,
       registeredAt,
       isKept,
+      isDrained,
       attributes: Object.fromEntries(parameters),
     }
   })

@@ -9,6 +9,7 @@
  * This is similar to Nacos's `protectThreshold` and Eureka's self-preservation.
  */
 import type { PublisherRegister } from '../protocol/messages.ts'
+import { addressOf as addressOfData } from './drains.ts'
 import { tickMs } from './node-states.ts'
 import type { Listing } from './registry.ts'
 
@@ -184,5 +185,5 @@ function isMassLoss(
 }
 
 function addressOf({ dataList }: PublisherRegister): string {
-  return dataList.map(({ data }) => data.split('?', 1)[0]).join()
+  return dataList.map(({ data }) => addressOfData(data)).join()
 }

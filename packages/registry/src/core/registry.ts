@@ -24,6 +24,7 @@ import {
   type PublisherRegister,
   type SubscriberRegister,
 } from '../protocol/messages.ts'
+import { isDrainedBy, providerKeyOf, type ProviderName } from './drains.ts'
 
 export interface RegistryLimits {
   /** The maximum number of services. Default 100,000. */
@@ -73,6 +74,8 @@ export interface Publisher extends Listing, DeprecatedRegistrationFields {
   readonly datum: Datum
   /** The endpoint is lost, and only mass-offline protection keeps it listed. */
   readonly isKept: boolean
+  /** An operator has drained the instance, so pushes omit it. */
+  readonly isDrained: boolean
   /** The list version at which this publication was added. It is unique among the publishers. */
   readonly version: number
 }
@@ -96,7 +99,7 @@ interface Withdrawal {
   readonly version: number
   /** The first list version that no longer contains the publication. */
   readonly at: number
-  /** Whether the provider unregistered it, as opposed to being lost. */
+  /** Whether the provider unregistered it or an operator drained it, as opposed to being lost. */
   readonly isUnregistered: boolean
 }
 
@@ -128,6 +131,7 @@ const maxVersion = 2 ** 52
 export class Registry {
   readonly #limits: RegistryLimits
   readonly #data = new Map<string, Datum>()
+  #drainedKeys: ReadonlySet<string> = new Set()
   #sessionCount = 0
   #lastVersion = 0
   /**
@@ -188,22 +192,36 @@ export class Registry {
     return existingEntry.datum
   }
 
+  /** Replaces the set of drained instances. Returns the services whose list has changed. */
+  stepDrain(instances: readonly ProviderName[], now: number): Datum[] {
+    this.#drainedKeys = new Set(instances.map(providerKeyOf))
+    const changedPublishers = [...this.#data.values()]
+      .flatMap(({ publishers }) => [...publishers.values()])
+      .filter(({ register, isDrained }) => isDrained !== isDrainedBy(this.#drainedKeys, register))
+    for (const { session, datum, register, registeredAt, isKept } of changedPublishers)
+      this.#put({ session, datum, register, registeredAt, isKept }, now)
+    return [...new Set(changedPublishers.map(({ datum }) => datum))]
+  }
+
   #put(
-    entry: Omit<Publisher, 'version' | keyof DeprecatedRegistrationFields>,
+    entry: Omit<Publisher, 'version' | 'isDrained' | keyof DeprecatedRegistrationFields>,
     now: number,
   ): Datum | undefined {
     const { session, datum, register, isKept } = entry
     const existingEntry = datum.publishers.get(register.registId)
+    const isDrained = isDrainedBy(this.#drainedKeys, register)
     const isSame =
-      existingEntry?.isKept === isKept && isSameForConsumers(existingEntry.register, register)
+      existingEntry?.isKept === isKept &&
+      existingEntry.isDrained === isDrained &&
+      isSameForConsumers(existingEntry.register, register)
     if (isSame) {
       existingEntry.session.publishers.delete(existingEntry)
     } else {
       this.#markChanged(datum, now)
-      if (existingEntry !== undefined) this.#withdraw(existingEntry)
+      if (existingEntry !== undefined) this.#withdraw(existingEntry, isDrained)
     }
     const { version } = isSame ? existingEntry : datum
-    const publisher: Publisher = withConnectionId({ ...entry, version })
+    const publisher: Publisher = withConnectionId({ ...entry, version, isDrained })
     session.publishers.add(publisher)
     datum.publishers.set(register.registId, publisher)
     this.#data.set(datum.dataInfoId, datum)

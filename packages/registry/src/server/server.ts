@@ -32,6 +32,7 @@ import {
   type RegistryLimits,
   type Session,
 } from '../core/registry.ts'
+import type { ProviderName } from '../core/drains.ts'
 import { tickMs } from '../core/node-states.ts'
 import { defaultProtection, type ProtectionSettings } from '../core/losses.ts'
 import { Presence, type KeptList } from '../core/presence.ts'
@@ -85,6 +86,8 @@ export interface RegistryServerOptions extends DeprecatedServerOptions {
    * The minimum interval between two pushes of the same service, in ms. Default 50; 0 for no pause.
    */
   readonly pushPauseMs?: number
+  /** While this returns true, nothing is pushed. Default: pushes are never held back. */
+  readonly holdsPushes?: () => boolean
   readonly clock?: Clock
   /** Default: the process logger. */
   readonly log?: Logger
@@ -105,6 +108,8 @@ export interface RegistryServer extends Service {
   readonly keptLists: readonly KeptList[]
   /** Removes the protected endpoints of a service on all nodes, and returns their number. */
   release(dataId: string): number
+  /** Omits exactly these instances from the lists that this server pushes. It stores nothing. */
+  setDrained(instances: readonly ProviderName[]): void
 }
 
 const numberRules = {
@@ -123,6 +128,7 @@ const optionNames: OptionNames<RegistryServerOptions> = {
   cluster: true,
   protection: true,
   patience: true,
+  holdsPushes: true,
   clock: true,
   log: true,
   meter: true,
@@ -166,6 +172,7 @@ class BoltRegistryServer implements RegistryServer {
   readonly #providedServices = new Set<string>()
   readonly #presence: Presence
   readonly #cluster: RegistryServerOptions['cluster']
+  readonly #holdsPushes: () => boolean
   #gossip: Gossip | undefined
   /** The services whose protection was logged, by dataId. */
   #protectedServices = new Set<string>()
@@ -183,6 +190,7 @@ class BoltRegistryServer implements RegistryServer {
     this.#wheel = new TimerWheel({ clock: this.#clock })
     this.#registry = new Registry(options.limits)
     this.#cluster = options.cluster
+    this.#holdsPushes = options.holdsPushes ?? (() => false)
     const protection = (): ProtectionSettings => ({
       ...defaultProtection,
       ...(options.protection ?? options.patience)?.(),
@@ -228,6 +236,10 @@ class BoltRegistryServer implements RegistryServer {
     const releasedListings = keptListings.filter(({ register }) => register.dataId === dataId)
     this.#onChanged(this.#presence.stepRelease(releasedListings, this.#clock.now()))
     return releasedListings.length
+  }
+
+  setDrained(instances: readonly ProviderName[]): void {
+    this.#onChanged(this.#registry.stepDrain(instances, this.#clock.now()))
   }
 
   async start(): Promise<void> {
@@ -329,7 +341,9 @@ class BoltRegistryServer implements RegistryServer {
       session,
       wheel: this.#wheel,
       isPartial: () => this.#warmUpTimer !== undefined || !this.#isInformed,
-      isWaiting: () => !this.#isInformed && this.#presence.nodeStates.ageMs <= maxPeerWaitMs,
+      isWaiting: () =>
+        this.#holdsPushes() ||
+        (!this.#isInformed && this.#presence.nodeStates.ageMs <= maxPeerWaitMs),
       onPushed: () => this.#version++,
       onCaughtUp: (changedMs) =>
         this.#pushSeconds.record((this.#clock.monotonic() - changedMs) / 1000),

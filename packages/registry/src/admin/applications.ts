@@ -1,0 +1,87 @@
+/** Groups the registrations by application: its providers, and the services that it serves and calls. */
+import type { Provider, RegisteredApplication, ServiceSummary } from '../api.ts'
+import { addressOf } from '../core/drains.ts'
+import type { Datum, Publisher } from '../core/registry.ts'
+import { defaultZone } from '../protocol/messages.ts'
+import { summarize } from './read-model.ts'
+
+interface Registrations {
+  /** By address. */
+  readonly providers: Map<string, Provider & { readonly lastProviderOf: string[] }>
+  readonly served: Set<ServiceSummary>
+  readonly called: Set<ServiceSummary>
+}
+
+/** @param only the name of one application; undefined lists all. */
+export function listApplications(
+  data: ReadonlyMap<string, Datum>,
+  only?: string,
+): readonly RegisteredApplication[] {
+  const applications = new Map<string, Registrations>()
+  const isListed = ({ register }: { readonly register: { readonly appName: string } }): boolean =>
+    only === undefined || register.appName === only
+  function registrationsOf(name: string): Registrations {
+    if (!applications.has(name))
+      applications.set(name, { providers: new Map(), served: new Set(), called: new Set() })
+    return applications.get(name)!
+  }
+  for (const datum of data.values()) {
+    const publishers = datum.publishers.values().filter(isListed).toArray()
+    const subscriptions = datum.subscriptions.values().filter(isListed).toArray()
+    if (publishers.length + subscriptions.length === 0) continue
+    const [service, lastAddress] = [summarize(datum), findLastAddress(datum)]
+    for (const { register } of subscriptions) registrationsOf(register.appName).called.add(service)
+    for (const publisher of publishers) {
+      const { providers, served } = registrationsOf(publisher.register.appName)
+      served.add(service)
+      for (const { data: url } of publisher.register.dataList) {
+        const address = addressOf(url)
+        if (!providers.has(address)) providers.set(address, describeProvider(publisher, url))
+        if (address === lastAddress) providers.get(address)!.lastProviderOf.push(datum.dataId)
+      }
+    }
+  }
+  return Array.from(applications, ([application, { providers, served, called }]) => ({
+    application,
+    providers: [...providers.values()].toSorted((a, b) => (a.address < b.address ? -1 : 1)),
+    served: [...served].toSorted(byDataId),
+    called: [...called].toSorted(byDataId),
+  }))
+}
+
+function byDataId(one: ServiceSummary, other: ServiceSummary): number {
+  return one.dataId < other.dataId ? -1 : 1
+}
+
+/** Returns the address that serves the service if it is the only one. Lost providers do not count. */
+function findLastAddress({ publishers }: Datum): string | undefined {
+  const addresses = new Set<string>()
+  for (const { register, isKept, isDrained } of publishers.values()) {
+    if (isKept || isDrained) continue
+    for (const { data } of register.dataList) addresses.add(addressOf(data))
+    if (addresses.size > 1) return undefined
+  }
+  return [...addresses][0]
+}
+
+const labelPrefix = 'label.'
+
+function describeProvider({ register, registeredAt, isKept, isDrained }: Publisher, url: string) {
+  const address = addressOf(url)
+  const attributes = new URLSearchParams(url.slice(address.length))
+  const labels = [...attributes]
+    .filter(([name]) => name.startsWith(labelPrefix))
+    .map(([name, value]) => [name.slice(labelPrefix.length), value] as const)
+  return {
+    address,
+    namespace: attributes.get('namespace') ?? '',
+    version: attributes.get('app_version') ?? '',
+    zone: register.zone === defaultZone ? '' : register.zone,
+    labels: Object.fromEntries(labels),
+    isSettee: attributes.has('settee'),
+    registeredAt,
+    isKept,
+    isDrained,
+    lastProviderOf: [] as string[],
+  }
+}
