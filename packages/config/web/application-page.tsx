@@ -1,5 +1,14 @@
 /** The page of one application: its rollout, settings, instances and history. */
-import { BackLink, Facts, Label, linkTo, Loaded, PageHead, Panel } from '@settee/console/web'
+import {
+  ApplicationLink,
+  BackLink,
+  Facts,
+  Label,
+  linkTo,
+  Loaded,
+  PageHead,
+  Panel,
+} from '@settee/console/web'
 import { RecordTable, useAnswer, useServerNow, useMessages } from '@settee/console/web'
 import type { Column, PageProps } from '@settee/console/web'
 import type { ReactNode } from 'react'
@@ -29,6 +38,10 @@ export function ApplicationPage({ fields }: PageProps): ReactNode {
           <>
             <Facts
               facts={[
+                [
+                  t('common.application'),
+                  <ApplicationLink key="application" {...applicationKey} />,
+                ],
                 [t('namespace'), namespace],
                 [t('version'), view.version || t('unpublished')],
                 [t('instances'), <ApplicationStatus key="status" row={view} />],

@@ -18,4 +18,8 @@ export const section: Section = {
     [documentPage]: latePage(async () => (await import('./document-page.tsx')).DocumentPage),
   },
   Card: SettingsCard,
+  applicationPanel: {
+    order: 70,
+    Panel: latePage(async () => (await import('./application-panel.tsx')).ApplicationPanel),
+  },
 }

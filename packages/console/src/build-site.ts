@@ -23,6 +23,7 @@ const sourcePatterns = [
   'packages/*/web/**/*.*',
   'packages/*/src/**/api.ts',
   'packages/*/src/**/message-catalog.ts',
+  'packages/config/src/protocol/status.ts',
   'packages/observe/src/core/readings.ts',
   'packages/scheduler/src/{deprecated,statuses}.ts',
   'packages/kit/src/*.ts',

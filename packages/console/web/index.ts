@@ -1,4 +1,10 @@
 /** The components and hooks from which services build their sections. */
+export {
+  ApplicationLink,
+  applicationLinkOf,
+  applicationPattern,
+} from './components/application-link.tsx'
+export { ApplicationPanels, ChangeTable } from './components/application-panels.tsx'
 export { BackLink } from './components/back-link.tsx'
 export { Breakable } from './components/breakable.tsx'
 export { Card } from './components/card.tsx'

@@ -24,6 +24,11 @@ export interface Section {
   /** The section's card on the overview page. */
   readonly Card?: ComponentType
   /**
+   * The section's panel on the page of an application; smaller `order` first. `Panel` gets the
+   * fields `application` and `namespace`. Wrap it in `latePage`.
+   */
+  readonly applicationPanel?: { readonly order: number; readonly Panel: ComponentType<PageProps> }
+  /**
    * The login page, which replaces all other pages while no user is logged in. Only the login
    * section sets it.
    */

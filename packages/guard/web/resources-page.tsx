@@ -1,5 +1,6 @@
 /** The page that lists all resources. */
 import {
+  ApplicationLink,
   Breakable,
   CodeSnippet,
   EmptyState,
@@ -76,7 +77,7 @@ export function meanMsOf({ sumMs, endedCount }: Figures): number | undefined {
   return endedCount === 0 ? undefined : sumMs / endedCount
 }
 
-function useColumns(): readonly Column<ResourceRow>[] {
+export function useColumns(): readonly Column<ResourceRow>[] {
   const { t, format } = useMessages(pageMessages)
   const rateColumns = (['passedCount', 'refusedCount', 'errorCount'] as const).map(
     (key): Column<ResourceRow> => ({
@@ -97,7 +98,15 @@ function useColumns(): readonly Column<ResourceRow>[] {
         </a>
       ),
     },
-    { key: 'application', title: t('application'), render: formatApplication },
+    {
+      key: 'application',
+      title: t('application'),
+      render: (row) => (
+        <ApplicationLink application={row.application} namespace={row.namespace}>
+          {formatApplication(row)}
+        </ApplicationLink>
+      ),
+    },
     ...rateColumns,
     {
       key: 'latency',

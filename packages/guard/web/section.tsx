@@ -17,4 +17,8 @@ export const section: Section = {
     ),
   },
   Card: GuardCard,
+  applicationPanel: {
+    order: 60,
+    Panel: latePage(async () => (await import('./application-panel.tsx')).ApplicationPanel),
+  },
 }

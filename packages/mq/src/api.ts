@@ -43,6 +43,19 @@ export const GroupView = v.object({
 })
 export type GroupView = ShownBy<typeof GroupView>
 
+/**
+ * Returns the applications that have a listed consumer in the group. Settee's consumers are named
+ * `APPLICATION@HOST/ID`, with the first 64 characters of the application's name.
+ */
+export function applicationsOfGroup({ consumers }: Pick<GroupView, 'consumers'>): string[] {
+  return consumers.flatMap((name) => /^(.+)@[^@]*\/[\da-f]{8}$/s.exec(name)?.[1] ?? [])
+}
+
+/** Whether the application consumes in the group, or the group has the application's name. */
+export function isGroupOf(application: string, view: GroupView): boolean {
+  return view.group === application || applicationsOfGroup(view).includes(application.slice(0, 64))
+}
+
 export const TopicView = v.object({
   topic: string,
   /** The number of messages ever published, which is also the next offset. */

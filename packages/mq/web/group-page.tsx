@@ -1,11 +1,20 @@
 /** The page of one group in one topic: its status, its dead letters, and the operator actions. */
-import { BackLink, Counts, EmptyState, Facts, follow, Loaded, Panel } from '@settee/console/web'
+import {
+  ApplicationLink,
+  BackLink,
+  Counts,
+  EmptyState,
+  Facts,
+  follow,
+  Loaded,
+  Panel,
+} from '@settee/console/web'
 import { Found } from '@settee/console/web'
 import { ReasonDialog, RecordTable, useAnswer, useTitle, useMessages } from '@settee/console/web'
 import type { Column, PageProps } from '@settee/console/web'
 import { Button } from 'antd'
 import { useState, type ReactNode } from 'react'
-import type { DeadLetter, GroupView } from '../src/api.ts'
+import { applicationsOfGroup, type DeadLetter, type GroupView } from '../src/api.ts'
 import { messageLink, mq, topicLink } from './api.ts'
 import { DeadDialogs, MoveDialog } from './dialogs.tsx'
 import { Notices } from './notices.tsx'
@@ -160,6 +169,9 @@ function Subscription({ view }: GroupProps): ReactNode {
   const { topic, group, tags, target, lag, deadCount, consumers, consumerCount } = view
   const retryDelays = [view.minBackoffMs, view.maxBackoffMs].map(format.duration).join(' – ')
   const names = consumerCount > consumers.length ? [...consumers, '…'] : consumers
+  const links = Array.from(new Set(applicationsOfGroup(view)), (application) => (
+    <ApplicationLink key={application} application={application} />
+  ))
   const chips = (texts: readonly string[], emptyText: string): ReactNode =>
     texts.length === 0 ? (
       emptyText
@@ -176,6 +188,10 @@ function Subscription({ view }: GroupProps): ReactNode {
         <Facts
           facts={[
             [t('tag'), chips(tags, t('allTags'))],
+            [
+              t('common.application'),
+              links.length === 0 ? null : <span className="chips">{links}</span>,
+            ],
             [t('maxAttempts'), view.maxAttempts],
             [t('pauses'), target === '' ? null : retryDelays],
             [t(target ? 'target' : 'consumerCount'), chips(target ? [target] : names, t('none'))],

@@ -21,5 +21,9 @@ export const section: Section = {
     ),
   },
   Card: QueueCard,
+  applicationPanel: {
+    order: 30,
+    Panel: latePage(async () => (await import('./application-panel.tsx')).ApplicationPanel),
+  },
   delays,
 }

@@ -20,4 +20,8 @@ export const section: Section = {
     '/map/:service': latePage(async () => (await import('./service-page.tsx')).ServicePage),
   },
   Card: CallCard,
+  applicationPanel: {
+    order: 10,
+    Panel: latePage(async () => (await import('./application-panel.tsx')).ApplicationPanel),
+  },
 }

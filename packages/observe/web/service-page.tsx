@@ -3,6 +3,7 @@
  * that period, and its operations with example traces.
  */
 import {
+  ApplicationLink,
   BackLink,
   EmptyState,
   linkTo,
@@ -42,6 +43,7 @@ export function ServicePage({ fields }: PageProps): ReactNode {
       <div className="toolbar">
         <div className="page-head">
           <h1>{shortText(service, 200)}</h1>
+          <ApplicationLink application={service}>{t('common.application')}</ApplicationLink>
           {name === '' ? null : (
             <p className="quiet">
               {t('service.only', { name: shortText(name) })}{' '}
@@ -73,7 +75,7 @@ export function ServicePage({ fields }: PageProps): ReactNode {
   )
 }
 
-function Charts(props: {
+export function Charts(props: {
   readonly points: readonly SeriesPoint[]
   readonly minutes: number
 }): ReactNode {

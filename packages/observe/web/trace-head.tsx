@@ -3,6 +3,7 @@
  * transactions.
  */
 import {
+  ApplicationLink,
   Breakable,
   CopyButton,
   Facts,
@@ -45,7 +46,7 @@ export function TraceHead(props: {
         <h1>
           <Breakable text={shortText(name, 200) || t('trace.unnamed')} />
         </h1>
-        <span className="quiet">{showText(service)}</span>
+        <ApplicationLink application={service}>{showText(service)}</ApplicationLink>
         <Outcome trace={trace} />
         <span className="xid">
           <code className="breakable">{traceId}</code>

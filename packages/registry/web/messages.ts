@@ -29,7 +29,6 @@ export const registryMessages = defineMessages(
       'Callers stop using them, even those that still answer. A provider that registers again is listed again.',
     zone: 'Zone',
     registered: 'Registered',
-    attributes: 'Attributes',
     pushed: 'Endpoint list',
     upToDate: 'up to date',
     behind: 'outdated',
@@ -60,7 +59,6 @@ export const registryMessages = defineMessages(
     releaseHint: '调用方将不再使用它们，即使它们仍能应答。重新注册的提供者会再次列出。',
     zone: '机房',
     registered: '注册时间',
-    attributes: '属性',
     pushed: '端点列表',
     upToDate: '最新',
     behind: '已过期',
@@ -69,6 +67,12 @@ export const registryMessages = defineMessages(
     'incident.noProvider': '服务“{dataId}”没有提供者，但 {callers} 正在调用它；请启动提供者',
     'incident.massOffline':
       '“{dataId}”的 {healthyCount} 个端点中有 {keptCount} 个未注销便同时失联。它们将保留至恢复或被替换，最长为 --registry.protect-for。请检查这些提供者和网络；若确已永久下线，请移除失联端点',
+    'incident.allDrained':
+      '服务“{dataId}”的所有提供者都已摘流，但仍有调用方；请恢复一个提供者的流量，或启动新的提供者',
+    'incident.drainsUnreadable':
+      '无法读取已摘流实例的列表（{problem}），已摘流的实例可能会收到调用；{advice}',
+    'change.drain': '对“{application}”的实例 {address} 摘流',
+    'change.undrain': '恢复“{application}”的实例 {address} 的流量',
     'change.release': '移除了“{dataId}”受保护的端点',
     'timeline.provided': '“{application}”注册为提供者',
   },

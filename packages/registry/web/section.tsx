@@ -15,4 +15,8 @@ export const section: Section = {
     '/services/:dataId': latePage(async () => (await import('./service-page.tsx')).ServicePage),
   },
   Card: ServiceCard,
+  applicationPanel: {
+    order: 20,
+    Panel: latePage(async () => (await import('./application-panel.tsx')).ApplicationPanel),
+  },
 }

@@ -2,6 +2,7 @@
  * The page of one service: its endpoints, its subscribers, and which of them have the current list.
  */
 import {
+  ApplicationLink,
   ApiError,
   BackLink,
   Breakable,
@@ -24,10 +25,13 @@ import {
 import type { ReactNode } from 'react'
 import type { Endpoint, ServiceDetail, Subscriber } from '../src/api.ts'
 import { registry } from './api.ts'
-import { registryMessages } from './messages.ts'
+import { Attributes } from './attributes.tsx'
+import { DrainButton } from './drain.tsx'
+import { pageMessages } from './page-messages.ts'
+import { ServiceTraffic } from './service-traffic.tsx'
 
 export function ServicePage({ fields }: PageProps): ReactNode {
-  const { t } = useMessages(registryMessages)
+  const { t } = useMessages(pageMessages)
   const { dataId = '' } = fields
   const query = useAnswer(registry, 'service', { dataId })
   useTitle(dataId)
@@ -46,7 +50,9 @@ export function ServicePage({ fields }: PageProps): ReactNode {
             {(service) => (
               <>
                 {service.keptCount > 0 ? <Protection dataId={dataId} /> : null}
+                <IncidentNotices fits={({ id }) => id === `registry:drained:${dataId}`} />
                 <ServiceFacts service={service} />
+                <ServiceTraffic dataId={dataId} />
                 <Endpoints service={service} />
                 <Subscribers service={service} />
               </>
@@ -59,7 +65,7 @@ export function ServicePage({ fields }: PageProps): ReactNode {
 }
 
 function Protection({ dataId }: { readonly dataId: string }): ReactNode {
-  const { t } = useMessages(registryMessages)
+  const { t } = useMessages(pageMessages)
   return (
     <>
       <IncidentNotices fits={({ id }) => id === `registry:protected:${dataId}`} />
@@ -79,7 +85,7 @@ function Protection({ dataId }: { readonly dataId: string }): ReactNode {
 }
 
 function ServiceFacts({ service }: { readonly service: ServiceDetail }): ReactNode {
-  const { t, format } = useMessages(registryMessages)
+  const { t, format } = useMessages(pageMessages)
   const now = useServerNow()
   return (
     <Facts
@@ -92,7 +98,7 @@ function ServiceFacts({ service }: { readonly service: ServiceDetail }): ReactNo
 }
 
 function Endpoints({ service }: { readonly service: ServiceDetail }): ReactNode {
-  const { t, format } = useMessages(registryMessages)
+  const { t, format } = useMessages(pageMessages)
   const { endpoints, subscriberCount } = service
   const isUsed = subscriberCount > 0
   const now = useServerNow()
@@ -101,18 +107,21 @@ function Endpoints({ service }: { readonly service: ServiceDetail }): ReactNode 
       key: 'address',
       title: t('common.address'),
       place: 'lead',
-      render: ({ address, attributes, isKept }) => (
-        <span className="stacked">
+      render: ({ address, attributes, isKept, isDrained }) => (
+        <div className="stacked">
           <code>{address}</code>
           {isKept ? <Label tone="waiting">{t('kept')}</Label> : null}
+          {isDrained ? <Label tone="waiting">{t('drained')}</Label> : null}
           <Attributes attributes={attributes} />
-        </span>
+        </div>
       ),
     },
     {
       key: 'application',
       title: t('common.application'),
-      render: ({ application }) => application,
+      render: ({ application, attributes }) => (
+        <ApplicationLink application={application} namespace={attributes['namespace']} />
+      ),
     },
     { key: 'zone', title: t('zone'), render: ({ zone }) => zone || null },
     {
@@ -120,6 +129,13 @@ function Endpoints({ service }: { readonly service: ServiceDetail }): ReactNode 
       title: t('registered'),
       align: 'end',
       render: ({ registeredAt }) => format.time(registeredAt, now),
+    },
+    {
+      key: 'action',
+      title: t('action'),
+      place: 'wide',
+      align: 'end',
+      render: (one) => <DrainButton {...one} />,
     },
   ]
   const title = t('endpoints')
@@ -143,14 +159,14 @@ function Endpoints({ service }: { readonly service: ServiceDetail }): ReactNode 
 }
 
 function Subscribers({ service }: { readonly service: ServiceDetail }): ReactNode {
-  const { t, format } = useMessages(registryMessages)
+  const { t, format } = useMessages(pageMessages)
   const { subscribers, version } = service
   const columns: readonly Column<Subscriber>[] = [
     {
       key: 'application',
       title: t('common.application'),
       place: 'lead',
-      render: ({ application }) => application,
+      render: ({ application }) => <ApplicationLink application={application} />,
     },
     {
       key: 'address',
@@ -180,18 +196,5 @@ function Subscribers({ service }: { readonly service: ServiceDetail }): ReactNod
         />
       )}
     </Panel>
-  )
-}
-
-function Attributes(props: { readonly attributes: Endpoint['attributes'] }): ReactNode {
-  const { t } = useMessages(registryMessages)
-  const entries = Object.entries(props.attributes)
-  if (entries.length === 0) return null
-  return (
-    <span className="chips" role="group" aria-label={t('attributes')} translate="no">
-      {entries.map(([name, value]) => (
-        <code key={name}>{`${name}=${value}`}</code>
-      ))}
-    </span>
   )
 }

@@ -4,6 +4,7 @@ import {
   CodeSnippet,
   EmptyState,
   follow,
+  IncidentNotices,
   Label,
   linkTo,
   Loaded,
@@ -21,13 +22,15 @@ import type { ReactNode } from 'react'
 import type { ServiceSummary } from '../src/api.ts'
 import { registry } from './api.ts'
 import { serviceSnippet } from './snippet.ts'
-import { registryMessages } from './messages.ts'
+import { DrainedInstances } from './drain.tsx'
+import { pageMessages } from './page-messages.ts'
 
 export function ServicesPage({ fields }: PageProps): ReactNode {
-  const { t } = useMessages(registryMessages)
+  const { t } = useMessages(pageMessages)
   return (
     <>
       <PageHead title={t('nav')} />
+      <IncidentNotices fits={({ page }) => page === '/services'} />
       <Loaded query={useAnswer(registry, 'services')}>
         {(services) =>
           services.length === 0 ? (
@@ -39,6 +42,7 @@ export function ServicesPage({ fields }: PageProps): ReactNode {
           )
         }
       </Loaded>
+      <DrainedInstances />
     </>
   )
 }
@@ -47,7 +51,7 @@ function ServiceList(props: {
   readonly services: readonly ServiceSummary[]
   readonly text: string
 }): ReactNode {
-  const { t } = useMessages(registryMessages)
+  const { t } = useMessages(pageMessages)
   const { services, text } = props
   const columns = useServiceColumns()
   const filterText = text.trim().toLowerCase()
@@ -74,12 +78,12 @@ function ServiceList(props: {
   )
 }
 
-function keyOf({ dataId, group }: ServiceSummary): string {
+export function keyOf({ dataId, group }: ServiceSummary): string {
   return `${dataId} ${group}`
 }
 
-function useServiceColumns(): readonly Column<ServiceSummary>[] {
-  const { t, format } = useMessages(registryMessages)
+export function useServiceColumns(): readonly Column<ServiceSummary>[] {
+  const { t, format } = useMessages(pageMessages)
   const now = useServerNow()
   return [
     {
@@ -97,9 +101,13 @@ function useServiceColumns(): readonly Column<ServiceSummary>[] {
       key: 'endpoints',
       title: t('endpoints'),
       align: 'end',
-      render: ({ endpointCount, keptCount }) =>
+      render: ({ endpointCount, keptCount, drainedCount }) =>
         keptCount > 0 ? (
           <Label tone="waiting">{t('keptCount', { kept: keptCount, all: endpointCount })}</Label>
+        ) : drainedCount > 0 ? (
+          <Label tone="waiting">
+            {t('drainedCount', { drained: drainedCount, all: endpointCount })}
+          </Label>
         ) : endpointCount === 0 ? (
           <Label tone="waiting">0</Label>
         ) : (

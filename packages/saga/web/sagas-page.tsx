@@ -2,7 +2,14 @@
  * Lists either all saga definitions with their counts, or a single definition with its graph. Below
  * the definitions it lists their sagas, with stuck sagas first.
  */
-import { BackLink, CodeSnippet, EmptyState, Found, Label } from '@settee/console/web'
+import {
+  ApplicationLink,
+  BackLink,
+  CodeSnippet,
+  EmptyState,
+  Found,
+  Label,
+} from '@settee/console/web'
 import { linkTo, Loaded, IncidentNotices, PageHead, Panel, RecordTable } from '@settee/console/web'
 import { useAnswer, useMessages, type Column, type PageProps } from '@settee/console/web'
 import type { ReactNode } from 'react'
@@ -76,7 +83,11 @@ function Definitions({ rows }: { readonly rows: readonly DefinitionView[] }): Re
         </span>
       ),
     },
-    { key: 'app', title: t('app'), render: ({ app }) => app || null },
+    {
+      key: 'app',
+      title: t('app'),
+      render: ({ app }) => (app ? <ApplicationLink application={app} /> : null),
+    },
     { key: 'workers', title: t('workers'), align: 'end', render: (one) => one.workerCount },
     ...groups.map((group): Column<DefinitionView> => ({
       key: group,

@@ -39,4 +39,8 @@ export const section: Section = {
     '/sagas/:saga/:id': latePage(async () => (await import('./saga-page.tsx')).SagaPage),
   },
   Card: SagasCard,
+  applicationPanel: {
+    order: 50,
+    Panel: latePage(async () => (await import('./application-panel.tsx')).ApplicationPanel),
+  },
 }

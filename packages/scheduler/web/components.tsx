@@ -1,5 +1,6 @@
 /** Components that the job pages share. */
 import {
+  ApplicationLink,
   Label,
   Loaded,
   Panel,
@@ -112,7 +113,11 @@ export function Workers({ app }: { readonly app?: string }): ReactNode {
         <Label tone={state === 'ready' ? 'good' : 'waiting'}>{t(`worker.${state}`)}</Label>
       ),
     },
-    { key: 'app', title: t('app'), render: (one) => text(one.app) },
+    {
+      key: 'app',
+      title: t('app'),
+      render: ({ app: name }) => <ApplicationLink application={name}>{text(name)}</ApplicationLink>,
+    },
     { key: 'runs', title: t('runs'), render: (one) => `${one.runCount} / ${one.concurrency}` },
     { key: 'place', title: t('place'), render: (one) => text(`${one.zone} ${one.labels}`.trim()) },
     {

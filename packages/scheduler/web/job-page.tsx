@@ -1,5 +1,14 @@
 /** The page of one job: its status, firings, options and operator actions. */
-import { BackLink, Choice, Facts, follow, Found, linkTo, Loaded } from '@settee/console/web'
+import {
+  ApplicationLink,
+  BackLink,
+  Choice,
+  Facts,
+  follow,
+  Found,
+  linkTo,
+  Loaded,
+} from '@settee/console/web'
 import {
   IncidentNotices,
   Panel,
@@ -39,6 +48,7 @@ export function JobPage({ fields: { job = '', span } }: PageProps): ReactNode {
           <>
             <div className="head-row">
               <h1>{job}</h1>
+              <ApplicationLink application={view.app} />
               <Actions view={view} />
             </div>
             <IncidentNotices fits={({ page }) => page === `/jobs/${encodeURIComponent(job)}`} />

@@ -16,5 +16,9 @@ export const section: Section = {
     '/jobs/:job/firings/:id': latePage(async () => (await import('./firing-page.tsx')).FiringPage),
   },
   Card: JobsCard,
+  applicationPanel: {
+    order: 40,
+    Panel: latePage(async () => (await import('./application-panel.tsx')).ApplicationPanel),
+  },
   delays,
 }

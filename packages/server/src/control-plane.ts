@@ -15,8 +15,8 @@ import { rocketmq } from '@settee/mq/rocketmq'
 import { alerts } from '@settee/observe/alerts'
 import { log } from '@settee/observe/log'
 import { observeAll } from '@settee/observe/store'
-import { registry } from '@settee/registry/module'
 import { tx } from '@settee/tx/module'
+import { application } from './application/module.ts'
 import { backup } from './backup/module.ts'
 import {
   createCompat,
@@ -26,6 +26,7 @@ import {
   type ServerConfig,
 } from './compat.ts'
 import { guard } from './guard-rules.ts'
+import { registry } from './registry-drains.ts'
 import { scrub } from './scrub.ts'
 import { version } from './version.ts'
 
@@ -35,6 +36,7 @@ export const services: readonly Module[] = [
   observeAll,
   cluster,
   login,
+  application,
   config,
   nacos,
   guard,

@@ -299,7 +299,7 @@ describe('the console in Chromium', () => {
     registry.subscribe(serviceName, () => {})
     await page.getByRole('link', { name: serviceName }).click()
     await expectText('127.0.0.1:12200')
-    await expectText('weight=100')
+    await page.locator('.facts div', { hasText: /^Weight100$/ }).waitFor()
     await expectText('up to date')
   })
 

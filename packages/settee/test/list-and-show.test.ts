@@ -24,7 +24,7 @@ async function runAll(lines: readonly string[], columns = 100): Promise<string[]
 }
 
 test('each list is a table within 100 columns, with one line for each row', async () => {
-  const nouns = ['tx', 'mq', 'registry', 'observe', 'guard', 'config', 'job', 'saga']
+  const nouns = ['tx', 'mq', 'registry', 'observe', 'guard', 'config', 'job', 'saga', 'application']
   const lines = [
     ...nouns.map((noun) => `${noun} list`),
     'mq dead-letters orders shop',
@@ -40,6 +40,8 @@ test('show prints one item, or names the command that lists them', async () => {
   const expected = {
     [`tx show ${xid}`]: /key +order-42\n[^]*Branches:[^]*Timeline:/,
     [`observe show ${traceId}`]: /start ms +took ms/,
+    'application show shop': /Instances:[^]*Contracts served:[^]*Jobs:[^]*settle/,
+    'application show shpo': /^settee: there is no application "shpo"; did you mean "shop"/,
     'mq show orders': /messages +1\n/,
     'registry show shop.inventory.StockService:1.0@DEFAULT': /Endpoints:[^]*online/,
     'guard show shop':
@@ -112,6 +114,24 @@ test('a deprecated verb prints the same JSON as its successor, and no hint outsi
 test('a change that is repeated for several arguments prints every response', async () => {
   const [output] = await runAll(['mq send audit one audit two --by=ada'])
   assert.match(output!, /^Sent .* at @0\..*\nSent .* at @1\..*\n$/)
+})
+
+test('the last provider is drained only with --force, and is listed until it is undrained', async () => {
+  const [json] = await runAll(['registry show shop.inventory.StockService --json'])
+  const { address } = (JSON.parse(json!) as { endpoints: { address: string }[] }).endpoints[0]!
+  const expected = {
+    [`registry drain shop ${address} --by=ada`]: /^settee: .* is the last provider of .*--force/s,
+    [`registry drain shop ${address} --by=ada --force`]:
+      /have no provider now.*registry undrain shop/s,
+    'registry drains': /shop +127\S+ +registered .* ada/,
+    'application list': /shop +default +\d+ \(1 drained\)/,
+    [`registry undrain shop ${address} --by=ada`]: /is no longer drained/,
+    'application changes shop': /undrained[^]* drained[^]* refused/,
+  }
+  const outputs = await runAll(Object.keys(expected))
+  for (const [index, pattern] of Object.values(expected).entries()) {
+    assert.match(outputs[index]!, pattern)
+  }
 })
 
 test('settee dev loads the commands of no service', async () => {

@@ -3,6 +3,7 @@
  * It updates live.
  */
 import {
+  ApplicationLink,
   ApiError,
   BackLink,
   CopyButton,
@@ -104,7 +105,10 @@ function Head({ transaction }: { readonly transaction: TransactionDetail }): Rea
       </p>
       <Facts
         facts={[
-          [t('common.application'), application],
+          [
+            t('common.application'),
+            <ApplicationLink key="application" application={application} />,
+          ],
           [t('transaction.began'), format.time(beganAt, now)],
           [t('transaction.ended'), endedAt === null ? null : format.time(endedAt, now)],
           [t('transaction.duration'), duration],

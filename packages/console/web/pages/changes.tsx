@@ -14,7 +14,6 @@ import type { MessageValues } from '../messages/translate.ts'
 
 export function ChangesPage(): ReactNode {
   const { t } = useMessages()
-  const columns = useColumns()
   return (
     <>
       <PageHead title={t('changes.nav')} hint={t('changes.hint')} />
@@ -25,19 +24,19 @@ export function ChangesPage(): ReactNode {
             <EmptyState title={t('changes.none')} hint={t('changes.noneHint')} />
           ) : (
             <StillList rows={changes} rowKey={keyOf}>
-              {(rows) => (
-                <RecordTable
-                  label={t('changes.nav')}
-                  columns={columns}
-                  rows={rows}
-                  rowKey={keyOf}
-                />
-              )}
+              {(rows) => <ChangeTable changes={rows} />}
             </StillList>
           )
         }
       </Loaded>
     </>
+  )
+}
+
+export function ChangeTable({ changes }: { readonly changes: readonly Change[] }): ReactNode {
+  const { t } = useMessages()
+  return (
+    <RecordTable label={t('changes.nav')} columns={useColumns()} rows={changes} rowKey={keyOf} />
   )
 }
 

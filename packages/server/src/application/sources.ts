@@ -1,0 +1,69 @@
+/**
+ * Reads the admin APIs of the other modules inside the control plane. A module that cannot be read
+ * is recorded, so that a response never presents its data as absent.
+ */
+import type { AppContext, Shown } from '@settee/boot'
+import { configApi } from '@settee/config/api'
+import { connectedInstancesOf, type ConnectedInstance } from '@settee/config/module'
+import { guardApi } from '@settee/guard/api'
+import { messageOf, type AnyMethod, type RequestOf, type ResponseOf } from '@settee/kit'
+import { mqApi } from '@settee/mq/api'
+import { observeApi } from '@settee/observe/api'
+import { registryApi } from '@settee/registry/api'
+import { sagaApi } from '@settee/saga/api'
+import { jobApi } from '@settee/scheduler/api'
+import * as v from 'valibot'
+
+const apis = {
+  config: configApi.methods,
+  guard: guardApi.methods,
+  job: jobApi.methods,
+  mq: mqApi.methods,
+  observe: observeApi.methods,
+  registry: registryApi.methods,
+  saga: sagaApi.methods,
+}
+type Apis = typeof apis
+type MethodOf<Module extends keyof Apis, Name extends keyof Apis[Module]> = Extract<
+  Apis[Module][Name],
+  AnyMethod
+>
+
+/** The reads of one API request. */
+export class Sources {
+  readonly #ctx: AppContext
+  readonly #problems = new Map<string, string>()
+
+  constructor(ctx: AppContext) {
+    this.#ctx = ctx
+  }
+
+  get unreadable(): readonly { readonly module: string; readonly message: string }[] {
+    return Array.from(this.#problems, ([module, message]) => ({ module, message }))
+  }
+
+  get connectedInstances(): readonly ConnectedInstance[] {
+    return connectedInstancesOf(this.#ctx)
+  }
+
+  /** Calls a read-only method. Resolves with null if it fails. */
+  async read<Module extends keyof Apis, Name extends keyof Apis[Module] & string>(
+    module: Module,
+    name: Name,
+    request: Partial<RequestOf<MethodOf<Module, Name>>> = {},
+  ): Promise<Shown<ResponseOf<MethodOf<Module, Name>>> | null> {
+    try {
+      const { instance, leaderProxy } = this.#ctx.modules.find(
+        (running) => running.module.name === module && running.module.api !== undefined,
+      )!
+      if (leaderProxy !== undefined) throw new Error('it is starting on a new leader')
+      const { requestSchema } = apis[module][name] as AnyMethod
+      const handler = instance.handlers![name] as (request: unknown, call: object) => never
+      const call = { by: '', why: '', describe() {} }
+      return await handler(v.parse(requestSchema as v.GenericSchema, request), call)
+    } catch (error) {
+      this.#problems.set(module, messageOf(error))
+      return null
+    }
+  }
+}

@@ -1,0 +1,126 @@
+/** The list of applications. */
+import { applicationLinkOf, Breakable, CodeSnippet, EmptyState, follow } from '@settee/console/web'
+import { linkTo, Loaded, PageHead, RecordTable, SearchField, StillList } from '@settee/console/web'
+import { useAnswer, useMessages, type Column, type PageProps } from '@settee/console/web'
+import type { ReactNode } from 'react'
+import type { ApplicationRow } from '../src/application/api.ts'
+import { applications } from './api.ts'
+import { pageMessages } from './page-messages.ts'
+import { InstanceCounts, UnreadableNotices } from './status.tsx'
+
+const maxRows = 200
+const snippet = `import { createApp } from 'settee'
+
+await createApp({ name: 'stock', version: '1.4.0' }).run()`
+
+export function ListPage({ fields: { text = '' } }: PageProps): ReactNode {
+  const { t } = useMessages(pageMessages)
+  return (
+    <>
+      <PageHead title={t('nav')} hint={t('hint')} />
+      <Loaded query={useAnswer(applications, 'list')}>
+        {({ items, unreadable }) => (
+          <>
+            <UnreadableNotices unreadable={unreadable} />
+            {items.length > 0 ? <List all={items} text={text} /> : null}
+            {items.length + unreadable.length === 0 ? (
+              <EmptyState title={t('emptyTitle')} hint={t('emptyHint')}>
+                <CodeSnippet code={snippet} />
+              </EmptyState>
+            ) : null}
+          </>
+        )}
+      </Loaded>
+    </>
+  )
+}
+
+function List(props: {
+  readonly all: readonly ApplicationRow[]
+  readonly text: string
+}): ReactNode {
+  const { t } = useMessages(pageMessages)
+  const { all, text } = props
+  const columns = useColumns()
+  const filterText = text.trim().toLowerCase()
+  const rows = all.filter(({ application, namespace }) =>
+    `${application} ${namespace}`.toLowerCase().includes(filterText),
+  )
+  return (
+    <>
+      <div className="toolbar">
+        <SearchField
+          label={t('search')}
+          value={text}
+          onChange={(next) => follow(linkTo('/applications', { text: next }), { replace: true })}
+        />
+      </div>
+      {rows.length === 0 ? (
+        <EmptyState title={t('noMatch', { text })} />
+      ) : (
+        <StillList key={filterText} rows={rows.slice(0, maxRows)} rowKey={applicationLinkOf}>
+          {(shown) => (
+            <RecordTable
+              label={t('nav')}
+              columns={columns}
+              rows={shown}
+              rowKey={applicationLinkOf}
+            />
+          )}
+        </StillList>
+      )}
+      {rows.length > maxRows ? (
+        <p className="quiet">{t('truncated', { shown: maxRows, count: rows.length })}</p>
+      ) : null}
+    </>
+  )
+}
+
+function useColumns(): readonly Column<ApplicationRow>[] {
+  const { t, format } = useMessages(pageMessages)
+  const trafficColumn = (
+    key: 'calls' | 'failed' | 'p99',
+    render: (traffic: NonNullable<ApplicationRow['traffic']>) => ReactNode,
+  ): Column<ApplicationRow> => ({
+    key,
+    title: t(key),
+    align: 'end',
+    render: ({ traffic }) => traffic && render(traffic),
+  })
+  return [
+    {
+      key: 'application',
+      title: t('common.application'),
+      place: 'lead',
+      render: (row) => (
+        <a className="row-link" href={applicationLinkOf(row)}>
+          <Breakable text={row.application} />
+        </a>
+      ),
+    },
+    { key: 'namespace', title: t('namespace'), render: ({ namespace }) => namespace },
+    { key: 'instances', title: t('instances'), render: (row) => row.instanceCount || null },
+    {
+      key: 'status',
+      title: t('status'),
+      place: 'wide',
+      render: (row) => <InstanceCounts counts={row} incidentCount={row.incidentCount} />,
+    },
+    {
+      key: 'versions',
+      title: t('versions'),
+      place: 'wide',
+      render: ({ versions }) => {
+        const names = versions.flatMap(({ version }) => version || [])
+        return names.length === 0 ? null : <Breakable text={names.join(', ')} />
+      },
+    },
+    trafficColumn('calls', ({ callCount, windowMs }) =>
+      t('perMinute', { rate: format.rate((60_000 * callCount) / Math.max(windowMs, 1)) }),
+    ),
+    trafficColumn('failed', ({ callCount, errorCount }) =>
+      errorCount === 0 ? null : `${Number(((100 * errorCount) / callCount).toPrecision(2))} %`,
+    ),
+    trafficColumn('p99', ({ p99Ms }) => t('unit.ms', { n: format.rate(p99Ms) })),
+  ]
+}

@@ -1,0 +1,12 @@
+/** The messages of the navigation and of incidents. Those of the pages are in `page-messages.ts`. */
+import { defineMessages } from '@settee/console/messages'
+
+export const applicationMessages = defineMessages(
+  { nav: 'Applications' },
+  { nav: '应用' },
+  {
+    'incident.reported': '应用“{application}”（{namespace}）的 {count} 个实例报告：{text}',
+    'incident.omitted':
+      '应用“{application}”（{namespace}）还报告了至少 {count} 个待处理事件；较早的事件解决后才会列出',
+  },
+)
