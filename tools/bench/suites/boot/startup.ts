@@ -71,7 +71,7 @@ function install(): void {
 async function createTables(connectionString: string): Promise<void> {
   const client = new pg.Client({ connectionString })
   await client.connect()
-  await client.query(`${postgresUndoLogDdl};
+  await client.query(`${postgresUndoLogDdl()};
     CREATE TABLE stock (sku text PRIMARY KEY, count int); INSERT INTO stock VALUES ('book', 100)`)
   await client.end()
 }
