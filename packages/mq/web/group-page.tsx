@@ -190,7 +190,11 @@ function Subscription({ view }: GroupProps): ReactNode {
             [t('tag'), chips(tags, t('allTags'))],
             [
               t('common.application'),
-              links.length === 0 ? null : <span className="chips">{links}</span>,
+              links.length === 0 ? null : (
+                <span key="links" className="chips">
+                  {links}
+                </span>
+              ),
             ],
             [t('maxAttempts'), view.maxAttempts],
             [t('pauses'), target === '' ? null : retryDelays],

@@ -46,7 +46,7 @@ async function start(t: TestContext, { content = '', warmUpMs = 0 } = {}) {
   connect('order').subscribe('Stock', (urls) => {
     lists.push(
       urls
-        .map((url) => url[10])
+        .map((url) => url[10]!)
         .toSorted()
         .join(''),
     )

@@ -8,13 +8,44 @@ import { pageMessages } from './page-messages.ts'
 const observe = { module: 'observe', contract: observeApi } as const
 
 export function ServiceTraffic({ dataId }: { readonly dataId: string }): ReactNode {
-  const { t, format } = useMessages(pageMessages)
+  const { t } = useMessages(pageMessages)
   // A provider names its spans `SERVICE.METHOD`, and a dataId is `SERVICE@PROTOCOL`.
   const prefix = `${dataId.replace(/@[^@]*$/, '')}.`
   const limit = 500
-  const tracesOf = ({ service, name }: Operation, filter = {}): string =>
-    linkTo('/traces', { service, name, ...filter })
-  const columns: readonly Column<Operation>[] = [
+  const columns = useColumns(prefix)
+  return (
+    <Panel title={t('traffic')} aside={t('lastMinutes')}>
+      <Loaded query={useAnswer(observe, 'operations', { limit })}>
+        {(operations) => {
+          const rows = operations.filter(
+            ({ kind, name }) => kind === 'call' && name.startsWith(prefix),
+          )
+          const isCut = operations.length === limit
+          return (
+            <>
+              {rows.length === 0 ? null : (
+                <RecordTable label={t('traffic')} columns={columns} rows={rows} rowKey={tracesOf} />
+              )}
+              {isCut || rows.length === 0 ? (
+                <p className="quiet">
+                  {isCut ? t('trafficCut', { count: limit }) : t('noTraffic')}
+                </p>
+              ) : null}
+            </>
+          )
+        }}
+      </Loaded>
+    </Panel>
+  )
+}
+
+function tracesOf({ service, name }: Operation, filter = {}): string {
+  return linkTo('/traces', { service, name, ...filter })
+}
+
+function useColumns(prefix: string): readonly Column<Operation>[] {
+  const { t, format } = useMessages(pageMessages)
+  return [
     {
       key: 'method',
       title: t('method'),
@@ -56,28 +87,4 @@ export function ServiceTraffic({ dataId }: { readonly dataId: string }): ReactNo
       render: (one) => t('unit.ms', { n: format.rate(one.p99Ms) }),
     },
   ]
-  return (
-    <Panel title={t('traffic')} aside={t('lastMinutes')}>
-      <Loaded query={useAnswer(observe, 'operations', { limit })}>
-        {(operations) => {
-          const rows = operations.filter(
-            ({ kind, name }) => kind === 'call' && name.startsWith(prefix),
-          )
-          const isCut = operations.length === limit
-          return (
-            <>
-              {rows.length === 0 ? null : (
-                <RecordTable label={t('traffic')} columns={columns} rows={rows} rowKey={tracesOf} />
-              )}
-              {isCut || rows.length === 0 ? (
-                <p className="quiet">
-                  {isCut ? t('trafficCut', { count: limit }) : t('noTraffic')}
-                </p>
-              ) : null}
-            </>
-          )
-        }}
-      </Loaded>
-    </Panel>
-  )
 }

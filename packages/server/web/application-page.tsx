@@ -59,7 +59,11 @@ function Summary({ view }: { readonly view: ApplicationStatus }): ReactNode {
           [t('status'), isStatusKnown && hasStatus ? status : null],
           [
             t('otherNamespaces'),
-            links.length === 0 ? null : <span className="chips">{links}</span>,
+            links.length === 0 ? null : (
+              <span key="links" className="chips">
+                {links}
+              </span>
+            ),
           ],
         ]}
       />

@@ -58,7 +58,7 @@ export class Sources {
       )!
       if (leaderProxy !== undefined) throw new Error('it is starting on a new leader')
       const { requestSchema } = apis[module][name] as AnyMethod
-      const handler = instance.handlers![name] as (request: unknown, call: object) => never
+      const handler = instance.handlers![name] as (request: unknown, call: object) => Promise<never>
       const call = { by: '', why: '', describe() {} }
       return await handler(v.parse(requestSchema as v.GenericSchema, request), call)
     } catch (error) {

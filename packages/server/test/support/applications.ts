@@ -19,7 +19,7 @@ import type { ApplicationStatus } from '../../src/application/api.ts'
 import { createControlPlane } from '../../src/index.ts'
 import { call, listenerAddressOf } from './nodes.ts'
 
-export const stockContract = defineContract('shop.Stock', { deduct: method<number, string>() })
+const stockContract = defineContract('shop.Stock', { deduct: method<number, string>() })
 /** The name of the application that only has a provider of another framework. */
 export const foreignName = '<b>账户</b> a/b?c#d%20&e'
 
