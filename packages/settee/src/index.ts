@@ -30,7 +30,6 @@ export {
 } from '@settee/boot'
 export { serveHttp, type HttpCall, type HttpCaller } from '@settee/http'
 export { registry, rpc, tx } from './compat.ts'
-export { createApp } from './create-app.ts'
 export {
   currentContext,
   currentIdempotencyKey,
@@ -74,6 +73,7 @@ export {
   type Jobs,
   type Run,
 } from '@settee/scheduler'
+export { createApp } from '@settee/server/application'
 export {
   barrier,
   mysqlBarrierDdl,

@@ -1,10 +1,9 @@
 /** Support for application tests: all of Settee in one process, in memory, with a manual clock. */
 import '@settee/kit/node-version'
 import { bootError, createApp, type App, type RunningApp } from '@settee/boot'
-import { createManualClock, type Contract, type ManualClock, type Methods } from '@settee/kit'
+import type { Contract, ManualClock, Methods } from '@settee/kit'
 import { client, type ClientOf } from '@settee/rpc'
-import { createControlPlane } from '@settee/server'
-import { waitForExternalResponses, trackExternalResponses } from './external-responses.ts'
+import { createManualTime, startTestEnvironment } from '@settee/server/testing'
 
 /** An application under test. */
 export interface TestedApp extends AsyncDisposable {
@@ -51,60 +50,20 @@ export interface TestedApp extends AsyncDisposable {
  * @param argv settings of the application, such as `--rpc.port 0`.
  */
 export async function testApp(app: App, argv: readonly string[] = []): Promise<TestedApp> {
-  const clock = createManualClock(Date.now())
-  const startedAt = clock.now()
-  let jumpedMs = 0
-  clock.now = () => startedAt + jumpedMs + clock.monotonic()
-  const stopTracking = trackExternalResponses()
-  const runningApps: RunningApp[] = []
-  const start = async (appToStart: App, flags: readonly string[]): Promise<RunningApp> => {
-    // Tests log only warnings and errors.
-    const logFlags = 'log.level' in appToStart.settings ? ['--log.level=warn'] : []
-    const portFlags = 'http-api.port' in appToStart.settings ? ['--http-api.port=0'] : []
-    // The last spans are sent in real time, during which minutes can pass on the manual clock.
-    const runningApp = await appToStart.start({
-      argv: [...logFlags, ...portFlags, '--stop-limit=1h', ...flags],
-      clock,
-    })
-    runningApps.unshift(runningApp)
-    return runningApp
-  }
-  const advance = async (ms: number): Promise<void> => {
-    for (let remainingMs = ms; remainingMs > 0; remainingMs -= stepMs) {
-      await waitForExternalResponses()
-      clock.advance(Math.min(stepMs, remainingMs))
-      for (let turn = 0; turn < turnsPerStep; turn++) await new Promise(setImmediate)
-    }
-  }
-  const stop = async (): Promise<void> => {
-    let hasStopped = false
-    const stopPromise = (async () => {
-      for (const runningApp of runningApps.splice(0)) await runningApp.stop()
-    })().finally(() => (hasStopped = true))
-    // Advances the clock, because stopping may wait for timers.
-    while (!hasStopped) await advance(stepMs)
-    stopTracking()
-    await stopPromise
-  }
+  const time = createManualTime()
+  const { controlPlane, start, stop } = await startTestEnvironment(time)
   try {
-    const controlPlane = await start(createControlPlane(), controlPlaneFlags)
-    const url = findUrl(controlPlane, 'http')
-    const runningApp = await start(app, ['--url', url, ...argv])
-    const caller = await start(createApp({ name: 'test' }), ['--url', url])
+    const runningApp = await start(app, { argv })
+    const caller = await start(createApp({ name: 'test' }))
     return {
-      clock,
-      advance,
-      async jump(ms) {
-        const leadingMs = Math.max(ms - afterJumpMs, 0)
-        await advance(Math.min(leadingMs, beforeJumpMs))
-        jumpedMs += Math.max(leadingMs - beforeJumpMs, 0)
-        await advance(Math.min(ms, afterJumpMs))
-      },
+      clock: time.clock,
+      advance: time.advance,
+      jump: time.jump,
       app: runningApp,
       controlPlane,
       client: (contract) => client(caller.context, contract),
       urlOf: (moduleName = 'http-api', ofApp = runningApp) => findUrl(ofApp, moduleName),
-      add: (otherApp) => start(otherApp, ['--url', url]),
+      add: (otherApp) => start(otherApp),
       stop,
       [Symbol.asyncDispose]: stop,
     }
@@ -122,33 +81,3 @@ function findUrl({ identity, listeners }: RunningApp, moduleName: string): strin
     `application "${identity.name}" has no listener "${moduleName}"; use serveHttp(), or return \`listeners\` from your module`,
   )
 }
-
-/**
- * A heartbeat is answered within a few turns of the event loop, and times out only after seconds.
- */
-const stepMs = 250
-const turnsPerStep = 32
-/**
- * The time simulated before a jump. It lets a saga that has just started reach its wait, which
- * would otherwise begin after the jump.
- */
-const beforeJumpMs = 1000
-/** The time simulated after a jump. The queue checks the date once a second. */
-const afterJumpMs = 2000
-
-/**
- * The flags of the test's control plane: free ports, and no pauses that would wait for the clock.
- */
-const controlPlaneFlags = [
-  '--http.port=0',
-  '--tx.port=0',
-  '--registry.port=0',
-  '--observe.port=0',
-  '--registry.push-pause=0',
-  '--registry.warm-up=0',
-  // Alerts are muted: tests fail calls on purpose, and the manual clock outruns the thread that
-  // evaluates the rules.
-  '--log.level=warn,alerts=error',
-  // The trace thread stops in real time, during which hours can pass on the manual clock.
-  '--stop-limit=24h',
-]

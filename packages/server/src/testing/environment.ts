@@ -1,0 +1,71 @@
+/** An in-memory control plane on free ports, and the applications that a test starts with it. */
+import type { App, RunningApp, StartOptions } from '@settee/boot'
+import { createControlPlane } from '../control-plane.ts'
+import { trackExternalResponses } from './external-responses.ts'
+import type { ManualTime } from './manual-time.ts'
+
+export interface TestEnvironment {
+  readonly controlPlane: RunningApp
+  /** The HTTP address of the control plane. */
+  readonly url: string
+  /** Starts an application that uses this control plane and the test's clock. */
+  readonly start: (app: App, options?: StartOptions) => Promise<RunningApp>
+  /** Stops the applications in reverse order, and then the control plane. */
+  readonly stop: () => Promise<void>
+}
+
+/**
+ * The flags of the test's control plane: free ports, and no pauses that would wait for the clock.
+ */
+const controlPlaneFlags = [
+  '--http.port=0',
+  '--tx.port=0',
+  '--registry.port=0',
+  '--observe.port=0',
+  '--registry.push-pause=0',
+  '--registry.warm-up=0',
+  // Alerts are muted: tests fail calls on purpose, and the manual clock outruns the thread that
+  // evaluates the rules.
+  '--log.level=warn,alerts=error',
+  // The trace thread stops in real time, during which hours can pass on the manual clock.
+  '--stop-limit=24h',
+]
+
+/** @param time the manual clock of all applications. Default: the system's clock. */
+export async function startTestEnvironment(time?: ManualTime): Promise<TestEnvironment> {
+  const stopTracking = time && trackExternalResponses()
+  const runningApps: RunningApp[] = []
+  const start = async (app: App, options: StartOptions): Promise<RunningApp> => {
+    // Tests log only warnings and errors.
+    const logFlags = 'log.level' in app.settings ? ['--log.level=warn'] : []
+    const portFlags = 'http-api.port' in app.settings ? ['--http-api.port=0'] : []
+    // The last spans are sent in real time, during which minutes can pass on the manual clock.
+    const stopFlags = time ? ['--stop-limit=1h'] : []
+    const runningApp = await app.start({
+      ...options,
+      argv: [...logFlags, ...portFlags, ...stopFlags, ...(options.argv ?? [])],
+      ...(time && { clock: time.clock }),
+    })
+    runningApps.unshift(runningApp)
+    return runningApp
+  }
+  const stopApps = async (): Promise<void> => {
+    for (const runningApp of runningApps.splice(0)) await runningApp.stop()
+  }
+  const stop = (): Promise<void> =>
+    time ? time.advanceDuring(stopApps()).finally(stopTracking) : stopApps()
+  try {
+    const controlPlane = await start(createControlPlane(), { argv: controlPlaneFlags })
+    const url = controlPlane.listeners.find(({ name }) => name === 'http')!.address
+    return {
+      controlPlane,
+      url,
+      start: (app, options = {}) =>
+        start(app, { ...options, argv: ['--url', url, ...(options.argv ?? [])] }),
+      stop,
+    }
+  } catch (error) {
+    await stop()
+    throw error
+  }
+}
