@@ -1,4 +1,6 @@
 /** What an adapter for another framework needs: routes, their requests, and error responses. */
+export { NodeExchange } from '../adapter/node-exchange.ts'
+export { createAdapter, isTrusted, type Adapter, type AdapterOptions } from '../adapter/options.ts'
 export {
   errorResponseOf,
   isFrameworkError,

@@ -1,0 +1,131 @@
+/** `@Serve`, `@Consume`, `@Job` and `@ReadinessCheck`: the decorators of methods that Settee calls. */
+import { readinessCheck, type ReadinessCheckOptions } from '@settee/boot'
+import type { Contract, Methods } from '@settee/kit'
+import { consume, type ConsumeOptions, type Handler, type Topic } from '@settee/mq'
+import { serve, type HandlersOf } from '@settee/rpc'
+import { schedule } from '@settee/scheduler'
+import type {
+  Handler as JobHandler,
+  Job as JobDefinition,
+  ScheduleOptions,
+} from '@settee/scheduler'
+import {
+  checkDefinition,
+  checkMethod,
+  injectProperty,
+  ownDeclarationsOf,
+  type HandlerDeclaration,
+  type TypedMethodDecorator,
+} from './declarations.ts'
+import { badDecorator } from './errors.ts'
+import { RUNTIME, Runtime } from './runtime.ts'
+
+/**
+ * Serves a contract with the methods of a provider, as `serve` does. The class compiles only if it
+ * implements every method of the contract.
+ *
+ * ```ts
+ * @Injectable()
+ * @Serve(stockContract)
+ * class StockService {
+ *   async reserve({ sku }: { sku: string }) { … }
+ * }
+ * ```
+ */
+export function Serve<Offered extends Methods>(
+  contract: Contract<Offered>,
+): (target: abstract new (...args: never[]) => HandlersOf<Offered>) => void {
+  checkDefinition('@Serve()', 'defineContract()', contract)
+  const methodKeys = Object.keys(contract.methods)
+  return (target) => {
+    if (typeof target !== 'function') throw badDecorator('@Serve works only on a class')
+    declareHandler(target.prototype as object, {
+      decorator: '@Serve',
+      key: undefined,
+      methodKeys,
+      createModule(call) {
+        const handlers = methodKeys.map((key) => [key, call.bind(undefined, key)])
+        return serve(contract, Object.fromEntries(handlers) as HandlersOf<Offered>)
+      },
+    })
+  }
+}
+
+/**
+ * Calls the method for each message of a topic, as `consume` does. The group defaults to the
+ * application's name.
+ *
+ * ```ts
+ * @Consume(orders, { group: 'mail' })
+ * async confirm(order: Order, message: Message) { … }
+ * ```
+ */
+export function Consume<Body>(
+  topic: Topic<Body>,
+  options?: ConsumeOptions,
+): TypedMethodDecorator<Handler<Body>> {
+  checkDefinition('@Consume()', 'topic()', topic)
+  return decorateMethod('@Consume', (handle) => consume(topic, handle, options))
+}
+
+/**
+ * Declares a job and calls the method for each run, as `schedule` does.
+ *
+ * ```ts
+ * @Job('settle', { cron: '0 2 * * *' })
+ * async settle(run: Run) { … }
+ * ```
+ */
+export function Job<Payload = void>(
+  jobOrName: JobDefinition<Payload> | string,
+  options: ScheduleOptions<Payload> = {},
+): TypedMethodDecorator<JobHandler<Payload>> {
+  if (typeof jobOrName !== 'string') checkDefinition('@Job()', 'job() or a name', jobOrName)
+  return decorateMethod('@Job', (handle) => schedule(jobOrName, options, handle))
+}
+
+/**
+ * Makes the method a readiness check, as `readinessCheck` does. It runs after all of Nest's init
+ * hooks, and fails by throwing or by returning `false`. `name` defaults to `Class.method`.
+ */
+export function ReadinessCheck(
+  options: Partial<Omit<ReadinessCheckOptions, 'check'>> = {},
+): TypedMethodDecorator<(signal: AbortSignal) => unknown> {
+  return decorateMethod('@ReadinessCheck', (handle, name) =>
+    readinessCheck({ name, ...options, check: (_ctx, signal) => handle(signal) }),
+  )
+}
+
+function decorateMethod(
+  decorator: string,
+  createModule: (
+    handle: (...args: unknown[]) => unknown,
+    name: string,
+  ) => ReturnType<HandlerDeclaration['createModule']>,
+): TypedMethodDecorator<unknown> {
+  return (prototype, key, descriptor) => {
+    checkMethod(decorator, prototype, descriptor)
+    declareHandler(prototype, {
+      decorator,
+      key,
+      methodKeys: [key],
+      createModule: (call, className) =>
+        createModule(call.bind(undefined, key), `${className}.${String(key)}`),
+    })
+  }
+}
+
+const runtimeKey = Symbol('handlers from SetteeModule.forRoot()')
+
+function declareHandler(prototype: object, handler: HandlerDeclaration): void {
+  ownDeclarationsOf(prototype).handlers.push(handler)
+  injectProperty(prototype, runtimeKey, RUNTIME)
+  // Nest calls the setter for every instance that it constructs, also in a lazy module.
+  Object.defineProperty(prototype, runtimeKey, {
+    configurable: true,
+    set(this: object, runtime: unknown) {
+      // In a testing module, `useMocker` may have supplied a mock.
+      if (runtime instanceof Runtime) runtime.discovery.checkInstance(this)
+    },
+  })
+}
