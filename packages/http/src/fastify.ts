@@ -114,7 +114,7 @@ function addRequestHooks(
     const { method, url, headers } = request
     const actuatorAnswer = adapter.answerActuator(method, url)
     if (actuatorAnswer !== undefined) {
-      return void actuatorAnswer.then(({ status, body }) => void sendJson(reply, status, body))
+      return void actuatorAnswer.then(({ status, body }) => sendJson(reply, status, body))
     }
     const pattern = request.routeOptions.url
     const served = adapter.routes.begin({ method, url, headers, pattern })

@@ -4,21 +4,12 @@ import { once } from 'node:events'
 import { connect } from 'node:net'
 import { PassThrough } from 'node:stream'
 import { test, type TestContext } from 'node:test'
-import { currentContext, trackWork } from '@settee/kit'
+import { currentContext, currentIdempotencyKey, defineErrors, trackWork } from '@settee/kit'
+import { client, defineContract, method, serve } from '@settee/rpc'
 import { until } from '@settee/test-support/until'
-import {
-  client,
-  createApp,
-  currentIdempotencyKey,
-  defineContract,
-  defineErrors,
-  method,
-  serve,
-  tcc,
-  transactions,
-} from 'settee'
+import { tcc, transactions } from '@settee/tx'
 import * as v from 'valibot'
-import { listenUntilEnd, startApp, type AppSetup } from './support/applications.ts'
+import { createApp, listenUntilEnd, startApp, type AppSetup } from './support/applications.ts'
 import { frameworks, type Framework, type Setup, type TestRoute } from './support/frameworks.ts'
 
 const shopError = defineErrors({ SOLD_OUT: { retryable: false, summary: '', status: 409 } })
@@ -190,7 +181,7 @@ const scenarios: Record<
       assert.equal(await shop.status('/buy'), status)
       await shop.idle()
     }
-    const { instance } = shop.running.context.modules.find((one) => one.instance.traffic)!
+    const { instance } = shop.running.context.modules.find(({ module }) => module.name === 'guard')!
     const { callCount, errorCount } = instance.traffic!()
     assert.deepEqual({ callCount, errorCount }, { callCount: 5, errorCount: 3 })
   },

@@ -3,22 +3,22 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer, type ServerResponse } from 'node:http'
 import { test } from 'node:test'
-import { currentBusinessKey, currentContext } from '@settee/kit'
+import { defineModule } from '@settee/boot'
+import { currentBusinessKey, currentContext, defineErrors, withBusinessKey } from '@settee/kit'
 import { until } from '@settee/test-support/until'
 import express from 'express'
 import Fastify from 'fastify'
 import { Hono } from 'hono'
 import { cors } from 'hono/cors'
-import { createApp, defineErrors, defineModule, withBusinessKey } from 'settee'
 import { setteeExpress, trustsCaller } from '../src/express.ts'
 import { setteeFastify } from '../src/fastify.ts'
 import { setteeHono, trustsCaller as trustsHonoCaller } from '../src/hono.ts'
-import { controlPlaneUrl, listenUntilEnd, startApp } from './support/applications.ts'
+import { createApp, listenUntilEnd, startApp, testEnv } from './support/applications.ts'
 
 const shopError = defineErrors({ SOLD_OUT: { retryable: false, summary: '', status: 409 } })
 
 test('Fastify starts the application from the environment, opens it, drains it and stops it', async () => {
-  Object.assign(process.env, { SETTEE_URL: controlPlaneUrl, SETTEE_ZONE: 'east' })
+  Object.assign(process.env, testEnv, { SETTEE_ZONE: 'east' })
   const events: string[] = []
   const note = (event: string) => async () => void events.push(event)
   const hooks = {
@@ -33,7 +33,7 @@ test('Fastify starts the application from the environment, opens it, drains it a
   const fastify = Fastify()
   await fastify.register(setteeFastify, {
     app,
-    start: { argv: ['--log.level=warn'], userDir: null },
+    start: { userDir: null },
   })
   assert.equal(fastify.settee.identity.zone, 'east')
   const work = Promise.withResolvers<void>()

@@ -24,7 +24,7 @@ interface Layer {
   /** True for a middleware without a path. */
   readonly slash: boolean
   /** The path that the layer was added with; since Express 5.3. */
-  readonly rawPath?: unknown
+  readonly rawPath?: string | RegExp | readonly string[]
 }
 
 type HandleRequest = (this: Layer, ...call: Parameters<Layer['handle']>) => void

@@ -19,13 +19,28 @@ export async function followRedirects(
   if ((init?.redirect ?? request?.redirect ?? 'follow') !== 'follow') return send(input, init)
   // The body of a `Request` can be read only once.
   const copy = request?.body && !init?.body ? request.clone() : undefined
-  let response = await send(input, { ...init, redirect: 'manual' })
+  const response = await send(input, { ...init, redirect: 'manual' })
   if (!isRedirect(response)) return response
-  let url = new URL(request?.url ?? (input as string | URL))
-  const headers = new Headers(init?.headers ?? request?.headers)
-  const signal = init?.signal ?? request?.signal ?? null
-  let method = (init?.method ?? request?.method ?? 'GET').toUpperCase()
-  let body = init?.body ?? (await copy?.arrayBuffer()) ?? null
+  const fields = request && {
+    method: request.method,
+    headers: request.headers,
+    signal: request.signal,
+  }
+  const copiedBody = copy && { body: await copy.arrayBuffer() }
+  const url = new URL(request?.url ?? (input as string | URL))
+  return follow(send, response, url, { ...fields, ...init, ...copiedBody })
+}
+
+async function follow(
+  send: typeof fetch,
+  firstResponse: Response,
+  firstUrl: URL,
+  init: RequestInit,
+): Promise<Response> {
+  const headers = new Headers(init.headers)
+  let [response, url] = [firstResponse, firstUrl]
+  let method = (init.method ?? 'GET').toUpperCase()
+  let body = init.body ?? null
   for (let count = 0; isRedirect(response); count++) {
     await response.body?.cancel()
     const nextUrl = targetOf(response, url, count)
@@ -36,7 +51,7 @@ export async function followRedirects(
     if (Symbol.asyncIterator in Object(body)) throw failure('a streamed body cannot be sent again')
     if (nextUrl.origin !== url.origin) for (const name of credentialHeaders) headers.delete(name)
     url = nextUrl
-    response = await send(url, { ...init, method, headers, body, signal, redirect: 'manual' })
+    response = await send(url, { ...init, method, headers, body, redirect: 'manual' })
   }
   return Object.defineProperty(response, 'redirected', { value: true })
 }

@@ -1,22 +1,41 @@
 /** Real applications on one control plane, with access to their spans, logs and metrics. */
-import type { Server } from 'node:http'
+import { createServer, type Server } from 'node:http'
 import { after, type TestContext } from 'node:test'
-import type { App, RunningApp } from '@settee/boot'
+import { createApp as createBareApp, http, type App, type RunningApp } from '@settee/boot'
+import { guard } from '@settee/guard/module'
 import type { LogLine, Span } from '@settee/kit'
-import { createControlPlane } from '@settee/server'
-import { createApp } from 'settee'
+import { log } from '@settee/observe/log'
+import { observe } from '@settee/observe/module'
+import { registry } from '@settee/registry/module'
+import { tx } from '@settee/tx/module'
 import { listen } from './frameworks.ts'
 
-const controlPlane = await createControlPlane().start({
-  argv: ['http', 'tx', 'registry', 'observe']
-    .map((name) => `--${name}.port=0`)
-    .concat('--registry.push-pause=0', '--registry.warm-up=0', '--log.level=error'),
+const controlPlane = await createBareApp({ name: 'settee' })
+  .use([log, registry, tx, http({ port: 0 })])
+  .start({
+    argv: ['--tx.port=0', '--registry.port=0', '--registry.push-pause=0', '--registry.warm-up=0'],
+  })
+const collector = createServer((request, response) =>
+  request.resume().on('end', () => response.end('{}')),
+)
+const collectorUrl = await listen(collector)
+after(async () => {
+  await controlPlane.stop()
+  collector.close().closeAllConnections()
 })
-after(() => controlPlane.stop())
 
-export const controlPlaneUrl: string = controlPlane.listeners.find(
-  ({ name }) => name === 'http',
-)!.address
+export function createApp(options: { readonly name: string }): App {
+  return createBareApp(options).use([log, observe, guard])
+}
+
+const controlPlaneUrl = controlPlane.listeners.find(({ name }) => name === 'http')!.address
+
+/** The environment of an application on this control plane. */
+export const testEnv: Readonly<Record<string, string>> = {
+  SETTEE_URL: controlPlaneUrl,
+  SETTEE_OBSERVE_OTLP: collectorUrl,
+  SETTEE_LOG_LEVEL: 'warn',
+}
 
 type RecordedSpan = Span & { name: string; error: unknown; attributes: unknown[] }
 
@@ -43,8 +62,7 @@ export async function startApp(
   const ruleFlags = Object.entries(rules).map(
     ([kind, list]) => `--guard.${kind}=${JSON.stringify(list)}`,
   )
-  const argv = ['--url', controlPlaneUrl, '--log.level=warn', ...ruleFlags]
-  const running = await app.start({ argv, env })
+  const running = await app.start({ argv: ruleFlags, env: { ...testEnv, ...env } })
   // Hooks run in the order in which they were added, and the servers must close first.
   t.after(() => t.after(() => running.stop()))
   const { tracer, modules } = running.context
@@ -68,6 +86,6 @@ export async function startApp(
 }
 
 export function listenUntilEnd(t: TestContext, server: Server): Promise<string> {
-  t.after(() => void server.close().closeAllConnections())
+  t.after(() => server.close().closeAllConnections())
   return listen(server)
 }
