@@ -8,10 +8,20 @@ import { readSetting } from './settings.ts'
 import { pickLanguage } from './messages/pick-language.ts'
 import { unreachable } from './messages/unreachable.ts'
 
+const retryDelayMs = { min: 1000, max: 60_000 }
+
 let hasFailed = false
 
 // The error event of an element does not bubble, so the listener captures it.
-addEventListener('error', ({ target }) => isRequired(target) && fail(), true)
+addEventListener(
+  'error',
+  ({ target }) => {
+    if (!isRequired(target)) return
+    if (target instanceof HTMLLinkElement && hasStarted()) fetchAgain(target)
+    else fail()
+  },
+  true,
+)
 // Vite reports a failed dynamic import, which is how the sections are loaded.
 addEventListener('vite:preloadError', fail)
 
@@ -20,17 +30,34 @@ function isRequired(target: EventTarget | null): boolean {
   return target instanceof HTMLScriptElement
 }
 
+function hasStarted(): boolean {
+  return document.querySelector('#root')?.hasChildNodes() === true
+}
+
+/**
+ * Vite requests the stylesheet of a lazily loaded page only once. Without a retry, the next page
+ * that uses the same stylesheet would stay unstyled.
+ */
+function fetchAgain(link: HTMLLinkElement): void {
+  const delayMs = Number(link.dataset['delayMs'] ?? retryDelayMs.min)
+  const nextLink = link.cloneNode() as HTMLLinkElement
+  nextLink.dataset['delayMs'] = String(Math.min(2 * delayMs, retryDelayMs.max))
+  setTimeout(() => link.replaceWith(nextLink), delayMs)
+}
+
 function fail(): void {
   // After the console has started, `PageGuard` reports failures instead.
-  if (hasFailed || document.querySelector('#root')?.hasChildNodes() === true) return
+  if (hasFailed || hasStarted()) return
   hasFailed = true
   // Append the notice to the root element, because the body may not have been parsed yet.
-  document.documentElement.append(createNotice())
-  void reloadWhenReachable()
+  const notice = document.documentElement.appendChild(createNotice('hint'))
+  void reloadWhenReachable().then(
+    (reloads) => reloads || notice.replaceWith(createNotice('gaveUp')),
+  )
 }
 
 /** The notice covers the whole page, because the console may still start without its stylesheet. */
-function createNotice(): HTMLElement {
+function createNotice(hint: 'hint' | 'gaveUp'): HTMLElement {
   const language = pickLanguage(readSetting('language'), navigator.language)
   const notice = document.createElement('div')
   notice.role = 'alert'
@@ -41,6 +68,6 @@ function createNotice(): HTMLElement {
   const title = notice.appendChild(document.createElement('h1'))
   title.style.cssText = 'margin:0;font-size:20px'
   title.textContent = unreachable[language].title
-  notice.appendChild(document.createElement('div')).textContent = unreachable[language].hint
+  notice.appendChild(document.createElement('div')).textContent = unreachable[language][hint]
   return notice
 }

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, test } from 'node:test'
 import type { RunningApp } from '@settee/boot'
-import type { Page } from 'playwright-core'
+import type { Page, Route } from 'playwright-core'
 import { createControlPlane } from '../src/index.ts'
 import { keepScreenshot, narrow, openTestBrowser, type TestBrowser } from './support/browser.ts'
 
@@ -19,6 +19,7 @@ async function expectRecovery(page: Page, heading: string, text = notice): Promi
   await page.getByRole('heading', { name: heading, exact: true }).first().waitFor()
 }
 
+// oxlint-disable-next-line max-lines-per-function -- one control plane and one browser for all
 describe('the console when its files cannot be fetched', () => {
   let browser: TestBrowser
   let controlPlane: RunningApp
@@ -83,6 +84,81 @@ describe('the console when its files cannot be fetched', () => {
     await keepScreenshot(page, 'unreachable-page-en')
     controlPlane = await startControlPlane(url.port)
     await expectRecovery(page, 'Changes')
+    await page.context().close()
+  })
+
+  test('does not reload while a file stays refused, and starts once it is served', async () => {
+    const page = await browser.openPage()
+    let loadCount = 0
+    page.on('domcontentloaded', () => loadCount++)
+    await page.route('**/assets/index-*.js', (route) => route.fulfill({ status: 502 }))
+    await page.goto(`${url.href}#/changes`)
+    for (let round = 0; round < 2; round++)
+      await page.waitForResponse(
+        (one) => one.status() === 502 && one.request().resourceType() === 'fetch',
+      )
+    assert.equal(loadCount, 1)
+    await page.unrouteAll()
+    await expectRecovery(page, 'Changes')
+    await page.context().close()
+  })
+
+  test('stops reloading if reloads do not help', async () => {
+    const page = await browser.openPage()
+    await page.addInitScript(() =>
+      sessionStorage.setItem('settee.reloads', JSON.stringify(Array(3).fill(Date.now()))),
+    )
+    await page.route('**/assets/sections-*.js', (route) =>
+      route.fulfill({ contentType: 'text/html', body: 'Blocked' }),
+    )
+    await page.goto(url.href)
+    await page.getByText('still does not load after several reloads').waitFor()
+    await page.context().close()
+  })
+
+  for (const [name, refuse] of [
+    ['refused', (route: Route) => route.abort('connectionrefused')],
+    ['answered with 502 by a proxy', (route: Route) => route.fulfill({ status: 502 })],
+  ] as const) {
+    test(`recovers without a reload if its first API requests are ${name}`, async () => {
+      const page = await browser.openPage()
+      await page.route('**/api/v1/**', refuse)
+      await page.goto(url.href)
+      await page.getByText('This has not been loaded yet').waitFor()
+      assert.doesNotMatch(await page.locator('body').innerText(), /TypeError|Failed to fetch/)
+      page.on('domcontentloaded', () => assert.fail('the page was reloaded'))
+      await page.unrouteAll()
+      await page.getByText('All is well').waitFor()
+      await page.context().close()
+    })
+  }
+
+  test('fetches the stylesheet of a lazily loaded page again', async () => {
+    const page = await browser.openPage()
+    const refusedUrls = new Set<string>()
+    await page.route(/assets\/(?!index|sections|app)[^/]*\.css/, (route) =>
+      refusedUrls.size < refusedUrls.add(route.request().url()).size
+        ? route.abort()
+        : route.continue(),
+    )
+    await page.goto(url.href)
+    await page.waitForFunction(() => {
+      const links = [...document.querySelectorAll<HTMLLinkElement>('link[data-delay-ms]')]
+      return links.length > 0 && links.every(({ sheet }) => sheet !== null)
+    })
+    await page.context().close()
+  })
+
+  test('a broken page blames another version only if the control plane serves one', async () => {
+    const page = await browser.openPage()
+    await page.route('**/api/v1/registry/services', (route) => route.fulfill({ json: 5 }))
+    await page.route('**/api/v1/events*', (route) => route.abort())
+    await page.goto(`${url.href}#/services`)
+    await page.getByText('An error occurred in the console').waitFor()
+    assert.doesNotMatch(await page.locator('body').innerText(), /TypeError|another version/)
+    await page.route(url.href, (route) => route.fulfill({ body: '<div id="root">newer</div>' }))
+    await page.getByRole('link', { name: 'Overview' }).click()
+    await page.getByText('now runs another version').waitFor()
     await page.context().close()
   })
 })

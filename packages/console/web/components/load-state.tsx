@@ -25,15 +25,17 @@ export function Loaded<Value>(props: {
   const { data, error, refetch } = props.query
   if (data !== undefined) return props.children(data)
   if (isForbidden(error))
-    return <EmptyState title={t('role.hidden')} hint={capitalize(t.text(error!.message))} />
+    return (
+      <EmptyState isUnreadable title={t('role.hidden')} hint={capitalize(t.text(error!.message))} />
+    )
   // While the control plane is unreachable, `StaleNotice` already reports the outage, so the
-  // query's error is not shown.
-  if (connection.phase === 'waiting') {
-    return <EmptyState title={t('live.unseenTitle')} hint={t('live.unseenHint')} />
+  // query's error is not shown. After a network error, the event stream delivers the data.
+  if (connection.phase === 'waiting' || error instanceof TypeError) {
+    return <EmptyState isUnreadable title={t('live.unseenTitle')} hint={t('live.unseenHint')} />
   }
   if (error === null) return <PageSkeleton />
   return (
-    <EmptyState title={t('common.loadFailed')} hint={t.text(error.message)}>
+    <EmptyState isUnreadable title={t('common.loadFailed')} hint={t.text(error.message)}>
       <Button onClick={() => void refetch()}>{t('common.retry')}</Button>
     </EmptyState>
   )
@@ -44,16 +46,18 @@ export function Found<Value>(props: ComponentProps<typeof Loaded<Value>>): React
   const { t } = useMessages()
   const { error } = props.query
   if (!(error instanceof ApiError && error.status === 404)) return <Loaded {...props} />
-  return <EmptyState title={t('common.gone')} hint={t.text(error.message)} />
+  return <EmptyState isUnreadable title={t('common.gone')} hint={t.text(error.message)} />
 }
 
 export function EmptyState(props: {
   readonly title: string
   readonly hint?: string
+  /** The data could not be loaded. In a card, this keeps the overview from being green. */
+  readonly isUnreadable?: boolean
   readonly children?: ReactNode
 }): ReactNode {
   return (
-    <div className="empty">
+    <div className="empty" data-unreadable={props.isUnreadable || undefined}>
       <h2>{props.title}</h2>
       {props.hint === undefined ? null : <p>{props.hint}</p>}
       {props.children}

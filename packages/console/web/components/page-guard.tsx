@@ -3,9 +3,9 @@
  * that fails. It renders the page again when the address or the connection changes.
  */
 import { Button } from 'antd'
-import { Component, useEffect, type ReactNode } from 'react'
+import { Component, useEffect, useState, type ReactNode } from 'react'
 import { PageLoadError } from '../late-page.ts'
-import { reloadWhenReachable } from '../reload.ts'
+import { isOtherVersionServed, reloadWhenReachable } from '../reload.ts'
 import { useLanguage, useMessages } from '../messages/language.tsx'
 import { unreachable } from '../messages/unreachable.ts'
 import { useLive } from '../live/live.tsx'
@@ -49,22 +49,33 @@ class ErrorBoundary extends Component<ErrorBoundaryProps, { readonly error: unkn
 }
 
 function UnreachableNotice(): ReactNode {
-  const { title, hint } = unreachable[useLanguage().language]
+  const { title, hint, gaveUp } = unreachable[useLanguage().language]
+  const [hasGivenUp, setGivenUp] = useState(false)
   useEffect(() => {
     // Cancel the reload on unmount. The user may have moved to a page that works, where a reload
     // would discard their input.
     const unmountController = new AbortController()
-    void reloadWhenReachable(unmountController.signal)
+    const { signal } = unmountController
+    void reloadWhenReachable(signal).then((reloads) => setGivenUp(!reloads && !signal.aborted))
     return () => unmountController.abort()
   }, [])
-  return <EmptyState title={title} hint={hint} />
+  return <EmptyState title={title} hint={hasGivenUp ? gaveUp : hint} />
 }
 
 function PageError({ error }: { readonly error: unknown }): ReactNode {
   const { t } = useMessages()
+  const [isOtherVersion, setOtherVersion] = useState(false)
+  useEffect(() => void isOtherVersionServed().then(setOtherVersion), [])
   return (
-    <EmptyState title={t('app.broken')} hint={t('app.brokenHint', { error: String(error) })}>
+    <EmptyState
+      title={t('app.broken')}
+      hint={t(isOtherVersion ? 'app.otherVersionHint' : 'app.brokenHint')}
+    >
       <Button onClick={() => location.reload()}>{t('app.reload')}</Button>
+      <details>
+        <summary className="quiet">{t('app.details')}</summary>
+        <code className="breakable">{String(error)}</code>
+      </details>
     </EmptyState>
   )
 }

@@ -22,6 +22,7 @@ import { createTranslate } from '../messages/translate.ts'
 import { Brand } from './brand.tsx'
 import { FindField } from './find-field.tsx'
 import { LiveIndicator } from './live-indicator.tsx'
+import { PageGuard } from './page-guard.tsx'
 import { StaleNotice } from './stale-notice.tsx'
 
 const TokenForm = latePage(async () => (await import('./token-form.tsx')).TokenForm)
@@ -63,9 +64,11 @@ export function Shell(props: {
         </header>
         <main ref={main} tabIndex={-1} data-stale={isStale || undefined}>
           {needsToken ? (
-            <Suspense>
-              <Entrance fields={{}} />
-            </Suspense>
+            <PageGuard>
+              <Suspense>
+                <Entrance fields={{}} />
+              </Suspense>
+            </PageGuard>
           ) : (
             <>
               <div className="page">{props.children}</div>

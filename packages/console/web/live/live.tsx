@@ -91,10 +91,10 @@ export function LiveProvider(props: { readonly children: ReactNode }): ReactNode
 }
 
 /**
- * Statuses that may be temporary: no token has been entered yet, the item does not exist yet, or
- * there is no leader yet.
+ * Statuses that may be temporary: no token has been entered yet, the item does not exist yet,
+ * there is no leader yet, or a proxy cannot reach the control plane.
  */
-const temporaryStatuses: ReadonlySet<number> = new Set([401, 404, 503])
+const temporaryStatuses: ReadonlySet<number> = new Set([401, 404, 502, 503, 504])
 
 /** Returns the addresses of all active queries, one per line. */
 function useActiveAddresses(cache: QueryCache): string {

@@ -9,7 +9,11 @@ export const en = {
   'app.notFoundHint': 'The address may be mistyped, or it is from another version.',
   'app.home': 'Back to the overview',
   'app.broken': 'This page cannot be shown',
-  'app.brokenHint': 'The control plane may have been upgraded. {error}',
+  'app.brokenHint':
+    'An error occurred in the console. Reload it, and report the details if the error persists.',
+  'app.otherVersionHint':
+    'The control plane now runs another version. Reload the console to get that version.',
+  'app.details': 'Technical details',
   'app.reload': 'Reload the console',
 
   'live.live': 'Live',
@@ -63,6 +67,11 @@ export const en = {
   'overview.fine': 'All is well',
   'overview.fineHint': 'There are no incidents, and all modules are ready.',
   'overview.incidents': '{count} incident needs an operator | {count} incidents need an operator',
+  'overview.cards': '{count} area needs attention | {count} areas need attention',
+  'overview.card': '{title}: {problems}',
+  'overview.unreadable': 'its data could not be loaded',
+  'overview.loading': 'Checking the status',
+  'overview.loadingHint': 'Some cards are still loading.',
   'overview.notReady': 'The control plane is not ready',
   'overview.all': 'Show all {count}',
   'overview.process': 'Control plane',
