@@ -34,7 +34,7 @@ export function SettingsCard(): ReactNode {
 }
 
 function urgencyOf({ instanceCount, appliedCount, isRollingOut }: ApplicationRow): number {
-  return instanceCount - appliedCount + Number(isRollingOut)
+  return instanceCount - appliedCount + Number(isRollingOut || instanceCount === 0)
 }
 
 export function ApplicationStatus({ row }: { readonly row: ApplicationRow }): ReactNode {
@@ -42,7 +42,7 @@ export function ApplicationStatus({ row }: { readonly row: ApplicationRow }): Re
   const { instanceCount, appliedCount, refusedCount } = row
   if (refusedCount > 0) return <Label tone="bad">{t('refusedBy', { refusedCount })}</Label>
   if (row.isRollingOut) return <Label tone="active">{t('rollingOut')}</Label>
-  if (instanceCount === 0) return <Label tone="calm">{t('notRunning')}</Label>
+  if (instanceCount === 0) return <Label tone="waiting">{t('notRunning')}</Label>
   const tone = appliedCount === instanceCount ? 'good' : 'waiting'
   return <Label tone={tone}>{t('appliedBy', { appliedCount, instanceCount })}</Label>
 }

@@ -17,8 +17,16 @@ export function GuardCard(): ReactNode {
             <Counts
               counts={[
                 { name: t('resources'), value: rows.length },
-                { name: t('refusing'), value: rows.filter((row) => row.refusedCount > 0).length },
-                { name: t('open'), value: rows.filter((row) => row.openCount > 0).length },
+                {
+                  name: t('refusing'),
+                  value: rows.filter((row) => row.refusedCount > 0).length,
+                  tone: 'waiting',
+                },
+                {
+                  name: t('open'),
+                  value: rows.filter((row) => row.openCount > 0).length,
+                  tone: 'bad',
+                },
               ]}
             />
             <ul className="lines">

@@ -64,8 +64,8 @@ const tones = {
   dead: 'bad',
   unserved: 'waiting',
   behind: 'waiting',
+  idle: 'waiting',
   fine: 'good',
-  idle: 'calm',
 } as const
 
 function healthOf({ deadCount, consumerCount, lagMs }: GroupView): keyof typeof tones {

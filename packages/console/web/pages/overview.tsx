@@ -2,7 +2,7 @@
 import { CheckCircleFilled, ClockCircleFilled, ExclamationCircleFilled } from '@ant-design/icons'
 import type { Overview } from '@settee/boot/api'
 import { useQueries } from '@tanstack/react-query'
-import type { ReactNode } from 'react'
+import { useMemo, type ReactNode } from 'react'
 import { Card } from '../components/card.tsx'
 import { Loaded } from '../components/load-state.tsx'
 import { IncidentList } from '../components/incident-list.tsx'
@@ -12,49 +12,69 @@ import { useTitle } from '../use-address.ts'
 import { useSections, useModuleMessage } from '../use-sections.ts'
 import { useLanguage, useMessages } from '../messages/language.tsx'
 import { createTranslate } from '../messages/translate.ts'
-import { explainHealth, type Health } from './health.ts'
+import { useCardStatuses } from './card-statuses.ts'
+import { explainHealth, type CardStatus, type Health } from './health.ts'
 
 /** The number of incidents that the overview page lists. */
 const maxShownIncidents = 3
 
 export function OverviewPage(): ReactNode {
   const { t } = useMessages()
-  const sections = useSections()
   useTitle(t('overview.nav'))
   return (
     <>
       <h1 className="visually-hidden">{t('overview.nav')}</h1>
       <Loaded query={useAnswer(system, 'overview')}>
-        {(overview) => (
-          <>
-            <HealthBanner overview={overview} />
-            <div className="cards">
-              {sections.map(
-                ({ api, Card: SectionCard }) => SectionCard && <SectionCard key={api.module} />,
-              )}
-              <ProcessCard overview={overview} />
-            </div>
-          </>
-        )}
+        {(overview) => <HealthAndCards overview={overview} />}
       </Loaded>
+    </>
+  )
+}
+
+function HealthAndCards({ overview }: { readonly overview: Overview }): ReactNode {
+  const [cardsRef, cards] = useCardStatuses()
+  const sections = useSections()
+  // A new status must not render the cards again, because that could change their status.
+  const cardElements = useMemo(
+    () =>
+      sections.map(({ api, Card: SectionCard }) => SectionCard && <SectionCard key={api.module} />),
+    [sections],
+  )
+  return (
+    <>
+      <HealthBanner overview={overview} cards={cards} />
+      <div ref={cardsRef} className="cards">
+        {cardElements}
+        <ProcessCard overview={overview} />
+      </div>
     </>
   )
 }
 
 const icons: Readonly<Record<Health['level'], ReactNode>> = {
   fine: <CheckCircleFilled />,
+  loading: <ClockCircleFilled />,
   waiting: <ClockCircleFilled />,
   failed: <ExclamationCircleFilled />,
 }
 
-function HealthBanner({ overview }: { readonly overview: Overview }): ReactNode {
+function HealthBanner(props: {
+  readonly overview: Overview
+  readonly cards: readonly CardStatus[] | undefined
+}): ReactNode {
+  const { overview, cards } = props
   const { t } = useMessages()
   const translateMessage = useModuleMessage()
   const notReadyReasons = overview.notReadyReasons.map((one) => ({
     ...one,
     message: translateMessage(one),
   }))
-  const { level, message, notes } = explainHealth({ ...overview, notReadyReasons }, useDelays(), t)
+  const { level, message, notes } = explainHealth(
+    { ...overview, notReadyReasons },
+    useDelays(),
+    cards,
+    t,
+  )
   const { data: incidents = [] } = useAnswer(system, 'incidents')
   return (
     <section className="health" data-level={level}>
@@ -65,7 +85,9 @@ function HealthBanner({ overview }: { readonly overview: Overview }): ReactNode 
         <div>
           <p className="health-message">{message}</p>
           {notes.map((note) => (
-            <p key={note}>{note}</p>
+            <p key={note} className="breakable">
+              {note}
+            </p>
           ))}
         </div>
       </div>
