@@ -54,6 +54,10 @@ export const TraceSummary = v.object({
   errorCount: v.number(),
   /** All services that have a span in the trace. */
   services: v.array(v.string()),
+  /** The start of the error message of the span in which a failure originated. Only in lists. */
+  error: v.optional(v.string()),
+  /** The first business key among the spans. Only in lists. */
+  businessKey: v.optional(v.string()),
 })
 export type TraceSummary = ShownBy<typeof TraceSummary>
 
@@ -78,7 +82,7 @@ const callStatsFields = {
 }
 
 export const ServiceMap = v.object({
-  /** The period that the map covers, in ms. */
+  /** The period that the map covers, in ms. Shorter than requested if counting began later. */
   windowMs: v.number(),
   services: v.array(v.object({ name: v.string(), ...callStatsFields })),
   /** The edges of the map. An external system such as a database is named by its type. */
@@ -156,6 +160,11 @@ export const observeApi = defineContract('settee.Observe', {
         v.pipe(v.boolean(), v.description('Only traces with a failed span.')),
         false,
       ),
+      since: text(
+        'Only traces that started at or after this time: 2h for two hours ago, or 2027-01-04T08:00Z.',
+        40,
+      ),
+      until: text('Only traces that started before this time, which is written like "since".', 40),
       before: v.optional(
         v.pipe(
           v.number(),

@@ -69,3 +69,22 @@ export function withDescendants(nodes: readonly SpanNode[]): readonly SpanNode[]
   for (const { children } of result) for (const child of children) result.push(child)
   return result
 }
+
+/**
+ * Finds the root causes: failed spans without a failed child. Causes whose failure propagated to
+ * the root span come first. Within each group, causes are sorted by end time.
+ */
+export function findCauses(tree: SpanTree): readonly TraceSpan[] {
+  return [...tree.byId.values()]
+    .filter(
+      ({ span, children }) => span.error !== '' && !children.some((one) => one.span.error !== ''),
+    )
+    .map((node) => ({ span: node.span, rank: wasRecovered(node) ? 1 : 0 }))
+    .toSorted((one, other) => one.rank - other.rank || endOf(one.span) - endOf(other.span))
+    .map(({ span }) => span)
+}
+
+function wasRecovered({ parent }: SpanNode): boolean {
+  for (let at = parent; at !== undefined; at = at.parent) if (at.span.error === '') return true
+  return false
+}

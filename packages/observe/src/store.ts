@@ -139,7 +139,7 @@ export const observeAll: Module = defineModule({
         return [{ address, protocol: 'OTLP', connectionCount: stats.connectionCount }]
       },
       timeline: (key) => findTraceEvents(finder, key),
-      handlers: createTraceHandlers(thread, finder),
+      handlers: createTraceHandlers(thread, finder, ctx.clock),
     }
   },
 })

@@ -3,6 +3,7 @@ import { Card, linkTo, Loaded, useAnswer, useMessages } from '@settee/console/we
 import type { ReactNode } from 'react'
 import { observe } from './api.ts'
 import { useCallStatsFormatter } from './call-stats.tsx'
+import { errorToneOf } from './error-tone.ts'
 import { shortText } from './plain-text.ts'
 import type { ServiceMap } from '../src/api.ts'
 import { observeMessages } from './messages.ts'
@@ -37,7 +38,9 @@ function Services({ map }: { readonly map: ServiceMap }): ReactNode {
             </a>
             <span className="quiet digits">
               {formatter.rate(service.callCount)} · {formatter.elapsed(service.p99Ms)}{' '}
-              <span className="error-text">{formatter.errors(service)}</span>
+              <span className="toned-text" data-tone={errorToneOf(service)}>
+                {formatter.errors(service)}
+              </span>
             </span>
           </li>
         ))}

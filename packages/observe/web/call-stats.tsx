@@ -1,6 +1,7 @@
 /** Formats call rates, error rates and latencies. */
 import { Label, useMessages, type Column } from '@settee/console/web'
 import { formatElapsed } from './elapsed.ts'
+import { errorToneOf } from './error-tone.ts'
 import { observeMessages } from './messages.ts'
 
 export interface CallSummary {
@@ -51,7 +52,9 @@ export function useCallStatsColumns<Row extends CallSummary>(
       title: t('list.errors'),
       place: 'mark',
       render: (row) =>
-        row.errorCount === 0 ? null : <Label tone="bad">{formatter.errors(row)}</Label>,
+        row.errorCount === 0 ? null : (
+          <Label tone={errorToneOf(row)!}>{formatter.errors(row)}</Label>
+        ),
     },
     {
       key: 'rate',

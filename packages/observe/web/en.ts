@@ -13,6 +13,7 @@ export const en = {
   'list.slower': 'Slower than {duration}',
   'list.name': 'Span name, such as account.debit',
   'list.key': 'xid, business key or name=value',
+  'list.businessKey': 'Business key',
   'list.trace': 'Trace',
   'list.duration': 'Duration',
   'list.services': 'Other services',

@@ -35,19 +35,26 @@ const denseBox = { width: 150, height: 44, gapX: 66, gapY: 10 } as const
 const maxWideNodes = 16
 const margin = 12
 
-export type NodeBox = typeof wideBox | typeof denseBox
+/** Boxes and gaps become narrower, down to these sizes, to fit the available width. */
+const minWidths = { box: 132, gapX: 88 }
+
+export type NodeBox = Readonly<Record<keyof typeof wideBox, number>>
 
 /**
  * The height reserved for an arrow that crosses a column, so that it passes between the services.
  */
 const waypointHeight = 6
 
-export function layOutMap(map: ServiceMap): MapLayout {
+export function layOutMap(map: ServiceMap, maxWidth = Infinity): MapLayout {
   const names = new Set(map.services.map(({ name }) => name))
   for (const { from, to } of map.calls) names.add(from).add(to)
   const sortedNames = [...names].toSorted()
-  const box = sortedNames.length > maxWideNodes ? denseBox : wideBox
   const columns = placeInColumns(sortedNames, map.calls)
+  const box = narrowBox(
+    sortedNames.length > maxWideNodes ? denseBox : wideBox,
+    columns.length,
+    maxWidth,
+  )
   // Sort by name, because the order in the response may change with the call statistics.
   const routes = map.calls
     .filter(({ from, to }) => from !== to)
@@ -72,6 +79,20 @@ export function layOutMap(map: ServiceMap): MapLayout {
     arrows: drawArrows(routes, positions, box),
     width: columns.length * (box.width + box.gapX) - box.gapX + 2 * margin,
     height,
+  }
+}
+
+function narrowBox(box: NodeBox, columnCount: number, maxWidth: number): NodeBox {
+  const widthOf = (boxWidth: number, gapX: number): number =>
+    columnCount * (boxWidth + gapX) - gapX + 2 * margin
+  const minGapX = Math.min(box.gapX, minWidths.gapX)
+  const [fullWidth, minWidth] = [widthOf(box.width, box.gapX), widthOf(minWidths.box, minGapX)]
+  if (fullWidth <= maxWidth) return box
+  const share = Math.max(0, (maxWidth - minWidth) / (fullWidth - minWidth))
+  return {
+    ...box,
+    width: Math.floor(minWidths.box + share * (box.width - minWidths.box)),
+    gapX: Math.floor(minGapX + share * (box.gapX - minGapX)),
   }
 }
 
@@ -203,6 +224,8 @@ function drawArrows(
     }
     curveTo(end.x, end.y, isBackward ? end.x + bend : end.x - bend)
     const height = call.errorCount > 0 ? 32 : 17
+    // A label may fill the gap, so it goes above its arrow.
+    label.y -= height / 2 + 3
     const isTaken = (y: number): boolean =>
       labels.some((one) => one.x === label.x && Math.abs(one.y - y) < (one.height + height) / 2)
     // Move the label to the nearest free position above or below.

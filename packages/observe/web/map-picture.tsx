@@ -3,20 +3,24 @@
  * the arrows of the hovered or focused service have labels. The tables below the diagram contain
  * all the data.
  */
-import { linkTo, useMessages } from '@settee/console/web'
+import { linkTo, useMessages, useWidth } from '@settee/console/web'
 import { useMemo, useState, type CSSProperties, type ReactNode } from 'react'
 import type { ServiceMap } from '../src/api.ts'
 import { useCallStatsFormatter, type CallStatsFormatter } from './call-stats.tsx'
+import { errorToneOf } from './error-tone.ts'
 import { layOutMap, type MapArrow, type MapNode, type NodeBox } from './map-layout.ts'
 import { shortText } from './plain-text.ts'
 import { pageMessages } from './page-messages.ts'
 
 /** Up to this many arrows, all labels are shown. */
 const maxLabels = 14
+/** A diagram that would have to be smaller than this to fit is scrolled instead. */
+const minZoom = 0.7
 
 export function MapPicture({ map }: { readonly map: ServiceMap }): ReactNode {
   const { t } = useMessages(pageMessages)
-  const layout = useMemo(() => layOutMap(map), [map])
+  const [frame, frameWidth] = useWidth<HTMLElement>()
+  const layout = useMemo(() => layOutMap(map, frameWidth), [map, frameWidth])
   const [focus, setFocus] = useState<string>()
   const formatter = useCallStatsFormatter(map.windowMs)
   const hasFewArrows = layout.arrows.length <= maxLabels
@@ -24,67 +28,81 @@ export function MapPicture({ map }: { readonly map: ServiceMap }): ReactNode {
   const isHighlighted = (arrow: MapArrow): boolean =>
     focus === undefined ? hasFewArrows : touchesFocus(arrow)
   const { width, height } = layout
+  const zoom = Math.max(minZoom, Math.min(1, Math.floor((100 * frameWidth) / width) / 100))
   return (
-    // A scrollable region must be reachable with the keyboard.
-    <section className="panel map" aria-label={t('tab.map')} tabIndex={0}>
-      <div className="map-plane" style={{ width, height }} data-dense={!hasFewArrows || undefined}>
-        <svg width={width} height={height} aria-hidden="true">
-          <defs>
-            {['', '-failed'].map((kind) => (
-              <marker
-                key={kind}
-                id={`arrow${kind}`}
-                className={`map-head${kind}`}
-                viewBox="0 0 8 8"
-                refX="1"
-                refY="4"
-                markerWidth="8"
-                markerHeight="8"
-                markerUnits="userSpaceOnUse"
-                orient="auto"
-              >
-                <path d="M0 0L8 4L0 8Z" />
-              </marker>
+    <div className="panel map">
+      {/* A scrollable region must be reachable with the keyboard. */}
+      <section ref={frame} className="map-frame" aria-label={t('tab.map')} tabIndex={0}>
+        <div
+          className="map-plane"
+          style={{ width, height, zoom }}
+          data-dense={!hasFewArrows || undefined}
+        >
+          <svg width={width} height={height} aria-hidden="true">
+            <Arrowheads />
+            {layout.arrows.map((arrow) => (
+              <Arrow
+                key={arrow.path}
+                arrow={arrow}
+                isHighlighted={focus === undefined || touchesFocus(arrow)}
+              />
             ))}
-          </defs>
-          {layout.arrows.map((arrow) => (
-            <Arrow
-              key={arrow.path}
-              arrow={arrow}
-              isHighlighted={focus === undefined || touchesFocus(arrow)}
+          </svg>
+          {layout.nodes.map((node) => (
+            <Service
+              key={node.name}
+              node={node}
+              box={layout.box}
+              isCalled={layout.arrows.some(({ call }) => call.to === node.name)}
+              stats={map.services.find(({ name }) => name === node.name)}
+              formatter={formatter}
+              onFocus={setFocus}
             />
           ))}
-        </svg>
-        {layout.nodes.map((node) => (
-          <Service
-            key={node.name}
-            node={node}
-            box={layout.box}
-            isCalled={layout.arrows.some(({ call }) => call.to === node.name)}
-            stats={map.services.find(({ name }) => name === node.name)}
-            formatter={formatter}
-            onFocus={setFocus}
-          />
-        ))}
-        {layout.arrows.filter(isHighlighted).map((arrow) => (
-          <ArrowLabel key={arrow.path} arrow={arrow} formatter={formatter} />
-        ))}
-      </div>
+          {layout.arrows.filter(isHighlighted).map((arrow) => (
+            <ArrowLabel key={arrow.path} arrow={arrow} formatter={formatter} />
+          ))}
+        </div>
+      </section>
       <p className="quiet map-legend">{t('map.legend')}</p>
-    </section>
+    </div>
+  )
+}
+
+function Arrowheads(): ReactNode {
+  return (
+    <defs>
+      {['calm', 'waiting', 'bad'].map((tone) => (
+        <marker
+          key={tone}
+          id={`arrow-${tone}`}
+          className="map-head"
+          data-tone={tone}
+          viewBox="0 0 8 8"
+          refX="1"
+          refY="4"
+          markerWidth="8"
+          markerHeight="8"
+          markerUnits="userSpaceOnUse"
+          orient="auto"
+        >
+          <path d="M0 0L8 4L0 8Z" />
+        </marker>
+      ))}
+    </defs>
   )
 }
 
 function Arrow(props: { readonly arrow: MapArrow; readonly isHighlighted: boolean }): ReactNode {
   const { call, path } = props.arrow
-  const isFailed = call.errorCount > 0
+  const tone = errorToneOf(call) ?? 'calm'
   return (
     <path
       className="map-arrow"
       d={path}
-      data-failed={isFailed || undefined}
+      data-tone={tone}
       data-loud={props.isHighlighted}
-      markerEnd={`url(#arrow${isFailed ? '-failed' : ''})`}
+      markerEnd={`url(#arrow-${tone})`}
       style={{ '--weight': Math.min(Math.log10(call.callCount + 1), 5) } as CSSProperties}
     />
   )
@@ -102,7 +120,7 @@ function ArrowLabel(props: {
       <span>
         {formatter.rate(call.callCount)} · {formatter.elapsed(call.p99Ms)}
       </span>
-      {errors === '' ? null : <strong>{errors}</strong>}
+      {errors === '' ? null : <strong data-tone={errorToneOf(call)}>{errors}</strong>}
     </span>
   )
 }
@@ -141,7 +159,7 @@ function Service(props: {
     <a
       {...nodeProps}
       href={linkTo('/map/:service', { service: name })}
-      data-failed={errors !== '' || undefined}
+      data-tone={stats && errorToneOf(stats)}
       onFocus={() => onFocus(name)}
       onBlur={() => onFocus(undefined)}
     >
@@ -150,12 +168,9 @@ function Service(props: {
         <span className="quiet">{t('map.caller')}</span>
       ) : (
         <span className="quiet digits">
-          {formatter.rate(stats.callCount)} ·{' '}
-          {errors === '' ? (
-            formatter.elapsed(stats.p99Ms)
-          ) : (
-            <span className="error-text">{errors}</span>
-          )}
+          {errors === '' ? null : <span className="toned-text">{errors} · </span>}
+          {formatter.rate(stats.callCount)}
+          {errors === '' ? ` · ${formatter.elapsed(stats.p99Ms)}` : null}
         </span>
       )}
     </a>

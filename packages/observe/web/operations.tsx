@@ -1,7 +1,15 @@
 /** One table each for methods, lock waits and statements. Each row links to an example trace. */
-import { linkTo, Panel, RecordTable, useMessages, type Column } from '@settee/console/web'
+import {
+  linkTo,
+  Panel,
+  RecordTable,
+  useAnswer,
+  useMessages,
+  type Column,
+} from '@settee/console/web'
 import type { ReactNode } from 'react'
 import type { Operation } from '../src/api.ts'
+import { observe } from './api.ts'
 import { useCallStatsColumns, useCallStatsFormatter } from './call-stats.tsx'
 import { shortText } from './plain-text.ts'
 import { pageMessages } from './page-messages.ts'
@@ -33,7 +41,9 @@ export function Operations(props: {
 
 function useOperationColumns(minutes: number, showsServices = false): readonly Column<Operation>[] {
   const { t } = useMessages(pageMessages)
-  const formatter = useCallStatsFormatter(minutes * 60_000)
+  // The map tells for how much of the period the control plane has counted calls.
+  const windowMs = useAnswer(observe, 'map', { minutes }).data?.windowMs ?? minutes * 60_000
+  const formatter = useCallStatsFormatter(windowMs)
   const serviceColumn: Column<Operation> = {
     key: 'service',
     title: t('list.service'),
@@ -51,7 +61,7 @@ function useOperationColumns(minutes: number, showsServices = false): readonly C
       ),
     },
     ...(showsServices ? [serviceColumn] : []),
-    ...useCallStatsColumns<Operation>(minutes * 60_000),
+    ...useCallStatsColumns<Operation>(windowMs),
     {
       key: 'max',
       title: t('details.slowest'),

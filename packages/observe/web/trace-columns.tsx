@@ -1,5 +1,6 @@
 /**
- * The columns of the trace list: name, errors, relative duration, services, spans and start time.
+ * The columns of the trace list: name, business key, error, relative duration, services, spans and
+ * start time.
  */
 import { Label, linkTo, useServerNow, useMessages, type Column } from '@settee/console/web'
 import type { ReactNode } from 'react'
@@ -19,14 +20,22 @@ export function useTraceColumns(slowestMs: number): readonly Column<TraceSummary
       key: 'trace',
       title: t('list.trace'),
       place: 'lead',
-      render: ({ traceId, name, service }) => (
-        <span className="trace-lead">
-          <a className="row-link" href={linkTo('/traces/:traceId', { traceId })}>
-            {shortText(name) || t('trace.unnamed')}
-          </a>{' '}
-          <span className="quiet">{shortText(service)}</span>
-        </span>
+      render: ({ traceId, name, service, error }) => (
+        <>
+          <span className="trace-lead">
+            <a className="row-link" href={linkTo('/traces/:traceId', { traceId })}>
+              {shortText(name) || t('trace.unnamed')}
+            </a>{' '}
+            <span className="quiet">{shortText(service)}</span>
+          </span>
+          {error ? <span className="trace-error">{shortText(error, 200)}</span> : null}
+        </>
       ),
+    },
+    {
+      key: 'key',
+      title: t('list.businessKey'),
+      render: ({ businessKey }) => (businessKey ? <code>{shortText(businessKey, 24)}</code> : null),
     },
     {
       key: 'errors',

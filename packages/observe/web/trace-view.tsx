@@ -5,11 +5,11 @@ import { useCallback, useEffect, useMemo, useState, type ReactNode } from 'react
 import type { Trace } from '../src/api.ts'
 import { findCriticalPath, sumTimeShares } from './critical-path.ts'
 import { RowDetails } from './row-details.tsx'
-import { buildSpanTree, endOf } from '../src/span-tree.ts'
+import { buildSpanTree, findCauses, endOf } from '../src/span-tree.ts'
 import type { TimeWindow } from './time-scale.ts'
 import { TraceHead } from './trace-head.tsx'
 import { Waterfall } from './waterfall-view.tsx'
-import { findCauses, findSpans, listRows, revealSpan } from './waterfall.ts'
+import { findSpans, listRows, revealSpan } from './waterfall.ts'
 import { pageMessages } from './page-messages.ts'
 
 /** The URL is updated when the selection has not changed for this long. */

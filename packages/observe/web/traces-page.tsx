@@ -1,4 +1,4 @@
-/** The live list of traces, with filters for service, span name, key, duration and outcome. */
+/** The live list of traces, with filters for service, span name, key, duration, outcome and time. */
 import { LeftOutlined, RightOutlined } from '@ant-design/icons'
 import {
   Choice,
@@ -10,7 +10,10 @@ import {
   PageHead,
   RecordTable,
   SearchField,
+  sinceAndUntilOf,
   StillList,
+  timeRangeOf,
+  TimeRangePicker,
   useAnswer,
   useMessages,
   type PageProps,
@@ -30,18 +33,30 @@ const slowerThanMs = [10, 100, 1000, 10_000]
 
 /** The filter fields of the URL. Undefined means no filter. */
 type Filter = Readonly<
-  Record<'service' | 'name' | 'key' | 'slow' | 'failed' | 'before', string | undefined>
+  Record<
+    'service' | 'name' | 'key' | 'slow' | 'failed' | 'before' | 'minutes' | 'from' | 'to',
+    string | undefined
+  >
 >
 
 export function TracesPage({ fields }: PageProps): ReactNode {
   const { t } = useMessages(pageMessages)
-  const { service, name, key, slow, failed, before } = fields
-  const filter: Filter = { service, name, key, slow, failed, before }
-  const query = useAnswer(observe, 'traces', queryOf(filter), true)
+  const { service, name, key, slow, failed, before, minutes, from, to } = fields
+  const filter: Filter = { service, name, key, slow, failed, before, minutes, from, to }
+  const range = timeRangeOf(filter)
+  const query = useAnswer(
+    observe,
+    'traces',
+    { ...queryOf(filter), ...sinceAndUntilOf(range) },
+    true,
+  )
   return (
     <>
       <PageHead title={t('nav')} />
-      <ObserveTabs current="/traces" />
+      <div className="toolbar">
+        <ObserveTabs current="/traces" />
+        <TimeRangePicker page="/traces" fields={{ ...filter, before: undefined }} range={range} />
+      </div>
       <Toolbar filter={filter} />
       <Loaded query={query}>
         {(traces) =>

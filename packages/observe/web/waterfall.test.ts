@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { makeBigTrace, makeHostileTrace, spanAt, traceOf } from '../src/testing.ts'
 import { findCriticalPath, sumTimeShares } from './critical-path.ts'
-import { buildSpanTree } from '../src/span-tree.ts'
-import { findCauses, listRows, revealSpan, type WaterfallRow } from './waterfall.ts'
+import { buildSpanTree, findCauses } from '../src/span-tree.ts'
+import { listRows, revealSpan, type WaterfallRow } from './waterfall.ts'
 
 const closed: ReadonlySet<string> = new Set()
 

@@ -4,7 +4,7 @@
  * order.
  */
 import type { TraceLog, TraceSpan } from '../src/api.ts'
-import { endOf, type SpanNode, type SpanTree } from '../src/span-tree.ts'
+import type { SpanNode, SpanTree } from '../src/span-tree.ts'
 
 /** The minimum number of siblings with the same service and name that form a run. */
 const minRunLength = 4
@@ -162,25 +162,6 @@ export function revealSpan(
 
 function isSameOperation(one: TraceSpan, other: TraceSpan): boolean {
   return one.service === other.service && one.name === other.name
-}
-
-/**
- * Finds the root causes: failed spans without a failed child. Causes whose failure propagated to
- * the root span come first. Within each group, causes are sorted by end time.
- */
-export function findCauses(tree: SpanTree): readonly TraceSpan[] {
-  return [...tree.byId.values()]
-    .filter(
-      ({ span, children }) => span.error !== '' && !children.some((one) => one.span.error !== ''),
-    )
-    .map((node) => ({ span: node.span, rank: wasRecovered(node) ? 1 : 0 }))
-    .toSorted((one, other) => one.rank - other.rank || endOf(one.span) - endOf(other.span))
-    .map(({ span }) => span)
-}
-
-function wasRecovered({ parent }: SpanNode): boolean {
-  for (let at = parent; at !== undefined; at = at.parent) if (at.span.error === '') return true
-  return false
 }
 
 /**

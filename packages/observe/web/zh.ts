@@ -15,6 +15,7 @@ export const zh: Readonly<Record<keyof typeof en, string>> = {
   'list.slower': '超过 {duration}',
   'list.name': 'Span 名称，如 account.debit',
   'list.key': 'xid、业务键或 name=value',
+  'list.businessKey': '业务键',
   'list.trace': '链路',
   'list.duration': '耗时',
   'list.services': '其他服务',

@@ -54,6 +54,7 @@ function toOtlp({ spans }: Pick<Trace, 'spans'>, traceId: string): object {
   }
 }
 
+// oxlint-disable-next-line max-lines-per-function -- one control plane and one browser for all
 describe('the trace pages in Chromium', () => {
   let browser: TestBrowser
   let page: Page
@@ -108,6 +109,38 @@ describe('the trace pages in Chromium', () => {
     await page.getByText('No matching traces').waitFor()
     await page.getByRole('link', { name: 'Show all' }).click()
     await rows.nth(1).waitFor()
+  })
+
+  test("the list shows the error, and a custom time range is in the user's time zone", async () => {
+    const shanghai = await browser.openPage({ timezoneId: 'Asia/Shanghai' })
+    const startedAt = Math.floor(Date.now() / 1000) * 1000 - 7_200_000
+    const span = {
+      id: 'o',
+      parentId: '',
+      service: 'account',
+      name: 'refund',
+      durationMs: 1,
+      startedAt,
+    }
+    const attributes = { 'business.key': 'order-99' }
+    await send(
+      { spans: [{ ...span, kind: 'internal', error: 'card expired', attributes }] },
+      'a'.repeat(32),
+    )
+    await shanghai.goto(`${addressOf('http')}/#/traces`)
+    const row = shanghai.locator('tbody tr', { hasText: /refund.*card expired.*order-99/ })
+    await row.waitFor()
+    await shanghai.getByRole('link', { name: '1 h', exact: true }).click()
+    await row.waitFor({ state: 'detached' })
+    await shanghai.getByRole('button', { name: 'Custom' }).click()
+    const local = (at: number) => new Date(at + 8 * 3_600_000).toISOString().slice(0, 16)
+    await shanghai.getByLabel('From').fill(local(startedAt))
+    await shanghai.getByLabel('To', { exact: true }).fill(local(startedAt + 60_000))
+    await shanghai.getByRole('button', { name: 'Apply' }).click()
+    await shanghai.reload()
+    await row.waitFor()
+    assert.equal(await shanghai.locator('tbody tr').count(), 1)
+    await shanghai.context().close()
   })
 
   test('2,000 spans are folded into a few rows, and each failure can be reached by keyboard', async () => {
@@ -192,6 +225,35 @@ describe('the trace pages in Chromium', () => {
     await page.getByRole('link', { name: 'View lock holder' }).waitFor()
     const ofHolder = await fetch(`${addressOf('http')}/api/v1/observe/traces?key=x:1:2`)
     assert.deepEqual(await ofHolder.json(), [])
+  })
+
+  test('a wide map fits the page, and only frequent failures are red, there and in the headline', async () => {
+    const names = ['gate', 'cart', 'price', 'tax', 'ledger', 'audit']
+    const call = { name: 'call', startedAt: Date.now(), durationMs: 5, error: '', attributes: {} }
+    const spans = names.flatMap((service, i): TraceSpan[] => [
+      { ...call, id: `s${i}`, parentId: i === 0 ? '' : `c${i - 1}`, service, kind: 'server' },
+      { ...call, id: `c${i}`, parentId: `s${i}`, service, kind: 'client' },
+    ])
+    const served = (service: string, count: number): TraceSpan[] =>
+      Array.from({ length: count }, (_, i) => ({
+        ...call,
+        id: `${service}${i}`,
+        parentId: 's0',
+        service,
+        kind: 'server',
+        error: i === 0 ? 'down' : '',
+      }))
+    await send({ spans: [...spans, ...served('tax', 1100), ...served('cart', 2)] }, 'e'.repeat(32))
+    await open('/map')
+    await page.locator('.map-node[data-tone=calm]', { hasText: '< 0.1 % failed' }).waitFor()
+    await page.locator('.map-node[data-tone=bad]', { hasText: '33 % failed' }).waitFor()
+    await keepScreenshot(page, 'map-wide')
+    assert.ok(
+      await page.locator('.map-frame').evaluate((one) => one.scrollWidth <= one.clientWidth),
+    )
+    await open('/')
+    await page.locator('.health[data-level=failed]', { hasText: 'cart (33 % failed)' }).waitFor()
+    assert.doesNotMatch(await page.locator('.health').innerText(), /tax/)
   })
 
   test('nothing scrolls sideways, at any width, in either language, light and dark', async () => {

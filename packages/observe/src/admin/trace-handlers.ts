@@ -1,5 +1,7 @@
 /** The admin handlers of traces. All of them are read-only, and run in the store's thread. */
 import { bootError, type ApiHandlers } from '@settee/boot'
+import { parseTimeRange } from '@settee/boot/archive'
+import type { Clock } from '@settee/kit'
 import type { observeApi } from '../api.ts'
 import type { TraceFinder } from '../store/fragments.ts'
 import type { StoreThread } from '../store/store-thread.ts'
@@ -11,9 +13,19 @@ import type { StoreThread } from '../store/store-thread.ts'
 export function createTraceHandlers(
   thread: StoreThread,
   finder: TraceFinder,
+  clock: Clock,
 ): ApiHandlers<typeof observeApi.methods> {
   return {
-    traces: (query) => finder.traces(query),
+    traces({ since, until, ...query }) {
+      const range = parseTimeRange({ since, until }, clock.now())
+      const before = Math.min(query.before || Infinity, range.until)
+      // Queries go to other nodes as JSON, in which 0 means no limit.
+      return finder.traces({
+        ...query,
+        notBefore: range.since,
+        before: before === Infinity ? 0 : before,
+      })
+    },
     trace: async ({ traceId }) => (await finder.trace(traceId)) ?? throwTraceNotFound(traceId),
     map: ({ minutes }) => thread.query('map', minutes),
     operations: ({ service, minutes, limit }) =>

@@ -62,7 +62,9 @@ export function joinStores(cluster: Cluster, localFinder: TraceFinder): TraceFin
   }
 
   async function traces(query: TraceQuery): Promise<readonly TraceSummary[]> {
-    const results = (await queryAllNodes(localFinder.traces(query), query)).flat()
+    const results = (await queryAllNodes(localFinder.traces(query), query))
+      .flat()
+      .filter(({ startedAt }) => startedAt >= (query.notBefore ?? -Infinity))
     results.sort((one, other) => other.startedAt - one.startedAt)
     const newestTraces: TraceSummary[] = []
     for (const [traceId, summaries] of Map.groupBy(results, (one) => one.traceId)) {

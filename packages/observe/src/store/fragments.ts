@@ -1,7 +1,11 @@
 /** Joins the fragments of a trace, and matches traces against queries. */
 import type { Trace, TraceSpan, TraceSummary } from '../api.ts'
+import { buildSpanTree, findCauses } from '../span-tree.ts'
 import type { Fragment } from './trace-database.ts'
 import { failedTerm, nameTerm, serviceTerm, slowTerm, valueTerm } from './terms.ts'
+
+/** The maximum length of the error and of the business key in a summary. */
+const maxSummaryLength = 300
 
 /** A search for traces. The admin API describes the fields. */
 export interface TraceQuery {
@@ -11,6 +15,8 @@ export interface TraceQuery {
   readonly minDurationMs: number
   readonly onlyFailed: boolean
   readonly before: number
+  /** The earliest start, in ms since the Unix epoch. Nodes of earlier releases ignore it. */
+  readonly notBefore?: number
   readonly limit: number
 }
 
@@ -67,6 +73,7 @@ export function matches(trace: Trace, query: TraceQuery): boolean {
       String(attributes[attribute[0]]) === attribute[1])
   return (
     (before === 0 || trace.startedAt < before) &&
+    trace.startedAt >= (query.notBefore ?? -Infinity) &&
     trace.durationMs >= minDurationMs &&
     (!onlyFailed || trace.errorCount > 0) &&
     (service === '' || trace.services.includes(service)) &&
@@ -118,5 +125,26 @@ export function joinFragments(fragments: readonly Fragment[]): Trace {
 
 export function summaryOf(trace: Trace): TraceSummary {
   const { traceId, service, name, startedAt, durationMs, spanCount, errorCount, services } = trace
-  return { traceId, service, name, startedAt, durationMs, spanCount, errorCount, services }
+  const error = errorCount === 0 ? undefined : findCauses(buildSpanTree(trace.spans))[0]?.error
+  const key = trace.spans.find(({ attributes }) => 'business.key' in attributes)?.attributes[
+    'business.key'
+  ]
+  return {
+    traceId,
+    service,
+    name,
+    startedAt,
+    durationMs,
+    spanCount,
+    errorCount,
+    services,
+    ...(error !== undefined && { error: shorten(error) }),
+    ...(key !== undefined && { businessKey: shorten(String(key)) }),
+  }
+}
+
+function shorten(text: string): string {
+  return text.length > maxSummaryLength
+    ? `${text.slice(0, maxSummaryLength).toWellFormed()}…`
+    : text
 }

@@ -200,6 +200,10 @@ export class TraceDatabase {
     })
   }
 
+  hasFlows(step: number, at: number): boolean {
+    return this.#statements.flows.get(step, at, at) !== undefined
+  }
+
   /** Returns the statistics of the intervals that start from `first` to `last`. */
   readFlows(
     step: number,

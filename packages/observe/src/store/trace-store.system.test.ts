@@ -336,3 +336,47 @@ test('the thread warns once that it cannot write', async (t) => {
   other.close()
   assert.deepEqual(warnings, ['traces cannot be written and are lost: database is locked'])
 })
+
+test('the list has a time range, and shows the cause of a failure and the business key', () => {
+  const { store, add, pass, find } = open()
+  for (const trace of [1, 2, 3]) {
+    const parentId = add(trace, { error: 'the purchase failed' })
+    add(trace, {
+      parentId,
+      error: `sold out${'!'.repeat(400)}`,
+      attributes: { 'business.key': 'order-7' },
+    })
+    pass(120_000)
+  }
+  add(4)
+  assert.deepEqual(find({ notBefore: startAt + 120_000 }), [4, 3, 2])
+  assert.deepEqual(find({ notBefore: startAt + 120_001, before: startAt + 360_000 }), [3])
+  const [succeeded, failed] = store.traces(everything)
+  assert.deepEqual([succeeded!.error, succeeded!.businessKey], [undefined, undefined])
+  assert.match(failed!.error!, /^sold out!{292}…$/)
+  assert.equal(failed!.businessKey, 'order-7')
+})
+
+test('rates cover only the time in which calls were counted, also across a restart', (t) => {
+  const dir = folder(t)
+  const { store, add, pass } = open({ dir })
+  pass(60_000)
+  add(1)
+  pass(240_000)
+  assert.deepEqual(
+    [1, 15, 360].map((minutes) => store.map(minutes).windowMs),
+    [60_000, 300_000, 300_000],
+  )
+  store.close()
+  const windowAfterRestart = (downtimeMs: number): number => {
+    let now = startAt + 300_000 + downtimeMs
+    const restarted = open({ dir, clock: { now: () => now, monotonic: () => 0 } }).store
+    now += 60_000
+    restarted.advance()
+    const { windowMs } = restarted.map(15)
+    restarted.close()
+    return windowMs
+  }
+  assert.equal(windowAfterRestart(0), 300_000)
+  assert.equal(windowAfterRestart(3_600_000), 60_000)
+})

@@ -77,6 +77,9 @@ export class TraceStore {
   #counts: FlowCounts = new Map()
   #countsAt: number
   #prunedMs = 0
+  readonly #openedAt: number
+  /** The interval lengths whose interval at `#openedAt` already had calls of an earlier process. */
+  readonly #inheritedSteps: readonly number[]
 
   /** Throws if the database file cannot be used. */
   constructor(options: TraceStoreOptions) {
@@ -89,6 +92,10 @@ export class TraceStore {
     this.#assembler = new TraceAssembler({ ...assemblerLimits, ...options.limits })
     this.#sampling = new Sampling(options)
     this.#countsAt = this.#currentIntervalStart
+    this.#openedAt = options.clock.now()
+    this.#inheritedSteps = Object.values(flowSteps).filter((step) =>
+      this.#database.hasFlows(step, Math.floor(this.#openedAt / step) * step),
+    )
     this.sink = this.#assembler
   }
 
@@ -158,6 +165,7 @@ export class TraceStore {
       createPrefilter(fragmentQuery),
       query.before || Infinity,
     )) {
+      if (newestAt < (query.notBefore ?? -Infinity)) break
       // No trace in this block or an older one can be among the newest results.
       if (
         summariesById.size >= query.limit &&
@@ -173,7 +181,8 @@ export class TraceStore {
   }
 
   map(minutes: number): ServiceMap {
-    const counts = this.#countsOf(minutes)
+    const intervals = this.#intervalsOf(minutes)
+    const counts = sumOf(intervals)
     const services: ServiceMap['services'][number][] = []
     const calls: ServiceMap['calls'][number][] = []
     for (const [key, stats] of counts) {
@@ -181,11 +190,11 @@ export class TraceStore {
       if (kind === 'service') services.push({ name: from, ...summarize(stats) })
       if (kind === 'edge') calls.push({ from, to, ...summarize(stats) })
     }
-    return { windowMs: minutes * 60_000, services, calls }
+    return { windowMs: this.#countedMsOf(minutes, intervals[0]!.at), services, calls }
   }
 
   operations(serviceFilter: string, minutes: number, limit: number): readonly Operation[] {
-    return [...this.#countsOf(minutes)]
+    return [...sumOf(this.#intervalsOf(minutes))]
       .toSorted(([, one], [, other]) => other.sumMs - one.sumMs)
       .flatMap(([key, stats]) => {
         const [kind, service, name] = readKey(key)
@@ -295,10 +304,17 @@ export class TraceStore {
     this.#countsAt = this.#currentIntervalStart
   }
 
-  #countsOf(minutes: number): FlowCounts {
-    const sum: FlowCounts = new Map()
-    for (const { counts } of this.#intervalsOf(minutes)) addCounts(sum, counts)
-    return sum
+  /**
+   * Returns for how much of the last `minutes` calls were counted, in whole seconds.
+   * @param firstAt the start of the first interval with calls, or of the one in progress.
+   */
+  #countedMsOf(minutes: number, firstAt: number): number {
+    const step = seriesStepOf(minutes)
+    const isInherited =
+      firstAt + step <= this.#openedAt ||
+      (firstAt <= this.#openedAt && this.#inheritedSteps.includes(step))
+    const countedMs = this.#options.clock.now() - (isInherited ? firstAt : this.#openedAt)
+    return Math.min(minutes * 60_000, Math.max(1, Math.ceil(countedMs / 1000)) * 1000)
   }
 
   /** Returns the intervals of the last `minutes`, including the one in progress. */
@@ -314,4 +330,10 @@ export class TraceStore {
       countSpans(currentCounts, spans, traceId)
     return [...intervals, { at: last, counts: currentCounts }]
   }
+}
+
+function sumOf(intervals: readonly { readonly counts: FlowCounts }[]): FlowCounts {
+  const sum: FlowCounts = new Map()
+  for (const { counts } of intervals) addCounts(sum, counts)
+  return sum
 }
