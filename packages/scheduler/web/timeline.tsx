@@ -4,11 +4,12 @@
  *
  *     settle   Late · 4 min  no worker…    ▍  ▍  ×  ▍  !┄┄┄┄│ ○  ○
  */
-import { Choice, Label, useMessages } from '@settee/console/web'
+import { Choice, Label, useMessages, useWidth } from '@settee/console/web'
 import type { CSSProperties, ReactNode } from 'react'
 import type { JobView, Mark } from '../src/api.ts'
 import type { Status } from '../src/statuses.ts'
 import { firingLink, jobLink } from './api.ts'
+import { groupMarks } from './group-marks.ts'
 import { toneOf } from './jobs-card.tsx'
 import { pageMessages } from './page-messages.ts'
 import { Reason, StatusLabel } from './components.tsx'
@@ -20,6 +21,8 @@ const lateMs = 5000
  * section.css.
  */
 const nowPercent = 80
+/** The room for a symbol with its count, and for a planned time, in px. */
+const markWidths = { sign: 42, planned: 10 }
 // prettier-ignore
 const statusSymbols: Partial<Record<Status, string>> = {
   dead: '×', late: '!', wasLate: '!', long: '↔', wasLong: '↔', retrying: '↻', recovered: '↻',
@@ -34,6 +37,8 @@ const legendStatuses = [
   'skipped',
   'cancelled',
 ] as const
+
+type TrackMark = Omit<Mark, 'standing'>
 
 interface TimeWindow {
   readonly now: number
@@ -161,16 +166,29 @@ function Track({ view, now, spanMs }: TimeWindow & { readonly view: JobView }): 
   })
   // An overdue time has no firing yet.
   const isOverdue = nextAt !== null && nextAt < now - lateMs
-  const marks: readonly Omit<Mark, 'standing'>[] = isOverdue
+  const allMarks: readonly TrackMark[] = isOverdue
     ? [
         ...view.marks,
         { id: 0, status: 'late', scheduledAt: nextAt, startedAt: null, endedAt: null },
       ]
     : view.marks
+  const marks = allMarks.filter(({ scheduledAt }) => isVisible(scheduledAt))
+  const [track, width] = useWidth<HTMLDivElement>()
+  const msPerPx = spanMs / ((Math.max(width, 1) * nowPercent) / 100)
+  const linkOf = ({ id }: TrackMark) => (id === 0 ? jobLink(view) : firingLink({ job, id }))
+  const titleOf = ({ scheduledAt, status }: TrackMark) =>
+    `${format.time(scheduledAt, now)} ${t(status)}`
+  const planned = [...view.times, ...marks.map((one) => one.scheduledAt).filter((at) => at > now)]
+  // A firing from before the window is drawn at its left edge.
+  const signs = groupMarks(
+    marks.filter(({ status }) => status in statusSymbols),
+    ({ scheduledAt }) => Math.max(scheduledAt, now - spanMs),
+    markWidths.sign * msPerPx,
+  )
   return (
-    <div className="job-track" aria-hidden="true">
+    <div ref={track} className="job-track" aria-hidden="true">
       {keptSince === null ? null : <i className="job-unkept" style={positionStyle(0, keptSince)} />}
-      {view.times.filter(isVisible).map((at) => (
+      {groupMarks(planned.filter(isVisible), Number, markWidths.planned * msPerPx).map(([at]) => (
         <i
           key={at}
           className="job-planned"
@@ -178,36 +196,61 @@ function Track({ view, now, spanMs }: TimeWindow & { readonly view: JobView }): 
           title={format.time(at, now)}
         />
       ))}
-      {marks
-        .filter(({ scheduledAt }) => isVisible(scheduledAt))
-        .map(({ id, status, scheduledAt, startedAt, endedAt }) => (
+      {marks.map((mark) => (
+        <a
+          key={mark.id}
+          href={linkOf(mark)}
+          tabIndex={-1}
+          data-tone={toneOf(mark.status)}
+          title={titleOf(mark)}
+        >
+          <Bars {...mark} now={now} positionStyle={positionStyle} />
+        </a>
+      ))}
+      {signs.map((group) => {
+        const worst = worstOf(group)
+        return (
           <a
-            key={id}
-            href={id === 0 ? jobLink(view) : firingLink({ job, id })}
+            key={group[0].id}
+            href={linkOf(worst)}
             tabIndex={-1}
-            data-tone={toneOf(status)}
-            title={`${format.time(scheduledAt, now)} ${t(status)}`}
+            data-tone={toneOf(worst.status)}
+            title={group.slice(-10).map(titleOf).join('\n')}
           >
-            {scheduledAt > now ? (
-              <i className="job-planned" style={positionStyle(scheduledAt)} />
-            ) : (
-              (startedAt ?? Infinity) > scheduledAt + lateMs && (
-                <i
-                  className="job-wait"
-                  style={positionStyle(scheduledAt, startedAt ?? endedAt ?? now)}
-                />
-              )
-            )}
-            {startedAt === null ? null : (
-              <i className="job-run" style={positionStyle(startedAt, endedAt ?? now)} />
-            )}
-            {status in statusSymbols ? (
-              <i className="job-sign" style={positionStyle(scheduledAt)}>
-                {statusSymbols[status]}
-              </i>
-            ) : null}
+            <i className="job-sign" style={positionStyle(group[0].scheduledAt)}>
+              {statusSymbols[worst.status]}
+              {group.length > 1 ? <small>{group.length}</small> : null}
+            </i>
           </a>
-        ))}
+        )
+      })}
     </div>
   )
+}
+
+/** The time for which a firing has waited, and the time for which it has run. */
+function Bars(
+  props: TrackMark & {
+    readonly now: number
+    readonly positionStyle: (from: number, to: number) => CSSProperties
+  },
+): ReactNode {
+  const { scheduledAt, startedAt, endedAt, now, positionStyle } = props
+  const hasWaited = scheduledAt <= now && (startedAt ?? Infinity) > scheduledAt + lateMs
+  return (
+    <>
+      {hasWaited ? (
+        <i className="job-wait" style={positionStyle(scheduledAt, startedAt ?? endedAt ?? now)} />
+      ) : null}
+      {startedAt === null ? null : (
+        <i className="job-run" style={positionStyle(startedAt, endedAt ?? now)} />
+      )}
+    </>
+  )
+}
+
+/** Returns the newest mark with the most alarming colour. */
+function worstOf(group: readonly TrackMark[]): TrackMark {
+  const newestWith = (tone: string) => group.findLast(({ status }) => toneOf(status) === tone)
+  return newestWith('bad') ?? newestWith('waiting') ?? group.at(-1)!
 }

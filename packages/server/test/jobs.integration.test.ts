@@ -6,7 +6,7 @@ import assert from 'node:assert/strict'
 import { EventEmitter, once } from 'node:events'
 import { test } from 'node:test'
 import { createApp } from '@settee/boot'
-import { schedule, type Run } from '@settee/scheduler'
+import { jobs, schedule, type Run } from '@settee/scheduler'
 import { createControlPlane } from '../src/index.ts'
 import { assertNoHorizontalScrolling, narrow, openTestBrowser } from './support/browser.ts'
 
@@ -90,5 +90,17 @@ test('a run is shown live, its failure on the timeline, and the next times of a 
   await see('2099-01-01 02:00:00')
   await app.stop()
   await see(/^No worker$/)
+
+  // Firings that fail close together share one symbol, and no symbol covers a run.
+  const mailer = await createApp({ name: 'mailer' })
+    .use(schedule('mail', { maxAttempts: 1 }, () => assert.fail('no stamp')))
+    .start({ argv: ['--url', url] })
+  stack.defer(() => mailer.stop())
+  for (let i = 0; i < 3; i++) await jobs(mailer.context).enqueue('mail', undefined)
+  await page.goto(`${url}/#/jobs`)
+  const track = page.locator('.job-line', { hasText: 'mailer' })
+  await track.locator('.job-sign', { hasText: '×3' }).waitFor()
+  const sign = (await track.locator('.job-sign').boundingBox())!
+  assert.ok(sign.y + sign.height <= (await track.locator('.job-run').first().boundingBox())!.y)
   assert.deepEqual(browser.complaints, [])
 })
