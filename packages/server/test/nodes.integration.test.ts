@@ -33,6 +33,7 @@ test('the console of a follower shows the nodes, and stays live when the leader 
   for (const [name, one, node, text] of views) {
     await one.goto(`${listenerAddressOf(node)}/#/nodes`)
     await one.getByText(text).first().waitFor()
+    if (node === lone) await one.getByText(/^settee server .*--data DIR/).waitFor()
     for (const viewport of [narrow, wide]) {
       await one.setViewportSize(viewport)
       await assertNoHorizontalScrolling(one, name)

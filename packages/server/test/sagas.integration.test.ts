@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { createApp } from '@settee/boot'
+import { readTrace, runWithContext } from '@settee/kit'
 import { defineSaga, orchestrate, refuse, sagaEvent, sagas, type Sagas } from '@settee/saga'
 import { stateMachine } from '@settee/saga/seata'
 import type { Page } from 'playwright-core'
@@ -190,7 +191,9 @@ test('a state machine shows its findings and its failed compensation; in Chinese
 test('a waiting saga is sent its event once, after invalid data was refused', async () => {
   const page = await browser.openPage()
   browser.expectFailures = true
-  await client.start(collect, undefined, { id: 'bill-7' })
+  const traceId = '0ad1348f1403169275002100356696ab'
+  const trace = readTrace({ traceparent: `00-${traceId}-00f067aa0ba902b7-01` })
+  await runWithContext(trace, () => client.start(collect, undefined, { id: 'bill-7' }))
   await page.goto(`${url}/#/sagas/collect/bill-7`)
   const data = page.getByLabel('Data of the event')
   await page.getByRole('button', { name: 'Send event "paid"' }).click()
@@ -213,7 +216,7 @@ test('a waiting saga is sent its event once, after invalid data was refused', as
   await see(page, 'Ended successfully')
   assert.equal(await page.getByText('Event "paid" consumed').count(), 1)
   assert.equal(await page.locator('.saga-log').getByText('Event "paid" not used').count(), 1)
-  assert.match(await page.locator('a[href^="#/traces/"]').innerText(), /^[0-9a-f]{32}$/)
+  assert.equal(await page.locator('a[href^="#/traces/"]').innerText(), traceId)
   assert.deepEqual(browser.complaints, [])
 })
 
