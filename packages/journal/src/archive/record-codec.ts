@@ -32,6 +32,9 @@ const deltaSlotCount = 4
 export class RecordWriter {
   readonly texts: string[] = ['']
   readonly #indexes = new Map<string, number>()
+  /** For each shared text, the one that followed it last time. */
+  readonly #successors: number[] = [0]
+  #lastShared = 0
   readonly #previous = new Float64Array(deltaSlotCount)
   #bytes = new Uint8Array(2 ** 14)
   #view = new DataView(this.#bytes.buffer)
@@ -75,13 +78,20 @@ export class RecordWriter {
   /** Writes a text that the block stores only once. */
   sharedText(text: string): void {
     if (text === '') return this.number(0)
-    let index = this.#indexes.get(text)
-    if (index === undefined) this.#indexes.set(text, (index = this.#append(text)))
+    // Records repeat their texts in the same order, and comparing is cheaper than hashing.
+    let index = this.#successors[this.#lastShared]!
+    if (this.texts[index] !== text) {
+      index = this.#indexes.get(text) ?? this.#append(text)
+      this.#indexes.set(text, index)
+      this.#successors[this.#lastShared] = index
+    }
+    this.#lastShared = index
     this.number(index)
   }
 
   #append(text: string): number {
     this.#textLength += text.length
+    this.#successors.push(0)
     return this.texts.push(text) - 1
   }
 

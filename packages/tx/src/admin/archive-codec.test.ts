@@ -37,8 +37,15 @@ test('a finished transaction is read from the archive with every field', async (
   const repair = { xid: repaired, branchId, choice: 'now', by: 'ada', note: 'counted' } as const
   scenario.apply({ kind: 'repairBranch', ...repair, now: scenario.now })
   scenario.end(repaired, branchId, rolledBack)
+  const [sample] = scenario.state.history()
+  const copies = [1e14 - 1, 1e14, 1e15 - 1, 1e15, 2 ** 53 - 1].map((transactionId) => ({
+    ...sample!,
+    transactionId,
+    xid: `::1:8091:${transactionId}`,
+  }))
+  for (const copy of copies) archive.add(copy)
   await archive.flush()
   const { items } = await archive.search({ matches: () => true, limit: 10 })
-  assert.equal(items.length, 4)
-  assert.deepEqual(items.toReversed(), [...scenario.state.history()])
+  assert.equal(items.length, 9)
+  assert.deepEqual(items.toReversed(), [...scenario.state.history(), ...copies])
 })

@@ -30,8 +30,10 @@ function writeTransaction(transaction: Transaction, writer: RecordWriter): void 
   const { xid, transactionId, beganAt, status, ending, branches, timeline } = transaction
   writer.delta(idSlot, transactionId)
   writer.delta(timeSlot, beganAt)
-  writer.sharedText(xid.slice(0, xid.lastIndexOf(':')))
-  writer.sharedText(transaction.name)
+  writer.sharedText(addressOf(xid, transactionId))
+  // A name with a business key is rarely repeated, and sharing it would cost more than it saves.
+  if (transaction.name.endsWith(']')) writer.text(transaction.name)
+  else writer.sharedText(transaction.name)
   writer.sharedText(transaction.applicationId)
   writer.sharedText(transaction.transactionServiceGroup)
   writer.sharedText(status === GlobalStatus.Committed ? '' : rolledBackTag)
@@ -54,6 +56,12 @@ function writeTransaction(transaction: Transaction, writer: RecordWriter): void 
     writer.offset(entry.status, 0)
     writer.sharedText(entry.reason)
   }
+}
+
+/** An id from the clock has 15 digits until 2028 and 16 after that, so no search is needed. */
+function addressOf(xid: string, transactionId: number): string {
+  if (transactionId < 1e14) return xid.slice(0, xid.lastIndexOf(':'))
+  return xid.slice(0, transactionId < 1e15 ? -16 : -17)
 }
 
 function readTransaction(reader: RecordReader): Transaction {
