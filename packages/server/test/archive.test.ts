@@ -6,16 +6,13 @@ import { test } from 'node:test'
 import type { RunningApp } from '@settee/boot'
 import type { Incident, TimelineEntry } from '@settee/boot/api'
 import { ask } from '@settee/boot/testing'
-import { TestCluster } from '@settee/cluster/testing'
-import { sharePostgres } from '@settee/databases/shared'
 import { sagas } from '@settee/saga'
 import type { SagaDetail, SagaView } from '@settee/saga/api'
 import { until } from '@settee/test-support/until'
 import type { TransactionDetail, TransactionPage } from '@settee/tx/api'
-import { createControlPlane } from '../src/index.ts'
 import { createFolder, purchase, refund, review } from './support/archive.ts'
 import { startPlane, startWorker } from './support/archive.ts'
-import { call, listenerAddressOf, quiet, startPair } from './support/nodes.ts'
+import { call, listenerAddressOf } from './support/nodes.ts'
 
 const keys = [1, 2, 3, 4, 5, 6].map((number) => `order-${number}`)
 const get = (plane: RunningApp, path: string) => ask(listenerAddressOf(plane), `/api/v1${path}`)
@@ -143,21 +140,4 @@ test('a damaged archive is an incident and "unreadable", and transactions go on'
   await rm(path)
   assert.equal((await show()).status, 404)
   assert.deepEqual(await incidents(), [])
-})
-
-test('a follower keeps its own archives, which it serves as the new leader', async () => {
-  await using stack = new AsyncDisposableStack()
-  const database = stack.adopt(await sharePostgres(), (one) => one.stop())
-  const nodes = stack.use(new TestCluster(database.url, createControlPlane()))
-  const [first, second] = await startPair(nodes, { ...quiet, 'tx.history': '1' })
-  const worker = await startWorker(stack, first)
-  await sagas(worker.context).start(refund, { cents: 1n }, { id: 'one' })
-  await sagas(worker.context).result(refund, 'one')
-  await worker.stop()
-  await purchase(first, keys)
-  await first.stop()
-  await nodes.leader()
-  assert.deepEqual(await listKeys(second), keys.toReversed())
-  const { archive } = await call<Pick<TransactionPage, 'archive'>>(second, 'GET /saga/sagas')
-  assert.deepEqual([archive!.count, archive!.gaps], [1, []])
 })

@@ -57,7 +57,7 @@ async function openFixture(options: Partial<ArchiveOptions<Item>> = {}) {
       files.restart()
       fixture.archive = await open()
     },
-    add(from: number, to: number, toItem = itemOf) {
+    add: (from: number, to: number, toItem = itemOf) => {
       for (const id of range(from, to)) {
         appliedIndex = id - 1
         fixture.archive.add(toItem(id))

@@ -40,27 +40,16 @@ export async function listSagas(
   cursor = 'stuck.0',
 ): Promise<SagaList> {
   const { only, limit } = query
-  const [part, first = '', second] = cursor.split('.')
-  const jobs = monitor.jobs(query.saga)
-  const stuckByJob = monitor.stuck()
-  const hasOpen = only === undefined || only === 'open'
-  const stuckLists = hasOpen || only === 'stuck' ? jobs.map((job) => stuckByJob.get(job) ?? []) : []
-  const stuckSet = new Set(stuckLists.flat())
-  const stuck = [...stuckSet].filter((one) => matches(one, query)).sort(byId)
-  const openAfter = part === 'stuck' ? 0 : part === 'open' ? Number(first) : Infinity
-  const open = await findOpen(hasOpen ? jobs : [], query, stuckSet, openAfter)
-  const unended = [
-    ...(part === 'stuck' ? stuck.filter(({ id }) => id > Number(first)) : []),
-    ...open.firings,
-  ]
+  const { unended, count, stuckSet } = await findUnended(monitor, query, cursor)
   const items = unended.slice(0, limit)
   const hasEnded = only !== 'open' && only !== 'stuck'
   const history = hasEnded ? findInHistory(monitor, query) : []
-  const liveCount = stuck.length + open.count + history.length
+  const liveCount = count + history.length
   const last = items.at(-1)
   const afterLast = last && `${stuckSet.has(last) ? 'stuck' : 'open'}.${last.id}`
   if (unended.length > limit) return { items, liveCount, next: afterLast! }
   if (!hasEnded) return { items, liveCount, next: null }
+  const [part, first, second] = cursor.split('.')
   const before = part === 'ended' ? { order: Number(first), id: Number(second) } : undefined
   const endedQuery = { ...query, limit: Math.max(limit - items.length, 1) }
   const { items: ended, next } = await findEnded(archive, endedQuery, history, before)
@@ -71,6 +60,22 @@ export async function listSagas(
     liveCount,
     next: next ? `ended.${next.order}.${next.id}` : null,
   }
+}
+
+/** Counts the matching sagas that have not ended, and returns the first ones after the cursor. */
+async function findUnended(monitor: SagaMonitor, query: SagaQuery, cursor: string) {
+  const { only } = query
+  const [part, afterId] = cursor.split('.')
+  const jobs = monitor.jobs(query.saga)
+  const stuckByJob = monitor.stuck()
+  const hasOpen = only === undefined || only === 'open'
+  const stuckJobs = hasOpen || only === 'stuck' ? jobs : []
+  const stuckSet = new Set(stuckJobs.flatMap((job) => stuckByJob.get(job) ?? []))
+  const stuck = [...stuckSet].filter((one) => matches(one, query)).sort(byId)
+  const openAfter = part === 'stuck' ? 0 : part === 'open' ? Number(afterId) : Infinity
+  const open = await findOpen(hasOpen ? jobs : [], query, stuckSet, openAfter)
+  const stuckAfter = part === 'stuck' ? stuck.filter(({ id }) => id > Number(afterId)) : []
+  return { unended: [...stuckAfter, ...open.firings], count: stuck.length + open.count, stuckSet }
 }
 
 /** Returns the matching ended sagas that the scheduler still has, newest first. */

@@ -9,7 +9,7 @@ import { createTx } from '@settee/tx'
 import { createControlPlane } from '../../src/index.ts'
 import { listenerAddressOf } from './nodes.ts'
 
-export const approved = sagaEvent<string>('approved')
+const approved = sagaEvent<string>('approved')
 export const refund = defineSaga<{ cents: bigint; note?: string }>('refund')
   .step('reserve', { run: ({ input }) => input.cents, compensate: () => {} })
   .step('pay', {
