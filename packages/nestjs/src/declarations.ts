@@ -33,7 +33,8 @@ export interface Declarations {
 export type TypedMethodDecorator<Expected> = <Actual extends Expected>(
   target: object,
   key: MethodKey,
-  descriptor: TypedPropertyDescriptor<Actual>,
+  // Optional, because `applyDecorators` of Nest would otherwise refuse the type.
+  descriptor?: TypedPropertyDescriptor<Actual>,
 ) => void
 
 const declarationsByPrototype = new Map<object, Declarations>()
@@ -103,7 +104,7 @@ export function checkMethod(
   decorator: string,
   target: object,
   descriptor: PropertyDescriptor | undefined,
-): void {
+): asserts descriptor is PropertyDescriptor {
   if (typeof target === 'object' && typeof descriptor?.value === 'function') return
   throw badDecorator(
     `${decorator} works only on a method that is not static, and needs "experimentalDecorators" in tsconfig.json`,
