@@ -1,6 +1,6 @@
 /** Tests readiness checks, and the actuator endpoints that show them. */
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
+import { test, type TestContext } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createApp } from './app.ts'
 import { http } from './http-module.ts'
@@ -92,12 +92,16 @@ test('a repeated name and a wrong option are refused', async () => {
     })
 })
 
-async function startWithHttp(t, fixture: ReturnType<typeof createFixture>, argv: string[] = []) {
+async function startWithHttp(
+  t: TestContext,
+  fixture: ReturnType<typeof createFixture>,
+  argv: string[] = [],
+) {
   const running = await fixture.app.use(http({ port: 0 })).start({ opensLater: true, argv })
   t.after(() => running.stop())
   const get = async (path: string, headers = {}) => {
     const answer = await ask(running.listeners[0]!.address, path, { headers })
-    return [answer.status, answer.json()] as [number, Record<string, never>]
+    return [answer.status, JSON.parse(answer.text)]
   }
   return { running, get }
 }
@@ -182,9 +186,11 @@ test('/actuator/startup shows the cost of each module in the forms of SOFABoot 3
   const { running, get } = await startWithHttp(t, fixture)
   await running.open()
   const [, report] = await get('/actuator/startup')
-  const stages = Object.fromEntries(report['stageStats'].map((stage) => [stage.name, stage]))
+  const stages = Object.fromEntries(
+    report['stageStats'].map((stage: { name: string }) => [stage.name, stage]),
+  )
   const find = (stage: string, name: string) =>
-    stages[stage].children.find((one) => one.name === name)
+    stages[stage].children.find((one: { name: string }) => one.name === name)
   const [slow, db] = [
     find('ApplicationContextRefreshStage', 'slow'),
     find('ReadinessCheckStage', 'db'),

@@ -42,7 +42,6 @@ async function confirm(): Promise<void> {
 /** The number of expected complaints, which the first test causes. */
 let complaintCount = 0
 
-// This test is first, because an event stream keeps the last value that it has read for any page.
 test('a panel whose module cannot be read says so, and the other panels still work', async () => {
   // A new leader is in this state until it has read the queue's log.
   const queue = fixture.plane.context.modules.find(({ module }) => module.name === 'mq')!
@@ -57,6 +56,17 @@ test('a panel whose module cannot be read says so, and the other panels still wo
     queue.leaderProxy = undefined
   }
   await sees(panel('Consumers', other), 'orders → reservations')
+
+  // A panel that has loaded keeps its data, below a notice.
+  const notice = panel('Consumers', other).getByRole('alert')
+  queue.leaderProxy = { start: async () => {}, stop: async () => {}, listeners: [], doors: [] }
+  try {
+    await sees(notice, 'This may be out of date')
+    await sees(panel('Consumers', other), 'orders → reservations')
+  } finally {
+    queue.leaderProxy = undefined
+  }
+  await notice.waitFor({ state: 'detached' })
   await other.close()
   assert.deepEqual(
     browser.complaints.filter((one) => !one.includes('status of 503')),

@@ -9,7 +9,14 @@
  * costs no extra memory.
  */
 import type { ServerResponse } from 'node:http'
-import { countRange, durationRange, numberOptions, type Clock, type Timer } from '@settee/kit'
+import {
+  countRange,
+  durationRange,
+  messageOf,
+  numberOptions,
+  type Clock,
+  type Timer,
+} from '@settee/kit'
 import { badOption, bootError } from '../errors.ts'
 
 /** Provides the topics that streams follow. */
@@ -21,17 +28,24 @@ export interface TopicSource {
   versionOf(topic: string): number
   /**
    * Returns the topic's value as JSON; undefined if there is none, as for an unknown transaction.
+   * Rejects if the value cannot be read.
    */
   read(topic: string): Promise<string | undefined>
+}
+
+interface StreamOptions {
+  /** Called before each send; false ends the stream. */
+  readonly isAllowed?: () => boolean
+  /** Whether a topic that cannot be read causes a `failure` event. Clients must ask for it. */
+  readonly reportsFailures?: boolean
 }
 
 export interface EventStreams {
   /**
    * Turns the response into a stream of `topics`, which the caller has validated.
-   * @param isAllowed called before each send; false ends the stream.
    * @throws SETTEE_HTTP_TOO_MANY_STREAMS; SETTEE_HTTP_UNAVAILABLE after `close`.
    */
-  open(response: ServerResponse, topics: ReadonlySet<string>, isAllowed?: () => boolean): void
+  open(response: ServerResponse, topics: ReadonlySet<string>, options?: StreamOptions): void
   /** Ends all streams and opens no more. */
   close(): void
 }
@@ -62,39 +76,50 @@ const numericOptions = {
   maxStalledPolls: [120, countRange],
 } as const
 
+/** A topic that cannot be read is read again after this many polls. */
+const pollsPerRetry = 8
+
 /** The latest response of an API address that at least one stream subscribes to. */
 class Topic {
   readonly name: string
   event: Buffer | undefined
+  /** The event that reports why the latest read failed; undefined if it succeeded. */
+  failure: Buffer | undefined
   #text: string | undefined
   #version: number | undefined
   #isReading = false
+  #failedPolls = 0
 
   constructor(name: string) {
     this.name = name
   }
 
-  /** Reads the topic again if its version has changed. */
+  /** Reads the topic again if its version has changed. Never rejects. */
   async refresh(source: TopicSource): Promise<void> {
     const version = source.versionOf(this.name)
-    if (version === this.#version || this.#isReading) return
+    // A failure may end without a new version, so it is checked again, but not at every poll.
+    const isRetryDue = this.failure !== undefined && ++this.#failedPolls % pollsPerRetry === 0
+    if ((version === this.#version && !isRetryDue) || this.#isReading) return
     this.#isReading = true
     try {
       const text = await source.read(this.name)
-      this.#version = version
+      this.failure = undefined
       if (text === undefined || text === this.#text) return
       this.#text = text
       this.event = Buffer.from(`event: ${this.name}\ndata: ${text}\n\n`)
+    } catch (error) {
+      const data = JSON.stringify({ address: this.name, message: messageOf(error) })
+      this.failure ??= Buffer.from(`event: failure\ndata: ${data}\n\n`)
     } finally {
+      this.#version = version
       this.#isReading = false
     }
   }
 }
 
-interface Stream {
+interface Stream extends Required<StreamOptions> {
   readonly response: ServerResponse
   readonly topics: readonly Topic[]
-  readonly isAllowed: () => boolean
   readonly sent: Map<Topic, Buffer>
   quietPolls: number
   stalledPolls: number
@@ -136,11 +161,7 @@ export function createEventStreams(options: EventStreamOptions): EventStreams {
     timer = streams.size > 0 && !isClosed ? clock.after(pollMs, () => void poll()) : undefined
   }
 
-  /**
-   * A topic that cannot be read keeps its last value. The error is ignored here, because a direct
-   * request to the topic's address reports it.
-   */
-  const refresh = (topic: Topic): Promise<void> => topic.refresh(source).catch(() => {})
+  const refresh = (topic: Topic): Promise<void> => topic.refresh(source)
 
   function sendUpdates(stream: Stream): void {
     const { response, sent } = stream
@@ -150,15 +171,19 @@ export function createEventStreams(options: EventStreamOptions): EventStreams {
       return
     }
     stream.stalledPolls = 0
-    const changedTopics = stream.topics.filter((topic) => sent.get(topic) !== topic.event)
-    for (const topic of changedTopics) sent.set(topic, topic.event!)
-    if (changedTopics.length === 0 && ++stream.quietPolls < pollsPerComment) return
+    const events = stream.topics.flatMap((topic) => {
+      const event = (stream.reportsFailures && topic.failure) || topic.event
+      if (event === undefined || event === sent.get(topic)) return []
+      sent.set(topic, event)
+      return event
+    })
+    if (events.length === 0 && ++stream.quietPolls < pollsPerComment) return
     stream.quietPolls = 0
-    send(response, changedTopics)
+    send(response, events.length === 0 ? [keepAliveComment] : events)
   }
 
   return {
-    open(response, names, isAllowed = () => true) {
+    open(response, names, { isAllowed = () => true, reportsFailures = false } = {}) {
       // If the client disconnected while the topics were validated, the `close` event has already
       // fired, and the stream would never be removed.
       if (response.destroyed) return
@@ -170,7 +195,7 @@ export function createEventStreams(options: EventStreamOptions): EventStreams {
         )
       }
       const subscribedTopics = [...names].map(getOrCreateTopic)
-      const stream = openStream(response, subscribedTopics, isAllowed)
+      const stream = openStream(response, subscribedTopics, { isAllowed, reportsFailures })
       streams.add(stream)
       response.on('close', () => streams.delete(stream))
       // Send the first events without waiting for the next poll.
@@ -191,7 +216,7 @@ export function createEventStreams(options: EventStreamOptions): EventStreams {
 function openStream(
   response: ServerResponse,
   topics: readonly Topic[],
-  isAllowed: () => boolean,
+  options: Required<StreamOptions>,
 ): Stream {
   response.writeHead(200, {
     'content-type': 'text/event-stream; charset=utf-8',
@@ -199,12 +224,11 @@ function openStream(
     'x-accel-buffering': 'no',
   })
   response.write(openingComment)
-  return { response, topics, isAllowed, sent: new Map(), quietPolls: 0, stalledPolls: 0 }
+  return { response, topics, ...options, sent: new Map(), quietPolls: 0, stalledPolls: 0 }
 }
 
-/** Sends the events in one write, without copying. With no topics, sends a keep-alive comment. */
-function send(response: ServerResponse, topics: readonly Topic[]): void {
-  const events = topics.length === 0 ? [keepAliveComment] : topics.map(({ event }) => event!)
+/** Sends the events in one write, without copying. */
+function send(response: ServerResponse, events: readonly Buffer[]): void {
   response.cork()
   for (const event of events) response.write(event)
   response.uncork()

@@ -338,8 +338,9 @@ class NodeHttpServer implements HttpServer {
     }
     const isStillAllowed = () =>
       this.#options.login?.() === login && login?.identify(request)?.role === caller?.role
+    const reportsFailures = url.searchParams.get('failures') === 'true'
     if (request.method === 'HEAD') response.end()
-    else this.#streams.open(response, topics, isStillAllowed)
+    else this.#streams.open(response, topics, { isAllowed: isStillAllowed, reportsFailures })
   }
 }
 
@@ -373,7 +374,9 @@ async function readTopic(routes: Hono, topic: string): Promise<string | undefine
   // One read serves all streams, so it uses the admin role. The role of each stream's user was
   // checked when the stream was opened.
   const apiResponse = await requestTopic(routes, topic, { name: 'streams', role: 'admin' })
-  return apiResponse.ok ? apiResponse.text() : undefined
+  if (apiResponse.status < 500) return apiResponse.ok ? apiResponse.text() : undefined
+  const { error } = (await apiResponse.json()) as { error: { message: string } }
+  throw new Error(error.message)
 }
 
 /**

@@ -15,7 +15,7 @@ export function PageSkeleton(): ReactNode {
   )
 }
 
-/** Renders `children` with the loaded value. The old value stays when a refresh fails. */
+/** Renders `children` with the loaded value. If a refresh fails, the old value stays below a notice. */
 export function Loaded<Value>(props: {
   readonly query: UseQueryResult<Value>
   readonly children: (value: Value) => ReactNode
@@ -23,7 +23,20 @@ export function Loaded<Value>(props: {
   const { t } = useMessages()
   const { connection } = useLive()
   const { data, error, refetch } = props.query
-  if (data !== undefined) return props.children(data)
+  if (data !== undefined) {
+    const isOutdated =
+      error instanceof ApiError && error.status >= 500 && connection.phase === 'live'
+    return (
+      <>
+        {isOutdated && (
+          <p className="notice" role="alert" data-unreadable>
+            {t('live.outdated', { problem: t.text(error.message) })}
+          </p>
+        )}
+        {props.children(data)}
+      </>
+    )
+  }
   if (isForbidden(error))
     return (
       <EmptyState isUnreadable title={t('role.hidden')} hint={capitalize(t.text(error!.message))} />

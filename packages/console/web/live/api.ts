@@ -100,14 +100,14 @@ export async function change(
 
 /**
  * Opens an event stream. Each event is named after one of the addresses and carries its newest
- * response.
+ * response, except for `failure`, which reports that an address cannot be read.
  */
 export async function openEvents(
   addresses: readonly string[],
   signal: AbortSignal,
 ): Promise<ReadableStream<Uint8Array>> {
   const query = new URLSearchParams(addresses.map((address) => ['follow', address]))
-  const { body } = await fetchApi(`/events?${query}`, { signal })
+  const { body } = await fetchApi(`/events?${query}&failures=true`, { signal })
   if (body === null) throw new Error('the event stream has no body')
   return body
 }

@@ -115,7 +115,17 @@ function useActiveAddresses(cache: QueryCache): string {
   )
 }
 
+/** The query keeps its last value, and the next event of its address clears the error. */
+function storeFailure(client: QueryClient, text: string): void {
+  const { address, message } = JSON.parse(text) as { address: string; message: string }
+  const query = client.getQueryCache().find({ queryKey: [address], exact: true })
+  // A query without a value has the error of its own request.
+  if (query?.state.data !== undefined)
+    query.setState({ status: 'error', error: new ApiError(503, message) })
+}
+
 function storeEvent(client: QueryClient, { topic, text }: ServerEvent): void {
+  if (topic === 'failure') return storeFailure(client, text)
   client.setQueryData([topic], upgradeResponse(topic, JSON.parse(text)))
   // The overview arrives every second, so it serves as the timer for polling.
   if (topic !== '/system/overview') return

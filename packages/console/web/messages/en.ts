@@ -24,6 +24,7 @@ export const en = {
   'live.staleHint':
     'This page shows data from that time. Your services can still call each other, but new transactions must wait.',
   'live.unseenTitle': 'This has not been loaded yet',
+  'live.outdated': 'This may be out of date, because it cannot be read now: {problem}',
   'live.unseenHint': 'It loads automatically as soon as the control plane answers.',
   'live.neverTitle': 'The control plane does not answer',
   'live.neverHint': 'Start it with npx settee dev. This page connects automatically.',

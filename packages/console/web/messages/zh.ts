@@ -23,6 +23,7 @@ export const zh: Readonly<Record<keyof typeof en, string>> = {
   'live.staleTitle': '控制面自 {time} 起没有应答',
   'live.staleHint': '页面显示的是当时的数据。服务之间的调用不受影响，新事务需要等待。',
   'live.unseenTitle': '此内容尚未加载',
+  'live.outdated': '当前无法读取，以下内容可能已过时：{problem}',
   'live.unseenHint': '控制面恢复应答后会自动显示。',
   'live.neverTitle': '控制面没有应答',
   'live.neverHint': '用 npx settee dev 启动它，本页会自动连接。',
