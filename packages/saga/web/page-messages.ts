@@ -76,7 +76,7 @@ export const pageMessages = extendMessages(
     'status.halted': 'Stopped',
     'status.reached': 'Reached',
     'status.timedOut': 'Timed out',
-    'mark.noEvent': 'no event "{event}"',
+    'mark.noEvent': 'no "{event}"',
     'mark.pivot': '◆ pivot',
     'mark.retriable': 'retriable',
     'mark.query': 'query',

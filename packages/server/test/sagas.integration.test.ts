@@ -225,7 +225,7 @@ test('a wait whose event did not come says so', async () => {
   await client.start(expire, undefined, { id: 'late' })
   await page.goto(`${url}/#/sagas/expire/late`)
   await see(page, '✕ Timed out', 'courier')
-  await see(page, 'no event "arrived"', 'courier')
+  await see(page, 'no "arrived"', 'courier')
   await keepScreenshot(page, 'saga-timed-out')
   assert.equal(await page.locator('.saga-actions button').count(), 0)
 })
