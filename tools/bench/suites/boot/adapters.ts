@@ -20,6 +20,8 @@ export const adapterCases: readonly string[] = ['fastify', 'express', 'hono']
 const connectionCount = 32
 /** Rounds are counted in requests, so that a slow machine warms the code up as well as a fast one. */
 const requestsPerRound = 3200
+/** The optimising compiler needs about 30,000 requests, and its CPU time would be counted. */
+const warmUpRounds = 14
 
 export async function measureAdapters(
   frameworks: readonly string[],
@@ -58,8 +60,9 @@ async function measureFramework(
   try {
     for (const hasTrace of [false, true]) {
       const rounds = systems.map((): number[] => [])
-      for (const { server } of systems) await runRound(server, hasTrace, options.quick ? 1 : 6)
-      for (let round = 0; round < (options.quick ? 1 : 9); round++) {
+      for (const { server } of systems)
+        await runRound(server, hasTrace, options.quick ? 1 : warmUpRounds)
+      for (let round = 0; round < (options.quick ? 1 : 7); round++) {
         for (const [i, { server }] of systems.entries()) {
           rounds[i]!.push(await runRound(server, hasTrace, 1))
         }
