@@ -19,7 +19,6 @@ async function expectRecovery(page: Page, heading: string, text = notice): Promi
   await page.getByRole('heading', { name: heading, exact: true }).first().waitFor()
 }
 
-// oxlint-disable-next-line max-lines-per-function -- one control plane and one browser for all
 describe('the console when its files cannot be fetched', () => {
   let browser: TestBrowser
   let controlPlane: RunningApp

@@ -54,7 +54,6 @@ function toOtlp({ spans }: Pick<Trace, 'spans'>, traceId: string): object {
   }
 }
 
-// oxlint-disable-next-line max-lines-per-function -- one control plane and one browser for all
 describe('the trace pages in Chromium', () => {
   let browser: TestBrowser
   let page: Page

@@ -95,6 +95,15 @@ test('commands accept a bare transaction id, a label of a state and a short serv
   }
 })
 
+test('the list of traces has a time range', async () => {
+  const [recent, old, invalid] = await runAll(
+    ['--since=1h', '--until=1h', '--since=soon'].map((flag) => `observe list ${flag}`),
+  )
+  assert.match(recent!, /^ {2}[\da-f]{32} /m)
+  assert.match(old!, /^No traces/)
+  assert.match(invalid!, /must be a duration such as 2h/)
+})
+
 test('a deprecated verb prints the same JSON as its successor, and no hint outside a terminal', async () => {
   const pairs = [
     ['mq topics', 'mq list'],

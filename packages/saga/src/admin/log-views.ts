@@ -42,7 +42,7 @@ const signalSchema = v.object({
 const unreadableView = { kind: 'unreadable', step: '', state: '', name: '', why: '', result: '' }
 
 /** Parses a stored value; returns undefined if it is unreadable. */
-export function read(text: string): unknown {
+function read(text: string): unknown {
   try {
     return readValue(text)
   } catch {

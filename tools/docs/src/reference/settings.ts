@@ -5,7 +5,7 @@ import { createApp, defineContract, http, serve, serveHttp, type App } from 'set
 import { code, prose, renderPage, renderTable } from './markdown.ts'
 
 /** An application with every module of Settee that has settings. */
-export function createFullApplication(): App {
+function createFullApplication(): App {
   return createApp({ name: 'application' })
     .use(serve(defineContract('docs.Empty', {}), {}))
     .use(serveHttp(defineContract('docs.Empty', {}), {}))
