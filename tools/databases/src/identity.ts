@@ -38,7 +38,9 @@ export function findIdentity(): Identity {
   const ids = [`--reuid=${owner.uid}`, `--regid=${owner.gid}`, '--clear-groups']
   const prefix = ['setpriv', ...ids, ...reachOptions]
   const [program, ...args] = prefix
-  const isGranted = spawnSync(program!, [...args, 'true'], { stdio: 'ignore' }).status === 0
+  // The trial runs setpriv itself, because no other program is certain to be on PATH.
+  const isGranted =
+    spawnSync(program!, [...args, program!, '--version'], { stdio: 'ignore' }).status === 0
   // Some containers do not let root pass on a capability. The user `nobody` must then be able to
   // read the files.
   return isGranted ? { owner, prefix, options: {} } : { owner, prefix: [], options: owner }

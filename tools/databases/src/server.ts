@@ -307,8 +307,8 @@ const remedies: readonly (readonly [reason: RegExp, advice: string])[] = [
     'install it with npm run setup:integration',
   ],
   [
-    /denied/,
-    'root starts the server as the user "nobody", which needs access to this checkout and TMPDIR: install util-linux for setpriv, or run this as an ordinary user',
+    /denied|EACCES/,
+    'root starts the server as the user "nobody", which needs access to node_modules and TMPDIR: install util-linux for setpriv, or run this as an ordinary user',
   ],
 ]
 
