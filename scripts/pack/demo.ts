@@ -1,7 +1,7 @@
 /**
  * Puts the shop into the built package `settee`, where `settee demo` finds it. The shop and the
  * database servers that it can start are private workspaces, so they travel as plain JavaScript
- * inside `dist/demo`.
+ * inside `dist/demo`. `startPostgres` of `settee/testing` uses the same copy of the servers.
  */
 import { readFileSync } from 'node:fs'
 import { stripTypeScriptTypes } from 'node:module'

@@ -5,6 +5,8 @@ import type { Contract, ManualClock, Methods } from '@settee/kit'
 import { client, type ClientOf } from '@settee/rpc'
 import { createManualTime, startTestEnvironment } from '@settee/server/testing'
 
+export { startPostgres, type TemporaryPostgres } from './start-postgres.ts'
+
 /** An application under test. */
 export interface TestedApp extends AsyncDisposable {
   /** The clock of all applications in the test. It moves only with {@link TestedApp.advance}. */
