@@ -6,8 +6,18 @@ import assert from 'node:assert/strict'
 import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { after, before, test } from 'node:test'
-import { anyPorts, runSettee, start, startSettee, type Ended } from './process.ts'
+import { after, before, suite, test } from 'node:test'
+import { sharePostgres } from '@settee/databases/shared'
+import pg from 'pg'
+import { Project } from './install/project.ts'
+import {
+  applyGuideDiff,
+  assertOwnTestsPass,
+  copyExistingService,
+  initTemplate,
+  postJson,
+} from './install/templates.ts'
+import { anyPorts, runSettee, start, startSettee, type Ended, type Running } from './process.ts'
 
 interface Manifest {
   readonly name: string
@@ -47,6 +57,7 @@ test('init writes a project and prints the next two commands', async () => {
   const ended = await runSettee(['init', 'my-shop'], { cwd: parent })
   assertFine(ended)
   assert.match(ended.stdout, /cd my-shop\n +npm install && npm start\n/)
+  assert.match(ended.stdout, /--template NAME:\n\n +minimal .*\n +fastify .*\n +nestjs /)
   const names = await readdir(project)
   for (const name of ['.gitignore', '.npmrc', 'README.md', 'package.json', 'src', 'vendor']) {
     assert.ok(names.includes(name), name)
@@ -140,3 +151,77 @@ test('npm start runs until it is stopped, and leaves no process behind', async (
   await assert.rejects(fetch(`${url}/health`))
   assert.throws(() => process.kill(-group, 0), { code: 'ESRCH' })
 })
+
+// These projects come from the Settee in the first one, so the checkout is built only once.
+suite(
+  'a template installs, passes its type check and passes its own tests',
+  { concurrency: 2 },
+  () => {
+    async function checkTemplate(
+      template: string,
+      ...morePackages: readonly string[]
+    ): Promise<Project> {
+      const created = await initTemplate(new Project(project), template)
+      await created.run('npm', 'install', ...morePackages)
+      await created.run('npm', 'run', 'typecheck')
+      await assertOwnTestsPass(created)
+      return created
+    }
+
+    test('nestjs', async (t) => {
+      // The existing service reads its settings with this package.
+      const nest = await checkTemplate('nestjs', '@nestjs/config@4.0.2')
+      await t.test(
+        'the guide adds a global transaction to an existing service in at most 15 lines',
+        () => checkExistingService(copyExistingService(nest)),
+      )
+    })
+    test('fastify', async () => void (await checkTemplate('fastify')))
+    test('minimal', async () => void (await checkTemplate('minimal')))
+  },
+)
+
+async function checkExistingService(service: Project): Promise<void> {
+  const lines = await applyGuideDiff(service)
+  assert.ok(lines.length <= 15, `${lines.length} lines`)
+  assert.deepEqual(
+    lines.filter((line) => line.length > 80),
+    [],
+    'Prettier would wrap these lines',
+  )
+  await service.run('../node_modules/.bin/tsc')
+
+  await using stack = new AsyncDisposableStack()
+  const startProgram = (...args: readonly string[]): Running => {
+    const running = service.start('node', ...args)
+    stack.defer(async () => {
+      running.child.kill('SIGTERM')
+      await running.ended
+    })
+    return running
+  }
+  const postgres = stack.adopt(await sharePostgres(), (server) => server.stop())
+  const database = stack.adopt(new pg.Pool({ connectionString: postgres.url }), (pool) =>
+    pool.end(),
+  )
+  const dev = startProgram(
+    '../node_modules/.bin/settee',
+    'dev',
+    '--no-services',
+    '--data=',
+    ...anyPorts,
+  )
+  const controlPlaneUrl = /console: +(http:\S+)/.exec(await dev.waitFor(/Ctrl-C/))![1]!
+  Object.assign(service.env, { SETTEE_URL: controlPlaneUrl, DATABASE_URL: postgres.url, PORT: '0' })
+  const listening = /Listening on (\S+)\n/
+  const url = listening.exec(await startProgram('dist/main.js').waitFor(listening))![1]!
+  const readCents = async (): Promise<number[]> =>
+    (await database.query('SELECT cents FROM account ORDER BY id')).rows.map((row) => row.cents)
+
+  await database.query(`INSERT INTO account VALUES ('ada', 100), ('bob', 0)`)
+  assert.equal(await postJson(`${url}/transfers`, { from: 'ada', to: 'bob', cents: 30 }), 201)
+  assert.deepEqual(await readCents(), [70, 30])
+  // The debit has committed in the database when the credit fails.
+  assert.equal(await postJson(`${url}/transfers`, { from: 'ada', to: 'nobody', cents: 50 }), 404)
+  assert.deepEqual(await readCents(), [70, 30])
+}

@@ -25,6 +25,13 @@ const checks: Readonly<Record<string, (code: string) => unknown>> = {
     const wrong = code.split('\n').find((line) => !/^(#.*|[\w.-]+ ?=.*|)$/.test(line))
     if (wrong !== undefined) throw new Error(`"${wrong}" is not a property`)
   },
+  diff(code) {
+    const { status, stderr } = spawnSync('git', ['apply', '--numstat'], {
+      input: code,
+      encoding: 'utf8',
+    })
+    if (status !== 0) throw new Error(stderr.trim())
+  },
   // Output and diagrams.
   text() {},
 }

@@ -6,6 +6,7 @@ import { toRunnable, type RunnableCommand } from '../cli/runnable-command.ts'
 import { serviceOptions } from '../dev/flags.ts'
 import { runDev, runServer } from './control-plane.ts'
 import { loadDemoOptions, runDemo } from './demo.ts'
+import { describeTemplates, initOptions } from './init-templates.ts'
 
 const server: UnparsedCommand = {
   words: 'server',
@@ -49,8 +50,10 @@ const demo: UnparsedCommand = {
 const init: UnparsedCommand = {
   words: 'init',
   arguments: 'FOLDER',
-  summary: 'Write a working project with two services into a new folder.',
+  summary: 'Write a working project from a template into a new folder.',
   group: 'Run',
+  details: `Templates:\n${describeTemplates()}`,
+  loadOptions: async () => initOptions,
   main: async (argv) => (await import('./init.ts')).initProject(argv),
 }
 

@@ -1,29 +1,32 @@
 /**
- * `settee init FOLDER`: writes a working project with two services; the project is named after the folder.
+ * `settee init FOLDER`: writes a working project from a template; the project is named after the folder.
  *
  * Settee is not in an npm registry, so the project gets a tarball of the Settee that runs this command, in
  * its folder `vendor`. It can then be moved and installed anywhere.
  */
 // tidy: decodes its own files
 import { readdirSync, rmSync } from 'node:fs'
-import { cp, mkdir, readdir, readFile, rename, writeFile } from 'node:fs/promises'
+import { appendFile, cp, mkdir, readdir, readFile, rename, writeFile } from 'node:fs/promises'
 import { basename, join, resolve } from 'node:path'
 import { cliError, onInterrupt, print, usageError } from '@settee/boot/cli'
 import { messageOf, parseConfig } from '@settee/kit'
+import { describeTemplates, findTemplate, initOptions } from './init-templates.ts'
 import { packSettee } from './pack-settee.ts'
 import { addNodeIfNeeded, useTarballs, type ProjectManifest } from './project-manifest.ts'
 
-const templateDir = join(import.meta.dirname, '..', '..', 'templates', 'two-services')
+const templatesDir = join(import.meta.dirname, '..', '..', 'templates')
 
 /** Files that npm would leave out of the package under their own names. */
 const hiddenFiles: readonly string[] = ['gitignore', 'npmrc']
 
 export async function initProject(argv: readonly string[]): Promise<void> {
-  const { positional } = parseConfig({}, { argv })
+  const { config, positional } = parseConfig(initOptions, { argv })
   const [path, ...rest] = positional
   if (path === undefined || path === '' || rest.length > 0) {
     throw usageError('settee init needs one folder, such as: settee init my-shop')
   }
+  const { contents, shared } = findTemplate(config.template)
+  const sources = [...shared.map((one) => join('shared', one)), config.template]
   const folder = resolve(path)
   const name = basename(folder)
   checkName(name)
@@ -31,7 +34,7 @@ export async function initProject(argv: readonly string[]): Promise<void> {
   // A partly written project would make the next attempt fail.
   const removeInterruptHandler = onInterrupt(() => removeProject(folder, isNew))
   try {
-    await writeProject(folder, name)
+    await writeProject(folder, name, sources)
   } catch (error) {
     removeProject(folder, isNew)
     throw error
@@ -39,12 +42,14 @@ export async function initProject(argv: readonly string[]): Promise<void> {
     removeInterruptHandler()
   }
   print(`
-Created "${name}" with the services inventory and orders, and a transaction over both. Next:
+Created "${name}" with ${contents}. Next:
 
   cd ${/^[\w./~-]+$/.test(path) ? path : JSON.stringify(path)}
   npm install && npm start
 
-Then see README.md.`)
+Then see README.md. For another kind of project, add --template NAME:
+
+${describeTemplates()}`)
 }
 
 /** The name must also be valid for an npm package. */
@@ -80,9 +85,14 @@ async function prepareFolder(folder: string): Promise<boolean> {
   )
 }
 
-async function writeProject(folder: string, name: string): Promise<void> {
+/** @param sources the folders of `templates` whose files make up the project. */
+async function writeProject(
+  folder: string,
+  name: string,
+  sources: readonly string[],
+): Promise<void> {
   try {
-    await cp(templateDir, folder, { recursive: true })
+    for (const source of sources) await cp(join(templatesDir, source), folder, { recursive: true })
     for (const file of hiddenFiles) await rename(join(folder, file), join(folder, `.${file}`))
     const readme = join(folder, 'README.md')
     await writeFile(readme, (await readFile(readme, 'utf8')).replaceAll('PROJECT_NAME', name))
@@ -93,9 +103,10 @@ async function writeProject(folder: string, name: string): Promise<void> {
   const path = join(folder, 'package.json')
   const manifest = JSON.parse(await readFile(path, 'utf8')) as ProjectManifest
   manifest.name = name
-  const pnpmWorkspaceYaml = useTarballs(manifest, tarballs)
-  if (pnpmWorkspaceYaml !== undefined)
-    await writeFile(join(folder, 'pnpm-workspace.yaml'), pnpmWorkspaceYaml)
+  const pnpmSettings = useTarballs(manifest, tarballs)
+  // The template may have settings of its own in that file.
+  if (pnpmSettings !== undefined)
+    await appendFile(join(folder, 'pnpm-workspace.yaml'), pnpmSettings)
   addNodeIfNeeded(manifest)
   await writeFile(path, `${JSON.stringify(manifest, undefined, 2)}\n`)
 }

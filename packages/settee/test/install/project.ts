@@ -44,9 +44,13 @@ export class Project {
     for (const name of ['npm', 'npx', 'git', 'sh', 'env', 'sed', 'dirname', 'uname', 'readlink']) {
       symlinkSync(findProgram(name), join(programs, name))
     }
-    // Of the variables that npm has set for the test run, a user has only the registry settings.
+    // With it, a PostgreSQL that root starts can read root's folders.
+    if (process.platform === 'linux' && process.getuid!() === 0) {
+      symlinkSync(findProgram('setpriv'), join(programs, 'setpriv'))
+    }
+    // Of the variables that are set for the test run, a user has only the registry settings.
     const isOfThisRun =
-      /^(npm_(?!config_(registry|cache|userconfig|cafile)$)|NODE_(OPTIONS|COMPILE_CACHE)$|INIT_CWD$)/
+      /^(npm_(?!config_(registry|cache|userconfig|cafile)$)|NODE_(OPTIONS|COMPILE_CACHE)$|INIT_CWD$|DATABASE_TEMPLATES$)/
     this.env = {
       ...Object.fromEntries(
         Object.entries(process.env).filter(([name]) => !isOfThisRun.test(name)),

@@ -1,0 +1,21 @@
+import { join } from 'node:path'
+import { typeormTables } from 'settee/at/orm'
+import { EntitySchema, type DataSourceOptions } from 'typeorm'
+import { Order } from '../orders/order.entity'
+import { Product } from '../orders/product.entity'
+import { Shipment } from '../shipping/shipment.entity'
+
+// undo_log and settee_barrier, so that TypeORM generates their migration.
+const setteeTables = typeormTables('postgres').map((table) => new EntitySchema(table))
+
+/** The options that the application and the migrations have in common. */
+export function databaseOptions() {
+  const url = process.env.DATABASE_URL
+  if (!url) throw new Error('DATABASE_URL is not set; set it, or use "npm start" for development')
+  return {
+    type: 'postgres',
+    url,
+    entities: [Order, Product, Shipment, ...setteeTables],
+    migrations: [join(__dirname, 'migrations', '*.js')],
+  } satisfies DataSourceOptions
+}

@@ -1,0 +1,41 @@
+import { randomUUID } from 'node:crypto'
+import { Injectable } from '@nestjs/common'
+import { InjectRepository } from '@nestjs/typeorm'
+import type { Producer } from 'settee'
+import { GlobalTransaction, InjectProducer } from 'settee/nestjs'
+import { MoreThanOrEqual, Repository } from 'typeorm'
+import { shopError } from '../errors'
+import { orderPlaced } from '../topics'
+import { Order } from './order.entity'
+import { PaymentsService } from './payments.service'
+import type { PlaceOrderDto } from './place-order.dto'
+import { Product } from './product.entity'
+
+@Injectable()
+export class OrdersService {
+  constructor(
+    @InjectRepository(Product) private readonly products: Repository<Product>,
+    @InjectRepository(Order) private readonly orders: Repository<Order>,
+    @InjectProducer() private readonly producer: Producer,
+    private readonly payments: PaymentsService,
+  ) {}
+
+  listProducts(): Promise<Product[]> {
+    return this.products.find({ order: { sku: 'ASC' } })
+  }
+
+  /** If this method throws, Settee restores the rows and discards the message. */
+  @GlobalTransaction({ name: 'place order' })
+  async place({ sku, quantity, card }: PlaceOrderDto): Promise<Order> {
+    const inStock = { sku, stock: MoreThanOrEqual(quantity) }
+    const { affected } = await this.products.decrement(inStock, 'stock', quantity)
+    if (affected === 0) {
+      throw shopError('SHOP_OUT_OF_STOCK', `fewer than ${quantity} of "${sku}" are in stock`)
+    }
+    const order = { id: randomUUID(), sku, quantity }
+    await this.orders.insert(order)
+    await this.producer.send(orderPlaced, { orderId: order.id })
+    await this.payments.charge(card)
+    return order
+  }
+}

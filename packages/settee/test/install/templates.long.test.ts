@@ -1,0 +1,159 @@
+/** Runs the projects of the templates as a user does: `npm start`, their schema tools, and pnpm. */
+import assert from 'node:assert/strict'
+import { appendFileSync, readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { before, test } from 'node:test'
+import { until } from '@settee/test-support/until'
+import pg from 'pg'
+import { anyPorts, start, type Running } from '../process.ts'
+import { createScratch, installNode, pack, Project, version } from './project.ts'
+import {
+  applyGuideDiff,
+  assertOwnTestsPass,
+  copyExistingService,
+  initTemplate,
+  postJson,
+} from './templates.ts'
+
+const scratch = createScratch()
+const installed = new Project(join(scratch, 'app'))
+
+before(async () => {
+  await pack(join(scratch, 'packed'))
+  await installed.run(
+    'npm',
+    'install',
+    '--prefix=.',
+    join(scratch, 'packed', `settee-${version}.tgz`),
+  )
+})
+
+/** Runs `npm start` until `use` has ended, and then presses Ctrl-C. */
+async function whileStarted(project: Project, use: (run: Running) => Promise<void>): Promise<void> {
+  const options = { cwd: project.folder, env: { ...project.env, PORT: '0' }, detached: true }
+  const run = start('npm', ['start', '--', ...anyPorts], options)
+  try {
+    await use(run)
+  } finally {
+    process.kill(-run.child.pid!, 'SIGINT')
+    await run.ended
+  }
+  assert.doesNotMatch((await run.ended).stdout, /SIGKILL|\b(ERROR|Error)\b/)
+}
+
+async function readOutput(run: Running, pattern: RegExp): Promise<string> {
+  return pattern.exec(await run.waitFor(pattern))![1]!
+}
+
+/** Follows the README of a shop. `checkSchemaTool` runs with `DATABASE_URL` set. */
+async function checkShop(shop: Project, checkSchemaTool: () => Promise<void>): Promise<void> {
+  let connectionString = ''
+  await whileStarted(shop, async (run) => {
+    connectionString = await readOutput(run, /DATABASE_URL=(\S+)\n/)
+    const url = await readOutput(run, /Listening on (http:[\d./:]+)\D/)
+    assert.equal(await postJson(`${url}/orders`, { sku: 'tea', quantity: 2, card: 'valid' }), 201)
+    assert.equal(await postJson(`${url}/orders`, { sku: 'cup', quantity: 2, card: 'expired' }), 402)
+    const products = [
+      { sku: 'cup', stock: 20 },
+      { sku: 'tea', stock: 98 },
+    ]
+    assert.deepEqual(await (await fetch(`${url}/products`)).json(), products)
+    await until(async () => (await countRows(connectionString, 'shipments')) === 1)
+
+    appendFileSync(join(shop.folder, 'src', 'errors.ts'), '// changed\n')
+    const nextUrl = await readOutput(run, /Listening on [^]*Listening on (http:[\d./:]+)\D/)
+    assert.deepEqual(await (await fetch(`${nextUrl}/products`)).json(), products)
+
+    shop.env['DATABASE_URL'] = connectionString
+    await checkSchemaTool()
+    assert.equal(await countRows(connectionString, 'settee_barrier'), 1)
+    await until(async () => (await countRows(connectionString, 'undo_log')) === 0)
+  })
+  await assert.rejects(countRows(connectionString, 'orders'), { code: 'ECONNREFUSED' })
+}
+
+async function countRows(connectionString: string, table: string): Promise<number> {
+  const client = new pg.Client({ connectionString })
+  await client.connect()
+  try {
+    return (await client.query(`SELECT 1 FROM ${table}`)).rowCount!
+  } finally {
+    await client.end()
+  }
+}
+
+test('minimal: npm start serves the API', async () => {
+  const project = await initTemplate(installed, 'minimal')
+  const manifest = JSON.parse(readFileSync(join(project.folder, 'package.json'), 'utf8'))
+  manifest.settee.services.api = { main: manifest.settee.services.api, args: ['--http-api.port=0'] }
+  project.write({ 'package.json': manifest })
+  await project.run('npm', 'install')
+  await whileStarted(project, async (run) => {
+    const url = await readOutput(run, /api +\| ready .*?(http:[\d./:]+)\D/)
+    assert.deepEqual(await (await fetch(`${url}/greetings/es?name=Ada`)).json(), {
+      text: 'Hola, Ada',
+    })
+  })
+})
+
+test('fastify: npm start runs the shop where the only Node is 20, and drizzle-kit keeps all tables', async () => {
+  const node = await installNode(scratch, '20.20.2')
+  const { folder } = await initTemplate(new Project(installed.folder, node), 'fastify')
+  const shop = new Project(folder, node)
+  await shop.run('npm', 'install')
+  await checkShop(shop, async () => {
+    assert.match((await shop.run('npm', 'run', 'db:generate')).stdout, /No schema changes/)
+    assert.match(
+      (await shop.run('npx', '--no', 'drizzle-kit', 'push')).stdout,
+      /No changes detected/,
+    )
+  })
+})
+
+test('nestjs: npm start runs the shop, and TypeORM generates a migration of only the change', async () => {
+  const shop = await initTemplate(installed, 'nestjs')
+  await shop.run('npm', 'install')
+  await checkShop(shop, async () => {
+    const entity = 'src/orders/product.entity.ts'
+    const column = `  @Column('text', { nullable: true })\n  title?: string\n}\n`
+    shop.write({
+      [entity]: readFileSync(join(shop.folder, entity), 'utf8').replace(/}\n$/, column),
+    })
+    await shop.run(
+      'npm',
+      'run',
+      'typeorm',
+      '--',
+      'migration:generate',
+      'src/database/migrations/title',
+    )
+    const folder = join(shop.folder, 'src/database/migrations')
+    const migration = readFileSync(join(folder, readdirSync(folder).toSorted().at(-1)!), 'utf8')
+    assert.deepEqual(migration.match(/(?<=query\(`).*(?=`)/g), [
+      'ALTER TABLE "products" ADD "title" text',
+      'ALTER TABLE "products" DROP COLUMN "title"',
+    ])
+    await shop.run('npm', 'run', 'typecheck')
+  })
+
+  // The guide's lines are counted as Prettier formats them, with the settings of `nest new`.
+  const service = copyExistingService(shop)
+  await applyGuideDiff(service)
+  await service.run(
+    'npx',
+    '--yes',
+    'prettier@3.6.2',
+    '--single-quote',
+    '--check',
+    join(service.folder, 'src'),
+  )
+})
+
+for (const template of ['fastify', 'nestjs']) {
+  test(`${template}: pnpm installs it, and its tests pass`, async () => {
+    const shop = await initTemplate(installed, template, `pnpm-${template}`)
+    await shop.pnpm('install')
+    await shop.run('npm', 'run', 'typecheck')
+    await assertOwnTestsPass(shop)
+  })
+}
