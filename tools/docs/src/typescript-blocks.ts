@@ -21,6 +21,7 @@ const compilerOptions = {
   target: 'ESNext',
   module: 'NodeNext',
   jsx: 'react-jsx',
+  experimentalDecorators: true,
   types: ['node'],
   allowImportingTsExtensions: true,
   customConditions: ['@settee/source'],

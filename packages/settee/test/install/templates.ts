@@ -33,7 +33,7 @@ export function copyExistingService(nest: Project): Project {
 
 /** Applies the diff of the guide to that service, and returns the added and changed lines. */
 export async function applyGuideDiff(service: Project): Promise<string[]> {
-  const guide = readFileSync(join(root, 'docs', 'guides', 'templates.md'), 'utf8')
+  const guide = readFileSync(join(root, 'docs', 'guides', 'nestjs.md'), 'utf8')
   const diff = /^```diff\n([^]*?)^```/m.exec(guide)![1]!
   service.write({ 'guide.diff': diff })
   await service.run('git', 'init', '--quiet')
