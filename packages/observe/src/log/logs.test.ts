@@ -136,3 +136,18 @@ test('a terminal shows an error that is a string', () => {
   logs.warn('not sold', { error: 'no money' })
   assert.match(formatForTerminal(JSON.stringify(lines[0])), /error=no money/)
 })
+
+test('a line has its own fields first and the message last, whatever the names of its values', () => {
+  const lines: string[] = []
+  const logs = createLogs({ service: 'sh"op', levels: 'info', write: (line) => lines.push(line) })
+  logs.info('plain')
+  logs.info('a\n%s', { id: 2n ** 63n, 7: true, left: undefined })
+  const head = '{"level":"info","time":"","service":"sh\\"op","component":"application"'
+  assert.deepEqual(
+    lines.map((line) => line.replace(/(?<="time":")[\d-]+T[\d:.]+Z/, '')),
+    [
+      `${head},"message":"plain"}\n`,
+      `${head},"7":true,"id":"9223372036854775808","message":"a\\n%s"}\n`,
+    ],
+  )
+})

@@ -2,7 +2,7 @@
  * The logger of a process. It writes JSON lines, or readable lines on a terminal. Each line
  * automatically includes the trace id, span id, xid and business key of the current request.
  *
- *     call ─► level filter ─► deduplication ─► redaction of secrets ─► pino ─► LogOutput
+ *     call ─► level filter ─► deduplication ─► redaction of secrets ─► JSON ─► LogOutput
  */
 import {
   currentBusinessKey,
@@ -17,7 +17,6 @@ import {
   type LogWriter,
   type LogFunction,
 } from '@settee/kit'
-import { pino } from 'pino'
 import { parseLevels, type Levels, type LogLevel } from './levels.ts'
 import { LogOutput } from './log-output.ts'
 import { Repeats, type Repeated } from './repeats.ts'
@@ -35,6 +34,14 @@ export interface LogsOptions {
 /** The fields of every line. A logged value with one of these names gets the suffix `_`. */
 const reservedNames = new Set(['time', 'level', 'service', 'component', 'message'])
 
+const severities = { debug: 0, info: 1, warn: 2, error: 3, off: 4 } as const
+
+interface Component {
+  readonly logger: Logger
+  /** Lines of a lower severity are dropped. */
+  minSeverity: number
+}
+
 /** @throws SETTEE_OBSERVE_BAD_LEVEL. */
 export function createLogs(options: LogsOptions): Logs {
   return new Logs(options)
@@ -48,7 +55,8 @@ export class Logs implements LogWriter {
   /** Converts a JSON line to the text for stderr. It must escape control characters. */
   format: (json: string) => string = printable
   readonly #listeners: ((line: LogLine) => void)[] = []
-  readonly #root: pino.Logger
+  readonly #service: string
+  readonly #write: (line: string) => void
   readonly #output: LogOutput | undefined
   /**
    * Warnings and errors have separate limits, so that a flood of warnings cannot hide a subsequent
@@ -58,10 +66,7 @@ export class Logs implements LogWriter {
     warn: new Repeats((repeated) => this.#logRepeated('warn', repeated)),
     error: new Repeats((repeated) => this.#logRepeated('error', repeated)),
   }
-  readonly #components = new Map<
-    string,
-    { readonly logger: Logger; readonly pinoLogger: pino.Logger }
-  >()
+  readonly #components = new Map<string, Component>()
   #levels: Levels
   #levelText: string
 
@@ -79,17 +84,12 @@ export class Logs implements LogWriter {
       const output = new LogOutput({ fd: 2, onGap })
       this.#output = output
       // Escape JSON lines too, because they can reach a terminal, for example through
-      // `kubectl logs`, and pino escapes only the C0 control characters.
+      // `kubectl logs`, and JSON escapes only the C0 control characters.
       if (isTTY) this.format = formatForTerminal
       write = (line) => output.write(this.format(line))
     }
-    const options = {
-      base: { service },
-      messageKey: 'message',
-      timestamp: () => `,"time":"${new Date().toISOString()}"`,
-      formatters: { level: (level: string) => ({ level }) },
-    }
-    this.#root = pino(options, { write })
+    this.#service = service
+    this.#write = write
     const { debug, info, warn, error } = this.component('application')
     this.debug = debug
     this.info = info
@@ -106,8 +106,8 @@ export class Logs implements LogWriter {
   set levels(text: string) {
     this.#levels = parseLevels(text)
     this.#levelText = text
-    for (const [name, { pinoLogger }] of this.#components)
-      pinoLogger.level = pinoLevel(this.levelOf(name))
+    for (const [name, component] of this.#components)
+      component.minSeverity = severities[this.levelOf(name)]
   }
 
   onLine(listener: (line: LogLine) => void): void {
@@ -121,14 +121,10 @@ export class Logs implements LogWriter {
   component(name: string): Logger {
     const existingEntry = this.#components.get(name)
     if (existingEntry !== undefined) return existingEntry.logger
-    const pinoLogger = this.#root.child(
-      { component: name },
-      { level: pinoLevel(this.levelOf(name)) },
-    )
     const logAt =
       (level: LogLine['level']): LogFunction =>
       (entry, extraFields) => {
-        if (!pinoLogger.isLevelEnabled(level)) return
+        if (severities[level] < component.minSeverity) return
         const { message, fields } = describeEntry(entry, extraFields)
         const { span } = currentContext()
         const isRepeated =
@@ -137,12 +133,12 @@ export class Logs implements LogWriter {
         if (isRepeated && span === undefined) return
         const values = contextFields()
         for (const key in fields) {
-          // `in` also matches inherited names, which must get the suffix too: pino would mistake
-          // `valueOf` for one of its serializers and call it.
+          // `in` also matches inherited names, which must get the suffix too: an assignment to
+          // `__proto__` would lose the value.
           const isTaken = reservedNames.has(key) || (key in values && values[key] !== fields[key])
           values[isTaken ? `${key}_` : key] = fields[key]
         }
-        if (!isRepeated) pinoLogger[level](values, message)
+        if (!isRepeated) this.#writeLine(level, name, message, values)
         for (const listener of this.#listeners)
           listener({ level, component: name, message, values, span })
       }
@@ -153,7 +149,8 @@ export class Logs implements LogWriter {
       error: logAt('error'),
       component: (otherName) => this.component(otherName),
     }
-    this.#components.set(name, { logger, pinoLogger })
+    const component: Component = { logger, minSeverity: severities[this.levelOf(name)] }
+    this.#components.set(name, component)
     return logger
   }
 
@@ -170,7 +167,15 @@ export class Logs implements LogWriter {
       message === undefined
         ? `${others} ${count === 1 ? 'was' : 'were'} suppressed`
         : `${several(count, 'more time')}: ${message}`
-    this.#root.child({ component })[level](description)
+    this.#writeLine(level, component, description, {})
+  }
+
+  /** The line is joined from parts, because an object would put numeric names first. */
+  #writeLine(level: LogLine['level'], component: string, message: string, values: object): void {
+    const time = new Date().toISOString()
+    const head = JSON.stringify({ level, time, service: this.#service, component }).slice(0, -1)
+    const fields = JSON.stringify(values).slice(1, -1)
+    this.#write(`${head},${fields}${fields && ','}"message":${JSON.stringify(message)}}\n`)
   }
 }
 
@@ -183,8 +188,4 @@ function contextFields(): Record<string, unknown> {
     ...(xid !== undefined && { xid }),
     ...(key !== undefined && { business_key: key }),
   }
-}
-
-function pinoLevel(level: LogLevel): string {
-  return level === 'off' ? 'silent' : level
 }
