@@ -5,11 +5,8 @@
  *     settings ─► create all ─► journal ─► start ─► checks ─► open each ─► … ─► close all ─► stop all
  */
 import { join } from 'node:path'
-import {
-  createFileJournalGroup,
-  createMemoryJournalGroup,
-  type JournalGroup,
-} from '@settee/journal'
+import type { JournalGroup } from '@settee/journal'
+import { createMemoryJournalGroup } from '@settee/journal/in-memory'
 import {
   checkOptionNames,
   isSetteeError,
@@ -301,7 +298,7 @@ async function start(
     running.context.log.component('system').warn(message)
   const journals = isClusterNode
     ? await modules.find((one) => one.loadMembership)!.loadMembership!()
-    : openJournals(config['data'], modules, { clock, random, onMigrated })
+    : await openJournals(config['data'], modules, { clock, random, onMigrated })
   const running = new (isClusterNode ? RejoiningApp : RunningProcess)({
     identity: identityOf(options, config),
     modules: [...modules, ...admissionModules],
@@ -354,12 +351,13 @@ function readConfig(
   return parseConfig(schemaWithFile, sources).config as unknown as ProcessConfig
 }
 
-function openJournals(
+async function openJournals(
   dir: string,
   modules: readonly Module[],
   dependencies: { clock: Clock; random: Random; onMigrated: (message: string) => void },
-): JournalGroup {
+): Promise<JournalGroup> {
   if (dir === '') return createMemoryJournalGroup()
+  const { createFileJournalGroup } = await import('@settee/journal')
   const { clock, random, onMigrated } = dependencies
   // In release 0157875 the coordinator had a separate journal.
   const legacyDir = join(dir, 'tx')

@@ -73,3 +73,21 @@ test('the advice for an unreachable control plane depends on the source of its a
     /it answered earlier, so check that it is still running$/,
   )
 })
+
+test('discovery follows a redirect, and suggests TLS if the server closes the connection', async (t) => {
+  let isClosing = false
+  const server = createServer((request, response) => {
+    if (isClosing) request.socket.destroy()
+    else if (request.url !== '/moved') response.writeHead(308, { location: '/moved' }).end()
+    else response.end('{"listeners":[{"name":"mq","address":"127.0.0.1:7"}]}')
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  t.after(() => server.close().closeAllConnections())
+  const argv = [`--url=http://127.0.0.1:${(server.address() as AddressInfo).port}`]
+  const app = await createApp({ name: 'shop' }).start({ argv, clock: createManualClock() })
+  t.after(() => app.stop())
+  const ask = app.context.controlPlane.addressOf('mq')
+  assert.equal(await ask(), '127.0.0.1:7')
+  isClosing = true
+  await assert.rejects(ask(), /does not answer .* if it runs with TLS, use https:/)
+})

@@ -26,6 +26,7 @@ import {
 import type { Overview } from './api.ts'
 import { chooseNode, tokenRefusals, type NodeReport } from './choose-node.ts'
 import { bootError } from './errors.ts'
+import { getText } from './get-text.ts'
 
 /** The addresses on which the modules of the control plane listen. */
 export interface ControlPlaneAddresses {
@@ -168,15 +169,12 @@ async function fetchReport(
   token: Secret,
   signal: AbortSignal,
 ): Promise<NodeReport> {
-  const response = await admission.fetch(`${url}/api/v1/system/overview?own=true`, {
+  const { status, text } = await getText(admission, `${url}/api/v1/system/overview?own=true`, {
     headers: token.isEmpty ? {} : { authorization: `Bearer ${token.reveal()}` },
     signal,
   })
-  if (response.status === 401) {
-    await response.body?.cancel()
-    throw new Error(token.isEmpty ? tokenRefusals.missing : tokenRefusals.wrong)
-  }
-  const body = (await response.json()) as Overview & { error?: { message: string } }
+  if (status === 401) throw new Error(token.isEmpty ? tokenRefusals.missing : tokenRefusals.wrong)
+  const body = JSON.parse(text) as Overview & { error?: { message: string } }
   if (body.error !== undefined) throw new Error(body.error.message)
   // A control plane of release 6ed8e4b sends only the deprecated field.
   return { url, listeners: body.listeners ?? body.doors, node: body.node }

@@ -1,5 +1,6 @@
 /** The modules of a process while it runs, and the {@link AppContext} that each of them gets. */
-import { createReplica, type JournalGroup, type StateMachine } from '@settee/journal'
+import type { JournalGroup, StateMachine } from '@settee/journal'
+import { createReplica } from '@settee/journal/in-memory'
 import {
   isSetteeError,
   openGuard,

@@ -190,5 +190,11 @@ function findManifestAbove(path: string): Manifest | undefined {
 }
 
 function compareVersions(one: string, other: string): number {
-  return one.localeCompare(other, 'en', { numeric: true })
+  // `localeCompare` could do this, but its first call loads megabytes of collation data.
+  const [ones, others] = [one, other].map((version) => version.split('.', 3))
+  const differences = [0, 1, 2].map(
+    (index) =>
+      Number.parseInt(ones![index] ?? '0', 10) - Number.parseInt(others![index] ?? '0', 10),
+  )
+  return differences.find((difference) => difference !== 0) ?? 0
 }

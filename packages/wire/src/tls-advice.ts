@@ -14,7 +14,7 @@ const remedies: readonly (readonly [RegExp, string])[] = [
   [/certificate (has expired|is not yet valid)/, 'renew its certificate, or correct the clock'],
   [/wrong version number/, 'it does not use TLS: enable TLS at both ends, or at neither'],
   [
-    /http:\/\/\S+ (other side closed|read ECONNRESET)/,
+    /http:\/\/\S+ (other side closed|socket hang up|read ECONNRESET)/,
     'if it runs with TLS, use https:// and --tls.ca',
   ],
 ]

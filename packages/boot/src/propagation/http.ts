@@ -1,7 +1,7 @@
 /** HTTP middleware and a `fetch` that propagate traces and global transactions. */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { callWithContext, processLogger, skipsPropagation, trackWork, type Span } from '@settee/kit'
-import { matchedRoutes } from 'hono/route'
+import type * as HonoRoute from 'hono/route'
 import {
   beginIncomingRequest,
   beginOutgoingRequest,
@@ -65,7 +65,10 @@ export function honoMiddleware(
   ctx?: Observer,
   options: PropagationOptions = {},
 ): (hono: HonoContext, next: () => Promise<void>) => Promise<void> {
+  let routes: typeof HonoRoute | undefined
   return async (hono, next) => {
+    // Loaded here, because most applications do not use Hono.
+    routes ??= await import('hono/route')
     const { method, headers } = hono.req.raw
     const { context, span, finish } = beginIncomingRequest(
       ctx,
@@ -75,7 +78,7 @@ export function honoMiddleware(
     )
     try {
       await callWithContext(context, next)
-      describeRequest(span, method, hono.req.path, routeOf(hono))
+      describeRequest(span, method, hono.req.path, routeOf(hono, routes))
       if (hono.error === undefined) await finish()
       endWithStatus(span, hono.res.status, hono.error)
     } catch (error) {
@@ -89,7 +92,7 @@ export function honoMiddleware(
  * Returns the matched route. Hono 4 provides it as `routePath`. Hono 5 provides it only through
  * `matchedRoutes`, which must come from the same installed copy of Hono as the application's.
  */
-function routeOf(hono: HonoContext): string | undefined {
+function routeOf(hono: HonoContext, { matchedRoutes }: typeof HonoRoute): string | undefined {
   try {
     // Skips middleware, which has `next` as a second parameter.
     return (
