@@ -1,7 +1,8 @@
 /**
  * Writes `bundle/`, the content of the single package that `npm pack` makes in the root. It is a
  * copy of each built package, in which imports of `@settee/NAME` have become relative paths, so
- * that every package manager installs it without asking a registry for a package of ours.
+ * that every package manager installs it without asking a registry for a package of ours. The
+ * JavaScript is then merged into few files; declarations and other files keep their places.
  */
 import { readFileSync } from 'node:fs'
 import { join, posix } from 'node:path'
@@ -9,12 +10,29 @@ import { lockCheckout } from '../checkout-lock.ts'
 import type { Workspace } from '../tidy/repository.ts'
 import { rootDirectory } from '../tool.ts'
 import { listFiles, relativeSpecifier, writeFolder } from './folders.ts'
+import { mergeModules } from './merge.ts'
 import { builtEntriesOf, readPackages } from './packages.ts'
 import { rewriteSpecifiers } from './specifiers.ts'
 
 /** Source maps point at sources, which the bundle does not have. */
 const leftOut = /\.map$|\.tsbuildinfo$/
 const compiled = /^dist\/(?!site\/).*\.(js|d\.ts)$/
+/** The demo stays as it is, because it starts its own files as processes. */
+const merged = /^[^/]+\/dist\/(?!site\/|demo\/).*\.js$/
+
+/** What every process loads, what every application loads, and what one with a database loads. */
+const chunks = {
+  base: ['kit/dist/index.js', 'wire/dist/index.js'],
+  application: ['settee/dist/index.js'],
+  database: [
+    'drivers/dist/index.js',
+    'sql/dist/text/index.js',
+    'at/dist/internal.js',
+    'kit/dist/drivers.js',
+  ],
+}
+/** Every application loads these, and uses a small part of them. Both have the MIT licence. */
+const copiedPackages = ['valibot', '@valibot/to-json-schema']
 
 const packages = readPackages()
 const targets = new Map(
@@ -25,7 +43,25 @@ const targets = new Map(
 
 {
   using _lock = lockCheckout('build')
-  writeFolder(join(rootDirectory, 'bundle'), new Map(packages.flatMap(filesOf)))
+  const files = packages.flatMap(filesOf)
+  const modules = files.filter(([path]) => merged.test(path))
+  const scripts = await mergeModules(new Map(modules.map(([path, code]) => [path, String(code)])), {
+    entries: [...targets.values()],
+    // Inside the package `settee`, whose manifest resolves `#demo`.
+    chunkFolder: 'settee/chunks',
+    chunks,
+    copiedPackages,
+  })
+  const others = files.filter(([path]) => !merged.test(path))
+  writeFolder(join(rootDirectory, 'bundle'), new Map([...others, ...scripts, licences()]))
+}
+
+function licences(): [path: string, content: string] {
+  const notices = copiedPackages.map((name) => {
+    const licence = readFileSync(join(rootDirectory, 'node_modules', name, 'LICENSE.md'), 'utf8')
+    return `# ${name}\n\n${licence}`
+  })
+  return ['THIRD-PARTY-LICENSES.md', notices.join('\n')]
 }
 
 function folderOf({ directory }: Workspace): string {

@@ -148,6 +148,27 @@ export const importEach = `
   for (const name of process.argv.slice(2)) await import(name).catch((error) => (failures[name] = error.message))
   console.log(JSON.stringify(failures))`
 
+/** A service that runs one transaction, and prints the files and the parts of Node that it loaded. */
+export const loadedProgram = `
+  import { registerHooks } from 'node:module'
+  import { fileURLToPath } from 'node:url'
+
+  const files = []
+  registerHooks({
+    load(url, context, next) {
+      if (url.startsWith('file:')) files.push(fileURLToPath(url))
+      return next(url, context)
+    },
+  })
+  const { createApp, defineContract, method, serve, transactions } = await import('settee')
+  await import('settee/at/postgres')
+  const app = await createApp({ name: 'stock' })
+    .use(serve(defineContract('a.Stock', { take: method() }), { take: () => null }))
+    .start({ argv: process.argv.slice(2) })
+  await transactions(app.context).run({ name: 'take' }, async () => {})
+  await app.stop()
+  console.log(JSON.stringify({ files, builtins: process.moduleLoadList }))`
+
 /** A program that rolls back an AT transaction and prints the balance inside and after it. */
 export function rollbackProgram(atEntry: string, kitEntry: string): string {
   return `

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
-import { lstatSync, readdirSync, readFileSync } from 'node:fs'
+import { existsSync, lstatSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { before, suite, test } from 'node:test'
 import { until } from '@settee/test-support/until'
@@ -13,6 +13,7 @@ import {
   importEach,
   installNode,
   listEntries,
+  loadedProgram,
   pack,
   Project,
   readJson,
@@ -54,6 +55,7 @@ test('the installation is under 60 MB, and has no Node, driver, tool or test', (
     [],
   )
   assert.ok(files.includes('settee/LICENSE'))
+  assert.ok(files.includes('settee/bundle/THIRD-PARTY-LICENSES.md'))
 })
 
 test('settee demo --once kills processes and passes its audit', async () => {
@@ -94,6 +96,41 @@ test('every entry point loads from ESM and from CommonJS, as one copy', async ()
 test('AT mode rolls back through settee/at/sqlite', async () => {
   project.write({ 'rollback.mjs': rollbackProgram('settee/at/sqlite', 'settee/kit') })
   assert.equal((await project.run('node', 'rollback.mjs')).stdout, '70 true\n100\n')
+})
+
+test('a service starts from few files, without other packages or large parts of Node', async () => {
+  project.write({ 'loaded.mjs': loadedProgram })
+  const dev = project.start('node', 'node_modules/.bin/settee', 'dev', '--data=', ...anyPorts)
+  try {
+    const url = /console: +(http:\S+)/.exec(await dev.waitFor(/Ctrl-C/))![1]!
+    const { stdout } = await project.run('node', 'loaded.mjs', `--url=${url}`)
+    const { files, builtins } = JSON.parse(stdout) as { files: string[]; builtins: string[] }
+    const others = files.filter((file) => !file.startsWith(join(modules, 'settee', 'bundle')))
+    assert.deepEqual(others, [])
+    assert.ok(files.length > 0 && files.length <= 20, files.join('\n'))
+    const bytes = files.reduce((sum, file) => sum + lstatSync(file).size, 0)
+    assert.ok(bytes < 1.4e6, `${bytes} bytes`)
+    assert.ok(builtins.includes('NativeModule net'))
+    const large = builtins.filter((name) => /undici| (tls|http2|sqlite)$/.test(name))
+    assert.deepEqual(large, [])
+  } finally {
+    dev.child.kill('SIGINT')
+    await dev.ended
+  }
+})
+
+test('the files of worker threads and child processes are at their places', () => {
+  const programs = [
+    'journal/dist/snapshot-worker.js',
+    'cluster/dist/server/journal/snapshot-worker.js',
+    'observe/dist/store/store-worker.js',
+    'settee/dist/dev/cleaner-process.js',
+    'settee/dist/dev/report-imports-child.js',
+  ]
+  assert.deepEqual(
+    programs.filter((path) => !existsSync(join(modules, 'settee', 'bundle', path))),
+    [],
+  )
 })
 
 test('the deprecated tx.at finds AT mode in the single package', async () => {
