@@ -60,7 +60,7 @@ test('the packages contain their licence, the console and no tests', () => {
 })
 
 test('every entry point loads under both of its names', async () => {
-  const names = listEntries().filter((name) => name !== 'observe/opentelemetry')
+  const names = listEntries().filter((name) => !/^(observe\/opentelemetry|nestjs)/.test(name))
   project.write({ 'import-each.mjs': importEach })
   const both = names.flatMap((name) => [`@settee/${name}`, `settee/${name}`])
   assert.equal((await project.run('node', 'import-each.mjs', ...both)).stdout, '{}\n')

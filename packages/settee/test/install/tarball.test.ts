@@ -29,8 +29,8 @@ const tsc = join(root, 'node_modules/typescript/bin/tsc')
 const modules = join(project.folder, 'node_modules')
 const entries = ['', '/testing', '/seata', '/table', ...listEntries().map((name) => `/${name}`)]
   .map((name) => `settee${name}`)
-  // This entry point imports an optional peer dependency.
-  .filter((name) => name !== 'settee/observe/opentelemetry')
+  // These entry points import optional peer dependencies.
+  .filter((name) => !/^settee\/(observe\/opentelemetry|nestjs)/.test(name))
 
 before(async () => {
   await pack(join(scratch, 'packed'))
@@ -142,7 +142,9 @@ test('the deprecated tx.at finds AT mode in the single package', async () => {
 })
 
 test('every entry point has types, for ESM and CommonJS, without those of a driver', async () => {
-  const program = `${entries.map((name, index) => `export * as entry${index} from '${name}'`).join('\n')}
+  // The plugin for Fastify extends the types of Fastify.
+  const typed = entries.filter((name) => name !== 'settee/http/fastify')
+  const program = `${typed.map((name, index) => `export * as entry${index} from '${name}'`).join('\n')}
     import { at } from 'settee/at/postgres'
     // @ts-expect-error it takes a transaction client and a pool
     at()`
