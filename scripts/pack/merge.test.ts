@@ -44,7 +44,7 @@ test('merged modules exist once, and keep their names, their places and lazy imp
   const { place, state, Failure, Other, plain, loadLater } = await import(urlOf('a/index.js'))
   const path = 'a/deep/place.js'
   assert.deepEqual(place, [urlOf(path), join(folder, path), join(folder, 'a/deep')])
-  assert.equal((await import(place[0])).place, place)
+  assert.equal((await import(urlOf(path))).place, place)
   assert.deepEqual([Failure.name, Other.name, plain], ['Failure', 'Failure', 1])
   await import(`${urlOf('b/worker.js')}?id=1`)
   await loadLater()
