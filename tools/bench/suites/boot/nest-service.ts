@@ -4,13 +4,13 @@
  * loads Nest with `require`, as the compiler's CommonJS output does.
  */
 import { createRequire } from 'node:module'
-import type * as Common from '@nestjs/common'
+import type * as Decorators from '@nestjs/common'
 import type * as Core from '@nestjs/core'
 import type * as Microservices from '@nestjs/microservices'
 import type Pg from 'pg'
 
 const require = createRequire(import.meta.url)
-const { Controller, Inject, Module } = require('@nestjs/common') as typeof Common
+const { Controller, Inject, Module } = require('@nestjs/common') as typeof Decorators
 const { NestFactory } = require('@nestjs/core') as typeof Core
 const { ClientProxyFactory, MessagePattern, Transport } =
   require('@nestjs/microservices') as typeof Microservices
