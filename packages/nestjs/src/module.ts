@@ -80,7 +80,6 @@ for (const [index, token] of [RUNTIME, HttpAdapterHost, ApplicationConfig].entri
   Inject(token)(SetteeModule, undefined, index)
 
 /** Opens Settee after the init hooks of all other modules. */
-// oxlint-disable-next-line typescript/no-extraneous-class -- Nest identifies a module by its class.
 class SetteeLifecycleModule {}
 
 const lastModule: DynamicModule = {

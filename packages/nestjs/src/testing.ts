@@ -122,7 +122,6 @@ class TestLauncher extends Launcher {
  * }).compile()
  * ```
  */
-// oxlint-disable-next-line typescript/no-extraneous-class -- Nest identifies a module by its class.
 export class SetteeTestingModule {
   static forRoot(options: SetteeTestingOptions = {}): DynamicModule {
     checkOptionNames('SetteeTestingModule.forRoot()', options, optionNames, badOption)
