@@ -72,6 +72,13 @@ test('an order above the stock, or with a negative quantity, is refused', async 
   assert.equal(await stockOf('cup'), 20)
 })
 
+test('more concurrent orders than the pool has connections all succeed', async () => {
+  const order = { sku: 'cup', quantity: 1, card: 'valid' }
+  const responses = await Promise.all(Array.from({ length: 12 }, () => placeOrder(order)))
+  assert.deepEqual(new Set(responses.map(({ status }) => status)), new Set([201]))
+  assert.equal(await stockOf('cup'), 8)
+})
+
 test('the application reports that it is ready', async () => {
   assert.equal((await fetch(`${await app.getUrl()}/actuator/readiness`)).status, 200)
 })

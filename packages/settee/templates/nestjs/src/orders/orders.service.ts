@@ -2,8 +2,9 @@ import { randomUUID } from 'node:crypto'
 import { Injectable } from '@nestjs/common'
 import { InjectRepository } from '@nestjs/typeorm'
 import type { Producer } from 'settee'
+import { retryOnLockConflict } from 'settee/at/postgres'
 import { GlobalTransaction, InjectProducer } from 'settee/nestjs'
-import { MoreThanOrEqual, Repository } from 'typeorm'
+import { DataSource, MoreThanOrEqual, Repository, type EntityManager } from 'typeorm'
 import { shopError } from '../errors'
 import { orderPlaced } from '../topics'
 import { Order } from './order.entity'
@@ -15,8 +16,8 @@ import { Product } from './product.entity'
 export class OrdersService {
   constructor(
     @InjectRepository(Product) private readonly products: Repository<Product>,
-    @InjectRepository(Order) private readonly orders: Repository<Order>,
     @InjectProducer() private readonly producer: Producer,
+    private readonly source: DataSource,
     private readonly payments: PaymentsService,
   ) {}
 
@@ -27,15 +28,23 @@ export class OrdersService {
   /** If this method throws, Settee restores the rows and discards the message. */
   @GlobalTransaction({ name: 'place order' })
   async place({ sku, quantity, card }: PlaceOrderDto): Promise<Order> {
-    const inStock = { sku, stock: MoreThanOrEqual(quantity) }
-    const { affected } = await this.products.decrement(inStock, 'stock', quantity)
-    if (affected === 0) {
-      throw shopError('SHOP_OUT_OF_STOCK', `fewer than ${quantity} of "${sku}" are in stock`)
-    }
     const order = { id: randomUUID(), sku, quantity }
-    await this.orders.insert(order)
+    // If another order holds the product's row, this waits without occupying a connection of the pool.
+    await retryOnLockConflict(() =>
+      this.source.transaction((manager) => this.store(manager, order)),
+    )
     await this.producer.send(orderPlaced, { orderId: order.id })
     await this.payments.charge(card)
     return order
+  }
+
+  private async store(manager: EntityManager, order: Order): Promise<void> {
+    const { sku, quantity } = order
+    const inStock = { sku, stock: MoreThanOrEqual(quantity) }
+    const { affected } = await manager.decrement(Product, inStock, 'stock', quantity)
+    if (affected === 0) {
+      throw shopError('SHOP_OUT_OF_STOCK', `fewer than ${quantity} of "${sku}" are in stock`)
+    }
+    await manager.insert(Order, order)
   }
 }
