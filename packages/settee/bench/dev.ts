@@ -60,8 +60,15 @@ export async function run(options: BenchOptions): Promise<Row[]> {
   }
   if (!wanted.includes('restart')) return report.rows()
   await using project = await startProject(settee, flags, env)
-  const { p50Ms, p99Ms } = await measure({ inFlight: 1, start: fromAsync(project.save) }, options)
-  const figures = { p50Ms: p50Ms!, p99Ms: p99Ms! }
+  const cpuTimes: number[] = []
+  const save = async (): Promise<void> => {
+    const beforeUs = await project.readCpuUs()
+    await project.save()
+    cpuTimes.push((await project.readCpuUs()) - beforeUs)
+  }
+  const { p50Ms, p99Ms } = await measure({ inFlight: 1, start: fromAsync(save) }, options)
+  const cpuUsPerOp = cpuTimes.toSorted((one, other) => one - other)[cpuTimes.length >> 1]!
+  const figures = { p50Ms: p50Ms!, p99Ms: p99Ms!, cpuUsPerOp }
   report.add({ case: 'save to ready', system: 'settee', version, ours: true, figures })
   return report.rows()
 }

@@ -1,7 +1,7 @@
 /** A temporary project with one small RPC service, under `settee dev`. */
 import { fork } from 'node:child_process'
 import { on, once } from 'node:events'
-import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 
@@ -19,6 +19,8 @@ await createApp({ name: 'greeter' })
 export interface Project extends AsyncDisposable {
   /** Changes the service's file, and resolves when the service is ready again. */
   readonly save: () => Promise<void>
+  /** The CPU time of `settee dev` and of the service processes that have exited. Linux only. */
+  readonly readCpuUs: () => Promise<number>
 }
 
 export async function startProject(
@@ -53,6 +55,12 @@ export async function startProject(
   await waitUntilReady()
   return {
     save: () => write().then(waitUntilReady),
+    async readCpuUs() {
+      const stat = await readFile(`/proc/${child.pid}/stat`, 'latin1')
+      const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
+      // User and system time of the process and of its children, in ticks of 10 ms.
+      return fields.slice(11, 15).reduce((sum, ticks) => sum + Number(ticks), 0) * 10_000
+    },
     async [Symbol.asyncDispose]() {
       child.kill()
       await exited
