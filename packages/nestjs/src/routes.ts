@@ -31,6 +31,9 @@ interface PlatformRequest extends Pick<IncomingMessage, 'method' | 'url' | 'head
 /** A response of Express, or a reply of Fastify. */
 type PlatformResponse = ServerResponse & { readonly raw?: ServerResponse }
 
+/** A route handler of Fastify, or a middleware or route handler of Express. */
+type Handler = (this: unknown, request: object, response: unknown, next: unknown) => unknown
+
 interface Fastify {
   addHook(name: 'onRequest' | 'onRoute', hook: (...args: never[]) => void): unknown
 }
@@ -41,6 +44,22 @@ function exchangeOf(host: ArgumentsHost): NodeExchange | undefined {
   if (host.getType() !== 'http') return undefined
   return host.getArgByIndex<{ readonly [exchangeKey]?: NodeExchange }>(0)[exchangeKey]
 }
+
+/**
+ * Makes `handler` run in the context of its request. An earlier middleware may have lost that
+ * context, or have called back in the context of another request, with that request's xid.
+ */
+function inRequestContext(handler: Handler): Handler {
+  const wrapper: Handler = function (request, response, next) {
+    const served = (request as { readonly [exchangeKey]?: NodeExchange })[exchangeKey]?.request
+    const call = (): unknown => handler.call(this, request, response, next)
+    return served === undefined ? call() : callWithContext(served.restoreContext(), call)
+  }
+  wrappers.add(wrapper)
+  return wrapper
+}
+
+const wrappers = new WeakSet<Handler>()
 
 /** Call it before Nest registers the routes, because each route copies the global enhancers. */
 export function connectRoutes(
@@ -64,9 +83,13 @@ export function connectRoutes(
   if (server.getType() === 'fastify') {
     const fastify = server.getInstance<Fastify>()
     fastify.addHook('onRequest', begin)
-    fastify.addHook('onRoute', (route: { method: string | string[]; url: string }) => {
-      for (const method of [route.method].flat()) adapter.routes.declare(method, route.url)
-    })
+    fastify.addHook(
+      'onRoute',
+      (route: { method: string | string[]; url: string; handler: Handler }) => {
+        route.handler = inRequestContext(route.handler)
+        for (const method of [route.method].flat()) adapter.routes.declare(method, route.url)
+      },
+    )
   } else server.use(begin)
   // Nest runs the first guard first, and the first filter only if no other filter matches.
   config.getGlobalGuards().unshift(createLimitGuard(server))
@@ -76,15 +99,30 @@ export function connectRoutes(
 }
 
 interface ExpressRouter {
-  readonly stack: readonly { readonly route?: { path: unknown; methods: object } }[]
+  readonly stack: readonly ExpressLayer[]
 }
 
-/** Makes the routes of Express guard resources, so that a rule can name one before its first use. */
-export function declareExpressRoutes({ routes }: Adapter, server: AbstractHttpAdapter): void {
+interface ExpressLayer {
+  handle: Handler
+  readonly route?: ExpressRouter & { readonly path: unknown; readonly methods: object }
+}
+
+/**
+ * Makes the routes of Express guard resources, so that a rule can name one before its first use,
+ * and restores the request's context before each middleware and handler.
+ */
+export function prepareExpressRoutes({ routes }: Adapter, server: AbstractHttpAdapter): void {
   if (server.getType() !== 'express') return
   // Express 4 has `_router`, and throws if `router` is read.
   const express = server.getInstance<{ _router?: ExpressRouter; router: ExpressRouter }>()
-  for (const { route } of (express._router ?? express.router).stack) {
+  const { stack } = express._router ?? express.router
+  for (const layer of stack.flatMap((one) => one.route?.stack ?? [one])) {
+    const { handle } = layer
+    // Express recognises an error handler by its four parameters, and tools read a router's stack.
+    if (handle.length < 4 && !('stack' in handle) && !wrappers.has(handle))
+      layer.handle = inRequestContext(handle)
+  }
+  for (const { route } of stack) {
     if (typeof route?.path !== 'string') continue
     for (const method of Object.keys(route.methods))
       routes.declare(method.toUpperCase(), route.path)

@@ -17,7 +17,7 @@ import { Discovery, listInstances, listWrappers, type NestModule } from './disco
 import { badOption } from './errors.ts'
 import { watchConstruction, watchInitHooks } from './failed-bootstrap.ts'
 import type { Launcher } from './launcher.ts'
-import { connectRoutes, declareExpressRoutes, type HttpOptions } from './routes.ts'
+import { connectRoutes, prepareExpressRoutes, type HttpOptions } from './routes.ts'
 
 /** The options of `SetteeModule.forRoot`. */
 export interface SetteeModuleOptions extends AppOptions {
@@ -137,7 +137,7 @@ export class Runtime {
   }
 
   async #bind(): Promise<void> {
-    if (this.#server !== undefined) declareExpressRoutes(this.#adapter, this.#server)
+    if (this.#server !== undefined) prepareExpressRoutes(this.#adapter, this.#server)
     // A test may initialise both its module and its application.
     if (this.#phase !== 'constructing') return
     this.#phase = 'initializing'
