@@ -69,6 +69,11 @@ export interface StartOptions {
   /** Aborts the start, which then rejects with SETTEE_BOOT_START_ABORTED. */
   readonly signal?: AbortSignal
   /**
+   * Called when the start has failed and the modules begin to stop. With a manual `clock`, advance
+   * it until `stopped` has settled, because the start rejects only then.
+   */
+  readonly onFailedStart?: (stopped: Promise<void>) => void
+  /**
    * For a framework with its own lifecycle: the modules start, but the readiness checks, the
    * registration, the consumers and the jobs wait for {@link RunningApp.open}. Default false.
    */
@@ -83,6 +88,7 @@ const startOptionNames: OptionNames<StartOptions> = {
   random: true,
   onFailed: true,
   signal: true,
+  onFailedStart: true,
   opensLater: true,
 }
 

@@ -1,5 +1,5 @@
 /** The modules and shared values of one process, and the order in which they start and stop. */
-import { messageOf, stopAll } from '@settee/kit'
+import { callWithContext, messageOf, stopAll } from '@settee/kit'
 import type { Lifecycle } from './leader-modules.ts'
 import type { Module, ModuleInstance, RunningModule, Shared } from './module.ts'
 import { createRunningModule } from './renamed.ts'
@@ -24,6 +24,8 @@ export class ProcessModules {
   #uses: ModuleLifecycle[] | undefined
   /** The start of each shared value that was first used after the modules had begun to start. */
   readonly #lateStarts = new Map<ModuleLifecycle, Promise<void>>()
+  /** How many entries of `#order` have been closed; undefined before the first `close`. */
+  #closedCount: number | undefined
   #progress: 'creating' | 'planned' | 'started' | 'opened' | 'stopped' = 'creating'
 
   constructor(options: ProcessModulesOptions) {
@@ -45,7 +47,10 @@ export class ProcessModules {
 
   /** See `AppContext.share`. */
   share<Value extends object>(owner: string, key: symbol, create: () => Shared<Value>): Value {
-    const shared = this.#shared.get(key) ?? this.#createShared(owner, key, create)
+    const shared =
+      this.#shared.get(key) ??
+      // The value's timers and sockets must not inherit the xid of the request that first uses it.
+      callWithContext({}, () => this.#createShared(owner, key, create))
     this.#uses?.push(shared.lifecycle)
     return shared.value as Value
   }
@@ -84,7 +89,9 @@ export class ProcessModules {
    * @returns the names of those that had not closed within the limit.
    */
   close(limitMs: number): Promise<readonly string[]> {
-    const closings = this.#order.map((one) => ({ name: one.name, stop: () => one.close() }))
+    const unclosed = this.#order.slice(this.#closedCount)
+    this.#closedCount = this.#order.length
+    const closings = unclosed.map((one) => ({ name: one.name, stop: () => one.close() }))
     for (const closing of closings.toReversed()) void closing.stop()
     return stopAll(closings, limitMs, this.#options.clock)
   }
@@ -99,13 +106,18 @@ export class ProcessModules {
     const { clock } = this.#options
     const endMs = clock.monotonic() + limitMs
     const unstoppedNames: string[] = []
-    // A `stop` hook may be the first user of a shared value, which then needs another round.
-    for (let count = 0; count < this.#order.length;) {
-      const round = this.#order.slice(count)
-      count = this.#order.length
-      const resourcesFirst = round.toSorted((one, other) => +other.isResource - +one.isResource)
-      const remainingMs = Math.max(endMs - clock.monotonic(), 0)
-      unstoppedNames.push(...(await stopAll(resourcesFirst, remainingMs, clock)))
+    const findRemainingMs = (): number => Math.max(endMs - clock.monotonic(), 0)
+    const stopped = new Set<ModuleLifecycle>()
+    // Running work or a `stop` hook may be the first user of a shared value, which then needs
+    // another round.
+    while (stopped.size < this.#order.length) {
+      if (this.#closedCount !== undefined && this.#closedCount < this.#order.length)
+        unstoppedNames.push(...(await this.close(findRemainingMs())))
+      const running = this.#order.filter((one) => !stopped.has(one))
+      const modules = running.filter(({ isResource }) => !isResource)
+      const round = modules.length > 0 ? modules : running
+      for (const one of round) stopped.add(one)
+      unstoppedNames.push(...(await stopAll(round, findRemainingMs(), clock)))
     }
     this.#progress = 'stopped'
     return unstoppedNames
@@ -151,13 +163,18 @@ export class ProcessModules {
   }
 
   #startLate(lifecycle: ModuleLifecycle): void {
-    const { signal, onFailed } = this.#options
+    const { signal, log, onFailed } = this.#options
     const opensNow = this.#progress === 'opened'
-    const started = lifecycle.start().then(() => (opensNow ? lifecycle.open() : undefined))
-    const settled = started.catch((cause: unknown) => {
-      if (signal.aborted) return
-      onFailed(new Error(`${lifecycle.name} failed to start: ${messageOf(cause)}`, { cause }))
+    // Work that is still running during the shutdown needs the value, so it starts even then.
+    const started = lifecycle
+      .start(signal.aborted ? new AbortController().signal : signal)
+      .then(() => (opensNow ? lifecycle.open() : undefined))
+    this.#lateStarts.set(lifecycle, started)
+    started.catch((cause: unknown) => {
+      const error = new Error(`${lifecycle.name} failed to start: ${messageOf(cause)}`, { cause })
+      // Before the modules have opened, `open` rejects with the cause.
+      if (!signal.aborted && opensNow) onFailed(error)
+      else if (signal.aborted && cause !== signal.reason) log().warn(error)
     })
-    this.#lateStarts.set(lifecycle, settled)
   }
 }

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { answerActuator } from './actuator.ts'
 import { createApp } from './app.ts'
 import { http } from './http-module.ts'
 import { defineModule } from './module.ts'
@@ -213,4 +214,16 @@ test('/actuator/startup shows the cost of each module in the forms of SOFABoot 3
     'bean_init_start_up_total_cost',
   ])
   assert.deepEqual((await get('/actuator/startup'))[1], report, 'the report is final')
+})
+
+test('a notReadyReason that throws makes the application DOWN', async (t) => {
+  const create = () => ({ notReadyReason: () => assert.fail('no disk') })
+  const app = createApp({ name: 'shop' }).use(defineModule({ name: 'disk', summary: '', create }))
+  const running = await app.start()
+  t.after(() => running.stop())
+  const answer = await answerActuator(running.context, '/actuator/readiness')
+  assert.deepEqual(answer, { status: 503, body: { status: 'DOWN' } })
+  assert.deepEqual(running.context.notReadyReasons(), [
+    { module: 'disk', message: 'notReadyReason() failed: no disk' },
+  ])
 })

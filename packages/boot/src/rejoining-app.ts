@@ -21,6 +21,8 @@ export class RejoiningApp implements RunningApp {
   #transition: Promise<void> = Promise.resolve()
   #retryTimer: Timer | undefined
   #isStopped = false
+  /** Aborts a restart that is in progress when the node is stopped. */
+  readonly #restartController = new AbortController()
 
   constructor(options: ProcessOptions) {
     this.#options = options
@@ -61,6 +63,7 @@ export class RejoiningApp implements RunningApp {
   async close(): Promise<void> {
     this.#isStopped = true
     this.#retryTimer?.cancel()
+    this.#restartController.abort()
     await this.#transition
     await this.#process.close()
   }
@@ -119,7 +122,7 @@ export class RejoiningApp implements RunningApp {
     if (this.#isStopped) return
     try {
       this.#process = this.#create()
-      await this.#process.start()
+      await this.#process.start({ signal: this.#restartController.signal })
     } catch (error) {
       if (this.#isStopped) return
       const { config } = this.#options

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { currentContext, runWithContext } from '@settee/kit'
 import { createApp } from './app.ts'
 import { defineModule, type AppContext, type ModuleInstance } from './module.ts'
 import { defineResource, resourceOf } from './resource.ts'
@@ -80,7 +81,7 @@ test('a resource that is first used late is released too, even during or after t
   resourceOf(app.context, running!)
   await app.stop()
   resourceOf(app.context, stopped!)
-  assert.deepEqual(stoppedNames, ['running', 'stopping', 'stopped'])
+  assert.deepEqual(stoppedNames, ['stopping', 'running', 'stopped'])
 })
 
 test('a value that nobody would wait for is refused', async () => {
@@ -96,4 +97,62 @@ test('a value that nobody would wait for is refused', async () => {
     message: /"promised" returned a promise/,
   })
   await app.stop()
+})
+
+test('a resource that uses a client does not wait for other resources', async () => {
+  const secondStarted = Promise.withResolvers<void>()
+  const create = (ctx: AppContext) =>
+    ctx.share(Symbol('client'), () => ({ value: {}, instance: {} }))
+  const app = createApp({ name: 'shop' })
+    .use(defineResource({ name: 'a', create, start: () => secondStarted.promise }))
+    .use(defineResource({ name: 'b', create, start: () => secondStarted.resolve() }))
+  await assert.doesNotReject(async () => (await app.start({ argv: ['--start-limit=5s'] })).stop())
+})
+
+test('resources that use each other are named', async () => {
+  const a = defineResource({ name: 'a', create: (ctx): unknown => resourceOf(ctx, b) })
+  const b = defineResource({ name: 'b', create: (ctx): unknown => resourceOf(ctx, a) })
+  await assert.rejects(createApp({ name: 'shop' }).use(a).start(), {
+    code: 'SETTEE_BOOT_DEPENDENCY_CYCLE',
+    details: { cycle: ['a', 'b', 'a'] },
+  })
+})
+
+test('a resource does not inherit the transaction in which it is first used', async () => {
+  const poller = defineResource({
+    name: 'poller',
+    create: () => ({ context: Promise.resolve().then(currentContext) }),
+  })
+  const app = await createApp({ name: 'shop' }).start()
+  const { context } = runWithContext({ xid: 'host:1:2' }, () => resourceOf(app.context, poller))
+  assert.equal((await context).xid, undefined)
+  await app.stop()
+})
+
+test('values that are first used during the shutdown start, close and stop before the pool', async () => {
+  const events: string[] = []
+  const record = (event: string) => async () => void events.push(event)
+  const pool = defineResource({ name: 'pool', create: () => 1, stop: record('stop pool') })
+  const create = (ctx: AppContext) => resourceOf(ctx, pool)
+  const orm = defineResource({ name: 'orm', create, stop: record('stop orm') })
+  const instance = { start: record('start'), close: record('close'), stop: record('stop') }
+  const user = (ctx: AppContext) => ({
+    close: async () => void ctx.share(Symbol('buffer'), () => ({ value: {}, instance })),
+    stop: async () => void resourceOf(ctx, orm),
+  })
+  const app = await createApp({ name: 'shop' }).use(pool).use(moduleOf('a', user)).start()
+  await app.stop()
+  assert.deepEqual(events, ['start', 'close', 'stop', 'stop orm', 'stop pool'])
+})
+
+test('a shared value that an open hook first uses fails the start, and not the process', async () => {
+  const error = new Error('no connection')
+  const calls: unknown[] = []
+  const instance = { start: () => Promise.reject(error), open: async () => void calls.push('open') }
+  const user = (ctx: AppContext) => ({
+    open: async () => void ctx.share(Symbol('link'), () => ({ value: {}, instance })),
+  })
+  const app = createApp({ name: 'shop' }).use(moduleOf('a', user))
+  await assert.rejects(app.start({ onFailed: (failure) => calls.push(failure) }), error)
+  assert.deepEqual(calls, [])
 })

@@ -84,12 +84,35 @@ export function defineResource<Value>(definition: ResourceDefinition<Value>): Re
 /**
  * Returns the application's value of a resource, and creates it at first use.
  *
- * @throws SETTEE_BOOT_BAD_MODULE if a resource with `start` is first used after the start began.
+ * @throws SETTEE_BOOT_BAD_MODULE if a resource with `start` is first used after the start began;
+ *   SETTEE_BOOT_DEPENDENCY_CYCLE.
  */
 export function resourceOf<Value>(ctx: AppContext, resource: Resource<Value>): Value {
   if (typeof resource?.[shareBrand] !== 'function')
     throw badOption('resourceOf() needs the result of defineResource() as its second argument')
   return resource[shareBrand](ctx)
+}
+
+/** The resources whose `create` is running, outermost first. */
+const creating: ResourceDefinition<unknown>[] = []
+
+function createValue<Value>(ctx: AppContext, definition: ResourceDefinition<Value>): Value {
+  if (creating.includes(definition)) {
+    const cycle = [...creating.slice(creating.indexOf(definition)), definition].map(
+      ({ name }) => name,
+    )
+    throw bootError(
+      'SETTEE_BOOT_DEPENDENCY_CYCLE',
+      `resources use each other in a cycle: ${cycle.map((name) => `"${name}"`).join(' -> ')}; move one call of resourceOf() from create() to the code that needs the value`,
+      { details: { cycle } },
+    )
+  }
+  creating.push(definition)
+  try {
+    return definition.create(applicationContext(ctx))
+  } finally {
+    creating.pop()
+  }
 }
 
 function createShared<Value>(
@@ -104,7 +127,7 @@ function createShared<Value>(
       `resource "${name}" is first used after the start began, so nothing would wait for its start(); add it to the application with use()`,
     )
   }
-  const value = definition.create(applicationContext(ctx))
+  const value = createValue(ctx, definition)
   if (value instanceof Promise) {
     value.catch(() => {})
     throw badOption(

@@ -3,6 +3,7 @@ import type { JournalGroup, StateMachine } from '@settee/journal'
 import { createReplica } from '@settee/journal/in-memory'
 import {
   isSetteeError,
+  messageOf,
   openGuard,
   processLogger,
   silentMeter,
@@ -78,6 +79,7 @@ export class RunningProcess implements RunningApp {
   readonly #controlPlane: ControlPlaneAddresses
   /** The journals and replicas that have started. */
   readonly #storage: Service[] = []
+  #onFailedStart: StartOptions['onFailedStart']
   #opened: Promise<void> | undefined
   #closed: Promise<readonly string[]> | undefined
   #stopped: Promise<void> | undefined
@@ -180,7 +182,8 @@ export class RunningProcess implements RunningApp {
     })
   }
 
-  async start({ signal, opensLater = false }: StartOptions = {}): Promise<void> {
+  async start({ signal, opensLater = false, onFailedStart }: StartOptions = {}): Promise<void> {
+    this.#onFailedStart = onFailedStart
     const onAbort = (): void => this.#abortStart()
     if (signal?.aborted) onAbort()
     signal?.addEventListener('abort', onAbort)
@@ -208,7 +211,7 @@ export class RunningProcess implements RunningApp {
     startup.recorder.beginStage('start')
     await this.#processModules.start()
     if (membership === undefined) refuseUnclaimedStreams(journals.unclaimed)
-    else await membership.join()
+    else await startup.untilAborted(membership.join())
     startup.signal.throwIfAborted()
     startup.recorder.endStage()
   }
@@ -232,7 +235,11 @@ export class RunningProcess implements RunningApp {
       await step
     } catch (error) {
       // After `close`, the caller decides when the clients and resources stop.
-      if (this.#closed === undefined) await this.stop()
+      if (this.#closed === undefined) {
+        const stopped = this.stop()
+        this.#onFailedStart?.(stopped)
+        await stopped
+      }
       throw rewriteWithFlagNames(error)
     }
   }
@@ -284,7 +291,7 @@ export class RunningProcess implements RunningApp {
   /** Returns the reasons why the process is not ready. */
   notReadyReasons(): readonly { readonly module: string; readonly message: string }[] {
     const notReadyReasons = this.modules.flatMap(({ module, instance, leaderProxy }) => {
-      const message = leaderProxy === undefined ? instance.notReadyReason?.() : undefined
+      const message = leaderProxy === undefined ? readNotReadyReason(instance) : undefined
       return message === undefined ? [] : [{ module: module.name, message }]
     })
     return [...this.#startup.notReadyReasons(), ...notReadyReasons]
@@ -375,6 +382,15 @@ function findLog(modules: readonly RunningModule[], name: string): () => Logger 
   const fallbackLogger = processLogger.component(name)
   return () =>
     modules.find(({ instance }) => instance.log)?.instance.log?.component(name) ?? fallbackLogger
+}
+
+/** A hook that throws is a reason too, so that a probe gets an answer. */
+function readNotReadyReason(instance: ModuleInstance): string | undefined {
+  try {
+    return instance.notReadyReason?.()
+  } catch (error) {
+    return `notReadyReason() failed: ${messageOf(error)}`
+  }
 }
 
 function checkHandlers({ name, api }: Module, { handlers }: ModuleInstance): void {

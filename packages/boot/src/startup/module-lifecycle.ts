@@ -68,16 +68,19 @@ export class ModuleLifecycle implements Startable<ModuleLifecycle> {
     return Object.values(this.#outcomes).some((outcome) => typeof outcome !== 'boolean')
   }
 
-  start(): Promise<void> {
-    return this.#begin('start')
+  /** @param signal ends the wait for the hook. Default: the signal of the process. */
+  start(signal: AbortSignal = this.#options.signal): Promise<void> {
+    return this.#begin('start', signal)
   }
 
   open(): Promise<void> {
-    return this.#begin('open')
+    return this.#begin('open', this.#options.signal)
   }
 
   /** Calls `close` if the module has opened, or has started and has nothing to open. */
   close(): Promise<void> {
+    // All modules close at once, so those whose start hangs share one wait instead of one each.
+    if (typeof this.#outcomes.start !== 'boolean') void this.#waitBriefly(this.#outcomes.start)
     const outcome = this.#outcomes[this.hooks.open === undefined ? 'start' : 'open']
     return (this.#closed ??= this.#end('close', outcome))
   }
@@ -91,8 +94,8 @@ export class ModuleLifecycle implements Startable<ModuleLifecycle> {
     return (this.#stopped ??= this.#end('stop', isActive || this.#outcomes.start))
   }
 
-  async #begin(hook: StartHook): Promise<void> {
-    const { signal, recorder } = this.#options
+  async #begin(hook: StartHook, signal: AbortSignal): Promise<void> {
+    const { recorder } = this.#options
     signal.throwIfAborted()
     if (this.hooks[hook] === undefined) {
       this.#outcomes[hook] = true
@@ -112,12 +115,16 @@ export class ModuleLifecycle implements Startable<ModuleLifecycle> {
       () => settle(true),
       () => settle(false),
     )
-    await this.#waitWithinLimit(hook, ended)
+    await this.#waitWithinLimit(hook, ended, signal)
   }
 
   /** Uses real time, because a manual clock does not advance while a test awaits the start. */
-  async #waitWithinLimit(hook: StartHook, ended: Promise<void>): Promise<void> {
-    const { signal, log } = this.#options
+  async #waitWithinLimit(
+    hook: StartHook,
+    ended: Promise<void>,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { log } = this.#options
     const { promise: interrupted, reject } = Promise.withResolvers<never>()
     const onAbort = (): void => reject(signal.reason)
     const timers = [systemClock.after(slowStartMs, () => log().warn(this.#describeSlow(hook)))]
@@ -157,11 +164,15 @@ export class ModuleLifecycle implements Startable<ModuleLifecycle> {
   async #end(hook: 'close' | 'stop', outcome: Outcome): Promise<void> {
     if (typeof outcome === 'boolean') return outcome ? this.#call(hook) : undefined
     const ended = outcome.then((hasSucceeded) => (hasSucceeded ? this.#call(hook) : undefined))
-    this.#grace ??= new Promise((resolve) => {
+    return Promise.race([ended, this.#waitBriefly(outcome)])
+  }
+
+  /** Resolves when the stop must go on without the running hook; never if that hook ends in time. */
+  #waitBriefly(outcome: Promise<boolean>): Promise<void> {
+    return (this.#grace ??= new Promise((resolve) => {
       const timer = systemClock.after(this.#hasTimedOut ? 0 : abortGraceMs, resolve)
       void outcome.then(() => timer.cancel())
-    })
-    return Promise.race([ended, this.#grace])
+    }))
   }
 
   /** A failure is only logged, so that the other modules still stop. */

@@ -106,7 +106,7 @@ export class Readiness {
       const result = resultOf(check, { error })
       // A check that waits for hours logs each problem only once.
       if (result.problem !== this.#results.get(check)!.problem)
-        log.info(`readiness check "${name}" failed and is retried: ${result.problem}`)
+        log.warn(`readiness check "${name}" failed and is retried: ${result.problem}`)
       this.#results.set(check, result)
       return true
     }

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { createManualClock, systemClock } from '@settee/kit'
 import fc from 'fast-check'
 import { createApp } from '../app.ts'
 import { defineModule } from '../module.ts'
@@ -173,4 +174,34 @@ test('with opensLater the host decides when modules open, close and stop', async
   await neverOpened.stop()
   await assert.rejects(neverOpened.open(), { code: 'SETTEE_BOOT_START_ABORTED' })
   assert.deepEqual(events, ['start', 'stop'])
+})
+
+test('a dependency without dependsOn still starts after the modules that were added before it', async () => {
+  const { app, add, release } = createFixture()
+  add('web', { dependsOn: ['cache'] })
+  add('db')
+  add('cache')
+  const started = app.start()
+  assert.deepEqual(await release(), ['start db'])
+  assert.deepEqual(await release('db'), ['start cache'])
+  assert.deepEqual(await release('cache'), ['start web'])
+  await release('web')
+  await (await started).stop()
+})
+
+test('a failed start waits once for all modules that hang', async (t) => {
+  const { app, add, release } = createFixture()
+  add('a', { dependsOn: [] })
+  add('b', { dependsOn: [] })
+  const controller = new AbortController()
+  const failed = assert.rejects(app.start({ signal: controller.signal }), {
+    code: 'SETTEE_BOOT_START_ABORTED',
+  })
+  await release()
+  const clock = createManualClock()
+  t.mock.method(systemClock, 'after', clock.after.bind(clock))
+  controller.abort()
+  await release()
+  clock.advance(2000)
+  assert.equal(await Promise.race([failed, nextTurn('still waiting')]), undefined)
 })

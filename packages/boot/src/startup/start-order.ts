@@ -39,6 +39,10 @@ export function planStart<Item extends Startable<Item>>(items: readonly Item[]):
       return found
     })
     const dependencies = [...item.uses, ...namedItems]
+    // If it moves forward, the modules that it may rely on without naming them move with it.
+    if (startsAlone(item))
+      for (const earlier of items.slice(0, items.indexOf(item)))
+        if (!earlier.dependsOn?.length) visit(earlier, [])
     for (const dependency of dependencies) visit(dependency, [...path, item])
     plan.set(item, dependencies)
   }
@@ -54,16 +58,21 @@ export async function startConcurrently<Item extends Startable<Item>>(
   let allEarlier: Promise<unknown> = Promise.resolve()
   let lastAlone = allEarlier
   for (const [item, dependencies] of plan) {
-    const isAlone = item.dependsOn === undefined
+    const isAlone = startsAlone(item)
     const ready = isAlone
       ? allEarlier
       : Promise.all([lastAlone, ...dependencies.map((dependency) => starts.get(dependency)!)])
     const started = ready.then(() => item.start())
     starts.set(item, started)
     allEarlier = Promise.all([allEarlier, started])
-    if (isAlone && item.hasStart) lastAlone = started
+    if (isAlone) lastAlone = started
   }
   await allEarlier
+}
+
+/** A value without a `start` hook, such as a client, must not make its users wait for others. */
+function startsAlone({ dependsOn, hasStart }: Startable<unknown>): boolean {
+  return dependsOn === undefined && hasStart
 }
 
 function missingError(dependent: string, name: string, names: readonly string[]): Error {

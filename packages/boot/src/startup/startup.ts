@@ -52,6 +52,15 @@ export class ProcessStartup implements Startup {
     await this.#readiness.run(this.recorder, log)
   }
 
+  /** Waits for a step that takes no signal. Rejects as soon as the start is aborted. */
+  untilAborted(step: Promise<void>): Promise<void> {
+    const { signal } = this
+    const { promise: aborted, reject } = Promise.withResolvers<never>()
+    if (signal.aborted) reject(signal.reason)
+    else signal.addEventListener('abort', () => reject(signal.reason))
+    return Promise.race([step, aborted])
+  }
+
   repeatChecks(): Promise<readonly CheckResult[]> {
     return this.#readiness.repeat()
   }
