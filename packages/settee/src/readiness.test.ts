@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { sleep } from '@settee/kit'
 import { until } from '@settee/test-support/until'
 import {
   consume,
   createApp,
   defineContract,
+  defineModule,
   job,
   jobs,
   method,
@@ -13,6 +15,7 @@ import {
   schedule,
   serve,
   topic,
+  type AppContext,
 } from './index.ts'
 import { testApp } from './testing.ts'
 
@@ -44,4 +47,23 @@ test('no call, message or job reaches an application before its readiness checks
   await until(() => tested.advance(250).then(() => handled.length === 2))
   assert.deepEqual(new Set(handled), new Set(['job', 'message']))
   assert.equal(await tested.client(stock).count(null), 7)
+})
+
+test('in a test, a failed start rejects although the clock is manual, and stop() ends a start', async () => {
+  const error = new Error('no cache')
+  const create = ({ clock }: AppContext) => ({
+    open: () => Promise.reject(error),
+    stop: () => sleep(10, clock),
+  })
+  await using tested = await testApp(createApp({ name: 'shop' }))
+  const failing = createApp({ name: 'a' }).use(defineModule({ name: 'a', summary: '', create }))
+  await assert.rejects(tested.add(failing), error)
+
+  const checking = Promise.withResolvers<void>()
+  const check = () => (checking.resolve(), new Promise(() => {}))
+  const waiting = createApp({ name: 'b' }).use(readinessCheck({ name: 'cache', check }))
+  const aborted = assert.rejects(tested.add(waiting), { code: 'SETTEE_BOOT_START_ABORTED' })
+  await checking.promise
+  await tested.stop()
+  await aborted
 })

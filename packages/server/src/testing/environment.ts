@@ -10,7 +10,7 @@ export interface TestEnvironment {
   readonly url: string
   /** Starts an application that uses this control plane and the test's clock. */
   readonly start: (app: App, options?: StartOptions) => Promise<RunningApp>
-  /** Stops the applications in reverse order, and then the control plane. */
+  /** Aborts unfinished starts, stops the applications in reverse order, and then the control plane. */
   readonly stop: () => Promise<void>
 }
 
@@ -35,21 +35,33 @@ const controlPlaneFlags = [
 export async function startTestEnvironment(time?: ManualTime): Promise<TestEnvironment> {
   const stopTracking = time && trackExternalResponses()
   const runningApps: RunningApp[] = []
+  const stopController = new AbortController()
+  /** Each start so far. None rejects. */
+  const starts: Promise<unknown>[] = []
   const start = async (app: App, options: StartOptions): Promise<RunningApp> => {
     // Tests log only warnings and errors.
     const logFlags = 'log.level' in app.settings ? ['--log.level=warn'] : []
     const portFlags = 'http-api.port' in app.settings ? ['--http-api.port=0'] : []
     // The last spans are sent in real time, during which minutes can pass on the manual clock.
     const stopFlags = time ? ['--stop-limit=1h'] : []
-    const runningApp = await app.start({
+    const started = app.start({
       ...options,
       argv: [...logFlags, ...portFlags, ...stopFlags, ...(options.argv ?? [])],
-      ...(time && { clock: time.clock }),
+      signal: AbortSignal.any([stopController.signal, ...(options.signal ? [options.signal] : [])]),
+      ...(time && {
+        clock: time.clock,
+        // The test is waiting for the start, so it cannot advance the clock for the modules that stop.
+        onFailedStart: (stopped) => void time.advanceDuring(stopped).catch(() => {}),
+      }),
     })
+    starts.push(started.catch(() => {}))
+    const runningApp = await started
     runningApps.unshift(runningApp)
     return runningApp
   }
   const stopApps = async (): Promise<void> => {
+    stopController.abort()
+    await Promise.all(starts)
     for (const runningApp of runningApps.splice(0)) await runningApp.stop()
   }
   const stop = (): Promise<void> =>
