@@ -29,3 +29,9 @@ export {
 export { SetteeModule, type SetteeModuleAsyncOptions } from './module.ts'
 export { toHttpException, TrustsCaller, type HttpOptions } from './routes.ts'
 export type { SetteeModuleOptions } from './runtime.ts'
+export {
+  atTypeOrm,
+  type AtTypeOrmOptions,
+  type TypeOrmAsyncOptions,
+  type TypeOrmOptions,
+} from './typeorm.ts'

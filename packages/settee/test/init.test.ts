@@ -157,20 +157,16 @@ suite(
   'a template installs, passes its type check and passes its own tests',
   { concurrency: 2 },
   () => {
-    async function checkTemplate(
-      template: string,
-      ...morePackages: readonly string[]
-    ): Promise<Project> {
+    async function checkTemplate(template: string): Promise<Project> {
       const created = await initTemplate(new Project(project), template)
-      await created.run('npm', 'install', ...morePackages)
+      await created.run('npm', 'install')
       await created.run('npm', 'run', 'typecheck')
       await assertOwnTestsPass(created)
       return created
     }
 
     test('nestjs', async (t) => {
-      // The existing service reads its settings with this package.
-      const nest = await checkTemplate('nestjs', '@nestjs/config@4.0.2')
+      const nest = await checkTemplate('nestjs')
       await t.test(
         'the guide adds a global transaction to an existing service in at most 15 lines',
         () => checkExistingService(copyExistingService(nest)),
