@@ -72,7 +72,7 @@ export interface StartOptions {
    * Called when the start has failed and the modules begin to stop. With a manual `clock`, advance
    * it until `stopped` has settled, because the start rejects only then.
    */
-  readonly onFailedStart?: (stopped: Promise<void>) => void
+  readonly onFailedStart?: (stopped: Promise<void>, error: unknown) => void
   /**
    * For a framework with its own lifecycle: the modules start, but the readiness checks, the
    * registration, the consumers and the jobs wait for {@link RunningApp.open}. Default false.

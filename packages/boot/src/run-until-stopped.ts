@@ -32,9 +32,17 @@ export async function runUntilStopped(
     return
   }
   const stopRequest = listenForStop()
+  const { signal } = stopRequest
+  let hasReportedAbort = false
+  // The stop may wait long for a module's `start`, so the operator gets the message before it.
+  const onFailedStart = (_stopped: Promise<void>, error: unknown): void => {
+    hasReportedAbort = isSetteeError(error, 'SETTEE_BOOT_START_ABORTED')
+    if (hasReportedAbort)
+      process.stderr.write(printable(`${app.name}: ${explainFailure(error, signal)!.message}\n`))
+  }
   try {
-    const { signal } = stopRequest
-    const running = await app.start({ argv, env: process.env, userDir: findUserDir(), signal })
+    const userDir = findUserDir()
+    const running = await app.start({ argv, env: process.env, userDir, signal, onFailedStart })
     onReady(running)
     logReady(running)
     const { listeners } = running
@@ -50,13 +58,12 @@ export async function runUntilStopped(
     await running.stop()
     process.exit()
   } catch (error) {
-    const failure = explainFailure(error, stopRequest.signal)
+    const failure = explainFailure(error, signal)
     if (failure === undefined) throw error
     // Exit explicitly, because resources that the application has opened itself, such as a pool,
     // would keep the process alive.
-    process.stderr.write(printable(`${app.name}: ${failure.message}\n`), () =>
-      process.exit(failure.exitCode),
-    )
+    const text = hasReportedAbort ? '' : printable(`${app.name}: ${failure.message}\n`)
+    process.stderr.write(text, () => process.exit(failure.exitCode))
   } finally {
     stopRequest.close()
   }

@@ -99,6 +99,7 @@ export class RunningProcess implements RunningApp {
       recorder,
       signal: this.#startup.signal,
       startLimitMs: config['start-limit'],
+      stopLimitMs: config['stop-limit'],
       onFailed,
     })
     this.#token = new TokenList(config['token'])
@@ -237,7 +238,7 @@ export class RunningProcess implements RunningApp {
       // After `close`, the caller decides when the clients and resources stop.
       if (this.#closed === undefined) {
         const stopped = this.stop()
-        this.#onFailedStart?.(stopped)
+        this.#onFailedStart?.(stopped, error)
         await stopped
       }
       throw rewriteWithFlagNames(error)

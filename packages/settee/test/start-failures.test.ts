@@ -42,7 +42,7 @@ const cases = [
   ],
   [
     'SIGTERM',
-    `one('db', {}, ${sigterm})`,
+    `one('db', { dependsOn: [] }, ${sigterm})`,
     0,
     /SIGTERM: .*waited for module "db".*longer start timeout/,
   ],
@@ -75,6 +75,20 @@ describe('a start that fails', { concurrency: 2 }, () => {
       assert.deepEqual([code, stdout], [exitCode, 'released\n'])
     })
   }
+})
+
+test('SIGTERM lets a module without a time limit finish its start, and says so at once', async () => {
+  const script = `
+    import { setTimeout as sleep } from 'node:timers/promises'
+    import { createApp, defineModule } from '${import.meta.resolve('@settee/boot')}'
+    const start = () => (process.kill(process.pid, 'SIGTERM'), sleep(2300).then(() => console.error('migrated')))
+    const create = () => ({ start, stop: async () => console.error('stopped') })
+    await createApp({ name: 'shop' }).use(defineModule({ name: 'db', summary: '', create })).run()`
+  const args = ['--conditions=@settee/source', '--input-type=module', '--eval', script]
+  const stderr = await new Promise((resolve) =>
+    execFile(process.execPath, args, (_error, _stdout, text) => resolve(text)),
+  )
+  assert.match(String(stderr), /^shop: SIGTERM: .*\nmigrated\nstopped\n$/)
 })
 
 test('a module without a time limit that hangs gets one warning with the remedy', async () => {

@@ -15,6 +15,7 @@ export interface LifecycleOptions {
   readonly signal: AbortSignal
   /** The value of `--start-limit`; 0 if it is not set. */
   readonly startLimitMs: number
+  readonly stopLimitMs: number
 }
 
 /** If a hook takes longer than this many ms, the name of its module is logged. */
@@ -22,8 +23,10 @@ const slowStartMs = 5000
 const slowStopMs = 3000
 /** The default time limit of a module with `dependsOn`, in ms. SOFABoot has the same. */
 const defaultStartLimitMs = 60_000
-/** How long a stop waits for a `start` or `open` hook that is still running, in ms. */
+/** How long a stop waits for a running `start` or `open` hook that has a time limit, in ms. */
 const abortGraceMs = 2000
+/** The share of `--stop-limit` that it waits for any other hook, which may be a long migration. */
+const abortGraceShare = 0.8
 
 type StartHook = 'start' | 'open'
 type Outcome = boolean | Promise<boolean>
@@ -80,7 +83,7 @@ export class ModuleLifecycle implements Startable<ModuleLifecycle> {
   /** Calls `close` if the module has opened, or has started and has nothing to open. */
   close(): Promise<void> {
     // All modules close at once, so those whose start hangs share one wait instead of one each.
-    if (typeof this.#outcomes.start !== 'boolean') void this.#waitBriefly(this.#outcomes.start)
+    if (typeof this.#outcomes.start !== 'boolean') void this.#waitForGrace(this.#outcomes.start)
     const outcome = this.#outcomes[this.hooks.open === undefined ? 'start' : 'open']
     return (this.#closed ??= this.#end('close', outcome))
   }
@@ -164,13 +167,14 @@ export class ModuleLifecycle implements Startable<ModuleLifecycle> {
   async #end(hook: 'close' | 'stop', outcome: Outcome): Promise<void> {
     if (typeof outcome === 'boolean') return outcome ? this.#call(hook) : undefined
     const ended = outcome.then((hasSucceeded) => (hasSucceeded ? this.#call(hook) : undefined))
-    return Promise.race([ended, this.#waitBriefly(outcome)])
+    return Promise.race([ended, this.#waitForGrace(outcome)])
   }
 
   /** Resolves when the stop must go on without the running hook; never if that hook ends in time. */
-  #waitBriefly(outcome: Promise<boolean>): Promise<void> {
+  #waitForGrace(outcome: Promise<boolean>): Promise<void> {
     return (this.#grace ??= new Promise((resolve) => {
-      const timer = systemClock.after(this.#hasTimedOut ? 0 : abortGraceMs, resolve)
+      const graceMs = this.#limitMs > 0 ? abortGraceMs : this.#options.stopLimitMs * abortGraceShare
+      const timer = systemClock.after(this.#hasTimedOut ? 0 : graceMs, resolve)
       void outcome.then(() => timer.cancel())
     }))
   }
