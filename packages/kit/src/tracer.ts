@@ -74,6 +74,8 @@ export interface Tracer {
    * @param name the operation, such as `account.debit`. Use few distinct names.
    */
   open(kind: SpanKind, name: string, parent: Span | undefined): Span | undefined
+  /** True if every new trace is recorded, so that nobody needs to open a span to find out. */
+  readonly samplesAll?: boolean
 }
 
 /** The default tracer, which records nothing but propagates incoming traces. */

@@ -274,6 +274,7 @@ export class RouteRequest {
  * caller could choose an id that is always sampled.
  */
 function openPublicSpan(tracer: Tracer, name: string, caller: Span | undefined): Span | undefined {
+  if (tracer.samplesAll === true) return tracer.open('server', name, caller)
   const rootSpan = tracer.open('server', name, undefined)
   if (caller === undefined) return rootSpan
   const { traceId, id } = caller

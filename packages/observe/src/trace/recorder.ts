@@ -13,11 +13,13 @@ export class SpanRecorder implements Tracer {
   readonly clock: Clock
   readonly keep: (span: RecordedSpan) => void
   readonly nextTraceId: () => string
+  readonly samplesAll: boolean
   readonly #sampler: Sampler | undefined
 
   /** @param keep receives each sampled span when it ends. It must not throw. */
   constructor(clock: Clock, keep: (span: RecordedSpan) => void, sampler?: Sampler) {
     this.#sampler = sampler
+    this.samplesAll = sampler === undefined
     this.clock = clock
     this.keep = keep
     this.nextTraceId = createTraceIds(clock)
