@@ -9,6 +9,7 @@ import {
 } from '@settee/kit'
 import { followRedirects } from './fetch/redirects.ts'
 import { parseOrigins } from './fetch/trusted-origins.ts'
+import { requireStatusCheck } from './fetch/unchecked-failure.ts'
 
 export interface FetchOptions {
   /**
@@ -83,7 +84,12 @@ function createSend(ctx: AppContext, isTrusted: (url: URL) => boolean): typeof f
     if (url === null) return publicFetch(input, init)
     if (!isTrusted(url)) return sendOnce(input, init)
     // `fetch` itself would send the headers on to whatever origin a redirect names.
-    return trackWork('a request of fetch', followRedirects(sendOnce, input, init))
+    const context = currentContext()
+    const received = followRedirects(sendOnce, input, init).then((response) => {
+      requireStatusCheck(response, url, context)
+      return response
+    })
+    return trackWork('a request of fetch', received)
   }
 }
 

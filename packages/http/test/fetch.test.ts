@@ -154,3 +154,17 @@ test('an origin matches by scheme, whole labels and port', () => {
     assert.throws(() => parseOrigins([origin], (message) => new Error(message)), /not an origin/)
   }
 })
+
+test('a transaction rolls back after an error status that the application has not checked', async (t) => {
+  const { own, bank, shop } = await startAll(t)
+  const tx = transactions(shop.running.context)
+  const declined = `${own}/402?to=/`
+  await assert.rejects(
+    tx.run({ name: 'ignored' }, async () => (await fetch(declined)).json()),
+    { code: 'SETTEE_TX_NOT_AWAITED', message: /\/402 failed with status 402.*response\.ok/ },
+  )
+  assert.equal(await tx.run({ name: 'ok' }, async () => (await fetch(declined)).ok), false)
+  assert.equal(await tx.run({ name: 'status' }, async () => (await fetch(declined)).status), 402)
+  // This origin does not get the xid, so its failure leaves nothing to undo.
+  await tx.run({ name: 'outside' }, async () => (await fetch(`${bank}/402?to=/`)).json())
+})

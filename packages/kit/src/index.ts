@@ -151,7 +151,7 @@ export {
   type MetricOptions,
 } from './meter.ts'
 export { defineMetrics, type MetricDefinition, type MetricTable } from './metric-table.ts'
-export { PendingWork, trackWork } from './pending-work.ts'
+export { PendingWork, trackFailure, trackWork } from './pending-work.ts'
 export { printable, printableLine } from './printable.ts'
 export { Queue } from './queue.ts'
 export {

@@ -26,9 +26,21 @@ export function trackWork<Result>(
   return pending?.xid === context.xid ? pending.track(name, work) : work
 }
 
+/**
+ * Registers a failure that no exception reports. The function that runs in `context` fails with
+ * `message`, unless the returned function has been called.
+ */
+export function trackFailure(message: string, context: RequestContext): () => void {
+  const pending = (context as WatchedContext)[pendingWork]
+  return pending !== undefined && pending.xid === context.xid
+    ? pending.trackFailure(message)
+    : () => {}
+}
+
 export class PendingWork {
   readonly xid: string | undefined
   readonly #names = new Map<Promise<unknown>, string>()
+  #failures: Set<{ readonly message: string }> | undefined
 
   /** @param context the context in which the function will run. It must not be shared yet. */
   constructor(context: WatchedContext) {
@@ -37,7 +49,13 @@ export class PendingWork {
   }
 
   get isEmpty(): boolean {
-    return this.#names.size === 0
+    return this.#names.size === 0 && !this.#failures?.size
+  }
+
+  trackFailure(message: string): () => void {
+    const [failures, failure] = [(this.#failures ??= new Set()), { message }]
+    failures.add(failure)
+    return () => void failures.delete(failure)
   }
 
   track<Result>(name: string, work: Promise<Result>): Promise<Result> {
@@ -70,6 +88,8 @@ export class PendingWork {
     // cleaning up.
     if (this.#names.size > 0) await new Promise(setImmediate)
     if (this.#names.size > 0) throw fail(this.#describe())
+    const failure = this.#failures?.values().next().value
+    if (failure !== undefined) throw fail(failure.message)
     return value
   }
 

@@ -22,7 +22,8 @@ export const txErrors = {
   },
   SETTEE_TX_NOT_AWAITED: {
     retryable: false,
-    summary: 'A call or statement was still running when its global transaction was to commit.',
+    summary:
+      'When a global transaction was to commit, a call or statement was still running, or the error status of a request had not been checked.',
   },
   SETTEE_TX_ROLLED_BACK: {
     retryable: true,
