@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { defineContract, method, oneway } from './contract.ts'
+import { checkQuietly, defineContract, method, oneway } from './contract.ts'
 
 describe('a contract', () => {
   test('names the service as SOFARPC does', () => {
@@ -50,4 +50,20 @@ describe('a contract', () => {
       )
     }
   })
+})
+
+test('checkQuietly tells a missing field from a wrong one, and quotes no value', async () => {
+  const value = { by: 'hunter2', items: [{}], note: null, json: '{}', map: new Map([['a', 1]]) }
+  for (const [path, problem] of [
+    [['by'], 'value.by: does not match its schema'],
+    [[{ key: 'cents' }], 'value.cents: is missing'],
+    [['items', 0, 'sku'], 'value.items[0].sku: is missing'],
+    [['note'], 'value.note: does not match its schema'],
+    [['json', 'a'], 'value.json.a: does not match its schema'],
+    [['map', 'a'], 'value.map.a: does not match its schema'],
+  ] as const) {
+    const validate = () => ({ issues: [{ path, message: 'received hunter2' }] })
+    const schema = { '~standard': { version: 1, vendor: 'test', validate } } as const
+    assert.deepEqual(await checkQuietly(schema, value, 'value'), { problem })
+  }
 })

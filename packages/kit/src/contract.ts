@@ -287,8 +287,23 @@ export async function checkQuietly<Value>(
   // Any message of a library or of the user may quote the value, so all messages are replaced.
   const issues =
     result.issues &&
-    Array.from(result.issues, ({ path }) => ({ path, message: 'does not match its schema' }))
+    Array.from(result.issues, ({ path }) => ({
+      path,
+      message: isMissing(value, path) ? 'is missing' : 'does not match its schema',
+    }))
   return readVerdict(issues === undefined ? result : { issues }, name)
+}
+
+/** Whether `value` has an object at the parent of `path`, and nothing at `path` itself. */
+function isMissing(value: unknown, path: unknown): boolean {
+  let field = value
+  for (const segment of Array.isArray(path) ? path : []) {
+    // The entries of a Map or Set, and the fields of a text that the schema parses, are no properties.
+    if (typeof field !== 'object' || field === null) return false
+    if (field instanceof Map || field instanceof Set) return false
+    field = Reflect.get(field, pathKey(segment))
+  }
+  return field === undefined
 }
 
 /** Converts a schema's result for the value `name` to a {@link Checked}. */
