@@ -48,6 +48,17 @@ export function SagaPage({ fields }: PageProps): ReactNode {
   )
 }
 
+/** The last action or refusal, if any. A refused event is left out once a later one was consumed. */
+function lastActionOf({ entries }: SagaDetail): SagaDetail['entries'] {
+  const index = entries.findLastIndex(({ kind }) => /^(heard\.(?!event)|refused\.)/.test(kind))
+  const action = entries[index]
+  if (action === undefined) return []
+  const isSuperseded =
+    action.kind === 'refused.event' &&
+    entries.slice(index).some(({ kind, name }) => kind === 'heard.event' && name === action.name)
+  return isSuperseded ? [] : [action]
+}
+
 function Head({ detail }: { readonly detail: SagaDetail }): ReactNode {
   const { t, format } = useMessages(pageMessages)
   const now = useServerNow()
@@ -59,9 +70,6 @@ function Head({ detail }: { readonly detail: SagaDetail }): ReactNode {
     endedAt === null && detail.workerCount === 0 && t('unserved'),
     endedAt === null && detail.isPaused && t('isPaused', { saga }),
   ]
-  const lastAction = detail.entries
-    .filter(({ kind }) => /^(heard\.(?!event)|refused\.)/.test(kind))
-    .slice(-1)
   return (
     <div className="panel stack saga-text">
       <div className="head-row">
@@ -78,7 +86,7 @@ function Head({ detail }: { readonly detail: SagaDetail }): ReactNode {
       <div>
         <Waits {...detail} />
         <div role="status">
-          {[...lastAction, ...detail.pending].map((entry, index) => (
+          {[...lastActionOf(detail), ...detail.pending].map((entry, index) => (
             <p key={index}>
               {describeEntry(t, entry)}{' '}
               <span className="quiet">

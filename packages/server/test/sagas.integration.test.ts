@@ -216,6 +216,7 @@ test('a waiting saga is sent its event once, after invalid data was refused', as
   await see(page, 'Ended successfully')
   assert.equal(await page.getByText('Event "paid" consumed').count(), 1)
   assert.equal(await page.locator('.saga-log').getByText('Event "paid" not used').count(), 1)
+  assert.equal(await page.getByRole('status').getByText('not used').count(), 0)
   assert.equal(await page.locator('a[href^="#/traces/"]').innerText(), traceId)
   assert.deepEqual(browser.complaints, [])
 })
