@@ -49,8 +49,13 @@ function fail(): void {
   // After the console has started, `PageGuard` reports failures instead.
   if (hasFailed || hasStarted()) return
   hasFailed = true
-  // Append the notice to the root element, because the body may not have been parsed yet.
-  const notice = document.documentElement.appendChild(createNotice('hint'))
+  // The body may not have been parsed yet.
+  if (document.body === null) addEventListener('DOMContentLoaded', showNotice)
+  else showNotice()
+}
+
+function showNotice(): void {
+  const notice = document.body.appendChild(createNotice('hint'))
   void reloadWhenReachable().then(
     (reloads) => reloads || notice.replaceWith(createNotice('gaveUp')),
   )

@@ -52,6 +52,7 @@ describe('the console when its files cannot be fetched', () => {
     // After a failed attempt the notice remains, instead of the browser's error page.
     await page.waitForEvent('requestfailed', (request) => request.resourceType() === 'fetch')
     assert.ok(await page.getByText('控制台无法连接控制面').isVisible())
+    assert.match(await page.innerText('body'), /控制台无法连接控制面/)
     controlPlane = await startControlPlane(url.port)
     await expectRecovery(page, '变更', '控制台无法连接控制面')
     await page.context().close()

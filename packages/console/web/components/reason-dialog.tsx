@@ -124,7 +124,7 @@ function ReasonForm(props: ReasonDialogProps & { readonly onClose: () => void })
   return (
     <form onSubmit={send}>
       <label>
-        {t('reason.by')}
+        <FieldName name={t('reason.by')} isRequired={user === null} />
         <Input
           required
           value={by}
@@ -135,7 +135,7 @@ function ReasonForm(props: ReasonDialogProps & { readonly onClose: () => void })
         />
       </label>
       <label>
-        {t('reason.why')}
+        <FieldName name={t('reason.why')} isRequired />
         <Input.TextArea
           required
           rows={2}
@@ -164,5 +164,15 @@ function ReasonForm(props: ReasonDialogProps & { readonly onClose: () => void })
         </Button>
       </div>
     </form>
+  )
+}
+
+function FieldName(props: { readonly name: string; readonly isRequired: boolean }): ReactNode {
+  const { t } = useMessages()
+  return (
+    <span>
+      {props.name}
+      {props.isRequired ? <span className="quiet">{t('reason.required')}</span> : null}
+    </span>
   )
 }

@@ -138,6 +138,7 @@ export const en = {
   'chart.peak': 'peak {value}',
   'reason.by': 'Your name',
   'reason.why': 'Reason',
+  'reason.required': ' (required)',
   'reason.unanswered':
     'The control plane did not answer. When it is back, check in the change log whether the change took effect.',
   'reason.kept': 'Your name and reason are stored in the change log.',

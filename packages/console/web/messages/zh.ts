@@ -132,6 +132,7 @@ export const zh: Readonly<Record<keyof typeof en, string>> = {
   'chart.peak': '最高 {value}',
   'reason.by': '您的姓名',
   'reason.why': '原因',
+  'reason.required': '（必填）',
   'reason.unanswered': '控制面没有应答。恢复后，请在变更记录中查看是否已生效。',
   'reason.kept': '姓名与原因会保存在变更记录中。',
 
