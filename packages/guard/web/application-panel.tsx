@@ -36,12 +36,15 @@ export function ApplicationPanel({ fields: { application, namespace } }: PagePro
           rows.length === 0 ? (
             <p className="quiet">{t('noResources')}</p>
           ) : (
-            <RecordTable
-              label={t('nav')}
-              columns={columns}
-              rows={rows.slice(0, maxRows)}
-              rowKey={linkOf}
-            />
+            <div className="stack">
+              <p className="quiet">{t('hint')}</p>
+              <RecordTable
+                label={t('nav')}
+                columns={columns}
+                rows={rows.slice(0, maxRows)}
+                rowKey={linkOf}
+              />
+            </div>
           )
         }
       </Loaded>

@@ -15,7 +15,7 @@ const messages = extendMessages(
   {
     traffic: 'Traffic',
     details: 'Methods and statements',
-    rate: 'Calls (15 min)',
+    rate: 'Calls (last {period})',
     failures: 'Failures',
     noFailures: 'none',
     noCalls: 'No call to this application was traced in the last 15 minutes.',
@@ -24,7 +24,7 @@ const messages = extendMessages(
   {
     traffic: '流量',
     details: '方法与语句',
-    rate: '调用（15 分钟）',
+    rate: '调用（最近 {period}）',
     failures: '失败',
     noFailures: '无',
     noCalls: '最近 15 分钟没有记录到对该应用的调用。',
@@ -64,7 +64,7 @@ function Figures(props: {
   readonly stats: CallSummary
   readonly windowMs: number
 }): ReactNode {
-  const { t } = useMessages(messages)
+  const { t, format } = useMessages(messages)
   const { service, stats } = props
   const formatter = useCallStatsFormatter(props.windowMs)
   const linkToTraces = (filter: object, text: ReactNode): ReactNode => (
@@ -74,7 +74,10 @@ function Figures(props: {
   return (
     <Facts
       facts={[
-        [t('rate'), linkToTraces({}, formatter.rate(stats.callCount))],
+        [
+          t('rate', { period: format.duration(props.windowMs) }),
+          linkToTraces({}, formatter.rate(stats.callCount)),
+        ],
         [
           t('failures'),
           stats.errorCount === 0 ? t('noFailures') : linkToTraces({ failed: 'yes' }, failures),

@@ -100,10 +100,14 @@ test('the page of an application shows a deployment, and what each section knows
     ['Jobs', 'recount'],
     ['Sagas', /restock/],
     ['Limits', /deduct/],
+    ['Limits', 'Calls per second on all instances, over the last ten seconds.'],
     ['Settings', 'shop.limit'],
     ['Recent changes', 'shop.limit=3'],
   ] as const)
     await sees(panel(name), text)
+  // Four calls in 15 minutes would be 0.3/min, but the control plane has counted for less time.
+  assert.doesNotMatch(await panel('Traffic').innerText(), /\(last 15 min\)|\b0\.3\/min/)
+  await sees(panel('Traffic'), /^Calls \(last \d/)
   await sees(page.locator('main'), /reports on 2 instances: the price feed is late/)
   await keepScreenshot(page, 'application-deploying')
   await panel('Traffic').getByRole('link', { name: '25 % failed' }).click()
