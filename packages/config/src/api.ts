@@ -288,6 +288,16 @@ export const configApi = defineContract('settee.Config', {
     request: v.object({ ...applicationFields, ...safetyOptions }),
     response: Release,
   }),
+  forget: method({
+    http: 'POST /applications/:application/forget',
+    summary: 'Take an application that no longer runs off the lists, and keep its history.',
+    request: v.object({
+      ...applicationFields,
+      force: flag('Also unset its published values and secrets.'),
+      ...safetyOptions,
+    }),
+    response: Release,
+  }),
   history: method({
     http: 'GET /documents/:dataId/history',
     summary: 'List the versions of an application or document, newest first.',

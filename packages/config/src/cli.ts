@@ -4,7 +4,7 @@ import { renderTable, type Fields, type ModuleCli } from '@settee/boot/cli'
 import { Literal } from '@settee/kit'
 import type { configApi } from './api.ts'
 import { renderApplication, renderApplications } from './cli/render.ts'
-import { renderPublished, renderRollout } from './cli/render.ts'
+import { renderForgotten, renderPublished, renderRemoved, renderRollout } from './cli/render.ts'
 
 const publishCommand = { render: renderPublished }
 
@@ -19,7 +19,8 @@ export const cli: ModuleCli<typeof configApi.methods> = {
     adopt: publishCommand,
     revert: publishCommand,
     publish: publishCommand,
-    remove: publishCommand,
+    remove: { render: renderRemoved },
+    forget: { render: renderForgotten },
     rollout: {
       render: (response, request) =>
         paragraphs(renderPublished(response, request), response.outcome),

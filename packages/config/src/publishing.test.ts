@@ -174,3 +174,34 @@ test('other documents can hold any text, and a removed one can be restored', asy
   assert.deepEqual(seen, ['a: 1', undefined, 'a: 1'])
   assert.equal((await cluster.call('document', key)).type, 'yaml')
 })
+
+test('a forgotten application stays off the list after a restart, until an instance starts', async (t) => {
+  const cluster = new TestCluster(t)
+  await cluster.startPlane(['--data', cluster.dir])
+  const isListed = async () =>
+    (await cluster.call('applications')).some(({ application }) => application === 'stock')
+  const stop = async ({ running }: Awaited<ReturnType<TestCluster['startStock']>>) => {
+    await running.stop()
+    await cluster.until(async () => (await cluster.call('show')).instanceCount === 0)
+  }
+  const stock = await cluster.startStock()
+  await assert.rejects(cluster.call('forget', { force: true }), /has running instances \(1\)/)
+  await stop(stock)
+  await cluster.call('forget')
+  assert.equal(cluster.changes[0]!.message, 'forgot the application "stock"')
+  await cluster.startPlane(['--data', cluster.dir])
+  assert.equal(await isListed(), false)
+  await stop(await cluster.startStock())
+  assert.equal(await isListed(), true)
+
+  await cluster.call('set', { values: { 'shop.payKey': 'k' } })
+  await assert.rejects(cluster.call('forget'), /has published values \(1\).*--force/)
+  assert.equal((await cluster.call('forget', { dryRun: true })).changes.length, 1)
+  assert.equal(await isListed(), true)
+  await cluster.call('forget', { force: true })
+  assert.equal(cluster.changes[0]!.before, 'shop.payKey=(secret)')
+  assert.equal(await isListed(), false)
+  await cluster.call('revert', { to: 1 })
+  assert.equal(await isListed(), true)
+  assert.equal((await cluster.startStock()).settings.payKey.reveal(), 'k')
+})

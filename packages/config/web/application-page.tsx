@@ -3,6 +3,7 @@ import {
   ApplicationLink,
   BackLink,
   Facts,
+  follow,
   Label,
   linkTo,
   Loaded,
@@ -14,6 +15,7 @@ import type { Column, PageProps } from '@settee/console/web'
 import type { ReactNode } from 'react'
 import { settingsGroup, type ApplicationView, type InstanceRow } from '../src/api.ts'
 import { config, linkToApplication } from './api.ts'
+import { ForgetDialog } from './forget-dialog.tsx'
 import { History } from './history.tsx'
 import { pageMessages } from './page-messages.ts'
 import { PublishDialog } from './publish-dialog.tsx'
@@ -129,7 +131,10 @@ function Instances({ view }: { readonly view: ApplicationView }): ReactNode {
       className="config"
     >
       {count === 0 ? (
-        <p className="quiet">{t('noInstances')}</p>
+        <div className="stack">
+          <p className="quiet">{t('noInstances')}</p>
+          <ForgetDialog view={view} onDone={() => follow(linkTo('/config'))} />
+        </div>
       ) : (
         <RecordTable
           label={t('instances')}

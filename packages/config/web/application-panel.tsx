@@ -5,6 +5,7 @@ import type { Column, PageProps } from '@settee/console/web'
 import type { ReactNode } from 'react'
 import type { ApplicationRow, SettingRow } from '../src/api.ts'
 import { config, linkToApplication } from './api.ts'
+import { ForgetDialog } from './forget-dialog.tsx'
 import { pageMessages } from './page-messages.ts'
 import { ApplicationStatus } from './settings-card.tsx'
 
@@ -12,12 +13,13 @@ const messages = extendMessages(
   pageMessages,
   {
     editSettings: 'Edit settings',
-    noSettings: 'No instance of this application has ever asked for its settings.',
+    noSettings:
+      'No instance of this application has ever asked for its settings, or an operator has forgotten the application.',
     noValues: 'No value is published, so each process uses its startup values.',
   },
   {
     editSettings: '编辑配置',
-    noSettings: '该应用从未有实例请求过配置。',
+    noSettings: '该应用从未有实例请求过配置，或已被操作员移除。',
     noValues: '尚未发布任何值，各进程使用启动时的值。',
   },
 )
@@ -52,8 +54,8 @@ function PublishedValues({ row }: { readonly row: ApplicationRow }): ReactNode {
   ]
   return (
     <Loaded query={useAnswer(config, 'show', { application, namespace })}>
-      {({ settings }) => {
-        const rows = settings.filter(({ value }) => value !== null)
+      {(view) => {
+        const rows = view.settings.filter(({ value }) => value !== null)
         return (
           <div className="stack">
             {version > 0 || row.isRollingOut ? (
@@ -71,6 +73,7 @@ function PublishedValues({ row }: { readonly row: ApplicationRow }): ReactNode {
                 rowKey={({ key }) => key}
               />
             )}
+            <ForgetDialog view={view} />
           </div>
         )
       }}

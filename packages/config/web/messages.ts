@@ -38,6 +38,7 @@ export const configMessages = defineMessages(
     'change.advance': '推进 {application} 的灰度',
     'change.abort': '回滚 {application} 的灰度',
     'change.adopt': '从实例恢复 {application} 的配置',
+    'change.forget': '移除应用 {application}',
     'change.revert': '将 {dataId} 回滚到版本 {to}',
     'change.publish': '发布 {dataId}',
     'change.remove': '删除 {dataId}',

@@ -17,8 +17,8 @@ export function PublishDialog(
   props: Omit<ComponentProps<typeof ReasonDialog>, 'api' | 'request' | 'children'> & {
     readonly request: Fields
     /**
-     * The rollout options that the user fills in within the dialog. They do not affect the
-     * previewed changes, so they are not part of the dry run.
+     * The options that the user fills in within the dialog, such as those of a rollout. They do not
+     * affect the previewed changes, so they are not part of the dry run.
      */
     readonly plan?: Fields
     readonly children?: ReactNode

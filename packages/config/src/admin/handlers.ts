@@ -5,6 +5,7 @@ import type { configApi } from '../api.ts'
 import { idOf, versionOf, type Document, type DocumentKey } from '../core/store.ts'
 import { configError, refused } from '../errors.ts'
 import { keyOf } from '../server/instance-tracker.ts'
+import { forget, isForgotten } from './forget.ts'
 import { describeApplication, describeDocument, describeRollout } from './read-model.ts'
 import { listVersions, summarize } from './read-model.ts'
 import { findInstancesAhead, publish, commitVersion, setValues } from '../server/publish.ts'
@@ -33,7 +34,7 @@ function serveSettings(components: Components) {
   return {
     applications: () =>
       [...store.documents.values()]
-        .filter(isSettings)
+        .filter((document) => isSettings(document) && !isForgotten(components, document))
         .toSorted((a, b) => (idOf(a.key) < idOf(b.key) ? -1 : 1))
         .map((document) => summarize(components, document)),
     show: (request) => describeApplication(components, requireDocument(components, keyOf(request))),
@@ -51,6 +52,8 @@ function serveSettings(components: Components) {
       const content = JSON.stringify(request.values)
       return publish(components, documentToChange(request), { ...request, content }, call)
     },
+    forget: (request, call) =>
+      forget(components, requireDocument(components, keyOf(request)), request, call),
     async adopt(request, call) {
       // Adopts the version that most instances have. The newest version may come from a rollout
       // that never passed the health gate.

@@ -108,7 +108,7 @@ export function describeLostState(document: Document): string {
   )
 }
 
-function formatCommand(verb: string, { key: { dataId, namespace } }: Document): string {
+export function formatCommand(verb: string, { key: { dataId, namespace } }: Document): string {
   const namespaceFlag = namespace === 'default' ? '' : ` --namespace ${namespace}`
   return `settee config ${verb} ${dataId}${namespaceFlag}`
 }

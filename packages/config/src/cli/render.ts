@@ -3,7 +3,7 @@ import type { Shown } from '@settee/boot/api'
 import { formatAge, formatInstant, formatMs, paragraphs, renderFields } from '@settee/boot/cli'
 import { renderKeyChanges, renderTable, section } from '@settee/boot/cli'
 import { printable, printableLine, widthOf, type ResponseOf } from '@settee/kit'
-import type { configApi } from '../api.ts'
+import { settingsGroup, type configApi } from '../api.ts'
 
 type Methods = typeof configApi.methods
 type ApiResponse<Name extends keyof Methods> = Shown<ResponseOf<Methods[Name]>>
@@ -75,6 +75,26 @@ export function renderPublished(
     ...refusals.map((refusal) => printableLine(`Refused by ${refusal}`)),
     ...warnings.map((warning) => printableLine(`Warning: ${warning}`)),
   ].join('\n')
+}
+
+export function renderRemoved(
+  response: ApiResponse<'remove'>,
+  request: { dryRun: boolean; group?: string },
+): string {
+  const { group = settingsGroup } = request
+  const isStopped = group === settingsGroup && response.instanceCount === 0
+  return paragraphs(
+    renderPublished(response, request),
+    isStopped && 'The application stays listed. If it is retired, use settee config forget.',
+  )
+}
+
+export function renderForgotten(
+  { changes }: ApiResponse<'forget'>,
+  { dryRun }: { dryRun: boolean },
+): string {
+  const outcome = 'The application is forgotten. It is listed again if an instance starts.'
+  return [dryRun ? 'Nothing was changed.' : outcome, ...renderKeyChanges(changes)].join('\n')
 }
 
 const rolloutLabels = {

@@ -49,6 +49,8 @@ export interface Document {
   readonly versions: readonly Version[]
   readonly declared: Declaration
   readonly rollout?: Rollout | undefined
+  /** Set if an operator has forgotten the application. The next declaration or version clears it. */
+  readonly isForgotten?: true
 }
 
 export interface PublishCommand extends Pick<Version, 'content' | 'type' | 'at' | 'by' | 'why'> {
@@ -65,10 +67,15 @@ export interface RolloutUpdate extends Pick<Rollout, 'version' | 'step'> {
   readonly to: Partial<Pick<Rollout, 'state' | 'reason' | 'step' | 'since' | 'members' | 'before'>>
 }
 
-export type Command =
-  | PublishCommand
-  | RolloutUpdate
-  | { readonly kind: 'declare'; readonly key: DocumentKey; readonly declared: Declaration }
+/**
+ * Forgetting is a field of this command and deletes nothing, because an older node refuses an
+ * unknown kind of command, and must keep giving the same numbers to later versions.
+ */
+export interface DeclareCommand extends Pick<Document, 'key' | 'declared' | 'isForgotten'> {
+  readonly kind: 'declare'
+}
+
+export type Command = PublishCommand | RolloutUpdate | DeclareCommand
 
 const commandKinds: Record<Command['kind'], true> = { publish: true, move: true, declare: true }
 
@@ -128,10 +135,15 @@ export class Store {
     const oldDocument = this.get(command.key)
     if (command.kind === 'move') return applyMove(oldDocument, command)
     const { maxDocuments, maxTotalLength } = this.#limits
+    const { isForgotten: _isForgotten, ...base } = oldDocument
     const newDocument =
       command.kind === 'publish'
-        ? this.#applyPublish(oldDocument, command)
-        : { ...oldDocument, declared: command.declared }
+        ? this.#applyPublish(base, command)
+        : {
+            ...base,
+            declared: command.declared,
+            ...(command.isForgotten && { isForgotten: true as const }),
+          }
     if ('code' in newDocument) return newDocument
     const isNew = !this.documents.has(idOf(command.key))
     if (isNew && this.documents.size >= maxDocuments && !this.#findEvictable()) {

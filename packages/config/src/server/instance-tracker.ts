@@ -113,7 +113,11 @@ export class InstanceTracker {
     store.listeners.add(({ key }) => {
       this.version++
       const document = store.get(key)
-      for (const session of this.sessionsOf(key)) this.#reconcile(document, session)
+      for (const session of this.sessionsOf(key)) {
+        // This instance connected while its application was being forgotten, so it declares again.
+        if (document.isForgotten) session.program.declarationWrite = undefined
+        this.#reconcile(document, session)
+      }
     })
   }
 
@@ -229,7 +233,9 @@ export class InstanceTracker {
       ...programs.flatMap((one) => Object.entries(one.declared)),
     ])
     const isUnchanged =
-      this.#store.documents.has(idOf(key)) && isDeepStrictEqual(declared, document.declared)
+      this.#store.documents.has(idOf(key)) &&
+      !document.isForgotten &&
+      isDeepStrictEqual(declared, document.declared)
     const declarationCommit = isUnchanged
       ? Promise.resolve()
       : this.#store.commit({ kind: 'declare', key, declared })
