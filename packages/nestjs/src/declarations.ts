@@ -27,6 +27,8 @@ export interface Declarations {
   readonly properties: Map<symbol, symbol>
   /** The guard resources of `@Limit`. */
   readonly resources: string[]
+  /** The methods that have `@TrustsCaller`; undefined stands for the class. */
+  readonly trustedKeys: (MethodKey | undefined)[]
 }
 
 /** A method decorator that compiles only if the method is assignable to `Expected`. */
@@ -40,7 +42,7 @@ export type TypedMethodDecorator<Expected> = <Actual extends Expected>(
 const declarationsByPrototype = new Map<object, Declarations>()
 
 function createDeclarations(): Declarations {
-  return { handlers: [], tokens: [], properties: new Map(), resources: [] }
+  return { handlers: [], tokens: [], properties: new Map(), resources: [], trustedKeys: [] }
 }
 
 /** Returns the declarations of the class itself, to which a decorator adds. */
@@ -64,6 +66,7 @@ export function declarationsOf(prototype: object | undefined): Declarations {
     all.handlers.push(...own.handlers.filter((handler) => !isReplaced(handler)))
     all.tokens.push(...own.tokens)
     all.resources.push(...own.resources)
+    all.trustedKeys.push(...own.trustedKeys)
     for (const [key, token] of own.properties) all.properties.set(key, token)
   }
   return all
@@ -99,16 +102,67 @@ export function nameOf(prototype: object, key?: MethodKey): string {
   return prototype.constructor.name + (key === undefined ? '' : `.${String(key)}`)
 }
 
+/** Refuses the call that a compiler emits for standard decorators, which pass a context. */
+function checkDecoratorKind(decorator: string, key: unknown): void {
+  if (typeof key !== 'object' || key === null) return
+  const { name } = key as DecoratorContext
+  throw badDecorator(
+    `${decorator} on "${String(name)}" needs "experimentalDecorators" in tsconfig.json`,
+  )
+}
+
+/** Names the place of a decorator. `target` is the class itself for a static member. */
+function describePlace(decorator: string, target: object, key: MethodKey | undefined): string {
+  const prototype = typeof target === 'function' ? (target.prototype as object) : target
+  return `${decorator} on "${nameOf(prototype, key)}"`
+}
+
 /** Refuses a decorator on anything but an instance method. */
 export function checkMethod(
   decorator: string,
   target: object,
+  key: MethodKey | undefined,
   descriptor: PropertyDescriptor | undefined,
 ): asserts descriptor is PropertyDescriptor {
+  checkDecoratorKind(decorator, key)
   if (typeof target === 'object' && typeof descriptor?.value === 'function') return
+  const place = describePlace(decorator, target, key)
+  if (key === undefined || typeof descriptor === 'number')
+    throw badDecorator(`${place} works only on a method; move it to one`)
+  if (typeof target === 'function')
+    throw badDecorator(`${place} works only on a method that is not static; remove "static"`)
   throw badDecorator(
-    `${decorator} works only on a method that is not static, and needs "experimentalDecorators" in tsconfig.json`,
+    `${place} works only on a method, not on a property or an arrow function; declare it as "async ${String(key)}() { … }"`,
   )
+}
+
+/** Refuses a decorator on anything but a constructor parameter or an instance property. */
+export function checkInjectionPlace(
+  decorator: string,
+  target: object,
+  key: MethodKey | undefined,
+  indexOrDescriptor: number | PropertyDescriptor | undefined,
+): void {
+  checkDecoratorKind(decorator, key)
+  const isInjected =
+    typeof indexOrDescriptor === 'number'
+      ? key === undefined
+      : typeof target === 'object' && typeof indexOrDescriptor?.value !== 'function'
+  if (isInjected) return
+  throw badDecorator(
+    `${describePlace(decorator, target, key)} would inject nothing; move it to a parameter of the constructor, or to a property that is not static`,
+  )
+}
+
+/** Records `@TrustsCaller` on a class or, with a key, on a method. */
+export function declareTrust(
+  target: object,
+  key: MethodKey | undefined,
+  descriptor: PropertyDescriptor | undefined,
+): void {
+  if (key !== undefined) checkMethod('@TrustsCaller', target, key, descriptor)
+  const prototype = key === undefined ? (target as { prototype: object }).prototype : target
+  ownDeclarationsOf(prototype).trustedKeys.push(key)
 }
 
 /** Refuses an argument such as a contract that is missing, usually because of an import cycle. */

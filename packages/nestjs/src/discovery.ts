@@ -97,8 +97,10 @@ export class Discovery {
 
   #addProvider(wrapper: Wrapper, moduleName: string, isController: boolean): void {
     const prototype = prototypeOf(wrapper)
+    if (prototype === undefined) return
     const { handlers } = declarationsOf(prototype)
-    if (prototype === undefined || handlers.length === 0) return
+    this.#checkTrust(prototype, isController)
+    if (handlers.length === 0) return
     const twin = this.#providers.find((other) => other.prototype === prototype)
     if (twin !== undefined) {
       throw badDecorator(
@@ -108,6 +110,20 @@ export class Discovery {
     // In a controller, they have an effect on the routes.
     if (!isController) for (const handler of handlers) refuseEnhancers(prototype, handler)
     this.#providers.push({ wrapper, moduleName, prototype, handlers })
+  }
+
+  /** Refuses `@TrustsCaller` on a provider that Nest does not route requests to. */
+  #checkTrust(prototype: object, isController: boolean): void {
+    const { trustedKeys } = declarationsOf(prototype)
+    if (isController || trustedKeys.length === 0) return
+    // A controller may also be listed as a provider, or extend one.
+    const hasRoutes = [...this.#modules.values()].some(({ controllers }) =>
+      [...controllers.values()].some((one) => chainOf(prototypeOf(one)).includes(prototype)),
+    )
+    if (hasRoutes) return
+    throw badDecorator(
+      `@TrustsCaller on "${nameOf(prototype, trustedKeys[0])}" has no effect, because the class is not a controller; move it to the route that calls this class`,
+    )
   }
 
   /** Returns the Settee modules for all that was found. */

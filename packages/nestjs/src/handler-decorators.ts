@@ -104,7 +104,7 @@ function decorateMethod(
   ) => ReturnType<HandlerDeclaration['createModule']>,
 ): TypedMethodDecorator<unknown> {
   return (prototype, key, descriptor) => {
-    checkMethod(decorator, prototype, descriptor)
+    checkMethod(decorator, prototype, key, descriptor)
     declareHandler(prototype, {
       decorator,
       key,

@@ -15,7 +15,7 @@ import { client, type ClientOf } from '@settee/rpc'
 import { sagas } from '@settee/saga'
 import { jobs } from '@settee/scheduler'
 import { transactions } from '@settee/tx'
-import { checkDefinition, ownDeclarationsOf } from './declarations.ts'
+import { checkDefinition, checkInjectionPlace, ownDeclarationsOf } from './declarations.ts'
 
 /** The type of an injected client: `Client<typeof stockContract>`. */
 export type Client<Of extends Contract> = ClientOf<Of['methods']>
@@ -86,8 +86,9 @@ export function getResourceToken(resource: Resource<unknown>): symbol {
   return tokenOf(resource, `resource "${resource.name}"`, create, resource)
 }
 
-function inject(token: symbol): InjectDecorator {
+function inject(decorator: string, token: symbol): InjectDecorator {
   return (target: object, key: string | symbol | undefined, index?: number) => {
+    checkInjectionPlace(decorator, target, key, index)
     const prototype = typeof target === 'function' ? (target.prototype as object) : target
     ownDeclarationsOf(prototype).tokens.push(token)
     Inject(token)(target, key, index!)
@@ -96,27 +97,27 @@ function inject(token: symbol): InjectDecorator {
 
 /** Injects the `AppContext`: the log, clock, metrics and tracer. */
 export function InjectContext(): InjectDecorator {
-  return inject(SETTEE_CONTEXT)
+  return inject('@InjectContext', SETTEE_CONTEXT)
 }
 
 /** Injects the `Tx`, the client for global transactions. */
 export function InjectTransactions(): InjectDecorator {
-  return inject(SETTEE_TRANSACTIONS)
+  return inject('@InjectTransactions', SETTEE_TRANSACTIONS)
 }
 
 /** Injects the `Producer`, which sends to any topic. */
 export function InjectProducer(): InjectDecorator {
-  return inject(SETTEE_PRODUCER)
+  return inject('@InjectProducer', SETTEE_PRODUCER)
 }
 
 /** Injects `Jobs`, which enqueues jobs. */
 export function InjectJobs(): InjectDecorator {
-  return inject(SETTEE_JOBS)
+  return inject('@InjectJobs', SETTEE_JOBS)
 }
 
 /** Injects `Sagas`, which starts sagas and sends their events. */
 export function InjectSagas(): InjectDecorator {
-  return inject(SETTEE_SAGAS)
+  return inject('@InjectSagas', SETTEE_SAGAS)
 }
 
 /**
@@ -127,17 +128,17 @@ export function InjectSagas(): InjectDecorator {
  * ```
  */
 export function InjectClient(contract: Contract): InjectDecorator {
-  return inject(getClientToken(contract))
+  return inject('@InjectClient', getClientToken(contract))
 }
 
 /** Injects settings, and adds them to the application. The object shows the current values. */
 export function InjectSettings(settings: SettingsModule<ConfigSchema>): InjectDecorator {
-  return inject(getSettingsToken(settings))
+  return inject('@InjectSettings', getSettingsToken(settings))
 }
 
 /** Injects the value of a resource. Its `start` has finished before Nest injects it. */
 export function InjectResource(resource: Resource<unknown>): InjectDecorator {
-  return inject(getResourceToken(resource))
+  return inject('@InjectResource', getResourceToken(resource))
 }
 
 /** The properties that Nest reads on every provider. */

@@ -42,7 +42,7 @@ const contextKey = Symbol('context from SetteeModule.forRoot()')
 export function GlobalTransaction(options: GlobalTransactionOptions = {}): AsyncMethodDecorator {
   checkOptions('@GlobalTransaction()', options, transactionOptionNames)
   return (prototype, key, descriptor) => {
-    checkMethod('@GlobalTransaction', prototype, descriptor)
+    checkMethod('@GlobalTransaction', prototype, key, descriptor)
     injectProperty(prototype, transactionsKey, SETTEE_TRANSACTIONS)
     const methodName = nameOf(prototype, key)
     const runOptions = { ...options, name: options.name ?? methodName }
@@ -82,7 +82,7 @@ export function Limit(resource: string, options: LimitOptions = {}): AsyncMethod
   checkOptions('@Limit()', options, limitOptionNames)
   const { request: selectRequest = (first: unknown) => first, isFailure } = options
   return (prototype, key, descriptor) => {
-    checkMethod('@Limit', prototype, descriptor)
+    checkMethod('@Limit', prototype, key, descriptor)
     injectProperty(prototype, contextKey, SETTEE_CONTEXT)
     ownDeclarationsOf(prototype).resources.push(resource)
     const subject = `@Limit on "${nameOf(prototype, key)}"`

@@ -14,6 +14,7 @@ import { errorResponseOf, isFrameworkError, isTrusted, NodeExchange } from '@set
 import type { Adapter, AdapterOptions, ErrorResponse } from '@settee/http/route'
 import { callWithContext, findSetteeError, runWithContext } from '@settee/kit'
 import { concat, defer, ignoreElements, throwError } from 'rxjs'
+import { declareTrust, type MethodKey } from './declarations.ts'
 import { nestError } from './errors.ts'
 
 /** The options that the adapters for Fastify, Express and Hono also have. */
@@ -239,5 +240,9 @@ function createTrustInterceptor(trustsCaller: HttpOptions['trustsCaller']): Nest
  * key. It takes effect after the guards. Use it only where your own services are the only callers.
  */
 export function TrustsCaller(): ClassDecorator & MethodDecorator {
-  return UseInterceptors(createTrustInterceptor(true))
+  const intercept = UseInterceptors(createTrustInterceptor(true))
+  return (target: object, key?: MethodKey, descriptor?: PropertyDescriptor): void => {
+    declareTrust(target, key, descriptor)
+    intercept(target, key!, descriptor!)
+  }
 }
