@@ -44,7 +44,7 @@ export function readTarget(
   examplePort: string,
   badOption: (message: string) => Error,
 ): DialTarget {
-  if (typeof address === 'function') return { host: '(not found yet)', port: 0, find: address }
+  if (typeof address === 'function') return { host: 'an unknown address', port: 0, find: address }
   const parsed = parseAddress(address)
   if (parsed !== undefined) return parsed
   throw badOption(

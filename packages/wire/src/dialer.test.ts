@@ -10,6 +10,7 @@ import {
   type SetteeError,
 } from '@settee/kit'
 import { Dialer } from './dialer.ts'
+import { readTarget } from './address.ts'
 import { Admission } from './admission.ts'
 import { encodeTestFrames, testFrameLength } from '../test/support/protocol.ts'
 
@@ -270,4 +271,21 @@ test('the default connect timeout doubles after each timeout, and a configured o
     }
     dialer.close()
   }
+})
+
+test('messages mention no address until one has been found', async () => {
+  const failed = Promise.withResolvers<SetteeError>()
+  const dialer = new Dialer({
+    ...readTarget(() => Promise.reject(new Error('nobody answers')), '', assert.fail),
+    clock: createManualClock(),
+    random: steady,
+    frameLength: testFrameLength,
+    open: () => assert.fail('there is no peer'),
+    onFailure: failed.resolve,
+  })
+  dialer.start()
+  const { message } = await failed.promise
+  dialer.close()
+  assert.equal(message, 'nobody answers')
+  assert.equal(dialer.describePeer('the registry'), 'the registry')
 })

@@ -100,6 +100,11 @@ export class Dialer {
     return port === 0 ? host : formatAddress(host, port)
   }
 
+  /** Names the peer in a message: `NAME at ADDRESS`, or `NAME` until its address has been found. */
+  describePeer(name: string): string {
+    return this.#target.port === 0 ? name : `${name} at ${this.address}`
+  }
+
   /** The current connection; undefined while disconnected. */
   get connection(): Connection | undefined {
     return this.#connection
@@ -225,7 +230,8 @@ export class Dialer {
     const { clock, random, onFailure } = this.#options
     // Most causes name the address already, as in "connect ECONNREFUSED 127.0.0.1:8091".
     const problem = messageOf(cause)
-    const message = problem.includes(this.address) ? problem : `${this.address}: ${problem}`
+    const needsNoAddress = this.#target.port === 0 || problem.includes(this.address)
+    const message = needsNoAddress ? problem : `${this.address}: ${problem}`
     onFailure?.(wireError('SETTEE_WIRE_CONNECT_FAILED', message, { cause }), this.#failureCount)
     // `onFailure` may have closed the dialer.
     if (this.#isClosed) return

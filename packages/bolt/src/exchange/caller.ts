@@ -318,7 +318,9 @@ export class Caller {
   #onUnreachable({ message }: Error): void {
     this.#failureReason = message
     if (!this.#isUnreachable)
-      this.#options.log.warn(`${this.#protocol.server} cannot be reached; retrying: ${message}`)
+      this.#options.log.warn(
+        `${this.#protocol.server} cannot be reached: ${message}. The client keeps retrying`,
+      )
     this.#isUnreachable = true
   }
 }

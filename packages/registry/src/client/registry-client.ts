@@ -188,7 +188,7 @@ class BoltRegistryClient implements RegistryClient {
     this.#random = options.random ?? systemRandom
     this.#wheel = new TimerWheel({ clock: this.#clock })
     this.#watch = new RegistryWatch({
-      address: () => this.#dialer.address,
+      describePeer: () => this.#dialer.describePeer('the registry'),
       // If `address` is a function, its errors already contain advice on what to do.
       remedy: typeof address === 'string' ? '; start it or correct `address`' : '',
       clock: this.#clock,

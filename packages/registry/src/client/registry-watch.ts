@@ -13,8 +13,8 @@ import { parseResult, type Comparison } from '../protocol/messages.ts'
 import { comparisonTemplate, RegistryCall } from '../protocol/templates.ts'
 
 export interface RegistryWatchOptions {
-  /** `host:port` of the registry, as far as it is known. */
-  readonly address: () => string
+  /** Names the registry, with its address if that is known. */
+  readonly describePeer: () => string
   /** The advice that is appended to an outage message; may be empty. */
   readonly remedy: string
   readonly clock: Clock
@@ -60,13 +60,13 @@ export class RegistryWatch {
   #describeOutage(): string | undefined {
     const sinceMs = this.#unansweredSinceMs
     if (sinceMs === undefined) return undefined
-    const { address, remedy, clock } = this.#options
+    const { describePeer, remedy, clock } = this.#options
     const elapsedMs = clock.monotonic() - sinceMs
     if (this.#peer?.connection.isOpen === true && elapsedMs < responseTimeoutMs) return undefined
     const since = new Date(clock.now() - elapsedMs).toISOString()
     const cause =
       this.#lastFailure === undefined ? 'it does not respond' : messageOf(this.#lastFailure)
-    return `the registry at ${address()} is unreachable since ${since}: ${cause}${remedy}`
+    return `${describePeer()} is unreachable since ${since}: ${cause}${remedy}`
   }
 
   /** Called after all registrations were sent on a new connection. */

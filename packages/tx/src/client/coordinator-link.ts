@@ -213,8 +213,8 @@ export class CoordinatorLink {
     if (this.#hasReportedOutage || nowMs - this.#outageSinceMs < briefOutageMs) return
     this.#hasReportedOutage = true
     const message =
-      `the coordinator at ${this.#dialer.address} cannot be reached: ` +
-      `${messageOf(this.#lastFailure)}. The client keeps retrying; no transaction can begin until it connects`
+      `transactions cannot begin while ${this.#dialer.describePeer('the coordinator')} cannot be reached: ` +
+      `${messageOf(this.#lastFailure)}. The client keeps retrying`
     this.#options.onOutage?.(txError('SETTEE_TX_COORDINATOR_UNAVAILABLE', message))
   }
 
@@ -223,7 +223,7 @@ export class CoordinatorLink {
     const causeText = cause === undefined ? '' : `: ${messageOf(cause)}`
     return txError(
       'SETTEE_TX_COORDINATOR_UNAVAILABLE',
-      `the coordinator at ${this.#dialer.address} ${problem} within ` +
+      `${this.#dialer.describePeer('the coordinator')} ${problem} within ` +
         `${Math.max(Math.round(originalTimeoutMs), 0)} ms${causeText}; nothing was sent, ${remedy}`,
       { cause },
     )
@@ -235,7 +235,7 @@ export class CoordinatorLink {
       call.reject(
         wireError(
           'SETTEE_WIRE_OVERLOADED',
-          `${maxWaitingCalls} calls are already waiting for the coordinator at ${this.#dialer.address}`,
+          `${maxWaitingCalls} calls are already waiting for ${this.#dialer.describePeer('the coordinator')}`,
         ),
       )
       return
@@ -317,7 +317,7 @@ export class CoordinatorLink {
     this.#refusalCount++
     this.#refusal = txError(
       'SETTEE_TX_REGISTRATION_REFUSED',
-      `the coordinator at ${this.#dialer.address} refused the application "${applicationId}" of ` +
+      `${this.#dialer.describePeer('the coordinator')} refused the application "${applicationId}" of ` +
         `the group "${transactionServiceGroup}"${reason === '' ? '' : `: ${reason}`}; check both ` +
         'names and what the coordinator allows',
     )
