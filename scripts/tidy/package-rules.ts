@@ -213,7 +213,8 @@ function versionProblems(
 }
 
 /** Unpublished code may import the test support of any package, and a few scripts. */
-const unpublished = /^(tools|releases|examples|packages\/[^/]+\/(bench|interop|sim))\//
+const unpublished =
+  /^(tools|releases|examples|packages\/[^/]+\/(bench|interop|sim))\/|^packages\/console\/src\/build-site\.ts$/
 const shared =
   /^(packages\/[^/]+\/test\/support\/.+|scripts\/(answer-help|checkout-lock|programs))\.ts$/
 

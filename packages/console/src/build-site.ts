@@ -11,6 +11,7 @@ import { promisify } from 'node:util'
 import { brotliCompress, constants } from 'node:zlib'
 import { messageOf } from '@settee/kit'
 import type * as Vite from 'vite'
+import { lockCheckout } from '../../../scripts/checkout-lock.ts'
 import { consoleDir } from './index.ts'
 
 const rootDir = join(import.meta.dirname, '..', '..', '..')
@@ -134,11 +135,18 @@ async function loadBundler(): Promise<typeof Vite | undefined> {
   }
 }
 
-const hash = hashSources()
-const vite = readStamp() === hash ? undefined : await loadBundler()
-if (vite !== undefined) {
+async function buildIfOutdated(): Promise<void> {
+  // The build empties the folder, which other builds and the bundling for `npm pack` read. The stamp
+  // is read under the lock, so that a process that has waited does not build again.
+  using _lock = lockCheckout('build')
+  const hash = hashSources()
+  const vite = readStamp() === hash ? undefined : await loadBundler()
+  if (vite === undefined) return
   await rm(stampPath, { force: true })
   await buildSite(vite)
   await compressSite()
   await writeFile(stampPath, hash)
 }
+
+// A site that is up to date needs no lock, for which it might have to wait behind the compiler.
+if (readStamp() !== hashSources()) await buildIfOutdated()
