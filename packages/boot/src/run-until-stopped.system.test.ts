@@ -63,3 +63,19 @@ test('a Ctrl-C that npm forwards does not cut the graceful stop short', async ()
   const args = ['--conditions=@settee/source', '--input-type=module', '--eval', script]
   assert.equal((await promisify(execFile)(process.execPath, args)).stdout, 'stopped\n')
 })
+
+test('run() names the hook that has thrown, and rejects with its error', async () => {
+  const script = `
+    const { createApp, defineModule } = await import(${JSON.stringify(import.meta.resolve('./index.ts'))})
+    const bug = Object.freeze(new TypeError('a bug'))
+    for (const hook of ['start', 'open']) {
+      const error = hook === 'start' ? bug : new TypeError('another bug')
+      const create = () => ({ [hook]: () => Promise.reject(error) })
+      const app = createApp({ name: 'a' }).use(defineModule({ name: 'b', summary: '', create }))
+      await app.run().catch((thrown) => console.log(thrown === error))
+    }`
+  const args = ['--conditions=@settee/source', '--input-type=module', '--eval', script]
+  const { stdout, stderr } = await promisify(execFile)(process.execPath, args)
+  assert.equal(stdout, 'true\ntrue\n')
+  assert.match(stderr, /^a: module "b" failed in its start\(\):\n[^]*"b" failed in its open\(\)/m)
+})

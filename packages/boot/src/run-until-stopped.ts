@@ -9,14 +9,8 @@ import { homedir } from 'node:os'
 import { isAbsolute, join } from 'node:path'
 import { describeConfig, isSetteeError, printable, type SetteeError } from '@settee/kit'
 import type { App, RunningApp } from './app.ts'
-
-/** The exit code that shells use for an interrupted process. */
-const interruptedExitCode = 130
-/**
- * Under `npm run`, one Ctrl-C can arrive twice: from the terminal, and forwarded by npm. A SIGINT
- * within this time after the first one is therefore not a second request.
- */
-const forwardedInterruptMs = 500
+import { describeFailedHook } from './startup/failed-hooks.ts'
+import { onStopSignal } from './stop-signals.ts'
 
 /**
  * @param onReady called when all modules are open. Default: prints a line, unless a parent has an
@@ -59,7 +53,11 @@ export async function runUntilStopped(
     process.exit()
   } catch (error) {
     const failure = explainFailure(error, signal)
-    if (failure === undefined) throw error
+    if (failure === undefined) {
+      const hook = describeFailedHook(error)
+      if (hook !== undefined) process.stderr.write(printable(`${app.name}: ${hook}:\n`))
+      throw error
+    }
     // Exit explicitly, because resources that the application has opened itself, such as a pool,
     // would keep the process alive.
     const text = hasReportedAbort ? '' : printable(`${app.name}: ${failure.message}\n`)
@@ -150,23 +148,12 @@ interface StopRequest {
 
 function listenForStop(): StopRequest {
   const { promise, resolve } = Promise.withResolvers<void>()
-  let first: { readonly name: string; readonly atMs: number } | undefined
   const controller = new AbortController()
   controller.signal.addEventListener('abort', () => resolve())
-  const onSignal = (name: string) => (): void => {
-    const atMs = performance.now()
-    if (first === undefined) {
-      first = { name, atMs }
-      return controller.abort(name)
-    }
-    const isForwarded =
-      name === 'SIGINT' && first.name === name && atMs - first.atMs < forwardedInterruptMs
-    if (!isForwarded) process.exit(interruptedExitCode)
-  }
   const onDisconnect = (): void => controller.abort('the parent process has disconnected')
   const isChild = process.send !== undefined
-  process.on('SIGTERM', onSignal('SIGTERM'))
-  process.on('SIGINT', isChild ? () => {} : onSignal('SIGINT'))
+  onStopSignal(isChild ? ['SIGTERM'] : ['SIGTERM', 'SIGINT'], (name) => controller.abort(name))
+  if (isChild) process.on('SIGINT', () => {})
   // This listener keeps the IPC channel open, which in turn keeps the process alive.
   if (isChild) process.on('disconnect', onDisconnect)
   // The parent may have exited before the listener was added.

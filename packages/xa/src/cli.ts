@@ -2,7 +2,7 @@
  * `settee tx check URL`. It is in this package because it tests AT and XA mode, and `@settee/tx`
  * cannot import their packages.
  */
-import { lineWidth, print, usageError, type ModuleCli } from '@settee/boot/cli'
+import { lineWidth, onStopSignal, print, usageError, type ModuleCli } from '@settee/boot/cli'
 import { wrapText } from '@settee/kit'
 
 export const cli: ModuleCli = {
@@ -37,8 +37,7 @@ async function runCheck([url, ...extraArguments]: readonly string[]): Promise<vo
   const { checkDatabase } = await import('./check.ts')
   const stopController = new AbortController()
   const stop = (): void => stopController.abort(new Error('the check was interrupted'))
-  // A second signal ends the process immediately.
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, stop)
+  onStopSignal(['SIGINT', 'SIGTERM', 'SIGHUP'], stop)
   process.stdout.on('error', stop)
   const report = (verdict: string, message: string): void =>
     print(verdict.padEnd(9) + wrapText(message, lineWidth - 9).join('\n'.padEnd(10)))

@@ -1,4 +1,5 @@
 /** What a module's `cli.ts` needs: the contract with the command line, and terminal input and output. */
+export { onStopSignal } from '../stop-signals.ts'
 export { formatArchiveStatus, readTimeRange } from './archive-status.ts'
 export {
   defineCommand,

@@ -1,6 +1,7 @@
 /** All output of the command. It goes through `printable`, so no text can control the terminal. */
 import { styleText } from 'node:util'
 import { printable } from '@settee/kit'
+import { interruptedExitCode } from '../stop-signals.ts'
 
 /** The width of the terminal, but at least 80 columns; 100 if the output is not a terminal. */
 export const lineWidth: number = Math.max(80, process.stdout.columns ?? 100)
@@ -47,8 +48,6 @@ export function write(text: string): Promise<boolean> {
 }
 
 const stopSignals = ['SIGINT', 'SIGTERM'] as const
-/** The exit code that shells use for an interrupted process. */
-const interruptedExitCode = 130
 
 /** Runs `cleanUp` before Ctrl-C or SIGTERM ends the process. Returns a function that cancels this. */
 export function onInterrupt(cleanUp: () => void): () => void {

@@ -3,6 +3,7 @@ import { messageOf, systemClock, type Clock, type Logger } from '@settee/kit'
 import { bootError } from '../errors.ts'
 import type { Lifecycle } from '../leader-modules.ts'
 import type { RunningModule } from '../module.ts'
+import { recordFailedHook } from './failed-hooks.ts'
 import type { StartupRecorder } from './recorder.ts'
 import type { Startable } from './start-order.ts'
 
@@ -116,7 +117,10 @@ export class ModuleLifecycle implements Startable<ModuleLifecycle> {
     const ended = (async () => this.hooks[hook]!())()
     ended.then(
       () => settle(true),
-      () => settle(false),
+      (error: unknown) => {
+        recordFailedHook(error, this.name, hook)
+        settle(false)
+      },
     )
     await this.#waitWithinLimit(hook, ended, signal)
   }

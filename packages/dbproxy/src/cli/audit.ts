@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { mkdtempDisposable, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { print, printError, usageError } from '@settee/boot/cli'
+import { onStopSignal, print, printError, usageError } from '@settee/boot/cli'
 import { messageOf, parseConfig } from '@settee/kit'
 import { auditVariable, readAudit, renderAudit, verdicts } from '../proxy.ts'
 
@@ -58,7 +58,8 @@ async function runCommand(
   const env = { ...process.env, [auditVariable]: file }
   const child = spawn(command, commandArguments, { stdio: 'inherit', env })
   // The terminal sends Ctrl-C to the command too. The statements seen until then are still reported.
-  process.once('SIGINT', () => {}).once('SIGTERM', () => child.kill())
+  onStopSignal(['SIGINT'], () => {})
+  process.once('SIGTERM', () => child.kill())
   try {
     const [code] = (await once(child, 'exit')) as [number | null]
     return code ?? 1

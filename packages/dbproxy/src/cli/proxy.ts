@@ -4,7 +4,7 @@
  */
 import { createControlPlaneAddresses, openAdmission, processSettings } from '@settee/boot'
 import { runUntilStopped, type RunningApp } from '@settee/boot'
-import { booleanOption, print, usageError } from '@settee/boot/cli'
+import { booleanOption, onStopSignal, print, usageError } from '@settee/boot/cli'
 import { parseConfig, readTextFile, systemClock, TokenList } from '@settee/kit'
 import type { Config, ConfigSchema } from '@settee/kit'
 import { createProxyApp, dialectOf, explain, findRules } from '../proxy.ts'
@@ -135,8 +135,7 @@ export async function runMoveStep(argv: readonly string[]): Promise<void> {
   }
   const stopController = new AbortController()
   const stop = (): void => stopController.abort(new Error('the move was interrupted'))
-  // A second signal ends the process immediately.
-  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, stop)
+  onStopSignal(['SIGINT', 'SIGTERM'], stop)
   await runMove(await loadRules(), settings, {
     step,
     onProgress: print,
