@@ -128,7 +128,17 @@ const producerKey = Symbol('producer')
  * ```
  */
 export function producer(ctx: AppContext): Producer {
-  return ctx.share(producerKey, () => ({ value: new Sender(ctx), instance: {} }))
+  // Read here, because a shared value is created outside of the request's context.
+  const { xid, span } = currentContext()
+  return ctx.share(producerKey, () => {
+    if (xid !== undefined || span !== undefined) {
+      ctx.log.warn(
+        'producer(ctx) was first called within a request, so after a restart committed messages ' +
+          'are not sent until the next such request; call it at application startup',
+      )
+    }
+    return { value: new Sender(ctx), instance: {} }
+  })
 }
 
 class Sender implements Producer {
@@ -145,13 +155,6 @@ class Sender implements Producer {
   #idCounter = 0
 
   constructor(ctx: AppContext) {
-    const { xid, span } = currentContext()
-    if (xid !== undefined || span !== undefined) {
-      ctx.log.warn(
-        'producer(ctx) was first called within a request, so after a restart committed messages ' +
-          'are not sent until the next such request; call it at application startup',
-      )
-    }
     this.#ctx = { clock: ctx.clock, tracer: ctx.tracer }
     this.#queueConnection = linkOf(ctx)
     this.#joinTransaction = defineBranch<{ message: string }>(transactions(ctx), {
