@@ -214,7 +214,9 @@ const routes: readonly DeprecatedRoute[] = [
     successor: '/api/v1/registry/services/:dataId',
     async answer({ parameters }, callApi): Promise<Old.ServiceDetail> {
       const service = await callApi<ServiceDetail>(`/registry/services/${parameters['dataId']}`)
-      const endpoints = service.endpoints.map(({ isKept: _isKept, ...endpoint }) => endpoint)
+      const endpoints = service.endpoints.map(
+        ({ isKept: _isKept, isDrained: _isDrained, ...endpoint }) => endpoint,
+      )
       return { ...toOldService(service), endpoints }
     },
   },
@@ -274,7 +276,8 @@ async function readOverview(callApi: CallApi): Promise<Old.Overview> {
   }
 }
 
-function toOldService<Summary extends ServiceSummary>({ keptCount: _kept, ...oldFields }: Summary) {
+function toOldService<Summary extends ServiceSummary>(summary: Summary) {
+  const { keptCount: _kept, drainedCount: _drained, ...oldFields } = summary
   return oldFields
 }
 
