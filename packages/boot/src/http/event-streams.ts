@@ -164,19 +164,14 @@ export function createEventStreams(options: EventStreamOptions): EventStreams {
   const refresh = (topic: Topic): Promise<void> => topic.refresh(source)
 
   function sendUpdates(stream: Stream): void {
-    const { response, sent } = stream
+    const { response } = stream
     if (!stream.isAllowed()) return void response.destroy()
     if (response.writableNeedDrain) {
       if (++stream.stalledPolls >= maxStalledPolls) response.destroy()
       return
     }
     stream.stalledPolls = 0
-    const events = stream.topics.flatMap((topic) => {
-      const event = (stream.reportsFailures && topic.failure) || topic.event
-      if (event === undefined || event === sent.get(topic)) return []
-      sent.set(topic, event)
-      return event
-    })
+    const events = takeNewEvents(stream)
     if (events.length === 0 && ++stream.quietPolls < pollsPerComment) return
     stream.quietPolls = 0
     send(response, events.length === 0 ? [keepAliveComment] : events)
@@ -211,6 +206,16 @@ export function createEventStreams(options: EventStreamOptions): EventStreams {
       streams.clear()
     },
   }
+}
+
+/** Returns the events that the stream has not received yet, and marks them as sent. */
+function takeNewEvents({ topics, sent, reportsFailures }: Stream): readonly Buffer[] {
+  return topics.flatMap((topic) => {
+    const event = (reportsFailures && topic.failure) || topic.event
+    if (event === undefined || event === sent.get(topic)) return []
+    sent.set(topic, event)
+    return event
+  })
 }
 
 function openStream(
