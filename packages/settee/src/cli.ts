@@ -33,8 +33,7 @@ async function dispatch(argv: readonly string[]): Promise<void> {
   const [first = '--help', ...rest] = argv
   if (versionFlags.has(first)) return dispatch(['version', ...rest])
   if (first === 'help' || helpFlags.has(first)) {
-    const flags = rest.includes('--all') ? ['--help', '--all'] : ['--help']
-    if (wordsOf(rest).length > 0) return dispatch([...wordsOf(rest), ...flags])
+    if (wordsOf(rest).length > 0) return dispatch([...wordsOf(rest), '--help'])
     return print(first === 'help' ? await fullHelp() : await shortHelp())
   }
   // Arguments after `--` belong to another program.
@@ -46,8 +45,7 @@ async function dispatch(argv: readonly string[]): Promise<void> {
     throw await explainUnknown(argv)
   }
   const { command, args } = match
-  if (wantsHelp && !command.printsOwnHelp)
-    return print(await describeCommand(command, setteeArguments.includes('--all')))
+  if (wantsHelp && !command.printsOwnHelp) return print(await describeCommand(command))
   // Warn only on a terminal, so that the output that scripts receive does not change.
   if (command.replacedBy !== undefined && process.stderr.isTTY) {
     printError(`"${command.words}" is deprecated; use settee ${command.replacedBy}`)

@@ -73,17 +73,9 @@ export async function helpFor(noun = ''): Promise<string> {
   )
 }
 
-/** `settee COMMAND --help`. @param listsAll whether `--all` was given. */
-export async function describeCommand(
-  command: RunnableCommand,
-  listsAll: boolean,
-): Promise<string> {
-  const allOptions = await command.loadOptions()
-  const mainOptions = listsAll ? undefined : command.mainOptions
-  const options =
-    mainOptions === undefined
-      ? allOptions
-      : Object.fromEntries(mainOptions.map((key) => [key, allOptions[key]!]))
+/** `settee COMMAND --help`. */
+export async function describeCommand(command: RunnableCommand): Promise<string> {
+  const options = await command.loadOptions()
   const hasOptions = Object.keys(options).length > 0
   // Options must come before `--`, so a usage line that contains `--` already shows where they go.
   const suffix = hasOptions && !command.usage.includes(' -- ') ? ' [OPTIONS]' : ''
@@ -93,8 +85,6 @@ export async function describeCommand(
     `Usage: settee ${command.usage}${suffix}`,
     await command.loadDetails(),
     hasOptions && describeOptions(options),
-    mainOptions !== undefined &&
-      `settee ${command.words} --help --all lists all ${Object.keys(allOptions).length} options.`,
   )
 }
 

@@ -13,8 +13,7 @@ for (const command of process.argv.slice(3)) {
     text += String(chunk)
     return true
   }
-  // Without --all, `dev` lists only its main options. Earlier releases ignore the flag.
-  await runCli([...command.split(' '), '--help', ...(command === 'dev' ? ['--all'] : [])])
+  await runCli([...command.split(' '), '--help'])
   texts.push(text)
 }
 write(JSON.stringify(texts))

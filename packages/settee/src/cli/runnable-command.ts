@@ -19,8 +19,6 @@ export interface RunnableCommand {
   readonly isParsed: boolean
   /** Whether `--help` is passed on to `main`. */
   readonly printsOwnHelp?: boolean
-  /** The options that `--help` lists without `--all`. Default: all. */
-  readonly mainOptions?: readonly string[]
   /** Only for the command of an API method. */
   readonly api?: { readonly module: string; readonly name: string; readonly method: AnyMethod }
   readonly loadDetails: () => Promise<string>

@@ -34,11 +34,6 @@ JSON or YAML file (--config FILE).`,
   main: runDev,
 }
 
-const mainDevOptions = [
-  ...Object.keys(serviceOptions),
-  ...'data host token http.port tx.port registry.port observe.port log.level'.split(' '),
-]
-
 const demo: UnparsedCommand = {
   words: 'demo',
   summary: 'Run an example shop and watch it in the console; --once audits it.',
@@ -86,10 +81,9 @@ const showVersion: UnparsedCommand = {
 export function createBuiltInCommands(
   loadClis: () => Promise<readonly ModuleCli[]>,
 ): readonly RunnableCommand[] {
-  const simpleCommands = [server, init, schema, showVersion]
+  const simpleCommands = [dev, server, init, schema, showVersion]
   return [
     { ...toRunnable(demo), printsOwnHelp: true },
-    { ...toRunnable(dev), mainOptions: mainDevOptions },
     ...simpleCommands.map((command) => toRunnable(command)),
     createApply(loadClis),
   ]
