@@ -62,10 +62,14 @@ export async function openTestBrowser(): Promise<TestBrowser> {
       const page = await context.newPage()
       page.on('pageerror', (error) => complaints.push(`error in the page: ${error.message}`))
       page.on('console', (message) => {
+        const { url } = message.location()
+        // A control plane that is stopping refuses the page's attempt to reopen its event stream.
+        const isStopping =
+          url.includes('/api/v1/events?') && message.text().includes('status of 503')
         const isExpected =
-          opened.expectFailures && /net::ERR_|status of 4(01|09)/.test(message.text())
+          opened.expectFailures &&
+          (isStopping || /net::ERR_|status of 4(01|09)/.test(message.text()))
         if (['error', 'warning'].includes(message.type()) && !isExpected) {
-          const { url } = message.location()
           complaints.push(`${message.type()} in the browser's console: ${message.text()} ${url}`)
         }
       })
