@@ -1,7 +1,8 @@
 /** The middleware for Express 5. */
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import { sendJson } from '@settee/boot'
 import { callWithContext } from '@settee/kit'
-import { ExpressExchange, expressExchangeOf, sendJson } from './adapter/express-exchange.ts'
+import { ExpressExchange, expressExchangeOf } from './adapter/express-exchange.ts'
 import { wrapLayers, type Next } from './adapter/express-layers.ts'
 import { badOption, createAdapter, isTrusted, type AdapterOptions } from './adapter/options.ts'
 import { isFrameworkError } from './route/error-response.ts'
@@ -37,7 +38,7 @@ export function setteeExpress<Request extends IncomingMessage = IncomingMessage>
     const actuatorAnswer = adapter.answerActuator(method, url)
     if (actuatorAnswer !== undefined) {
       return void actuatorAnswer
-        .then(({ status, body }) => sendJson(response, status, body))
+        .then(({ status, body }) => sendJson(Object.assign(response, { statusCode: status }), body))
         .catch(next)
     }
     prepareApp(app)

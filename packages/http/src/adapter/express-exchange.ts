@@ -1,5 +1,6 @@
 /** The state of one request in Express, and the responses that the adapter sends itself. */
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import { sendJson } from '@settee/boot'
 import { describesContent } from '../route/error-response.ts'
 import type { RouteRequest } from '../route/route-request.ts'
 import { NodeExchange } from './node-exchange.ts'
@@ -45,7 +46,8 @@ export class ExpressExchange extends NodeExchange {
       if (describesContent(name)) response.removeHeader(name)
     }
     for (const [name, value] of Object.entries(headers)) response.setHeader(name, value)
-    sendJson(response, status, body)
+    response.statusCode = status
+    sendJson(response, body)
   }
 
   /** Holds a successful response back while work of the caller's transaction is running. */
@@ -59,10 +61,4 @@ export class ExpressExchange extends NodeExchange {
       return response
     }) as typeof end
   }
-}
-
-export function sendJson(response: ServerResponse, status: number, body: object): void {
-  response.statusCode = status
-  response.setHeader('content-type', 'application/json; charset=utf-8')
-  response.end(JSON.stringify(body))
 }
