@@ -7,6 +7,7 @@ import {
   type Clock,
   type Guard,
   type GuardOptions,
+  type GuardResource,
   type Logger,
   type Meter,
 } from '@settee/kit'
@@ -76,7 +77,19 @@ export class GuardRuntime {
       const guardedHandler = { resource, handle, queueing } as GuardedHandler
       return (request, call) => this.#run(guardedHandler, request, call) as never
     }
-    this.guard = Object.assign(guard, { around }) as Guard
+    const resource: Guard['resource'] = (name, direction) =>
+      this.#expose(this.resources.use(name, direction))
+    this.guard = Object.assign(guard, { around, resource }) as Guard
+  }
+
+  #expose(resource: Resource): GuardResource {
+    return {
+      enter: (nowMs, request) => {
+        const entry = resource.enter(this.#originMs + nowMs, request)
+        return 'rule' in entry ? createRefusalError(resource.name, entry) : entry
+      },
+      end: (nowMs, entry, outcome) => resource.end(this.#originMs + nowMs, entry as Entry, outcome),
+    }
   }
 
   /**

@@ -31,6 +31,19 @@ interface Queueing<Request, Call> {
   readonly findReason?: (call: Call) => Error | undefined
 }
 
+/** A call that the rules have admitted. Its work starts after `waitMs`. */
+export interface GuardEntry {
+  readonly waitMs: number
+}
+
+/** A resource for callers that cannot afford a promise per call. Times are `clock.monotonic()`. */
+export interface GuardResource {
+  /** Returns the error SETTEE_GUARD_REFUSED, or an entry that must be passed to `end` once. */
+  enter(nowMs: number, request: unknown): GuardEntry | Error
+  /** The outcome `void` is for a call that says nothing about the health of the resource. */
+  end(nowMs: number, entry: GuardEntry, outcome: 'done' | 'failed' | 'void'): void
+}
+
 export interface Guard {
   /**
    * Runs `work` if the rules of `resource` allow it, possibly after a wait in their queue.
@@ -49,6 +62,8 @@ export interface Guard {
     handle: (request: Request, call: Call) => Result,
     queueing?: Queueing<Request, Call>,
   ) => (request: Request, call: Call) => Result | Promise<Awaited<Result>>
+  /** Absent if the guard has no rules. */
+  readonly resource?: (name: string, direction: Direction) => GuardResource
 }
 
 /** Allows every call. The default when there are no rules. */

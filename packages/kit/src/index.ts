@@ -127,7 +127,14 @@ export {
 } from './files/data.ts'
 export { isFields, Literal, resolveLiterals, writeJsonText } from './files/literal.ts'
 export { decodeText, fileErrors, readTextFile } from './files/text.ts'
-export { openGuard, type Direction, type Guard, type GuardOptions } from './guard.ts'
+export {
+  openGuard,
+  type Direction,
+  type Guard,
+  type GuardEntry,
+  type GuardOptions,
+  type GuardResource,
+} from './guard.ts'
 export { HandlerQueue, type HandlerQueueOptions } from './handler-queue.ts'
 export { MinHeap } from './heap.ts'
 export { startAll, stopAll, type Service } from './lifecycle.ts'
