@@ -9,6 +9,11 @@ import { ByteWriter, encodeMessage } from '@settee/wire'
 import { formatEndpoint, parseEndpoint } from '../protocol/endpoint.ts'
 import type { StaticInstance } from './instance.ts'
 
+export type Probed = Pick<
+  StaticInstance,
+  'address' | 'check' | 'checkPort' | 'checkPath' | 'timeoutMs'
+>
+
 interface Target {
   readonly host: string
   readonly port: number
@@ -18,7 +23,7 @@ interface Target {
 }
 
 /** Rejects if the instance is unhealthy. Aborting `signal` closes the connection. */
-export function probe(instance: StaticInstance, signal: AbortSignal): Promise<unknown> {
+export function probe(instance: Probed, signal: AbortSignal): Promise<unknown> {
   const { address, check, checkPort, checkPath: path, timeoutMs } = instance
   const { host, port } = parseEndpoint(address)!
   return probes[check]({ host, port: checkPort || port, path, timeoutMs, signal })

@@ -1,0 +1,208 @@
+/**
+ * The configuration after it has been read: validated, with all defaults, and with the contents of
+ * certificate files. It is plain data, so it can be compared and sent to a worker thread.
+ */
+import type { WrittenRules } from '@settee/guard'
+import type { Balancing } from '@settee/rpc/routing'
+
+/** The protocol of a connection. `http2` carries gRPC and Triple. */
+export type Protocol = 'bolt' | 'dubbo' | 'http1' | 'http2' | 'tcp'
+
+export interface MeshConfig {
+  readonly listeners: readonly ListenerConfig[]
+  readonly upstreams: readonly UpstreamConfig[]
+  readonly application?: ApplicationConfig | undefined
+  readonly limits: Limits
+  /** Rate limits and circuit breakers. A route is the resource of its name. */
+  readonly rules?: WrittenRules | undefined
+  /**
+   * A failure that the proxy causes always gets a span. `sampled` also gives one to each request
+   * that carries a sampled trace, and `all` also starts a trace for a request without one.
+   */
+  readonly tracing: 'failures' | 'sampled' | 'all'
+}
+
+export interface ListenerConfig {
+  readonly name: string
+  readonly host: string
+  /** 0 takes a free port. */
+  readonly port: number
+  /** With only `tcp`, the listener does not wait for the client's first bytes. */
+  readonly protocols: readonly Protocol[]
+  readonly tls?: ServerTls | undefined
+  readonly intercept?: 'redirect' | 'tproxy' | undefined
+  /** Absolute paths of modules, in the order in which they see a request. */
+  readonly filters: readonly FilterConfig[]
+  /** The first route that matches is used. */
+  readonly routes: readonly RouteConfig[]
+}
+
+export interface FilterConfig {
+  readonly module: string
+  readonly options?: unknown
+}
+
+/** Certificates and keys are PEM text. */
+export interface ServerTls {
+  readonly cert: string
+  readonly key: string
+  /** If set, each client needs a certificate that one of these authorities has signed. */
+  readonly ca?: string | undefined
+  /** Whether the port also serves clients without TLS, for a migration. */
+  readonly allowsPlaintext: boolean
+}
+
+export interface ClientTls {
+  /** Default: the system's authorities. */
+  readonly ca?: string | undefined
+  readonly cert?: string | undefined
+  readonly key?: string | undefined
+  /** The name that the server's certificate must have. Default: the endpoint's host. */
+  readonly serverName?: string | undefined
+}
+
+/** A string matches an equal text. A regular expression must match the whole text. */
+export type TextMatch = string | { readonly prefix: string } | { readonly regex: string }
+
+/** All conditions that are set must hold. The fields are those of `MeshRequest`. */
+export interface RouteMatch {
+  readonly protocols?: readonly Protocol[] | undefined
+  readonly service?: TextMatch | undefined
+  readonly method?: TextMatch | undefined
+  readonly host?: TextMatch | undefined
+  readonly path?: TextMatch | undefined
+  readonly tag?: TextMatch | undefined
+  /** `host:port` before the interception. */
+  readonly destination?: TextMatch | undefined
+  readonly headers?: Readonly<Record<string, TextMatch>> | undefined
+}
+
+export interface RouteConfig {
+  /** Unique in the configuration. It labels metrics, and is the resource of guard's rules. */
+  readonly name: string
+  readonly match: RouteMatch
+  /** At least one weight is above 0. */
+  readonly to: readonly { readonly upstream: string; readonly weight: number }[]
+  /** Covers all attempts. A shorter deadline of the caller wins; 0 leaves it to the caller. */
+  readonly timeoutMs: number
+  readonly retry: RetryConfig
+  readonly mirror?: { readonly upstream: string; readonly percent: number } | undefined
+  /** The header whose value is the key of `consistentHash`. */
+  readonly hashHeader?: string | undefined
+  /** Request headers to set; null removes one. */
+  readonly setHeaders?: Readonly<Record<string, string | null>> | undefined
+  /** Replaces the part of an HTTP path that `match.path.prefix` has matched. */
+  readonly rewritePrefix?: string | undefined
+}
+
+export interface RetryConfig {
+  /** Including the first. */
+  readonly attempts: number
+  /** Whether a request is repeated even if the upstream may already have executed it. */
+  readonly isIdempotent: boolean
+  /** The limit for one attempt of an idempotent request; 0 means none. */
+  readonly attemptTimeoutMs: number
+}
+
+export interface UpstreamConfig {
+  readonly name: string
+  readonly source: EndpointSource
+  readonly balancing: Balancing
+  /** The length of a first ejection of an outlier; 0 turns ejection off. */
+  readonly ejectionMs: number
+  readonly tls?: ClientTls | undefined
+  readonly healthCheck?: HealthCheckConfig | undefined
+  readonly connectTimeoutMs: number
+  /** An unused HTTP/1.1 connection is closed after this time, which should be below the server's. */
+  readonly idleTimeoutMs: number
+  /** For each endpoint. */
+  readonly maxPendingRequests: number
+}
+
+export type EndpointSource =
+  /** Each is `host:port`, optionally with the parameters of a registry, such as `?weight=50`. */
+  | { readonly kind: 'static'; readonly endpoints: readonly string[] }
+  /** Without `service`, each request goes to the providers of the service that it names. */
+  | { readonly kind: 'registry'; readonly service?: string | undefined }
+  /** The address before the interception; with `isLocal`, that port on loopback. */
+  | { readonly kind: 'original'; readonly isLocal: boolean }
+
+export interface HealthCheckConfig {
+  readonly check: 'tcp' | 'http' | 'https' | 'grpc' | 'bolt'
+  /** The path of an HTTP check, or the service name of a gRPC check. */
+  readonly path: string
+  /** 0 means the port of the endpoint. */
+  readonly port: number
+  readonly intervalMs: number
+  readonly timeoutMs: number
+  readonly healthyAfter: number
+  readonly unhealthyAfter: number
+}
+
+/** The application beside the sidecar. */
+export interface ApplicationConfig {
+  /** `host:port` of the application, for its health check. */
+  readonly address?: string | undefined
+  readonly healthCheck?: HealthCheckConfig | undefined
+  /** The name of the listener whose port is registered. */
+  readonly inbound?: string | undefined
+  /** The name of the listener that the sidecar API gives to subscribers. */
+  readonly outbound?: string | undefined
+  /** The host that is registered. Default: that of the inbound listener, or the machine's. */
+  readonly advertise?: string | undefined
+  readonly services: readonly ServiceConfig[]
+  /** `host:port` of the sidecar API; off if absent. */
+  readonly api?: string | undefined
+  /** How long requests are still served after the withdrawal, so that callers learn of it. */
+  readonly withdrawWaitMs: number
+}
+
+export interface ServiceConfig {
+  /** For Bolt and Dubbo `interface[:version[:group]]`; otherwise any name. */
+  readonly name: string
+  readonly protocol: 'bolt' | 'dubbo' | 'tri' | 'grpc' | 'http' | 'tcp'
+  /** URL parameters, such as `weight`. */
+  readonly metadata: Readonly<Record<string, string>>
+}
+
+export interface Limits {
+  readonly maxConnections: number
+  /** Of a Bolt or Dubbo frame. */
+  readonly maxFrameBytes: number
+  /** Of an HTTP request or response head. */
+  readonly maxHeadBytes: number
+  /** Of all requests that the proxy keeps in memory in order to send or repeat them. */
+  readonly maxHeldBytes: number
+  /** The deadline of a request for which neither the caller nor the route has one. */
+  readonly defaultTimeoutMs: number
+  /** How long a client may take for a TLS handshake or an HTTP head. */
+  readonly headTimeoutMs: number
+  /** How long a frame or body may make no progress, in either direction. */
+  readonly stallTimeoutMs: number
+  /** How long a client's connection may be unused; 0 means forever. */
+  readonly idleTimeoutMs: number
+  /** How long running requests and connections that cannot move may delay the end of a process. */
+  readonly drainTimeoutMs: number
+}
+
+export const defaultLimits: Limits = {
+  maxConnections: 50_000,
+  maxFrameBytes: 16 * 2 ** 20,
+  maxHeadBytes: 64 * 1024,
+  maxHeldBytes: 256 * 2 ** 20,
+  defaultTimeoutMs: 60_000,
+  headTimeoutMs: 10_000,
+  stallTimeoutMs: 60_000,
+  idleTimeoutMs: 3_600_000,
+  drainTimeoutMs: 30_000,
+}
+
+export const defaultRetry: RetryConfig = { attempts: 3, isIdempotent: false, attemptTimeoutMs: 0 }
+
+export const upstreamDefaults: Omit<UpstreamConfig, 'name' | 'source'> = {
+  balancing: 'random',
+  ejectionMs: 10_000,
+  connectTimeoutMs: 1000,
+  idleTimeoutMs: 4000,
+  maxPendingRequests: 10_000,
+}

@@ -1,0 +1,42 @@
+/** The failures that the proxy itself causes, and what they mean to a caller. */
+
+/** The error code is `SETTEE_MESH_` and the cause. */
+const causes = {
+  BAD_REQUEST: { httpStatus: 400, mayHaveRun: false },
+  NO_ROUTE: { httpStatus: 404, mayHaveRun: false },
+  NO_ENDPOINT: { httpStatus: 503, mayHaveRun: false },
+  CONNECT_FAILED: { httpStatus: 503, mayHaveRun: false },
+  OVERLOADED: { httpStatus: 503, mayHaveRun: false },
+  LIMITED: { httpStatus: 429, mayHaveRun: false },
+  FILTER_REFUSED: { httpStatus: 403, mayHaveRun: false },
+  FILTER_FAILED: { httpStatus: 500, mayHaveRun: false },
+  TIMEOUT: { httpStatus: 504, mayHaveRun: true },
+  CONNECTION_LOST: { httpStatus: 502, mayHaveRun: true },
+  BAD_RESPONSE: { httpStatus: 502, mayHaveRun: true },
+} as const
+
+export type Cause = keyof typeof causes
+
+export interface Failure {
+  readonly cause: Cause
+  readonly code: `SETTEE_MESH_${Cause}`
+  /** One sentence. It may contain text from the request, so encode it for the protocol. */
+  readonly message: string
+  readonly httpStatus: number
+  /**
+   * Whether an upstream may have executed the request. If so, the response must not have a status
+   * that a caller takes as "not executed", such as Bolt's "thread pool busy".
+   */
+  readonly mayHaveRun: boolean
+}
+
+export function createFailure(cause: Cause, message: string, httpStatus?: number): Failure {
+  const usual = causes[cause]
+  const code = `SETTEE_MESH_${cause}` as const
+  return { ...usual, cause, code, message, httpStatus: httpStatus ?? usual.httpStatus }
+}
+
+/** Quotes text from a request, which may be long. */
+export function quote(text: string): string {
+  return JSON.stringify(text.length > 200 ? `${text.slice(0, 200)}...` : text)
+}

@@ -1,0 +1,29 @@
+/** A request as routes and filters see it, in every protocol. */
+import type { Protocol } from '../config/model.ts'
+
+/** A field that the protocol does not have is empty. */
+export interface MeshRequest {
+  readonly protocol: Protocol
+  /**
+   * Bolt and Dubbo: `interface:version[:group]`, without the parts that are absent. gRPC and
+   * Triple: the first part of the path.
+   */
+  readonly service: string
+  /** The RPC method, or else the HTTP method. */
+  readonly method: string
+  /** The HTTP host in lower case, without the port. */
+  readonly host: string
+  /** The HTTP path, without the query. */
+  readonly path: string
+  /** The routing tag of a canary release. */
+  readonly tag: string
+  /** The id of the global transaction. */
+  readonly xid: string
+  /** `host:port` that the client dialled, if the connection was intercepted. */
+  readonly destination: string
+  readonly remoteAddress: string
+  /** The common name in the client's verified certificate. */
+  readonly subject: string
+  /** An HTTP header (in any case), a Bolt header, or a Dubbo attachment. */
+  header(name: string): string | undefined
+}

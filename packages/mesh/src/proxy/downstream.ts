@@ -1,0 +1,89 @@
+/** A client's connection, in any protocol. */
+import type { Protocol } from '../config/model.ts'
+import type { Link, LinkHandler } from '../net/link.ts'
+import type { ListenerState } from './listener-state.ts'
+
+/** Where a connection comes from. */
+export interface Source {
+  readonly listener: ListenerState
+  readonly remoteAddress: string
+  /** `host:port` that the client dialled, if the connection was intercepted; otherwise empty. */
+  readonly destination: string
+  /** Undefined without TLS. `subject` is the common name of a verified client certificate. */
+  readonly tls?: { readonly subject: string; readonly alpn: string }
+}
+
+/** It is in `runtime.connections` until it has closed or moved. */
+export interface Downstream {
+  /** Undefined until the first bytes have shown it. */
+  readonly protocol: Protocol | undefined
+  readonly source: Source
+  /** Absent for HTTP/2. */
+  readonly link?: Link
+  /**
+   * `now`: another process could continue with the link's state. `later`: that will be so once
+   * the running request has ended, if `hold(true)` was called. `never`: it can only be drained.
+   */
+  readonly mobility: 'now' | 'later' | 'never'
+  /** While held, a connection that moves between requests starts no further request. */
+  hold?(isHeld: boolean): void
+  /** Lets the running requests finish, asks the client to reconnect if it can, and then closes. */
+  drain(): void
+  /** Called every second, to enforce the time limits. */
+  sweep(nowMs: number): void
+  destroy(): void
+}
+
+/** Serves a link whose protocol is known. The unread bytes arrive afterwards, in `onData`. */
+export type ServeProtocol = (link: Link, source: Source) => void
+
+/** The part that all protocols with a link share: bookkeeping, and the idle and stall limits. */
+export abstract class LinkDownstream implements Downstream, LinkHandler {
+  abstract readonly protocol: Protocol | undefined
+  abstract readonly mobility: Downstream['mobility']
+  readonly link: Link
+  readonly source: Source
+
+  constructor(link: Link, source: Source) {
+    this.link = link
+    this.source = source
+    link.handler = this
+    source.listener.runtime.connections.add(this)
+  }
+
+  /** Whether a request is running, so that silence does not mean that the connection is unused. */
+  protected abstract readonly isBusy: boolean
+  abstract onData(bytes: Buffer, end: number): number
+  abstract onEnd(): void
+  abstract onDrain(): void
+  abstract drain(): void
+
+  onClose(error: Error | undefined): void {
+    const { runtime } = this.source.listener
+    runtime.connections.delete(this)
+    if (error === undefined || 'code' in error) return
+    runtime.warnRarely('bug', `a connection was closed after an internal error: ${error.stack}`)
+  }
+
+  sweep(nowMs: number): void {
+    const { link } = this
+    const { stallTimeoutMs, idleTimeoutMs } = this.source.listener.runtime.limits
+    link.sweep(nowMs)
+    if (link.backlogBytes > 0) {
+      if (nowMs - link.lastWriteMs <= stallTimeoutMs) return
+      return this.refuse(`it has read nothing for ${stallTimeoutMs} ms (limits.stallTimeoutMs)`)
+    }
+    const idleMs = nowMs - Math.max(link.lastReadMs, link.lastWriteMs)
+    if (!this.isBusy && idleTimeoutMs > 0 && idleMs > idleTimeoutMs) link.destroy()
+  }
+
+  destroy(): void {
+    this.link.destroy()
+  }
+
+  /** Closes the connection at once, and tells the operator why. */
+  protected refuse(reason: string): void {
+    this.source.listener.reportRefusal(this.source, reason)
+    this.link.destroy()
+  }
+}

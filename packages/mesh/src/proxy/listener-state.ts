@@ -1,0 +1,39 @@
+/** What the connections of one listener share. A new configuration changes it in place. */
+import type { ListenerConfig, Protocol } from '../config/model.ts'
+import type { MeshFilter } from '../filters.ts'
+import { metrics } from '../metrics.ts'
+import type { TlsAcceptor } from '../net/tls.ts'
+import type { ServeProtocol, Source } from './downstream.ts'
+import { RouteStatistics, type Route } from './route.ts'
+import type { Runtime } from './runtime.ts'
+
+export class ListenerState {
+  readonly runtime: Runtime
+  config: ListenerConfig
+  routes: readonly Route[] = []
+  filters: readonly MeshFilter[] = []
+  tls: TlsAcceptor | undefined
+  /** Counts the requests that end before they have a route. */
+  unrouted: RouteStatistics
+  /** Returns the server of a protocol; a promise only until its code has been loaded. */
+  readonly serverOf: (protocol: Protocol) => ServeProtocol | Promise<ServeProtocol>
+
+  constructor(runtime: Runtime, config: ListenerConfig, serverOf: ListenerState['serverOf']) {
+    this.runtime = runtime
+    this.config = config
+    this.serverOf = serverOf
+    this.unrouted = new RouteStatistics(runtime.meter, `${config.name}/unrouted`)
+  }
+
+  /** Tells the operator that a client's connection is closed because of a limit or invalid input. */
+  reportRefusal({ remoteAddress }: Pick<Source, 'remoteAddress'>, reason: string): void {
+    const { runtime, config } = this
+    metrics
+      .bind(runtime.meter, 'settee_mesh_refused_connections_total', { listener: config.name })
+      .add()
+    runtime.warnRarely(
+      `listener ${config.name}`,
+      `the listener "${config.name}" has closed a connection from ${remoteAddress}: ${reason}`,
+    )
+  }
+}

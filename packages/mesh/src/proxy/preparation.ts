@@ -1,0 +1,115 @@
+/** Does everything that can fail before a configuration takes effect: TLS, filters and rules. */
+import { pathToFileURL } from 'node:url'
+import { messageOf, type Guard } from '@settee/kit'
+import type { FilterConfig, ListenerConfig, MeshConfig } from '../config/model.ts'
+import { compileMatch } from '../core/match.ts'
+import { badConfig } from '../errors.ts'
+import type { FilterFactory, MeshFilter } from '../filters.ts'
+import type { TlsAcceptor, TlsConnector } from '../net/tls.ts'
+import type { Runtime } from './runtime.ts'
+
+/** The ALPN name of Bolt and Dubbo between two sidecars, which understand each other's "go away". */
+export const sidecarAlpn = 'settee-frames'
+
+export interface Prepared {
+  /** By the name of the listener. */
+  readonly listeners: ReadonlyMap<string, { tls: TlsAcceptor | undefined; filters: MeshFilter[] }>
+  /** By the name of the upstream. */
+  readonly connectors: ReadonlyMap<string, TlsConnector>
+  readonly guards: readonly Guard[]
+  /** What the next configuration reuses if it is unchanged, such as the counters of a rate limit. */
+  readonly parts: ReadonlyMap<string, unknown>
+}
+
+type Reuse = <Part>(subject: string, input: unknown, create: () => Promise<Part>) => Promise<Part>
+
+/** @throws SETTEE_MESH_BAD_CONFIG. */
+export async function prepareConfig(
+  config: MeshConfig,
+  runtime: Runtime,
+  previous: Prepared | undefined,
+): Promise<Prepared> {
+  checkReferences(config, runtime)
+  const parts = new Map<string, unknown>()
+  const reuse: Reuse = async (subject, input, create) => {
+    const key = JSON.stringify([subject, input])
+    try {
+      const part = previous?.parts.get(key) ?? (await create())
+      parts.set(key, part)
+      return part as never
+    } catch (error) {
+      throw badConfig(`${subject} cannot be used: ${messageOf(error)}`)
+    }
+  }
+  const listeners = new Map<string, { tls: TlsAcceptor | undefined; filters: MeshFilter[] }>()
+  for (const listener of config.listeners) {
+    listeners.set(listener.name, await prepareListener(listener, runtime, reuse))
+  }
+  const connectors = new Map<string, TlsConnector>()
+  for (const { name, tls } of config.upstreams) {
+    if (tls === undefined) continue
+    const create = async () => (await import('../net/tls.ts')).createTlsConnector(tls)
+    connectors.set(name, await reuse(`the TLS settings of the upstream "${name}"`, tls, create))
+  }
+  const guards = [runtime.guard]
+  const { rules } = config
+  if (rules !== undefined) {
+    const { clock, log } = runtime
+    const create = async () => (await import('@settee/guard')).createGuard(rules, { clock, log })
+    guards.push(await reuse('the rules', rules, create))
+  }
+  return { listeners, connectors, guards, parts }
+}
+
+async function prepareListener(config: ListenerConfig, runtime: Runtime, reuse: Reuse) {
+  const { name, tls, protocols } = config
+  const alpn = [
+    sidecarAlpn,
+    ...(protocols.includes('http1') ? ['http/1.1'] : []),
+    ...(protocols.includes('http2') ? ['h2'] : []),
+  ]
+  const acceptor =
+    tls &&
+    (await reuse(`the TLS settings of the listener "${name}"`, [tls, alpn], async () =>
+      (await import('../net/tls.ts')).createTlsAcceptor(tls, alpn),
+    ))
+  const filters: MeshFilter[] = []
+  for (const filter of config.filters) {
+    const subject = `the filter ${filter.module} of the listener "${name}"`
+    filters.push(await reuse(subject, filter, () => loadFilter(filter, runtime)))
+  }
+  return { tls: acceptor, filters }
+}
+
+async function loadFilter(
+  { module, options }: FilterConfig,
+  { log }: Runtime,
+): Promise<MeshFilter> {
+  const { createFilter } = (await import(pathToFileURL(module).href)) as {
+    createFilter?: FilterFactory
+  }
+  if (typeof createFilter !== 'function') throw new Error('it exports no function createFilter')
+  const filter = (await createFilter(options, log)) as MeshFilter | undefined
+  if (typeof filter?.onRequest === 'function' || typeof filter?.onEnd === 'function') return filter
+  throw new Error('createFilter must return an object with onRequest or onEnd')
+}
+
+function checkReferences({ listeners, upstreams }: MeshConfig, { resolver }: Runtime): void {
+  const discovered = upstreams.find(({ source }) => source.kind === 'registry')
+  if (discovered !== undefined && resolver === undefined) {
+    throw badConfig(
+      `the upstream "${discovered.name}" needs a registry; set --url or --registry.url`,
+    )
+  }
+  for (const { name, match, to, mirror } of listeners.flatMap(({ routes }) => routes)) {
+    for (const { upstream } of [...to, ...(mirror ? [mirror] : [])]) {
+      if (upstreams.some((one) => one.name === upstream)) continue
+      throw badConfig(`the route "${name}" names the upstream "${upstream}", which does not exist`)
+    }
+    try {
+      compileMatch(match)
+    } catch (error) {
+      throw badConfig(`the route "${name}" has an invalid condition: ${messageOf(error)}`)
+    }
+  }
+}

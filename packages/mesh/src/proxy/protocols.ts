@@ -1,0 +1,12 @@
+/** Loads the code of a protocol when its first connection arrives, which keeps a sidecar small. */
+import type { Protocol } from '../config/model.ts'
+import type { ServeProtocol } from './downstream.ts'
+import { serveTcp } from './tcp.ts'
+
+const loaders: Partial<Record<Protocol, () => Promise<ServeProtocol>>> = {}
+
+const servers: Partial<Record<Protocol, ServeProtocol | Promise<ServeProtocol>>> = { tcp: serveTcp }
+
+export function serverOf(protocol: Protocol): ServeProtocol | Promise<ServeProtocol> {
+  return (servers[protocol] ??= loaders[protocol]!().then((serve) => (servers[protocol] = serve)))
+}

@@ -1,0 +1,163 @@
+/**
+ * The proxy of one thread. It serves the connections that it is given, under a configuration that
+ * can be replaced while they are open. It owns no listening socket.
+ */
+import type { Socket } from 'node:net'
+import { sleep, type Timer } from '@settee/kit'
+import type { MeshConfig } from '../config/model.ts'
+import { metrics } from '../metrics.ts'
+import { Link } from '../net/link.ts'
+import { Upstream } from '../upstream/upstream.ts'
+import { serveConnection } from './detection.ts'
+import { ListenerState } from './listener-state.ts'
+import { prepareConfig, type Prepared } from './preparation.ts'
+import { serverOf } from './protocols.ts'
+import { Route, RouteStatistics } from './route.ts'
+import { Runtime, type ProxyOptions } from './runtime.ts'
+import { describeProxy, type ProxyStatus } from './status.ts'
+
+/** An accepted connection, as plain data. */
+export interface Arrival {
+  /** The name of the listener. */
+  readonly listener: string
+  readonly remoteAddress: string
+  /** As in `MeshRequest`. */
+  readonly destination: string
+}
+
+const sweepIntervalMs = 1000
+const drainPollMs = 20
+
+export class MeshProxy {
+  readonly runtime: Runtime
+  /** By name. */
+  listeners: ReadonlyMap<string, ListenerState> = new Map()
+  /** By name. */
+  upstreams: ReadonlyMap<string, Upstream> = new Map()
+  #prepared: Prepared | undefined
+  #sweepTimer: Timer
+
+  constructor(options: ProxyOptions) {
+    const runtime = (this.runtime = new Runtime(options))
+    this.#sweepTimer = runtime.clock.after(sweepIntervalMs, this.#sweep)
+    metrics.register(runtime.meter, {
+      settee_mesh_connections: () => runtime.connections.size,
+      settee_mesh_pending_requests: () => runtime.pendingCount,
+    })
+  }
+
+  /**
+   * Checks a configuration without any effect, and returns the function that puts it into force.
+   * That function cannot fail. Running requests finish under the previous configuration.
+   * @throws SETTEE_MESH_BAD_CONFIG.
+   */
+  async prepare(config: MeshConfig): Promise<() => void> {
+    const prepared = await prepareConfig(config, this.runtime, this.#prepared)
+    return () => this.#apply(config, prepared)
+  }
+
+  /** Takes a paused socket, or a descriptor. Only a descriptor can later move to another process. */
+  accept(socket: Socket | number, { listener: name, ...origin }: Arrival): void {
+    const link = typeof socket === 'number' ? Link.open(socket) : Link.wrap(socket)
+    const listener = this.listeners.get(name)
+    const { connections, limits } = this.runtime
+    if (listener !== undefined && connections.size < limits.maxConnections) {
+      return serveConnection(link, { ...origin, listener })
+    }
+    listener?.reportRefusal(
+      origin,
+      `${limits.maxConnections} connections are open (limits.maxConnections)`,
+    )
+    link.destroy()
+  }
+
+  status(): ProxyStatus {
+    return describeProxy(this.runtime, [...this.listeners.values()], [...this.upstreams.values()])
+  }
+
+  /**
+   * Drains the connections of the named listeners, or else all. Resolves to false if some were
+   * still in use after `limits.drainTimeoutMs`; those are closed.
+   */
+  async drain(listenerNames?: readonly string[]): Promise<boolean> {
+    const { runtime } = this
+    const { clock, connections } = runtime
+    const endMs = clock.monotonic() + runtime.limits.drainTimeoutMs
+    const asked = new WeakSet<object>()
+    if (listenerNames === undefined) runtime.isDraining = true
+    for (;;) {
+      const open = [...connections].filter(
+        ({ source }) => listenerNames?.includes(source.listener.config.name) ?? true,
+      )
+      if (open.length === 0 && (listenerNames !== undefined || runtime.pendingCount === 0))
+        return true
+      if (clock.monotonic() >= endMs) {
+        for (const connection of open) connection.destroy()
+        return false
+      }
+      for (const connection of open) {
+        if (!asked.has(connection)) connection.drain()
+        asked.add(connection)
+      }
+      await sleep(drainPollMs, clock)
+    }
+  }
+
+  /** Closes all connections at once. */
+  close(): void {
+    this.#sweepTimer.cancel()
+    for (const connection of this.runtime.connections) connection.destroy()
+    for (const upstream of this.upstreams.values()) upstream.close()
+    for (const endpoint of this.runtime.endpoints) endpoint.destroy()
+  }
+
+  #apply(config: MeshConfig, prepared: Prepared): void {
+    const { runtime } = this
+    const oldUpstreams = [...this.upstreams.values()]
+    const oldListeners = [...this.listeners.values()]
+    const oldRoutes = oldListeners.flatMap(({ routes }) => routes)
+    const statistics = new Map(oldRoutes.map((route) => [route.config.name, route.statistics]))
+    this.#prepared = prepared
+    runtime.limits = config.limits
+    runtime.tracing = config.tracing
+    const upstreams = config.upstreams.map((one) => {
+      const known = this.upstreams.get(one.name)
+      const isSame = known !== undefined && JSON.stringify(known.config) === JSON.stringify(one)
+      return isSame ? known : new Upstream(one, runtime, prepared.connectors.get(one.name))
+    })
+    this.upstreams = new Map(upstreams.map((upstream) => [upstream.config.name, upstream]))
+    // Connections stay with the address of their listener, even if the listener is renamed.
+    const listeners = config.listeners.map((one): ListenerState => {
+      const known = oldListeners.find((old) => addressKeyOf(old.config) === addressKeyOf(one))
+      const listener = known ?? new ListenerState(runtime, one, serverOf)
+      const routes = one.routes.map((route) => {
+        const counts = statistics.get(route.name) ?? new RouteStatistics(runtime.meter, route.name)
+        return new Route(route, this.upstreams, counts, prepared.guards)
+      })
+      return Object.assign(listener, { config: one, routes }, prepared.listeners.get(one.name))
+    })
+    this.listeners = new Map(listeners.map((listener) => [listener.config.name, listener]))
+    for (const upstream of oldUpstreams) if (!upstreams.includes(upstream)) upstream.close()
+    for (const connection of runtime.connections) {
+      const { listener, tls } = connection.source
+      const needsTls =
+        listener.config.tls?.allowsPlaintext === false && connection.protocol !== undefined
+      if (!listeners.includes(listener) || (needsTls && tls === undefined)) connection.drain()
+    }
+  }
+
+  readonly #sweep = (): void => {
+    const { clock, connections, endpoints } = this.runtime
+    const nowMs = clock.monotonic()
+    this.#sweepTimer = clock.after(sweepIntervalMs, this.#sweep)
+    for (const connection of connections) connection.sweep(nowMs)
+    for (const upstream of this.upstreams.values()) upstream.sweep(nowMs)
+    for (const endpoint of endpoints) endpoint.sweep(nowMs)
+  }
+}
+
+/** Identifies a listening socket across configurations and processes. */
+export function addressKeyOf(listener: { name: string; host: string; port: number }): string {
+  const { name, host, port } = listener
+  return port === 0 ? `${host} 0 ${name}` : `${host} ${port}`
+}

@@ -1,0 +1,87 @@
+/** A route of the running configuration, and its statistics. */
+import type { Counter, Guard, GuardResource, Histogram, Meter, Random, Span } from '@settee/kit'
+import type { RouteConfig } from '../config/model.ts'
+import type { Failure } from '../core/failure.ts'
+import { compileMatch, type Matcher } from '../core/match.ts'
+import { metrics } from '../metrics.ts'
+import type { Upstream } from '../upstream/upstream.ts'
+
+/** Outlives a change of the configuration that keeps the route's name. */
+export class RouteStatistics {
+  requestCount = 0
+  failureCount = 0
+  /** The last failure that the proxy has caused. */
+  lastFailure: Failure | undefined
+  readonly retries: Counter
+  readonly #meter: Meter
+  readonly #route: string
+  readonly #seconds: Histogram
+  readonly #counters = new Map<string, Counter>()
+
+  constructor(meter: Meter, route: string) {
+    this.#meter = meter
+    this.#route = route
+    this.#seconds = metrics.bind(meter, 'settee_mesh_request_seconds', { route })
+    this.retries = metrics.bind(meter, 'settee_mesh_retries_total', { route })
+  }
+
+  record(durationMs: number, span: Span | undefined, hasFailed: boolean, failure?: Failure): void {
+    this.requestCount++
+    this.#seconds.record(durationMs / 1000, span)
+    if (!hasFailed) return
+    this.failureCount++
+    this.lastFailure = failure ?? this.lastFailure
+    const labels = { route: this.#route, cause: failure?.code ?? 'upstream' }
+    this.#count(labels.cause, () => metrics.bind(this.#meter, 'settee_mesh_failures_total', labels))
+  }
+
+  countMirrored(outcome: 'sent' | 'skipped'): void {
+    const labels = { route: this.#route, outcome }
+    this.#count(outcome, () => metrics.bind(this.#meter, 'settee_mesh_mirrored_total', labels))
+  }
+
+  #count(key: string, bind: () => Counter): void {
+    const counter = this.#counters.get(key) ?? bind()
+    this.#counters.set(key, counter)
+    counter.add()
+  }
+}
+
+export class Route {
+  readonly config: RouteConfig
+  readonly matches: Matcher
+  readonly statistics: RouteStatistics
+  readonly mirror: Upstream | undefined
+  /** The route in the process's guard, and in the guard of the configuration's own rules. */
+  readonly resources: readonly GuardResource[]
+  readonly headerChanges: readonly (readonly [name: string, value: string | null])[]
+  readonly #targets: readonly { readonly upstream: Upstream; readonly upperBound: number }[]
+
+  constructor(
+    config: RouteConfig,
+    upstreams: ReadonlyMap<string, Upstream>,
+    statistics: RouteStatistics,
+    guards: readonly Guard[],
+  ) {
+    this.config = config
+    this.matches = compileMatch(config.match)
+    this.statistics = statistics
+    this.mirror = config.mirror && upstreams.get(config.mirror.upstream)
+    this.resources = guards.flatMap((guard) => guard.resource?.(config.name, 'inbound') ?? [])
+    this.headerChanges = Object.entries(config.setHeaders ?? {})
+    let total = 0
+    this.#targets = config.to
+      .filter(({ weight }) => weight > 0)
+      .map(({ upstream, weight }) => ({
+        upstream: upstreams.get(upstream)!,
+        upperBound: (total += weight),
+      }))
+  }
+
+  pickUpstream(random: Random): Upstream {
+    const targets = this.#targets
+    if (targets.length === 1) return targets[0]!.upstream
+    const point = random.float() * targets.at(-1)!.upperBound
+    return targets.find(({ upperBound }) => point < upperBound)!.upstream
+  }
+}

@@ -1,0 +1,73 @@
+/** What all connections and requests of one proxy share. */
+import { openGuard, processLogger, silentMeter, silentTracer } from '@settee/kit'
+import { systemClock, systemRandom } from '@settee/kit'
+import type { Clock, Guard, Logger, Meter, Random, Tracer } from '@settee/kit'
+import { TimerWheel } from '@settee/wire'
+import { defaultLimits, type Limits, type MeshConfig } from '../config/model.ts'
+import type { Endpoint } from '../upstream/endpoint.ts'
+import type { Resolver } from '../upstream/resolver.ts'
+import type { Downstream } from './downstream.ts'
+
+export interface ProxyOptions {
+  /** Appears in each failure, so that a caller knows which sidecar has caused it. */
+  readonly name: string
+  /** Endpoints in this zone are preferred. */
+  readonly zone?: string
+  /** Needed for upstreams that come from a registry. */
+  readonly resolver?: Resolver | undefined
+  readonly guard?: Guard
+  readonly clock?: Clock
+  readonly random?: Random
+  readonly log?: Logger
+  readonly meter?: Meter
+  readonly tracer?: Tracer
+}
+
+const minWarningIntervalMs = 10_000
+
+export class Runtime {
+  readonly name: string
+  readonly zone: string
+  readonly resolver: Resolver | undefined
+  readonly guard: Guard
+  readonly clock: Clock
+  readonly random: Random
+  readonly log: Logger
+  readonly meter: Meter
+  readonly tracer: Tracer
+  readonly wheel: TimerWheel
+  /** The client connections. Each adds and removes itself. */
+  readonly connections: Set<Downstream> = new Set()
+  /** Includes retired endpoints for as long as they have connections. */
+  readonly endpoints: Set<Endpoint> = new Set()
+  limits: Limits = defaultLimits
+  tracing: MeshConfig['tracing'] = 'sampled'
+  /** The requests that have not ended, including those whose connection has moved. */
+  pendingCount = 0
+  /** The bytes that count towards `limits.maxHeldBytes`. */
+  heldBytes = 0
+  /** Whether the process is stopping or has been replaced. */
+  isDraining = false
+  readonly #warnedAtMs = new Map<string, number>()
+
+  constructor(options: ProxyOptions) {
+    this.name = options.name
+    this.zone = options.zone ?? ''
+    this.resolver = options.resolver
+    this.guard = options.guard ?? openGuard
+    this.clock = options.clock ?? systemClock
+    this.random = options.random ?? systemRandom
+    this.log = options.log ?? processLogger.component('mesh')
+    this.meter = options.meter ?? silentMeter
+    this.tracer = options.tracer ?? silentTracer
+    this.wheel = new TimerWheel({ clock: this.clock })
+  }
+
+  /** Logs at most one message for each `topic` in ten seconds. Topics must not come from clients. */
+  warnRarely(topic: string, message: string): void {
+    const nowMs = this.clock.monotonic()
+    if (nowMs - (this.#warnedAtMs.get(topic) ?? -Infinity) < minWarningIntervalMs) return
+    this.#warnedAtMs.set(topic, nowMs)
+    this.log.warn(message)
+  }
+}

@@ -1,0 +1,98 @@
+/** A list of endpoints that serve the same requests, with the balancing of `rpc`. */
+import { parseEndpoint } from '@settee/registry'
+import {
+  defaultRouting,
+  readAttributes,
+  RetryBudget,
+  Router,
+  type RoutedProvider,
+} from '@settee/rpc/routing'
+import { formatAddress } from '@settee/wire'
+import { Endpoint } from './endpoint.ts'
+import type { ResolvedEndpoint } from './resolver.ts'
+import type { Upstream } from './upstream.ts'
+
+export interface Member extends RoutedProvider<Endpoint> {
+  readonly url: string
+}
+
+export class Cluster {
+  /** The service or address that the cluster stands for; empty for static endpoints. */
+  readonly name: string
+  readonly router: Router<Member>
+  readonly retryBudget: RetryBudget = new RetryBudget()
+  /** Called after the next list, once each. */
+  readonly waiters: Set<() => void> = new Set()
+  members: readonly Member[] = []
+  /** Whether any member has a tag. If not, the tag of a request need not be read. */
+  hasTags = false
+  /** False until the first list has arrived. */
+  isResolved = false
+  lastUsedMs: number
+  stopWatching: (() => void) | undefined
+  readonly #upstream: Upstream
+
+  constructor(upstream: Upstream, name: string) {
+    const { runtime, config } = upstream
+    const { balancing, ejectionMs } = config
+    this.name = name
+    this.#upstream = upstream
+    this.lastUsedMs = runtime.clock.monotonic()
+    const ejection = { ejectionMs, ejectsFailing: ejectionMs > 0, ejectsSlow: ejectionMs > 0 }
+    const routing = { ...defaultRouting, ...ejection, balancing, preferredZone: runtime.zone }
+    this.router = new Router<Member>(
+      {
+        routing,
+        random: runtime.random,
+        onOutlier(event) {
+          const { endpoint } = event.item
+          const subject = `the endpoint ${endpoint.address} of the upstream "${config.name}"`
+          endpoint.outlierProblem = event.kind === 'returned' ? undefined : event.problem
+          if (event.kind === 'returned') runtime.log.info(`${subject} gets requests again`)
+          else runtime.log.warn(`${subject} is ejected for ${event.pauseMs} ms: ${event.problem}`)
+        },
+      },
+      () => this.members,
+    )
+  }
+
+  update(list: readonly ResolvedEndpoint[]): void {
+    const previous = new Map(this.members.map((member) => [member.endpoint.address, member]))
+    const members = new Map<string, Member>()
+    const nowMs = this.isResolved ? this.#upstream.runtime.clock.monotonic() : -Infinity
+    for (const { url, isKept = false } of list) {
+      const parsed = parseEndpoint(url)
+      if (parsed === undefined) continue
+      const address = formatAddress(parsed.host, parsed.port)
+      if (members.has(address)) continue
+      const known = previous.get(address)
+      previous.delete(address)
+      const isSame = known?.url === url && known.isKept === isKept
+      const attributes = readAttributes(new URLSearchParams(parsed.metadata))
+      const endpoint =
+        known?.endpoint ??
+        new Endpoint(this.#upstream, parsed.host, parsed.port, () => this.router.invalidate())
+      const isSameRun = known?.attributes.startTime === attributes.startTime
+      const joinedAtMs = isSameRun ? known.joinedAtMs : nowMs
+      members.set(address, isSame ? known : { url, isKept, endpoint, attributes, joinedAtMs })
+    }
+    for (const { endpoint } of previous.values()) endpoint.retire()
+    this.members = [...members.values()]
+    this.hasTags = this.members.some(({ attributes }) => attributes.tag !== '')
+    this.isResolved = true
+    this.router.invalidate()
+    this.#wakeWaiters()
+  }
+
+  close(): void {
+    this.stopWatching?.()
+    for (const { endpoint } of this.members) endpoint.retire()
+    this.#wakeWaiters()
+  }
+
+  #wakeWaiters(): void {
+    const waiters = [...this.waiters]
+    this.waiters.clear()
+    for (const wake of waiters) wake()
+  }
+}

@@ -1,0 +1,166 @@
+/** One address of an upstream: its health, and its connections in each protocol. */
+import { connect, type Socket } from 'node:net'
+import { messageOf } from '@settee/kit'
+import type { RoutedEndpoint } from '@settee/rpc/routing'
+import { formatAddress } from '@settee/wire'
+import type { Protocol } from '../config/model.ts'
+import { Link } from '../net/link.ts'
+import type { Runtime } from '../proxy/runtime.ts'
+import { watchHealth } from './health-watch.ts'
+import type { Upstream } from './upstream.ts'
+
+/** The connections to one endpoint in one protocol. They are opened when a request needs one. */
+export interface ConnectionPool {
+  readonly connectionCount: number
+  /** Called every second. If `endpoint.isRetired`, it closes each connection that is unused. */
+  sweep(nowMs: number): void
+  destroy(): void
+}
+
+/** Finds out when an endpoint that has refused a connection is back, without risking a request. */
+const recoveryCheck = {
+  check: 'tcp',
+  path: '',
+  port: 0,
+  healthyAfter: 1,
+  unhealthyAfter: 1,
+} as const
+const recoveryIntervalMs = 500
+
+export class Endpoint implements RoutedEndpoint {
+  readonly address: string
+  readonly host: string
+  readonly port: number
+  readonly upstream: Upstream
+  readonly pools: Partial<Record<Protocol, ConnectionPool>> = {}
+  readonly isLocal = false
+  readonly isConnecting = false
+  /** Always true, so that an unhealthy endpoint is still tried if there is no healthy one. */
+  readonly isOpen = true
+  readonly health = { isSilent: false, isEjected: false }
+  /** Set by a pool while the endpoint does not read. Requests then prefer other endpoints. */
+  isCongested = false
+  pendingCount = 0
+  /** Whether it has left the upstream. Its running requests still finish. */
+  isRetired = false
+  /** Why it is ejected as an outlier; only for the status. */
+  outlierProblem: string | undefined
+  readonly #runtime: Runtime
+  /** Each reporter's reason why the endpoint should get no requests. */
+  readonly #problems = new Map<unknown, string>()
+  #stopChecks: (() => void) | undefined
+  #stopRecoveryChecks: (() => void) | undefined
+
+  constructor(upstream: Upstream, host: string, port: number, onChange: () => void) {
+    this.upstream = upstream
+    this.host = host
+    this.port = port
+    this.address = formatAddress(host, port)
+    this.#runtime = upstream.runtime
+    this.#onChange = onChange
+    this.#runtime.endpoints.add(this)
+    const { healthCheck } = upstream.config
+    if (healthCheck === undefined) return
+    this.#stopChecks = watchHealth(this.address, healthCheck, this.#runtime.clock, (problem) =>
+      this.setProblem('check', problem),
+    )
+  }
+
+  readonly #onChange: () => void
+
+  get isReading(): boolean {
+    return !this.isCongested && this.pendingCount < this.upstream.config.maxPendingRequests
+  }
+
+  get problem(): string | undefined {
+    return this.#problems.values().next().value
+  }
+
+  get connectionCount(): number {
+    return Object.values(this.pools).reduce((sum, pool) => sum + pool.connectionCount, 0)
+  }
+
+  /** The endpoint is avoided while any `reporter` has a problem, such as missing heartbeats. */
+  setProblem(reporter: unknown, problem: string | undefined): void {
+    if (problem === undefined) this.#problems.delete(reporter)
+    else this.#problems.set(reporter, problem)
+    const isSilent = this.#problems.size > 0
+    if (isSilent === this.health.isSilent || this.isRetired) return
+    this.health.isSilent = isSilent
+    const name = `the endpoint ${this.address} of the upstream "${this.upstream.config.name}"`
+    if (isSilent) this.#runtime.log.warn(`${name} is unhealthy: ${problem}`)
+    else this.#runtime.log.info(`${name} is healthy again`)
+    this.#onChange()
+  }
+
+  /** @param alpn the protocols to offer if the upstream uses TLS. */
+  connect(alpn: readonly string[]): Link {
+    if (this.upstream.tls !== undefined) return Link.wrap(this.connectSocket(alpn), 'secureConnect')
+    const link = Link.connect(this.host, this.port)
+    this.#watchOpening(link.socket, 'connect')
+    return link
+  }
+
+  /** The socket is open at `secureConnect` if the upstream uses TLS, and otherwise at `connect`. */
+  connectSocket(alpn: readonly string[]): Socket {
+    const { host, port, upstream } = this
+    const socket = upstream.tls?.connect(host, port, alpn) ?? connect({ host, port, noDelay: true })
+    this.#watchOpening(socket, upstream.tls === undefined ? 'connect' : 'secureConnect')
+    return socket
+  }
+
+  retire(): void {
+    this.isRetired = true
+    this.#stopChecks?.()
+    this.#stopRecoveryChecks?.()
+  }
+
+  sweep(nowMs: number): void {
+    for (const pool of Object.values(this.pools)) pool.sweep(nowMs)
+    const isUnused = this.pendingCount === 0 && this.connectionCount === 0
+    if (this.isRetired && isUnused) this.#runtime.endpoints.delete(this)
+  }
+
+  destroy(): void {
+    this.retire()
+    for (const pool of Object.values(this.pools)) pool.destroy()
+  }
+
+  #watchOpening(socket: Socket, openEvent: string): void {
+    const { connectTimeoutMs } = this.upstream.config
+    const timer = this.#runtime.clock.after(connectTimeoutMs, () =>
+      // After a pause of this process, the connection may be open although no event has said so.
+      setImmediate(() => {
+        if (!hasOpened) socket.destroy(new Error(`no connection in ${connectTimeoutMs} ms`))
+      }),
+    )
+    let hasOpened = false
+    socket.once(openEvent, () => {
+      hasOpened = true
+      timer.cancel()
+      this.#onConnectResult(undefined)
+    })
+    socket.on('error', (error) => void (hasOpened || this.#onConnectResult(messageOf(error))))
+    socket.once('close', () => timer.cancel())
+  }
+
+  #onConnectResult(error: string | undefined): void {
+    this.setProblem('connect', error && `a connection could not be opened: ${error}`)
+    if (error === undefined) {
+      this.#stopRecoveryChecks?.()
+      this.#stopRecoveryChecks = undefined
+      return
+    }
+    const { connectTimeoutMs: timeoutMs, source } = this.upstream.config
+    if (this.isRetired || this.#stopRecoveryChecks !== undefined || source.kind === 'original')
+      return
+    const { clock } = this.#runtime
+    const config = { ...recoveryCheck, intervalMs: recoveryIntervalMs, timeoutMs }
+    const timer = clock.after(recoveryIntervalMs, () => {
+      this.#stopRecoveryChecks = watchHealth(this.address, config, clock, (problem) => {
+        if (problem === undefined) this.#onConnectResult(undefined)
+      })
+    })
+    this.#stopRecoveryChecks = () => timer.cancel()
+  }
+}

@@ -1,0 +1,59 @@
+/** Checks one address again and again, and reports when its health changes. */
+import { messageOf, type Clock, type Timer } from '@settee/kit'
+import type { HealthCheckConfig } from '../config/model.ts'
+
+/**
+ * The first result is reported at once; a later change needs several equal results in a row.
+ * `problem` is undefined while the address is healthy. Returns a function that stops the checks.
+ */
+export function watchHealth(
+  address: string,
+  config: HealthCheckConfig,
+  clock: Clock,
+  onChange: (problem: string | undefined) => void,
+): () => void {
+  const { check, path: checkPath, port: checkPort, timeoutMs } = config
+  let isHealthy: boolean | undefined
+  let streak = 0
+  let isStopped = false
+  let timer: Timer | undefined
+  let running: AbortController | undefined
+
+  async function findProblem(): Promise<string | undefined> {
+    // Loaded late, because the probes load the HTTP and gRPC clients.
+    const { probe } = await import('@settee/registry/probes')
+    if (isStopped) return undefined
+    const controller = (running = new AbortController())
+    timer = clock.after(timeoutMs, () => controller.abort())
+    try {
+      await probe({ address, check, checkPath, checkPort, timeoutMs }, controller.signal)
+      return undefined
+    } catch (error) {
+      const reason = controller.signal.aborted ? `no answer in ${timeoutMs} ms` : messageOf(error)
+      return `the ${check} health check has failed: ${reason}`
+    } finally {
+      timer.cancel()
+      controller.abort()
+    }
+  }
+
+  async function run(): Promise<void> {
+    const problem = await findProblem()
+    if (isStopped) return
+    timer = clock.after(config.intervalMs, () => void run())
+    const hasPassed = problem === undefined
+    streak = hasPassed === isHealthy ? 0 : streak + 1
+    const neededCount = hasPassed ? config.healthyAfter : config.unhealthyAfter
+    if (isHealthy !== undefined && streak < neededCount) return
+    isHealthy = hasPassed
+    streak = 0
+    onChange(problem)
+  }
+
+  void run()
+  return () => {
+    isStopped = true
+    timer?.cancel()
+    running?.abort()
+  }
+}

@@ -1,0 +1,101 @@
+/**
+ * An upstream of the configuration. Static endpoints form one cluster. A registry gives one cluster
+ * for each service and protocol, and interception one for each destination; those are created by
+ * the first request, and removed when they are no longer used.
+ */
+import { formatAddress, parseAddress } from '@settee/wire'
+import type { Protocol, UpstreamConfig } from '../config/model.ts'
+import { createFailure, quote, type Failure } from '../core/failure.ts'
+import type { MeshRequest } from '../core/request.ts'
+import type { TlsConnector } from '../net/tls.ts'
+import type { Runtime } from '../proxy/runtime.ts'
+import { Cluster } from './cluster.ts'
+
+/** Requests choose the names, so their number and length are limited. */
+const maxClusters = 10_000
+const maxNameLength = 512
+const unusedMs = 600_000
+/** A cluster without endpoints is probably a misspelt name, and a destination is often used once. */
+const shortUnusedMs = 30_000
+
+export class Upstream {
+  readonly config: UpstreamConfig
+  readonly runtime: Runtime
+  readonly tls: TlsConnector | undefined
+  isClosed = false
+  readonly #clusters = new Map<Protocol, Map<string, Cluster>>()
+  #clusterCount = 0
+  readonly #static: Cluster | undefined
+
+  constructor(config: UpstreamConfig, runtime: Runtime, tls: TlsConnector | undefined) {
+    this.config = config
+    this.runtime = runtime
+    this.tls = tls
+    if (config.source.kind !== 'static') return
+    this.#static = new Cluster(this, '')
+    this.#static.update(config.source.endpoints.map((url) => ({ url })))
+  }
+
+  get clusters(): Cluster[] {
+    if (this.#static !== undefined) return [this.#static]
+    return [...this.#clusters.values()].flatMap((byName) => [...byName.values()])
+  }
+
+  clusterFor(request: MeshRequest): Cluster | Failure {
+    if (this.#static !== undefined) return this.#static
+    return this.find(this.#nameOf(request), request.protocol)
+  }
+
+  /** Returns the cluster of a service or destination, and creates it if necessary. */
+  find(name: string, protocol: Protocol): Cluster | Failure {
+    const known = this.#clusters.get(protocol)?.get(name)
+    if (known !== undefined) return known
+    const isOriginal = this.config.source.kind === 'original'
+    const subject = `the upstream "${this.config.name}"`
+    if (name === '' || name.length > maxNameLength) {
+      const needed = isOriginal ? 'an intercepted connection' : 'a request that names its service'
+      return createFailure('NO_ENDPOINT', `${subject} needs ${needed}, but got ${quote(name)}`)
+    }
+    if (this.#clusterCount >= maxClusters) {
+      return createFailure('OVERLOADED', `${subject} already has ${maxClusters} destinations`)
+    }
+    const cluster = new Cluster(this, name)
+    const byName = this.#clusters.get(protocol) ?? new Map<string, Cluster>()
+    this.#clusters.set(protocol, byName.set(name, cluster))
+    this.#clusterCount++
+    if (isOriginal) cluster.update([{ url: name }])
+    else {
+      const { resolver } = this.runtime
+      cluster.stopWatching = resolver!.watch(name, protocol, (list) => cluster.update(list))
+    }
+    return cluster
+  }
+
+  sweep(nowMs: number): void {
+    const isOriginal = this.config.source.kind === 'original'
+    for (const byName of this.#clusters.values()) {
+      for (const [name, cluster] of byName) {
+        const limitMs = isOriginal || cluster.members.length === 0 ? shortUnusedMs : unusedMs
+        if (nowMs - cluster.lastUsedMs < limitMs || cluster.waiters.size > 0) continue
+        byName.delete(name)
+        this.#clusterCount--
+        cluster.close()
+      }
+    }
+  }
+
+  close(): void {
+    this.isClosed = true
+    for (const cluster of this.clusters) cluster.close()
+  }
+
+  #nameOf(request: MeshRequest): string {
+    const { source } = this.config
+    if (source.kind === 'registry') return source.service ?? (request.service || request.host)
+    const address = parseAddress(request.destination)
+    if (address === undefined || source.kind !== 'original' || !source.isLocal) {
+      return request.destination
+    }
+    return formatAddress(address.host.includes(':') ? '::1' : '127.0.0.1', address.port)
+  }
+}
