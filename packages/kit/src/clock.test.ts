@@ -86,11 +86,12 @@ test('timers of the system clock fire in order, and a very long one does not fir
   const fired: string[] = []
   const longest = systemClock.after(2 ** 40, () => fired.push('longest'))
   await new Promise<void>((resolve) => {
+    // The short timer starts first, because the process may be paused between the two calls.
+    systemClock.after(1, () => fired.push('short'))
     systemClock.after(20, () => {
       fired.push('long')
       resolve()
     })
-    systemClock.after(1, () => fired.push('short'))
   })
   longest.cancel()
   assert.deepEqual(fired, ['short', 'long'])
