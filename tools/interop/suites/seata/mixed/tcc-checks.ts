@@ -85,7 +85,10 @@ async function checkTypeScriptTries(fixture: Fixture): Promise<void> {
     const xid = await cluster.begin()
     await using action = openAction(fixture, async (): Promise<void> => {
       await action.leave()
-      await cluster.rollBack(xid)
+      // The coordinator may first ask the client that has just left, and wait for it.
+      await cluster.rollBack(xid).catch((error: { code?: string }) => {
+        assert.equal(error.code, 'SETTEE_WIRE_TIMEOUT')
+      })
       await expectEnd(fixture, xid, 'suspended')
     })
     await assert.rejects(action.hold(xid), { code: 'SETTEE_TX_BARRIER_REFUSED' })
