@@ -1,10 +1,12 @@
 /** A whole sidecar: the listeners, the proxy, and the parts that follow its configuration. */
+import { probeDescriptors } from '@settee/wire/descriptors'
 import type { MeshConfig } from './config/model.ts'
 import { Listeners } from './net/listeners.ts'
 import { Ports } from './net/ports.ts'
 import { MeshProxy } from './proxy/proxy.ts'
 import type { ProxyOptions } from './proxy/runtime.ts'
 import type { ProxyStatus } from './proxy/status.ts'
+import type { UpgradeStatus } from './upgrade/status.ts'
 
 /** Something that runs beside the proxy, such as the registration of the application. */
 export interface SidecarPart {
@@ -30,6 +32,13 @@ export interface SidecarPart {
 
 export interface SidecarOptions extends ProxyOptions {
   readonly parts?: readonly ((sidecar: Sidecar) => SidecarPart)[]
+  /**
+   * The path of a unix socket. `start` takes over from the process that listens there, or starts
+   * fresh if none does. Then this process listens there for its own successor.
+   */
+  readonly upgradeSocket?: string | undefined
+  /** The release of this program, for the history of upgrades. */
+  readonly version?: string | undefined
 }
 
 export interface SidecarStatus extends ProxyStatus {
@@ -38,6 +47,7 @@ export interface SidecarStatus extends ProxyStatus {
     readonly host: string
     readonly port: number
   }[]
+  readonly upgrade: UpgradeStatus
 }
 
 export class Sidecar {
@@ -46,6 +56,9 @@ export class Sidecar {
   readonly listeners: Listeners
   /** The configuration in force; undefined before the start. */
   config: MeshConfig | undefined
+  readonly #end = Promise.withResolvers<'stop' | 'upgrade'>()
+  /** Resolves when everything is closed: after `stop` or `destroy`, or after a successor's start. */
+  readonly ended: Promise<'stop' | 'upgrade'> = this.#end.promise
   readonly #parts: readonly SidecarPart[]
   #lastChange: Promise<unknown> = Promise.resolve()
 
@@ -78,7 +91,9 @@ export class Sidecar {
       host,
       port: this.listeners.portOf(name)!,
     }))
-    return { ...this.proxy.status(), listeners }
+    const { problem = '' } = probeDescriptors()
+    const upgrade = { canPassDescriptors: problem === '', problem, generation: 1, history: [] }
+    return { ...this.proxy.status(), listeners, upgrade }
   }
 
   /** Withdraws the application, lets the running requests finish, and closes. */
@@ -94,6 +109,7 @@ export class Sidecar {
   destroy(): void {
     this.ports.closeAll()
     this.proxy.close()
+    this.#end.resolve('stop')
   }
 
   async #prepare(config: MeshConfig): Promise<() => void> {
