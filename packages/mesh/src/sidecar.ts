@@ -52,7 +52,7 @@ export interface SidecarStatus extends ProxyStatus {
 
 export class Sidecar {
   readonly proxy: MeshProxy
-  readonly ports: Ports = new Ports()
+  readonly ports: Ports
   readonly listeners: Listeners
   /** The configuration in force; undefined before the start. */
   config: MeshConfig | undefined
@@ -64,6 +64,7 @@ export class Sidecar {
 
   constructor(options: SidecarOptions) {
     this.proxy = new MeshProxy(options)
+    this.ports = new Ports(this.proxy.runtime)
     this.listeners = new Listeners(this.ports, this.proxy, this.proxy.runtime.log)
     this.#parts = (options.parts ?? []).map((create) => create(this))
   }

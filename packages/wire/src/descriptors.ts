@@ -25,6 +25,8 @@ export interface Descriptors {
   receive(channel: number): number[] | 'end' | undefined
   /** Makes every later `send` of the peer fail. What it has already sent can still be received. */
   stopReceiving(channel: number): void
+  /** Ends a connection for every process that has its descriptor. It never throws. */
+  shutDown(fd: number): void
   /** Lets a listener accept connections that TPROXY has diverted. Needs CAP_NET_ADMIN. */
   setTransparent(fd: number, isIpv6: boolean): void
   /** The address that a connection had before REDIRECT. */
@@ -172,6 +174,10 @@ class LinuxDescriptors implements Descriptors {
 
   stopReceiving(channel: number): void {
     this.#check('shutdown', this.#libc.shutdown(channel, 0), 'ENOTCONN')
+  }
+
+  shutDown(fd: number): void {
+    this.#libc.shutdown(fd, 2)
   }
 
   setTransparent(fd: number, isIpv6: boolean): void {

@@ -56,6 +56,8 @@ export class Link {
   /** When bytes last arrived, and when the peer last accepted bytes. `sweep` sets both. */
   lastReadMs = 0
   lastWriteMs = 0
+  /** Whether another process may have a duplicate of the descriptor that it does not use. */
+  isShared = false
   #socket!: Socket
   /** Whether the socket reads into the shared buffer, and its descriptor can be taken. */
   #isDirect = false
@@ -119,6 +121,10 @@ export class Link {
 
   get isPaused(): boolean {
     return this.#isPaused
+  }
+
+  get isFrozen(): boolean {
+    return this.#isFrozen
   }
 
   get unreadBytes(): number {
@@ -223,9 +229,10 @@ export class Link {
     if (this.#isClosed) return
     this.#isClosed = true
     this.#error ??= error
-    if (this.#parkedFd < 0) return void this.#socket.destroy()
-    this.#closeParked()
-    queueMicrotask(() => this.handler.onClose(error))
+    // Closing alone would tell the peer nothing while the duplicate exists.
+    if (this.isShared) probeDescriptors().descriptors!.shutDown(this.descriptor)
+    // The descriptor of a frozen link must stay valid, because it is about to be sent.
+    if (!this.#isFrozen) this.#close()
   }
 
   /** Updates `lastReadMs` and `lastWriteMs`, so that the hot path need not read the clock. */
@@ -272,8 +279,9 @@ export class Link {
   }
 
   thaw(): void {
-    if (this.#isClosed) return
+    if (!this.#isFrozen) return
     this.#isFrozen = false
+    if (this.#isClosed) return this.#close()
     if (this.#parkedFd >= 0) this.#attachDirect({ fd: this.#parkedFd })
     else if (!this.#isPaused) this.#socket.resume()
     this.#parkedFd = -1
@@ -286,9 +294,12 @@ export class Link {
    * beyond `state` goes to `forward`, whose argument is valid only during the call.
    */
   abandon(state: LinkState, forward: (bytes: Buffer) => void): void {
+    // The other process will find that the connection has been shut down.
+    if (this.#isClosed) return this.thaw()
     this.output = this.output.subarray(state.unsent.length)
     this.#outputLength = Math.max(this.#outputLength - state.unsent.length, 0)
     this.#forward = forward
+    this.#isFrozen = false
     this.#isClosed = true
     this.#unreadLength = 0
     // `end` would shut the connection down for both processes.
@@ -301,7 +312,8 @@ export class Link {
     const callback = (size: number): boolean => {
       this.#hasRead = true
       this.#receive(readBuffer, size)
-      return true
+      // Node starts to read again after a pause that came in the same tick as the first resume.
+      return !this.#isPaused && !this.#isFrozen
     }
     const socket = createSocket({ ...options, onread: { buffer: readBuffer, callback } })
     this.#isDirect = true
@@ -431,6 +443,12 @@ export class Link {
     this.#writing = undefined
     this.output = Buffer.concat([rest, this.output.subarray(0, this.#outputLength)])
     this.#outputLength = this.output.length
+  }
+
+  #close(): void {
+    if (this.#parkedFd < 0) return void this.#socket.destroy()
+    this.#closeParked()
+    queueMicrotask(() => this.handler.onClose(this.#error))
   }
 
   #closeParked(): void {

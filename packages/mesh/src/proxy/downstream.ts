@@ -25,6 +25,8 @@ export interface Downstream {
    * the running request has ended, if `hold(true)` was called. `never`: it can only be drained.
    */
   readonly mobility: 'now' | 'later' | 'never'
+  /** Whether a request is running. It is also read after the connection has moved. */
+  readonly hasRunningRequests?: boolean
   /** While held, a connection that moves between requests starts no further request. */
   hold?(isHeld: boolean): void
   /** Lets the running requests finish, asks the client to reconnect if it can, and then closes. */
@@ -57,6 +59,10 @@ export abstract class LinkDownstream implements Downstream, LinkHandler {
   abstract onEnd(): void
   abstract onDrain(): void
   abstract drain(): void
+
+  get hasRunningRequests(): boolean {
+    return this.isBusy
+  }
 
   onClose(error: Error | undefined): void {
     const { runtime } = this.source.listener

@@ -150,7 +150,7 @@ export class MeshProxy {
     const { clock, connections, endpoints } = this.runtime
     const nowMs = clock.monotonic()
     this.#sweepTimer = clock.after(sweepIntervalMs, this.#sweep)
-    for (const connection of connections) connection.sweep(nowMs)
+    for (const connection of connections) if (!connection.link?.isFrozen) connection.sweep(nowMs)
     for (const upstream of this.upstreams.values()) upstream.sweep(nowMs)
     for (const endpoint of endpoints) endpoint.sweep(nowMs)
   }

@@ -41,6 +41,14 @@ export class Upstream {
     return [...this.#clusters.values()].flatMap((byName) => [...byName.values()])
   }
 
+  /** The services that this upstream watches in a registry. */
+  get subscriptions(): { service: string; protocol: Protocol }[] {
+    if (this.config.source.kind !== 'registry') return []
+    return [...this.#clusters].flatMap(([protocol, byName]) =>
+      [...byName.keys()].map((service) => ({ service, protocol })),
+    )
+  }
+
   clusterFor(request: MeshRequest): Cluster | Failure {
     if (this.#static !== undefined) return this.#static
     return this.find(this.#nameOf(request), request.protocol)
