@@ -1,0 +1,5 @@
+import { test } from 'node:test'
+import { firstSeed, killAndAudit } from './support/mixed-kill.ts'
+
+test('purchases stay atomic under random kills, with XA on both databases and AT on PostgreSQL', (t) =>
+  killAndAudit(t, ['order', 'stock'], firstSeed + 1))
