@@ -1,1 +1,4 @@
-export {}
+export { BodyDecoder, type BodySink } from './body-decoder.ts'
+export { isBadMessage, type BadMessageError } from './errors.ts'
+export { HeadParser } from './head-parser.ts'
+export { chunked, FieldKind, untilClose, type Head } from './head.ts'
