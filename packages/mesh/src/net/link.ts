@@ -56,6 +56,8 @@ export class Link {
   /** When bytes last arrived, and when the peer last accepted bytes. `sweep` sets both. */
   lastReadMs = 0
   lastWriteMs = 0
+  /** While this has not changed, nothing that was added to the output has left the process. */
+  writeCount = 0
   /** Whether another process may have a duplicate of the descriptor that it does not use. */
   isShared = false
   #socket!: Socket
@@ -181,6 +183,7 @@ export class Link {
       const bytes = this.output.subarray(0, this.#outputLength)
       const socket = this.#socket
       socket.write(bytes)
+      this.writeCount++
       this.#hasWritten = true
       if (socket.writableLength > 0) {
         this.#writing = bytes
@@ -239,6 +242,8 @@ export class Link {
   sweep(nowMs: number): void {
     const isWriting = this.#writing !== undefined
     const unsentBytes = isWriting ? probeDescriptors().descriptors?.countUnsent(this.#socket) : 0
+    // Output that only waits for the end of the turn has not stalled.
+    if (this.#isDirty && !isWriting) this.#hasWritten = true
     if (this.#hasRead) this.lastReadMs = nowMs
     if (this.#hasWritten || (unsentBytes ?? 0) < this.#sweptUnsentBytes) this.lastWriteMs = nowMs
     this.#sweptUnsentBytes = unsentBytes ?? 0

@@ -87,8 +87,9 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
   protected abstract writeSpan(span: Span): void
   /** Starts an attempt. It ends with `onResponse`, `failAttempt` or `abortAttempt`. */
   protected abstract send(endpoint: Endpoint): void
-  /** Sends a copy whose response is discarded. Returns false if it cannot. */
-  protected abstract sendCopy(endpoint: Endpoint): boolean
+  /** Sends a copy whose response is discarded. Returns false if it cannot, and undefined if it
+   * decides later and then calls `countMirrored` itself. */
+  protected abstract sendCopy(endpoint: Endpoint): boolean | undefined
   /** Gives up the running attempt. The subclass reports nothing more about it. */
   protected abstract abortAttempt(): void
   /** Tells the caller of a failure, or resets the stream if the response has begun. */
@@ -130,6 +131,13 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
       nowMs + Math.min(callerTimeoutMs || Infinity, runtime.limits.defaultTimeoutMs)
     this.#arm(nowMs)
     this.#runFilters(0)
+  }
+
+  /** Replaces `start` for a request that is invalid. */
+  reject(failure: Failure): void {
+    this.#startMs = this.runtime.clock.monotonic()
+    this.runtime.pendingCount++
+    this.fail(failure)
   }
 
   /** Counts more bytes as kept until the end. Returns false, and counts none, beyond the limit. */
@@ -407,7 +415,7 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
       endpoint = cluster.router.pick(nowMs)?.endpoint
     }
     const isSent = endpoint?.isReading === true && this.sendCopy(endpoint)
-    statistics.countMirrored(isSent ? 'sent' : 'skipped')
+    if (isSent !== undefined) statistics.countMirrored(isSent ? 'sent' : 'skipped')
   }
 
   #arm(nowMs: number): void {

@@ -3,7 +3,9 @@ import type { Protocol } from '../config/model.ts'
 import type { ServeProtocol } from './downstream.ts'
 import { serveTcp } from './tcp.ts'
 
-const loaders: Partial<Record<Protocol, () => Promise<ServeProtocol>>> = {}
+const loaders: Partial<Record<Protocol, () => Promise<ServeProtocol>>> = {
+  http1: async () => (await import('../http1/downstream.ts')).serveHttp1,
+}
 
 const servers: Partial<Record<Protocol, ServeProtocol | Promise<ServeProtocol>>> = { tcp: serveTcp }
 

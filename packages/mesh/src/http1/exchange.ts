@@ -1,0 +1,399 @@
+/** One HTTP/1.1 request and its response. Both bodies are streamed. */
+import { chunked, type BodySink, type Head } from '@settee/http1'
+import { writeTrace, type Span } from '@settee/kit'
+import { createFailure, quote, type Cause, type Failure } from '../core/failure.ts'
+import { hostOf } from '../core/http-target.ts'
+import type { Link } from '../net/link.ts'
+import type { Source } from '../proxy/downstream.ts'
+import { Exchange } from '../proxy/exchange.ts'
+import type { Endpoint } from '../upstream/endpoint.ts'
+import { writeChunk, writeFailure, writeLastChunk, writeResponseHead } from './output.ts'
+import { discardingSink, poolOf, type Receiver, type UpstreamConnection } from './pool.ts'
+import { Request } from './request.ts'
+
+/** The client's connection. */
+export interface Client {
+  readonly link: Link
+  readonly source: Source
+  /** Whether the response that starts now should be the last. */
+  wantsClose(): boolean
+  /** Continues to read. */
+  proceed(): void
+  onExchangeEnd(isPersistent: boolean): void
+  startTunnel(upstream: UpstreamConnection): void
+}
+
+/** A body up to this size is kept, for retries and mirrors. */
+const maxKeptBytes = 64 * 1024
+const safeMethods = new Set(['GET', 'HEAD', 'OPTIONS'])
+const noBytes = Buffer.alloc(0)
+
+export class Http1Exchange extends Exchange implements Receiver, BodySink {
+  readonly protocol = 'http1'
+  readonly service = ''
+  readonly method: string
+  path: string
+  responseSink: BodySink = discardingSink
+  /** Whether the whole request has arrived. */
+  hasRequestEnded = false
+  isEventStream = false
+  readonly #client: Client
+  readonly #request: Request
+  #upstream: UpstreamConnection | undefined
+  /** The content so far; undefined once it has become too large. */
+  #kept: Buffer | undefined = noBytes
+  #keptLength = 0
+  #trailers: Head | undefined
+  /** The mirror, while the body is arriving. */
+  #mirror: Endpoint | undefined
+  #hasStarted = false
+  /** Whether the upstream has sent 100 Continue, or the client has not waited for it. */
+  #hasContinued = false
+  /** 0 until the head of the response is forwarded. */
+  #status = 0
+  #framing: 'length' | 'chunks' | 'close' = 'length'
+  #hasResponseEnded = false
+  #isStreaming = false
+  #isPersistent = false
+  /** Undefined if there was progress since the last sweep. */
+  #progressMs: number | undefined
+
+  constructor(client: Client, head: Head) {
+    super(client.source)
+    this.#client = client
+    this.#request = new Request(head)
+    this.method = head.method
+    this.path = this.#request.path
+  }
+
+  get host(): string {
+    return hostOf(this.#request.get('host') ?? '')
+  }
+
+  get tag(): string {
+    return this.#request.baggage?.['routing-tag'] ?? ''
+  }
+
+  get xid(): string {
+    return this.#request.get('tx_xid') ?? ''
+  }
+
+  protected get isTagStrict(): boolean {
+    return this.#request.baggage?.['routing-tag-strict'] === 'true' && this.tag !== ''
+  }
+
+  protected get canResend(): boolean {
+    return this.#kept !== undefined && this.#status === 0
+  }
+
+  header(name: string): string | undefined {
+    return this.#request.get(name.toLowerCase())
+  }
+
+  setHeader(name: string, value: string | null): void {
+    this.#request.set(name, value)
+  }
+
+  onContent(bytes: Buffer, start: number, end: number): void {
+    if (this.isDone) return
+    this.#hasContinued = true
+    this.#progressMs = undefined
+    if (this.#upstream !== undefined) this.#writeContent(this.#upstream.link, bytes, start, end)
+    if (this.#kept === undefined) return
+    const length = this.#keptLength + end - start
+    const isHeld = !this.#hasStarted || this.hold(end - start)
+    // Until a connection is open, another endpoint may need the bytes, so they are always kept.
+    if (this.#upstream?.link.hasOpened === true && (!isHeld || length > maxKeptBytes)) {
+      this.#kept = undefined
+      return
+    }
+    if (!isHeld) {
+      const limit = `${this.runtime.limits.maxHeldBytes} bytes (limits.maxHeldBytes)`
+      return this.fail(createFailure('OVERLOADED', `the pending requests exceed ${limit}`))
+    }
+    if (length > this.#kept.length) {
+      const larger = Buffer.allocUnsafe(Math.max(length, 2 * this.#keptLength))
+      this.#kept.copy(larger, 0, 0, this.#keptLength)
+      this.#kept = larger
+    }
+    bytes.copy(this.#kept, this.#keptLength, start, end)
+    this.#keptLength = length
+  }
+
+  onTrailers(trailers: Head): void {
+    if (trailers.fieldCount > 0) this.#trailers = trailers.detach()
+  }
+
+  /** Called after the head and after each read of the body. The first call starts the request. */
+  onRequestProgress(hasEnded: boolean): void {
+    if (this.isDone) return
+    this.hasRequestEnded = hasEnded
+    if (!this.#hasStarted) this.#begin()
+    else {
+      this.restartDeadline()
+      if (hasEnded) this.#endRequest()
+    }
+    if (!hasEnded && !this.isDone && this.#isFull()) this.#client.link.pause()
+  }
+
+  /** Ends the request because its body is invalid or does not arrive. */
+  refuseBody(message: string, httpStatus: number): void {
+    const failure = createFailure('BAD_REQUEST', message, httpStatus)
+    if (this.#hasStarted) this.fail(failure)
+    else this.reject(failure)
+  }
+
+  onClientDrain(): void {
+    this.#upstream?.link.resume()
+  }
+
+  onWritable(): void {
+    this.#progressMs = undefined
+    if (!this.hasRequestEnded && !this.#isFull()) this.#client.proceed()
+  }
+
+  onHead(head: Head): void {
+    const { status } = head
+    const { link } = this.#client
+    const isOld = this.#request.head.minorVersion === 0
+    this.#progressMs = undefined
+    if (status === 101) return this.#switchProtocols(head)
+    if (status < 200) {
+      this.#hasContinued ||= status === 100
+      if (!isOld) writeResponseHead(link, head, '')
+      if (link.isCongested) this.#upstream!.link.pause()
+      return
+    }
+    if (!this.onResponse(isFailure(status) ? 'failed' : 'ok')) return
+    this.#status = status
+    if (head.bodyLength < 0) {
+      this.#framing = isOld ? 'close' : 'chunks'
+      this.isEventStream = /^text\/event-stream/i.test(head.get('content-type') ?? '')
+    }
+    this.responseSink = new ResponseWriter(link, this.#framing === 'chunks')
+    const coding = this.#framing === 'chunks' ? 'transfer-encoding: chunked\r\n' : ''
+    writeResponseHead(link, head, coding + this.#decideConnection())
+  }
+
+  onPartialResponse(): void {
+    this.#progressMs = undefined
+    if (!this.#isStreaming) this.clearDeadline()
+    this.#isStreaming = true
+    if (this.#client.link.isCongested) this.#upstream!.link.pause()
+  }
+
+  onResponseEnd(): void {
+    this.#hasResponseEnded = true
+    if (this.#framing === 'chunks') {
+      writeLastChunk(this.#client.link, (this.responseSink as ResponseWriter).trailers)
+    }
+    // A server that accepts a request early still expects the rest of its body.
+    const wantsRest = this.#status < 300 && this.#upstream!.isPersistent
+    if (this.hasRequestEnded || !wantsRest) this.#complete()
+    else this.clearDeadline()
+  }
+
+  onLost(cause: Cause, problem: string, isStale: boolean): void {
+    this.#upstream = undefined
+    if (this.#hasResponseEnded) return this.#complete()
+    // Even a GET may change data in a global transaction.
+    this.failAttempt(cause, problem, isStale && safeMethods.has(this.method) && this.xid === '')
+  }
+
+  /** A client that is slow to send its body must not count against the endpoint. */
+  override expire(): void {
+    if (!this.#isWaitingForClient()) return super.expire()
+    this.refuseBody('the body of the request has stalled until the timeout of the route', 408)
+  }
+
+  override cancel(): void {
+    super.cancel()
+    this.#endMirror()
+  }
+
+  /** Enforces the limit for a body that makes no progress. */
+  sweep(nowMs: number): void {
+    const { stallTimeoutMs, idleTimeoutMs } = this.runtime.limits
+    const upstream = this.#upstream?.link
+    // The client's connection has its own limit for a client that does not read.
+    if (this.#client.link.backlogBytes > 0) this.#progressMs = undefined
+    const progressMs = Math.max((this.#progressMs ??= nowMs), upstream?.lastWriteMs ?? 0)
+    const limitMs = this.isEventStream ? idleTimeoutMs || Infinity : stallTimeoutMs
+    if (upstream?.hasOpened !== true || nowMs - progressMs < limitMs) return
+    const limit = `${limitMs} ms (limits.${this.isEventStream ? 'idle' : 'stall'}TimeoutMs)`
+    if (this.#isWaitingForClient()) {
+      return this.refuseBody(`the body of the request has stalled for ${limit}`, 408)
+    }
+    // The deadline covers the wait for the head of the response.
+    if (this.#status === 0 && upstream.backlogBytes === 0) return
+    this.abortAttempt()
+    this.onLost('TIMEOUT', `${this.#status === 0 ? 'read' : 'sent'} nothing for ${limit}`, false)
+  }
+
+  protected readSpan(): Span | undefined {
+    return this.#request.trace.span
+  }
+
+  protected writeSpan(span: Span): void {
+    for (const [name, value] of Object.entries(writeTrace({ span }))) {
+      if (this.header(name) === undefined) this.setHeader(name, value)
+    }
+  }
+
+  protected send(endpoint: Endpoint): void {
+    const target = this.#request.targetFor(this.route!.config)
+    if (target === undefined) {
+      const message = `rewritePrefix would give the path ${quote(this.path)} a segment "." or ".."`
+      return this.fail(createFailure('BAD_REQUEST', message))
+    }
+    this.#upstream = poolOf(endpoint).take(this)
+    this.#writeRequest(this.#upstream.link, target, endpoint)
+    this.onWritable()
+  }
+
+  protected sendCopy(endpoint: Endpoint): boolean | undefined {
+    if (this.#request.isWebSocket || this.#keptLength > maxKeptBytes) return false
+    if (!this.hasRequestEnded) return void (this.#mirror = endpoint)
+    const target = this.#kept && this.#request.targetFor(this.route!.config)
+    if (target === undefined || endpoint.isRetired) return false
+    const link = poolOf(endpoint).takeForCopy(this.method)
+    if (link !== undefined) this.#writeRequest(link, target, endpoint)
+    return link !== undefined
+  }
+
+  protected abortAttempt(): void {
+    this.#upstream?.destroy()
+    this.#upstream = undefined
+  }
+
+  protected respond(failure: Failure): void {
+    const { link } = this.#client
+    if (this.#status === 0) writeFailure(link, failure, this.method, this.#decideConnection())
+    else {
+      this.#isPersistent = false
+      // Only a reset shows such a client that the response is incomplete.
+      if (this.#framing === 'close' && !this.#hasResponseEnded) {
+        if (this.source.tls === undefined && !link.isClosed) link.socket.resetAndDestroy()
+        link.destroy()
+      }
+    }
+    this.#endMirror()
+    this.#client.onExchangeEnd(this.#isPersistent)
+  }
+
+  #begin(): void {
+    const failure = this.#request.failure ?? this.#checkPath()
+    this.#hasStarted = true
+    if (failure === undefined) this.start(0, this.#request.head.end + this.#keptLength)
+    else this.reject(failure)
+  }
+
+  /** Refuses a path whose route depends on how a server reads it, such as "/admin%2Fusers". */
+  #checkPath(): Failure | undefined {
+    const { path, literalPath } = this.#request
+    if (path === literalPath) return undefined
+    const { routes } = this.source.listener
+    this.path = literalPath
+    const literalRoute = routes.find((route) => route.matches(this))
+    this.path = path
+    if (literalRoute === routes.find((route) => route.matches(this))) return undefined
+    const message = `a server may read the path ${quote(literalPath)} as ${quote(path)}`
+    return createFailure('BAD_REQUEST', `${message}, which has another route`)
+  }
+
+  #isFull(): boolean {
+    const link = this.#upstream?.link
+    return link?.hasOpened === true ? link.isCongested : this.#keptLength > maxKeptBytes
+  }
+
+  #isWaitingForClient(): boolean {
+    const link = this.#upstream?.link
+    if (this.hasRequestEnded || link?.hasOpened !== true || link.backlogBytes > 0) return false
+    return this.#hasContinued || this.#request.get('expect') === undefined
+  }
+
+  #writeRequest(link: Link, target: string, { address }: Endpoint): void {
+    this.#request.write(link, target, address, this.source)
+    if (this.#keptLength > 0) this.#writeContent(link, this.#kept!, 0, this.#keptLength)
+    if (this.hasRequestEnded) this.#writeEnd(link)
+  }
+
+  #writeContent(link: Link, bytes: Buffer, start: number, end: number): void {
+    if (this.#request.head.bodyLength === chunked) writeChunk(link, bytes, start, end)
+    else link.write(bytes, start, end)
+  }
+
+  #writeEnd(link: Link): void {
+    if (this.#request.head.bodyLength === chunked) writeLastChunk(link, this.#trailers)
+  }
+
+  #endRequest(): void {
+    if (this.#upstream !== undefined) this.#writeEnd(this.#upstream.link)
+    this.#endMirror()
+    if (this.#hasResponseEnded) this.#complete()
+  }
+
+  #endMirror(): void {
+    if (this.#mirror === undefined) return
+    const isSent = this.hasRequestEnded && this.sendCopy(this.#mirror)
+    this.#mirror = undefined
+    this.route!.statistics.countMirrored(isSent ? 'sent' : 'skipped')
+  }
+
+  /** Decides whether the client's connection persists, and returns the header that says so. */
+  #decideConnection(): string {
+    const { isPersistent, minorVersion } = this.#request.head
+    this.#isPersistent =
+      isPersistent &&
+      this.hasRequestEnded &&
+      this.#framing !== 'close' &&
+      !this.#client.wantsClose()
+    if (!this.#isPersistent) return 'connection: close\r\n'
+    return minorVersion === 0 ? 'connection: keep-alive\r\n' : ''
+  }
+
+  #switchProtocols(head: Head): void {
+    if (!this.#request.isWebSocket || head.get('upgrade')?.toLowerCase() !== 'websocket') {
+      this.abortAttempt()
+      return this.failAttempt('BAD_RESPONSE', 'switched to a protocol that was not requested')
+    }
+    writeResponseHead(this.#client.link, head, 'connection: upgrade\r\nupgrade: websocket\r\n')
+    this.finish(false)
+    this.#client.startTunnel(this.#upstream!)
+  }
+
+  #complete(): void {
+    // After a refused upgrade, some servers no longer parse the connection as HTTP.
+    if (this.hasRequestEnded && !this.#request.isWebSocket) this.#upstream?.release()
+    else this.#upstream?.destroy()
+    this.#upstream = undefined
+    this.finish(isFailure(this.#status))
+    this.#endMirror()
+    this.#client.onExchangeEnd(this.#isPersistent)
+  }
+}
+
+/** Any other status is the application's own answer. */
+function isFailure(status: number): boolean {
+  return status >= 502 && status <= 504
+}
+
+class ResponseWriter implements BodySink {
+  trailers: Head | undefined
+  readonly #link: Link
+  readonly #isChunked: boolean
+
+  constructor(link: Link, isChunked: boolean) {
+    this.#link = link
+    this.#isChunked = isChunked
+  }
+
+  onContent(bytes: Buffer, start: number, end: number): void {
+    if (this.#isChunked) writeChunk(this.#link, bytes, start, end)
+    else this.#link.write(bytes, start, end)
+  }
+
+  onTrailers(trailers: Head): void {
+    if (trailers.fieldCount > 0) this.trailers = trailers.detach()
+  }
+}

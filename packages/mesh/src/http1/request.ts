@@ -1,0 +1,197 @@
+/** The head of a client's request: what routes and filters see of it, and what is forwarded. */
+import { chunked, FieldKind, type Head } from '@settee/http1'
+import { readTrace } from '@settee/kit'
+import type { RouteConfig } from '../config/model.ts'
+import { createFailure, quote, type Failure } from '../core/failure.ts'
+import {
+  isAuthority,
+  normalizePath,
+  readPathLeniently,
+  replacePrefix,
+} from '../core/http-target.ts'
+import type { Link } from '../net/link.ts'
+import type { Source } from '../proxy/downstream.ts'
+import { writeFields } from './output.ts'
+
+type TraceContext = ReturnType<typeof readTrace>
+
+const traceHeaders = [
+  'traceparent',
+  'new_rpc_trace_context',
+  'sofa-traceid',
+  'tri-trace-traceid',
+  'b3',
+  'x-b3-traceid',
+]
+const tagHeaders = ['baggage', 'rpc_req_baggage.routing-tag']
+/** These are forwarded even if Connection names them. */
+const contextHeader =
+  /^(?:tx_xid|trace(?:parent|state)|b3|new_rpc_trace_context|sofa-|x-b3-|tri-tr)/
+const reservedHeader =
+  /^(?:content[-_]length|transfer[-_]encoding|(?:proxy-)?connection|keep-alive|upgrade|te|expect)$/
+const noContext: TraceContext = {}
+
+export class Request {
+  readonly head: Head
+  /** The normalized path, which is forwarded. */
+  literalPath = ''
+  /** The path as the most lenient server reads it. */
+  path = ''
+  /** Why the request must not be forwarded. */
+  readonly failure: Failure | undefined
+  /** No other upgrade is forwarded, because `h2c` would carry requests past the routes. */
+  readonly isWebSocket: boolean
+  /** With the question mark. */
+  #query = ''
+  /** By the name in lower case; null removes a header. */
+  #changes: Map<string, string | null> | undefined
+  #context: TraceContext | undefined
+
+  constructor(head: Head) {
+    this.head = head.detach()
+    this.failure = this.#readTarget()
+    this.isWebSocket =
+      head.wantsUpgrade &&
+      head.method === 'GET' &&
+      head.minorVersion === 1 &&
+      head.bodyLength === 0 &&
+      head.get('upgrade')?.toLowerCase() === 'websocket'
+  }
+
+  /** Empty unless the request has a trace. */
+  get trace(): TraceContext {
+    return this.#readContext(traceHeaders)
+  }
+
+  /** Undefined unless the request may have a routing tag. */
+  get baggage(): TraceContext['baggage'] {
+    return this.#readContext(tagHeaders).baggage
+  }
+
+  /** `name` is in lower case. A header that Connection removes is absent here too. */
+  get(name: string): string | undefined {
+    const changed = this.#changes?.get(name)
+    if (changed !== undefined) return changed ?? undefined
+    const index = this.head.find(name)
+    return index < 0 || this.#isListed(index) ? undefined : this.head.get(name)
+  }
+
+  set(anyName: string, value: string | null): void {
+    const name = anyName.toLowerCase()
+    if (!/^[\w!#$%&'*+.^`|~-]+$/.test(anyName) || reservedHeader.test(name)) {
+      throw new TypeError(`the header ${quote(anyName)} cannot be set on an HTTP/1.1 request`)
+    }
+    const isText = typeof value === 'string' && /^[\t -~\x80-\xff]*$/.test(value)
+    if (name === 'host' ? !isText || !isAuthority(value) : !isText && value !== null) {
+      throw new TypeError(`HTTP/1.1 cannot carry the value of the header ${quote(anyName)}`)
+    }
+    this.#changes = (this.#changes ?? new Map()).set(name, value)
+    this.#context = undefined
+  }
+
+  /** Returns the target to forward, or undefined if `rewritePrefix` gives an unsafe one. */
+  targetFor({ match, rewritePrefix }: RouteConfig): string | undefined {
+    const wanted = match.path
+    if (rewritePrefix === undefined || typeof wanted !== 'object' || !('prefix' in wanted)) {
+      return this.literalPath + this.#query
+    }
+    const path = this.literalPath.startsWith(wanted.prefix) ? this.literalPath : this.path
+    const rewritten = replacePrefix(path, wanted.prefix, rewritePrefix)
+    return rewritten && rewritten + this.#query
+  }
+
+  /** @param address is the host of a request that has none. */
+  write(link: Link, target: string, address: string, { remoteAddress, tls }: Source): void {
+    const { head } = this
+    link.writeLatin1(`${head.method} ${target} HTTP/1.1\r\n`)
+    writeFields(link, head, head.lineStartAt(0), this)
+    const earlier = this.get('x-forwarded-for')
+    let text = `x-forwarded-for: ${earlier ? `${earlier}, ` : ''}${remoteAddress}\r\n`
+    if (!this.#has('x-forwarded-proto')) text += `x-forwarded-proto: http${tls ? 's' : ''}\r\n`
+    if (head.minorVersion === 0 && !this.#has('host')) text += `host: ${address}\r\n`
+    if (head.bodyLength === chunked) text += 'transfer-encoding: chunked\r\n'
+    if (this.isWebSocket) text += 'connection: upgrade\r\nupgrade: websocket\r\n'
+    if (this.#changes !== undefined) {
+      for (const [name, value] of this.#changes) {
+        if (value !== null && name !== 'x-forwarded-for') text += `${name}: ${value}\r\n`
+      }
+    }
+    link.writeLatin1(`${text}\r\n`)
+  }
+
+  /** Whether a field is forwarded as it has arrived. */
+  keepsField(head: Head, index: number): boolean {
+    const kind = head.kindAt(index)
+    if (kind === FieldKind.listed ? this.#isListed(index) : kind > FieldKind.contentLength) {
+      return false
+    }
+    if (head.hasNameAt(index, 'x-forwarded-for')) return false
+    if (head.minorVersion === 0 && head.hasNameAt(index, 'expect')) return false
+    if (this.#changes === undefined) return true
+    for (const name of this.#changes.keys()) if (head.hasNameAt(index, name)) return false
+    return true
+  }
+
+  #has(name: string): boolean {
+    const changed = this.#changes?.get(name)
+    if (changed !== undefined) return changed !== null
+    const index = this.head.find(name)
+    return index >= 0 && !this.#isListed(index)
+  }
+
+  #isListed(index: number): boolean {
+    const { head } = this
+    return head.kindAt(index) === FieldKind.listed && !contextHeader.test(head.nameAt(index))
+  }
+
+  #readContext(neededHeaders: readonly string[]): TraceContext {
+    if (this.#context !== undefined) return this.#context
+    for (const name of neededHeaders) {
+      if (this.#has(name)) return (this.#context = readTrace(this.#collectHeaders()))
+    }
+    return noContext
+  }
+
+  #collectHeaders(): Record<string, string | undefined> {
+    const { head } = this
+    const headers = Object.create(null) as Record<string, string | undefined>
+    for (let index = 0; index < head.fieldCount; index++) {
+      if (this.#isListed(index)) continue
+      const name = head.nameAt(index)
+      headers[name] = (name in headers ? `${headers[name]}, ` : '') + head.valueAt(index)
+    }
+    for (const [name, value] of this.#changes ?? []) headers[name] = value ?? undefined
+    return headers
+  }
+
+  #readTarget(): Failure | undefined {
+    const { method } = this.head
+    let { target } = this.head
+    if (method === 'CONNECT') {
+      const message = 'CONNECT is not supported; send a plain request, or use a TCP listener'
+      return createFailure('BAD_REQUEST', message, 501)
+    }
+    const host = this.head.get('host') ?? ''
+    if (!isAuthority(host)) return createFailure('BAD_REQUEST', `${quote(host)} is not a host`)
+    if (!target.startsWith('/') && !(target === '*' && method === 'OPTIONS')) {
+      const [, authority, rest = ''] = /^http:\/\/([^/?]+)\/?(.*)$/i.exec(target) ?? []
+      if (authority === undefined || !isAuthority(authority)) {
+        const message = `the target ${quote(target)} is neither a path nor an http URL without a user`
+        return createFailure('BAD_REQUEST', message)
+      }
+      this.set('host', authority)
+      target = `/${rest}`
+    }
+    const queryStart = target.indexOf('?')
+    const sentPath = queryStart < 0 ? target : target.slice(0, queryStart)
+    if (queryStart >= 0) this.#query = target.slice(queryStart)
+    this.literalPath = normalizePath(sentPath)
+    // Checked before decoding too, which would turn "%%32e" into the valid "%2e".
+    const isValid = sentPath === this.literalPath || readPathLeniently(sentPath) !== undefined
+    const path = isValid ? readPathLeniently(this.literalPath) : undefined
+    this.path = path ?? sentPath
+    if (path !== undefined) return undefined
+    const message = `the path ${quote(sentPath)} has a segment "." or "..", or an invalid escape`
+    return createFailure('BAD_REQUEST', message)
+  }
+}
