@@ -66,6 +66,7 @@ const maxSkippedBytes = 128 * 2 ** 20
  * Returns the length in bytes, checksum included, of the frame at `offset`, of which `available`
  * bytes have arrived; 0 if more bytes are needed. For a frame over the limit the length is
  * negative, which makes the frame splitter of `wire` skip it.
+ * With `acceptsAnyCommand`, the command code is not checked, for a proxy that answers unknown ones.
  *
  * Throws SETTEE_WIRE_BAD_FRAME or SETTEE_WIRE_FRAME_TOO_LARGE as early as possible, before anything
  * is allocated. Framing is then lost, and the connection must be closed.
@@ -75,6 +76,7 @@ export function frameLength(
   offset: number,
   available: number,
   maxFrameBytes: number = defaultMaxFrameBytes,
+  acceptsAnyCommand = false,
 ): number {
   if (available === 0) return 0
   const version = bytes[offset]!
@@ -82,7 +84,8 @@ export function frameLength(
   const shift = version - 1
   if (available < 4 + shift) return 0
   const type = bytes[offset + 1 + shift]!
-  checkCommand(bytes, offset, type, i16At(bytes, offset + 2 + shift))
+  const code = acceptsAnyCommand ? commandCode.heartbeat : i16At(bytes, offset + 2 + shift)
+  checkCommand(bytes, offset, type, code)
   const lengthsAt = 10 + 2 * shift + (type === frameType.response ? 2 : 4)
   const fixedBytes = lengthsAt + 8
   if (available < fixedBytes) return 0

@@ -42,7 +42,7 @@ export class HeaderReader {
   }
 
   /** Finds the keys in the map of `frame`. Throws SETTEE_BOLT_BAD_HEADER_MAP. */
-  load(frame: BoltFrame): void {
+  load(frame: Pick<BoltFrame, 'bytes' | 'headerStart' | 'contentStart'>): void {
     const { bytes, contentStart: end } = frame
     const valueOffsets = this.#valueOffsets
     const maxKeyBytes = this.#firstOfSize.length

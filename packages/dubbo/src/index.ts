@@ -4,8 +4,10 @@ export { dubboErrors } from './errors.ts'
 export {
   defaultPayloadBytes,
   DubboFrame,
+  frameFlag,
   frameLength,
   headerBytes,
+  hessian2,
   responseStatus,
   responseStatusName,
   type RequestId,

@@ -87,10 +87,16 @@ export class RequestReader {
     return values
   }
 
-  /** Passes over the arguments without decoding them. The result is frozen. */
-  readAttachments(): Readonly<Attachments> {
+  /** Returns a reader whose `offset` is that of the attachments. */
+  skipArguments(): HessianReader {
     const reader = this.#openArguments()
     for (let i = 0; i < this.head.parameterCount; i++) reader.skip()
+    return reader
+  }
+
+  /** Passes over the arguments without decoding them. The result is frozen. */
+  readAttachments(): Readonly<Attachments> {
+    const reader = this.skipArguments()
     const { bytes, bodyEnd } = this.#frame
     const known = this.#known
     const start = reader.offset

@@ -245,7 +245,10 @@ export class Link {
     // Output that only waits for the end of the turn has not stalled.
     if (this.#isDirty && !isWriting) this.#hasWritten = true
     if (this.#hasRead) this.lastReadMs = nowMs
-    if (this.#hasWritten || (unsentBytes ?? 0) < this.#sweptUnsentBytes) this.lastWriteMs = nowMs
+    // Output of this turn has not been offered to the peer yet, so the peer has not stalled.
+    const isFresh = !isWriting && this.#outputLength > 0
+    if (this.#hasWritten || isFresh || (unsentBytes ?? 0) < this.#sweptUnsentBytes)
+      this.lastWriteMs = nowMs
     this.#sweptUnsentBytes = unsentBytes ?? 0
     this.#hasRead = this.#hasWritten = false
   }

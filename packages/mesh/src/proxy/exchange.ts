@@ -140,6 +140,11 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
     this.fail(failure)
   }
 
+  /** Ends the running attempt after its response, so that a later `fail` does not blame the endpoint. */
+  protected endAttempt(hasFailed: boolean): void {
+    this.#endAttempt(hasFailed, this.runtime.clock.monotonic())
+  }
+
   /** Counts more bytes as kept until the end. Returns false, and counts none, beyond the limit. */
   hold(sizeBytes: number): boolean {
     const { runtime } = this

@@ -5,6 +5,8 @@ import { serveTcp } from './tcp.ts'
 
 const loaders: Partial<Record<Protocol, () => Promise<ServeProtocol>>> = {
   http1: async () => (await import('../http1/downstream.ts')).serveHttp1,
+  bolt: async () => (await import('../frames/bolt.ts')).serveBolt,
+  dubbo: async () => (await import('../frames/dubbo.ts')).serveDubbo,
 }
 
 const servers: Partial<Record<Protocol, ServeProtocol | Promise<ServeProtocol>>> = { tcp: serveTcp }

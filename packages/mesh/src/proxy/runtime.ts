@@ -46,6 +46,8 @@ export class Runtime {
   pendingCount = 0
   /** The bytes that count towards `limits.maxHeldBytes`. */
   heldBytes = 0
+  /** The Bolt and Dubbo responses that wait for clients who do not read. They have the same limit. */
+  unsentBytes = 0
   /** Whether the process is stopping or has been replaced. */
   isDraining = false
   readonly #warnedAtMs = new Map<string, number>()

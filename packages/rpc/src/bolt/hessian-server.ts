@@ -22,8 +22,10 @@ import type { BoltServerCall } from './server-call.ts'
 import {
   dialectAt,
   readSofaRequest,
+  serverExceptionClass,
   writeAppResponse,
   writeErrorResponse,
+  writeRequestAsHeaders,
   type SofaDialect,
 } from './sofa-objects.ts'
 
@@ -69,17 +71,8 @@ export class HessianRequests {
    */
   completeHeaders(frame: BoltFrame): BoltFrame {
     const { bytes, headerStart, contentStart, contentEnd } = frame
-    const reader = new HessianReader(
-      bytes,
-      contentStart,
-      contentEnd,
-      dialectAt(bytes, contentStart),
-    )
-    const { targetServiceUniqueName, methodName, requestProps } = readSofaRequest(reader, true)
     const output = new ByteWriter()
-    writeProperties(output, '', requestProps)
-    writeHeader(output, 'sofa_head_target_service', targetServiceUniqueName)
-    writeHeader(output, 'sofa_head_method_name', methodName)
+    writeRequestAsHeaders(output, bytes, contentStart, contentEnd)
     // The original entries come last, because the last entry of a key is used.
     output.raw(bytes.subarray(headerStart, contentEnd))
     return Object.assign(new BoltFrame(), frame, {
@@ -131,27 +124,6 @@ function isServedInHessian({ method: { streams, encoding } }: ServedMethod): boo
   return streams === undefined && encoding?.format !== 'protobuf'
 }
 
-/** The properties that are maps themselves. SOFARPC flattens them into the header map. */
-const nestedProperties = new Set<unknown>(['rpc_trace_context', 'rpc_req_baggage'])
-
-function writeProperties(output: ByteWriter, prefix: string, properties: unknown): void {
-  // A map of another class than HashMap is tagged.
-  const entries: unknown = properties instanceof Map ? properties : Object(properties).$
-  if (!(entries instanceof Map)) return
-  for (const [key, value] of entries) {
-    if (prefix === '' && nestedProperties.has(key)) writeProperties(output, `${key}.`, value)
-    else if (typeof key === 'string') writeHeader(output, prefix + key, value)
-  }
-}
-
-function writeHeader(output: ByteWriter, name: string, value: unknown): void {
-  if (typeof value !== 'string') return
-  for (const text of [name, value]) {
-    output.u32(Buffer.byteLength(text))
-    output.utf8(text)
-  }
-}
-
 const targets = {
   sofa3: new WeakMap<ServedMethod, Target>(),
   sofa4: new WeakMap<ServedMethod, Target>(),
@@ -181,8 +153,6 @@ function readUntypedRequest(reader: HessianReader, argumentCount: number): unkno
   const values = Array.from({ length: argumentCount }, () => reader.read(java.plain, 'request'))
   return argumentCount > 1 ? values : values[0]
 }
-
-const serverExceptionClass = 'com.alipay.remoting.rpc.exception.RpcServerException'
 
 function createFormat(
   dialect: SofaDialect,

@@ -86,6 +86,45 @@ export function readSofaRequest(reader: HessianReader, needsProperties: boolean)
   return request
 }
 
+/** Appends the names and the properties of the SofaRequest at `start`, as entries of a header map. */
+export function writeRequestAsHeaders(
+  output: ByteWriter,
+  bytes: Buffer,
+  start: number,
+  end: number,
+): void {
+  const reader = new HessianReader(bytes, start, end, dialectAt(bytes, start))
+  const { targetServiceUniqueName, methodName, requestProps } = readSofaRequest(reader, true)
+  writeProperties(output, '', requestProps)
+  writeHeader(output, 'sofa_head_target_service', targetServiceUniqueName)
+  writeHeader(output, 'sofa_head_method_name', methodName)
+}
+
+/** The properties that are maps themselves. SOFARPC flattens them into the header map. */
+const nestedProperties = new Set<unknown>(['rpc_trace_context', 'rpc_req_baggage'])
+
+function writeProperties(output: ByteWriter, prefix: string, properties: unknown): void {
+  // A map of another class than HashMap is tagged.
+  const entries: unknown = properties instanceof Map ? properties : Object(properties).$
+  if (!(entries instanceof Map)) return
+  for (const [key, value] of entries) {
+    if (prefix === '' && nestedProperties.has(key)) writeProperties(output, `${key}.`, value)
+    else if (typeof key === 'string') writeHeader(output, prefix + key, value)
+  }
+}
+
+/** Appends an entry of a header map, unless `value` is not a string. */
+export function writeHeader(output: ByteWriter, name: string, value: unknown): void {
+  if (typeof value !== 'string') return
+  for (const text of [name, value]) {
+    output.u32(Buffer.byteLength(text))
+    output.utf8(text)
+  }
+}
+
+/** The content of a response with an error status. */
+export const serverExceptionClass = 'com.alipay.remoting.rpc.exception.RpcServerException'
+
 const responseFields = ['isError', 'errorMsg', 'appResponse', 'responseProps']
 const hessianNull = 0x4e
 

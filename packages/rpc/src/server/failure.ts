@@ -75,8 +75,9 @@ export function explainFailure(
   const isPassedOn = isFromNestedCall || hasRetries(call.context)
   // An error that means "nothing was executed" is true only of the nested call that the handler
   // made. The handler itself has run, so the caller must not retry unless the method is idempotent.
-  const appliesOnlyToNestedCall =
-    isFromNestedCall && !isIdempotent && Object.hasOwn(rpcErrors, error.code)
+  const isOfTransport =
+    Object.hasOwn(rpcErrors, error.code) || error.code.startsWith('SETTEE_MESH_')
+  const appliesOnlyToNestedCall = isFromNestedCall && !isIdempotent && isOfTransport
   return encodeFailure(error, report, {
     retryable: error.retryable && !appliesOnlyToNestedCall,
     ...(isPassedOn && { isPassedOn }),

@@ -1,0 +1,20 @@
+import type { Failure } from '../core/failure.ts'
+import { meshErrors } from '../errors.ts'
+
+const maxMessageLength = 2000
+
+/** What a Bolt or Dubbo caller learns of a failure. */
+export interface FailureText {
+  /** Begins with the code, because Java has no other place for it. */
+  readonly text: string
+  /** The typed error for Settee's clients. */
+  readonly json: string
+  /** Whether the request was not executed, and another endpoint might execute it. */
+  readonly isRetryable: boolean
+}
+
+export function describeFailure({ code, message }: Failure): FailureText {
+  const { retryable } = meshErrors[code]
+  const text = `${code}: ${message.slice(0, maxMessageLength).toWellFormed()}`
+  return { text, json: JSON.stringify({ code, retryable }), isRetryable: retryable }
+}
