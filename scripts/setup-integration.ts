@@ -15,8 +15,11 @@ import { rootDirectory } from './tool.ts'
 const debianPackages: Readonly<Record<string, string>> = {
   chromium: 'drives the console',
   'fonts-noto-cjk': 'shows the console in Chinese',
+  haproxy: 'is a peer in the benchmark of the sidecar',
+  iproute2: 'sets up the network namespaces of the tests',
   'mariadb-client-core': 'makes the files of a new MariaDB',
   'mariadb-server-core': 'is the database of the MySQL tests',
+  nftables: 'diverts connections in the test of the sidecar',
   openssl: 'makes the certificates of the TLS tests',
   pgbouncer: 'is the pooler in the long tests of the journal',
   'postgresql-client': 'has psql, a client of the database proxy',

@@ -3,6 +3,7 @@ import type { Socket } from 'node:net'
 import { messageOf, type Logger } from '@settee/kit'
 import { probeDescriptors } from '@settee/wire/descriptors'
 import type { ListenerConfig } from '../config/model.ts'
+import { prepareInterception, readDestination } from '../intercept/destination.ts'
 import { addressKeyOf, type MeshProxy } from '../proxy/proxy.ts'
 import type { Port, Ports } from './ports.ts'
 
@@ -46,6 +47,7 @@ export class Listeners {
         const known = this.#open.get(key)?.port
         const port = known ?? (await this.#ports.listen(config, onSocket))
         if (known === undefined) added.push(port)
+        prepareInterception(config, port.descriptor)
         next.set(key, { config, port })
       }
     } catch (error) {
@@ -61,7 +63,7 @@ export class Listeners {
   }
 
   #accept(key: string, socket: Socket): void {
-    const { config } = this.#open.get(key)!
+    const { config, port } = this.#open.get(key)!
     const { descriptors } = probeDescriptors()
     const arrival = {
       listener: config.name,
@@ -70,6 +72,7 @@ export class Listeners {
     }
     if (descriptors === undefined) return this.#proxy.accept(socket, arrival)
     try {
+      arrival.destination = readDestination(socket, config.intercept, port.port)
       // An accepted socket cannot read into a shared buffer, so its descriptor is opened anew.
       this.#proxy.accept(descriptors.duplicate(descriptors.descriptorOf(socket)), arrival)
     } catch (error) {

@@ -13,7 +13,7 @@ import type {
 import { Sidecar, type SidecarOptions } from '../../src/sidecar.ts'
 
 const ignore = (): void => {}
-const silentLogger: Logger = {
+export const silentLogger: Logger = {
   debug: ignore,
   info: ignore,
   warn: ignore,

@@ -1,0 +1,61 @@
+/** Processes in private network namespaces, which end with the last of their processes. */
+import assert from 'node:assert/strict'
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { readlinkSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Operations } from './namespace-process.ts'
+
+export interface NamespaceProcess extends AsyncDisposable {
+  readonly pid: number
+  /** Make one call at a time. A socket or server is passed to the test's process. */
+  call<Name extends keyof Operations>(
+    name: Name,
+    ...values: Parameters<Operations[Name]>
+  ): Promise<Awaited<ReturnType<Operations[Name]>>>
+}
+
+export function createNamespace(): Promise<NamespaceProcess> {
+  assert.equal(process.getuid?.(), 0, 'this test needs root, to run processes as another user')
+  return start(['unshare', '--net'])
+}
+
+/** Starts a process of another user beside `owner`. */
+export function joinNamespace(
+  owner: NamespaceProcess,
+  uid: number,
+  capabilities: readonly string[] = [],
+): Promise<NamespaceProcess> {
+  // The checkout may be readable only by root.
+  const list = ['dac_read_search', ...capabilities].map((name) => `+${name}`).join(',')
+  const user = [`--reuid=${uid}`, `--inh-caps=${list}`, `--ambient-caps=${list}`]
+  const namespace = `--net=/proc/${owner.pid}/ns/net`
+  return start(['nsenter', namespace, 'setpriv', '--securebits=+no_setuid_fixup', ...user])
+}
+
+async function start([program, ...words]: readonly string[]): Promise<NamespaceProcess> {
+  const file = join(import.meta.dirname, 'namespace-process.ts')
+  const child = spawn(program!, [...words, process.execPath, '--conditions=@settee/source', file], {
+    stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
+  })
+  const exited = once(child, 'exit')
+  async function receive(): Promise<never> {
+    const [reply, handle] = await Promise.race([once(child, 'message'), exited.then(() => [])])
+    assert.ok(reply, `${program} has ended`)
+    if (reply.error) throw Object.assign(new Error(reply.error.message), reply.error)
+    return (handle ?? reply.value) as never
+  }
+  await receive()
+  assert.notEqual(readlinkSync(`/proc/${child.pid}/ns/net`), readlinkSync('/proc/self/ns/net'))
+  return {
+    pid: child.pid!,
+    call(...message) {
+      child.send(message)
+      return receive()
+    },
+    async [Symbol.asyncDispose]() {
+      child.kill('SIGKILL')
+      await exited
+    },
+  }
+}
