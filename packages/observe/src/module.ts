@@ -19,38 +19,47 @@ import { SpanRecorder } from './trace/recorder.ts'
  * `GET /metrics` exposes to Prometheus. Their traces go to the control plane, or to a configured
  * collector. Add it first. `createApp` of the package `settee` already includes it.
  */
-export const observe: Module = defineModule({
-  name: 'observe',
-  summary: 'Records and exports metrics and traces.',
-  settings: exportSettings,
-  create(ctx, settings) {
-    const metrics = createMetrics()
-    const plan = planExport(settings, ctx.env, ctx.identity)
-    const { tracer, exporters = [] } =
-      settings.traces && !plan.isDisabled ? exportTracesAndLogs(ctx, metrics, plan) : {}
-    const allExporters =
-      plan.metricsEveryMs > 0 && !plan.isDisabled
-        ? [...exporters, exportMetrics(ctx, metrics, plan)]
-        : exporters
-    let stopMeasuring = (): void => {}
-    return {
-      meter: metrics,
-      ...(tracer !== undefined && { tracer }),
-      texts: {
-        '/metrics': async (accept) => formatMetrics(metrics.read(), accept),
-      },
-      async start() {
-        reportVariables(ctx, plan)
-        stopMeasuring = measureNode(metrics)
-        for (const exporter of allExporters) exporter.start()
-      },
-      async stop() {
-        stopMeasuring()
-        await Promise.all(allExporters.map((exporter) => exporter.stop()))
-      },
-    }
-  },
-})
+export const observe: Module = defineObserve(true)
+
+/** Like {@link observe}, for a process without a control plane. It exports only to a collector. */
+export const observeAlone: Module = defineObserve(false)
+
+function defineObserve(hasControlPlane: boolean): Module {
+  return defineModule({
+    name: 'observe',
+    summary: 'Records and exports metrics and traces.',
+    settings: exportSettings,
+    create(ctx, settings) {
+      const metrics = createMetrics()
+      const plan = planExport(settings, ctx.env, ctx.identity)
+      const isExported = (signal: 'traces' | 'metrics'): boolean =>
+        !plan.isDisabled && (hasControlPlane || plan.collectors[signal] !== undefined)
+      const { tracer, exporters = [] } =
+        settings.traces && isExported('traces') ? exportTracesAndLogs(ctx, metrics, plan) : {}
+      const allExporters =
+        plan.metricsEveryMs > 0 && isExported('metrics')
+          ? [...exporters, exportMetrics(ctx, metrics, plan)]
+          : exporters
+      let stopMeasuring = (): void => {}
+      return {
+        meter: metrics,
+        ...(tracer !== undefined && { tracer }),
+        texts: {
+          '/metrics': async (accept) => formatMetrics(metrics.read(), accept),
+        },
+        async start() {
+          reportVariables(ctx, plan)
+          stopMeasuring = measureNode(metrics)
+          for (const exporter of allExporters) exporter.start()
+        },
+        async stop() {
+          stopMeasuring()
+          await Promise.all(allExporters.map((exporter) => exporter.stop()))
+        },
+      }
+    },
+  })
+}
 
 function reportVariables({ log }: AppContext, { variables, isDisabled }: ExportPlan): void {
   if (isDisabled) return log.info('OTEL_SDK_DISABLED is set: no traces, logs or metrics are sent')
