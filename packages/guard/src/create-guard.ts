@@ -34,6 +34,7 @@ export function createGuard(
   return runtime.guard
 }
 
+/** Returns the rules with their defaults. It throws the same errors as {@link createGuard}. */
 export function checkRules(rules: WrittenRules): Rules {
   checkOptionNames('the rules', rules, ruleSettings, badOption)
   const parsedEntries = Object.entries(ruleSettings).map(([kind, setting]) => [

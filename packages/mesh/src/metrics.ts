@@ -28,6 +28,10 @@ export const metrics = defineMetrics({
     summary: 'Client connections that the sidecar closed because of a limit or invalid input.',
     labels: ['listener'],
   },
+  settee_mesh_config_refused: {
+    type: 'gauge',
+    summary: '1 while the newest configuration is refused and an earlier one is in force.',
+  },
   settee_mesh_connections: { type: 'gauge', summary: 'Open client connections.' },
   settee_mesh_pending_requests: { type: 'gauge', summary: 'Requests that have not ended.' },
 })

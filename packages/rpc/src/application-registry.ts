@@ -4,6 +4,8 @@ import type { Registries, RpcRegistry } from '@settee/discovery'
 import { createRegistryClient, findListCopies } from '@settee/registry'
 import { readRegistryConfig } from './settings.ts'
 
+export { readRegistryConfig, registrySettings } from './settings.ts'
+
 export function createSharedRegistry(ctx: AppContext): Shared<RpcRegistry> {
   const { identity, clock, random, controlPlane, admission, meter } = ctx
   const { url, namespace, keepMs } = readRegistryConfig(ctx)

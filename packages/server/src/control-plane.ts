@@ -90,6 +90,7 @@ export const registryServices: readonly Module[] = [
 export const standaloneClis: readonly LoadCli[] = [
   () => import('@settee/xa/cli'),
   () => import('@settee/contract/cli'),
+  () => import('@settee/mesh/cli'),
 ]
 
 /** The options of {@link createControlPlane}. */

@@ -30,6 +30,8 @@ export interface ListenerConfig {
   /** With only `tcp`, the listener does not wait for the client's first bytes. */
   readonly protocols: readonly Protocol[]
   readonly tls?: ServerTls | undefined
+  /** If set, only clients on loopback or in these networks may connect without TLS. */
+  readonly plaintextNetworks?: readonly string[] | undefined
   readonly intercept?: 'redirect' | 'tproxy' | undefined
   /** Absolute paths of modules, in the order in which they see a request. */
   readonly filters: readonly FilterConfig[]

@@ -59,6 +59,8 @@ class Detection extends LinkDownstream {
 
   passOn(protocol: Protocol): void {
     const { link, source } = this
+    if (source.tls === undefined && !source.listener.admitsPlaintext(source.remoteAddress))
+      return this.refuse('it does not use TLS, and is not listed in --allow-plaintext')
     const serve = (serveProtocol: ServeProtocol): void => {
       if (link.isClosed) return
       source.listener.runtime.connections.delete(this)

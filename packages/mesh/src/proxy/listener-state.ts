@@ -13,6 +13,8 @@ export class ListenerState {
   routes: readonly Route[] = []
   filters: readonly MeshFilter[] = []
   tls: TlsAcceptor | undefined
+  /** Whether `--allow-plaintext` lets the client with this IP address connect without TLS. */
+  admitsPlaintext: (ip: string) => boolean = () => true
   /** Counts the requests that end before they have a route. */
   unrouted: RouteStatistics
   /** Returns the server of a protocol; a promise only until its code has been loaded. */

@@ -5,6 +5,7 @@ import type { FilterConfig, ListenerConfig, MeshConfig } from '../config/model.t
 import { compileMatch } from '../core/match.ts'
 import { badConfig } from '../errors.ts'
 import type { FilterFactory, MeshFilter } from '../filters.ts'
+import { compileNetworks } from '../net/plaintext-clients.ts'
 import type { TlsAcceptor, TlsConnector } from '../net/tls.ts'
 import type { Runtime } from './runtime.ts'
 
@@ -78,7 +79,8 @@ async function prepareListener(config: ListenerConfig, runtime: Runtime, reuse: 
     const subject = `the filter ${filter.module} of the listener "${name}"`
     filters.push(await reuse(subject, filter, () => loadFilter(filter, runtime)))
   }
-  return { tls: acceptor, filters }
+  const admitsPlaintext = await compileNetworks(config.plaintextNetworks)
+  return { tls: acceptor, admitsPlaintext, filters }
 }
 
 async function loadFilter(

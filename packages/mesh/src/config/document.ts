@@ -1,0 +1,178 @@
+/** Turns a written configuration into a `MeshConfig`. docs/reference/sidecar.md lists the keys. */
+import { dirname, resolve } from 'node:path'
+import { checkRules, type WrittenRules } from '@settee/guard'
+import { isFields, isSetteeError, messageOf, readDataFile, resolveLiterals } from '@settee/kit'
+import { formatAddress } from '@settee/wire'
+import { badConfig } from '../errors.ts'
+import { readApplication } from './application.ts'
+import { advise, Field, type Origin } from './field.ts'
+import { filesIn, unresolvedFiles, type Files } from './files.ts'
+import { defaultLimits } from './model.ts'
+import type { FilterConfig, Limits, ListenerConfig, MeshConfig, ServerTls } from './model.ts'
+import { defaultRouteKeys, readProtocols, readRoutes, type RouteScope } from './routes.ts'
+import { readUpstream } from './upstreams.ts'
+
+export interface MeshDocument {
+  readonly config: MeshConfig
+  /** What the operator should know about the translation of a configuration of MOSN. */
+  readonly notices: readonly string[]
+}
+
+/**
+ * Checks a parsed document without reading any file. Certificates and filters in the result are the
+ * paths as written, so a sidecar cannot run it.
+ * @throws SETTEE_MESH_BAD_CONFIG with the path of the first problem.
+ */
+export function checkMeshDocument(value: unknown): MeshDocument {
+  return readDocument(value, {}, unresolvedFiles)
+}
+
+/**
+ * Like {@link checkMeshDocument}, and reads the certificates. Paths are relative to `dir`.
+ * @param onPath is told of each certificate or key file, also if reading it then fails.
+ */
+export function resolveMeshDocument(
+  value: unknown,
+  dir: string,
+  onPath?: (path: string) => void,
+): MeshDocument {
+  return readDocument(value, {}, filesIn(dir, onPath))
+}
+
+/** Like {@link resolveMeshDocument}, for a YAML or JSON file. Errors name the line. */
+export function readMeshFile(path: string, onPath?: (path: string) => void): MeshDocument {
+  try {
+    const { fields, positionOf } = readDataFile(path)
+    return readDocument(fields, { positionOf }, filesIn(dirname(resolve(path)), onPath))
+  } catch (error) {
+    throw isSetteeError(error, 'SETTEE_CONFIG_BAD_FILE') ? badConfig(error.message) : error
+  }
+}
+
+function readDocument(value: unknown, origin: Origin, files: Files): MeshDocument {
+  return { config: readConfig(new Field(value, origin), files), notices: [] }
+}
+
+function readConfig(root: Field, files: Files): MeshConfig {
+  const keys = root.keys(['listeners', 'upstreams', 'application', 'limits', 'rules', 'tracing'])
+  const upstreams = keys.upstreams.entries().map((one) => readUpstream(one, files))
+  const routeNames = new Set<string>()
+  const listeners: ListenerConfig[] = []
+  for (const field of keys.listeners.entries()) {
+    const listener = readListener(field, { upstreams, routeNames }, files)
+    checkAddress(field.get('address'), listener, listeners, upstreams)
+    listeners.push(listener)
+  }
+  if (listeners.length === 0) keys.listeners.refuse('must contain at least one listener')
+  const routes = listeners.flatMap((listener) => listener.routes)
+  const targets = routes.flatMap(({ to, mirror }) => [...to, ...(mirror ? [mirror] : [])])
+  const usedNames = new Set(targets.map(({ upstream }) => upstream))
+  for (const field of keys.upstreams.entries()) {
+    if (!usedNames.has(field.key)) field.refuseIfSet('no route names it; remove it')
+  }
+  return {
+    listeners,
+    upstreams,
+    application: keys.application.optional((one) => readApplication(one, listeners)),
+    limits: readLimits(keys.limits),
+    rules: keys.rules.optional((one) => readRules(one, [...routeNames])),
+    tracing: keys.tracing.oneOf(['failures', 'sampled', 'all'], 'sampled'),
+  }
+}
+
+const listenerKeys = ['address', 'protocols', 'tls', 'intercept', 'filters', 'routes'] as const
+
+function readListener(
+  field: Field,
+  scope: Omit<RouteScope, 'listener'>,
+  files: Files,
+): ListenerConfig {
+  const keys = field.keys([...listenerKeys, ...defaultRouteKeys])
+  if (!keys.address.isSet) keys.address.refuse('is missing; write one such as 127.0.0.1:12220')
+  const listener = {
+    name: field.name(field.key),
+    ...keys.address.address(0),
+    protocols: readProtocols(keys.protocols) ?? (['bolt', 'dubbo', 'http1', 'http2'] as const),
+    tls: keys.tls.optional((one) => readServerTls(one, files)),
+    intercept: keys.intercept.optional((one) => one.oneOf(['redirect', 'tproxy'])),
+    filters: keys.filters.list().map((one) => readFilter(one, files)),
+  }
+  return { ...listener, routes: readRoutes(field, { ...scope, listener }) }
+}
+
+/** Refuses an address that an earlier listener has, or to which the listener itself forwards. */
+export function checkAddress(
+  field: Field,
+  { host, port, routes }: ListenerConfig,
+  earlier: readonly ListenerConfig[],
+  upstreams: MeshConfig['upstreams'],
+): void {
+  const isWildcard = host === '0.0.0.0' || host === '::'
+  const twin = earlier.find((one) => port !== 0 && one.port === port && one.host === host)
+  if (twin !== undefined) field.refuse(`is also the address of the listener "${twin.name}"`)
+  const ownHosts = isWildcard || host === '127.0.0.1' ? [host, '127.0.0.1', 'localhost'] : [host]
+  const own = ownHosts.map((one) => formatAddress(one, port))
+  for (const { name, source } of upstreams) {
+    const isOwn =
+      source.kind === 'static' && source.endpoints.some((url) => own.includes(url.split('?')[0]!))
+    if (isOwn && routes.some(({ to }) => to.some(({ upstream }) => upstream === name)))
+      field.refuse(
+        `is an endpoint of the upstream "${name}", so requests would go round in a cycle`,
+      )
+  }
+}
+
+function readServerTls(field: Field, files: Files): ServerTls {
+  const { cert, key, ca, allowPlaintext } = field.keys(['cert', 'key', 'ca', 'allowPlaintext'])
+  return {
+    cert: files.pem(cert),
+    key: files.pem(key),
+    ca: ca.optional((one) => files.pem(one)),
+    allowsPlaintext: allowPlaintext.boolean(false),
+  }
+}
+
+/** The short form is only the path. */
+function readFilter(field: Field, files: Files): FilterConfig {
+  if (!isFields(field.value)) return { module: files.module(field) }
+  const { module, options } = field.keys(['module', 'options'])
+  return { module: files.module(module), options: resolveLiterals(options.value) }
+}
+
+function readLimits(field: Field): Limits {
+  const names = Object.keys(defaultLimits) as (keyof Limits)[]
+  const keys = field.keys(names)
+  const read = (name: keyof Limits): number => {
+    const [one, usual] = [keys[name], defaultLimits[name]]
+    const maxBytes = name === 'maxHeldBytes' ? 2 ** 36 : 2 ** 30
+    if (name.endsWith('Bytes')) return one.sizeBytes(1024, maxBytes, usual)
+    if (!name.endsWith('Ms')) return one.integer(1, 10_000_000, usual)
+    return one.durationMs(name === 'idleTimeoutMs' || name === 'drainTimeoutMs' ? 0 : 1, usual)
+  }
+  const limits = { ...defaultLimits, ...Object.fromEntries(names.map((one) => [one, read(one)])) }
+  if (limits.maxHeldBytes < limits.maxFrameBytes)
+    field.refuse(`needs a maxHeldBytes of at least maxFrameBytes, which is ${limits.maxFrameBytes}`)
+  return limits
+}
+
+function readRules(field: Field, routeNames: readonly string[]): WrittenRules {
+  const keys = field.keys(['flow', 'degrade', 'system', 'adaptive'])
+  for (const [kind, list] of Object.entries(keys)) {
+    if (list.isSet && !Array.isArray(list.value)) list.refuse('must be a list of rules')
+    for (const rule of list.list()) {
+      try {
+        checkRules({ [kind]: [resolveLiterals(rule.value)] })
+      } catch (error) {
+        rule.refuse(`is invalid: ${messageOf(error)}`)
+      }
+      if (rule.get('clusterMode').value === true)
+        rule.get('clusterMode').refuseIfSet('it needs a rule that the control plane publishes')
+      for (const resource of [rule.get('resource'), rule.get('refResource')]) {
+        const name = resource.value ? resource.text() : undefined
+        if (name === undefined || routeNames.includes(name)) continue
+        resource.refuseIfSet(`no route has that name; ${advise(name, routeNames)}`)
+      }
+    }
+  }
+  return resolveLiterals(field.value) as WrittenRules
+}

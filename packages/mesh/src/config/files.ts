@@ -1,0 +1,47 @@
+/** The files that a configuration names: certificates, keys and filter modules. */
+import { statSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { messageOf, readTextFile } from '@settee/kit'
+import type { Field } from './field.ts'
+
+export interface Files {
+  /** Returns the PEM text that the field names or contains. */
+  pem(field: Field): string
+  /** Returns the absolute path of a module. */
+  module(field: Field): string
+}
+
+/** Leaves all paths as they are written. */
+export const unresolvedFiles: Files = {
+  pem: (field) => field.nonEmptyText(),
+  module: (field) => field.nonEmptyText(),
+}
+
+/** @param onPath is told of each certificate or key file before it is read. */
+export function filesIn(dir: string, onPath: (path: string) => void = () => {}): Files {
+  return {
+    pem(field: Field) {
+      const written = field.nonEmptyText()
+      if (written.includes('-----BEGIN ')) return written
+      // A key without its first line would otherwise appear in the error as a path.
+      if (/\n|^[\w+/=]{100}/.test(written)) field.refuse('is neither a path nor PEM text')
+      const path = resolve(dir, written)
+      onPath(path)
+      let text: string
+      try {
+        text = readTextFile(path)
+      } catch (error) {
+        field.refuse(`is unusable: ${messageOf(error)}`)
+      }
+      const beginCount = text.split('-----BEGIN ').length - 1
+      // OpenSSL would ignore the unfinished last certificate of a chain.
+      if (beginCount > 0 && beginCount === text.match(/-----END [^-\n]+-----/g)?.length) return text
+      return field.refuse(`is unusable: ${path} is not a complete PEM file`)
+    },
+    module(field) {
+      const path = resolve(dir, field.nonEmptyText())
+      if (statSync(path, { throwIfNoEntry: false })?.isFile()) return path
+      return field.refuse(`names ${path}, which is not a file`)
+    },
+  }
+}

@@ -1,0 +1,110 @@
+/** The module that runs a sidecar in a process. */
+import { defineModule, type AppContext, type Module, type ModuleInstance } from '@settee/boot'
+import { registrySettings } from '@settee/rpc/registry'
+import { formatAddress } from '@settee/wire'
+import type { MeshConfig } from './config/model.ts'
+import { formatProtocols } from './config/routes.ts'
+import { badConfig } from './errors.ts'
+import { fileSource } from './run/file-source.ts'
+import { MetricsPort } from './run/metrics-port.ts'
+import { limitPlaintext } from './run/plaintext.ts'
+import { Reloader, type ConfigStatus } from './run/reloader.ts'
+import { meshSettings, sidecarProcessSettings, type MeshSettings } from './run/settings.ts'
+import { Sidecar, type SidecarStatus } from './sidecar.ts'
+
+export interface SidecarModuleOptions {
+  /** Whether `--url` has been given. A sidecar never dials the default address. */
+  readonly hasControlPlane: boolean
+}
+
+/** What a stop may need besides the withdrawal and the draining. */
+const stopMarginMs = 5000
+
+export function sidecarModule(options: SidecarModuleOptions): Module {
+  return defineModule({
+    name: 'mesh',
+    summary: 'Runs the sidecar.',
+    settings: meshSettings,
+    topLevelSettings: { ...registrySettings, ...sidecarProcessSettings },
+    create: (ctx, settings) => new SidecarInstance(ctx, settings, options),
+  })
+}
+
+export class SidecarInstance implements ModuleInstance {
+  readonly sidecar: Sidecar
+  readonly reloader: Reloader
+  #metricsPort: MetricsPort | undefined
+  #hasEnded = false
+
+  constructor(ctx: AppContext, settings: MeshSettings, _options: SidecarModuleOptions) {
+    const { identity, guard, clock, random, log, meter, tracer } = ctx
+    const address = settings['metrics-address']
+    const createMetricsPort = (sidecar: Sidecar): MetricsPort =>
+      (this.#metricsPort = new MetricsPort(ctx, sidecar, address, () => this.status()))
+    this.sidecar = new Sidecar({
+      name: identity.name,
+      zone: identity.zone,
+      version: identity.version,
+      upgradeSocket: settings['upgrade-socket'] || undefined,
+      parts: address === '' ? [] : [createMetricsPort],
+      guard,
+      clock,
+      random,
+      log,
+      meter,
+      tracer,
+    })
+    const source = fileSource(settings.file, clock, settings['check-every'])
+    this.reloader = new Reloader(this.sidecar, source, (config) => completeConfig(config, ctx))
+    void this.sidecar.ended.then(() => (this.#hasEnded = true))
+  }
+
+  get listeners(): NonNullable<ModuleInstance['listeners']> {
+    const { config, listeners } = this.sidecar
+    const own = (config?.listeners ?? []).map(({ name, host, protocols }) => ({
+      address: formatAddress(host, listeners.portOf(name)!),
+      protocol: formatProtocols(protocols),
+      connectionCount: 0,
+    }))
+    const { metricsAddress: address } = this
+    return address === undefined
+      ? own
+      : [...own, { address, protocol: 'metrics', connectionCount: 0 }]
+  }
+
+  get metricsAddress(): string | undefined {
+    const one = this.#metricsPort
+    return one?.port && formatAddress(one.host, one.port.port)
+  }
+
+  async status(): Promise<SidecarStatus & { readonly config: ConfigStatus }> {
+    return { ...(await this.sidecar.status()), config: this.reloader.status }
+  }
+
+  start(): Promise<void> {
+    return this.reloader.start()
+  }
+
+  /** The sidecar stops here, because its last requests still need the registry and the tracer. */
+  async close(): Promise<void> {
+    this.reloader.stop()
+    if (!this.#hasEnded) await this.sidecar.stop()
+  }
+
+  async stop(): Promise<void> {
+    this.reloader.stop()
+    if (!this.#hasEnded) this.sidecar.destroy()
+  }
+}
+
+/** Checks a configuration against the settings of the process. */
+function completeConfig(config: MeshConfig, { settings: { values } }: AppContext): MeshConfig {
+  const { limits, application } = config
+  const neededMs = limits.drainTimeoutMs + (application?.withdrawWaitMs ?? 0) + stopMarginMs
+  if (neededMs > Number(values['stop-limit'])) {
+    throw badConfig(
+      `a stop may take ${neededMs} ms, which is more than --stop-limit; raise that, or lower limits.drainTimeoutMs`,
+    )
+  }
+  return limitPlaintext(config, String(values['allow-plaintext']))
+}

@@ -1,0 +1,95 @@
+/** `settee mesh run`. The launcher imports this file directly, so that it loads no other service. */
+import { createRequire } from 'node:module'
+import { createApp, processSettings, runUntilStopped } from '@settee/boot'
+import type { App, RunningApp } from '@settee/boot'
+import { handleOutputErrors, print, printError, usageError } from '@settee/boot/cli'
+import { guard } from '@settee/guard/module'
+import { isSetteeError, parseConfig, readTextFile, type ConfigSchema } from '@settee/kit'
+import { log } from '@settee/observe/log'
+import { observe, observeAlone } from '@settee/observe/module'
+import { sidecarModule, type SidecarInstance } from '../module.ts'
+import { meshSettings } from './settings.ts'
+
+const { version } = createRequire(import.meta.url)('../../package.json') as { version: string }
+
+async function createSidecarApp(name: string, hasControlPlane: boolean): Promise<App> {
+  const app = createApp({ name, version }).use(log)
+  if (!hasControlPlane) app.use([observeAlone, guard])
+  else app.use([observe, guard, (await import('@settee/config')).dynamicSettings])
+  return app.use(sidecarModule({ hasControlPlane }))
+}
+
+export async function listRunOptions(): Promise<ConfigSchema> {
+  const { settings } = await createSidecarApp('sidecar', true)
+  const summary = 'HTTP addresses of the control plane, comma-separated; empty means none.'
+  return { ...settings, url: { ...processSettings.url, default: '', summary } }
+}
+
+/** Runs until the process is stopped or replaced, and then exits. */
+export async function runSidecar(args: readonly string[]): Promise<void> {
+  handleOutputErrors()
+  // Without a listener, SIGHUP would end a process that is still starting.
+  let instance: SidecarInstance | undefined
+  process.on('SIGHUP', () => void instance?.reloader.reload())
+  try {
+    const { app, argv } = await planRun(args.map(expandFlag))
+    await runUntilStopped(app, argv, (running) => {
+      const { modules } = running.context
+      instance = modules.find(({ module }) => module.name === 'mesh')!.instance as SidecarInstance
+      print(describeReady(running, instance))
+      void exitAfterUpgrade(running, instance)
+    })
+  } catch (error) {
+    if (!isSetteeError(error)) throw error
+    printError(error.message)
+    process.exitCode = 2
+  }
+}
+
+/** Expands `--name` to `--mesh.name`. */
+function expandFlag(argument: string): string {
+  const [, key = ''] = /^--([\w-]+)(=|$)/.exec(argument) ?? []
+  return Object.hasOwn(meshSettings, key) ? `--mesh.${argument.slice(2)}` : argument
+}
+
+/** Reads the settings that decide the name and the modules of the application. */
+async function planRun(argv: readonly string[]): Promise<{ app: App; argv: readonly string[] }> {
+  const configFile = { type: 'string', default: '', summary: 'A file with settings.' } as const
+  const schema: ConfigSchema = { ...(await listRunOptions()), config: configFile }
+  const sources = { argv, env: process.env }
+  const path = String(parseConfig(schema, sources).config['config'])
+  const file = path === '' ? {} : { file: { path, text: readTextFile(path) } }
+  const { config, positional } = parseConfig(schema, { ...sources, ...file })
+  const [argument, extra] = positional
+  if (extra !== undefined || (argument ?? config['mesh.file']) === '')
+    throw usageError('usage: settee mesh run FILE [OPTIONS]; see settee mesh run --help')
+  const name = String(config['mesh.name'])
+  if (!/^[\w.-]{1,100}$/.test(name))
+    throw usageError('--name must have 1 to 100 letters, digits, dots, hyphens or underscores')
+  const app = await createSidecarApp(name, config['url'] !== '')
+  // The argument is the first such text that is not the value of a flag.
+  const at = argv.findIndex(
+    (one, index) => one === argument && !takesValue(argv[index - 1], schema),
+  )
+  return { app, argv: at < 0 ? argv : [...argv.toSpliced(at, 1), `--mesh.file=${argument}`] }
+}
+
+function takesValue(flag: string | undefined, schema: ConfigSchema): boolean {
+  const setting = flag?.startsWith('--') ? schema[flag.slice(2)] : undefined
+  return setting !== undefined && setting.type !== 'boolean'
+}
+
+function describeReady({ identity }: RunningApp, instance: SidecarInstance): string {
+  const { sidecar, listeners, metricsAddress } = instance
+  const ports = sidecar.config!.listeners.map(
+    ({ name }, at) => `${name} at ${listeners[at]!.address}`,
+  )
+  if (metricsAddress !== undefined) ports.push(`metrics at http://${metricsAddress}/metrics`)
+  return `${identity.name} is ready: ${ports.join(', ')}`
+}
+
+async function exitAfterUpgrade(running: RunningApp, { sidecar }: SidecarInstance): Promise<void> {
+  if ((await sidecar.ended) !== 'upgrade') return
+  await running.stop()
+  process.exit(0)
+}

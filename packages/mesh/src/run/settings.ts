@@ -1,0 +1,44 @@
+/** The settings `--mesh.…` of a sidecar's process. */
+import { processSettings } from '@settee/boot'
+import type { Config, ConfigSchema } from '@settee/kit'
+
+export const meshSettings = {
+  file: {
+    type: 'string',
+    default: '',
+    summary: 'YAML or JSON file with the listeners and upstreams; the same as the argument FILE.',
+  },
+  name: {
+    type: 'string',
+    default: 'sidecar',
+    summary: 'Name of the sidecar in failures, traces, the registry and the console.',
+  },
+  'upgrade-socket': {
+    type: 'string',
+    default: '',
+    summary:
+      'Path of the unix socket through which a new process takes over; empty turns upgrades off.',
+  },
+  'metrics-address': {
+    type: 'string',
+    default: '',
+    summary: 'host:port that serves /metrics, /status, /ready and /health; empty means none.',
+  },
+  'check-every': {
+    type: 'durationMs',
+    default: 1000,
+    summary:
+      'Interval at which the file and its certificates are checked for changes; 0 means only on SIGHUP.',
+  },
+} as const satisfies ConfigSchema
+
+export type MeshSettings = Config<typeof meshSettings>
+
+/** The settings of every process that have another default in a sidecar. */
+export const sidecarProcessSettings: ConfigSchema = {
+  'stop-limit': {
+    ...processSettings['stop-limit'],
+    default: 600_000,
+    summary: 'Maximum time for a shutdown. Normally limits.drainTimeoutMs ends it much earlier.',
+  },
+}
