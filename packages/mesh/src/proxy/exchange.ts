@@ -14,11 +14,12 @@ import { hashKey, type Candidate, type Route as Pick } from '@settee/rpc/routing
 import { WheelEntry } from '@settee/wire'
 import type { Protocol } from '../config/model.ts'
 import { createFailure, quote, type Cause, type Failure } from '../core/failure.ts'
-import type { FilterRequest, Refusal } from '../filters.ts'
+import type { FilterRequest } from '../filters.ts'
 import { Cluster, type Member } from '../upstream/cluster.ts'
 import type { Endpoint } from '../upstream/endpoint.ts'
 import type { Upstream } from '../upstream/upstream.ts'
 import type { Source } from './downstream.ts'
+import { reportEnd, runFilters } from './filter-chain.ts'
 import type { Route } from './route.ts'
 import type { Runtime } from './runtime.ts'
 import { endSpan, openSpan } from './spans.ts'
@@ -87,8 +88,10 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
   protected abstract writeSpan(span: Span): void
   /** Starts an attempt. It ends with `onResponse`, `failAttempt` or `abortAttempt`. */
   protected abstract send(endpoint: Endpoint): void
-  /** Sends a copy whose response is discarded. Returns false if it cannot, and undefined if it
-   * decides later and then calls `countMirrored` itself. */
+  /**
+   * Sends a copy whose response is discarded. Returns false if it cannot, and undefined if it
+   * decides later and then calls `countMirrored` itself.
+   */
   protected abstract sendCopy(endpoint: Endpoint): boolean | undefined
   /** Gives up the running attempt. The subclass reports nothing more about it. */
   protected abstract abortAttempt(): void
@@ -130,7 +133,7 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
     this.#deadlineMs =
       nowMs + Math.min(callerTimeoutMs || Infinity, runtime.limits.defaultTimeoutMs)
     this.#arm(nowMs)
-    this.#runFilters(0)
+    runFilters(this, this.#filters, () => this.#findRoute(runtime.clock.monotonic()))
   }
 
   /** Replaces `start` for a request that is invalid. */
@@ -240,7 +243,8 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
     if (afterPause !== undefined && nowMs < this.#deadlineMs) return afterPause()
     if (this.#candidate === undefined) {
       const waitedMs = Math.round(nowMs - this.#startMs)
-      const activity = this.route === undefined ? 'its filters' : 'a limit, a registry or a retry'
+      const activity =
+        this.route === undefined ? 'its filters' : 'a filter, limit, registry or retry'
       const message = `the request has waited ${waitedMs} ms for ${activity}`
       return this.fail(createFailure(this.route ? 'NO_ENDPOINT' : 'FILTER_FAILED', message))
     }
@@ -254,46 +258,6 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
     if (caller === undefined ? this.runtime.tracing !== 'all' : !caller.isSampled) return
     this.#span = openSpan(this, this.source, caller)
     if (caller === undefined && this.#span !== undefined) this.writeSpan(this.#span)
-  }
-
-  #runFilters(firstIndex: number): void {
-    const onError = (index: number, error: unknown): void => {
-      const subject = `filter ${index + 1} of the listener "${this.source.listener.config.name}"`
-      // The error may contain anything, so only the operator sees it.
-      this.runtime.warnRarely(subject, `${subject} has failed: ${messageOf(error)}`)
-      this.fail(createFailure('FILTER_FAILED', `${subject} has failed; see the sidecar's log`))
-    }
-    for (let index = firstIndex; index < this.#filters.length; index++) {
-      try {
-        const result = this.#filters[index]!.onRequest?.(this)
-        if (result === undefined) continue
-        if (!(result instanceof Promise)) return this.#refuse(result)
-        result
-          .then((refusal) => {
-            if (refusal !== undefined) this.#refuse(refusal)
-            else if (!this.isDone) this.#runFilters(index + 1)
-          })
-          .catch((error: unknown) => onError(index, error))
-        return
-      } catch (error) {
-        return onError(index, error)
-      }
-    }
-    this.#findRoute(this.runtime.clock.monotonic())
-  }
-
-  #refuse({ message, httpStatus = 403 }: Refusal): void {
-    if (
-      typeof message !== 'string' ||
-      !Number.isInteger(httpStatus) ||
-      httpStatus < 400 ||
-      httpStatus > 599
-    ) {
-      throw new TypeError(
-        'onRequest must return nothing, or a message with a status from 400 to 599',
-      )
-    }
-    this.fail(createFailure('FILTER_REFUSED', message, httpStatus))
   }
 
   #findRoute(nowMs: number): void {
@@ -373,6 +337,8 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
   }
 
   #attempt(cluster: Cluster, nowMs: number): void {
+    // A slow filter has used up the route's timeout, so nobody would wait for the response.
+    if (nowMs >= this.#deadlineMs) return this.expire()
     const candidate = cluster.router.pick(nowMs, this.#describePick(cluster))
     if (candidate === undefined) {
       const tagged = this.tag === '' ? '' : ` for the tag ${quote(this.tag)}`
@@ -488,13 +454,8 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
     if (failure !== undefined || this.#span !== undefined) this.#report(hasFailed, failure)
     const statistics = route?.statistics ?? this.source.listener.unrouted
     statistics.record(durationMs, this.#span, hasFailed, failure)
-    for (const filter of this.#filters) {
-      try {
-        filter.onEnd?.(this, { durationMs, hasFailed, code: failure?.code })
-      } catch (error) {
-        runtime.warnRarely('onEnd', `onEnd of a filter has failed: ${messageOf(error)}`)
-      }
-    }
+    if (this.#filters.length === 0) return
+    reportEnd(this, this.#filters, { durationMs, hasFailed, code: failure?.code })
   }
 
   #report(hasFailed: boolean, failure: Failure | undefined): void {

@@ -1,0 +1,63 @@
+/** Shows a request to the filters of its listener. */
+import { messageOf } from '@settee/kit'
+import { createFailure, type Failure } from '../core/failure.ts'
+import type { MeshFilter, Refusal, RequestOutcome } from '../filters.ts'
+import type { Exchange } from './exchange.ts'
+
+/** Calls `proceed` if all filters let the request pass, and otherwise fails the request. */
+export function runFilters(
+  request: Exchange,
+  filters: readonly MeshFilter[],
+  proceed: () => void,
+  firstIndex = 0,
+): void {
+  for (let index = firstIndex; index < filters.length; index++) {
+    try {
+      const result = filters[index]!.onRequest?.(request)
+      if (result === undefined) continue
+      if (!(result instanceof Promise)) return request.fail(toFailure(result))
+      result
+        .then((refusal) => {
+          if (refusal !== undefined) request.fail(toFailure(refusal))
+          else if (!request.isDone) runFilters(request, filters, proceed, index + 1)
+        })
+        .catch((error: unknown) => onError(request, index, error))
+      return
+    } catch (error) {
+      return onError(request, index, error)
+    }
+  }
+  proceed()
+}
+
+export function reportEnd(
+  request: Exchange,
+  filters: readonly MeshFilter[],
+  outcome: RequestOutcome,
+): void {
+  const warn = (error: unknown): void =>
+    request.runtime.warnRarely('onEnd', `onEnd of a filter has failed: ${messageOf(error)}`)
+  for (const filter of filters) {
+    try {
+      const result: unknown = filter.onEnd?.(request, outcome)
+      // The rejection of an async function would otherwise end the process.
+      if (result instanceof Promise) result.catch(warn)
+    } catch (error) {
+      warn(error)
+    }
+  }
+}
+
+function onError(request: Exchange, index: number, error: unknown): void {
+  const subject = `filter ${index + 1} of the listener "${request.source.listener.config.name}"`
+  // The error may contain anything, so only the operator sees it.
+  request.runtime.warnRarely(subject, `${subject} has failed: ${messageOf(error)}`)
+  request.fail(createFailure('FILTER_FAILED', `${subject} has failed; see the sidecar's log`))
+}
+
+function toFailure({ message, httpStatus = 403 }: Refusal): Failure {
+  const isStatus = Number.isInteger(httpStatus) && httpStatus >= 400 && httpStatus <= 599
+  if (typeof message === 'string' && isStatus)
+    return createFailure('FILTER_REFUSED', message, httpStatus)
+  throw new TypeError('onRequest must return nothing, or a message with a status from 400 to 599')
+}
