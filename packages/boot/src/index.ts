@@ -91,7 +91,15 @@ export type { CheckResult } from './startup/readiness.ts'
 export type { StageName, StartupReport, StartupStage, StartupStep } from './startup/recorder.ts'
 export type { Startup } from './startup/startup.ts'
 export { exitCodeOf, findUserDir, runUntilStopped } from './run-until-stopped.ts'
-export type { ProcessSettings, Settings, SettingTexts, Trial } from './settings.ts'
+export type {
+  Lineage,
+  ProcessSettings,
+  Settings,
+  SettingsHooks,
+  SettingsUpdate,
+  SettingTexts,
+  Trial,
+} from './settings.ts'
 export { createIncidentReader, listenersOf, incidentsOf } from './system.ts'
 export type {
   Cluster,

@@ -44,7 +44,7 @@ import type {
   DeprecatedHooks,
   DeprecatedRunningMembers,
 } from './renamed.ts'
-import type { ProcessSettings, Settings } from './settings.ts'
+import type { Lineage, ProcessSettings, Settings, SettingsHooks } from './settings.ts'
 import type { ReadinessCheck } from './startup/readiness.ts'
 import type { Startup } from './startup/startup.ts'
 
@@ -222,6 +222,8 @@ export interface Instance extends Identity {
   /** A unique id that does not change while the process runs. */
   readonly id: string
   readonly ip: string
+  /** See {@link Lineage}. */
+  readonly lineageId?: string | undefined
 }
 
 /**
@@ -237,7 +239,8 @@ export interface Traffic {
  * What a module's `create` returns. Every member is optional, and most modules need only a few: the
  * lifecycle hooks `start` and `stop`, and `handlers` if they have an API.
  */
-export interface ModuleInstance<Offered extends Methods = Methods> extends DeprecatedHooks {
+export interface ModuleInstance<Offered extends Methods = Methods>
+  extends DeprecatedHooks, SettingsHooks {
   /** One handler for each method of the module's `api`. Required if the module has an API. */
   readonly handlers?: ApiHandlers<Offered>
   /**
@@ -312,6 +315,8 @@ export interface ModuleInstance<Offered extends Methods = Methods> extends Depre
   readonly readinessChecks?: readonly ReadinessCheck[]
   /** Returns the module's call counters. The health gate of a settings rollout compares them. */
   traffic?(): Traffic
+  /** Only for a process that can hand its work over to a successor. */
+  lineage?(): Lineage
   /**
    * Returns a JSON-serialisable report for the control plane's module of the same name, or
    * undefined. It is called once a second while the connection for settings is open. A lost report

@@ -48,6 +48,39 @@ export interface Trial {
   readonly salt: string
 }
 
+/** The hooks of a module that needs time to find out whether it can use published values. */
+export interface SettingsHooks {
+  /**
+   * Checks values, by full key, before they are published. It must change nothing. A rejection
+   * refuses them.
+   */
+  checkSettings?(values: Values): Promise<void>
+  /**
+   * Puts values into force, just before `settings` shows them. A rejection refuses all of them, and
+   * fails a rollout. Calls never overlap, and each should take less than 5 s. A module that is
+   * listed after the config client gets the first call before it has started.
+   */
+  applySettings?(update: SettingsUpdate): Promise<void>
+}
+
+export interface SettingsUpdate {
+  /** All values, by full key. */
+  readonly values: Values
+  /** The values for the subjects of a trial; without a trial, equal to `values`. */
+  readonly trialValues: Values
+  /** 0 if nothing has been published. */
+  readonly version: number
+  readonly isCached: boolean
+}
+
+/** A series of processes in which each takes over from the previous one. */
+export interface Lineage {
+  /** A rollout treats all processes with this id as one instance. */
+  readonly id: string
+  /** Whether another process has taken over. The end of this one then does not leave a rollout. */
+  readonly hasSuccessor: boolean
+}
+
 type Values = Readonly<Record<string, unknown>>
 type Listener = (keys: readonly string[]) => unknown
 

@@ -111,3 +111,34 @@ test('a share of users is the same in every instance, and only grows', async (t)
   await cluster.call('abort')
   await cluster.until(() => usersInRollout(0).length === 0)
 })
+
+test('a module that needs time to refuse a version fails the rollout, and no value changes', async (t) => {
+  const cluster = await new TestCluster(t).startPlane()
+  const refuseIf = async (isBad: unknown, message: string) => {
+    await new Promise(setImmediate)
+    assert.ok(!isBad, message)
+  }
+  const { settings } = await cluster.startStock([], {
+    checkSettings: (values) => refuseIf(values['shop.motto'], 'no mottos'),
+    applySettings: ({ values }) => refuseIf(values['shop.sale'], 'no sale today'),
+  })
+  settings.onChange(() => assert.fail('a refused value became visible'))
+  await assert.rejects(cluster.call('set', { values: { 'shop.motto': 'a' } }), /no mottos/)
+  await cluster.call('rollout', sale)
+  await cluster.until(async () => (await cluster.call('show')).rollout!.state === 'takenBack')
+  assert.match((await cluster.call('show')).rollout!.reason, /no sale today/)
+})
+
+test('a successor takes the place of its predecessor in a rollout', async (t) => {
+  const cluster = await new TestCluster(t).startPlane()
+  const start = (id: string, hasSuccessor: boolean) =>
+    cluster.startStock([], { lineage: () => ({ id, hasSuccessor }) })
+  const stocks = [await start('a', true), await start('b', true)]
+  await cluster.call('rollout', { ...sale, minCalls: 0, steps: '50,100', manual: true })
+  const index = stocks.findIndex(({ settings }) => settings.sale)
+  await stocks[index]!.running.stop()
+  await cluster.pass(3000)
+  const successor = await start('ab'[index]!, false)
+  assert.deepEqual([successor.settings.sale, stocks[1 - index]!.settings.sale], [true, false])
+  await cluster.until(async () => /healthy/.test((await cluster.call('show')).rollout!.reason))
+})

@@ -129,7 +129,7 @@ class ConfigClient implements ModuleInstance<{}> {
     await this.#startupWait.promise
     timer.cancel()
     if (this.#problem === '') return
-    if (this.#receiver.state === undefined) this.#fallBackToCache()
+    if (this.#receiver.state === undefined) await this.#fallBackToCache()
     if (this.#startupBlocker === '') return this.#warnOnce()
     await this.stop()
     throw configError('SETTEE_CONFIG_UNREACHABLE', `${this.#startupBlocker}, and ${this.#problem}`)
@@ -139,7 +139,7 @@ class ConfigClient implements ModuleInstance<{}> {
     this.#timer?.cancel()
     // Do not wait for the response, because the message is written before the connection closes
     // anyway.
-    this.#link?.request('leave', null).catch(() => {})
+    if (!this.#receiver.lineage?.hasSuccessor) this.#link?.request('leave', null).catch(() => {})
     this.#dialer.close()
     await this.#cache?.save()
   }
@@ -164,10 +164,10 @@ class ConfigClient implements ModuleInstance<{}> {
    * Uses the cache as a last resort: it may hold a version that crashed the process and has since
    * been rolled back.
    */
-  #fallBackToCache(): void {
+  async #fallBackToCache(): Promise<void> {
     if (this.#startupBlocker !== '') return
     if (this.#cachedSettings !== undefined) {
-      const { refusal } = this.#receiver.applySilently(this.#cachedSettings.state)
+      const { refusal } = await this.#receiver.applyCached(this.#cachedSettings.state)
       if (refusal !== '') this.#rejectCache(refusal)
     } else if (this.#link !== undefined) {
       // A control plane that cannot decrypt a secret sends no settings, and its error starts with

@@ -4,6 +4,7 @@
  */
 import { randomBytes } from 'node:crypto'
 import { jsonSchemaOf, type AppContext, type SettingTexts, type Traffic } from '@settee/boot'
+import type { Lineage, SettingsHooks, SettingsUpdate } from '@settee/boot'
 import { messageOf } from '@settee/kit'
 import { addTraffic, noTraffic } from '../core/rollout.ts'
 import type { MessageHandlers, Request, Response, State } from '../protocol/messages.ts'
@@ -22,6 +23,7 @@ export class SettingsReceiver implements MessageHandlers {
   readonly #id = randomBytes(6).toString('hex')
   readonly #ctx: AppContext
   readonly #onApplied: ((state: State) => void) | undefined
+  #lastChange: Promise<unknown> = Promise.resolve()
 
   constructor(ctx: AppContext, onApplied?: (state: State) => void) {
     this.#ctx = ctx
@@ -34,6 +36,10 @@ export class SettingsReceiver implements MessageHandlers {
         instance.traffic ? addTraffic(sum, noTraffic, instance.traffic()) : sum,
       noTraffic,
     )
+  }
+
+  get lineage(): Lineage | undefined {
+    return this.#ctx.modules.find(({ instance }) => instance.lineage)?.instance.lineage?.()
   }
 
   /**
@@ -50,22 +56,27 @@ export class SettingsReceiver implements MessageHandlers {
     })
     return {
       token: token.reveal(),
-      identity: { ...identity, id: this.#id },
+      identity: { ...identity, id: this.#id, lineageId: this.lineage?.id },
       declared: JSON.stringify(Object.fromEntries(declared)),
       has: { version, at },
       traffic: this.traffic,
     }
   }
 
-  check(texts: SettingTexts): Response<'check'> {
-    return this.#runAndRespond(texts, () => this.#ctx.settings.check(texts))
+  check(texts: SettingTexts): Promise<Response<'check'>> {
+    return this.#runAndRespond(texts, async () => {
+      const values = this.#ctx.settings.check(texts)
+      for (const { instance } of this.#ctx.modules) {
+        if (instance.checkSettings) await instance.checkSettings(values)
+      }
+    })
   }
 
-  apply(state: State): Response<'apply'> {
+  async apply(state: State): Promise<Response<'apply'>> {
     const { log } = this.#ctx
     const hasChanged = state.version !== (this.state?.version ?? 0)
     this.receivedKeys = Object.keys(state.texts)
-    const response = this.applySilently(state)
+    const response = await this.#applyInOrder(state, false)
     if (response.refusal === '') {
       if (hasChanged) log.info(`applied version ${state.version} of the settings`)
       this.#onApplied?.(state)
@@ -73,22 +84,51 @@ export class SettingsReceiver implements MessageHandlers {
     return response
   }
 
-  /** Applies the state and notifies the change listeners, without logging or caching it. */
-  applySilently(state: State): Response<'apply'> {
-    return this.#runAndRespond(state.texts, () => {
-      this.#ctx.settings.apply(state.texts, state.trial)
-      this.state = state
-    })
+  /** Applies the state unless a published one has been applied. It neither logs nor caches it. */
+  applyCached(state: State): Promise<Response<'apply'>> {
+    return this.#applyInOrder(state, true)
   }
 
   read(): SettingTexts {
     return this.state?.texts ?? {}
   }
 
-  #runAndRespond(texts: SettingTexts, work: () => unknown): Response<'apply'> {
+  #applyInOrder(state: State, isCached: boolean): Promise<Response<'apply'>> {
+    const modules = this.#ctx.modules.map(({ instance }) => instance)
+    const hooked = modules.filter((instance) => instance.applySettings !== undefined)
+    const run = () => this.#runAndRespond(state.texts, () => this.#apply(state, isCached, hooked))
+    return hooked.length === 0 ? run() : (this.#lastChange = this.#lastChange.then(run, run))
+  }
+
+  async #apply(state: State, isCached: boolean, modules: readonly SettingsHooks[]): Promise<void> {
+    if (isCached && this.state !== undefined) return
+    const changed: SettingsHooks[] = []
+    try {
+      for (const module of modules) {
+        await module.applySettings!(this.#updateOf(state, isCached))
+        changed.push(module)
+      }
+      this.#ctx.settings.apply(state.texts, state.trial)
+      this.state = state
+    } catch (error) {
+      for (const module of changed) {
+        const previous = this.#updateOf(this.state ?? { version: 0, at: 0, texts: {} }, false)
+        await module.applySettings!(previous).catch(this.#ctx.log.error)
+      }
+      throw error
+    }
+  }
+
+  #updateOf({ version, texts, trial }: State, isCached: boolean): SettingsUpdate {
+    const values = this.#ctx.settings.check(texts)
+    const trialValues = trial === undefined ? values : this.#ctx.settings.check(trial.texts)
+    return { values, trialValues, version, isCached }
+  }
+
+  async #runAndRespond(texts: SettingTexts, work: () => Promise<void>): Promise<Response<'apply'>> {
     let refusal = ''
     try {
-      work()
+      await work()
     } catch (error) {
       refusal = messageOf(error) || 'a change listener threw an error'
       // Redacts secrets, because the error of a change listener may quote them.

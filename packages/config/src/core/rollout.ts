@@ -63,11 +63,18 @@ export function addTraffic(sum: Traffic, from: Traffic, to: Traffic): Traffic {
   }
 }
 
-export function isEligible(plan: Plan, { id, ip, zone, labels }: Instance): boolean {
+/** The id under which a rollout knows an instance. A successor has that of its predecessor. */
+export function memberIdOf({ id, lineageId }: Instance): string {
+  return lineageId ?? id
+}
+
+export function isEligible(plan: Plan, instance: Instance): boolean {
+  const { id, ip, zone, labels } = instance
   const addresses = splitList(plan.atAddresses)
   const pairs = Object.entries(labels).map(([name, value]) => `${name}=${value}`)
   return (
-    (addresses.length === 0 || addresses.includes(ip) || addresses.includes(id)) &&
+    (addresses.length === 0 ||
+      [ip, id, memberIdOf(instance)].some((one) => addresses.includes(one))) &&
     (plan.inZone === '' || plan.inZone === zone) &&
     splitList(plan.withLabels).every((pair) => pairs.includes(pair))
   )
@@ -86,7 +93,7 @@ function percentOfInstances({ plan, step }: RolloutProgress): number {
 export function isInRollout(rollout: Rollout | undefined, instance: Instance): rollout is Rollout {
   if (rollout?.state !== 'running') return false
   if (percentOfInstances(rollout) === 100) return isEligible(rollout.plan, instance)
-  return rollout.members.includes(instance.id)
+  return rollout.members.includes(memberIdOf(instance))
 }
 
 /**
@@ -99,15 +106,14 @@ export function chooseMembers(
   instances: readonly Instance[],
 ): readonly string[] {
   const members = new Set(progress.members)
-  const nonMembers = instances.filter(
-    (one) => !members.has(one.id) && isEligible(progress.plan, one),
-  )
+  const eligibleIds = instances.filter((one) => isEligible(progress.plan, one)).map(memberIdOf)
+  const nonMembers = [...new Set(eligibleIds).difference(members)]
   const targetCount = Math.ceil(
     ((members.size + nonMembers.length) * percentOfInstances(progress)) / 100,
   )
   if (targetCount <= members.size) return progress.members
   const rankedCandidates = nonMembers
-    .map(({ id }) => ({ id, rank: hashText(`${progress.version}${id}`) }))
+    .map((id) => ({ id, rank: hashText(`${progress.version}${id}`) }))
     .toSorted((a, b) => (a.rank < b.rank ? -1 : 1))
   return [...members, ...rankedCandidates.slice(0, targetCount - members.size).map(({ id }) => id)]
 }

@@ -41,7 +41,7 @@ export function dialNacos(
   }
   let appliedContent: string | undefined
 
-  function apply(content: string | undefined): string {
+  async function apply(content: string | undefined): Promise<string> {
     if (content === undefined)
       return `Nacos has no document "${key.dataId}" in the group "${key.group}"`
     if (content === appliedContent) return ''
@@ -50,7 +50,7 @@ export function dialNacos(
       // the application later switches to a control plane, that control plane does not mistake the
       // cached state for a version that it has lost.
       const version = (receiver.state?.version ?? 0) + 1
-      const { refusal } = receiver.apply({ version, at: 0, texts: readTexts(content) })
+      const { refusal } = await receiver.apply({ version, at: 0, texts: readTexts(content) })
       if (refusal === '') appliedContent = content
       return refusal
     } catch (error) {
@@ -58,7 +58,10 @@ export function dialNacos(
     }
   }
 
-  const onContent = (content: string | undefined): void => callbacks.onResponse(apply(content))
+  let lastChange = Promise.resolve()
+  const onContent = (content: string | undefined): void => {
+    lastChange = lastChange.then(() => apply(content)).then(callbacks.onResponse)
+  }
   return {
     start: () => void client.listen(key, { onContent, onFailure: callbacks.onFailure }),
     close: () => client.close(),

@@ -41,6 +41,7 @@ export const Declaration = v.record(
 
 const Identity = v.object({
   id: name,
+  lineageId: v.optional(name),
   name,
   namespace: name,
   zone: name,

@@ -6,7 +6,7 @@
 import type { AppContext, Traffic } from '@settee/boot'
 import { isSetteeError } from '@settee/kit'
 import { addTraffic, chooseMembers, chooseBaseline, isInRollout } from '../core/rollout.ts'
-import { isEligible, evaluateStep, noTraffic } from '../core/rollout.ts'
+import { isEligible, evaluateStep, memberIdOf, noTraffic } from '../core/rollout.ts'
 import type { Evidence, Plan, Rollout, Verdict } from '../core/rollout.ts'
 import { idOf, type Document, type RolloutUpdate, type PublishCommand } from '../core/store.ts'
 import { refused } from '../errors.ts'
@@ -122,7 +122,7 @@ export class Rollouts {
     const document = this.#store.get(program.key)
     const { rollout } = document
     if (isInRollout(rollout, instance))
-      this.#ensureMonitor(document, rollout).departedIds.add(instance.id)
+      this.#ensureMonitor(document, rollout).departedIds.add(memberIdOf(instance))
   }
 
   tick(): void {
@@ -188,7 +188,7 @@ export class Rollouts {
             ? countedTraffic
             : trafficAtResponse
         monitor.memberTraffic = addTraffic(monitor.memberTraffic, from, traffic)
-        if (this.#probe(session)) responsiveIds.add(instance.id)
+        if (this.#probe(session)) responsiveIds.add(memberIdOf(instance))
       } else if (state === 'refused') refusal ??= describeRefusal(session, session.refusal)
       monitor.countedTraffic.set(session, traffic)
     }

@@ -29,7 +29,7 @@ export function createStandby(
     try {
       const texts = decryptTexts(vault, document, contentOf(document))
       if (document !== store.get(nodeSettingsKey)) return ''
-      receiver.apply({ version: document.version, at: versionOf(document)?.at ?? 0, texts })
+      void receiver.apply({ version: document.version, at: versionOf(document)?.at ?? 0, texts })
       return ''
     } catch (error) {
       return `${document.key.dataId}: ${messageOf(error)}`
