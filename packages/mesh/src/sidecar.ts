@@ -1,4 +1,5 @@
 /** A whole sidecar: the listeners, the proxy, and the parts that follow its configuration. */
+import { messageOf } from '@settee/kit'
 import { probeDescriptors } from '@settee/wire/descriptors'
 import type { MeshConfig } from './config/model.ts'
 import { Listeners } from './net/listeners.ts'
@@ -6,7 +7,9 @@ import { Ports } from './net/ports.ts'
 import { MeshProxy } from './proxy/proxy.ts'
 import type { ProxyOptions } from './proxy/runtime.ts'
 import type { ProxyStatus } from './proxy/status.ts'
+import { ProxyConnections, wantedBy } from './upgrade/connections.ts'
 import type { UpgradeStatus } from './upgrade/status.ts'
+import { Upgrades } from './upgrade/upgrades.ts'
 
 /** Something that runs beside the proxy, such as the registration of the application. */
 export interface SidecarPart {
@@ -37,6 +40,11 @@ export interface SidecarOptions extends ProxyOptions {
    * fresh if none does. Then this process listens there for its own successor.
    */
   readonly upgradeSocket?: string | undefined
+  /**
+   * How long the other process may be silent during an upgrade. It is also the longest time for
+   * which a stopped successor can freeze the connections. Default 5,000.
+   */
+  readonly upgradeTimeoutMs?: number | undefined
   /** The release of this program, for the history of upgrades. */
   readonly version?: string | undefined
 }
@@ -50,6 +58,8 @@ export interface SidecarStatus extends ProxyStatus {
   readonly upgrade: UpgradeStatus
 }
 
+const defaultUpgradeTimeoutMs = 5000
+
 export class Sidecar {
   readonly proxy: MeshProxy
   readonly ports: Ports
@@ -60,30 +70,56 @@ export class Sidecar {
   /** Resolves when everything is closed: after `stop` or `destroy`, or after a successor's start. */
   readonly ended: Promise<'stop' | 'upgrade'> = this.#end.promise
   readonly #parts: readonly SidecarPart[]
+  readonly #upgrades: Upgrades | undefined
   #lastChange: Promise<unknown> = Promise.resolve()
+  #starting: Promise<unknown> = Promise.resolve()
+  /** Set once the sidecar is stopping or has been replaced. */
+  #ending: Promise<void> | undefined
 
   constructor(options: SidecarOptions) {
     this.proxy = new MeshProxy(options)
     this.ports = new Ports(this.proxy.runtime)
     this.listeners = new Listeners(this.ports, this.proxy, this.proxy.runtime.log)
     this.#parts = (options.parts ?? []).map((create) => create(this))
+    if (!options.upgradeSocket) return
+    this.#upgrades = new Upgrades({
+      path: options.upgradeSocket,
+      timeoutMs: options.upgradeTimeoutMs ?? defaultUpgradeTimeoutMs,
+      version: options.version ?? '',
+      runtime: this.proxy.runtime,
+      ports: this.ports,
+      connections: new ProxyConnections(this.proxy),
+      exclusively: (work) => this.#exclusively(work),
+      saveParts: () => Object.fromEntries(this.#parts.map((part) => [part.name, part.save?.()])),
+      leave: (finish) => (this.#ending ??= this.#leave(finish)),
+    })
   }
 
-  /** Starts to serve. If it rejects, the sidecar has closed. */
+  /**
+   * Starts to serve. If it rejects, the sidecar has closed.
+   * @throws SETTEE_MESH_BAD_CONFIG, or SETTEE_MESH_UPGRADE_FAILED.
+   */
   async start(config: MeshConfig): Promise<void> {
     try {
-      await this.configure(config)
+      await (this.#starting = this.#start(config))
     } catch (error) {
       this.destroy()
       throw error
     }
   }
 
-  /** @throws SETTEE_MESH_BAD_CONFIG; the previous configuration then stays in force. */
+  /**
+   * It waits for a running upgrade, and has no effect once the sidecar is ending.
+   * @throws SETTEE_MESH_BAD_CONFIG; the previous configuration then stays in force.
+   */
   configure(config: MeshConfig): Promise<void> {
-    const change = this.#lastChange.then(async () => (await this.#prepare(config))())
-    this.#lastChange = change.catch(() => {})
-    return change
+    return this.#exclusively(async () => {
+      if (this.#ending !== undefined) return
+      const applyToProxy = await this.proxy.prepare(config)
+      const change = await this.#preparePorts(config)
+      applyToProxy()
+      change.apply()
+    })
   }
 
   async status(): Promise<SidecarStatus> {
@@ -93,40 +129,101 @@ export class Sidecar {
       port: this.listeners.portOf(name)!,
     }))
     const { problem = '' } = probeDescriptors()
-    const upgrade = { canPassDescriptors: problem === '', problem, generation: 1, history: [] }
+    const { generation = 1, history = [] } = this.#upgrades?.context ?? {}
+    const upgrade = { canPassDescriptors: problem === '', problem, generation, history }
     return { ...this.proxy.status(), listeners, upgrade }
   }
 
   /** Withdraws the application, lets the running requests finish, and closes. */
   async stop(): Promise<void> {
-    await this.#lastChange
-    await Promise.all(this.#parts.map(async (part) => part.close?.('stop')))
-    this.ports.closeAll()
-    await this.proxy.drain()
-    this.destroy()
+    await this.#starting.catch(() => {})
+    if (this.#upgrades !== undefined) this.#upgrades.refusal = 'the running process is stopping'
+    await this.#exclusively(async () => void (this.#ending ??= this.#stop()))
+    await this.#ending
   }
 
   /** Closes all ports and connections at once. */
   destroy(): void {
     this.ports.closeAll()
     this.proxy.close()
+    this.#upgrades?.close()
     this.#end.resolve('stop')
   }
 
-  async #prepare(config: MeshConfig): Promise<() => void> {
-    const applyToProxy = await this.proxy.prepare(config)
+  async #start(config: MeshConfig): Promise<void> {
+    const upgrades = this.#upgrades
+    if (upgrades === undefined) return this.configure(config)
+    await this.#exclusively(async () => {
+      // The proxy has no connection yet, and can already watch its upstreams.
+      const applyToProxy = await this.proxy.prepare(config)
+      applyToProxy()
+      await upgrades.start({
+        wanted: wantedBy(config.listeners),
+        prepare: () => this.#preparePorts(config),
+        restore: (states) => {
+          for (const part of this.#parts) {
+            if (Object.hasOwn(states, part.name)) part.restore?.(states[part.name])
+          }
+        },
+      })
+    })
+    await upgrades.completeStart(() =>
+      Promise.all(this.#parts.map(async (part) => part.whenReady?.())),
+    )
+  }
+
+  async #stop(): Promise<void> {
+    await this.#closeParts('stop')
+    this.ports.closeAll()
+    await this.#upgrades?.awaitPredecessor()
+    await this.proxy.drain()
+    this.destroy()
+  }
+
+  async #leave(finish: (endMs: number) => Promise<void>): Promise<void> {
+    const { clock, limits } = this.proxy.runtime
+    const endMs = clock.monotonic() + limits.drainTimeoutMs
+    this.ports.closeAll()
+    await Promise.all([this.#closeParts('upgrade'), finish(endMs)])
+    await this.proxy.drain(undefined, endMs - clock.monotonic())
+    this.#end.resolve('upgrade')
+    this.destroy()
+  }
+
+  async #closeParts(reason: 'stop' | 'upgrade'): Promise<void> {
+    const close = async (part: SidecarPart): Promise<void> => {
+      try {
+        await part.close?.(reason)
+      } catch (error) {
+        this.proxy.runtime.log.error(`"${part.name}" could not be closed: ${messageOf(error)}`)
+      }
+    }
+    await Promise.all(this.#parts.map(close))
+  }
+
+  #exclusively<Result>(work: () => Promise<Result>): Promise<Result> {
+    const result = this.#lastChange.then(work)
+    this.#lastChange = result.catch(() => {})
+    return result
+  }
+
+  /** Prepares the parts and the listeners. */
+  async #preparePorts(config: MeshConfig): Promise<{ apply(): void; discard(): void }> {
     const changes: { apply(): void; discard?(): void }[] = []
+    const discard = (): void => {
+      for (const change of changes) change.discard?.()
+    }
     try {
       for (const part of this.#parts) if (part.prepare) changes.push(await part.prepare(config))
       const applyToListeners = await this.listeners.prepare(config.listeners)
-      return () => {
+      const apply = (): void => {
         this.config = config
-        applyToProxy()
         applyToListeners()
         for (const change of changes) change.apply()
       }
+      return { apply, discard }
     } catch (error) {
-      for (const change of changes) change.discard?.()
+      discard()
       throw error
     }
   }

@@ -77,12 +77,15 @@ export class MeshProxy {
 
   /**
    * Drains the connections of the named listeners, or else all. Resolves to false if some were
-   * still in use after `limits.drainTimeoutMs`; those are closed.
+   * still in use after `timeoutMs`; those are closed.
    */
-  async drain(listenerNames?: readonly string[]): Promise<boolean> {
+  async drain(
+    listenerNames?: readonly string[],
+    timeoutMs: number = this.runtime.limits.drainTimeoutMs,
+  ): Promise<boolean> {
     const { runtime } = this
     const { clock, connections } = runtime
-    const endMs = clock.monotonic() + runtime.limits.drainTimeoutMs
+    const endMs = clock.monotonic() + timeoutMs
     const asked = new WeakSet<object>()
     if (listenerNames === undefined) runtime.isDraining = true
     for (;;) {
