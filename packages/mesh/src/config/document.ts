@@ -2,13 +2,14 @@
 import { dirname, resolve } from 'node:path'
 import { checkRules, type WrittenRules } from '@settee/guard'
 import { isFields, isSetteeError, messageOf, readDataFile, resolveLiterals } from '@settee/kit'
-import { formatAddress } from '@settee/wire'
 import { badConfig } from '../errors.ts'
 import { readApplication } from './application.ts'
 import { advise, Field, type Origin } from './field.ts'
 import { filesIn, unresolvedFiles, type Files } from './files.ts'
+import { checkAddress } from './listener-address.ts'
 import { defaultLimits } from './model.ts'
 import type { FilterConfig, Limits, ListenerConfig, MeshConfig, ServerTls } from './model.ts'
+import { isMosnDocument, translateMosn } from './mosn/servers.ts'
 import { defaultRouteKeys, readProtocols, readRoutes, type RouteScope } from './routes.ts'
 import { readUpstream } from './upstreams.ts'
 
@@ -50,6 +51,7 @@ export function readMeshFile(path: string, onPath?: (path: string) => void): Mes
 }
 
 function readDocument(value: unknown, origin: Origin, files: Files): MeshDocument {
+  if (isMosnDocument(value)) return translateMosn(value, origin, files)
   return { config: readConfig(new Field(value, origin), files), notices: [] }
 }
 
@@ -98,28 +100,6 @@ function readListener(
     filters: keys.filters.list().map((one) => readFilter(one, files)),
   }
   return { ...listener, routes: readRoutes(field, { ...scope, listener }) }
-}
-
-/** Refuses an address that an earlier listener has, or to which the listener itself forwards. */
-export function checkAddress(
-  field: Field,
-  { host, port, routes }: ListenerConfig,
-  earlier: readonly ListenerConfig[],
-  upstreams: MeshConfig['upstreams'],
-): void {
-  const isWildcard = host === '0.0.0.0' || host === '::'
-  const twin = earlier.find((one) => port !== 0 && one.port === port && one.host === host)
-  if (twin !== undefined) field.refuse(`is also the address of the listener "${twin.name}"`)
-  const ownHosts = isWildcard || host === '127.0.0.1' ? [host, '127.0.0.1', 'localhost'] : [host]
-  const own = ownHosts.map((one) => formatAddress(one, port))
-  for (const { name, source } of upstreams) {
-    const isOwn =
-      source.kind === 'static' && source.endpoints.some((url) => own.includes(url.split('?')[0]!))
-    if (isOwn && routes.some(({ to }) => to.some(({ upstream }) => upstream === name)))
-      field.refuse(
-        `is an endpoint of the upstream "${name}", so requests would go round in a cycle`,
-      )
-  }
 }
 
 function readServerTls(field: Field, files: Files): ServerTls {

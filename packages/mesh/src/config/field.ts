@@ -9,6 +9,8 @@ import { badConfig } from '../errors.ts'
 export interface Origin extends Partial<Pick<DataFile, 'positionOf'>> {
   /** Told of each key that is looked up. */
   readonly onRead?: (parent: object, key: string) => void
+  /** Whether keys may have any case and null means absent, as in Go's JSON decoder. */
+  readonly isLikeGo?: boolean
 }
 
 const namePattern = /^[\p{L}\p{N}_][\p{L}\p{N}_.:/@#|*=,-]{0,199}$/u
@@ -72,10 +74,14 @@ export class Field {
     return this.isSet ? read(this) : undefined
   }
 
-  get(key: string): Field {
+  get(name: string): Field {
     const fields = this.#fields()
-    this.#origin.onRead?.(fields, key)
-    return new Field(Object.hasOwn(fields, key) ? fields[key] : undefined, this.#origin, this, key)
+    const { onRead, isLikeGo = false } = this.#origin
+    const mayDiffer = isLikeGo && !Object.hasOwn(fields, name)
+    const key = (mayDiffer && Object.keys(fields).find((one) => one.toLowerCase() === name)) || name
+    onRead?.(fields, key)
+    const isAbsent = !Object.hasOwn(fields, key) || (isLikeGo && fields[key] === null)
+    return new Field(isAbsent ? undefined : fields[key], this.#origin, this, key)
   }
 
   /** The values of a mapping whose keys the user chooses. */
