@@ -5,7 +5,7 @@
 import { createFailure, type Failure } from '../core/failure.ts'
 import type { Link } from '../net/link.ts'
 import { LinkDownstream, type Downstream, type Source } from '../proxy/downstream.ts'
-import { sidecarAlpn } from '../proxy/preparation.ts'
+import { sidecarAlpn } from '../net/opening.ts'
 import type { Runtime } from '../proxy/runtime.ts'
 import type { FrameCall } from './call.ts'
 import type { FrameCodec, FrameKind } from './codec.ts'

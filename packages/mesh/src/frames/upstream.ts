@@ -5,7 +5,7 @@
  */
 import { createFailure, type Cause } from '../core/failure.ts'
 import type { Link, LinkHandler } from '../net/link.ts'
-import { sidecarAlpn } from '../proxy/preparation.ts'
+import { sidecarAlpn } from '../net/opening.ts'
 import type { Runtime } from '../proxy/runtime.ts'
 import type { Endpoint } from '../upstream/endpoint.ts'
 import type { FrameCall } from './call.ts'

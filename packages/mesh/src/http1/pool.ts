@@ -117,8 +117,7 @@ export class UpstreamConnection implements LinkHandler {
     this.#idleTimeoutMs = endpoint.upstream.config.idleTimeoutMs
     this.link = endpoint.connect(alpn)
     this.link.handler = this
-    const openEvent = endpoint.upstream.tls === undefined ? 'connect' : 'secureConnect'
-    this.link.socket.once(openEvent, () => this.onDrain())
+    this.link.socket.once(endpoint.openEvent, () => this.onDrain())
     pool.connections.add(this)
   }
 

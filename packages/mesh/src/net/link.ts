@@ -7,6 +7,7 @@
 import { closeSync } from 'node:fs'
 import { Socket, type OnReadOpts, type SocketConstructorOpts } from 'node:net'
 import { probeDescriptors } from '@settee/wire/descriptors'
+import type { OpeningError } from './opening.ts'
 
 export interface LinkHandler {
   /**
@@ -49,7 +50,7 @@ export class Link {
   handler: LinkHandler = ignoringHandler
   /** The output buffer. `reserve` may replace it. */
   output: Buffer = empty
-  /** False while the connection is being opened. Nothing has been sent until then. */
+  /** False while the connection is being opened. The peer has read nothing until then. */
   hasOpened = true
   /** Whether the peer has closed its side. */
   hasEnded = false
@@ -96,11 +97,12 @@ export class Link {
   }
 
   /** Takes any socket, such as a TLS socket. The link cannot move. */
-  static wrap(socket: Socket, openEvent?: 'secureConnect'): Link {
+  static wrap(socket: Socket, openEvent?: string): Link {
     const link = new Link()
     link.#attach(socket)
-    socket.on('data', link.#onChunk).resume()
-    if (openEvent !== undefined) link.#awaitOpen(openEvent)
+    const read = (): void => void socket.on('data', link.#onChunk).resume()
+    if (openEvent === undefined) read()
+    else link.#awaitOpen(openEvent).once(openEvent, read)
     return link
   }
 
@@ -341,9 +343,9 @@ export class Link {
     return this.#socket.off('end', this.#onEnd).off('close', this.#onClose)
   }
 
-  #awaitOpen(event: string): void {
+  #awaitOpen(event: string): Socket {
     this.hasOpened = false
-    this.#socket.once(event, () => {
+    return this.#socket.once(event, () => {
       this.hasOpened = true
       this.#flushSoon()
     })
@@ -354,7 +356,8 @@ export class Link {
     this.#receive(chunk, chunk.length)
   }
 
-  readonly #onError = (error: Error): void => {
+  readonly #onError = (error: OpeningError): void => {
+    if (error.isRefusal === true) this.hasOpened = false
     this.#error ??= error
   }
 

@@ -1,78 +1,203 @@
-/** TLS towards clients and upstreams. The proxy loads this file only if its configuration has TLS. */
+/**
+ * TLS towards clients and upstreams. The proxy loads this file only if its configuration has TLS.
+ *
+ * Node checks a client's certificate after the handshake, and cannot send an alert. So between two
+ * sidecars the server sends one line first, which is empty or says why it refuses the client. The
+ * client sends nothing before it, and can therefore repeat the request at another endpoint.
+ */
+import { createPrivateKey } from 'node:crypto'
 import { isIP, type Socket } from 'node:net'
 import { checkServerIdentity, connect, createSecureContext, createServer } from 'node:tls'
 import type { PeerCertificate, TLSSocket } from 'node:tls'
+import { parseCertificates, readValidityPeriod } from '@settee/wire/secure'
 import type { ClientTls, ServerTls } from '../config/model.ts'
+import { sidecarAlpn, tlsOpenEvent, type OpeningError } from './opening.ts'
 
 export interface TlsConnector {
+  /** The socket emits {@link tlsOpenEvent} when it may be used; do not read before that. */
   connect(host: string, port: number, alpn: readonly string[]): TLSSocket
 }
 
+export interface TlsClient {
+  readonly socket: TLSSocket
+  /** The name in its verified certificate; otherwise empty. */
+  readonly subject: string
+  /** Why it must be refused. */
+  readonly problem: string | undefined
+}
+
 export interface TlsAcceptor {
-  /** Resolves after the handshake. Rejects, and closes the socket, if the client is refused. */
-  accept(socket: Socket): Promise<TLSSocket>
+  /** Fingerprints of the authorities for clients; empty if they need no certificate. */
+  readonly authorities: readonly string[]
+  /** Resolves after the handshake. Rejects, and closes the socket, if that fails. */
+  accept(socket: Socket): Promise<TlsClient>
+}
+
+type TlsError = OpeningError & { code?: string; reason?: string }
+
+const maxGreetingLength = 2000
+const untrusted = 'is not from an authority in tls.ca'
+const certificateProblems: Record<string, string> = {
+  CERT_HAS_EXPIRED: 'has expired',
+  CERT_NOT_YET_VALID: 'is not yet valid',
+  CERT_SIGNATURE_FAILURE: untrusted,
+  DEPTH_ZERO_SELF_SIGNED_CERT: untrusted,
+  SELF_SIGNED_CERT_IN_CHAIN: untrusted,
+  UNABLE_TO_GET_ISSUER_CERT: untrusted,
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: untrusted,
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: untrusted,
+  INVALID_PURPOSE: 'is not meant for this side of a connection (extendedKeyUsage)',
 }
 
 /** @throws if a certificate or key is invalid. */
-export function createTlsConnector({ ca, cert, key, serverName }: ClientTls): TlsConnector {
+export function createTlsConnector(config: ClientTls): TlsConnector {
+  const { ca, cert, key, serverName } = checkFiles(config)
   const secureContext = createSecureContext({ ca, cert, key })
   return {
     connect(host, port, alpn) {
       const name = serverName ?? host
-      return connect({
+      const socket = connect({
         host,
         port,
         secureContext,
         ...(isIP(name) === 0 && { servername: name }),
-        ...(alpn.length > 0 && { ALPNProtocols: [...alpn] }),
-        checkServerIdentity: (_host: string, peer: PeerCertificate) =>
-          checkServerIdentity(name, peer),
-      }).setNoDelay(true)
+        // Plain TCP offers nothing, because a server may refuse a client with no common protocol.
+        ...(alpn.length > 0 && { ALPNProtocols: [...new Set([sidecarAlpn, ...alpn])] }),
+        checkServerIdentity: (_host, peer) => checkName(name, peer),
+      })
+      socket.setNoDelay(true).on('error', (error: TlsError) => {
+        explainToClient(error, socket)
+        socket.destroy()
+      })
+      socket.once('secureConnect', () => {
+        if (socket.alpnProtocol === sidecarAlpn) return readGreeting(socket)
+        if (alpn.length > 0) socket.once('end', () => reportSilentClose(socket))
+        socket.emit(tlsOpenEvent)
+      })
+      return socket
     },
   }
 }
 
 /**
- * @param alpn the protocols that the listener serves, the preferred one first.
+ * @param alpn the protocols that the listener serves, the preferred one first. With none, it
+ *   ignores the client's offer.
  * @throws if a certificate or key is invalid.
  */
-export function createTlsAcceptor(
-  { ca, cert, key }: ServerTls,
-  alpn: readonly string[],
-): TlsAcceptor {
-  const waiting = new Map<string, PromiseWithResolvers<TLSSocket>>()
+export function createTlsAcceptor(config: ServerTls, alpn: readonly string[]): TlsAcceptor {
+  const { ca, cert, key } = checkFiles(config)
+  const waiting = new Map<string, PromiseWithResolvers<TlsClient>>()
+  // The server does not say which of the plain sockets a TLS socket belongs to.
   const keyOf = (socket: Socket): string =>
     `${socket.remoteAddress} ${socket.remotePort} ${socket.localAddress} ${socket.localPort}`
+  // A client that offers only other protocols is not refused, because its first bytes decide.
+  const ALPNCallback = ({ protocols }: { protocols: string[] }): string | undefined =>
+    alpn.find((one) => protocols.includes(one)) ?? protocols[0]
   const server = createServer({
     ca,
     cert,
     key,
     requestCert: ca !== undefined,
     rejectUnauthorized: false,
-    // A client that offers only other protocols is not refused, because its first bytes decide.
-    ALPNCallback: ({ protocols }) => alpn.find((one) => protocols.includes(one)) ?? protocols[0],
+    ...(alpn.length > 0 && { ALPNCallback }),
   })
   server.on('secureConnection', (socket) => {
     const result = waiting.get(keyOf(socket))
-    if (result !== undefined && (ca === undefined || socket.authorized))
-      return result.resolve(socket)
-    result?.reject(
-      new Error(`its certificate is not accepted (${String(socket.authorizationError)})`),
-    )
-    socket.destroy()
+    if (result === undefined) return void socket.destroy()
+    const client = ca === undefined ? { subject: '', problem: undefined } : identify(socket)
+    socket.on('error', () => socket.destroy())
+    result.resolve({ socket, ...client })
   })
-  server.on('tlsClientError', (error, socket) => {
-    waiting.get(keyOf(socket))?.reject(error)
+  server.on('tlsClientError', (error: TlsError, socket) => {
+    // The socket may already have forgotten its addresses.
+    const plain = (socket as { _parent?: Socket })._parent ?? socket
+    waiting.get(keyOf(plain))?.reject(new Error(error.reason ?? error.message))
     socket.destroy()
   })
   return {
+    authorities: parseCertificates(ca).map(({ fingerprint256 }) => fingerprint256),
     accept(socket) {
-      const result = Promise.withResolvers<TLSSocket>()
+      const result = Promise.withResolvers<TlsClient>()
       const id = keyOf(socket)
+      const closed =
+        "the client has closed the connection, perhaps because it does not trust the listener's certificate"
       waiting.set(id, result)
-      socket.once('close', () => result.reject(new Error('the client has closed the connection')))
+      socket.once('close', () => result.reject(new Error(closed)))
       server.emit('connection', socket)
       return result.promise.finally(() => waiting.delete(id))
     },
   }
+}
+
+/** OpenSSL would accept all of these mistakes, and then fail each handshake or trust others. */
+function checkFiles<Files extends ClientTls>(files: Files): Files {
+  const { ca, cert, key } = files
+  if ((cert === undefined) !== (key === undefined))
+    throw new Error('cert and key are needed together')
+  const chain = parseCertificates(cert)
+  parseCertificates(ca)
+  chain.forEach(readValidityPeriod)
+  if (chain[0]?.checkPrivateKey(createPrivateKey(key!)) !== false) return files
+  throw new Error('the key does not match the certificate')
+}
+
+/** `authorized` is not enough, because a resumed session has it even without a certificate. */
+function identify(socket: TLSSocket): Omit<TlsClient, 'socket'> {
+  const peer = socket.getPeerCertificate() as Partial<PeerCertificate> | null
+  if (peer?.raw === undefined) return { subject: '', problem: 'the client has sent no certificate' }
+  const subject = String(peer.subject?.CN ?? peer.subjectaltname ?? '')
+  if (socket.authorized) return { subject, problem: undefined }
+  const code = String(socket.authorizationError)
+  const problem = certificateProblems[code] ?? 'is invalid'
+  const name = JSON.stringify(subject.slice(0, 100))
+  return { subject: '', problem: `the client's certificate ${name} ${problem} (${code})` }
+}
+
+function checkName(name: string, peer: PeerCertificate): Error | undefined {
+  if (checkServerIdentity(name, peer) === undefined) return undefined
+  const names = String(peer.subjectaltname ?? peer.subject?.CN).slice(0, 200)
+  return new Error(
+    `TLS has failed: the server's certificate is for ${names}, not for "${name}"; set tls.serverName to one of its names`,
+  )
+}
+
+function explainToClient(error: TlsError, socket: TLSSocket): void {
+  const { code = '', reason = error.message } = error
+  if (code in certificateProblems) {
+    error.message = `TLS has failed: the server's certificate ${certificateProblems[code]} (${code})`
+  } else if (/_ALERT_.*(?:CERTIFICATE|UNKNOWN_CA|ACCESS_DENIED|DECRYPT_ERROR)/.test(code)) {
+    // With TLS 1.3, this arrives after the client has finished its handshake and sent a request.
+    error.message = `TLS has failed: the server has refused the sidecar's certificate (${reason}); check tls.cert`
+    error.isRefusal = socket.bytesRead === 0
+  } else if (code === 'ERR_SSL_WRONG_VERSION_NUMBER' || code === 'ERR_SSL_PACKET_LENGTH_TOO_LONG') {
+    error.message = 'TLS has failed: the server does not use TLS on this port'
+  } else if (code.startsWith('ERR_SSL_')) error.message = `TLS has failed: ${reason}`
+  else if ((code === 'ECONNRESET' || code === 'EPIPE') && 'syscall' in error) {
+    if (socket.authorized && socket.bytesRead === 0) error.message += `; ${silentClose}`
+  }
+}
+
+const silentClose =
+  "the server has closed the TLS connection without sending anything, perhaps because it refuses the sidecar's certificate"
+
+/** A Node server refuses a certificate in this way. So may a crash, so the request may have run. */
+function reportSilentClose(socket: TLSSocket): void {
+  if (socket.bytesRead === 0 && !socket.writableEnded) socket.destroy(new Error(silentClose))
+}
+
+function readGreeting(socket: TLSSocket): void {
+  let text = ''
+  const onEnd = (): void => void socket.destroy(new Error('the server has closed the connection'))
+  const onData = (chunk: Buffer): void => {
+    if (text === '' && chunk[0] === 10) {
+      socket.off('data', onData).off('end', onEnd).pause()
+      if (chunk.length > 1) socket.unshift(chunk.subarray(1))
+      return void socket.emit(tlsOpenEvent)
+    }
+    text += chunk.toString()
+    if (!text.includes('\n') && text.length < maxGreetingLength) return
+    const reason = text.slice(0, maxGreetingLength).split(/\p{Cc}/u, 1)[0]
+    socket.destroy(new Error(`TLS has failed: ${reason}`))
+  }
+  socket.on('data', onData).on('end', onEnd)
 }

@@ -1,9 +1,12 @@
 /** A connection whose protocol is not yet known. It ends TLS, and passes the link on. */
+import type { Socket } from 'node:net'
 import { messageOf } from '@settee/kit'
 import type { Protocol } from '../config/model.ts'
 import { detectProtocol } from '../core/detect.ts'
 import { Link } from '../net/link.ts'
+import { sidecarAlpn } from '../net/opening.ts'
 import { LinkDownstream, type Downstream, type ServeProtocol, type Source } from './downstream.ts'
+import { encodeRefusal } from './refusal.ts'
 
 /**
  * Serves a new connection.
@@ -24,6 +27,8 @@ class Detection extends LinkDownstream {
   #waitingSinceMs: number | undefined
   /** Ends the TLS handshake or the loading of a protocol, while one of them is running. */
   #abort: (() => void) | undefined
+  /** Whether the operator has been told why the connection ends. */
+  #isReported = false
 
   get mobility(): Downstream['mobility'] {
     if (!this.link.canMove) return 'never'
@@ -42,7 +47,7 @@ class Detection extends LinkDownstream {
         return end
       }
       if (!listener.config.tls!.allowsPlaintext) {
-        this.refuse('it does not use TLS')
+        this.#turnAway(this.#release(bytes.subarray(0, 0)), detected, 'the client does not use TLS')
         return end
       }
     }
@@ -96,28 +101,53 @@ class Detection extends LinkDownstream {
     if (this.link.unreadBytes === 0 && this.#abort === undefined) return
     const { headTimeoutMs } = this.source.listener.runtime.limits
     if (nowMs - (this.#waitingSinceMs ??= nowMs) < headTimeoutMs) return
-    this.refuse(`its first message took more than ${headTimeoutMs} ms (limits.headTimeoutMs)`)
+    const step = this.link.isClosed ? 'TLS handshake' : 'first message'
+    this.#report(`its ${step} took more than ${headTimeoutMs} ms (limits.headTimeoutMs)`)
     this.destroy()
   }
 
   override destroy(): void {
+    this.#isReported = true
     this.#abort?.()
     super.destroy()
   }
 
+  /** The connection keeps counting, and stays under the time limit, until it closes or is served. */
+  #release(unread: Buffer): Socket {
+    const socket = this.link.release(unread)
+    this.#abort = () => socket.destroy()
+    return socket.once('close', () => this.source.listener.runtime.connections.delete(this))
+  }
+
   async #acceptTls(firstBytes: Buffer): Promise<void> {
     const { listener } = this.source
+    const acceptor = listener.tls!
     try {
-      const plain = this.link.release(firstBytes)
-      this.#abort = () => plain.destroy()
-      const socket = await listener.tls!.accept(plain)
-      const name = socket.authorized ? socket.getPeerCertificate().subject?.CN : ''
-      const tls = { subject: String(name ?? ''), alpn: socket.alpnProtocol || '' }
-      serveConnection(Link.wrap(socket), { ...this.source, tls })
+      const { socket, subject, problem } = await acceptor.accept(this.#release(firstBytes))
+      const tls = { subject, alpn: socket.alpnProtocol || '', authorities: acceptor.authorities }
+      const source = { ...this.source, tls }
+      const outdated = listener.stillAccepts(source) ? undefined : 'tls.ca has just changed'
+      const reason = problem ?? outdated
+      if (reason !== undefined) return this.#turnAway(socket, tls.alpn, reason)
+      if (tls.alpn === sidecarAlpn) socket.write('\n')
+      serveConnection(Link.wrap(socket), source)
     } catch (error) {
-      this.refuse(`the TLS handshake has failed: ${messageOf(error)}`)
-    } finally {
-      listener.runtime.connections.delete(this)
+      this.#report(`the TLS handshake has failed: ${messageOf(error)}`)
+      this.destroy()
     }
+    listener.runtime.connections.delete(this)
+  }
+
+  /** It reads on, because closing with unread bytes would reset the connection and lose the text. */
+  #turnAway(socket: Socket, protocol: string, reason: string): void {
+    const { runtime, config } = this.source.listener
+    const message = `sidecar "${runtime.name}": the listener "${config.name}" refuses the connection: ${reason}`
+    this.#report(reason)
+    socket.resume().end(encodeRefusal(protocol, message))
+  }
+
+  #report(reason: string): void {
+    if (!this.#isReported) this.source.listener.reportRefusal(this.source, reason)
+    this.#isReported = true
   }
 }

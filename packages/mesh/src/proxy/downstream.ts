@@ -9,8 +9,14 @@ export interface Source {
   readonly remoteAddress: string
   /** `host:port` that the client dialled, if the connection was intercepted; otherwise empty. */
   readonly destination: string
-  /** Undefined without TLS. `subject` is the common name of a verified client certificate. */
-  readonly tls?: { readonly subject: string; readonly alpn: string }
+  /** Undefined without TLS. */
+  readonly tls?: {
+    /** The common name of a verified client certificate. */
+    readonly subject: string
+    readonly alpn: string
+    /** Those of the listener at the handshake, as in `TlsAcceptor`. */
+    readonly authorities: readonly string[]
+  }
 }
 
 /** It is in `runtime.connections` until it has closed or moved. */

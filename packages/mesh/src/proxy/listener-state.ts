@@ -27,6 +27,15 @@ export class ListenerState {
     this.unrouted = new RouteStatistics(runtime.meter, `${config.name}/unrouted`)
   }
 
+  /** Whether the present TLS settings would still accept a connection that is open. */
+  stillAccepts({ tls }: Source): boolean {
+    if (this.tls === undefined) return true
+    if (tls === undefined) return this.config.tls!.allowsPlaintext
+    const { authorities } = this.tls
+    const areKept = tls.authorities.every((one) => authorities.includes(one))
+    return authorities.length === 0 || (tls.authorities.length > 0 && areKept)
+  }
+
   /** Tells the operator that a client's connection is closed because of a limit or invalid input. */
   reportRefusal({ remoteAddress }: Pick<Source, 'remoteAddress'>, reason: string): void {
     const { runtime, config } = this

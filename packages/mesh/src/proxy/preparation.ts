@@ -6,11 +6,9 @@ import { compileMatch } from '../core/match.ts'
 import { badConfig } from '../errors.ts'
 import type { FilterFactory, MeshFilter } from '../filters.ts'
 import { compileNetworks } from '../net/plaintext-clients.ts'
+import { sidecarAlpn } from '../net/opening.ts'
 import type { TlsAcceptor, TlsConnector } from '../net/tls.ts'
 import type { Runtime } from './runtime.ts'
-
-/** The ALPN name of Bolt and Dubbo between two sidecars, which understand each other's "go away". */
-export const sidecarAlpn = 'settee-frames'
 
 export interface Prepared {
   /** By the name of the listener. */
@@ -64,11 +62,7 @@ export async function prepareConfig(
 
 async function prepareListener(config: ListenerConfig, runtime: Runtime, reuse: Reuse) {
   const { name, tls, protocols } = config
-  const alpn = [
-    sidecarAlpn,
-    ...(protocols.includes('http1') ? ['http/1.1'] : []),
-    ...(protocols.includes('http2') ? ['h2'] : []),
-  ]
+  const alpn = chooseAlpn(protocols)
   const acceptor =
     tls &&
     (await reuse(`the TLS settings of the listener "${name}"`, [tls, alpn], async () =>
@@ -81,6 +75,16 @@ async function prepareListener(config: ListenerConfig, runtime: Runtime, reuse: 
   }
   const admitsPlaintext = await compileNetworks(config.plaintextNetworks)
   return { tls: acceptor, admitsPlaintext, filters }
+}
+
+/**
+ * The proxy does not translate between HTTP versions. A client that offers both gets HTTP/1.1, which
+ * more upstreams understand; gRPC clients offer only h2.
+ */
+function chooseAlpn(protocols: ListenerConfig['protocols']): string[] {
+  if (protocols.every((one) => one === 'tcp')) return []
+  const needsHttp2 = protocols.includes('http2') && !protocols.includes('http1')
+  return needsHttp2 ? [sidecarAlpn, 'h2'] : [sidecarAlpn, 'http/1.1', 'h2']
 }
 
 async function loadFilter(

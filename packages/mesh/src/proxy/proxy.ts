@@ -142,10 +142,9 @@ export class MeshProxy {
     this.listeners = new Map(listeners.map((listener) => [listener.config.name, listener]))
     for (const upstream of oldUpstreams) if (!upstreams.includes(upstream)) upstream.close()
     for (const connection of runtime.connections) {
-      const { listener, tls } = connection.source
-      const needsTls =
-        listener.config.tls?.allowsPlaintext === false && connection.protocol !== undefined
-      if (!listeners.includes(listener) || (needsTls && tls === undefined)) connection.drain()
+      const { source, protocol } = connection
+      const isOutdated = protocol !== undefined && !source.listener.stillAccepts(source)
+      if (isOutdated || !listeners.includes(source.listener)) connection.drain()
     }
   }
 

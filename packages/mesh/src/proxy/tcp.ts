@@ -101,7 +101,7 @@ class TcpExchange extends Exchange {
         this.failAttempt('CONNECT_FAILED', `not accepted a connection: ${error?.message}`)
       },
     }
-    link.socket.once(endpoint.upstream.tls === undefined ? 'connect' : 'secureConnect', () => {
+    link.socket.once(endpoint.openEvent, () => {
       this.clearDeadline()
       this.#downstream.join(link)
     })

@@ -5,6 +5,7 @@ import type { RoutedEndpoint } from '@settee/rpc/routing'
 import { formatAddress } from '@settee/wire'
 import type { Protocol } from '../config/model.ts'
 import { Link } from '../net/link.ts'
+import { tlsOpenEvent, type OpeningError } from '../net/opening.ts'
 import type { Runtime } from '../proxy/runtime.ts'
 import { watchHealth } from './health-watch.ts'
 import type { Upstream } from './upstream.ts'
@@ -72,6 +73,11 @@ export class Endpoint implements RoutedEndpoint {
     return !this.isCongested && this.pendingCount < this.upstream.config.maxPendingRequests
   }
 
+  /** What a socket to this endpoint emits when it is open. */
+  get openEvent(): string {
+    return this.upstream.tls === undefined ? 'connect' : tlsOpenEvent
+  }
+
   get problem(): string | undefined {
     return this.#problems.values().next().value
   }
@@ -95,17 +101,17 @@ export class Endpoint implements RoutedEndpoint {
 
   /** @param alpn the protocols to offer if the upstream uses TLS. */
   connect(alpn: readonly string[]): Link {
-    if (this.upstream.tls !== undefined) return Link.wrap(this.connectSocket(alpn), 'secureConnect')
+    if (this.upstream.tls !== undefined) return Link.wrap(this.connectSocket(alpn), tlsOpenEvent)
     const link = Link.connect(this.host, this.port)
     this.#watchOpening(link.socket, 'connect')
     return link
   }
 
-  /** The socket is open at `secureConnect` if the upstream uses TLS, and otherwise at `connect`. */
+  /** The socket must not be used before it has emitted {@link openEvent}. */
   connectSocket(alpn: readonly string[]): Socket {
     const { host, port, upstream } = this
     const socket = upstream.tls?.connect(host, port, alpn) ?? connect({ host, port, noDelay: true })
-    this.#watchOpening(socket, upstream.tls === undefined ? 'connect' : 'secureConnect')
+    this.#watchOpening(socket, this.openEvent)
     return socket
   }
 
@@ -131,7 +137,8 @@ export class Endpoint implements RoutedEndpoint {
     const timer = this.#runtime.clock.after(connectTimeoutMs, () =>
       // After a pause of this process, the connection may be open although no event has said so.
       setImmediate(() => {
-        if (!hasOpened) socket.destroy(new Error(`no connection in ${connectTimeoutMs} ms`))
+        const step = socket.connecting ? 'connection' : 'TLS handshake'
+        if (!hasOpened) socket.destroy(new Error(`no ${step} in ${connectTimeoutMs} ms`))
       }),
     )
     let hasOpened = false
@@ -140,7 +147,9 @@ export class Endpoint implements RoutedEndpoint {
       timer.cancel()
       this.#onConnectResult(undefined)
     })
-    socket.on('error', (error) => void (hasOpened || this.#onConnectResult(messageOf(error))))
+    socket.on('error', (error: OpeningError) => {
+      if (!hasOpened || error.isRefusal === true) this.#onConnectResult(messageOf(error))
+    })
     socket.once('close', () => timer.cancel())
   }
 

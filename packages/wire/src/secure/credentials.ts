@@ -119,7 +119,7 @@ export class Credentials {
  * Throws if a certificate is unreadable or the file has none. OpenSSL would skip unreadable
  * certificates, and if no authority were left, Node would trust the public authorities.
  */
-function parseCertificates(text: string | undefined): readonly X509Certificate[] {
+export function parseCertificates(text: string | undefined): readonly X509Certificate[] {
   if (text === undefined) return []
   const blocks = text
     .split(/(?=-----BEGIN CERT)/)
@@ -133,7 +133,8 @@ function fingerprintOf({ publicKey }: X509Certificate): string {
   return hash('sha256', publicKey.export({ type: 'spki', format: 'der' })).slice(0, 16)
 }
 
-function readValidityPeriod(certificate: X509Certificate): { from: number; to: number } {
+/** Throws if the certificate has expired or is not yet valid. */
+export function readValidityPeriod(certificate: X509Certificate): { from: number; to: number } {
   // The system clock, because OpenSSL uses it too.
   const [from, now, to] = [
     Number(certificate.validFromDate),

@@ -1,0 +1,15 @@
+/** What the users of a TLS connection need to know without loading the code for TLS. */
+
+/**
+ * The ALPN name between two sidecars. They detect the protocol by its first bytes, report a refused
+ * certificate to each other, and understand each other's "go away" in Bolt and Dubbo. @format
+ */
+export const sidecarAlpn = 'settee-frames'
+
+/** An upstream's TLS socket emits this when it may be used, which can be after `secureConnect`. */
+export const tlsOpenEvent = 'accepted'
+
+export interface OpeningError extends Error {
+  /** Whether the server has refused the handshake after it seemed complete, and has read nothing. */
+  isRefusal?: boolean
+}
