@@ -173,6 +173,8 @@ export interface Limits {
   readonly maxFrameBytes: number
   /** Of an HTTP request or response head. */
   readonly maxHeadBytes: number
+  /** The running requests of one HTTP/2 client connection. The client queues further ones. */
+  readonly maxStreamsPerConnection: number
   /** Of all requests that the proxy keeps in memory in order to send or repeat them. */
   readonly maxHeldBytes: number
   /** The deadline of a request for which neither the caller nor the route has one. */
@@ -191,6 +193,7 @@ export const defaultLimits: Limits = {
   maxConnections: 50_000,
   maxFrameBytes: 16 * 2 ** 20,
   maxHeadBytes: 64 * 1024,
+  maxStreamsPerConnection: 1000,
   maxHeldBytes: 256 * 2 ** 20,
   defaultTimeoutMs: 60_000,
   headTimeoutMs: 10_000,

@@ -5,6 +5,7 @@ import { serveTcp } from './tcp.ts'
 
 const loaders: Partial<Record<Protocol, () => Promise<ServeProtocol>>> = {
   http1: async () => (await import('../http1/downstream.ts')).serveHttp1,
+  http2: async () => (await import('../http2/downstream.ts')).serveHttp2,
   bolt: async () => (await import('../frames/bolt.ts')).serveBolt,
   dubbo: async () => (await import('../frames/dubbo.ts')).serveDubbo,
 }

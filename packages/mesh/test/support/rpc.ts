@@ -44,7 +44,7 @@ export async function startProvider(
   return { server, calls, port: Number(server.address.split(':')[1]) }
 }
 
-export function createCaller(t: TestContext, scheme: Scheme, port: number) {
+export function createCaller(t: TestContext, scheme: Scheme | 'tri', port: number) {
   const rpc = createRpcClient({ application: 'caller', connectWaitMs: 20_000 })
   t.after(() => rpc.close())
   return rpc.client(bank, { addresses: [`${scheme}://127.0.0.1:${port}`] })

@@ -1,0 +1,107 @@
+/** A client's HTTP/2 connection. Node holds its state, so it cannot move and is drained instead. */
+import { performServerHandshake } from 'node:http2'
+import type { IncomingHttpHeaders, ServerHttp2Session, ServerHttp2Stream } from 'node:http2'
+import type { Socket } from 'node:net'
+import { messageOf } from '@settee/kit'
+import type { Downstream, ServeProtocol, Source } from '../proxy/downstream.ts'
+import { Http2Exchange } from './exchange.ts'
+import { connectionWindowBytes, ignore, sessionOptions, sidecarSetting } from './streams.ts'
+import type { RawHeaders } from './streams.ts'
+
+/** A client may reset all its streams twice at once, and after that this many in each second. */
+const resetsPerSecond = 200
+/** How long a client has to close its side after the last stream and the GOAWAY. */
+const closeWaitMs = 10_000
+
+export const serveHttp2: ServeProtocol = (link, source) => {
+  link.handler = {
+    onData(bytes, end) {
+      const socket = link.release(bytes.subarray(0, end))
+      source.listener.runtime.connections.add(new Http2Downstream(socket, source))
+      return end
+    },
+    onEnd: ignore,
+    onDrain: ignore,
+    onClose: ignore,
+  }
+}
+
+class Http2Downstream implements Downstream {
+  readonly protocol = 'http2'
+  readonly mobility = 'never'
+  readonly source: Source
+  readonly #socket: Socket
+  readonly #session: ServerHttp2Session
+  readonly #exchanges = new Set<Http2Exchange>()
+  #hasSettings = false
+  /** When a sweep first saw the connection without streams. */
+  #idleSinceMs: number | undefined
+
+  constructor(socket: Socket, source: Source) {
+    const { limits, connections } = source.listener.runtime
+    const { maxStreamsPerConnection: maxConcurrentStreams } = limits
+    const shared = sessionOptions(limits, maxConcurrentStreams)
+    const { maxHeaderListSize } = shared.settings
+    const options = {
+      ...shared,
+      settings: {
+        maxHeaderListSize,
+        maxConcurrentStreams,
+        customSettings: { [sidecarSetting]: 1 },
+      },
+      streamResetBurst: Math.max(2 * maxConcurrentStreams, 1000),
+      streamResetRate: resetsPerSecond,
+    }
+    this.source = source
+    this.#socket = socket.on('end', () => socket.destroy())
+    socket.once('close', () => connections.delete(this))
+    this.#session = performServerHandshake(socket, options)
+    this.#session.setLocalWindowSize(connectionWindowBytes)
+    this.#session.once('remoteSettings', () => (this.#hasSettings = true))
+    this.#session.on('stream', this.#onStream as never).on('error', (error) => {
+      // A reset of the socket is the client's own business.
+      if (!('syscall' in error)) this.#refuse(`HTTP/2 has failed: ${messageOf(error)}`)
+    })
+  }
+
+  /**
+   * One GOAWAY names the last stream that is served. It proves that later streams have not run, so
+   * gRPC clients repeat them on a new connection. Node cannot send the usual advance notice.
+   */
+  drain(): void {
+    this.#idleSinceMs = undefined
+    this.#session.close()
+  }
+
+  sweep(nowMs: number): void {
+    for (const exchange of this.#exchanges) exchange.sweep(nowMs)
+    if (this.#exchanges.size > 0) return
+    const { headTimeoutMs, idleTimeoutMs } = this.source.listener.runtime.limits
+    const idleMs = nowMs - (this.#idleSinceMs ??= nowMs)
+    if (this.#session.closed || this.#session.destroyed) {
+      if (idleMs >= closeWaitMs) this.destroy()
+    } else if (!this.#hasSettings && idleMs >= headTimeoutMs) {
+      this.#refuse(`it has sent no HTTP/2 settings in ${headTimeoutMs} ms (limits.headTimeoutMs)`)
+    } else if (idleTimeoutMs > 0 && idleMs > idleTimeoutMs) this.drain()
+  }
+
+  destroy(): void {
+    this.#socket.destroy()
+  }
+
+  #refuse(reason: string): void {
+    this.source.listener.reportRefusal(this.source, reason)
+    this.#session.destroy()
+  }
+
+  readonly #onStream = (
+    stream: ServerHttp2Stream,
+    headers: IncomingHttpHeaders,
+    _flags: number,
+    rawHeaders: RawHeaders,
+  ): void => {
+    this.#idleSinceMs = undefined
+    if (stream.destroyed) return void stream.on('error', ignore)
+    new Http2Exchange(this.source, stream, headers, rawHeaders, this.#exchanges).begin()
+  }
+}

@@ -1,0 +1,431 @@
+/** Relays one HTTP/2 stream in both directions, with backpressure, half-close and cancellation. */
+import { constants } from 'node:http2'
+import type { ClientHttp2Stream, IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2'
+import { Readable } from 'node:stream'
+import { messageOf } from '@settee/kit'
+import { createFailure, type Failure } from '../core/failure.ts'
+import type { Source } from '../proxy/downstream.ts'
+import type { Endpoint } from '../upstream/endpoint.ts'
+import { sendToMirror } from './mirror.ts'
+import { poolOf, type Http2Pool, type StreamUser, type UpstreamConnection } from './pool.ts'
+import { Http2Request } from './request.ts'
+import { describeInGrpc, formatTimeout, grpcStatus, isWorthRepeating } from './status.ts'
+import { judge, notExecutedHeader, parseTimeout } from './status.ts'
+import { cancelStream, ignore, replaceHeader, toSendable, toTrailers } from './streams.ts'
+import type { RawHeaders } from './streams.ts'
+
+/** A request is kept up to this size, so that it can be repeated or mirrored. */
+const maxKeptBytes = 128 * 1024
+/** A caller that cancels this close to its deadline has timed out. */
+const deadlineSlackMs = 20
+const noTrailers: IncomingHttpHeaders = {}
+const endStream = { endStream: true, sendDate: false }
+const withTrailers = { endStream: false, waitForTrailers: true, sendDate: false }
+const withoutTrailers = { endStream: false }
+
+/** The listeners are shared by all streams, and find the exchange in this property. */
+const owner = Symbol('exchange')
+type Owned = { [owner]?: Http2Exchange | undefined }
+type ClientStream = ServerHttp2Stream & Owned
+type UpstreamStream = ClientHttp2Stream & Owned & { connection: UpstreamConnection }
+
+export class Http2Exchange extends Http2Request implements StreamUser {
+  readonly #client: ClientStream
+  /** The exchanges of the client's connection. This one leaves when the client's stream closes. */
+  readonly #siblings: Set<Http2Exchange>
+  #pool: Http2Pool | undefined
+  #upstream: UpstreamStream | undefined
+  #mirror: Endpoint | undefined
+  /** The body so far; undefined once it is too large or the response has begun. */
+  #kept: Buffer[] | undefined = []
+  #keptBytes = 0
+  #mustDropKept = false
+  #callerTimeoutMs = Infinity
+  #callerDeadlineMs = Infinity
+  #requestTrailers = noTrailers
+  #responseTrailers = noTrailers
+  #hasRequestEnded: boolean
+  #hasResponseEnded = false
+  #needsStatus = false
+  #hasFailed = false
+  #hasBeenResent = false
+  #wasCancelled = false
+  /** When a sweep first saw bytes that the client, or the upstream, has not yet taken. */
+  #responseBlockedMs = Infinity
+  #requestBlockedMs = Infinity
+
+  constructor(
+    source: Source,
+    client: ServerHttp2Stream,
+    headers: IncomingHttpHeaders,
+    rawHeaders: RawHeaders,
+    siblings: Set<Http2Exchange>,
+  ) {
+    super(source, headers, rawHeaders)
+    this.#client = client
+    this.#siblings = siblings.add(this)
+    this.#hasRequestEnded = client.endAfterHeaders
+  }
+
+  protected get canResend(): boolean {
+    return this.#kept !== undefined
+  }
+
+  begin(): void {
+    const client = this.#client
+    client[owner] = this
+    client.on('error', ignore).on('close', Http2Exchange.#onClientClose)
+    client.on('data', Http2Exchange.#onRequestData).on('end', Http2Exchange.#onRequestEnd)
+    const problem = this.checkTarget()
+    if (problem !== undefined) return this.reject(createFailure('BAD_REQUEST', problem))
+    if (!this.isGrpc) {
+      this.addForwarding()
+      client.on('trailers', Http2Exchange.#onRequestTrailers)
+      return this.start(0)
+    }
+    const timeoutMs = parseTimeout(this.headers['grpc-timeout'] as string | undefined)
+    if (timeoutMs === 0) return this.reject(createFailure('TIMEOUT', 'grpc-timeout is zero'))
+    if (Number.isNaN(timeoutMs)) {
+      return this.reject(createFailure('BAD_REQUEST', 'grpc-timeout is malformed'))
+    }
+    this.#callerTimeoutMs = timeoutMs
+    if (timeoutMs !== Infinity) this.#callerDeadlineMs = this.runtime.clock.monotonic() + timeoutMs
+    this.start(timeoutMs)
+  }
+
+  /** Enforces `limits.stallTimeoutMs`. A stream without bytes to send may be silent for any time. */
+  sweep(nowMs: number): void {
+    const client = this.#client
+    const { stallTimeoutMs } = this.runtime.limits
+    // A paused stream that was reset without an error code does not close by itself.
+    if (client.aborted) return void client.destroy()
+    if (this.isDone && this.#upstream === undefined && client.state.localClose === 1) client.close()
+    // The duration of a stream says nothing about the speed of its endpoint.
+    if (!this.isDone && client.headersSent && this.remainingMs === Infinity) this.clearDeadline()
+    const isResponseBlocked = client.writableLength > 0 || (this.isDone && !this.#upstream)
+    const isRequestBlocked = (this.#upstream?.writableLength ?? 0) > 0
+    this.#responseBlockedMs = isResponseBlocked
+      ? Math.min(this.#responseBlockedMs, nowMs)
+      : Infinity
+    this.#requestBlockedMs = isRequestBlocked ? Math.min(this.#requestBlockedMs, nowMs) : Infinity
+    if (nowMs - Math.min(this.#responseBlockedMs, this.#requestBlockedMs) <= stallTimeoutMs) return
+    const problem = `read nothing of a stream for ${stallTimeoutMs} ms (limits.stallTimeoutMs)`
+    if (!isResponseBlocked && !this.isDone) {
+      this.abortAttempt()
+      return this.failAttempt('TIMEOUT', problem)
+    }
+    this.runtime.warnRarely('stalled stream', `${this.remoteAddress} has ${problem}`)
+    this.abortAttempt()
+    cancelStream(client)
+  }
+
+  protected send(endpoint: Endpoint): void {
+    this.#wasCancelled = this.#hasResponseEnded = false
+    this.#pool = poolOf(endpoint)
+    this.#pool.acquire(this)
+  }
+
+  onConnection(connection: UpstreamConnection): void {
+    const kept = this.#kept!
+    const isEmpty = this.#client.endAfterHeaders
+    const options = isEmpty ? endStream : this.isGrpc ? withoutTrailers : withTrailers
+    let upstream: UpstreamStream
+    try {
+      upstream = connection.request(this.#headFor(this.#pool!.endpoint), options) as UpstreamStream
+    } catch (error) {
+      return this.fail(
+        createFailure('BAD_REQUEST', `the request cannot be sent: ${messageOf(error)}`),
+      )
+    }
+    this.#upstream = upstream
+    upstream[owner] = this
+    upstream.connection = connection
+    upstream.push = Http2Exchange.#pushResponse
+    upstream.on('response', Http2Exchange.#onResponseHead)
+    upstream.on('trailers', Http2Exchange.#onResponseTrailers)
+    upstream.on('close', Http2Exchange.#onUpstreamClose)
+    if (!this.isGrpc) {
+      upstream.on('wantTrailers', Http2Exchange.#sendRequestTrailers)
+      upstream.on('headers', Http2Exchange.#onInformation)
+    }
+    for (const chunk of kept) upstream.write(chunk)
+    if (this.#mustDropKept) this.#dropKept()
+    if (this.#hasRequestEnded && !isEmpty) upstream.end()
+    if (this.#client.isPaused()) this.#client.resume()
+  }
+
+  onConnectFailure(problem: string): void {
+    this.failAttempt('CONNECT_FAILED', problem)
+  }
+
+  /** The copy is sent when the request is complete, so the outcome is counted later. */
+  protected sendCopy(endpoint: Endpoint): undefined {
+    this.#mirror = endpoint
+    if (this.#hasRequestEnded) this.#endMirroring(true)
+  }
+
+  protected abortAttempt(): void {
+    const upstream = this.#upstream
+    this.#pool?.waiting.delete(this)
+    if (upstream === undefined) return
+    this.#upstream = upstream[owner] = undefined
+    upstream.connection.cancel(upstream)
+  }
+
+  protected respond(failure: Failure): void {
+    const client = this.#client
+    this.#dropKept()
+    if (client.closed || client.destroyed) return
+    client.resume()
+    const head: Record<string, string | number> = this.isGrpc
+      ? describeInGrpc(failure)
+      : { 'settee-error': failure.code }
+    if (this.isGrpc && this.#wasCancelled) head['grpc-status'] = grpcStatus.cancelled
+    if (client.headersSent) {
+      if (!this.isGrpc) return void client.destroy(new Error(failure.message))
+      this.#responseTrailers = head as IncomingHttpHeaders
+      return void client.end()
+    }
+    if (isWorthRepeating(failure)) head[notExecutedHeader] = 'true'
+    head[':status'] = this.isGrpc ? 200 : failure.httpStatus
+    head['content-type'] = this.isGrpc ? 'application/grpc' : 'text/plain; charset=utf-8'
+    if (!this.isGrpc) head['x-content-type-options'] = 'nosniff'
+    client.respond(head, { endStream: this.isGrpc })
+    if (!client.writableEnded) client.end(`${failure.code}: ${failure.message}\n`)
+  }
+
+  #headFor({ upstream }: Endpoint): never {
+    const { remainingMs } = this
+    const isShortened = this.isGrpc && remainingMs < this.#callerTimeoutMs
+    return this.headFor(
+      upstream.tls !== undefined,
+      isShortened ? formatTimeout(remainingMs) : undefined,
+    )
+  }
+
+  #keep(kept: Buffer[], chunk: Buffer): void {
+    // A chunk is part of a larger read buffer, which a long stream must not keep alive.
+    kept.push(kept.length < 2 ? chunk : Buffer.from(chunk))
+    const fits = this.#keptBytes + chunk.length <= maxKeptBytes && kept.length < 1000
+    if (fits && this.hold(chunk.length)) this.#keptBytes += chunk.length
+    else if (this.#upstream !== undefined) this.#dropKept()
+    else {
+      this.#mustDropKept = true
+      this.#client.pause()
+    }
+  }
+
+  #dropKept(): void {
+    if (this.#mirror !== undefined) this.#endMirroring(false)
+    if (!this.isDone) this.hold(-this.#keptBytes)
+    this.#kept = undefined
+    this.#keptBytes = 0
+  }
+
+  #endMirroring(isComplete: boolean): void {
+    const mirror = this.#mirror!
+    let isSent = isComplete && !this.#mustDropKept && this.#requestTrailers === noTrailers
+    this.#mirror = undefined
+    try {
+      const timeoutMs = Math.min(this.remainingMs, this.runtime.limits.defaultTimeoutMs)
+      const raw: RawHeaders = this.#headFor(mirror)
+      const head = toSendable([...raw], this.headers)
+      if (isSent) sendToMirror(mirror, head, Buffer.concat(this.#kept!), timeoutMs)
+    } catch {
+      // The original request fails for the same reason, and reports it.
+      isSent = false
+    }
+    this.route!.statistics.countMirrored(isSent ? 'sent' : 'skipped')
+  }
+
+  #forwardHead(
+    upstream: UpstreamStream,
+    head: IncomingHttpHeaders,
+    raw: RawHeaders,
+    isLast: boolean,
+  ) {
+    const client = this.#client
+    const isMarked = notExecutedHeader in head
+    const isRefused = isMarked && upstream.connection.isSidecar
+    const verdict = isRefused ? 'refused' : judge(head)
+    if (!this.onResponse(verdict) || client.closed || client.destroyed) return
+    if (isMarked && !isRefused) replaceHeader(raw, notExecutedHeader, null)
+    this.#hasFailed = verdict !== 'ok'
+    this.#dropKept()
+    try {
+      client.respond(toSendable(raw, head), isLast ? endStream : withTrailers)
+    } catch (error) {
+      this.abortAttempt()
+      return this.failAttempt('BAD_RESPONSE', `sent invalid headers: ${messageOf(error)}`)
+    }
+    if (!this.isGrpc) this.clearDeadline()
+    if (isLast) return this.#endResponse(upstream.resume())
+    // A response that is not gRPC's, such as the error page of another proxy, has no trailers.
+    if (this.isGrpc && raw[1] === '200' && !('grpc-status' in head)) this.#needsStatus = true
+    client.on('wantTrailers', Http2Exchange.#sendResponseTrailers)
+    upstream.on('data', Http2Exchange.#onResponseData).on('end', Http2Exchange.#onResponseEnd)
+  }
+
+  #endResponse(upstream: UpstreamStream): void {
+    this.#client.end()
+    this.finish(this.#hasFailed)
+    // In plain HTTP, a server may answer first and then read the rest of the request.
+    if (!this.isGrpc || upstream.closed || upstream.writableFinished) return
+    this.abortAttempt()
+    this.#client.resume()
+  }
+
+  #failUpstream(upstream: UpstreamStream): void {
+    const { connection, rstCode } = upstream
+    const { problem } = connection
+    if (!this.#client.headersSent && connection.wasRefused(upstream)) {
+      // A server may replace its connections at any time, which is no failure of the endpoint.
+      const isReplaced = connection.isRetired && problem === undefined
+      if (!isReplaced || !this.canResend || this.#hasBeenResent) {
+        return this.failAttempt(
+          'CONNECT_FAILED',
+          `refused the stream${problem ? `: ${problem}` : ''}`,
+        )
+      }
+      this.#hasBeenResent = true
+      return this.#pool!.acquire(this)
+    }
+    this.#wasCancelled = problem === undefined && rstCode === constants.NGHTTP2_CANCEL
+    const reset = `reset the stream with code ${rstCode}`
+    this.failAttempt('CONNECTION_LOST', problem ? `lost the connection: ${problem}` : reset)
+  }
+
+  static #onRequestData(this: ClientStream, chunk: Buffer): void {
+    const exchange = this[owner]!
+    const upstream = exchange.#upstream
+    if (exchange.#kept !== undefined) exchange.#keep(exchange.#kept, chunk)
+    if (upstream === undefined || upstream.writableEnded) return
+    exchange.#requestBlockedMs = Infinity
+    if (!exchange.isGrpc) exchange.restartDeadline()
+    if (upstream.write(chunk)) return
+    this.pause()
+    upstream.once('drain', Http2Exchange.#resumeRequest)
+  }
+
+  static #resumeRequest(this: UpstreamStream): void {
+    if (this[owner] !== undefined) this[owner].#client.resume()
+  }
+
+  static #onRequestTrailers(
+    this: ClientStream,
+    all: IncomingHttpHeaders,
+    _: number,
+    raw: RawHeaders,
+  ) {
+    this[owner]!.#requestTrailers = toTrailers(raw, all)
+  }
+
+  static #onRequestEnd(this: ClientStream): void {
+    const exchange = this[owner]!
+    // Node also ends a stream that was reset, but the upstream must not take it as complete.
+    if (this.aborted || this.rstCode !== 0 || exchange.#hasRequestEnded) return
+    exchange.#hasRequestEnded = true
+    exchange.#upstream?.end()
+    if (exchange.#mirror !== undefined) exchange.#endMirroring(true)
+  }
+
+  static #sendRequestTrailers(this: UpstreamStream): void {
+    if (this[owner] !== undefined) sendTrailers(this, this[owner].#requestTrailers)
+  }
+
+  static #onClientClose(this: ClientStream): void {
+    const exchange = this[owner]!
+    exchange.#siblings.delete(exchange)
+    if (exchange.isDone) return exchange.#hasRequestEnded ? undefined : exchange.abortAttempt()
+    exchange.#dropKept()
+    // The caller's timer starts earlier, so an endpoint that hangs would never be seen to time out.
+    const leftMs = exchange.#callerDeadlineMs - exchange.runtime.clock.monotonic()
+    if (leftMs < deadlineSlackMs && exchange.#upstream !== undefined) exchange.expire()
+    exchange.cancel()
+  }
+
+  static #onInformation(this: UpstreamStream, head: IncomingHttpHeaders): void {
+    const client = this[owner] && this[owner].#client
+    try {
+      if (client?.headersSent === false) client.additionalHeaders(head)
+    } catch {
+      // The client has gone or the head is invalid; the final response is not affected.
+    }
+  }
+
+  static #onResponseHead(
+    this: UpstreamStream,
+    head: IncomingHttpHeaders,
+    flags: number,
+    raw: RawHeaders,
+  ) {
+    const isLast = (flags & constants.NGHTTP2_FLAG_END_STREAM) !== 0
+    if (this[owner] !== undefined) this[owner].#forwardHead(this, head, raw, isLast)
+  }
+
+  /** `end` is also emitted after a reset without an error code. Only here can they be told apart. */
+  static #pushResponse(this: UpstreamStream, chunk: Buffer | null): boolean {
+    const exchange = this[owner]
+    if (chunk === null && exchange !== undefined && !this.closed) {
+      exchange.#hasResponseEnded = true
+      // Node discards the buffered rest, at most one window, if the connection closes first.
+      if (this.isPaused()) this.resume()
+    }
+    return Readable.prototype.push.call(this, chunk)
+  }
+
+  static #onResponseData(this: UpstreamStream, chunk: Buffer): void {
+    const exchange = this[owner]
+    if (exchange === undefined || exchange.#client.writableEnded) return
+    exchange.#responseBlockedMs = Infinity
+    if (exchange.#client.write(chunk) || exchange.#hasResponseEnded) return
+    this.pause()
+    exchange.#client.once('drain', Http2Exchange.#resumeResponse)
+  }
+
+  static #resumeResponse(this: ClientStream): void {
+    this[owner]!.#upstream?.resume()
+  }
+
+  static #onResponseTrailers(
+    this: UpstreamStream,
+    all: IncomingHttpHeaders,
+    _: number,
+    raw: RawHeaders,
+  ) {
+    const exchange = this[owner]
+    if (exchange === undefined) return
+    exchange.#responseTrailers = toTrailers(raw, all)
+    exchange.#hasFailed ||= judge(all) !== 'ok'
+    if ('grpc-status' in all) exchange.#needsStatus = false
+  }
+
+  static #onResponseEnd(this: UpstreamStream): void {
+    const exchange = this[owner]
+    if (exchange === undefined || !exchange.#hasResponseEnded) return
+    if (!exchange.#needsStatus) return exchange.#endResponse(this)
+    exchange.abortAttempt()
+    exchange.failAttempt('BAD_RESPONSE', 'ended the response without grpc-status')
+  }
+
+  static #sendResponseTrailers(this: ClientStream): void {
+    sendTrailers(this, this[owner]!.#responseTrailers)
+  }
+
+  static #onUpstreamClose(this: UpstreamStream): void {
+    const exchange = this[owner]
+    this.connection.release()
+    if (exchange === undefined) return
+    exchange.#upstream = this[owner] = undefined
+    if (!exchange.isDone) exchange.#failUpstream(this)
+    else if (!exchange.#hasRequestEnded) exchange.#client.resume()
+  }
+}
+
+function sendTrailers(stream: ClientStream | UpstreamStream, trailers: IncomingHttpHeaders): void {
+  try {
+    stream.sendTrailers(trailers)
+  } catch (error) {
+    stream.destroy(error as Error)
+  }
+}

@@ -1,0 +1,237 @@
+/**
+ * The HTTP/2 connections to one endpoint. A request gets a connection only after the server's
+ * SETTINGS have arrived. Until then nothing has been sent, so every failure allows a retry.
+ */
+import { connect, constants } from 'node:http2'
+import type { ClientHttp2Session, ClientHttp2Stream, Settings } from 'node:http2'
+import type { Socket } from 'node:net'
+import { messageOf } from '@settee/kit'
+import type { ConnectionPool, Endpoint } from '../upstream/endpoint.ts'
+import { cancelStream, connectionWindowBytes, ignore } from './streams.ts'
+import { sessionOptions, sidecarSetting } from './streams.ts'
+
+export interface StreamUser {
+  /** Opens one stream with `connection.request`, and calls `connection.release` when it closes. */
+  onConnection(connection: UpstreamConnection): void
+  onConnectFailure(problem: string): void
+}
+
+/** Further requests wait for a free stream. */
+const maxConnections = 64
+const maxStreams = 256
+/** A client's streams have odd 31-bit ids, and an id is never used again. */
+const lastStreamId = 2 ** 31 - 1
+/** Servers close a connection with many resets, with all its calls; Netty does after 200. */
+const maxResets = 150
+/** A silent server is probed after this time, and avoided if it does not answer within it. */
+const probeMs = 5000
+
+export function poolOf(endpoint: Endpoint): Http2Pool {
+  return (endpoint.pools.http2 ??= new Http2Pool(endpoint)) as Http2Pool
+}
+
+export class Http2Pool implements ConnectionPool {
+  readonly endpoint: Endpoint
+  readonly connections: Set<UpstreamConnection> = new Set()
+  /** A user that gives up removes itself. */
+  readonly waiting: Set<StreamUser> = new Set()
+
+  constructor(endpoint: Endpoint) {
+    this.endpoint = endpoint
+  }
+
+  get connectionCount(): number {
+    return this.connections.size
+  }
+
+  acquire(user: StreamUser): void {
+    const connection = this.waiting.size === 0 ? this.#findRoom() : undefined
+    if (connection !== undefined) return user.onConnection(connection)
+    this.waiting.add(user)
+    this.serveWaiting()
+  }
+
+  serveWaiting(): void {
+    if (this.waiting.size === 0) return
+    for (const user of this.waiting) {
+      const connection = this.#findRoom()
+      if (connection === undefined) return this.#addConnection()
+      this.waiting.delete(user)
+      user.onConnection(connection)
+    }
+  }
+
+  failWaiting(problem: string): void {
+    const users = [...this.waiting]
+    this.waiting.clear()
+    for (const user of users) user.onConnectFailure(problem)
+  }
+
+  sweep(nowMs: number): void {
+    for (const connection of this.connections) connection.sweep(nowMs)
+  }
+
+  destroy(): void {
+    this.waiting.clear()
+    for (const connection of this.connections) connection.destroy('the sidecar has stopped')
+  }
+
+  #findRoom(): UpstreamConnection | undefined {
+    for (const connection of this.connections) if (connection.hasRoom) return connection
+    return undefined
+  }
+
+  #addConnection(): void {
+    const usable = [...this.connections].filter(({ isRetired }) => !isRetired)
+    if (usable.length >= maxConnections || usable.some(({ isReady }) => !isReady)) return
+    this.connections.add(new UpstreamConnection(this))
+  }
+}
+
+export class UpstreamConnection {
+  isReady = false
+  /** Whether it takes no further stream. */
+  isRetired = false
+  isSidecar = false
+  /** Why it has ended or is ending; the first reason is kept. */
+  problem: string | undefined
+  session: ClientHttp2Session | undefined
+  readonly #pool: Http2Pool
+  readonly #socket: Socket
+  #streamCount = 0
+  #streamLimit = 0
+  #resetCount = 0
+  #hasOpenedStream = false
+  /** From the server's GOAWAY: it has not processed the streams with higher ids. */
+  #lastProcessedId = Infinity
+  #wasAborted = false
+  #isProbing = false
+  #bytesRead = 0
+  #lastReadMs: number
+  #lastUsedMs: number
+
+  constructor(pool: Http2Pool) {
+    const { endpoint } = pool
+    this.#pool = pool
+    this.#lastReadMs = this.#lastUsedMs = endpoint.upstream.runtime.clock.monotonic()
+    this.#socket = endpoint
+      .connectSocket(['h2'])
+      .once(endpoint.openEvent, () => this.#startSession())
+      .on('error', (error) => (this.problem ??= messageOf(error)))
+      .on('end', () => this.destroy('the server has closed the connection'))
+      .once('close', () => this.#onClose())
+  }
+
+  get hasRoom(): boolean {
+    return this.#streamCount < this.#streamLimit && !this.isRetired && !this.#isClosing()
+  }
+
+  /** @throws if Node refuses the headers. */
+  request(headers: never, options: object): ClientHttp2Stream {
+    const stream = this.session!.request(headers, options).on('error', ignore)
+    this.#streamCount++
+    this.#hasOpenedStream = true
+    if ((stream.id ?? lastStreamId) >= lastStreamId) this.isRetired = true
+    return stream
+  }
+
+  release(): void {
+    if (--this.#streamCount === 0 && this.isRetired) this.session!.close()
+    this.#pool.serveWaiting()
+  }
+
+  cancel(stream: ClientHttp2Stream): void {
+    if (!stream.closed && ++this.#resetCount >= maxResets) this.isRetired = true
+    cancelStream(stream)
+  }
+
+  /** Whether the server has provably not processed a stream that has closed. */
+  wasRefused({ id = Infinity, rstCode }: ClientHttp2Stream): boolean {
+    // After a GOAWAY with an error, Node gives its code to all streams, even if that is "refused".
+    const isRefused = rstCode === constants.NGHTTP2_REFUSED_STREAM && !this.#wasAborted
+    return isRefused || id === Infinity || id > this.#lastProcessedId
+  }
+
+  sweep(nowMs: number): void {
+    const { endpoint, waiting } = this.#pool
+    const { headTimeoutMs, stallTimeoutMs, idleTimeoutMs } = endpoint.upstream.runtime.limits
+    if (!this.isReady) {
+      const limitMs = Math.max(headTimeoutMs, endpoint.upstream.config.connectTimeoutMs)
+      if (nowMs - this.#lastUsedMs <= limitMs) return
+      return this.destroy(`it has sent no HTTP/2 settings in ${limitMs} ms`)
+    }
+    if (this.#socket.bytesRead !== this.#bytesRead) this.#lastReadMs = nowMs
+    if (this.#streamCount > 0 || this.#hasOpenedStream) this.#lastUsedMs = nowMs
+    this.#bytesRead = this.#socket.bytesRead
+    this.#hasOpenedStream = false
+    const isIdle = idleTimeoutMs > 0 && nowMs - this.#lastUsedMs > idleTimeoutMs
+    const isUnwanted = isIdle || this.isRetired || (endpoint.isRetired && waiting.size === 0)
+    if (this.#streamCount === 0 && isUnwanted) return this.destroy('it is no longer used')
+    const silentMs = nowMs - this.#lastReadMs
+    if (!this.#isProbing) return silentMs >= probeMs ? this.#probe(nowMs) : undefined
+    const problem = `it has not answered a probe for ${Math.round(silentMs)} ms`
+    if (silentMs > stallTimeoutMs) this.destroy(`${problem} (limits.stallTimeoutMs)`)
+    else if (silentMs >= probeMs) endpoint.setProblem(this, problem)
+  }
+
+  destroy(problem: string): void {
+    this.problem ??= problem
+    this.isRetired = true
+    this.#socket.destroy()
+  }
+
+  #isClosing(): boolean {
+    return this.session!.closed || this.session!.destroyed || this.#socket.destroyed
+  }
+
+  #startSession(): void {
+    const options = {
+      ...sessionOptions(this.#pool.endpoint.upstream.runtime.limits, maxStreams),
+      remoteCustomSettings: [sidecarSetting],
+      createConnection: () => this.#socket,
+    }
+    // Each request has its own `:scheme` and `:authority`, so this URL is never used.
+    this.session = connect('http://upstream', options)
+      .on('remoteSettings', (settings) => this.#onSettings(settings))
+      .on('error', (error) => this.destroy(messageOf(error)))
+      .on('goaway', (code: number, lastId: number, data?: Buffer) => {
+        this.#lastProcessedId = lastId
+        this.isRetired = true
+        if (code === constants.NGHTTP2_NO_ERROR) return this.#pool.serveWaiting()
+        const detail = data?.length ? `: ${data.toString('latin1', 0, 300)}` : ''
+        this.#wasAborted = true
+        this.problem ??= `the server has sent GOAWAY with code ${code}${detail}`
+      })
+  }
+
+  #onSettings(settings: Settings & { customSettings?: Record<number, number> }): void {
+    if (this.#isClosing()) return
+    if (!this.isReady) this.session!.setLocalWindowSize(connectionWindowBytes)
+    this.isReady = true
+    this.isSidecar ||= settings.customSettings?.[sidecarSetting] === 1
+    this.#streamLimit = Math.min(settings.maxConcurrentStreams ?? Infinity, maxStreams)
+    this.#pool.serveWaiting()
+  }
+
+  /** It sends empty SETTINGS, because gRPC servers disconnect a client that sends frequent pings. */
+  #probe(nowMs: number): void {
+    if (this.session!.destroyed) return
+    this.#isProbing = true
+    this.#lastReadMs = nowMs
+    this.session!.settings({}, (error) => {
+      if (error) return
+      this.#isProbing = false
+      this.#pool.endpoint.setProblem(this, undefined)
+    })
+  }
+
+  #onClose(): void {
+    const pool = this.#pool
+    this.isRetired = true
+    this.problem ??= 'the server has closed the connection'
+    pool.connections.delete(this)
+    pool.endpoint.setProblem(this, undefined)
+    if (this.isReady) pool.serveWaiting()
+    else pool.failWaiting(`not accepted an HTTP/2 connection: ${this.problem}`)
+  }
+}

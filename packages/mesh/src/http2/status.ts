@@ -1,0 +1,102 @@
+/** Converts between gRPC's headers and the proxy's timeouts, verdicts and failures. */
+import type { IncomingHttpHeaders } from 'node:http2'
+import type { Cause, Failure } from '../core/failure.ts'
+import type { Verdict } from '../proxy/exchange.ts'
+
+/**
+ * Tells the previous sidecar that it may repeat the request. `settee-error` cannot prove that,
+ * because applications pass on the metadata of a failed call that they have made. So each sidecar
+ * removes this header from what it forwards, and believes it only from another sidecar. @format
+ */
+export const notExecutedHeader = 'settee-not-executed'
+
+export const grpcStatus = {
+  cancelled: '1',
+  deadlineExceeded: '4',
+  permissionDenied: '7',
+  resourceExhausted: '8',
+  unimplemented: '12',
+  internal: '13',
+  unavailable: '14',
+  dataLoss: '15',
+  unauthenticated: '16',
+} as const
+
+/** Clients' retry policies repeat a call after UNAVAILABLE, so it is only for calls that have not run. */
+const statusByCause: Record<Cause, string> = {
+  BAD_REQUEST: grpcStatus.internal,
+  NO_ROUTE: grpcStatus.unimplemented,
+  NO_ENDPOINT: grpcStatus.unavailable,
+  CONNECT_FAILED: grpcStatus.unavailable,
+  OVERLOADED: grpcStatus.resourceExhausted,
+  LIMITED: grpcStatus.resourceExhausted,
+  FILTER_REFUSED: grpcStatus.permissionDenied,
+  FILTER_FAILED: grpcStatus.internal,
+  TIMEOUT: grpcStatus.deadlineExceeded,
+  CONNECTION_LOST: grpcStatus.internal,
+  BAD_RESPONSE: grpcStatus.internal,
+}
+
+const statusByRefusal: Record<number, string> = {
+  400: '3',
+  401: grpcStatus.unauthenticated,
+  404: '5',
+  429: grpcStatus.resourceExhausted,
+  500: grpcStatus.internal,
+  503: grpcStatus.unavailable,
+}
+
+const failedHttpStatuses = new Set([502, 503, 504])
+const unitsMs: Record<string, number> = { H: 3.6e6, M: 60_000, S: 1000, m: 1, u: 1e-3, n: 1e-6 }
+const timeoutPattern = /^\d+[HMSmun]$/
+/** `grpc-timeout` has at most eight digits. */
+const maxTimeoutCount = 99_999_999
+const maxMessageLength = 1000
+
+/** Returns Infinity without a header, and NaN if it is malformed. */
+export function parseTimeout(text: string | undefined): number {
+  if (text === undefined) return Infinity
+  return timeoutPattern.test(text) ? parseInt(text, 10) * unitsMs[text.at(-1)!]! : NaN
+}
+
+export function formatTimeout(timeoutMs: number): string {
+  if (timeoutMs <= maxTimeoutCount) return `${timeoutMs}m`
+  return `${Math.min(Math.ceil(timeoutMs / 1000), maxTimeoutCount)}S`
+}
+
+export function describeInGrpc(failure: Failure): Record<string, string> {
+  const { cause, code, message, httpStatus } = failure
+  const refusal = cause === 'FILTER_REFUSED' ? statusByRefusal[httpStatus] : undefined
+  const text = `${code}: ${message.slice(0, maxMessageLength)}`.toWellFormed().trim()
+  return {
+    'grpc-status': refusal ?? statusByCause[cause],
+    // grpc-js decodes with `decodeURI`, which would leave encoded punctuation as it is.
+    'grpc-message': text.replaceAll(/[^ -$&-~]+/gu, encodeURIComponent),
+    'settee-error': code,
+  }
+}
+
+/** Whether another endpoint may succeed where this sidecar has not forwarded the request. */
+export function isWorthRepeating({ httpStatus, mayHaveRun }: Failure): boolean {
+  return !mayHaveRun && httpStatus === 503
+}
+
+/** Judges a response's head or trailers. An application's own error is not the endpoint's failure. */
+export function judge(headers: IncomingHttpHeaders): Verdict {
+  switch (headers['grpc-status']) {
+    case undefined:
+      return failedHttpStatuses.has(Number(headers[':status'])) ? 'failed' : 'ok'
+    case grpcStatus.deadlineExceeded:
+    case grpcStatus.internal:
+    case grpcStatus.unavailable:
+    case grpcStatus.dataLoss:
+      return 'failed'
+    case grpcStatus.resourceExhausted:
+      // Settee's own provider is busy, and has not called the handler.
+      return 'settee-refused' in headers && headers['settee-error-code'] === 'SETTEE_RPC_OVERLOADED'
+        ? 'refused'
+        : 'ok'
+    default:
+      return 'ok'
+  }
+}
