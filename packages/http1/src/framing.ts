@@ -56,7 +56,9 @@ export function readFraming(head: Head): void {
 }
 
 function addOptions(options: Set<string>, value: string): void {
-  for (const option of value.toLowerCase().split(',')) options.add(option.trim())
+  // `trim` would also remove a no-break space, which is not white space in HTTP.
+  const text = value.toLowerCase().replaceAll('\xa0', '?')
+  for (const option of text.split(',')) options.add(option.trim())
 }
 
 function readLength(head: Head, index: number): void {

@@ -117,3 +117,8 @@ test('Connection marks the fields that it names, but never one that frames the m
   )
   assert.deepEqual([head.isPersistent, head.bodyLength], [false, 1])
 })
+
+test('a no-break space is not white space', () => {
+  const bytes = Buffer.from('GET / HTTP/1.0\r\nConnection: \xa0keep-alive\r\n\r\n', 'latin1')
+  assert.equal(new HeadParser().parseRequest(bytes, 0, bytes.length)!.isPersistent, false)
+})

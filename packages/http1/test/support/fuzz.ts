@@ -26,8 +26,12 @@ const pieces = [
   'Transfer-Encoding: chunked\r\n',
   'Connection: close\r\n',
 ]
-/** The README lists these: node:http knows a fixed set of methods, and checks the form of a URL. */
-const stricterInNode = /^HPE_INVALID_(?:METHOD|URL)$/
+
+/** The README lists these differences. */
+function isStricterInNode(text: string, code: unknown): boolean {
+  if (code === 'HPE_CLOSED_CONNECTION') return /^HTTP\/1.[01] 1/.test(text)
+  return code === 'HPE_INVALID_METHOD' || code === 'HPE_INVALID_URL'
+}
 
 /** Returns how many inputs had a message that the parser accepted. */
 export async function fuzz(inputCount: number, seed: number): Promise<number> {
@@ -51,7 +55,7 @@ export async function fuzz(inputCount: number, seed: number): Promise<number> {
     if (ours.messages.length === 0) continue
     acceptedCount++
     const { messages, refusal } = await readNodes(text)
-    const count = stricterInNode.test(String(refusal)) ? messages.length : Infinity
+    const count = isStricterInNode(text, refusal) ? messages.length : Infinity
     assert.deepEqual(
       messages.slice(0, ours.messages.length),
       ours.messages.slice(0, count),
