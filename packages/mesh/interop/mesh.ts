@@ -1,0 +1,9 @@
+/** `npm run interop -- mesh`: real peers through sidecars, and upgrades of real processes. */
+import type { Suite } from '@settee/interop/suite'
+
+export const testSets: Suite['testSets'] = {
+  upgrade: () => import('./mesh/upgrade/run.ts'),
+  'upgrade-faults': () => import('./mesh/upgrade/faults.ts'),
+}
+
+export const shortTestSets: readonly string[] = ['upgrade']
