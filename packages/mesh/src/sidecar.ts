@@ -1,6 +1,7 @@
 /** A whole sidecar: the listeners, the proxy, and the parts that follow its configuration. */
 import { messageOf } from '@settee/kit'
 import { probeDescriptors } from '@settee/wire/descriptors'
+import type { ApplicationStatus } from './application/status.ts'
 import type { MeshConfig } from './config/model.ts'
 import { Listeners } from './net/listeners.ts'
 import { Ports } from './net/ports.ts'
@@ -20,6 +21,8 @@ export interface SidecarPart {
    * `apply` follows if all parts have succeeded, and otherwise `discard`.
    */
   prepare?(config: MeshConfig): Promise<{ apply(): void; discard?(): void }>
+  /** Returns the fields that it adds to the sidecar's status. */
+  status?(): Partial<SidecarStatus>
   /** Returns the JSON that a successor needs. It is called while all connections are frozen. */
   save?(): unknown
   /** Gets what the predecessor has saved, before the first `apply`. */
@@ -56,6 +59,8 @@ export interface SidecarStatus extends ProxyStatus {
     readonly port: number
   }[]
   readonly upgrade: UpgradeStatus
+  /** Absent if the configuration describes no application. */
+  readonly application?: ApplicationStatus
 }
 
 const defaultUpgradeTimeoutMs = 5000
@@ -131,7 +136,8 @@ export class Sidecar {
     const { problem = '' } = probeDescriptors()
     const { generation = 1, history = [] } = this.#upgrades?.context ?? {}
     const upgrade = { canPassDescriptors: problem === '', problem, generation, history }
-    return { ...this.proxy.status(), listeners, upgrade }
+    const added = this.#parts.map((part) => part.status?.())
+    return Object.assign({ ...this.proxy.status(), listeners, upgrade }, ...added) as SidecarStatus
   }
 
   /** Withdraws the application, lets the running requests finish, and closes. */

@@ -5,15 +5,18 @@ import type { HealthCheckConfig } from '../config/model.ts'
 /**
  * The first result is reported at once; a later change needs several equal results in a row.
  * `problem` is undefined while the address is healthy. Returns a function that stops the checks.
+ *
+ * @param wasHealthy the result of earlier checks. With it, the first result is like any other.
  */
 export function watchHealth(
   address: string,
   config: HealthCheckConfig,
   clock: Clock,
   onChange: (problem: string | undefined) => void,
+  wasHealthy?: boolean,
 ): () => void {
   const { check, path: checkPath, port: checkPort, timeoutMs } = config
-  let isHealthy: boolean | undefined
+  let isHealthy = wasHealthy
   let streak = 0
   let isStopped = false
   let timer: Timer | undefined

@@ -11,7 +11,8 @@ export interface ResolvedEndpoint {
 export interface Resolver {
   /**
    * Reports the endpoints that serve `service` in `protocol`: once they are known, and after each
-   * change. `service` is as in `MeshRequest`, or an HTTP host. Returns a function that stops it.
+   * change. `service` is `interface[:version[:group]]`, where the version may be empty, or an HTTP
+   * host. Returns a function that stops it.
    */
   watch(
     service: string,

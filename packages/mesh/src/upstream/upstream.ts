@@ -3,6 +3,7 @@
  * for each service and protocol, and interception one for each destination; those are created by
  * the first request, and removed when they are no longer used.
  */
+import { unescape } from 'node:querystring'
 import { formatAddress, parseAddress } from '@settee/wire'
 import type { Protocol, UpstreamConfig } from '../config/model.ts'
 import { createFailure, quote, type Failure } from '../core/failure.ts'
@@ -99,11 +100,24 @@ export class Upstream {
 
   #nameOf(request: MeshRequest): string {
     const { source } = this.config
-    if (source.kind === 'registry') return source.service ?? (request.service || request.host)
+    if (source.kind === 'registry') return source.service ?? serviceNameOf(request)
     const address = parseAddress(request.destination)
     if (address === undefined || source.kind !== 'original' || !source.isLocal) {
       return request.destination
     }
     return formatAddress(address.host.includes(':') ? '::1' : '127.0.0.1', address.port)
   }
+}
+
+/** Triple names the version and the group in headers, and each of them has its own providers. */
+function serviceNameOf(request: MeshRequest): string {
+  const { protocol, service, host } = request
+  if (service === '') return host
+  if (protocol !== 'http2' && protocol !== 'http1') return service
+  const version = request.header('tri-service-version') ?? ''
+  const group = request.header('tri-service-group') ?? ''
+  if (version === '' && group === '') return service
+  // SOFARPC sends its unique id in the place of the version.
+  const isSofaRpc = request.header('sofa_head_target_service') !== undefined
+  return unescape(isSofaRpc ? `${service}::${version}` : `${service}:${version}:${group}`)
 }

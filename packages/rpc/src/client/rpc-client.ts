@@ -220,7 +220,7 @@ export function createLinkedClient(options: RpcClientOptions, localLink?: LocalL
 }
 
 /** Each call has its own client, so that no connection stays open and no filter sees the call. */
-function metadataFetcherOf({
+export function metadataFetcherOf({
   application,
   admission,
   gate,
