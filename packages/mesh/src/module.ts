@@ -46,6 +46,7 @@ export class SidecarInstance implements ModuleInstance {
       zone: identity.zone,
       version: identity.version,
       upgradeSocket: settings['upgrade-socket'] || undefined,
+      upgradeTimeoutMs: settings['upgrade-timeout'] || undefined,
       parts: address === '' ? [] : [createMetricsPort],
       guard,
       clock,
@@ -100,7 +101,9 @@ export class SidecarInstance implements ModuleInstance {
 /** Checks a configuration against the settings of the process. */
 function completeConfig(config: MeshConfig, { settings: { values } }: AppContext): MeshConfig {
   const { limits, application } = config
-  const neededMs = limits.drainTimeoutMs + (application?.withdrawWaitMs ?? 0) + stopMarginMs
+  // With an application, a stop waits for its requests, for its exit, and for the other requests.
+  const drainMs = limits.drainTimeoutMs * (application === undefined ? 1 : 3)
+  const neededMs = drainMs + (application?.withdrawWaitMs ?? 0) + stopMarginMs
   if (neededMs > Number(values['stop-limit'])) {
     throw badConfig(
       `a stop may take ${neededMs} ms, which is more than --stop-limit; raise that, or lower limits.drainTimeoutMs`,

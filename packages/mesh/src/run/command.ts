@@ -19,8 +19,8 @@ async function createSidecarApp(name: string, hasControlPlane: boolean): Promise
   return app.use(sidecarModule({ hasControlPlane }))
 }
 
-export async function listRunOptions(): Promise<ConfigSchema> {
-  const { settings } = await createSidecarApp('sidecar', true)
+export async function listRunOptions(hasControlPlane: boolean = true): Promise<ConfigSchema> {
+  const { settings } = await createSidecarApp('sidecar', hasControlPlane)
   const summary = 'HTTP addresses of the control plane, comma-separated; empty means none.'
   return { ...settings, url: { ...processSettings.url, default: '', summary } }
 }
@@ -52,14 +52,21 @@ function expandFlag(argument: string): string {
   return Object.hasOwn(meshSettings, key) ? `--mesh.${argument.slice(2)}` : argument
 }
 
-/** Reads the settings that decide the name and the modules of the application. */
-async function planRun(argv: readonly string[]): Promise<{ app: App; argv: readonly string[] }> {
+async function readSettings(argv: readonly string[], hasControlPlane: boolean) {
   const configFile = { type: 'string', default: '', summary: 'A file with settings.' } as const
-  const schema: ConfigSchema = { ...(await listRunOptions()), config: configFile }
+  const schema: ConfigSchema = { ...(await listRunOptions(hasControlPlane)), config: configFile }
   const sources = { argv, env: process.env }
   const path = String(parseConfig(schema, sources).config['config'])
   const file = path === '' ? {} : { file: { path, text: readTextFile(path) } }
-  const { config, positional } = parseConfig(schema, { ...sources, ...file })
+  return { schema, ...parseConfig(schema, { ...sources, ...file }) }
+}
+
+/** Reads the settings that decide the name and the modules of the application. */
+async function planRun(argv: readonly string[]): Promise<{ app: App; argv: readonly string[] }> {
+  // The client of config is loaded here only if one of its settings may have been given.
+  const { schema, config, positional } = await readSettings(argv, false).catch(() =>
+    readSettings(argv, true),
+  )
   const [argument, extra] = positional
   if (extra !== undefined || (argument ?? config['mesh.file']) === '')
     throw usageError('usage: settee mesh run FILE [OPTIONS]; see settee mesh run --help')

@@ -19,6 +19,11 @@ export const meshSettings = {
     summary:
       'Path of the unix socket through which a new process takes over; empty turns upgrades off.',
   },
+  'upgrade-timeout': {
+    type: 'durationMs',
+    default: 0,
+    summary: 'How long the other process may be silent during an upgrade; 0 means 5s.',
+  },
   'metrics-address': {
     type: 'string',
     default: '',

@@ -218,10 +218,12 @@ function translateProtocols(proxy: Field, mosn: Translation): Protocol[] {
         return protocols ?? []
       })
   }
+  // Only the protocol "X" of old releases uses it.
+  mosn.skip(proxy.get('extend_config'), 'sub_protocol')
   const protocols = [...new Set(read(proxy.get('downstream_protocol')))]
   const upstream = proxy.get('upstream_protocol')
   const isSame = ['', 'Auto'].includes(upstream.text(''))
-  if (!isSame && protocols.some((one) => !read(upstream).includes(one)))
+  if (!isSame && protocols.length > 0 && !read(upstream).some((one) => protocols.includes(one)))
     mosn.reject(upstream, 'differs from downstream_protocol, but Settee does not convert protocols')
   return protocols
 }
