@@ -1,7 +1,11 @@
 /** The module that runs a sidecar in a process. */
+import { join } from 'node:path'
 import { defineModule, type AppContext, type Module, type ModuleInstance } from '@settee/boot'
-import { registrySettings } from '@settee/rpc/registry'
+import type { RpcRegistry } from '@settee/discovery'
+import { createSharedRegistry, readRegistryConfig, registrySettings } from '@settee/rpc/registry'
 import { formatAddress } from '@settee/wire'
+import { createApplicationPart } from './application/part.ts'
+import { createResolver } from './application/resolver.ts'
 import type { MeshConfig } from './config/model.ts'
 import { formatProtocols } from './config/routes.ts'
 import { badConfig } from './errors.ts'
@@ -10,7 +14,7 @@ import { MetricsPort } from './run/metrics-port.ts'
 import { limitPlaintext } from './run/plaintext.ts'
 import { Reloader, type ConfigStatus } from './run/reloader.ts'
 import { meshSettings, sidecarProcessSettings, type MeshSettings } from './run/settings.ts'
-import { Sidecar, type SidecarStatus } from './sidecar.ts'
+import { Sidecar, type SidecarPart, type SidecarStatus } from './sidecar.ts'
 
 export interface SidecarModuleOptions {
   /** Whether `--url` has been given. A sidecar never dials the default address. */
@@ -36,18 +40,24 @@ export class SidecarInstance implements ModuleInstance {
   #metricsPort: MetricsPort | undefined
   #hasEnded = false
 
-  constructor(ctx: AppContext, settings: MeshSettings, _options: SidecarModuleOptions) {
+  constructor(ctx: AppContext, settings: MeshSettings, options: SidecarModuleOptions) {
     const { identity, guard, clock, random, log, meter, tracer } = ctx
     const address = settings['metrics-address']
     const createMetricsPort = (sidecar: Sidecar): MetricsPort =>
       (this.#metricsPort = new MetricsPort(ctx, sidecar, address, () => this.status()))
+    const registry = findRegistry(ctx, options)
+    const baseDir = ctx.dataDir ?? ctx.userDir
+    const stateDir = baseDir === null ? undefined : join(baseDir, 'mesh')
+    const createApplication = (sidecar: Sidecar): SidecarPart =>
+      createApplicationPart(sidecar, { registry, stateDir })
     this.sidecar = new Sidecar({
+      resolver: registry && createResolver(registry),
       name: identity.name,
       zone: identity.zone,
       version: identity.version,
       upgradeSocket: settings['upgrade-socket'] || undefined,
       upgradeTimeoutMs: settings['upgrade-timeout'] || undefined,
-      parts: address === '' ? [] : [createMetricsPort],
+      parts: address === '' ? [createApplication] : [createApplication, createMetricsPort],
       guard,
       clock,
       random,
@@ -96,6 +106,13 @@ export class SidecarInstance implements ModuleInstance {
     this.reloader.stop()
     if (!this.#hasEnded) this.sidecar.destroy()
   }
+}
+
+const registryKey = Symbol('registry client')
+
+function findRegistry(ctx: AppContext, options: SidecarModuleOptions): RpcRegistry | undefined {
+  if (!options.hasControlPlane && readRegistryConfig(ctx).url.isEmpty) return undefined
+  return ctx.share(registryKey, () => createSharedRegistry(ctx))
 }
 
 /** Checks a configuration against the settings of the process. */

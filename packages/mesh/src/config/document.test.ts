@@ -151,6 +151,10 @@ const refusals: [document: string, message: RegExp][] = [
   ],
   [documentOf('to: a', 'a: 1', 'application: {services: s}'), /no "inbound"/],
   [documentOf('to: a', 'a: 1', 'application: {api: 0.0.0.0:1, inbound: in}'), /on loopback/],
+  [
+    documentOf('to: a', 'a: 1', 'application: {services: s, inbound: in}'),
+    /set application.address/,
+  ],
   [documentOf('to: a', 'a: 1', 'limits: {maxHeldBytes: 1MiB}'), /at least maxFrameBytes/],
 ]
 

@@ -2,6 +2,7 @@
 import { dirname, resolve } from 'node:path'
 import { checkRules, type WrittenRules } from '@settee/guard'
 import { isFields, isSetteeError, messageOf, readDataFile, resolveLiterals } from '@settee/kit'
+import { checkApplication } from '../application/checks.ts'
 import { badConfig } from '../errors.ts'
 import { readApplication } from './application.ts'
 import { advise, Field, type Origin } from './field.ts'
@@ -72,7 +73,7 @@ function readConfig(root: Field, files: Files): MeshConfig {
   for (const field of keys.upstreams.entries()) {
     if (!usedNames.has(field.key)) field.refuseIfSet('no route names it; remove it')
   }
-  return {
+  const config: MeshConfig = {
     listeners,
     upstreams,
     application: keys.application.optional((one) => readApplication(one, listeners)),
@@ -80,6 +81,12 @@ function readConfig(root: Field, files: Files): MeshConfig {
     rules: keys.rules.optional((one) => readRules(one, [...routeNames])),
     tracing: keys.tracing.oneOf(['failures', 'sampled', 'all'], 'sampled'),
   }
+  try {
+    checkApplication(config, true)
+  } catch (error) {
+    keys.application.refuse(`is invalid: ${messageOf(error)}`)
+  }
+  return config
 }
 
 const listenerKeys = ['address', 'protocols', 'tls', 'intercept', 'filters', 'routes'] as const
