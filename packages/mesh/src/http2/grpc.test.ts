@@ -113,7 +113,7 @@ test('no call fails or runs twice while connections on both sides are replaced',
 
 test("Settee's rpc over Triple keeps its xid and trace, and is routed by its tag", async (t) => {
   const [usual, canary] = [await startProvider(t, 'usual'), await startProvider(t, 'canary')]
-  const upstreams = { bank: [usual.port, `127.0.0.1:${canary.port}?tag=canary`] }
+  const upstreams = { bank: [usual.port, `127.0.0.1:${canary.port}?dubbo.tag=canary`] }
   const routes = [{ match: { service: 'shop.Bank', method: 'pay' } }]
   const { port } = await startSidecar(t, { upstreams, routes })
   const caller = createCaller(t, 'tri', port)
