@@ -52,7 +52,7 @@ export function readOurs(text: string, cuts: readonly number[] = [], maxBytes?: 
         }
         position = decoder.decode(bytes, position, end, sink)
         if (!decoder.isDone) break
-        if (head.status > 0 && head.status < 200) continue
+        if (head.status > 0 && head.status < 200 && head.status !== 101) continue
         messages.push(message)
         if (head.status > 0 || !head.isPersistent) return { messages }
       }
