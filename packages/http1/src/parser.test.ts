@@ -52,6 +52,8 @@ const refusedOnlyHere: [status: number, text: string][] = [
   [400, post('Content-Length:\t1', 'x')],
   [400, post('Transfer_Encoding: chunked')],
   [400, post('Host: b')],
+  [400, `\r\n${post('A: b')}`],
+  [400, chunks(`${'0'.repeat(14)}\r\n\r\n`)],
   [400, 'GET  / HTTP/1.1\r\nHost: a\r\n\r\n'],
   [400, 'GET /#a HTTP/1.1\r\nHost: a\r\n\r\n'],
   [505, 'GET / HTTP/2.0\r\nHost: a\r\n\r\n'],
@@ -121,4 +123,15 @@ test('Connection marks the fields that it names, but never one that frames the m
 test('a no-break space is not white space', () => {
   const bytes = Buffer.from('GET / HTTP/1.0\r\nConnection: \xa0keep-alive\r\n\r\n', 'latin1')
   assert.equal(new HeadParser().parseRequest(bytes, 0, bytes.length)!.isPersistent, false)
+})
+
+test('methods, targets and interim responses that node:http refuses are left to the caller', async () => {
+  for (const text of [
+    'MY-METHOD / HTTP/1.1\r\nHost: a\r\n\r\n',
+    'GET a HTTP/1.1\r\nHost: a\r\n\r\n',
+    'HTTP/1.1 100 X\r\nConnection: close\r\n\r\nHTTP/1.1 204 X\r\n\r\n',
+  ]) {
+    assert.equal(readOurs(text).messages.length, 1)
+    assert.deepEqual((await readNodes(text)).messages, [])
+  }
 })

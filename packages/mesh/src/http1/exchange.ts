@@ -1,6 +1,7 @@
 /** One HTTP/1.1 request and its response. Both bodies are streamed. */
 import { chunked, type BodySink, type Head } from '@settee/http1'
 import { writeTrace, type Span } from '@settee/kit'
+import { currentRoutingTag, hasStrictTag } from '@settee/rpc/routing'
 import { createFailure, quote, type Cause, type Failure } from '../core/failure.ts'
 import { hostOf } from '../core/http-target.ts'
 import type { Link } from '../net/link.ts'
@@ -71,7 +72,7 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
   }
 
   get tag(): string {
-    return this.#request.baggage?.['routing-tag'] ?? ''
+    return currentRoutingTag(this.#request.tagContext) ?? ''
   }
 
   get xid(): string {
@@ -79,7 +80,7 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
   }
 
   protected get isTagStrict(): boolean {
-    return this.#request.baggage?.['routing-tag-strict'] === 'true' && this.tag !== ''
+    return hasStrictTag(this.#request.tagContext) && this.tag !== ''
   }
 
   protected get canResend(): boolean {

@@ -200,3 +200,16 @@ test('a drain closes a connection that stays idle, but not one with half a head'
   idle.clock.advance(300)
   assert.equal(await idle.client.readAll(), '')
 })
+
+test('an early response arrives although the upstream has reset the upload', async (t) => {
+  const { client, upstream, link, pool } = await start(t)
+  const sending = pool.idle[0]!.link
+  const isDirect = sending.descriptor >= 0
+  client.send(ask('PUT /', 'Content-Length: 99'))
+  await upstream.read()
+  // The proxy writes before it reads again, as it does during a fast upload.
+  upstream.send(answer(413)).socket.resetAndDestroy()
+  link.handler.onData(Buffer.from('x'), 1)
+  sending.flush()
+  assert.match(await client.read(), isDirect ? / 413 / : / 502 /)
+})

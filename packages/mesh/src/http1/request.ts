@@ -63,9 +63,9 @@ export class Request {
     return this.#readContext(traceHeaders)
   }
 
-  /** Undefined unless the request may have a routing tag. */
-  get baggage(): TraceContext['baggage'] {
-    return this.#readContext(tagHeaders).baggage
+  /** Empty unless the request may have a routing tag. */
+  get tagContext(): TraceContext {
+    return this.#readContext(tagHeaders)
   }
 
   /** `name` is in lower case. A header that Connection removes is absent here too. */

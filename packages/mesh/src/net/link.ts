@@ -4,7 +4,7 @@
  * processed or sent. All plain sockets read into one shared buffer, and each writes once per turn
  * of the event loop.
  */
-import { closeSync } from 'node:fs'
+import { closeSync, readSync } from 'node:fs'
 import { Socket, type OnReadOpts, type SocketConstructorOpts } from 'node:net'
 import { probeDescriptors } from '@settee/wire/descriptors'
 import type { OpeningError } from './opening.ts'
@@ -186,6 +186,7 @@ export class Link {
       const socket = this.#socket
       socket.write(bytes)
       this.writeCount++
+      if (socket.errored !== null) return this.#readLastBytes()
       this.#hasWritten = true
       if (socket.writableLength > 0) {
         this.#writing = bytes
@@ -391,6 +392,18 @@ export class Link {
     if (!this.#mustRedeliver) return
     this.#mustRedeliver = false
     this.redeliver()
+  }
+
+  /** Node closes a socket whose write has failed, although the peer's answer may be unread. */
+  #readLastBytes(): void {
+    const bytes = Buffer.allocUnsafe(spareBytes)
+    this.#recycleOutput()
+    if (this.#isDelivering || this.descriptor < 0) return
+    try {
+      this.#receive(bytes, readSync(this.descriptor, bytes))
+    } catch {
+      // Nothing was unread, and `onClose` reports the failed write.
+    }
   }
 
   #keepUnread(bytes: Buffer, start: number, end: number): void {
