@@ -13,6 +13,9 @@ export interface StartOptions extends Partial<ProgramOptions> {
   readonly nodeFlags?: readonly string[]
 }
 
+/** The cache of the test runner. It halves the start time of a process. */
+const compileCache = join(import.meta.dirname, '../../../../../node_modules/.cache/node')
+
 export class SidecarProcess {
   readonly child: ChildProcessWithoutNullStreams
   /** The exit code, or the signal. */
@@ -24,7 +27,8 @@ export class SidecarProcess {
     const node = [process.execPath, ...process.execArgv, ...nodeFlags]
     const program = join(import.meta.dirname, 'program.ts')
     const [command, ...words] = [...prefix, ...node, program, JSON.stringify(options)]
-    const child = (this.child = spawn(command, words))
+    const env = { NODE_COMPILE_CACHE: compileCache, ...process.env }
+    const child = (this.child = spawn(command, words, { env }))
     child.stdin.on('error', () => {})
     child.stderr.on('data', (chunk) => (this.log += String(chunk)))
     this.#lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]()
