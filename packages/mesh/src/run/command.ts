@@ -35,7 +35,7 @@ export async function runSidecar(args: readonly string[]): Promise<void> {
     const { app, argv } = await planRun(args.map(expandFlag))
     await runUntilStopped(app, argv, (running) => {
       const { modules } = running.context
-      instance = modules.find(({ module }) => module.name === 'mesh')!.instance as SidecarInstance
+      instance = modules.find((one) => 'sidecar' in one.instance)!.instance as SidecarInstance
       print(describeReady(running, instance))
       void exitAfterUpgrade(running, instance)
     })
