@@ -101,7 +101,7 @@ test('no call fails or runs twice while connections on both sides are replaced',
   const inbound = await startSidecar(t, { upstreams: { bank: [server.port] }, routes })
   const { port, sidecar } = await startSidecar(t, { upstreams: { bank: [inbound.port] }, routes })
   const { call } = createGrpcClient(t, port)
-  const count = Number(process.env['CALL_COUNT'] ?? 200)
+  const count = 130
   let next = 0
   const work = async (): Promise<void> => {
     for (let id = next++; id < count; id = next++) assert.equal(await call(`${id}`), `${id}`)

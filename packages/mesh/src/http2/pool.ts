@@ -118,7 +118,7 @@ export class UpstreamConnection {
       .connectSocket(['h2'])
       .once(endpoint.openEvent, () => this.#startSession())
       .on('error', (error) => (this.problem ??= messageOf(error)))
-      .on('end', () => this.destroy('the server has closed the connection'))
+      .on('end', () => this.#socket.destroy())
       .once('close', () => this.#onClose())
   }
 

@@ -364,7 +364,7 @@ export class Link {
 
   readonly #onEnd = (): void => {
     this.hasEnded = true
-    if (!this.#isClosed) this.handler.onEnd()
+    if (!this.#isClosed && this.#socket.errored === null) this.handler.onEnd()
   }
 
   readonly #onClose = (): void => {

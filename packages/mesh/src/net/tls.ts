@@ -71,7 +71,7 @@ export function createTlsConnector(config: ClientTls): TlsConnector {
       })
       socket.once('secureConnect', () => {
         if (socket.alpnProtocol === sidecarAlpn) return readGreeting(socket)
-        if (alpn.length > 0) socket.once('end', () => reportSilentClose(socket))
+        if (alpn.length > 0) socket.prependOnceListener('end', () => reportSilentClose(socket))
         socket.emit(tlsOpenEvent)
       })
       return socket

@@ -1,14 +1,17 @@
 /** Real grpc-js and node:http2 peers, on both sides of a sidecar. */
+import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { connect, createServer } from 'node:http2'
 import type { ClientHttp2Stream, IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http2'
 import type { ServerHttp2Session, ServerHttp2Stream, ServerOptions } from 'node:http2'
+import type { Socket } from 'node:net'
 import type { TestContext } from 'node:test'
 import { promisify } from 'node:util'
 import * as grpc from '@grpc/grpc-js'
+import { createManualClock } from '@settee/kit'
 import { until } from '@settee/test-support/until'
 import type { Sidecar } from '../../src/sidecar.ts'
-import { listenFor } from './sidecar.ts'
+import { listenFor, startSidecar, type TestConfig } from './sidecar.ts'
 
 const same = (message: Buffer): Buffer => message
 export const codec = [same, same] as const
@@ -81,13 +84,15 @@ export async function startManualHttp2(t: TestContext, options: ServerOptions = 
   server.on('stream', (stream: ServerHttp2Stream, headers) => {
     arrived.push({ stream: stream.on('error', () => {}), headers })
   })
+  const sockets: Socket[] = []
+  server.on('connection', (socket) => sockets.push(socket))
   let takenCount = 0
   async function accept(): Promise<Arrived> {
     const index = takenCount++
     while (arrived.length <= index) await once(server, 'stream')
     return arrived[index]!
   }
-  return { port: await listenFor(t, server), server, sessions, arrived, accept }
+  return { port: await listenFor(t, server), server, sessions, sockets, arrived, accept }
 }
 
 export function dialHttp2(t: TestContext, port: number) {
@@ -111,7 +116,7 @@ export function readOutcome(stream: ClientHttp2Stream): Promise<Record<string, s
   )
 }
 
-export function answerOk({ stream }: Arrived, body = 'ok'): void {
+export function answerOk({ stream }: Arrived, body: string | Buffer = 'ok'): void {
   stream.respond({ 'content-type': 'application/grpc' }, { waitForTrailers: true })
   stream.once('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0' })).resume()
   stream.end(body)
@@ -121,4 +126,24 @@ export function answerOk({ stream }: Arrived, body = 'ok'): void {
 export async function untilSettled({ proxy: { runtime } }: Sidecar): Promise<void> {
   const isUsed = () => [...runtime.endpoints].some(({ pendingCount }) => pendingCount !== 0)
   await until(() => runtime.pendingCount === 0 && runtime.heldBytes === 0 && !isUsed())
+}
+
+/** A sidecar with a manual clock, between a client and a server that the test drives. */
+export async function startRelay(t: TestContext, config: Partial<TestConfig> = {}, options = {}) {
+  const clock = createManualClock()
+  const server = await startManualHttp2(t, options)
+  const upstreams = { bank: [server.port], ...config.upstreams }
+  const { port, sidecar } = await startSidecar(t, { ...config, upstreams }, { clock })
+  const endpoint = () => [...sidecar.proxy.runtime.endpoints][0]!
+  return { clock, server, sidecar, port, endpoint, ...dialHttp2(t, port) }
+}
+
+export function assertFailure(
+  outcome: Record<string, unknown>,
+  status: string,
+  message: RegExp,
+): void {
+  assert.equal(outcome['grpc-status'], status)
+  assert.match(String(outcome['grpc-message']), message)
+  assert.ok(String(outcome['grpc-message']).startsWith(`${String(outcome['settee-error'])}: `))
 }
