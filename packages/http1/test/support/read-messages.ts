@@ -36,20 +36,23 @@ export function readOurs(text: string, cuts: readonly number[] = [], maxBytes?: 
   }
   // The bytes around the range must never be read, so they would complete a head.
   const bytes = Buffer.alloc(text.length + 5)
+  const readHead = (end: number): Head | undefined => {
+    const next = isResponse(text)
+      ? parser.parseResponse(bytes, position, end, 'GET')
+      : parser.parseRequest(bytes, position, end)
+    if (next === undefined) return undefined
+    position = next.end
+    const line = `${next.status || `${next.method} ${next.detach().target}`} 1.${next.minorVersion}`
+    message = { line, headers: fieldsOf(next), body: '', trailers: [] }
+    decoder.start(next.bodyLength)
+    return next
+  }
   try {
     for (const cut of [...cuts, text.length]) {
       bytes.write(`\n${text.slice(0, cut)}\r\n\r\n`, 'latin1')
       for (const end = cut + 1; ; head = undefined) {
-        if (head === undefined) {
-          head = isResponse(text)
-            ? parser.parseResponse(bytes, position, end, 'GET')
-            : parser.parseRequest(bytes, position, end)
-          if (head === undefined) break
-          position = head.end
-          const line = `${head.status || `${head.method} ${head.detach().target}`} 1.${head.minorVersion}`
-          message = { line, headers: fieldsOf(head), body: '', trailers: [] }
-          decoder.start(head.bodyLength)
-        }
+        head ??= readHead(end)
+        if (head === undefined) break
         position = decoder.decode(bytes, position, end, sink)
         if (!decoder.isDone) break
         if (head.status > 0 && head.status < 200 && head.status !== 101) continue

@@ -5,6 +5,7 @@ import { createServer } from 'node:net'
 import { json } from 'node:stream/consumers'
 import { test, type TestContext } from 'node:test'
 import { fileURLToPath } from 'node:url'
+import { silentTracer, Span, type Tracer } from '@settee/kit'
 import { until } from '@settee/test-support/until'
 import { answer, ask, dial, startHttpServer, startManualServer } from '../../test/support/http1.ts'
 import { listenFor, startSidecar } from '../../test/support/sidecar.ts'
@@ -226,4 +227,22 @@ test('a mirror gets small requests, also with a late body, but none with an xid'
   await client.send('2\r\nhi\r\n0\r\nSum: 1\r\n\r\n').read('"hi"')
   const copy = await mirror.accept()
   assert.match(await copy.read('Sum: 1'), /^PUT \/small .*\r\n2\r\nhi\r\n0\r\nSum: 1$/s)
+})
+
+test("a span joins the caller's trace, and a request without one gets the sidecar's", async (t) => {
+  const traceIds: string[] = []
+  const tracer: Tracer = {
+    ...silentTracer,
+    open(_kind, _name, parent) {
+      traceIds.push(parent?.traceId ?? 'none')
+      return new Span(parent?.traceId ?? 'c'.repeat(32), '0.1', { isSampled: true })
+    },
+  }
+  const upstreams = { shop: [await startHttpServer(t, 'shop')] }
+  const { port } = await startSidecar(t, { upstreams, tracing: 'all' }, { tracer })
+  await call(t, port, ask('GET /', 'SOFA-TraceId: abc', 'SOFA-RpcId: 0.1'))
+  await call(t, port, ask('GET /..', `traceparent: 00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`))
+  const { headers } = await call(t, port, ask('GET /'))
+  assert.deepEqual(traceIds, ['abc', 'a'.repeat(32), 'none'])
+  assert.match(headers!['traceparent']!, /^00-c{32}-/)
 })
