@@ -39,6 +39,17 @@ export function createSharedRegistry(ctx: AppContext): Shared<RpcRegistry> {
   return { value, instance: { start: async () => void (await loading), stop } }
 }
 
+/** Lists a sidecar as the only provider of every service. */
+export function createSidecarRegistry(address: string): Pick<RpcRegistry, 'subscribe' | 'outage'> {
+  return {
+    outage: undefined,
+    subscribe(_dataId, onChange) {
+      onChange([address], new Set())
+      return { close() {} }
+    },
+  }
+}
+
 /** Returns a client that modules can use while the code for the registries is still loading. */
 function deferRegistries(
   loading: Promise<Registries>,

@@ -10,7 +10,7 @@ import {
 } from '@settee/boot'
 import type { RpcRegistry } from '@settee/discovery'
 import { checkOptionNames, type Contract, type Methods } from '@settee/kit'
-import { createSharedRegistry } from './application-registry.ts'
+import { createSharedRegistry, createSidecarRegistry } from './application-registry.ts'
 import {
   createLinkedClient,
   type ClientOf,
@@ -139,6 +139,7 @@ function createSharedServer(ctx: AppContext): Shared<RpcServer> {
     advertise,
     prefersLocal,
     routing: _routing,
+    sidecar: _sidecar,
     connectWaitMs: _wait,
     ...config
   } = readRpcConfig(ctx)
@@ -179,10 +180,10 @@ function createSharedServer(ctx: AppContext): Shared<RpcServer> {
 
 function createSharedClient(ctx: AppContext): Shared<RpcClient> {
   const { identity, clock, random, tracer, meter, log } = ctx
-  const { routing, connectWaitMs, maxFrameBytes } = readRpcConfig(ctx)
+  const { routing, connectWaitMs, maxFrameBytes, sidecar } = readRpcConfig(ctx)
   const options = {
     application: identity.name,
-    registry: registryOf(ctx),
+    registry: sidecar === '' ? registryOf(ctx) : createSidecarRegistry(sidecar),
     ...routing,
     connectWaitMs,
     maxFrameBytes,

@@ -9,6 +9,7 @@ import {
   type StandardSchema,
 } from '@settee/kit'
 import { messageOf, numberOption, countRange, durationRange, type NumberRange } from '@settee/kit'
+import { parseAddress } from '@settee/wire'
 import { badOption, messageRange } from './errors.ts'
 import { defaultWeight } from './routing/attributes.ts'
 import type { Balancing } from './routing/balancers.ts'
@@ -45,6 +46,12 @@ const table = {
     default: '',
     summary:
       'Address at which callers reach this process, as host or host:port, if it differs from the listening address.',
+  },
+  sidecar: {
+    type: 'string',
+    default: '',
+    summary:
+      'Address of a sidecar, as host:port, that gets the calls and chooses their providers; empty means that the application chooses them.',
   },
   'drain-limit': {
     type: 'durationMs',
@@ -187,6 +194,7 @@ export interface RpcConfig {
   readonly host: string
   readonly port: number
   readonly advertise: string
+  readonly sidecar: string
   readonly drainLimitMs: number
   readonly connectWaitMs: number
   readonly maxConcurrentCalls: number
@@ -221,11 +229,15 @@ export function readRpcConfig({ settings: { values }, identity }: AppContext): R
   if (config['prefer-zone'] && identity.zone === '') {
     throw badOption('--rpc.prefer-zone needs the zone of this instance; set --zone')
   }
-  const { host, port, advertise, weight, tag } = config
+  const { host, port, advertise, sidecar, weight, tag } = config
+  if (sidecar !== '' && parseAddress(sidecar) === undefined) {
+    throw badOption(`--rpc.sidecar must be host:port, not ${JSON.stringify(sidecar)}`)
+  }
   return {
     host,
     port,
     advertise,
+    sidecar,
     drainLimitMs: config['drain-limit'],
     connectWaitMs: config['connect-wait'],
     maxConcurrentCalls: config['max-concurrent-calls'],

@@ -56,7 +56,7 @@ export interface RpcClientOptions extends RoutingOptions {
   /** Name of the calling application, shown at the provider. */
   readonly application: string
   /** The registry in which providers are looked up. Without it, every client needs `addresses`. */
-  readonly registry?: RpcRegistry
+  readonly registry?: RpcRegistry | Pick<RpcRegistry, 'subscribe' | 'outage'>
   /** They surround the calls of all contracts. Default: none. */
   readonly filters?: readonly Filter<'client'>[]
   /** The maximum number of attempts for one call. Default 3. */
