@@ -9,6 +9,7 @@
  *     npm start -- --once                    a bounded run, then an audit and a JSON summary
  *     npm start -- --db postgres             a real PostgreSQL instead of SQLite; or a URL
  *     npm start -- --db mixed                one transaction across PostgreSQL and MariaDB
+ *     npm start -- --once --mesh             calls pass through sidecars, which are upgraded
  *     npm start -- --once --java             the account service is a Java one, on SOFARPC
  *     npm start -- --once --nodes 3          three control plane nodes: killed, paused, partitioned
  */
@@ -46,6 +47,12 @@ const schema = {
     default: false,
     summary:
       'Run the account service in Java, on SOFARPC and Seata, with PostgreSQL in place of SQLite. It needs a clone of Settee, JDK 17 and Maven.',
+  },
+  mesh: {
+    type: 'boolean',
+    default: false,
+    summary:
+      'Send the calls of a purchase through sidecars. With --once, upgrade them during the run.',
   },
   nodes: {
     type: 'integer',
@@ -152,6 +159,7 @@ async function main(command: ShopCommand, argv: readonly string[]): Promise<numb
     // Seata's Java client does not support SQLite.
     db: config.java && config.db === 'sqlite' ? 'postgres' : config.db,
     usesJava: config.java,
+    usesMesh: config.mesh,
     isCalm,
     nodeCount: nodes,
     standby,
@@ -198,6 +206,8 @@ function findUsageError(config: Config<typeof schema>): string | undefined {
   if (config.java && (nodes > 1 || /^(mariadb|mysql)/.test(config.db))) {
     return '--java needs one node, and the accounts on PostgreSQL; leave out --nodes and --db'
   }
+  if (config.mesh && (config.java || nodes > 1))
+    return '--mesh cannot be combined with --java or --nodes'
   if (!['', ...standbyKinds].includes(standby)) return '--standby must be sync or async'
   if (rolling && standby !== '') return '--rolling and --standby cannot be combined; choose one'
   const lacksNodes = (rolling || standby !== '') && !(once && nodes > 1)

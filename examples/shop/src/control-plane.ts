@@ -29,7 +29,7 @@ export interface ControlPlaneOptions {
   readonly signal?: AbortSignal
 }
 
-const settee = fileURLToPath(
+export const setteeScript: string = fileURLToPath(
   new URL(`bin${extname(import.meta.url)}`, import.meta.resolve('settee')),
 )
 const portStep = 10
@@ -111,7 +111,7 @@ export class ControlPlane {
     this.nodes[index] = await startProcess({
       name: journal === undefined ? 'control plane' : `node ${index + 1}`,
       onProblem: this.#options.onProgress,
-      script: settee,
+      script: setteeScript,
       args,
       env: {
         ...(journal && { SETTEE_JOURNAL: journal }),

@@ -44,10 +44,13 @@ export async function runOnce(
   await faults?.whenHealthy()
   const injectFaults = (): Promise<FaultResult> =>
     faults ? injectNodeFaults(workload, faults, options) : injectSingleNodeFaults(workload)
-  const { faultResult, ...changed } = await workload.during(
-    options.isCalm ? Promise.resolve({ checks: [], counts: {} }) : injectFaults(),
-    faults?.gaps,
-  )
+  const [{ faultResult, ...changed }] = await Promise.all([
+    workload.during(
+      options.isCalm ? Promise.resolve({ checks: [], counts: {} }) : injectFaults(),
+      faults?.gaps,
+    ),
+    upgradeSidecars(workload, progress),
+  ])
   progress.update('rolling out a bad flow rule')
   const rollout = await sale.rollOutBadRule()
   const settings = { ...changed, rollout, appliedCount: await sale.countApplied() }
@@ -77,14 +80,17 @@ export async function runOnce(
   const traces = await auditTraces(shop, workload.bought, audit, (count) =>
     showWaiting(`${count} traces are still incomplete`),
   )
+  const { checks: meshChecks = [], ...meshCounts } =
+    (await shop.sidecars?.audit(audit.xidOfOrder.size)) ?? {}
   progress.end()
   return report({
     workload,
     faultResult: {
-      checks: [...faultResult.checks, ...(faults?.checks ?? [])],
+      checks: [...faultResult.checks, ...(faults?.checks ?? []), ...meshChecks],
       counts: {
         ...(faults && { nodes, ...faults.counts, longestGapMs: faults.gaps.longestMs }),
         ...faultResult.counts,
+        ...meshCounts,
       },
     },
     omissions: faults?.omissions ?? [],
@@ -96,6 +102,17 @@ export async function runOnce(
     settings,
     startedMs,
   })
+}
+
+/** Upgrades the sidecars before the kills, and again after them. */
+async function upgradeSidecars(workload: Workload, progress: ProgressLine): Promise<void> {
+  const { sidecars } = workload.shop
+  if (sidecars === undefined) return
+  for (const share of [0.1, 0.7]) {
+    await workload.whenCompleted(share)
+    await sidecars.upgrade()
+    progress.log(`  ✓ new sidecars have taken over after ${workload.bought.length} purchases`)
+  }
 }
 
 async function checkExternal(shop: Shop, signal: AbortSignal): Promise<CheckResults> {

@@ -30,6 +30,8 @@ export interface ServiceProcess {
 export interface RunningProcess extends ServiceProcess {
   /** Sends SIGSTOP to simulate a frozen machine. Returns a function that resumes the process. */
   pause(): () => void
+  /** Announces that the process will exit by itself, with 0. */
+  expectExit(): void
   /** The last line on stderr that was not a log record. Undefined until the process has exited. */
   readonly lastLine: string | undefined
 }
@@ -76,9 +78,11 @@ export async function startProcess(options: ProcessOptions): Promise<RunningProc
   const listeners = await whenReady(child, name, () => errorOutput)
   const exited = once(child, 'exit')
   let lastLine: string | undefined
+  let mayExit = false
   child.once('close', (code, signal) => {
     lastLine = lastPlainLine
-    if (!child.killed) onProblem(`${name} exited unexpectedly (${code ?? signal}): ${errorOutput}`)
+    if (child.killed || (mayExit && code === 0)) return
+    onProblem(`${name} exited unexpectedly (${code ?? signal}): ${errorOutput}`)
   })
   return {
     name,
@@ -88,6 +92,7 @@ export async function startProcess(options: ProcessOptions): Promise<RunningProc
       child.kill('SIGKILL')
       await exited
     },
+    expectExit: () => void (mayExit = true),
     get lastLine() {
       return lastLine
     },

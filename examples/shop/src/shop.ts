@@ -24,6 +24,7 @@ import { JavaAccount } from './java-account.ts'
 import { startProcess, type ServiceProcess } from './processes.ts'
 import { seedSql } from './purchases.ts'
 import { arrived, delivery } from './services/delivery.ts'
+import { Sidecars } from './sidecars.ts'
 
 export interface ShopOptions extends ControlPlaneOptions {
   /** `sqlite`, `postgres`, `mariadb`, `mixed`, `sharded` or a URL. */
@@ -34,6 +35,8 @@ export interface ShopOptions extends ControlPlaneOptions {
   readonly hasSecondStock?: boolean
   /** Whether the account service is the Java one. It needs PostgreSQL. Default false. */
   readonly usesJava?: boolean
+  /** Whether the calls of a purchase pass through sidecars. Default false. */
+  readonly usesMesh?: boolean
   /** The services that use XA instead of AT. Not supported on SQLite. Default none. */
   readonly xaServices?: readonly ServiceName[]
   /** The transaction timeout of a purchase, in ms. Default 4000. */
@@ -63,6 +66,8 @@ export interface Shop {
   readonly stock: ClientOf<(typeof stockContract)['methods']>
   /** Undefined unless the account service is the Java one. */
   readonly javaAccount: JavaAccount | undefined
+  /** Undefined unless the calls pass through sidecars. */
+  readonly sidecars: Sidecars | undefined
   /** The buyer's tracer. */
   readonly tracer: Tracer
   /** The services of a purchase that use Settee's SDK, and so have its settings and spans. */
@@ -93,6 +98,7 @@ class RunningShop implements Shop {
   bank!: FakeService<Hold>
   couriers!: FakeService<Booking>
   javaAccount: JavaAccount | undefined
+  sidecars: Sidecars | undefined
   readonly #externalServices = new AsyncDisposableStack()
   readonly #options: ShopOptions
   readonly #folder: string
@@ -150,6 +156,15 @@ class RunningShop implements Shop {
     this.couriers = this.#externalServices.use(
       await openCouriers((id, name) => this.#onCourierArrived(id, name), isCalm),
     )
+    if (this.#options.usesMesh === true) {
+      onProgress('Starting three sidecars')
+      this.sidecars = new Sidecars({
+        controlPlane: this.controlPlane,
+        folder: this.#folder,
+        onProgress,
+      })
+      await this.sidecars.start()
+    }
     onProgress('Starting the services order, stock, account, shipping and mail')
     const starts = this.#instances.map((instance) => this.#startService(instance))
     // If one fails, wait for the others too, so that `stop` knows their processes.
@@ -165,7 +180,7 @@ class RunningShop implements Shop {
   components(): readonly (readonly string[])[] {
     const { nodes } = this.controlPlane
     const services = this.#instances.map((instance) => this.#processes.get(instance)!)
-    return [...nodes, ...services].flatMap((one) => {
+    return [...nodes, ...services, ...(this.sidecars?.processes ?? [])].flatMap((one) => {
       const runsIn = `process ${one.pid}`
       if (one.listeners.length === 0) return [[one.name, '', 'consumer', runsIn]]
       const isNode = nodes.some((node) => node === one)
@@ -215,6 +230,7 @@ class RunningShop implements Shop {
     await Promise.all(
       this.#instances.map(async (instance) => this.#processes.get(instance)?.stop()),
     )
+    await this.sidecars?.stop()
     await this.controlPlane.stop()
     await this.#externalServices.disposeAsync()
     await this.#databases?.close()
@@ -256,6 +272,7 @@ class RunningShop implements Shop {
         ...this.controlPlane.env,
         // All callers run on this machine, even if the registry is in another network namespace.
         ...(serviceNames.some((one) => one === name) && { SETTEE_RPC_ADVERTISE: '127.0.0.1' }),
+        ...this.sidecars?.envOf(instance),
         SETTEE_CONFIG_COPY_DIR: join(this.#folder, 'copies', instance),
         DATABASE_URL: name === 'mail' ? '' : this.#databases!.urlOf(name),
         DATABASE_MODE: this.#options.xaServices?.some((one) => one === name) ? 'xa' : 'at',

@@ -72,6 +72,7 @@ export class Workload implements Target {
     const runBuyer = async (): Promise<void> => {
       for (;;) {
         if (gaps) await (turn = turn.then(() => sleep(paceMs)))
+        await this.shop.sidecars?.pace()
         if (nextNumber >= endNumber) return
         await this.#buy(nextNumber++, gaps)
       }
