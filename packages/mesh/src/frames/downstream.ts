@@ -132,10 +132,15 @@ export class FrameDownstream extends LinkDownstream implements FrameHandler {
     this.#endIfUnused()
   }
 
-  override onClose(error: Error | undefined): void {
-    super.onClose(error)
+  /** Gives back the connection's share of the limits. */
+  release(): void {
     this.#countPartial(0)
     this.onDrain()
+  }
+
+  override onClose(error: Error | undefined): void {
+    super.onClose(error)
+    this.release()
     // The caller of a one-way request has been told that it was sent.
     for (const call of this.#calls) if (!call.isOneway) call.abort(false)
   }
@@ -206,7 +211,7 @@ export class FrameDownstream extends LinkDownstream implements FrameHandler {
 
   #endIfUnused(): void {
     const { link } = this
-    if (this.#calls.size > 0 || link.isPaused || link.isClosed) return
+    if (this.#calls.size > 0 || link.awaitsOutput || link.isPaused || link.isClosed) return
     if (!link.hasEnded && (link.unreadBytes > 0 || this.#splitter.skipBytes > 0)) return
     this.#isEnding = true
     link.end()

@@ -61,6 +61,8 @@ export class Link {
   writeCount = 0
   /** Whether another process may have a duplicate of the descriptor that it does not use. */
   isShared = false
+  /** Whether the process from which the connection came may still forward responses. */
+  awaitsOutput = false
   #socket!: Socket
   /** Whether the socket reads into the shared buffer, and its descriptor can be taken. */
   #isDirect = false

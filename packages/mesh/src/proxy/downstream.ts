@@ -35,6 +35,8 @@ export interface Downstream {
   readonly hasRunningRequests?: boolean
   /** While held, a connection that moves between requests starts no further request. */
   hold?(isHeld: boolean): void
+  /** Called instead of a close, when another process has taken the connection. */
+  release?(): void
   /** Lets the running requests finish, asks the client to reconnect if it can, and then closes. */
   drain(): void
   /** Called every second, to enforce the time limits. */

@@ -31,6 +31,8 @@ export interface Origin {
   readonly protocol?: Protocol | undefined
   readonly remoteAddress: string
   readonly destination: string
+  /** Whether output may follow, so that the connection must not be closed as unused. */
+  readonly awaitsOutput: boolean
 }
 
 export interface FrozenConnection extends Origin, LinkState {
@@ -132,7 +134,8 @@ export class ProxyConnections implements MovableConnections {
         const { link, protocol, source } = connection
         const { listener, remoteAddress, destination } = source
         const origin = { listenerKey: addressKeyOf(listener.config), remoteAddress, destination }
-        const state = link!.freeze()
+        const awaitsOutput = link!.awaitsOutput || connection.hasRunningRequests === true
+        const state = { ...link!.freeze(), awaitsOutput }
         this.#frozen.set(connection, { ...origin, protocol, ...state, ...this.#share(link!) })
       }
     }
@@ -152,6 +155,7 @@ export class ProxyConnections implements MovableConnections {
       this.#proxy.runtime.connections.delete(connection)
       this.#held.delete(connection)
       connection.link!.abandon(state, (bytes) => forward(id, bytes))
+      connection.release?.()
       if (connection.hasRunningRequests) this.#abandoned.push(connection)
     }
     this.#frozen.clear()
@@ -204,7 +208,8 @@ export class ProxyConnections implements MovableConnections {
         closeSync(fd)
         continue
       }
-      this.#adopted.set(id, link)
+      link.awaitsOutput = connection.awaitsOutput
+      if (link.awaitsOutput) this.#adopted.set(id, link)
       serveConnection(link, { listener, remoteAddress, destination }, protocol)
       link.thaw()
       if (added.push(link) % sliceCount === 0) await setImmediate()
@@ -227,6 +232,10 @@ export class ProxyConnections implements MovableConnections {
   }
 
   endDeliveries(): void {
+    for (const link of this.#adopted.values()) {
+      link.awaitsOutput = false
+      if (link.hasEnded && !link.isClosed) link.handler.onEnd()
+    }
     this.#adopted.clear()
   }
 

@@ -7,8 +7,11 @@ import { connect, createServer, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { test, type TestContext } from 'node:test'
+import { connect as connectTls } from 'node:tls'
 import { systemClock } from '@settee/kit'
 import { until } from '@settee/test-support/until'
+import { createCertificate } from '@settee/wire/secure'
+import { answerOk, dialHttp2, startManualHttp2 } from '../../test/support/http2.ts'
 import { listenFor, startSidecar, type TestConfig } from '../../test/support/sidecar.ts'
 import type { SidecarOptions, SidecarPart } from '../sidecar.ts'
 import { Channel } from './channel.ts'
@@ -34,8 +37,13 @@ async function setUp(t: TestContext) {
   return { path, held, start, upstreams }
 }
 
-function dial(t: TestContext, port: number) {
-  const socket = connect(port, '127.0.0.1').on('error', () => {})
+const { cert, key } = createCertificate('127.0.0.1')
+const tls = { cert, key, allowsPlaintext: false }
+
+function dial(t: TestContext, port: number, usesTls = false) {
+  const address = { port, host: '127.0.0.1' }
+  const socket = usesTls ? connectTls({ ...address, ca: cert }) : connect(address)
+  socket.on('error', () => {})
   t.after(() => socket.destroy())
   let text = ''
   socket.on('data', (chunk) => (text += String(chunk)))
@@ -138,7 +146,7 @@ test('the old process goes on if the successor fails before the commit', async (
 
 test('connections that the new listener does not serve finish in the old process', async (t) => {
   const { start, held } = await setUp(t)
-  for (const listener of [{ name: 'other' }, { protocols: ['bolt' as const] }]) {
+  for (const listener of [{ name: 'other' }, { protocols: ['bolt' as const] }, { tls }]) {
     const old = await start()
     const client = dial(t, old.port)
     client.send('/held')
@@ -170,6 +178,31 @@ test('a connection follows its port to a renamed listener, and keeps its origin'
     [listener.config.name, destination, remoteAddress],
     ['renamed', '[::1]:80', '127.0.0.1'],
   )
+})
+
+test('a TLS connection gets its response from the old process, and is then closed', async (t) => {
+  const { start, held } = await setUp(t)
+  const old = await start({}, { listener: { tls } })
+  const client = dial(t, old.port, true)
+  client.send('/held')
+  await until(() => held.length === 1)
+  await start({}, { listener: { tls } })
+  await dial(t, old.port, true).get('/1')
+  held[0]!.end('<late>')
+  await Promise.all([client.receive('<late>'), once(client.socket, 'close'), old.sidecar.ended])
+})
+
+test('an HTTP/2 connection gets GOAWAY, and its running call finishes', async (t) => {
+  const { start } = await setUp(t)
+  const server = await startManualHttp2(t)
+  const config = { upstreams: { app: [server.port] } }
+  const old = await start({}, config)
+  const { session, ask } = dialHttp2(t, old.port)
+  const outcome = ask()
+  const call = await server.accept()
+  await Promise.all([once(session, 'goaway'), start({}, config)])
+  answerOk(call, 'late')
+  assert.deepEqual([(await outcome)['body'], await old.sidecar.ended], ['late', 'upgrade'])
 })
 
 test('plain TCP stays in the old process until the client closes it', async (t) => {

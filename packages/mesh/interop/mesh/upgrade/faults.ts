@@ -1,6 +1,6 @@
 /** Successors that die, stop or lack something, and upgrades that can only drain. */
 import assert from 'node:assert/strict'
-import { chownSync, mkdirSync, readdirSync } from 'node:fs'
+import { chownSync, mkdirSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { eventually, type CheckGroup, type Report } from '@settee/interop/report'
 import { Fixture, type SidecarProcess, type StartOptions } from './fixture.ts'
@@ -14,6 +14,8 @@ export async function runTestSet(report: Report): Promise<void> {
   const group = report.group('upgrade-faults')
   await checkBeforeCommit(group)
   await checkAfterCommit(group)
+  await group.check('the successor goes on if the old process dies after the commit', checkOldDeath)
+  await group.check('a client that half-closes still gets the forwarded response', checkHalfClose)
   await group.check('moves connections between pid and mount namespaces', checkNamespaces)
   await group.check('of two simultaneous successors, exactly one remains', checkRace)
   await group.check('only drains where a process cannot pass descriptors', checkDrainOnly)
@@ -35,10 +37,11 @@ async function checkBeforeCommit(group: CheckGroup): Promise<void> {
   const { traffic } = fixture
   const [old, { otherSocketCount }] = await fixture.start({ upgradeTimeoutMs: 5000 })
   const clients = await traffic.open(600)
-  const reader = traffic.connect(0)
   let failureCount = 0
   const check = (name: string, fail: () => Promise<unknown>) =>
     group.check(`the old process goes on if the successor ${name}`, async () => {
+      // The kernel's buffer grows once a client has read, so each check needs a new one.
+      const reader = traffic.connect(0)
       reader.socket.pause()
       const reading = reader.call(12 * 2 ** 20)
       await eventually('unsent output', async () => (await old.status()).backlogBytes['bolt']! > 0)
@@ -116,6 +119,36 @@ async function checkAfterCommit(group: CheckGroup): Promise<void> {
       await inWaves(clients, (client) => client.call())
     },
   )
+}
+
+async function checkOldDeath(): Promise<void> {
+  await using fixture = await Fixture.create()
+  const [old] = await fixture.start()
+  const clients = await fixture.traffic.open(30)
+  const finishHalves = beginCalls(clients)
+  const next = fixture.spawn(stoppedAt('committed'))
+  const readState = () => readFileSync(`/proc/${next.child.pid}/stat`, 'utf8')
+  await eventually('the successor has stopped', () => readState().includes(') T '))
+  old.child.kill('SIGKILL')
+  await old.exited
+  next.child.kill('SIGCONT')
+  await Promise.all([next.read(), finishHalves()])
+  assert.equal((await fixture.start())[1].upgrade.generation, 3)
+  await inWaves(clients, (client) => client.call())
+}
+
+async function checkHalfClose(): Promise<void> {
+  await using fixture = await Fixture.create()
+  await fixture.start()
+  const clients = await fixture.traffic.open(2)
+  const finishCalls = await fixture.traffic.hold(clients)
+  await fixture.start()
+  await fixture.start()
+  for (const { socket } of clients) socket.end()
+  // After these calls, the third process has seen the ends.
+  await fixture.traffic.open(3)
+  await finishCalls()
+  await Promise.all(clients.map(({ closed }) => closed))
 }
 
 /** Each process sees the socket's folder at a path of its own, as containers do. */

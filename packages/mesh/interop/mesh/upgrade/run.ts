@@ -25,12 +25,13 @@ async function checkUpgrades(count: number): Promise<string> {
   for (let round = 0; round < upgradeCount; round++) {
     const finishCalls = await traffic.hold(clients.slice(30, 96))
     const finishHalves = beginCalls(clients.slice(96))
+    if (round === 0) await killSuccessor(fixture, sidecar)
     ;[sidecar] = await fixture.start()
     await Promise.all([finishCalls(), finishHalves()])
   }
   await Promise.all([finishLongCalls(), finishReading()])
   const exits = await Promise.all(fixture.processes.slice(0, -1).map(({ exited }) => exited))
-  assert.deepEqual(exits, Array(upgradeCount).fill(0))
+  assert.deepEqual(exits, [0, 'SIGKILL', 0, 0, 0, 0])
   await inWaves(clients, (client) => client.call())
   await stopCalling()
   await eventually('only the sockets of a fresh start, and those of the clients', async () => {
@@ -42,10 +43,19 @@ async function checkUpgrades(count: number): Promise<string> {
   assert.equal(generation, upgradeCount + 1)
   assert.deepEqual(
     history.map(({ outcome }) => outcome),
-    Array(upgradeCount).fill('moved'),
+    ['failed', ...Array(upgradeCount).fill('moved')],
   )
-  const pauses = history.map(({ pauseMs }) => pauseMs).join(', ')
+  const pauses = history
+    .slice(1)
+    .map(({ pauseMs }) => pauseMs)
+    .join(', ')
   return `${traffic.callCount} calls; pauses of ${pauses} ms`
+}
+
+/** The test set `upgrade-faults` has the other steps. */
+async function killSuccessor(fixture: Fixture, old: SidecarProcess): Promise<void> {
+  await fixture.spawn({ fault: { step: 'frozen', signal: 'SIGKILL' } }).exited
+  await eventually('the failure', () => old.log.includes('continues to serve'))
 }
 
 /** One client in each protocol orders more than the kernel buffers, and does not read it. */

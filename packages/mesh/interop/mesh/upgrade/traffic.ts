@@ -135,8 +135,7 @@ export class Traffic implements Disposable {
     this.#stack.defer(() => void socket.destroy())
     const onRequest = (request: Buffer): void => {
       const name = /\.call\d+--/.exec(request.toString('latin1'))?.[0]
-      // A heartbeat of the sidecar.
-      if (name === undefined) return
+      if (name === undefined) return answerHeartbeat(request, socket)
       const { content, isHeld } = readOrder(request)
       const answer = (): void => void socket.write(wire.encodeResponse(wire.idOf(request), content))
       this.callCount++
@@ -146,6 +145,12 @@ export class Traffic implements Disposable {
     }
     socket.on('error', () => {}).on('data', splitMessages(wire, true, onRequest))
   }
+}
+
+/** The sidecar waits for the answer before it uses a new Dubbo connection. */
+function answerHeartbeat(request: Buffer, socket: Socket): void {
+  if (request[0] !== 0xda) return
+  socket.write(Buffer.from([0xda, 0xbb, 0x22, 20, ...request.subarray(4)]))
 }
 
 export async function inWaves<Item>(
