@@ -7,6 +7,7 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
+import { startTestEnvironment } from '@settee/server/testing'
 import { until } from '@settee/test-support/until'
 
 const launcher = join(import.meta.dirname, '../bin/settee.js')
@@ -24,6 +25,13 @@ registerHooks({ load(url, context, next) {
   if (/packages.(server|tx|mq|saga|scheduler|config)\\b/.test(url)) console.error('loads ' + url)
   return next(url, context)
 } })`
+
+function createFolder(t: TestContext): string {
+  const dir = mkdtempSync(join(tmpdir(), 'settee-mesh-'))
+  t.after(() => rmSync(dir, { recursive: true, force: true, maxRetries: 5 }))
+  writeFileSync(join(dir, 'probe.mjs'), probe)
+  return dir
+}
 
 function spawnMesh(t: TestContext, dir: string, args: readonly string[]) {
   const env = { ...process.env, XDG_STATE_HOME: dir }
@@ -46,8 +54,7 @@ function spawnMesh(t: TestContext, dir: string, args: readonly string[]) {
 }
 
 test('settee mesh run filters, reloads, is replaced and stops, without a control plane', async (t) => {
-  const dir = mkdtempSync(join(tmpdir(), 'settee-mesh-'))
-  t.after(() => rmSync(dir, { recursive: true, force: true }))
+  const dir = createFolder(t)
   let slowResponse: ServerResponse | undefined
   const server = createServer((request, response) => {
     if (request.url === '/slow') slowResponse = response
@@ -69,7 +76,6 @@ upstreams:
 tracing: all`,
     )
   writeFileSync(join(dir, 'tenant.ts'), filter)
-  writeFileSync(join(dir, 'probe.mjs'), probe)
   writeConfig('one')
   const flags = [
     '--name',
@@ -120,4 +126,26 @@ tracing: all`,
   const lines = (first.output.stderr + second.output.stderr).split('\n')
   const reported = new Set(lines.filter((one) => /^(dials|loads) /.test(one)))
   assert.deepEqual([...reported], [`dials ${port}`])
+})
+
+test('with --url, a sidecar registers its application and finds it in the registry', async (t) => {
+  const dir = createFolder(t)
+  const environment = await startTestEnvironment()
+  t.after(() => environment.stop())
+  const server = createServer((_request, response) => response.end('in stock'))
+  t.after(() => server.close().closeAllConnections())
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const { port } = server.address() as AddressInfo
+  const services = [{ name: 'stock', protocol: 'http' }]
+  const document = {
+    listeners: { out: { address: 0, to: 'found' }, in: { address: 0, to: 'application' } },
+    upstreams: { found: { from: 'registry', service: 'stock' }, application: port },
+    application: { address: port, inbound: 'in', services },
+  }
+  writeFileSync(join(dir, 'sidecar.json'), JSON.stringify(document))
+  const sidecar = spawnMesh(t, dir, ['run', 'sidecar.json', '--url', environment.url])
+  const [, address] = /out at (\S+),/.exec(await sidecar.readyLine())!
+  await until(async () => (await (await fetch(`http://${address}/`)).text()) === 'in stock')
+  sidecar.child.kill('SIGKILL')
+  await sidecar.exitCode
 })
