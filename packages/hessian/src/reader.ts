@@ -65,6 +65,11 @@ export class HessianReader {
     return this.#run(readObjectHeader)
   }
 
+  /** Reads the start of a map. Its keys and values follow, and then one byte that ends it. */
+  readMapHeader(): void {
+    this.#run(readMapHeader)
+  }
+
   /** Copies what has been read so far, for {@link skipPrefix} and `writePrefix` of other streams. */
   savePrefix(): HessianPrefix {
     if (this.#failure !== undefined) throw this.#failure
@@ -94,6 +99,12 @@ function readObjectHeader(input: Input): HessianClass {
   const definition = input.openObject()
   input.close()
   return definition
+}
+
+function readMapHeader(input: Input): void {
+  if (input.peek() !== Token.map) throw input.mismatch('a map')
+  input.openMap()
+  input.close()
 }
 
 /** Decodes `bytes`, which must hold exactly one value. An error calls the value `name`. */

@@ -72,9 +72,7 @@ export class DubboCall extends FrameCall {
     } else {
       const reader = new RequestReader(frame).skipArguments()
       const start = reader.offset
-      reader.skip()
-      const end = reader.offset
-      this.splice(start, end, changeAttachment(bytes.subarray(start, end), name, value))
+      this.splice(start, sizeBytes, changeAttachment(reader, bytes, name, value))
     }
     this.bytes.writeUInt32BE(this.sizeBytes - headerBytes, headerBytes - 4)
     const attachments = Object.assign(Object.create(null) as Attachments, this.#attachments)
@@ -88,8 +86,8 @@ export class DubboCall extends FrameCall {
     // Changing the timeout costs a copy, so it is done only if a route or a wait has shortened it.
     const statedMs = this.#readTimeoutMs() || (this.route!.config.timeoutMs > 0 ? Infinity : 0)
     if (remainingMs < statedMs && !this.isOneway) {
-      this.setHeader('timeout', String(remainingMs))
-      if (this.#attachments['_TO'] !== undefined) this.setHeader('_TO', String(remainingMs))
+      this.#offer('timeout', String(remainingMs))
+      if (this.#attachments['_TO'] !== undefined) this.#offer('_TO', String(remainingMs))
     }
     const start = link.write(this.bytes, 0, this.sizeBytes)
     link.output.writeInt32BE(0, start + 4)
@@ -120,8 +118,8 @@ export class DubboCall extends FrameCall {
 
   protected writeSpan(span: Span): void {
     const headers = writeTrace({ span }, 'message')
-    this.setHeader('traceparent', headers['traceparent']!)
-    this.setHeader(sofaTracerName, headers['new_rpc_trace_context']!)
+    this.#offer('traceparent', headers['traceparent']!)
+    this.#offer(sofaTracerName, headers['new_rpc_trace_context']!)
   }
 
   protected writeResponse(link: Link, bytes: Buffer, start: number, end: number): void {
@@ -132,6 +130,14 @@ export class DubboCall extends FrameCall {
 
   protected encodeFailure(failure: Failure): Buffer {
     return encodeFailure(frame.load(this.bytes, 0, this.sizeBytes), failure)
+  }
+
+  #offer(name: string, value: string): void {
+    try {
+      this.setHeader(name, value)
+    } catch {
+      // The caller has used the name for an object, so the request is forwarded as it is.
+    }
   }
 
   #readTimeoutMs(): number {

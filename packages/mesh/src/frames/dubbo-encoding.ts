@@ -1,6 +1,6 @@
 /** Encodes the Dubbo frames that the sidecar sends itself, and changes attachments in Hessian. */
 import { headerBytes, hessian2, responseStatus, type DubboFrame } from '@settee/dubbo'
-import { encodeHessian, HessianReader, JavaException } from '@settee/hessian'
+import { encodeHessian, JavaException, type HessianReader } from '@settee/hessian'
 import type { Failure } from '../core/failure.ts'
 import { describeFailure } from './failure-text.ts'
 import * as fastjson2 from './fastjson2.ts'
@@ -9,6 +9,7 @@ import * as fastjson2 from './fastjson2.ts'
 const exceptionClass = 'java.lang.RuntimeException'
 /** The first value of a body that has an exception and no attachments, in Hessian. */
 const exceptionKind = 0x90
+const [nullTag, mapTag, endTag] = [0x4e, 0x48, 0x5a]
 const codePrefix = Buffer.from('SETTEE_MESH_')
 /** The message of the sidecar's exception begins within this many bytes. */
 const maxExceptionHeadBytes = 160
@@ -62,31 +63,39 @@ export function isFailureOfSidecar({
   return isException && bytes.subarray(bodyStart, end).includes(codePrefix)
 }
 
-/** Returns the Hessian map `map`, in which `name` has the value `value`, or is absent. */
-export function changeAttachment(map: Buffer, name: string, value: string | null): Buffer {
-  const entry = [encodeHessian(name, 'dubbo'), encodeHessian(value, 'dubbo')]
-  const tag = String.fromCharCode(map[0]!)
-  if (tag !== 'H' && tag !== 'M') {
-    return Buffer.concat([Buffer.from('H'), ...(value === null ? [] : entry), Buffer.from('Z')])
-  }
+/**
+ * Returns the Hessian map at which `reader` is, in which `name` has the value `value` or is absent.
+ * @param bytes what `reader` reads.
+ */
+export function changeAttachment(
+  reader: HessianReader,
+  bytes: Buffer,
+  name: string,
+  value: string | null,
+): Buffer {
+  const added = value === null ? [] : [encodeHessian(name, 'dubbo'), encodeHessian(value, 'dubbo')]
   const parts: Buffer[] = []
-  let keptFrom = 0
-  let isRemoved = true
-  try {
-    const reader = new HessianReader(map, 1, map.length - 1, 'dubbo')
-    if (tag === 'M') reader.skip()
-    while (reader.offset < map.length - 1) {
-      const start = reader.offset
-      if (reader.read() !== name) reader.skip()
-      else if (typeof reader.read() === 'string') {
-        parts.push(map.subarray(keptFrom, start))
-        keptFrom = reader.offset
-      } else isRemoved = false
+  let keptFrom = reader.offset
+  if (bytes[keptFrom] === nullTag)
+    return Buffer.concat([Buffer.of(mapTag), ...added, Buffer.of(endTag)])
+  reader.readMapHeader()
+  while (bytes[reader.offset] !== endTag) {
+    const start = reader.offset
+    if (reader.read() !== name) {
+      reader.skip()
+      continue
     }
-  } catch {
-    isRemoved = false
+    // Later values may refer to an object, or to the definition of its class.
+    const old = reader.read()
+    if (typeof old === 'object' && old !== null)
+      throw new Error(`the attachment "${name}" is an object`)
+    parts.push(bytes.subarray(keptFrom, start))
+    keptFrom = reader.offset
   }
-  // Objects share definitions with other values, so they stay. The last entry of a name counts.
-  const added = value === null && isRemoved ? [] : entry
-  return Buffer.concat([...parts, map.subarray(keptFrom, -1), ...added, map.subarray(-1)])
+  return Buffer.concat([
+    ...parts,
+    bytes.subarray(keptFrom, reader.offset),
+    ...added,
+    Buffer.of(endTag),
+  ])
 }

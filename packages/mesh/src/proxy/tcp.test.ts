@@ -9,7 +9,8 @@ import { listenFor, startSidecar, testConfig } from '../../test/support/sidecar.
 
 const listener = { protocols: ['tcp'] } as const
 const hashOf = (bytes: Buffer): string => createHash('sha1').update(bytes).digest('hex')
-const greeter = (name: string) => createServer((socket) => socket.end(name))
+// A health probe closes without reading the greeting, which resets the connection.
+const greeter = (name: string) => createServer((socket) => socket.on('error', () => {}).end(name))
 
 test('plain TCP carries large streams and a half-close in both directions', async (t) => {
   const echo = await listenFor(

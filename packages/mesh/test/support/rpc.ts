@@ -44,8 +44,8 @@ export async function startProvider(
   return { server, calls, port: Number(server.address.split(':')[1]) }
 }
 
-export function createCaller(t: TestContext, scheme: Scheme | 'tri', port: number) {
+export function createCaller(t: TestContext, scheme: Scheme | 'tri', port: number, query = '') {
   const rpc = createRpcClient({ application: 'caller', connectWaitMs: 20_000 })
   t.after(() => rpc.close())
-  return rpc.client(bank, { addresses: [`${scheme}://127.0.0.1:${port}`] })
+  return rpc.client(bank, { addresses: [`${scheme}://127.0.0.1:${port}${query}`] })
 }
