@@ -53,8 +53,6 @@ export class FrameDownstream extends LinkDownstream implements FrameHandler {
   }
 
   onData(bytes: Buffer, end: number): number {
-    // No response could be sent, so the requests must not be executed.
-    if (this.#isEnding) return end
     const runtime = this.#runtime
     const { maxFrameBytes, maxHeldBytes } = runtime.limits
     this.#countPartial(0)
@@ -67,9 +65,9 @@ export class FrameDownstream extends LinkDownstream implements FrameHandler {
     const codec = this.#codec
     const isFirst = this.#dialect === undefined
     this.#dialect = codec.dialect
-    if (isFirst && this.#isDraining) this.#sendGoAway()
+    if (isFirst && this.#isDraining && !this.#isEnding) this.#sendGoAway()
     if (kind === 'request') this.#begin(undefined)
-    else if (kind === 'heartbeat') codec.answerHeartbeat(this.link)
+    else if (kind === 'heartbeat' && !this.#isEnding) codec.answerHeartbeat(this.link)
     else if (kind === 'cancel') this.#cancel(codec.id)
     if (this.#mustWait()) this.link.pause()
   }
@@ -184,6 +182,8 @@ export class FrameDownstream extends LinkDownstream implements FrameHandler {
 
   #begin(failure: Failure | undefined): void {
     const call = this.#codec.createCall(this)
+    // No response could be sent, so the request must not be executed.
+    if (this.#isEnding && !call.isOneway) return
     this.#calls.add(call)
     this.#callBytes += call.arrivedBytes
     call.begin(failure)

@@ -28,6 +28,10 @@ export class FramePool implements ConnectionPool {
     return this.connections.size
   }
 
+  get hasUnsent(): boolean {
+    return this.connections.values().some(({ link }) => link.backlogBytes > 0)
+  }
+
   connectionFor(dialect: number): FrameUpstream {
     const current = this.#byDialect[dialect]
     if (current !== undefined && !current.isRetired) return current

@@ -87,13 +87,14 @@ export class MeshProxy {
     const { clock, connections } = runtime
     const endMs = clock.monotonic() + timeoutMs
     const asked = new WeakSet<object>()
+    const isIdle = (): boolean =>
+      runtime.pendingCount === 0 && !runtime.endpoints.values().some((one) => one.hasUnsent)
     if (listenerNames === undefined) runtime.isDraining = true
     for (;;) {
       const open = [...connections].filter(
         ({ source }) => listenerNames?.includes(source.listener.config.name) ?? true,
       )
-      if (open.length === 0 && (listenerNames !== undefined || runtime.pendingCount === 0))
-        return true
+      if (open.length === 0 && (listenerNames !== undefined || isIdle())) return true
       if (clock.monotonic() >= endMs) {
         for (const connection of open) connection.destroy()
         return false

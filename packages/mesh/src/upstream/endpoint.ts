@@ -13,6 +13,8 @@ import type { Upstream } from './upstream.ts'
 /** The connections to one endpoint in one protocol. They are opened when a request needs one. */
 export interface ConnectionPool {
   readonly connectionCount: number
+  /** Whether requests that have ended, such as one-way calls, may still wait to be written. */
+  readonly hasUnsent?: boolean
   /** Called every second. If `endpoint.isRetired`, it closes each connection that is unused. */
   sweep(nowMs: number): void
   destroy(): void
@@ -84,6 +86,10 @@ export class Endpoint implements RoutedEndpoint {
 
   get connectionCount(): number {
     return Object.values(this.pools).reduce((sum, pool) => sum + pool.connectionCount, 0)
+  }
+
+  get hasUnsent(): boolean {
+    return Object.values(this.pools).some((pool) => pool.hasUnsent === true)
   }
 
   /** The endpoint is avoided while any `reporter` has a problem, such as missing heartbeats. */
