@@ -9,7 +9,7 @@ export interface RpcService extends ServiceId {
   readonly dataId: string
   /** The method names that Java callers use. */
   readonly methods: readonly string[]
-  /** The protocols over which the service can be called. */
+  /** The protocols over which the service can be called; none if it is no RPC interface. */
   readonly protocols: readonly ('bolt' | 'dubbo' | 'tri')[]
   /** The same function for all services of a server. Dubbo's application-level discovery needs it. */
   readonly serveMetadata?: ServeMetadata

@@ -286,7 +286,8 @@ class CombinedRegistries implements Registries {
       if (latestUrls !== undefined) list.report(source, latestUrls, new Set())
     }
     const timer = cache && this.#options.clock.after(cacheWaitMs, () => void restore())
-    const subscription = source.backend.subscribe(service, (urls, kept) => {
+    const subscription = source.backend.subscribe(service, (listedUrls, kept) => {
+      const urls = selectCallable(service, listedUrls)
       latestUrls = urls
       if (urls.length > 0) isRestorePending = false
       // A first list that is empty follows the cached one, whose providers are then kept.
@@ -312,6 +313,13 @@ class CombinedRegistries implements Registries {
     await Promise.race([Promise.allSettled(promises), timeout])
     timer.cancel()
   }
+}
+
+/** The merged list has one URL for each address, which must be one that the caller can use. */
+function selectCallable({ protocols }: RpcService, urls: readonly string[]): readonly string[] {
+  if (protocols.length === 0 || protocols.includes('bolt')) return urls
+  const schemeOf = (url: string) => url.split('://', 1)[0]!.replace(/^grpc$/, 'tri')
+  return urls.filter((url) => /[?&]settee=/.test(url) || protocols.includes(schemeOf(url) as 'tri'))
 }
 
 /** Reads `interface[:version[:uniqueId]][@protocol]`. */

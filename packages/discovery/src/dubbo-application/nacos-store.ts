@@ -63,5 +63,6 @@ export function createNacosStore(options: NacosStoreOptions): ApplicationStore {
 
 function toInstance({ ip: host, port, enabled, weight, metadata }: NacosInstance): Instance {
   const isDrained = !enabled || weight === 0
-  return { host, port, metadata: isDrained ? { ...metadata, enabled: 'false' } : metadata }
+  const marked = isDrained ? { ...metadata, enabled: 'false' } : metadata
+  return { host, port, metadata: marked, weightFactor: weight }
 }

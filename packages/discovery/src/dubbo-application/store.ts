@@ -7,6 +7,8 @@ export interface Instance {
   readonly host: string
   readonly port: number
   readonly metadata: Readonly<Record<string, string>>
+  /** The weight that an operator has set in Nacos. Default 1. */
+  readonly weightFactor?: number
 }
 
 export interface InstanceRegistration extends Publication {

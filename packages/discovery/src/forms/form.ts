@@ -26,14 +26,20 @@ export function readFormNames<Name extends string>(
   throw badOption(`the parameter "forms" of a registry URL must list some of ${known.join(',')}`)
 }
 
-/** A list is reported once every form has one. If an address is in several, the first form counts. */
+/**
+ * A list is reported once every form has one. If an address is in several, the first form counts.
+ * @param namedForm replaces the other forms for a service that is no RPC interface.
+ */
 export function combineForms(
-  forms: readonly Form[],
+  rpcForms: readonly Form[],
   log: Logger,
+  namedForm?: Form,
 ): Pick<Backend, 'publish' | 'subscribe'> {
+  const formsOf = ({ protocols }: RpcService): readonly Form[] =>
+    protocols.length === 0 && namedForm !== undefined ? [namedForm] : rpcForms
   return {
     publish(service, url) {
-      const parts = forms.flatMap((form) => form.publish(service, url) ?? [])
+      const parts = formsOf(service).flatMap((form) => form.publish(service, url) ?? [])
       if (parts.length === 0) {
         const message = `"${service.dataId}" is served over ${service.protocols.join(', ')}, which fits none of the forms of the registry URL; remove the parameter "forms"`
         const error = registryError('SETTEE_REGISTRY_REFUSED', message)
@@ -48,6 +54,7 @@ export function combineForms(
       return { acknowledged, withdraw }
     },
     subscribe(service, onChange) {
+      const forms = formsOf(service)
       const lists: (readonly string[] | undefined)[] = forms.map(() => undefined)
       const partial = forms.map(() => false)
       const parts = forms.map((form, index) =>

@@ -59,7 +59,8 @@ export function addParameters(own: Parameters, added: Parameters): Parameters {
 export function toProviderUrl(endpoint: EndpointUrl, overrides: Parameters = {}): string {
   const { host, port, metadata } = endpoint
   const addedNames = metadata[addedName]?.split(',')
-  if (addedNames === undefined) {
+  // A sidecar publishes another framework's provider, which has only the protocol of its scheme.
+  if (addedNames === undefined || !('settee' in metadata)) {
     return formatEndpoint({ ...endpoint, metadata: { ...metadata, ...overrides } })
   }
   const own = Object.entries(metadata)

@@ -5,6 +5,7 @@ import { createApplicationForm } from '../dubbo-application/form.ts'
 import { createNacosStore } from '../dubbo-application/nacos-store.ts'
 import { badOption, registryError } from '../errors.ts'
 import { combineForms, readFormNames } from '../forms/form.ts'
+import { createNamedForm } from '../forms/named.ts'
 import { checkParameters } from '../registry-url.ts'
 import { createInterfaceForm, dubboLayout, sofaRpcLayout } from './interface-forms.ts'
 
@@ -39,18 +40,16 @@ export function createNacosBackend(options: BackendOptions): Backend {
     return client
   }
   const closing = new AbortController()
+  const place = { namespace: chosenNamespace, groupName: group }
+  const createStore = () => createNacosStore({ naming: clientOf('public'), configs, ...place, log })
   const creators = {
     sofarpc: () => createInterfaceForm(clientOf('sofa-rpc'), group, sofaRpcLayout),
     dubbo: () => createInterfaceForm(clientOf('public'), group, dubboLayout),
-    'dubbo-application'() {
-      const place = { namespace: chosenNamespace, groupName: group }
-      const store = createNacosStore({ naming: clientOf('public'), configs, ...place, log })
-      return createApplicationForm(store, options, closing.signal)
-    },
+    'dubbo-application': () => createApplicationForm(createStore(), options, closing.signal),
   }
   const forms = names.map((name) => creators[name]())
   return {
-    ...combineForms(forms, log),
+    ...combineForms(forms, log, createNamedForm(createStore)),
     get outage() {
       const failure = clients.values().find((one) => one.failure)?.failure
       return failure && registryError('SETTEE_REGISTRY_UNREACHABLE', failure.message)

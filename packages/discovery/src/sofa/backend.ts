@@ -19,8 +19,9 @@ export function createSofaBackend(options: BackendOptions): Backend {
     // SOFARPC also registers in the default zone. The zone of the process is in the provider's URL.
     zone: parameters.get('zone') ?? '',
   })
+  const forms = (['bolt', 'tri', 'dubbo'] as const).map((protocol) => createForm(client, protocol))
   return {
-    ...combineForms([createForm(client, 'bolt'), createForm(client, 'tri')], log),
+    ...combineForms(forms, log),
     get outage() {
       return client.outage
     },
@@ -29,10 +30,10 @@ export function createSofaBackend(options: BackendOptions): Backend {
 }
 
 /** SOFARPC has one dataId for each protocol, and its URLs have no scheme. */
-function createForm(client: SofaClient, protocol: 'bolt' | 'tri'): Form {
+function createForm(client: SofaClient, protocol: 'bolt' | 'tri' | 'dubbo'): Form {
   const dataIdOf = ({ dataId }: RpcService): string =>
-    protocol === 'bolt' ? dataId : dataId.replace(/(@\w+)?$/, '@tri')
-  const scheme = protocol === 'bolt' ? '' : 'tri://'
+    protocol === 'bolt' ? dataId : dataId.replace(/(@\w+)?$/, `@${protocol}`)
+  const scheme = protocol === 'bolt' ? '' : `${protocol}://`
   const toUrl = ({ data, zone }: SofaEntry): string => {
     const metadata = parseEndpoint(data)?.metadata ?? {}
     // A Settee provider is called over Bolt, whichever list it is found in.
@@ -40,15 +41,24 @@ function createForm(client: SofaClient, protocol: 'bolt' | 'tri'): Form {
     const lacksZone = zone !== '' && data.includes('?') && !('zone' in metadata)
     return lacksZone ? `${url}&zone=${encodeURIComponent(zone)}` : url
   }
+  const isUsedBy = ({ protocols }: RpcService): boolean =>
+    protocol === 'dubbo'
+      ? protocols.join() === 'dubbo'
+      : protocols.includes(protocol) || (protocol === 'bolt' && protocols.length === 0)
+  // A Settee provider is listed for Bolt, and also serves Dubbo.
+  const isReadBy = (service: RpcService): boolean =>
+    isUsedBy(service) || (protocol === 'bolt' && service.protocols.includes('dubbo'))
   return {
     publish(service, url) {
-      if (!service.protocols.includes(protocol)) return undefined
-      const describe = (host: string): string =>
-        scheme + (typeof url === 'string' ? url : url(host))
+      if (!isUsedBy(service)) return undefined
+      const describe = (host: string): string => {
+        const own = typeof url === 'string' ? url : url(host)
+        return scheme === '' ? own : scheme + removeScheme(own)
+      }
       return client.publish(dataIdOf(service), describe)
     },
     subscribe(service, onChange) {
-      if (service.protocols.includes(protocol)) {
+      if (isReadBy(service)) {
         return client.subscribe(dataIdOf(service), (entries) => onChange(entries.map(toUrl)))
       }
       onChange([])

@@ -4,6 +4,7 @@ import { createApplicationForm } from '../dubbo-application/form.ts'
 import { createZooKeeperStore } from '../dubbo-application/zookeeper-store.ts'
 import { badOption } from '../errors.ts'
 import { combineForms, readFormNames } from '../forms/form.ts'
+import { createNamedForm } from '../forms/named.ts'
 import { checkParameters } from '../registry-url.ts'
 import { createDubboForm, createSofaRpcForm } from './interface-forms.ts'
 import { ZooKeeperSession } from './session.ts'
@@ -33,20 +34,17 @@ export function createZooKeeperBackend(options: BackendOptions): Backend {
   }
   const session = new ZooKeeperSession({ ...options, sessionTimeoutMs })
   const closing = new AbortController()
+  const store = createZooKeeperStore(session, servicesRoot, dubboRoot)
   const creators = {
     dubbo: () => createDubboForm(session, dubboRoot, options),
     sofarpc: () => createSofaRpcForm(session, sofaRpcRoot, options),
-    'dubbo-application': () =>
-      createApplicationForm(
-        createZooKeeperStore(session, servicesRoot, dubboRoot),
-        options,
-        closing.signal,
-      ),
+    'dubbo-application': () => createApplicationForm(store, options, closing.signal),
   }
   return {
     ...combineForms(
       names.map((name) => creators[name]()),
       options.log,
+      createNamedForm(() => store),
     ),
     get outage() {
       return session.outage
