@@ -83,7 +83,6 @@ export class ApiServer {
   async #answer(request: IncomingMessage): Promise<Answer> {
     const { method = '', socket } = request
     const path = request.url!.replace(/\?.*/s, '')
-    if (method === 'GET' && path === '/health/live') return [200, { state: 'running' }]
     if (method === 'GET' && path === '/health') {
       const { state } = this.#application
       return [state === 'healthy' ? 200 : 503, { state }]

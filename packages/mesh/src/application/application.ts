@@ -2,7 +2,8 @@
 import type { RpcRegistry } from '@settee/discovery'
 import { sleep } from '@settee/kit'
 import { parseAddress } from '@settee/wire'
-import type { HealthCheckConfig, MeshConfig, ServiceConfig } from '../config/model.ts'
+import type { MeshConfig, ServiceConfig } from '../config/model.ts'
+import { defaultHealthCheck } from '../config/upstreams.ts'
 import type { Sidecar } from '../sidecar.ts'
 import { watchHealth } from '../upstream/health-watch.ts'
 import { findObstacle, inboundOf } from './checks.ts'
@@ -19,15 +20,6 @@ export interface SavedApplication {
   readonly published: readonly ServiceConfig[]
 }
 
-const defaultCheck: HealthCheckConfig = {
-  check: 'tcp',
-  path: '',
-  port: 0,
-  intervalMs: 1000,
-  timeoutMs: 1000,
-  healthyAfter: 1,
-  unhealthyAfter: 2,
-}
 const maxPublishedCount = 2000
 
 export class Application {
@@ -97,7 +89,7 @@ export class Application {
 
   /** Follows the sidecar's configuration. */
   configure(): void {
-    const { address, healthCheck = defaultCheck } = this.#config.application ?? {}
+    const { address, healthCheck = defaultHealthCheck } = this.#config.application ?? {}
     const key = JSON.stringify([address, healthCheck])
     if (this.isEnding) return
     if (this.#checks?.key !== key) {

@@ -115,11 +115,13 @@ class ApplicationPart implements SidecarPart {
     const { clock } = this.#sidecar.proxy.runtime
     const endMs = clock.monotonic() + application.withdrawWaitMs + limits.drainTimeoutMs
     await this.#application.drain()
-    if (listeners.every(({ name }) => name === application.inbound)) return
+    const outbound = listeners
+      .map(({ name }) => name)
+      .filter((name) => name !== application.inbound)
+    if (outbound.length === 0) return
     // The application may need to call others until it has ended, so its listeners stay open.
     while (clock.monotonic() < endMs && this.#application.isChecked) {
-      const { connectionCounts } = await this.#sidecar.status()
-      if (!this.#application.isHealthy && Object.keys(connectionCounts).length === 0) return
+      if (!this.#application.isHealthy && !this.#sidecar.proxy.hasConnections(outbound)) return
       await sleep(exitPollMs, clock)
     }
   }

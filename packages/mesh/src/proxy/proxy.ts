@@ -71,6 +71,13 @@ export class MeshProxy {
     link.destroy()
   }
 
+  hasConnections(listenerNames: readonly string[]): boolean {
+    const { connections } = this.runtime
+    return connections
+      .values()
+      .some(({ source }) => listenerNames.includes(source.listener.config.name))
+  }
+
   status(): ProxyStatus {
     return describeProxy(this.runtime, [...this.listeners.values()], [...this.upstreams.values()])
   }
