@@ -2,6 +2,7 @@
 import type { Suite } from '@settee/interop/suite'
 
 export const testSets: Suite['testSets'] = {
+  registration: () => import('./mesh/registration/run.ts'),
   upgrade: () => import('./mesh/upgrade/run.ts'),
   'upgrade-faults': () => import('./mesh/upgrade/faults.ts'),
 }

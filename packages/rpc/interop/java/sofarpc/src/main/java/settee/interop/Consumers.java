@@ -20,7 +20,7 @@ import settee.interop.sample.StockService;
 /**
  * SOFARPC's clients. The `consumer` of a request has `service`, and may have `address`, `uniqueId`,
  * `serialization`, `invokeType`, `timeoutMs` and `retries`. Without an address, a consumer gets its
- * providers from the SOFARegistry whose HTTP address is `registry`.
+ * providers from the SOFARegistry whose HTTP address is `registry`, or from the sidecar whose API is at `mesh`.
  */
 final class Consumers {
   final HoldingFilter holdingFilter = new HoldingFilter();

@@ -35,16 +35,22 @@ final class Providers {
 
   /**
    * Starts a server, and returns its port and its URL for SOFARegistry. With `registry`, SOFARPC
-   * registers the stock service there.
+   * registers the stock service there. With `mesh`, the URL of a sidecar's API, it publishes the stock
+   * and text services through that.
    */
   synchronized Object start(JsonNode request) throws IOException {
-    int port = Control.findFreePort();
+    int port = request.path("port").asInt(Control.findFreePort());
     int threads = request.path("threads").asInt(32);
     var server = new ServerConfig().setProtocol("bolt").setHost("127.0.0.1").setPort(port);
     server.setVirtualHost("127.0.0.1").setCoreThreads(threads).setMaxThreads(threads);
     var stock = new StockServiceImpl();
     var provider = configure(server, StockService.class, stock, "");
     List<Publisher> publishers = new ArrayList<>();
+    var text = configure(server, TextService.class, Providers::shout, "");
+    if (request.has("mesh")) {
+      provider.setRegister(true).setRegistry(RegistryClients.configOf(request));
+      text.setRegister(true).setRegistry(RegistryClients.configOf(request));
+    }
     if (request.has("registry")) {
       var registry = RegistryClients.configOf(request);
       var cache = ((DefaultRegistryClient) SofaRegistryClient.getRegistryClient(APPLICATION, registry)).getRegisterCache();
@@ -59,7 +65,7 @@ final class Providers {
         return "pong from the outlet";
       }
     }, "outlet").export();
-    configure(server, TextService.class, Providers::shout, "").export();
+    text.export();
     configure(server, ContextService.class, Providers::describe, "").export();
     running.put(port, new Running(server, stock, publishers));
     return Map.of("port", port, "url", SofaRegistryHelper.convertProviderToUrls(provider, server));

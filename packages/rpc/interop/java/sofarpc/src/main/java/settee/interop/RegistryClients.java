@@ -33,6 +33,7 @@ final class RegistryClients {
 
   /** SOFARPC's form of `sofa://host:port`. It has one client per JVM, so only the first address counts. */
   static RegistryConfig configOf(JsonNode options) {
+    if (options.has("mesh")) return new RegistryConfig().setProtocol("mesh").setAddress(options.get("mesh").asText());
     return new RegistryConfig().setProtocol("sofa").setAddress(options.get("registry").asText());
   }
 
