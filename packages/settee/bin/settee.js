@@ -11,6 +11,7 @@ if (isSupported(process.versions.node)) runHere()
 else runOnNewerNode()
 
 function runHere() {
+  if (process.argv[2] === 'mesh' && process.argv[3] === 'run') limitYoungGeneration()
   // Caches compiled code, which halves the startup time.
   module.enableCompileCache()
   import('#bin').catch((error) => {
@@ -26,6 +27,15 @@ function runHere() {
     }
     fail(`this checkout is not built; from anywhere, run it as: npx --prefix ${checkout} settee`)
   })
+}
+
+/**
+ * Keeps a sidecar small: under load, V8 would enlarge its young generation by tens of MB. The flag
+ * is set before the compile cache is opened, because each set of flags needs its own cache.
+ */
+function limitYoungGeneration() {
+  if (/semi.space/.test([...process.execArgv, process.env.NODE_OPTIONS].join(' '))) return
+  process.getBuiltinModule('node:v8').setFlagsFromString('--semi-space-growth-factor=1')
 }
 
 function runOnNewerNode() {

@@ -43,7 +43,7 @@ listeners:
       - name: pay
         path: {prefix: /v1/}
         headers: {version: 1.10, id: 9007199254740993}
-        to: {a: 90, b: 10}
+        to: {a: '90', b: 10}
         timeoutMs: 2s
         retry: {attempts: 2, idempotent: true, attemptTimeoutMs: 500}
         mirror: {to: c, percent: 0.5}

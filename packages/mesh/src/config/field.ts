@@ -109,7 +109,7 @@ export class Field {
   text(fallback?: string): string {
     const { value = fallback } = this
     const isScalar = ['string', 'number', 'boolean'].includes(typeof value)
-    if (!isScalar && !(value instanceof Literal)) this.#expect('a text')
+    if (!isScalar && !(value instanceof Literal)) this.#expect('text')
     return String(value)
   }
 
@@ -137,7 +137,10 @@ export class Field {
 
   number(min: number, max: number, fallback?: number): number {
     const { value = fallback } = this
-    const number = value instanceof Literal && value.isExact ? value.toValue() : value
+    const exact = value instanceof Literal && value.isExact ? value.toValue() : value
+    // Templates often put numbers in quotes.
+    const isQuoted = typeof exact === 'string' && /^(0|[1-9]\d*)(\.\d+)?$/.test(exact)
+    const number = isQuoted ? Number(exact) : exact
     if (typeof number === 'number' && number >= min && number <= max) return number
     this.#expect(`a number from ${min} to ${max}`)
   }
@@ -192,7 +195,8 @@ export class Field {
 
 /** Names the most similar choice, or else all. */
 export function advise(written: string, choices: readonly string[], best?: string): string {
-  const nearest = best ?? nearestOf(written.slice(0, 200), choices)
-  if (nearest !== undefined) return `did you mean "${nearest}"?`
+  const inOtherCase = choices.find((one) => one.toLowerCase() === written.toLowerCase())
+  const nearest = inOtherCase ?? best ?? nearestOf(written.slice(0, 200), choices)
+  if (nearest !== undefined) return `did you mean ${quote(nearest)}?`
   return choices.length === 0 ? 'there are none' : `the choices are: ${choices.join(', ')}`
 }
