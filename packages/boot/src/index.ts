@@ -94,6 +94,7 @@ export { exitCodeOf, findUserDir, runUntilStopped } from './run-until-stopped.ts
 export type {
   Lineage,
   ProcessSettings,
+  PublishedSettings,
   Settings,
   SettingsHooks,
   SettingsUpdate,

@@ -320,7 +320,7 @@ export interface ModuleInstance<Offered extends Methods = Methods>
   /**
    * Returns a JSON-serialisable report for the control plane's module of the same name, or
    * undefined. It is called once a second while the connection for settings is open. A lost report
-   * is not sent again.
+   * is not sent again. It may return a promise.
    */
   report?(): unknown
   /**

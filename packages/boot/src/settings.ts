@@ -68,9 +68,17 @@ export interface SettingsUpdate {
   readonly values: Values
   /** The values for the subjects of a trial; without a trial, equal to `values`. */
   readonly trialValues: Values
+  readonly published: PublishedSettings
+  /** Whether they come from the cache, because the control plane's are unavailable or refused. */
+  readonly isCached: boolean
+}
+
+export interface PublishedSettings {
   /** 0 if nothing has been published. */
   readonly version: number
-  readonly isCached: boolean
+  /** When the version was published, by the clock of the control plane. */
+  readonly at: number
+  readonly texts: SettingTexts
 }
 
 /** A series of processes in which each takes over from the previous one. */
@@ -79,6 +87,11 @@ export interface Lineage {
   readonly id: string
   /** Whether another process has taken over. The end of this one then does not leave a rollout. */
   readonly hasSuccessor: boolean
+  /**
+   * The predecessor's settings, which the module has already applied. The start then neither waits
+   * for the control plane nor uses the cache. The module must be listed before the config client.
+   */
+  readonly inherited?: PublishedSettings | undefined
 }
 
 type Values = Readonly<Record<string, unknown>>

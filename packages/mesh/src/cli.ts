@@ -1,5 +1,7 @@
-/** The commands `settee mesh …` that need no control plane. Each loads its code when it runs. */
+/** The commands `settee mesh …`. Those that need the proxy load its code when they run. */
 import type { ModuleCli, UnparsedCommand } from '@settee/boot/cli'
+import type { meshApi } from './api.ts'
+import { renderList, renderSidecars } from './cli/render.ts'
 
 const run: UnparsedCommand = {
   words: 'mesh run',
@@ -7,7 +9,8 @@ const run: UnparsedCommand = {
   summary: 'Run a sidecar: a proxy for Bolt, Dubbo, HTTP, gRPC and TCP.',
   details: `FILE is YAML or JSON, in Settee's format or in MOSN's. The sidecar reads it again
 when it or a certificate changes, and on SIGHUP. It uses a control plane only if
---url is set.
+--url is set. The published setting mesh.document then replaces FILE, which may
+be omitted.
 
 To upgrade, start a second process with the same --upgrade-socket. It takes over
 the ports and connections, and the first process then exits with 0.
@@ -27,4 +30,8 @@ the configuration is invalid.`,
   main: async (argv) => (await import('./run/check.ts')).checkFile(argv),
 }
 
-export const cli: ModuleCli = { commands: [run, check] }
+export const cli: ModuleCli<typeof meshApi.methods> = {
+  summary: 'Sidecars: proxies for services in any language.',
+  methods: { list: { render: renderList }, show: { render: renderSidecars } },
+  commands: [run, check],
+}

@@ -1,18 +1,21 @@
 /** The module that runs a sidecar in a process. */
 import { join } from 'node:path'
 import { defineModule, type AppContext, type Module, type ModuleInstance } from '@settee/boot'
+import type { Lineage, SettingsUpdate, Traffic } from '@settee/boot'
 import type { RpcRegistry } from '@settee/discovery'
 import { createSharedRegistry, readRegistryConfig, registrySettings } from '@settee/rpc/registry'
 import { formatAddress } from '@settee/wire'
+import type { SidecarReport } from './api.ts'
 import { createApplicationPart } from './application/part.ts'
 import { createResolver } from './application/resolver.ts'
 import type { MeshConfig } from './config/model.ts'
 import { formatProtocols } from './config/routes.ts'
 import { badConfig } from './errors.ts'
-import { fileSource } from './run/file-source.ts'
+import { LiveConfig } from './live/live-config.ts'
+import { buildReport } from './live/report.ts'
 import { MetricsPort } from './run/metrics-port.ts'
 import { limitPlaintext } from './run/plaintext.ts'
-import { Reloader, type ConfigStatus } from './run/reloader.ts'
+import type { ConfigStatus, Reloader } from './run/reloader.ts'
 import { meshSettings, sidecarProcessSettings, type MeshSettings } from './run/settings.ts'
 import { Sidecar, type SidecarPart, type SidecarStatus } from './sidecar.ts'
 
@@ -37,6 +40,8 @@ export function sidecarModule(options: SidecarModuleOptions): Module {
 export class SidecarInstance implements ModuleInstance {
   readonly sidecar: Sidecar
   readonly reloader: Reloader
+  readonly #hasControlPlane: boolean
+  #live!: LiveConfig
   #metricsPort: MetricsPort | undefined
   #hasEnded = false
 
@@ -50,6 +55,9 @@ export class SidecarInstance implements ModuleInstance {
     const stateDir = baseDir === null ? undefined : join(baseDir, 'mesh')
     const createApplication = (sidecar: Sidecar): SidecarPart =>
       createApplicationPart(sidecar, { registry, stateDir })
+    const createLive = (sidecar: Sidecar): SidecarPart =>
+      (this.#live = new LiveConfig(ctx, settings, sidecar, (config) => completeConfig(config, ctx)))
+    this.#hasControlPlane = options.hasControlPlane
     this.sidecar = new Sidecar({
       resolver: registry && createResolver(registry),
       name: identity.name,
@@ -57,7 +65,7 @@ export class SidecarInstance implements ModuleInstance {
       version: identity.version,
       upgradeSocket: settings['upgrade-socket'] || undefined,
       upgradeTimeoutMs: settings['upgrade-timeout'] || undefined,
-      parts: address === '' ? [createApplication] : [createApplication, createMetricsPort],
+      parts: [createLive, createApplication, ...(address === '' ? [] : [createMetricsPort])],
       guard,
       clock,
       random,
@@ -65,8 +73,7 @@ export class SidecarInstance implements ModuleInstance {
       meter,
       tracer,
     })
-    const source = fileSource(settings.file, clock, settings['check-every'])
-    this.reloader = new Reloader(this.sidecar, source, (config) => completeConfig(config, ctx))
+    this.reloader = this.#live.reloader
     void this.sidecar.ended.then(() => (this.#hasEnded = true))
   }
 
@@ -93,7 +100,35 @@ export class SidecarInstance implements ModuleInstance {
   }
 
   start(): Promise<void> {
-    return this.reloader.start()
+    return this.#live.start(this.#hasControlPlane)
+  }
+
+  open(): Promise<void> {
+    return this.#live.open()
+  }
+
+  checkSettings(values: SettingsUpdate['values']): Promise<void> {
+    return this.#live.check(values)
+  }
+
+  applySettings(update: SettingsUpdate): Promise<void> {
+    return this.#live.apply(update)
+  }
+
+  lineage(): Lineage {
+    return this.#live.lineage
+  }
+
+  traffic(): Traffic {
+    return { ...this.sidecar.proxy.runtime.traffic }
+  }
+
+  async report(): Promise<SidecarReport> {
+    return buildReport(await this.sidecar.status(), {
+      configuration: this.#live.describe(),
+      isDraining: this.lineage().hasSuccessor,
+      traffic: this.traffic(),
+    })
   }
 
   /** The sidecar stops here, because its last requests still need the registry and the tracer. */

@@ -23,6 +23,8 @@ export interface SidecarPart {
   prepare?(config: MeshConfig): Promise<{ apply(): void; discard?(): void }>
   /** Returns the fields that it adds to the sidecar's status. */
   status?(): Partial<SidecarStatus>
+  /** Returns the JSON that a successor needs to choose its configuration; see `askPredecessor`. */
+  note?(): unknown
   /** Returns the JSON that a successor needs. It is called while all connections are frozen. */
   save?(): unknown
   /** Gets what the predecessor has saved, before the first `apply`. */
@@ -96,8 +98,18 @@ export class Sidecar {
       connections: new ProxyConnections(this.proxy),
       exclusively: (work) => this.#exclusively(work),
       saveParts: () => Object.fromEntries(this.#parts.map((part) => [part.name, part.save?.()])),
+      collectNotes: () => Object.fromEntries(this.#parts.map((part) => [part.name, part.note?.()])),
       leave: (finish) => (this.#ending ??= this.#leave(finish)),
     })
+  }
+
+  /**
+   * Returns the notes of the parts of the process that `start` would replace, by the parts' names,
+   * or undefined if there is no such process.
+   * @throws SETTEE_MESH_UPGRADE_FAILED.
+   */
+  async askPredecessor(): Promise<Readonly<Record<string, unknown>> | undefined> {
+    return this.#upgrades?.ask()
   }
 
   /**

@@ -9,6 +9,7 @@ import { xxl } from '@settee/scheduler/xxl'
 import { consoleDir } from '@settee/console'
 import { sharding } from '@settee/dbproxy/module'
 import { login } from '@settee/login/module'
+import { meshServer } from '@settee/mesh/server'
 import { mq } from '@settee/mq/module'
 import { rocketmq } from '@settee/mq/rocketmq'
 import { alerts } from '@settee/observe/alerts'
@@ -44,6 +45,7 @@ export const services: readonly Module[] = [
   application,
   config,
   guard,
+  meshServer,
   registry,
   sofaRegistry,
   nacos,
@@ -67,6 +69,7 @@ export const services: readonly Module[] = [
 /** The modules that `--only registry` omits. The registry needs `config` to store operator actions. */
 const otherServices = new Set([
   guard,
+  meshServer,
   tx,
   seata,
   scheduler,
@@ -90,7 +93,6 @@ export const registryServices: readonly Module[] = [
 export const standaloneClis: readonly LoadCli[] = [
   () => import('@settee/xa/cli'),
   () => import('@settee/contract/cli'),
-  () => import('@settee/mesh/cli'),
 ]
 
 /** The options of {@link createControlPlane}. */

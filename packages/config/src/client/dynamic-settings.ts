@@ -119,7 +119,10 @@ class ConfigClient implements ModuleInstance<{}> {
       this.#dialer = dialNacos(this.#options.nacos, this.#ctx, this.#receiver, callbacks)
       this.#problem = 'Nacos did not respond in time'
     }
-    await this.#readCache()
+    // A process that has taken over is already serving, so its start must not fail.
+    const inherited = (this.#receiver.state = this.#receiver.lineage?.inherited)
+    if (inherited === undefined) await this.#readCache()
+    else this.#startupWait.resolve()
     this.#dialedAtMs = this.#ctx.clock.monotonic()
     const timer = this.#ctx.clock.after(this.#options.wait, this.#startupWait.resolve)
     runWithContext({}, () => {
@@ -128,7 +131,7 @@ class ConfigClient implements ModuleInstance<{}> {
     })
     await this.#startupWait.promise
     timer.cancel()
-    if (this.#problem === '') return
+    if (this.#problem === '' || inherited !== undefined) return
     if (this.#receiver.state === undefined) await this.#fallBackToCache()
     if (this.#startupBlocker === '') return this.#warnOnce()
     await this.stop()
@@ -262,6 +265,10 @@ class ConfigClient implements ModuleInstance<{}> {
       const report = instance.report?.()
       if (report !== undefined) reports[name] = report
     })
+    for (const [name, report] of Object.entries(reports)) {
+      if (report instanceof Promise)
+        reports[name] = await report.catch(this.#ctx.log.component(name).warn)
+    }
     const statusReport = this.#statusReporter.nextReport(link)
     if (statusReport !== undefined) reports[statusReportKey] = statusReport
     const { traffic } = this.#receiver

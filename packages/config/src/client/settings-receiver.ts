@@ -119,10 +119,10 @@ export class SettingsReceiver implements MessageHandlers {
     }
   }
 
-  #updateOf({ version, texts, trial }: State, isCached: boolean): SettingsUpdate {
-    const values = this.#ctx.settings.check(texts)
+  #updateOf({ trial, ...published }: State, isCached: boolean): SettingsUpdate {
+    const values = this.#ctx.settings.check(published.texts)
     const trialValues = trial === undefined ? values : this.#ctx.settings.check(trial.texts)
-    return { values, trialValues, version, isCached }
+    return { values, trialValues, published, isCached }
   }
 
   async #runAndRespond(texts: SettingTexts, work: () => Promise<void>): Promise<Response<'apply'>> {

@@ -1,7 +1,14 @@
 /** Turns a written configuration into a `MeshConfig`. docs/reference/sidecar.md lists the keys. */
 import { dirname, resolve } from 'node:path'
 import { checkRules, type WrittenRules } from '@settee/guard'
-import { isFields, isSetteeError, messageOf, readDataFile, resolveLiterals } from '@settee/kit'
+import {
+  isFields,
+  isSetteeError,
+  messageOf,
+  parseDataFile,
+  readDataFile,
+  resolveLiterals,
+} from '@settee/kit'
 import { checkApplication } from '../application/checks.ts'
 import { badConfig } from '../errors.ts'
 import { readApplication } from './application.ts'
@@ -46,6 +53,16 @@ export function readMeshFile(path: string, onPath?: (path: string) => void): Mes
   try {
     const { fields, positionOf } = readDataFile(path)
     return readDocument(fields, { positionOf }, filesIn(dirname(resolve(path)), onPath))
+  } catch (error) {
+    throw isSetteeError(error, 'SETTEE_CONFIG_BAD_FILE') ? badConfig(error.message) : error
+  }
+}
+
+/** Reads YAML or JSON text. Errors name `name` and the line. */
+export function readMeshText(text: string, name: string, files: Files): MeshDocument {
+  try {
+    const { fields, positionOf } = parseDataFile(text, name)
+    return readDocument(fields, { positionOf }, files)
   } catch (error) {
     throw isSetteeError(error, 'SETTEE_CONFIG_BAD_FILE') ? badConfig(error.message) : error
   }

@@ -454,6 +454,7 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
     if (failure !== undefined || this.#span !== undefined) this.#report(hasFailed, failure)
     const statistics = route?.statistics ?? this.source.listener.unrouted
     statistics.record(durationMs, this.#span, hasFailed, failure)
+    runtime.countRequest(durationMs, hasFailed)
     if (this.#filters.length === 0) return
     reportEnd(this, this.#filters, { durationMs, hasFailed, code: failure?.code })
   }

@@ -40,6 +40,12 @@ export class Runtime {
   readonly connections: Set<Downstream> = new Set()
   /** Includes retired endpoints for as long as they have connections. */
   readonly endpoints: Set<Endpoint> = new Set()
+  /** All requests that have ended, for the health gate of a rollout. */
+  readonly traffic: { callCount: number; errorCount: number; sumMs: number } = {
+    callCount: 0,
+    errorCount: 0,
+    sumMs: 0,
+  }
   limits: Limits = defaultLimits
   tracing: MeshConfig['tracing'] = 'sampled'
   /** The requests that have not ended, including those whose connection has moved. */
@@ -63,6 +69,12 @@ export class Runtime {
     this.meter = options.meter ?? silentMeter
     this.tracer = options.tracer ?? silentTracer
     this.wheel = new TimerWheel({ clock: this.clock })
+  }
+
+  countRequest(durationMs: number, hasFailed: boolean): void {
+    this.traffic.callCount++
+    this.traffic.sumMs += durationMs
+    if (hasFailed) this.traffic.errorCount++
   }
 
   /** Logs at most one message for each `topic` in ten seconds. Topics must not come from clients. */

@@ -1,7 +1,7 @@
 /** `settee mesh run`. The launcher imports this file directly, so that it loads no other service. */
 import { createRequire } from 'node:module'
 import { createApp, processSettings, runUntilStopped } from '@settee/boot'
-import type { App, RunningApp } from '@settee/boot'
+import type { App, Module, RunningApp } from '@settee/boot'
 import { handleOutputErrors, print, printError, usageError } from '@settee/boot/cli'
 import { guard } from '@settee/guard/module'
 import { isSetteeError, parseConfig, readTextFile, type ConfigSchema } from '@settee/kit'
@@ -12,11 +12,21 @@ import { meshSettings } from './settings.ts'
 
 const { version } = createRequire(import.meta.url)('../../package.json') as { version: string }
 
+/** The sidecar counts its requests for the health gate, so guard must not count them again. */
+const uncountedGuard: Module = {
+  ...guard,
+  create(ctx, settings) {
+    const { traffic: _traffic, ...instance } = guard.create(ctx, settings)
+    return instance
+  },
+}
+
 async function createSidecarApp(name: string, hasControlPlane: boolean): Promise<App> {
   const app = createApp({ name, version }).use(log)
-  if (!hasControlPlane) app.use([observeAlone, guard])
-  else app.use([observe, guard, (await import('@settee/config')).dynamicSettings])
-  return app.use(sidecarModule({ hasControlPlane }))
+  const mesh = sidecarModule({ hasControlPlane })
+  if (!hasControlPlane) return app.use([observeAlone, guard, mesh])
+  // The sidecar comes first, because a successor must take over before it asks for settings.
+  return app.use([observe, uncountedGuard, mesh, (await import('@settee/config')).dynamicSettings])
 }
 
 export async function listRunOptions(hasControlPlane: boolean = true): Promise<ConfigSchema> {
@@ -68,7 +78,10 @@ async function planRun(argv: readonly string[]): Promise<{ app: App; argv: reado
     readSettings(argv, true),
   )
   const [argument, extra] = positional
-  if (extra !== undefined || (argument ?? config['mesh.file']) === '')
+  const hasSource = [argument, config['mesh.file'], config['mesh.document'], config['url']].some(
+    Boolean,
+  )
+  if (extra !== undefined || !hasSource)
     throw usageError('usage: settee mesh run FILE [OPTIONS]; see settee mesh run --help')
   const name = String(config['mesh.name'])
   if (!/^[\w.-]{1,100}$/.test(name))
@@ -92,7 +105,7 @@ function describeReady({ identity }: RunningApp, instance: SidecarInstance): str
     ({ name }, at) => `${name} at ${listeners[at]!.address}`,
   )
   if (metricsAddress !== undefined) ports.push(`metrics at http://${metricsAddress}/metrics`)
-  return `${identity.name} is ready: ${ports.join(', ')}`
+  return `${identity.name} is ready: ${ports.join(', ') || 'it waits for a configuration'}`
 }
 
 async function exitAfterUpgrade(running: RunningApp, { sidecar }: SidecarInstance): Promise<void> {

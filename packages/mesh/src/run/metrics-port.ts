@@ -83,7 +83,7 @@ export class MetricsPort implements SidecarPart {
     if (this.#networks === undefined) checkHost(readHost(request), token)
     if (url.pathname === '/health') return send(response, 200, json({ status: 'up' }))
     if (url.pathname === '/ready') {
-      const isReady = this.#sidecar.config !== undefined && !this.#isStopping
+      const isReady = Boolean(this.#sidecar.config?.listeners.length) && !this.#isStopping
       return send(response, isReady ? 200 : 503, json({ status: isReady ? 'ready' : 'not ready' }))
     }
     checkToken(request, url, token)

@@ -35,6 +35,25 @@ export const meshSettings = {
     summary:
       'Interval at which the file and its certificates are checked for changes; 0 means only on SIGHUP.',
   },
+  document: {
+    type: 'string',
+    default: '',
+    isDynamic: true,
+    summary:
+      'The configuration as YAML or JSON text, which replaces the file; empty uses the file.',
+  },
+  'document-dir': {
+    type: 'string',
+    default: '',
+    summary:
+      'Folder with the filters and certificates that a document may name; empty allows none.',
+  },
+  'document-hosts': {
+    type: 'string',
+    default: '',
+    summary:
+      'Hosts besides loopback on which a document may listen, comma-separated, such as 0.0.0.0.',
+  },
 } as const satisfies ConfigSchema
 
 export type MeshSettings = Config<typeof meshSettings>

@@ -19,6 +19,8 @@ export interface Messages {
   }
   /** The only message on the second connection, which then carries descriptors and commits. */
   attach: { token: string }
+  /** Asks for `notes` on a connection of its own, before an upgrade. It changes nothing. */
+  ask: object
   prepared: { portKeys: readonly string[]; wanted: Wanted }
   received: object
   committed: object
@@ -47,6 +49,7 @@ export interface Messages {
   /** The body is output for a connection that has moved. It ends at the end of a frame. */
   output: { id: number }
   released: object
+  notes: { parts: Readonly<Record<string, unknown>> }
 
   // From both.
   alive: object

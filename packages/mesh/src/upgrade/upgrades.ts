@@ -18,6 +18,7 @@ export interface UpgradeHost extends Pick<
   /** Runs `work` while the configuration cannot change and the sidecar cannot stop. */
   exclusively<Result>(work: () => Promise<Result>): Promise<Result>
   saveParts(): Record<string, unknown>
+  collectNotes(): Record<string, unknown>
   /** Ends the sidecar, because another process serves. `finish` precedes the final drain. */
   leave(finish: (endMs: number) => Promise<void>): Promise<void>
 }
@@ -39,6 +40,23 @@ export class Upgrades {
     const socket = new UpgradeSocket(host.path, (one) => void this.#accept(one))
     const state = { generation: 1, history: [], hasPredecessor: false }
     this.context = { runtime, ports, connections, version, socket, ...state }
+  }
+
+  /** Returns undefined if there is no predecessor. */
+  async ask(): Promise<Readonly<Record<string, unknown>> | undefined> {
+    let predecessor: Socket | undefined
+    try {
+      predecessor = await this.context.socket.connect()
+      if (predecessor === undefined) return undefined
+      const channel = this.#open(predecessor, 'the running process')
+      checkPeer(predecessor)
+      channel.send({ type: 'ask' })
+      return (await channel.next('notes')).parts
+    } catch (error) {
+      throw this.#fail(messageOf(error), error)
+    } finally {
+      predecessor?.destroy()
+    }
   }
 
   /** Puts the first configuration into force, with the ports of a predecessor if there is one. */
@@ -122,7 +140,11 @@ export class Upgrades {
     const channel = this.#open(socket, 'the new process')
     try {
       checkPeer(socket)
-      const message = await channel.next('hello', 'attach')
+      const message = await channel.next('hello', 'attach', 'ask')
+      if (message.type === 'ask') {
+        channel.send({ type: 'notes', parts: this.#host.collectNotes() })
+        return channel.close()
+      }
       if (message.type === 'attach') {
         const descriptors = probeDescriptors().descriptors!
         const duplicate = (): number => descriptors.duplicate(descriptors.descriptorOf(socket))

@@ -49,7 +49,6 @@ export async function loadModuleClis(): Promise<readonly LoadedCli[]> {
 /** The nouns of the commands that need no control plane, each with its line in the short help. */
 export const standaloneNouns: ReadonlyMap<string, string> = new Map([
   ['contract', 'Import contracts from Java or .proto files, or export them to Java.'],
-  ['mesh', 'Run a sidecar for services in any language, or check its file.'],
   ['rpc', 'Call a method of a Settee, SOFARPC, Dubbo or gRPC service.'],
 ])
 

@@ -1,0 +1,123 @@
+/** The page that lists all sidecars. */
+import { CodeSnippet, EmptyState, follow, Label, linkTo, Loaded } from '@settee/console/web'
+import { PageHead, RecordTable, SearchField, useAnswer, useMessages } from '@settee/console/web'
+import type { Column, PageProps } from '@settee/console/web'
+import type { ReactNode } from 'react'
+import { problemsOf, type SidecarRow } from '../src/api.ts'
+import { mesh } from './api.ts'
+import { pageMessages } from './page-messages.ts'
+import './section.css'
+
+const maxRows = 200
+const tones = { serving: 'good', draining: 'active', silent: 'bad', unreadable: 'bad' } as const
+
+export function ListPage({ fields: { text = '' } }: PageProps): ReactNode {
+  const { t } = useMessages(pageMessages)
+  const columns = useColumns()
+  const query = useAnswer(mesh, 'list')
+  const rows = (query.data?.sidecars ?? []).filter((row) =>
+    `${nameOf(row)} ${row.id} ${row.ip}`.toLowerCase().includes(text.trim().toLowerCase()),
+  )
+  const search = (next: string) => follow(linkTo('/mesh', { text: next }), { replace: true })
+  return (
+    <>
+      <PageHead title={t('nav')} hint={t('hint')} />
+      <Loaded query={query}>
+        {({ sidecars, omittedCount }) =>
+          sidecars.length === 0 ? (
+            <EmptyState title={t('emptyTitle')} hint={t('emptyHint')}>
+              <CodeSnippet code={`settee mesh run sidecar.yaml --url ${location.origin}`} />
+            </EmptyState>
+          ) : (
+            <>
+              <div className="toolbar">
+                <SearchField label={t('search')} value={text} onChange={search} />
+              </div>
+              {rows.length === 0 ? (
+                <EmptyState title={t('noMatch', { text })} />
+              ) : (
+                <div className="panel still-list">
+                  <RecordTable
+                    label={t('nav')}
+                    columns={columns}
+                    rows={rows.slice(0, maxRows)}
+                    rowKey={(row) => row.instance}
+                  />
+                </div>
+              )}
+              {rows.length > maxRows && (
+                <p className="quiet">{t('more', { count: rows.length - maxRows })}</p>
+              )}
+              <Omitted count={omittedCount} />
+            </>
+          )
+        }
+      </Loaded>
+    </>
+  )
+}
+
+export function Omitted({ count }: { readonly count: number }): ReactNode {
+  const { t } = useMessages(pageMessages)
+  return count > 0 ? <p className="quiet">{t('omitted', { count })}</p> : null
+}
+
+export function SidecarState({ sidecar }: { readonly sidecar: SidecarRow }): ReactNode {
+  const { t } = useMessages(pageMessages)
+  return (
+    <span className="mesh-labels">
+      <Label tone={tones[sidecar.state]}>{t(`state.${sidecar.state}`)}</Label>
+      {problemsOf(sidecar).map((problem) => (
+        <Label key={problem} tone={problem === 'endpoints' ? 'waiting' : 'bad'}>
+          {t(`problem.${problem}`)}
+        </Label>
+      ))}
+    </span>
+  )
+}
+
+export function nameOf({ name, namespace }: SidecarRow): string {
+  return namespace === 'default' ? name : `${name} (${namespace})`
+}
+
+function useColumns(): readonly Column<SidecarRow>[] {
+  const { t, format } = useMessages(pageMessages)
+  const counts = [
+    ['connections', 'connectionCount'],
+    ['requests', 'requestCount'],
+    ['failures', 'failureCount'],
+  ] as const
+  return [
+    {
+      key: 'sidecar',
+      title: t('sidecar'),
+      place: 'lead',
+      render: (row) => (
+        <a className="row-link" href={linkTo('/mesh/:name', { name: row.id })}>
+          {nameOf(row)} <span className="quiet">{row.id}</span>
+        </a>
+      ),
+    },
+    {
+      key: 'state',
+      title: t('state'),
+      place: 'wide',
+      isObvious: true,
+      render: (row) => <SidecarState sidecar={row} />,
+    },
+    { key: 'address', title: t('address'), render: (row) => row.ip },
+    {
+      key: 'configuration',
+      title: t('configuration'),
+      render: ({ report }) =>
+        report &&
+        t(`source.${report.configuration.source}`, { version: report.configuration.version }),
+    },
+    ...counts.map(([key, field]): Column<SidecarRow> => ({
+      key,
+      title: t(key),
+      align: 'end',
+      render: ({ report }) => report && format.count(report[field]),
+    })),
+  ]
+}
