@@ -142,3 +142,13 @@ test('a successor takes the place of its predecessor in a rollout', async (t) =>
   assert.deepEqual([successor.settings.sale, stocks[1 - index]!.settings.sale], [true, false])
   await cluster.until(async () => /healthy/.test((await cluster.call('show')).rollout!.reason))
 })
+
+test('a draining predecessor does not keep a version that its successor refuses', async (t) => {
+  const cluster = await new TestCluster(t).startPlane()
+  await cluster.startStock([], { lineage: () => ({ id: 'a', hasSuccessor: true }) })
+  const successor = await cluster.startStock([], {
+    lineage: () => ({ id: 'a', hasSuccessor: false }),
+  })
+  successor.settings.onChange(() => assert.ok(!successor.settings.sale))
+  await assert.rejects(cluster.call('set', { values: sale.values }), /was rolled back/)
+})

@@ -74,7 +74,7 @@ test('a sidecar without a file waits for settee apply, and restarts from its cac
     'live/settings/shop.yaml',
     `mesh.document:\n${documentTo(port).replaceAll(/^/gm, '  ')}`,
   )
-  assert.equal((await settee('apply live --by=ada')).stderr, '')
+  assert.equal((await settee('apply live --by=ada --yes')).stderr, '')
   await until(async () => (await mesh.sidecars())[0]!.report!.listeners.length === 1)
   assert.match(
     (await settee('mesh show shop')).stdout,

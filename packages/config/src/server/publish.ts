@@ -5,7 +5,7 @@
  */
 import type { ApiCall } from '@settee/boot'
 import { hidden, type Changed, type Release } from '../api.ts'
-import type { Plan } from '../core/rollout.ts'
+import { memberIdOf, type Plan } from '../core/rollout.ts'
 import { versionOf, type Document, type PublishCommand } from '../core/store.ts'
 import { configError, refused } from '../errors.ts'
 import { describeRefusal, stateOf, type Session } from './instance-tracker.ts'
@@ -222,8 +222,15 @@ async function rollBackIfRefused(
   previousDocument: Document,
   release: Release,
 ): Promise<void> {
-  const { version, refusedCount, instanceCount, refusals } = release
-  if (refusedCount === 0 || refusedCount < instanceCount) return
+  const { version, refusedCount, refusals } = release
+  if (refusedCount === 0) return
+  // A draining predecessor accepts every version, so the refusal of its successor counts for both.
+  const document = components.store.get(previousDocument.key)
+  const lineages = Map.groupBy(components.tracker.sessionsOf(document.key), ({ instance }) =>
+    memberIdOf(instance),
+  )
+  const hasRefused = (one: Session): boolean => stateOf(document, one) === 'refused'
+  if (!lineages.values().every((sessions) => sessions.some(hasRefused))) return
   const why = `version ${version} was refused by ${refusals[0]}`
   // Do not roll back if an instance has settings that are newer than `previousDocument`. The
   // rollback would overwrite those settings, which is worse than leaving a refused version

@@ -98,6 +98,8 @@ export class LiveConfig implements SidecarPart {
     const text = String(values[documentKey])
     if (trialValues[documentKey] !== text)
       throw badConfig(`${documentKey} applies to a whole sidecar; use --share-of instances`)
+    // The successor applies or refuses the settings in place of this process.
+    if (this.lineage.hasSuccessor) return
     const { reloader } = this
     if (text !== this.#text) {
       await reloader.switchTo(this.#sourceOf(text, published.version), { isFallback: isCached })
