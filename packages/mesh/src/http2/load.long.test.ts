@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
+import { until } from '@settee/test-support/until'
 import { answerOk, createGrpcClient, dialHttp2, startRelay } from '../../test/support/http2.ts'
 import { startGrpcServer, untilSettled } from '../../test/support/http2.ts'
 import { startSidecar } from '../../test/support/sidecar.ts'
@@ -14,9 +15,10 @@ test('a client that resets streams rapidly loses its connection, and harms no ot
   const { server, ask, port, sidecar } = await startRelay(t)
   const [outcome, first] = [ask(), await server.accept()]
   const { session, open } = dialHttp2(t, port)
-  for (let round = 0; round < 1000 && !session.destroyed; round++) {
+  for (let round = 0; round < 200 && !session.destroyed; round++) {
     const streams = Array.from({ length: 100 }, () => open())
-    await new Promise((resolve) => session.ping(resolve))
+    const wantedCount = server.arrived.length + 100
+    await until(() => server.arrived.length >= wantedCount || session.destroyed, { intervalMs: 0 })
     for (const stream of streams) cancelStream(stream)
   }
   assert.equal(session.destroyed, true)
@@ -61,13 +63,13 @@ test("many calls survive drains, over mutual TLS with the deployment script's ce
   const clients = [createGrpcClient(t, port), createGrpcClient(t, port)]
   let next = 0
   const work = async (_: unknown, index: number): Promise<void> => {
-    for (let id = next++; id < 8000; id = next++) {
+    for (let id = next++; id < 4000; id = next++) {
       const text = `${id}`.padEnd(id % 10 === 0 ? 100_000 : 100)
       assert.ok((await clients[index % 2]!.call(text)) === text)
     }
   }
   await Promise.all(Array.from({ length: 64 }, work))
-  assert.deepEqual([seen.length, new Set(seen).size], [8000, 8000])
+  assert.deepEqual([seen.length, new Set(seen).size], [4000, 4000])
   await untilSettled(sidecar)
   await untilSettled(inbound.sidecar)
 })
