@@ -231,8 +231,8 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
     this.onLost('TIMEOUT', `${this.#status === 0 ? 'read' : 'sent'} nothing for ${limit}`, false)
   }
 
-  protected readSpan(): Span | undefined {
-    return this.#request.trace.span
+  protected readSpan(mayOmitUnsampled = false): Span | undefined {
+    return mayOmitUnsampled && this.#request.isUnsampled ? undefined : this.#request.trace.span
   }
 
   protected writeSpan(span: Span): void {

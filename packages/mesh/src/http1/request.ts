@@ -15,14 +15,14 @@ import { writeFields } from './output.ts'
 
 type TraceContext = ReturnType<typeof readTrace>
 
-const traceHeaders = [
-  'traceparent',
+const otherTraceHeaders = [
   'new_rpc_trace_context',
   'sofa-traceid',
   'tri-trace-traceid',
   'b3',
   'x-b3-traceid',
 ]
+const traceHeaders = ['traceparent', ...otherTraceHeaders]
 const tagHeaders = ['baggage', 'rpc_req_baggage.routing-tag']
 /** These are forwarded even if Connection names them. */
 const contextHeader =
@@ -61,6 +61,14 @@ export class Request {
   /** Empty unless the request has a trace. */
   get trace(): TraceContext {
     return this.#readContext(traceHeaders)
+  }
+
+  /** Recognises the usual unsampled request, without the cost of reading every trace format. */
+  get isUnsampled(): boolean {
+    const parent = this.get('traceparent')
+    if (parent?.length !== 55 || !(parent.endsWith('0') || parent.endsWith('2'))) return false
+    for (const name of otherTraceHeaders) if (this.#has(name)) return false
+    return true
   }
 
   /** Empty unless the request may have a routing tag. */

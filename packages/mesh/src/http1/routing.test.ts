@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url'
 import { silentTracer, Span, type Tracer } from '@settee/kit'
 import { until } from '@settee/test-support/until'
 import { answer, ask, dial, startHttpServer, startManualServer } from '../../test/support/http1.ts'
-import { listenFor, startSidecar } from '../../test/support/sidecar.ts'
+import { listenFor, startSidecar, testConfig } from '../../test/support/sidecar.ts'
 import { poolOf } from './pool.ts'
 
 interface Seen {
@@ -239,10 +239,16 @@ test("a span joins the caller's trace, and a request without one gets the sideca
     },
   }
   const upstreams = { shop: [await startHttpServer(t, 'shop')] }
-  const { port } = await startSidecar(t, { upstreams, tracing: 'all' }, { tracer })
+  const { port, sidecar } = await startSidecar(t, { upstreams, tracing: 'all' }, { tracer })
   await call(t, port, ask('GET /', 'SOFA-TraceId: abc', 'SOFA-RpcId: 0.1'))
   await call(t, port, ask('GET /..', `traceparent: 00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`))
   const { headers } = await call(t, port, ask('GET /'))
   assert.deepEqual(traceIds, ['abc', 'a'.repeat(32), 'none'])
   assert.match(headers!['traceparent']!, /^00-c{32}-/)
+  await sidecar.configure(testConfig({ upstreams }))
+  const parent = (digit: string) =>
+    `traceparent: 00-${digit.repeat(32)}-${'b'.repeat(16)}-0${digit}`
+  await call(t, port, ask('GET /', parent('2')))
+  await call(t, port, ask('GET /', parent('1')))
+  assert.deepEqual(traceIds.slice(3), ['1'.repeat(32)])
 })

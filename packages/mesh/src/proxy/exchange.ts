@@ -83,7 +83,7 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
   /** Whether the whole request is still available for another attempt. */
   protected abstract readonly canResend: boolean
   /** The caller's span; it should return quickly if there is none. */
-  protected abstract readSpan(): Span | undefined
+  protected abstract readSpan(mayOmitUnsampled?: boolean): Span | undefined
   /** Adds a new trace to a request that has none. */
   protected abstract writeSpan(span: Span): void
   /** Starts an attempt. It ends with `onResponse`, `failAttempt` or `abortAttempt`. */
@@ -254,7 +254,7 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
   }
 
   #startSpan(): void {
-    const caller = this.readSpan()
+    const caller = this.readSpan(this.runtime.tracing === 'sampled')
     if (caller === undefined ? this.runtime.tracing !== 'all' : !caller.isSampled) return
     this.#span = openSpan(this, this.source, caller)
     if (caller === undefined && this.#span !== undefined) this.writeSpan(this.#span)
