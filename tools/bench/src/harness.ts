@@ -46,6 +46,7 @@ const metrics = {
   cpuUsBesideSql: { unit: 'us', higherIsBetter: false },
   p50Ms: { unit: 'ms', higherIsBetter: false },
   p99Ms: { unit: 'ms', higherIsBetter: false },
+  addedP99Ms: { unit: 'ms', higherIsBetter: false },
   maxPauseMs: { unit: 'ms', higherIsBetter: false },
   maxMs: { unit: 'ms', higherIsBetter: false },
   peakMiB: { unit: 'MiB', higherIsBetter: false },

@@ -3,21 +3,18 @@
  * it has served one call with a transaction. Both services run as JavaScript, Settee from the files
  * of its package, and without a compile cache. The starts alternate, and the median counts.
  */
-import { execFileSync, fork } from 'node:child_process'
+import { fork } from 'node:child_process'
 import { once } from 'node:events'
-import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { stripTypeScriptTypes } from 'node:module'
 import { join } from 'node:path'
 import { versionOf, type BenchOptions, type Report } from '@settee/bench'
+import { installSettee } from '@settee/bench/installed'
 import { startPostgres } from '@settee/databases/postgres'
 import { createControlPlane } from '@settee/server'
 import { freePort } from '@settee/databases/free-port'
 import pg from 'pg'
 import { postgresUndoLogDdl } from 'settee/at/postgres'
-
-const root = join(import.meta.dirname, '..', '..', '..', '..')
-/** Below the repository's node_modules, from which both services get their dependencies. */
-const project = join(root, 'node_modules', '.cache', 'bench-boot')
 
 const systems = [
   { system: 'settee', file: 'settee-service', packageName: 'settee' },
@@ -27,7 +24,7 @@ const systems = [
 const stages = ['start until ready', 'start and first call'] as const
 
 export async function measureStartup(report: Report, { quick }: BenchOptions): Promise<void> {
-  install()
+  const project = install()
   await using stack = new AsyncDisposableStack()
   const database = stack.adopt(await startPostgres(), (server) => server.stop())
   await createTables(database.url)
@@ -38,7 +35,7 @@ export async function measureStartup(report: Report, { quick }: BenchOptions): P
   const runs = systems.map((): NodeJS.ResourceUsage[][] => [])
   for (let round = 0; round < (quick ? 3 : 21); round++) {
     for (const [index, { file }] of systems.entries())
-      runs[index]!.push(await runService(file, database.url, url))
+      runs[index]!.push(await runService(join(project, `${file}.mjs`), database.url, url))
   }
   for (const [stage, name] of stages.entries()) {
     for (const [index, { system, packageName }] of systems.entries()) {
@@ -53,19 +50,14 @@ export async function measureStartup(report: Report, { quick }: BenchOptions): P
   }
 }
 
-/** Writes a project with the files that `npm pack` puts into the package. */
-function install(): void {
-  for (const script of [['scripts/build.ts', '--noCheck'], ['scripts/pack/bundle.ts']])
-    execFileSync(process.execPath, script, { cwd: root, stdio: ['ignore', 'ignore', 'inherit'] })
-  const installed = join(project, 'node_modules', 'settee')
-  rmSync(project, { recursive: true, force: true })
-  mkdirSync(installed, { recursive: true })
-  for (const path of ['package.json', 'bundle'])
-    cpSync(join(root, path), join(installed, path), { recursive: true })
+/** Returns the folder of a project with both services. */
+function install(): string {
+  const project = installSettee('boot')
   for (const { file } of systems) {
     const source = readFileSync(join(import.meta.dirname, `${file}.ts`), 'utf8')
     writeFileSync(join(project, `${file}.mjs`), stripTypeScriptTypes(source))
   }
+  return project
 }
 
 async function createTables(connectionString: string): Promise<void> {
@@ -81,7 +73,7 @@ async function runService(
   databaseUrl: string,
   controlPlaneUrl: string,
 ): Promise<NodeJS.ResourceUsage[]> {
-  const child = fork(join(project, `${file}.mjs`), [databaseUrl, String(await freePort())], {
+  const child = fork(file, [databaseUrl, String(await freePort())], {
     execArgv: [],
     env: { SETTEE_URL: controlPlaneUrl, SETTEE_LOG_LEVEL: 'warn' },
   })

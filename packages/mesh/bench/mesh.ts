@@ -1,0 +1,81 @@
+/**
+ * `npm run bench -- mesh [http1] [bolt] [grpc]`: what one hop through the sidecar costs, compared with
+ * Envoy (from PyPI), HAProxy (Debian: haproxy) and a direct connection. It needs Linux.
+ */
+import { casesOf, createReport, measure, startProcess } from '@settee/bench'
+import type { BenchOptions, Figures, Metric, Report, Row } from '@settee/bench'
+import { installSettee } from '@settee/bench/installed'
+import { cpuUsOf, peakMiBOf } from '@settee/bench/usage'
+import { loads, openClient } from './mesh/clients.ts'
+import type { CaseName } from './mesh/messages.ts'
+import { startHops, type Hop } from './mesh/proxies.ts'
+
+export async function run(options: BenchOptions): Promise<Row[]> {
+  const report = createReport('mesh', options)
+  const cases = casesOf(options, Object.keys(loads)) as CaseName[]
+  const project = installSettee('mesh')
+  for (const name of cases) await measureCase(report, name, project, options)
+  return report.rows()
+}
+
+async function measureCase(
+  report: Report,
+  name: CaseName,
+  project: string,
+  { quick }: BenchOptions,
+): Promise<void> {
+  await using stack = new AsyncDisposableStack()
+  const module = new URL('mesh/backend-process.ts', import.meta.url)
+  const backend = stack.adopt(await startProcess(module, [name]), (one) => one.stop())
+  const hops = await startHops(stack, { name, project, backendPort: backend.ready as number })
+  const rounds = hops.map((): Figures[] => [])
+  for (let round = 0; round < (quick ? 1 : 3); round++) {
+    let directP99Ms = 0
+    // The direct connection is first, and also warms up the client and the backend.
+    for (const [index, hop] of hops.entries()) {
+      const isCompiling = round === 0 && (hop.system === 'settee' || hop.pid === undefined)
+      const warmUpMs = quick ? 300 : isCompiling ? 6000 : 500
+      const figures = await measureTurn(name, hop, warmUpMs, quick ? 500 : 3500)
+      const { opsPerSecond, cpuUsPerOp, p50Ms, p99Ms } = figures as Required<Figures>
+      if (hop.pid === undefined) directP99Ms = p99Ms
+      const ofProxy = hop.pid === undefined ? {} : { cpuUsPerOp, addedP99Ms: p99Ms - directP99Ms }
+      rounds[index]!.push({ opsPerSecond, p50Ms, p99Ms, ...ofProxy })
+    }
+  }
+  const { connections, callsEach } = loads[name]
+  const label = `${name}, ${connections} x ${callsEach}`
+  for (const [index, { system, version, pid }] of hops.entries()) {
+    const { medians, ranges } = summarize(rounds[index]!)
+    const figures = pid === undefined ? medians : { ...medians, peakMiB: peakMiBOf(pid) }
+    report.add({ case: label, system, version, ours: system === 'settee', figures })
+    console.log(`range mesh, ${label}: ${system}: ${ranges.join(', ')}`)
+  }
+}
+
+async function measureTurn(
+  name: CaseName,
+  { port, pid, countRequests }: Hop,
+  warmUpMs: number,
+  durationMs: number,
+): Promise<Figures> {
+  const countBefore = await countRequests?.()
+  using client = await openClient(name, port)
+  const processes = pid === undefined ? [] : [{ cpuUs: async () => cpuUsOf(pid) }]
+  const workload = { ...client, processes, ownCpu: false, warmUpMs, durationMs }
+  const figures = await measure(workload, { quick: false })
+  if (countRequests === undefined) return figures
+  const counted = (await countRequests()) - countBefore!
+  if (counted === client.countSent()) return figures
+  throw new Error(`${name}: the sidecar has counted ${counted} of ${client.countSent()} requests`)
+}
+
+function summarize(rounds: readonly Figures[]): { medians: Figures; ranges: string[] } {
+  const medians: Partial<Record<Metric, number>> = {}
+  const ranges = (Object.keys(rounds[0]!) as Metric[]).map((metric) => {
+    const values = rounds.map((round) => round[metric]!).toSorted((one, other) => one - other)
+    medians[metric] = values[values.length >> 1]!
+    const [lowest, highest] = [values[0]!, values.at(-1)!].map((one) => Number(one.toPrecision(3)))
+    return `${metric} ${lowest} to ${highest}`
+  })
+  return { medians, ranges }
+}
