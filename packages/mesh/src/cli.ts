@@ -2,6 +2,7 @@
 import type { ModuleCli, UnparsedCommand } from '@settee/boot/cli'
 import type { meshApi } from './api.ts'
 import { renderList, renderSidecars } from './cli/render.ts'
+import { interceptCommand } from './intercept/command.ts'
 
 const run: UnparsedCommand = {
   words: 'mesh run',
@@ -33,5 +34,5 @@ the configuration is invalid.`,
 export const cli: ModuleCli<typeof meshApi.methods> = {
   summary: 'Sidecars: proxies for services in any language.',
   methods: { list: { render: renderList }, show: { render: renderSidecars } },
-  commands: [run, check],
+  commands: [run, check, interceptCommand],
 }

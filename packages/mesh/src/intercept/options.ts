@@ -1,6 +1,6 @@
 /** The flags of `settee mesh intercept`. */
-import type { Direction } from './plan.ts'
 
+export type Direction = 'inbound' | 'outbound'
 type Option<Type, Value> = {
   readonly type: Type
   readonly default: Value

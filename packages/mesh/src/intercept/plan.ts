@@ -3,10 +3,9 @@ import { isIP } from 'node:net'
 import { usageError } from '@settee/boot/cli'
 import type { Config } from '@settee/kit'
 import { quote } from '../core/failure.ts'
-import type { interceptOptions } from './options.ts'
+import type { Direction, interceptOptions } from './options.ts'
 
 export type Family = 4 | 6
-export type Direction = 'inbound' | 'outbound'
 export type InterceptFlags = Config<typeof interceptOptions>
 
 export interface Network {

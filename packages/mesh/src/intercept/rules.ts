@@ -5,7 +5,8 @@
  * decision: as an address translation for REDIRECT, and as a mark for TPROXY. Later packets cannot
  * be judged by their user, because what the kernel sends for a closed socket has no owner.
  */
-import type { Direction, Family, InterceptPlan, Network, Selection } from './plan.ts'
+import type { Direction } from './options.ts'
+import type { Family, InterceptPlan, Network, Selection } from './plan.ts'
 
 /** A later release must find the table that an earlier one has created. @format */
 export const nftTable = 'inet settee_mesh'

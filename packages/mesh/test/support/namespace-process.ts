@@ -22,7 +22,7 @@ const operations = {
     return socket
   },
   async intercept(line: string, path = process.env['PATH']) {
-    const { runIntercept } = await import('../../src/intercept/command.ts')
+    const { runIntercept } = await import('../../src/intercept/actions.ts')
     const { interceptOptions } = await import('../../src/intercept/options.ts')
     const { config, positional } = parseConfig(interceptOptions, { argv: line.split(' ') })
     const usualPath = process.env['PATH']
