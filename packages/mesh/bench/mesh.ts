@@ -35,10 +35,11 @@ async function measureCase(
     for (const [index, hop] of hops.entries()) {
       const isCompiling = round === 0 && (hop.system === 'settee' || hop.pid === undefined)
       const warmUpMs = quick ? 300 : isCompiling ? 6000 : 500
-      const figures = await measureTurn(name, hop, warmUpMs, quick ? 500 : 3500)
-      const { opsPerSecond, cpuUsPerOp, p50Ms, p99Ms } = figures as Required<Figures>
-      if (hop.pid === undefined) directP99Ms = p99Ms
-      const ofProxy = hop.pid === undefined ? {} : { cpuUsPerOp, addedP99Ms: p99Ms - directP99Ms }
+      const { loaded, singleP99Ms } = await measureTurn(name, hop, warmUpMs, quick ? 500 : 3000)
+      const { opsPerSecond, cpuUsPerOp, p50Ms, p99Ms } = loaded as Required<Figures>
+      if (hop.pid === undefined) directP99Ms = singleP99Ms
+      const addedP99Ms = singleP99Ms - directP99Ms
+      const ofProxy = hop.pid === undefined ? {} : { cpuUsPerOp, addedP99Ms }
       rounds[index]!.push({ opsPerSecond, p50Ms, p99Ms, ...ofProxy })
     }
   }
@@ -57,12 +58,15 @@ async function measureTurn(
   { port, pid, countRequests }: Hop,
   warmUpMs: number,
   durationMs: number,
-): Promise<Figures> {
+): Promise<{ loaded: Figures; singleP99Ms: number }> {
   const countBefore = await countRequests?.()
   using client = await openClient(name, port)
   const processes = pid === undefined ? [] : [{ cpuUs: async () => cpuUsOf(pid) }]
   const workload = { ...client, processes, ownCpu: false, warmUpMs, durationMs }
-  const figures = await measure(workload, { quick: false })
+  const loaded = await measure(workload, { quick: false })
+  // Under full load, the p99 is mostly the wait for a busy process, even on a direct connection.
+  const single = { ...workload, inFlight: 1, warmUpMs: 100, durationMs: durationMs / 3 }
+  const figures = { loaded, singleP99Ms: (await measure(single, { quick: false })).p99Ms! }
   if (countRequests === undefined) return figures
   const counted = (await countRequests()) - countBefore!
   if (counted === client.countSent()) return figures
