@@ -26,11 +26,20 @@ export function joinNamespace(
   uid: number,
   capabilities: readonly string[] = [],
 ): Promise<NamespaceProcess> {
+  return start(commandToJoin(owner, uid, capabilities))
+}
+
+/** Returns the words that run a program as another user beside `owner`. */
+export function commandToJoin(
+  owner: NamespaceProcess,
+  uid: number,
+  capabilities: readonly string[] = [],
+): string[] {
   // The checkout may be readable only by root.
   const list = ['dac_read_search', ...capabilities].map((name) => `+${name}`).join(',')
   const user = [`--reuid=${uid}`, `--inh-caps=${list}`, `--ambient-caps=${list}`]
   const namespace = `--net=/proc/${owner.pid}/ns/net`
-  return start(['nsenter', namespace, 'setpriv', '--securebits=+no_setuid_fixup', ...user])
+  return ['nsenter', namespace, 'setpriv', '--securebits=+no_setuid_fixup', ...user]
 }
 
 async function start([program, ...words]: readonly string[]): Promise<NamespaceProcess> {
