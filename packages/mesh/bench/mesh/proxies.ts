@@ -7,8 +7,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { versionOf } from '@settee/bench'
 import { freePort } from '@settee/databases/free-port'
+import { envoyVersion, installEnvoyIn } from '@settee/interop/install'
 import { until } from '@settee/test-support/until'
-import { installEnvoy, versions } from '../../../registry/interop/registry/xds/clients.ts'
 import { service, timeoutMs, type CaseName } from './messages.ts'
 
 /** A way to the backend. */
@@ -139,11 +139,11 @@ async function startEnvoy({ name, backendPort }: Setup, launch: Launch): Promise
   const chains = [{ filters: [{ name: 'main', typed_config: filter }] }]
   const listeners = [{ address: envoyAddress(port), filter_chains: chains }]
   const config = JSON.stringify({ static_resources: { listeners, clusters: [cluster] } })
-  const program = join(await installEnvoy(), 'envoy/_bin/envoy')
+  const program = await installEnvoyIn(join(import.meta.dirname, '../../interop/target'))
   const flags = ['--concurrency', '1', '--disable-hot-restart', '--log-level', 'error', '-c']
   const pid = await launch(port, [program, ...flags], config)
   const system = name === 'bolt' ? 'Envoy, TCP only' : 'Envoy'
-  return { system, version: versions.Envoy, port, pid }
+  return { system, version: envoyVersion, port, pid }
 }
 
 async function startHaproxy({ backendPort }: Setup, launch: Launch): Promise<Hop> {
