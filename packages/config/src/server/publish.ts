@@ -235,7 +235,9 @@ async function rollBackIfRefused(
   // Do not roll back if an instance has settings that are newer than `previousDocument`. The
   // rollback would overwrite those settings, which is worse than leaving a refused version
   // published.
-  if (findInstancesAhead(components, previousDocument).length > 0) throw refused(why)
+  const { at } = versionOf(document, version)!
+  const ahead = findInstancesAhead(components, previousDocument)
+  if (ahead.some(({ applied }) => applied.at !== at)) throw refused(why)
   const author = { by: 'health gate', why }
   await components.store.commit(
     buildPublishCommand(
