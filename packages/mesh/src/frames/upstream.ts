@@ -56,7 +56,8 @@ export class FrameUpstream implements LinkHandler, FrameHandler {
     this.#codec = codec
     this.#dialect = dialect
     this.#splitter = new FrameSplitter(codec, this)
-    const link = (this.link = endpoint.connect([sidecarAlpn]))
+    // A server that also serves HTTP, as Settee's does, refuses a client with no common ALPN name.
+    const link = (this.link = endpoint.connect([sidecarAlpn, 'http/1.1']))
     link.handler = this
     // A Dubbo provider that is full or stopping, and a TLS server that rejects the certificate,
     // close a connection only after it has opened. A heartbeat finds that out without losing a call.

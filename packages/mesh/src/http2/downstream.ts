@@ -86,6 +86,7 @@ class Http2Downstream implements Downstream {
   }
 
   destroy(): void {
+    for (const exchange of this.#exchanges) exchange.cancel()
     this.#socket.destroy()
   }
 

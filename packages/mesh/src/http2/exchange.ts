@@ -119,6 +119,13 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     cancelStream(client)
   }
 
+  /** A client that is slow to send its body must not count against the endpoint. */
+  override expire(): void {
+    const isAwaited = !this.isGrpc && !this.#hasRequestEnded && !('expect' in this.headers)
+    if (!isAwaited || this.#upstream?.writableLength !== 0) return super.expire()
+    this.fail(createFailure('BAD_REQUEST', 'the body of the request has stalled', 408))
+  }
+
   protected send(endpoint: Endpoint): void {
     this.#wasCancelled = this.#hasResponseEnded = false
     this.#pool = poolOf(endpoint)
@@ -336,7 +343,12 @@ export class Http2Exchange extends Http2Request implements StreamUser {
   static #onClientClose(this: ClientStream): void {
     const exchange = this[owner]!
     exchange.#siblings.delete(exchange)
-    if (exchange.isDone) return exchange.#hasRequestEnded ? undefined : exchange.abortAttempt()
+    if (exchange.isDone) {
+      if (!exchange.#hasRequestEnded) return exchange.abortAttempt()
+      // The server has answered early. No sweep sees the rest of the request any more.
+      const { stallTimeoutMs } = exchange.runtime.limits
+      return exchange.#upstream?.setTimeout(stallTimeoutMs, () => exchange.abortAttempt())
+    }
     exchange.#dropKept()
     // The caller's timer starts earlier, so an endpoint that hangs would never be seen to time out.
     const leftMs = exchange.#callerDeadlineMs - exchange.runtime.clock.monotonic()

@@ -72,7 +72,7 @@ export class Http2Pool implements ConnectionPool {
   }
 
   destroy(): void {
-    this.waiting.clear()
+    this.failWaiting('not been reached before the sidecar stopped')
     for (const connection of this.connections) connection.destroy('the sidecar has stopped')
   }
 

@@ -49,18 +49,19 @@ test('routes see the version and group of Triple, and change headers and paths',
 test('a gRPC call has only the deadline of its caller or route, and passes it on', async (t) => {
   const routes = [{ match: { method: 'short' }, timeoutMs: 2000 }, {}]
   const limits = { defaultTimeoutMs: 1000 }
-  const { server, ask, clock, sidecar } = await startRelay(t, { routes, limits })
+  const { server, ask, open, clock, sidecar } = await startRelay(t, { routes, limits })
   const [endless, first] = [ask(), await server.accept()]
   const [limited, second] = [ask({ 'grpc-timeout': '3S' }), await server.accept()]
   const short = { ':path': '/shop.Bank/short', 'grpc-timeout': '1H' }
   const [shortened, third] = [ask(short), await server.accept()]
   const [page] = [ask(plain), await server.accept()]
+  const [upload] = [readOutcome(open(plain)), await server.accept()]
   const timeouts = [first, second, third].map(({ headers }) => headers['grpc-timeout'])
   assert.deepEqual(timeouts, [undefined, '3S', '2000m'])
   second.stream.respond({ 'content-type': 'application/grpc' })
   clock.advance(3100)
   for (const outcome of [limited, shortened]) assertFailure(await outcome, '4', /not answered in/)
-  assert.equal((await page)[':status'], 504)
+  assert.deepEqual([(await page)[':status'], (await upload)[':status']], [504, 408])
   await until(() => third.stream.rstCode === constants.NGHTTP2_CANCEL)
   answerOk(first)
   assert.equal((await endless)['grpc-status'], '0')

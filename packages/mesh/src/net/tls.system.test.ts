@@ -8,10 +8,12 @@ import { connect, type ConnectionOptions } from 'node:tls'
 import { fileURLToPath } from 'node:url'
 import { credentials } from '@grpc/grpc-js'
 import { createManualClock, messageOf } from '@settee/kit'
+import { createRpcClient } from '@settee/rpc'
 import { until } from '@settee/test-support/until'
+import { createAdmission } from '../../../rpc/test/tls.ts'
 import { ask, dial, Peer, startHttpServer } from '../../test/support/http1.ts'
 import { createGrpcClient, dialHttp2, startGrpcServer } from '../../test/support/http2.ts'
-import { createCaller, startProvider } from '../../test/support/rpc.ts'
+import { bank, createCaller, startProvider } from '../../test/support/rpc.ts'
 import { listenFor, startSidecar, testConfig, type TestConfig } from '../../test/support/sidecar.ts'
 import { createAuthority, recordLog } from '../../test/support/tls.ts'
 import type { ClientTls, ServerTls } from '../config/model.ts'
@@ -136,6 +138,20 @@ test('the problems of a server that is no sidecar are reported as TLS problems',
   }
 })
 
+test("Settee's own callers and providers use TLS with a sidecar", async (t) => {
+  const files = ours.issue('service', { hosts: ['127.0.0.1'] })
+  const admission = await createAdmission(files)
+  const provider = await startProvider(t, 'paid', {}, { admission })
+  const listener = { tls: { ...files, allowsPlaintext: false } }
+  const { port } = await startSidecar(t, { ...describeOutbound(provider.port, files), listener })
+  const rpc = createRpcClient({ application: 'caller', connectWaitMs: 20_000, admission })
+  t.after(() => rpc.close())
+  for (const scheme of ['bolt', 'dubbo', 'tri']) {
+    const caller = rpc.client(bank, { addresses: [`${scheme}://127.0.0.1:${port}`] })
+    assert.equal(await caller.pay(''), 'paid')
+  }
+})
+
 test('files that cannot work are refused before they take effect', async (t) => {
   const { sidecar } = await startSidecar(t, { upstreams: { bank: [] } })
   const cases: [Partial<ServerTls>, RegExp][] = [
@@ -161,7 +177,7 @@ test('TLS is introduced and the authority is changed without a failed call', asy
   const { port, sidecar } = await startSidecar(t, { upstreams: { bank: [inbound.port] } })
   const callAll = createCalls(t, port)
   const both = { ca: ours.ca + foreign.ca }
-  const [bank, shop] = [foreign.issue('bank'), foreign.issue('shop')]
+  const [newBank, newShop] = [foreign.issue('bank'), foreign.issue('shop')]
   const setBank = (tls: object) =>
     inbound.sidecar.configure(testConfig(describe({ ...bankTls, ...tls })))
   const setShop = (tls: object) =>
@@ -170,10 +186,10 @@ test('TLS is introduced and the authority is changed without a failed call', asy
     async () => {},
     () => setShop(both),
     () => setBank(both),
-    () => setShop({ ...shop, ...both }),
-    () => setBank({ ...bank, ...both }),
-    () => setShop(shop),
-    () => setBank(bank),
+    () => setShop({ ...newShop, ...both }),
+    () => setBank({ ...newBank, ...both }),
+    () => setShop(newShop),
+    () => setBank(newBank),
   ]) {
     const running = callAll()
     await change()

@@ -105,7 +105,8 @@ export function createTlsAcceptor(config: ServerTls, alpn: readonly string[]): T
     const result = waiting.get(keyOf(socket))
     if (result === undefined) return void socket.destroy()
     const client = ca === undefined ? { subject: '', problem: undefined } : identify(socket)
-    socket.on('error', () => socket.destroy())
+    // A renegotiation could change the certificate, and costs a handshake that no limit counts.
+    socket.on('error', () => socket.destroy()).disableRenegotiation()
     result.resolve({ socket, ...client })
   })
   server.on('tlsClientError', (error: TlsError, socket) => {
