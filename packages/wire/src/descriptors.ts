@@ -3,6 +3,7 @@
  * lacks. This is the only file that uses `node:ffi` or a socket's undocumented `_handle`. The
  * structure layouts are those of 64-bit little-endian Linux. No call blocks.
  */
+import type * as ffiModule from 'node:ffi'
 import { closeSync } from 'node:fs'
 import type { Server, Socket } from 'node:net'
 import { getSystemErrorName } from 'node:util'
@@ -47,7 +48,7 @@ export function probeDescriptors(): DescriptorSupport {
   return (support ??= load())
 }
 
-type Ffi = typeof import('node:ffi')
+type Ffi = typeof ffiModule
 type Libc = Record<keyof typeof signatures, (...values: unknown[]) => number | bigint>
 type WithHandle = { readonly _handle?: { fd: number; writeQueueSize: number } | null }
 

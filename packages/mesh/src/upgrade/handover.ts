@@ -99,7 +99,12 @@ export class Handover {
     const open = [...ports.open].filter(([, port]) => problem !== '' || port.descriptor >= 0)
     channel.send({
       type: 'welcome',
-      ...{ protocolVersion, version, generation, history, problem, token: this.#token },
+      protocolVersion,
+      version,
+      generation,
+      history,
+      problem,
+      token: this.#token,
       ports: open.map(([key, { port }]) => ({ key, port })),
       workload: await connections.describe(),
     })
@@ -224,7 +229,11 @@ export class Handover {
     this.#channel.send({ type: 'failed', reason: problem })
     socket.remove(this.#hello.socketName)
     addRecord(this.#context, {
-      ...{ atMs, outcome: 'failed', reason, movedCount, drainedCount: 0 },
+      atMs,
+      outcome: 'failed',
+      reason,
+      movedCount,
+      drainedCount: 0,
       fromVersion: version,
       toVersion: this.#hello.version,
       pauseMs: frozenAtMs === undefined ? 0 : runtime.clock.now() - frozenAtMs,
