@@ -69,3 +69,18 @@ test('a new configuration applies to new connections, and a bad one changes noth
     assert.equal(await text(connect(port, '127.0.0.1')), 'second')
   }
 })
+
+test('a stream that the upstream has reset does not look complete to the client', async (t) => {
+  const server = createServer((socket) => {
+    socket.write('the first half')
+    socket.once('data', () => socket.resetAndDestroy())
+  })
+  const { port } = await startSidecar(t, {
+    upstreams: { db: [await listenFor(t, server)] },
+    listener,
+  })
+  const socket = connect(port, '127.0.0.1')
+  await once(socket, 'data')
+  socket.write('more')
+  await assert.rejects(text(socket), { code: 'ECONNRESET' })
+})

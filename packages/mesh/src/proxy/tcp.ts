@@ -4,7 +4,7 @@ import type { Link, LinkHandler } from '../net/link.ts'
 import type { Endpoint } from '../upstream/endpoint.ts'
 import { LinkDownstream, type ServeProtocol, type Source } from './downstream.ts'
 import { Exchange } from './exchange.ts'
-import { copyBytes } from './tunnel.ts'
+import { copyBytes, reset } from './tunnel.ts'
 
 export const serveTcp: ServeProtocol = (link, source) => new TcpDownstream(link, source).start()
 
@@ -62,6 +62,10 @@ class TcpDownstream extends LinkDownstream {
 
   /** The proxy cannot know where a message ends, so the connection lives until the drain ends. */
   drain(): void {}
+
+  override destroy(): void {
+    reset(this.link)
+  }
 }
 
 class TcpExchange extends Exchange {

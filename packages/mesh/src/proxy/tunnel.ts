@@ -17,8 +17,16 @@ export function copyBytes(from: Link, to: Link): LinkHandler {
     onDrain: () => to.resume(),
     onClose(error) {
       // After an orderly close, the other side still gets what is in its output.
-      if (error !== undefined || !from.hasEnded) to.destroy()
+      if (error !== undefined || !from.hasEnded) reset(to)
       else to.end()
     },
   }
+}
+
+/** Closes with an error, because a peer would take a normal close for the end of the data. */
+export function reset(link: Link): void {
+  const { socket } = link
+  // A TLS socket cannot be reset. Its peer sees that the closing message of TLS is missing.
+  if (!link.isClosed && !socket.destroyed && !('encrypted' in socket)) socket.resetAndDestroy()
+  link.destroy()
 }
