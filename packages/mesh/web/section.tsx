@@ -1,5 +1,5 @@
 /** The sidecars section of the console: their routes, upstreams, configuration and upgrades. */
-import { SwapOutlined } from '@ant-design/icons'
+import { GatewayOutlined } from '@ant-design/icons'
 import { latePage, type Section } from '@settee/console/web'
 import { mesh } from './api.ts'
 import { meshMessages } from './messages.ts'
@@ -7,7 +7,7 @@ import { meshMessages } from './messages.ts'
 export const section: Section = {
   api: mesh,
   messages: meshMessages,
-  icon: <SwapOutlined />,
+  icon: <GatewayOutlined />,
   order: 52,
   pages: {
     '/mesh': latePage(async () => (await import('./list-page.tsx')).ListPage),

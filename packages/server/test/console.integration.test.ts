@@ -12,10 +12,13 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
-import type { RunningApp } from '@settee/boot'
+import { createApp, type RunningApp } from '@settee/boot'
+import { ask } from '@settee/boot/testing'
+import { dynamicSettings } from '@settee/config'
 import { createManualClock, withBusinessKey } from '@settee/kit'
 import { createRegistryClient, type RegistryClient } from '@settee/registry'
 import type { Page } from 'playwright-core'
+import { sidecarModule } from '../../mesh/src/module.ts'
 import { createControlPlane } from '../src/index.ts'
 import { openTestShop, type OpenPurchase, type TestShop } from './support/shop.ts'
 import {
@@ -139,6 +142,7 @@ describe('the console in Chromium', () => {
       ['/services', 'No service has registered yet'],
       ['/transactions', 'No transaction yet'],
       ['/traces', 'No traces yet'],
+      ['/mesh', 'No sidecar is connected'],
       ['/needs', 'No incidents'],
       ['/changes', 'No changes yet'],
       ['/find?key=order-1', 'No results for order-1'],
@@ -314,6 +318,22 @@ describe('the console in Chromium', () => {
     await page.getByRole('table', { name: 'Locked rows' }).getByText('items').waitFor()
     await open(`/transactions/${waiter.xid}`)
     await expectText('Still running')
+  })
+
+  test("a sidecar's page shows the text of a failed request as text", async (t) => {
+    const app = createApp({ name: 'edge' }).use(sidecarModule({ hasControlPlane: true }))
+    const document =
+      'listeners: {web: {address: 0, routes: [{path: /a, to: a}]}}\nupstreams: {a: 1}'
+    const argv = ['--url', addressOf(controlPlane, 'http'), '--mesh.document', document]
+    const sidecar = await app.use(dynamicSettings).start({ argv })
+    t.after(() => sidecar.stop())
+    await ask(`http://${addressOf(sidecar, 'mesh')}`, '/<b>bold</b>')
+    await open('/mesh')
+    await page.getByRole('link', { name: /^edge/ }).click()
+    await rowOf('web/unrouted').getByText('/<b>bold</b>').waitFor()
+    await page.setViewportSize(narrow)
+    await assertNoHorizontalScrolling(page, 'a sidecar')
+    await page.setViewportSize(wide)
   })
 
   test('nothing scrolls sideways, at any width, in either language, light and dark', async () => {

@@ -143,7 +143,7 @@ test('the last provider is drained only with --force, and is listed until it is 
   }
 })
 
-test('settee dev loads the commands of no service', async () => {
+test('settee dev loads the commands of no service, and none of the proxy', async () => {
   const hook = `
     import { registerHooks } from 'node:module'
     registerHooks({ load: (url, context, next) => (console.error(url), next(url, context)) })`
@@ -156,4 +156,6 @@ test('settee dev loads the commands of no service', async () => {
     (path) => /packages\/(\w+)\/src\/(.*\/)?cli\b/.exec(path)?.[1] ?? [],
   )
   assert.deepEqual([...new Set(packages)].toSorted(), ['boot', 'settee'])
+  const meshParts = loaded.flatMap((path) => /packages\/mesh\/src\/(\w+)/.exec(path)?.[1] ?? [])
+  assert.deepEqual([...new Set(meshParts)].toSorted(), ['api', 'server'])
 })
