@@ -201,9 +201,9 @@ export class Takeover {
     context.generation = welcome.generation + 1
     context.history = [...welcome.history]
     addRecord(context, this.#record)
-    const rest = `the old process drains ${drainedCount} connections`
-    if (reason === '') log.info(`took over ${movedCount} connections in ${pauseMs} ms; ${rest}`)
-    else log.warn(`bound the ports anew, and ${rest}; descriptors cannot be passed: ${reason}`)
+    const counts = `connections moved: ${movedCount}, drained: ${drainedCount}`
+    if (reason === '') log.info(`took over with a pause of ${pauseMs} ms (${counts})`)
+    else log.warn(`bound the ports anew (${counts}); descriptors cannot be passed: ${reason}`)
     this.#logStep('serving')
   }
 

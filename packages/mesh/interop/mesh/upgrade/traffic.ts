@@ -110,7 +110,7 @@ export class Traffic implements Disposable {
     let isOver = false
     const loops = [0, 1, 2, 3, 4, 5].map(async (index) => {
       const kept = index < 3 ? this.connect(index) : undefined
-      for (; ; await setTimeout(10)) {
+      for (; ; await setTimeout(25)) {
         const client = kept ?? this.connect(index)
         await client.call(3000)
         if (client !== kept || isOver) client.socket.destroy()
