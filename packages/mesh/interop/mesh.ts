@@ -2,7 +2,7 @@
 import type { Suite } from '@settee/interop/suite'
 
 export const testSets: Suite['testSets'] = {
-  registration: () => import('./mesh/registration/run.ts'),
+  registration: () => import('@settee/interop/mesh-registration'),
   upgrade: () => import('./mesh/upgrade/run.ts'),
   'upgrade-faults': () => import('./mesh/upgrade/faults.ts'),
 }

@@ -240,6 +240,7 @@ test('an upgrade keeps the service listed, and passes on a publication that arri
   await (await connect(t, url)).publish(dataId, '127.0.0.1:1').acknowledged
   await untilListed(2)
   assert.ok(lists.every((list) => list.join().includes(`:${first.inPort}?`)))
+  assert.match(lists.at(-1)!.join(), /&mesh\.upgrades=1/)
   await second.ask('POST /services/unpublish', { serviceName: 'shop.Bank:1.0' })
   await untilListed(1)
 })

@@ -17,6 +17,8 @@ export interface SavedApplication {
   readonly isHealthy: boolean | undefined
   readonly problem: string
   readonly isDrained: boolean
+  /** The number of upgrades that have led to the process that saves this. */
+  readonly upgradeCount: number
   readonly published: readonly ServiceConfig[]
 }
 
@@ -39,6 +41,7 @@ export class Application {
   #isHealthy: boolean | undefined
   #problem = ''
   #isDrained = false
+  #upgradeCount = 0
   #drain: Promise<boolean> | undefined
   #checks: { readonly key: string; stop(): void } | undefined
 
@@ -74,11 +77,14 @@ export class Application {
       isHealthy: this.#isHealthy,
       problem: this.#problem,
       isDrained: this.#isDrained,
+      upgradeCount: this.#upgradeCount,
       published: [...this.#published.values()],
     }
   }
 
-  restore({ address, isHealthy, problem, isDrained, published }: Partial<SavedApplication>): void {
+  restore(saved: Partial<SavedApplication>): void {
+    const { address, isHealthy, problem, isDrained, upgradeCount = -1, published } = saved
+    this.#upgradeCount = upgradeCount + 1
     this.#address = address
     this.#isHealthy = isHealthy
     this.#problem = problem ?? ''
@@ -210,7 +216,13 @@ export class Application {
     const { host, port } = inbound.intercept
       ? { host: '0.0.0.0', port: parseAddress(this.#address)!.port }
       : { host: inbound.host, port: this.#sidecar.listeners.portOf(inbound.name)! }
-    const metadata = { app_name: this.#name, ...(zone !== '' && { zone }) }
+    const metadata = {
+      app_name: this.#name,
+      ...(zone !== '' && { zone }),
+      // With the predecessor's URL, this process would replace that one's node in ZooKeeper. SOFARPC
+      // takes even an atomic replacement for a removal, and closes its connection.
+      ...(this.#upgradeCount > 0 && { 'mesh.upgrades': String(this.#upgradeCount) }),
+    }
     const { advertise } = config.application!
     this.registrations.set(services, { host, port, advertise, metadata })
   }

@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict'
-import { createServer } from 'node:net'
+import { createServer } from 'node:http'
 import { test, type TestContext } from 'node:test'
 import { Secret } from '@settee/kit'
 import { startNacosServer } from '@settee/nacos/server'
 import { parseEndpoint } from '@settee/registry'
 import { serveNaming } from '@settee/registry/nacos'
 import { until } from '@settee/test-support/until'
-import { serveServerList } from '../../../registry/test/support/server-list.ts'
 import {
   applicationConfig,
   connect,
@@ -23,9 +22,8 @@ type Registry = Awaited<ReturnType<typeof startRegistry>>
 const urlFinders: Record<string, (t: TestContext, registry: Registry) => Promise<string>> = {
   settee: async (_, { url }) => url,
   async sofa(t, { server }) {
-    const list = await serveServerList(() => server.address)
-    t.after(() => list[Symbol.asyncDispose]())
-    return `sofa://${list.address}`
+    const serverList = createServer((_, response) => response.end(server.address))
+    return `sofa://127.0.0.1:${await listenFor(t, serverList)}`
   },
   async nacos(t, { server: { directory } }) {
     const options = { port: 0, password: new Secret(''), log: { warn() {} } }

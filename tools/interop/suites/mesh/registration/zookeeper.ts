@@ -1,17 +1,19 @@
-/** Upgrades of a sidecar whose processes register the same ephemeral nodes in a real ZooKeeper. */
+/** Upgrades of a sidecar that registers in a real ZooKeeper. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer, type AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { eventually, type CheckGroup } from '@settee/interop/report'
 import { startZooKeeper } from '@settee/interop/zookeeper'
-import { createResolver } from '../../../src/application/resolver.ts'
+import { createResolver } from '../../../../../packages/mesh/src/application/resolver.ts'
 import {
   applicationConfig,
   connect,
   startBeside,
   type Scope,
-} from '../../../test/support/application.ts'
+} from '../../../../../packages/mesh/test/support/application.ts'
+import { Parties, stockName } from '../../registry/parties.ts'
+import { startFramework } from '../../registry/zookeeper/cluster.ts'
 
 const cases = [
   ['shop.Bank', 'bolt', 'bolt', '/sofa-rpc/shop.Bank/providers'],
@@ -46,7 +48,7 @@ export async function checkZooKeeper(group: CheckGroup, scope: Scope, home: stri
     for (const own of lengths) own.length = 0
   })
   await group.check(
-    'in five upgrades the successor takes over each node without a gap',
+    'in five upgrades the new nodes replace the old ones without a gap',
     async () => {
       for (let round = 0; round < 5; round++) {
         const [previous, [owner]] = [sidecar, await readOwners()]
@@ -64,4 +66,41 @@ export async function checkZooKeeper(group: CheckGroup, scope: Scope, home: stri
     await sidecar.stop()
     assert.deepEqual(await readOwners(), [])
   })
+  await checkJavaCallers(group, scope, url, home)
+}
+
+/** Each framework reads the sidecar's nodes itself, and keeps calling during an upgrade. */
+async function checkJavaCallers(group: CheckGroup, scope: Scope, url: string, home: string) {
+  await using stack = new AsyncDisposableStack()
+  const server = await new Parties(url, stack).provide('bank', {}, `${url}?register=false`)
+  const protocols = { SOFARPC: 'bolt', Dubbo: 'dubbo' } as const
+  const services = Object.values(protocols).map((protocol) => ({
+    name: stockName,
+    protocol,
+    metadata: {},
+  }))
+  const config = applicationConfig(Number(server.address.split(':')[1]), { services })
+  const start = () => startBeside(scope, url, config, { upgradeSocket: join(home, 'java.sock') })
+  let { sidecar } = await start()
+  for (const name of ['SOFARPC', 'Dubbo'] as const) {
+    await group.check(
+      `${name} finds the sidecar, and no call fails in upgrades`,
+      async () => {
+        const jvm = stack.adopt(await startFramework(name, home), (one) => one.stop())
+        await jvm.request('start', { key: name, name, registry: url }, 120_000)
+        const reference = { key: name, group: '', parameters: { protocol: protocols[name] } }
+        const ping = async () => (await jvm.request('ping', { reference }))['value'] === 'bank'
+        await eventually(`a call from ${name}`, ping, 60_000)
+        await jvm.request('startLoad', { reference, maxCalls: 20_000 })
+        for (let round = 0; round < 5; round++) {
+          const previous = sidecar
+          sidecar = (await start()).sidecar
+          await previous.ended
+          assert.ok(await ping())
+        }
+        assert.deepEqual((await jvm.request('stopLoad'))['failures'], [])
+      },
+      180_000,
+    )
+  }
 }

@@ -12,18 +12,23 @@ import { isIsolated, runIsolated } from '@settee/interop/network'
 import { eventually, type CheckGroup, type Report } from '@settee/interop/report'
 import type { TestSetOptions } from '@settee/interop/suite'
 import { buildZooKeeper } from '@settee/interop/zookeeper'
-import { buildSofaRpc, startSofaRpc, version } from '../../../../rpc/interop/rpc/sofarpc/peer.ts'
+import {
+  buildSofaRpc,
+  startSofaRpc,
+  version,
+} from '../../../../../packages/rpc/interop/rpc/sofarpc/peer.ts'
 import {
   applicationConfig,
   fastCheck,
   startBeside,
   startRegistry,
   type Scope,
-} from '../../../test/support/application.ts'
+} from '../../../../../packages/mesh/test/support/application.ts'
+import { buildFramework } from '../../registry/zookeeper/cluster.ts'
 import { checkZooKeeper } from './zookeeper.ts'
 
 const anthunderVersion = '0.8.1'
-const target = join(import.meta.dirname, '../../target')
+const target = join(import.meta.dirname, '../../../../../packages/mesh/interop/target')
 const ports = { python: 12201, java: 12200 }
 /** sofa-bolt-python dials only this host, and SOFARPC the host of its registry's address. */
 const hosts = { python: '127.0.0.1', java: '127.0.0.2' }
@@ -31,7 +36,9 @@ type Language = keyof typeof hosts
 
 export function build({ all }: TestSetOptions): void {
   buildSofaRpc()
-  if (all) buildZooKeeper()
+  if (!all) return
+  buildZooKeeper()
+  buildFramework('Dubbo')
 }
 
 export async function runTestSet(report: Report, { all }: TestSetOptions): Promise<void> {
