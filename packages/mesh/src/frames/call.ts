@@ -85,10 +85,10 @@ export abstract class FrameCall extends Exchange {
     this.#release()
   }
 
-  /** @param tellsUpstream whether the caller has sent a cancellation, which its server understands. */
-  abort(tellsUpstream: boolean): void {
+  /** @param notifiesUpstream whether the caller has sent a cancellation, which its server understands. */
+  abort(notifiesUpstream: boolean): void {
     if (this.isDone) return
-    if (tellsUpstream) this.upstream?.sendCancel(this)
+    if (notifiesUpstream) this.upstream?.sendCancel(this)
     this.cancel()
     this.#release()
   }

@@ -41,7 +41,7 @@ export class FramePool implements ConnectionPool {
   }
 
   sweep(nowMs: number): void {
-    for (const connection of [...this.connections]) connection.sweep(nowMs)
+    for (const connection of this.connections) connection.sweep(nowMs)
   }
 
   destroy(): void {

@@ -235,7 +235,9 @@ export class FrameUpstream implements LinkHandler, FrameHandler {
   }
 
   #fail(calls: Iterable<FrameCall>, cause: Cause, problem: string): void {
-    for (const call of [...calls]) {
+    // A retry may add its request to the same collection.
+    const failed = [...calls]
+    for (const call of failed) {
       this.forget(call)
       call.failAttempt(cause, problem)
     }

@@ -116,11 +116,11 @@ export function causeOf(response: Buffer): string {
   return /SETTEE_MESH_([A-Z_]+): /.exec(response.toString('latin1', 0, 1000))?.[1] ?? 'forwarded'
 }
 
-export function take<Item>(items: Item[]): Promise<Item> {
+function take<Item>(items: Item[]): Promise<Item> {
   return until(() => items.shift(), { intervalMs: 0, what: 'the next frame' })
 }
 
-export function readFrames(socket: Socket, wire: Wire, onFrame: (frame: Buffer) => void): void {
+function readFrames(socket: Socket, wire: Wire, onFrame: (frame: Buffer) => void): void {
   let rest: Buffer = Buffer.alloc(0)
   socket.setNoDelay(true).on('error', () => {})
   socket.on('data', (chunk: Buffer) => {
@@ -145,7 +145,7 @@ export function openClient(t: TestContext, wire: Wire, port: number) {
 export interface Received {
   readonly frame: Buffer
   readonly socket: Socket
-  respond(status?: 'ok' | 'busy' | 'error', sizeBytes?: number): void
+  readonly respond: (status?: 'ok' | 'busy' | 'error', sizeBytes?: number) => void
 }
 
 /** It answers heartbeats unless it is frozen, and passes requests to `onRequest`. */
