@@ -1,5 +1,5 @@
 /** The files that a configuration names: certificates, keys and filter modules. */
-import { statSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { messageOf, readTextFile } from '@settee/kit'
 import type { Field } from './field.ts'
@@ -40,7 +40,7 @@ export function filesIn(dir: string, onPath: (path: string) => void = () => {}):
     },
     module(field) {
       const path = resolve(dir, field.nonEmptyText())
-      if (statSync(path, { throwIfNoEntry: false })?.isFile()) return path
+      if (existsSync(path) && statSync(path).isFile()) return path
       return field.refuse(`names ${path}, which is not a file`)
     },
   }

@@ -12,7 +12,7 @@ export async function checkFile([path, extra]: readonly string[]): Promise<void>
   const resolver = { watch: () => () => {} }
   await prepareConfig(config, new Runtime({ name: 'check', resolver }), undefined)
   const { listeners, upstreams } = config
-  const needs = [
+  const flags = [
     listeners.some(({ host, tls }) => !isLoopback(host) && tls?.allowsPlaintext !== false) &&
       '--allow-plaintext mesh=NETWORK',
     (upstreams.some(({ source }) => source.kind === 'registry') || config.application?.inbound) &&
@@ -33,7 +33,7 @@ export async function checkFile([path, extra]: readonly string[]): Promise<void>
     empty: 'No routes.',
   })
   for (const notice of notices) printError(notice)
-  const advice = needs.length === 0 ? '' : ` To run it, set ${needs.join(', and ')}.`
+  const advice = flags.length === 0 ? '' : ` To run it, set ${needs.join(', and ')}.`
   print(`${table}\n\n${path} is valid.${advice}`)
   // A filter may have started a timer or opened a connection.
   if (listeners.some(({ filters }) => filters.length > 0))
