@@ -33,7 +33,7 @@ export async function checkFile([path, extra]: readonly string[]): Promise<void>
     empty: 'No routes.',
   })
   for (const notice of notices) printError(notice)
-  const advice = flags.length === 0 ? '' : ` To run it, set ${needs.join(', and ')}.`
+  const advice = flags.length === 0 ? '' : ` To run it, set ${flags.join(', and ')}.`
   print(`${table}\n\n${path} is valid.${advice}`)
   // A filter may have started a timer or opened a connection.
   if (listeners.some(({ filters }) => filters.length > 0))
