@@ -143,6 +143,9 @@ test('with --url, a sidecar registers its application and finds it in the regist
     application: { address: port, inbound: 'in', services },
   }
   writeFileSync(join(dir, 'sidecar.json'), JSON.stringify(document))
+  const check = spawnMesh(t, dir, ['check', 'sidecar.json'])
+  assert.equal(await check.exitCode, 0, check.output.stderr)
+  assert.match(check.output.stdout, /out\/default.*is valid. To run it, set --url/s)
   const sidecar = spawnMesh(t, dir, ['run', 'sidecar.json', '--url', environment.url])
   const [, address] = /out at (\S+),/.exec(await sidecar.readyLine())!
   await until(async () => (await (await fetch(`http://${address}/`)).text()) === 'in stock')

@@ -26,10 +26,12 @@ export async function checkCommandLine(line: string): Promise<void> {
   const { words, options, usage, details, replacedBy } = command
   if (replacedBy !== undefined)
     throw new Error(`"settee ${words}" is deprecated; use "${replacedBy}"`)
+  const [, prefix = ''] = /flag\s+may\s+omit\s+"(\w+\.)"/.exec(details) ?? []
   for (const flag of flags.filter(
     (name) => name !== 'help' && !(usage + details).includes(`--${name} `),
   )) {
-    if (!Object.hasOwn(options, flag)) throw new Error(`"settee ${words}" has no flag --${flag}`)
-    if (options[flag]!.summary.startsWith('Deprecated')) throw new Error(`--${flag} is deprecated`)
+    const key = [flag, prefix + flag].find((one) => Object.hasOwn(options, one))
+    if (key === undefined) throw new Error(`"settee ${words}" has no flag --${flag}`)
+    if (options[key]!.summary.startsWith('Deprecated')) throw new Error(`--${flag} is deprecated`)
   }
 }

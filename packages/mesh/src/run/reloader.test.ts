@@ -27,8 +27,8 @@ async function startReloader(t: TestContext, path: string) {
   const reloader = new Reloader(sidecar, source, (config) => config)
   t.after(() => sidecar.destroy())
   await reloader.start()
-  const poll = async (count: number): Promise<void> => {
-    for (let index = 0; index < count; index++) await clock.advance(intervalMs)
+  const poll = (count: number): void => {
+    for (let index = 0; index < count; index++) clock.advance(intervalMs)
   }
   const listener = () => sidecar.config!.listeners[0]!
   return { reloader, poll, listener, read, timeoutMs: () => listener().routes[0]!.timeoutMs }
@@ -40,22 +40,23 @@ test('a file is not read while it grows, and a bad or missing one changes nothin
   const { reloader, poll, read, timeoutMs } = await startReloader(t, path)
   for (const partOfNumber of [50, 500, 5000]) {
     write('a.yaml', documentOf(partOfNumber))
-    await poll(1)
+    poll(1)
+    await new Promise(setImmediate)
   }
-  await poll(1)
+  poll(1)
   await until(() => timeoutMs() === 5000)
-  await poll(3)
+  poll(3)
   assert.equal(read.mock.callCount(), 2)
 
   write('a.yaml', documentOf(2, '    tiemoutMs: 3'))
-  await poll(2)
+  poll(2)
   await until(() => reloader.status.problem.includes('a.yaml:7:5'))
   rmSync(path)
-  await poll(2)
+  poll(2)
   await until(() => reloader.status.problem.includes('cannot be read'))
   assert.equal(timeoutMs(), 5000)
   write('a.yaml', documentOf(7))
-  await poll(2)
+  poll(2)
   await until(() => timeoutMs() === 7 && reloader.status.problem === '')
 })
 
@@ -73,11 +74,11 @@ test("certificates follow Kubernetes' swap of a link, and a key that does not fi
   const path = write('a.yaml', documentOf(1, '    tls: {cert: tls.crt, key: tls.key}'))
   const { reloader, poll, listener } = await startReloader(t, path)
   publish('v2', second.cert, first.key)
-  await poll(2)
+  poll(2)
   await until(() => reloader.status.problem.includes('TLS'))
   assert.equal(listener().tls!.cert, first.cert)
   publish('v3', second.cert, second.key)
-  await poll(2)
+  poll(2)
   await until(() => listener().tls!.cert === second.cert)
 })
 

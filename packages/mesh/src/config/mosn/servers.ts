@@ -11,12 +11,25 @@ import { findCluster, mosnAttempts, translateRouter, type RouterScope } from './
 import { readGoDuration, Translation } from './translation.ts'
 
 const processKeys = [
-  ...['admin', 'pid', 'uds_dir', 'pprof', 'plugin', 'metrics', 'tracing'],
-  ...['disable_upgrade', 'close_graceful', 'inherit_old_mosnconfig'],
+  'admin',
+  'pid',
+  'uds_dir',
+  'pprof',
+  'plugin',
+  'metrics',
+  'tracing',
+  'disable_upgrade',
+  'close_graceful',
+  'inherit_old_mosnconfig',
 ]
 const serverProcessKeys = [
-  ...['mosn_server_name', 'default_log_path', 'default_log_level', 'global_log_roller'],
-  ...['use_netpoll_mode', 'optimize_local_write', 'processor'],
+  'mosn_server_name',
+  'default_log_path',
+  'default_log_level',
+  'global_log_roller',
+  'use_netpoll_mode',
+  'optimize_local_write',
+  'processor',
 ]
 const listenerProcessKeys = ['access_logs', 'log_path', 'log_level', 'default_read_buffer_size']
 const protocolsByName = new Map<string, readonly Protocol[]>([
@@ -94,8 +107,10 @@ function rejectRepeatedNames(fields: readonly Field[], key: string, mosn: Transl
 function translateListener(field: Field, scope: Scope): ListenerConfig | undefined {
   const { mosn } = scope
   const network = field.get('network').text('') || 'tcp'
-  if (network !== 'tcp')
-    return void mosn.reject(field, `has the network ${quote(network)}, which is not supported`)
+  if (network !== 'tcp') {
+    mosn.reject(field, `has the network ${quote(network)}, which is not supported`)
+    return undefined
+  }
   mosn.ignore(field, ...listenerProcessKeys)
   mosn.skip(field, 'type')
   if (!field.get('bind_port').boolean(false))
@@ -159,8 +174,10 @@ function translateTls(
   const context = findTlsContext(chain, mosn)
   if (context === undefined) return undefined
   mosn.skip(context, 'server_name', 'ca_cert', 'insecure_skip')
-  if (context.get('cert_chain').text('') === '')
-    return void mosn.reject(context, 'has no cert_chain; SDS and TLS extensions are not supported')
+  if (context.get('cert_chain').text('') === '') {
+    mosn.reject(context, 'has no cert_chain; SDS and TLS extensions are not supported')
+    return undefined
+  }
   const verifies = context.get('verify_client').boolean(false)
   if (verifies !== context.get('require_client_cert').boolean(false))
     mosn.reject(context, 'needs both verify_client and require_client_cert, or neither')
