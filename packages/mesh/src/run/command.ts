@@ -16,7 +16,8 @@ const { version } = createRequire(import.meta.url)('../../package.json') as { ve
 const uncountedGuard: Module = {
   ...guard,
   create(ctx, settings) {
-    const { traffic: _traffic, ...instance } = guard.create(ctx, settings)
+    const instance = guard.create(ctx, settings)
+    delete instance.traffic
     return instance
   },
 }
