@@ -114,3 +114,7 @@ export async function follow(t: Scope | TestContext, registryUrl: string, dataId
   registry.subscribe(dataId, (urls) => lists.push(urls))
   return lists
 }
+
+export async function connectResolver(t: Scope | TestContext, registryUrl: string) {
+  return createResolver(await connect(t, registryUrl))
+}

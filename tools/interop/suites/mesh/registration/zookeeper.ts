@@ -5,10 +5,9 @@ import { createServer, type AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { eventually, type CheckGroup } from '@settee/interop/report'
 import { startZooKeeper } from '@settee/interop/zookeeper'
-import { createResolver } from '../../../../../packages/mesh/src/application/resolver.ts'
 import {
   applicationConfig,
-  connect,
+  connectResolver,
   startBeside,
   type Scope,
 } from '../../../../../packages/mesh/test/support/application.ts'
@@ -32,7 +31,7 @@ export async function checkZooKeeper(group: CheckGroup, scope: Scope, home: stri
   const config = applicationConfig((application.address() as AddressInfo).port, { services })
   const start = () => startBeside(scope, url, config, { upgradeSocket: join(home, 'zk.sock') })
   let { sidecar } = await start()
-  const resolver = createResolver(await connect(scope, url))
+  const resolver = await connectResolver(scope, url)
   /** The lengths of the lists of each service. */
   const lengths = cases.map(([name, , protocol]) => {
     const own: number[] = []
