@@ -302,7 +302,7 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     this.failAttempt('CONNECTION_LOST', problem ? `lost the connection: ${problem}` : reset)
   }
 
-  static #onRequestData(this: ClientStream, chunk: Buffer): void {
+  static readonly #onRequestData = function (this: ClientStream, chunk: Buffer): void {
     const exchange = this[owner]!
     const upstream = exchange.#upstream
     if (exchange.#kept !== undefined) exchange.#keep(exchange.#kept, chunk)
@@ -314,11 +314,11 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     upstream.once('drain', Http2Exchange.#resumeRequest)
   }
 
-  static #resumeRequest(this: UpstreamStream): void {
+  static readonly #resumeRequest = function (this: UpstreamStream): void {
     if (this[owner] !== undefined) this[owner].#client.resume()
   }
 
-  static #onRequestTrailers(
+  static readonly #onRequestTrailers = function (
     this: ClientStream,
     all: IncomingHttpHeaders,
     _: number,
@@ -327,7 +327,7 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     this[owner]!.#requestTrailers = toTrailers(raw, all)
   }
 
-  static #onRequestEnd(this: ClientStream): void {
+  static readonly #onRequestEnd = function (this: ClientStream): void {
     const exchange = this[owner]!
     // Node also ends a stream that was reset, but the upstream must not take it as complete.
     if (this.aborted || this.rstCode !== 0 || exchange.#hasRequestEnded) return
@@ -336,11 +336,11 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     if (exchange.#mirror !== undefined) exchange.#endMirroring(true)
   }
 
-  static #sendRequestTrailers(this: UpstreamStream): void {
+  static readonly #sendRequestTrailers = function (this: UpstreamStream): void {
     if (this[owner] !== undefined) sendTrailers(this, this[owner].#requestTrailers)
   }
 
-  static #onClientClose(this: ClientStream): void {
+  static readonly #onClientClose = function (this: ClientStream): void {
     const exchange = this[owner]!
     exchange.#siblings.delete(exchange)
     if (exchange.isDone) {
@@ -356,7 +356,10 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     exchange.cancel()
   }
 
-  static #onInformation(this: UpstreamStream, head: IncomingHttpHeaders): void {
+  static readonly #onInformation = function (
+    this: UpstreamStream,
+    head: IncomingHttpHeaders,
+  ): void {
     const client = this[owner] && this[owner].#client
     try {
       if (client?.headersSent === false) client.additionalHeaders(head)
@@ -365,7 +368,7 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     }
   }
 
-  static #onResponseHead(
+  static readonly #onResponseHead = function (
     this: UpstreamStream,
     head: IncomingHttpHeaders,
     flags: number,
@@ -376,7 +379,7 @@ export class Http2Exchange extends Http2Request implements StreamUser {
   }
 
   /** `end` is also emitted after a reset without an error code. Only here can they be told apart. */
-  static #pushResponse(this: UpstreamStream, chunk: Buffer | null): boolean {
+  static readonly #pushResponse = function (this: UpstreamStream, chunk: Buffer | null): boolean {
     const exchange = this[owner]
     if (chunk === null && exchange !== undefined && !this.closed) {
       exchange.#hasResponseEnded = true
@@ -386,7 +389,7 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     return Readable.prototype.push.call(this, chunk)
   }
 
-  static #onResponseData(this: UpstreamStream, chunk: Buffer): void {
+  static readonly #onResponseData = function (this: UpstreamStream, chunk: Buffer): void {
     const exchange = this[owner]
     if (exchange === undefined || exchange.#client.writableEnded) return
     exchange.#responseBlockedMs = Infinity
@@ -395,11 +398,11 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     exchange.#client.once('drain', Http2Exchange.#resumeResponse)
   }
 
-  static #resumeResponse(this: ClientStream): void {
+  static readonly #resumeResponse = function (this: ClientStream): void {
     this[owner]!.#upstream?.resume()
   }
 
-  static #onResponseTrailers(
+  static readonly #onResponseTrailers = function (
     this: UpstreamStream,
     all: IncomingHttpHeaders,
     _: number,
@@ -412,7 +415,7 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     if ('grpc-status' in all) exchange.#needsStatus = false
   }
 
-  static #onResponseEnd(this: UpstreamStream): void {
+  static readonly #onResponseEnd = function (this: UpstreamStream): void {
     const exchange = this[owner]
     if (exchange === undefined || !exchange.#hasResponseEnded) return
     if (!exchange.#needsStatus) return exchange.#endResponse(this)
@@ -420,11 +423,11 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     exchange.failAttempt('BAD_RESPONSE', 'ended the response without grpc-status')
   }
 
-  static #sendResponseTrailers(this: ClientStream): void {
+  static readonly #sendResponseTrailers = function (this: ClientStream): void {
     sendTrailers(this, this[owner]!.#responseTrailers)
   }
 
-  static #onUpstreamClose(this: UpstreamStream): void {
+  static readonly #onUpstreamClose = function (this: UpstreamStream): void {
     const exchange = this[owner]
     this.connection.release()
     if (exchange === undefined) return

@@ -55,13 +55,13 @@ test('a gRPC call has only the deadline of its caller or route, and passes it on
   const short = { ':path': '/shop.Bank/short', 'grpc-timeout': '1H' }
   const [shortened, third] = [ask(short), await server.accept()]
   const [page] = [ask(plain), await server.accept()]
-  const [upload] = [readOutcome(open(plain)), await server.accept()]
+  const [upload] = [once(open(plain), 'response'), await server.accept()]
   const timeouts = [first, second, third].map(({ headers }) => headers['grpc-timeout'])
   assert.deepEqual(timeouts, [undefined, '3S', '2000m'])
   second.stream.respond({ 'content-type': 'application/grpc' })
   clock.advance(3100)
   for (const outcome of [limited, shortened]) assertFailure(await outcome, '4', /not answered in/)
-  assert.deepEqual([(await page)[':status'], (await upload)[':status']], [504, 408])
+  assert.deepEqual([(await page)[':status'], (await upload)[0][':status']], [504, 408])
   await until(() => third.stream.rstCode === constants.NGHTTP2_CANCEL)
   answerOk(first)
   assert.equal((await endless)['grpc-status'], '0')
@@ -201,7 +201,7 @@ test('a connection is added when streams or their ids run out', async (t) => {
   await pass(3)
   assert.equal(server.sessions.length, 2)
   for (const { session } of (endpoint().pools.http2 as Http2Pool).connections) {
-    session!.setNextStreamID(2 ** 31 - 1)
+    ;(session as never as { setNextStreamID(id: number): void }).setNextStreamID(2 ** 31 - 1)
   }
   await pass(3)
   assert.equal(server.sessions.length, 3)

@@ -13,7 +13,7 @@ export function createAuthority(name: string) {
 
 export function recordLog(): { log: Logger; lines: string[] } {
   const lines: string[] = []
-  const add = (line: string): void => void lines.push(line)
+  const add = (line: unknown): void => void lines.push(String(line))
   const log: Logger = { debug() {}, info: add, warn: add, error: add, component: () => log }
   return { log, lines }
 }
