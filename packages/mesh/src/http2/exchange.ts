@@ -1,4 +1,5 @@
 /** Relays one HTTP/2 stream in both directions, with backpressure, half-close and cancellation. */
+// oxlint-disable typescript/unbound-method -- Node calls each static listener with its stream as `this`.
 import { constants } from 'node:http2'
 import type { ClientHttp2Stream, IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2'
 import { Readable } from 'node:stream'
@@ -302,7 +303,7 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     this.failAttempt('CONNECTION_LOST', problem ? `lost the connection: ${problem}` : reset)
   }
 
-  static readonly #onRequestData = function (this: ClientStream, chunk: Buffer): void {
+  static #onRequestData(this: ClientStream, chunk: Buffer): void {
     const exchange = this[owner]!
     const upstream = exchange.#upstream
     if (exchange.#kept !== undefined) exchange.#keep(exchange.#kept, chunk)
@@ -314,11 +315,11 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     upstream.once('drain', Http2Exchange.#resumeRequest)
   }
 
-  static readonly #resumeRequest = function (this: UpstreamStream): void {
+  static #resumeRequest(this: UpstreamStream): void {
     if (this[owner] !== undefined) this[owner].#client.resume()
   }
 
-  static readonly #onRequestTrailers = function (
+  static #onRequestTrailers(
     this: ClientStream,
     all: IncomingHttpHeaders,
     _: number,
@@ -327,7 +328,7 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     this[owner]!.#requestTrailers = toTrailers(raw, all)
   }
 
-  static readonly #onRequestEnd = function (this: ClientStream): void {
+  static #onRequestEnd(this: ClientStream): void {
     const exchange = this[owner]!
     // Node also ends a stream that was reset, but the upstream must not take it as complete.
     if (this.aborted || this.rstCode !== 0 || exchange.#hasRequestEnded) return
@@ -336,11 +337,11 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     if (exchange.#mirror !== undefined) exchange.#endMirroring(true)
   }
 
-  static readonly #sendRequestTrailers = function (this: UpstreamStream): void {
+  static #sendRequestTrailers(this: UpstreamStream): void {
     if (this[owner] !== undefined) sendTrailers(this, this[owner].#requestTrailers)
   }
 
-  static readonly #onClientClose = function (this: ClientStream): void {
+  static #onClientClose(this: ClientStream): void {
     const exchange = this[owner]!
     exchange.#siblings.delete(exchange)
     if (exchange.isDone) {
@@ -356,10 +357,7 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     exchange.cancel()
   }
 
-  static readonly #onInformation = function (
-    this: UpstreamStream,
-    head: IncomingHttpHeaders,
-  ): void {
+  static #onInformation(this: UpstreamStream, head: IncomingHttpHeaders): void {
     const client = this[owner] && this[owner].#client
     try {
       if (client?.headersSent === false) client.additionalHeaders(head)
@@ -368,7 +366,7 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     }
   }
 
-  static readonly #onResponseHead = function (
+  static #onResponseHead(
     this: UpstreamStream,
     head: IncomingHttpHeaders,
     flags: number,
@@ -379,7 +377,7 @@ export class Http2Exchange extends Http2Request implements StreamUser {
   }
 
   /** `end` is also emitted after a reset without an error code. Only here can they be told apart. */
-  static readonly #pushResponse = function (this: UpstreamStream, chunk: Buffer | null): boolean {
+  static #pushResponse(this: UpstreamStream, chunk: Buffer | null): boolean {
     const exchange = this[owner]
     if (chunk === null && exchange !== undefined && !this.closed) {
       exchange.#hasResponseEnded = true
@@ -389,7 +387,7 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     return Readable.prototype.push.call(this, chunk)
   }
 
-  static readonly #onResponseData = function (this: UpstreamStream, chunk: Buffer): void {
+  static #onResponseData(this: UpstreamStream, chunk: Buffer): void {
     const exchange = this[owner]
     if (exchange === undefined || exchange.#client.writableEnded) return
     exchange.#responseBlockedMs = Infinity
@@ -398,11 +396,11 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     exchange.#client.once('drain', Http2Exchange.#resumeResponse)
   }
 
-  static readonly #resumeResponse = function (this: ClientStream): void {
+  static #resumeResponse(this: ClientStream): void {
     this[owner]!.#upstream?.resume()
   }
 
-  static readonly #onResponseTrailers = function (
+  static #onResponseTrailers(
     this: UpstreamStream,
     all: IncomingHttpHeaders,
     _: number,
@@ -415,7 +413,7 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     if ('grpc-status' in all) exchange.#needsStatus = false
   }
 
-  static readonly #onResponseEnd = function (this: UpstreamStream): void {
+  static #onResponseEnd(this: UpstreamStream): void {
     const exchange = this[owner]
     if (exchange === undefined || !exchange.#hasResponseEnded) return
     if (!exchange.#needsStatus) return exchange.#endResponse(this)
@@ -423,11 +421,11 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     exchange.failAttempt('BAD_RESPONSE', 'ended the response without grpc-status')
   }
 
-  static readonly #sendResponseTrailers = function (this: ClientStream): void {
+  static #sendResponseTrailers(this: ClientStream): void {
     sendTrailers(this, this[owner]!.#responseTrailers)
   }
 
-  static readonly #onUpstreamClose = function (this: UpstreamStream): void {
+  static #onUpstreamClose(this: UpstreamStream): void {
     const exchange = this[owner]
     this.connection.release()
     if (exchange === undefined) return
