@@ -39,7 +39,7 @@ export class SettingsReceiver implements MessageHandlers {
   }
 
   get lineage(): Lineage | undefined {
-    return this.#ctx.modules.find(({ instance }) => instance.lineage)?.instance.lineage?.()
+    return this.#ctx.modules.map(({ instance }) => instance.lineage?.()).find(Boolean)
   }
 
   /**

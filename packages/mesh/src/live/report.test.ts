@@ -23,6 +23,6 @@ test('a large status is cut to a valid report, and an invalid or missing report 
   assert.deepEqual([routeCount, listed.length, listed[0]!.name], [250, 200, 'route250'])
   directory.record({ ...report, upgradeProblem: 'x'.repeat(501) }, from)
   assert.deepEqual([shown().state, shown().report!.routeCount], ['unreadable', 250])
-  await clock.advance(11_000)
+  clock.advance(11_000)
   assert.equal(shown().state, 'silent')
 })
