@@ -56,6 +56,11 @@ export const meshErrors = {
     retryable: true,
     summary: 'The new process could not take over. The running process continues to serve.',
   },
+  SETTEE_MESH_WORKER_FAILED: {
+    retryable: false,
+    summary:
+      'A worker thread has ended. The sidecar exits, so that its supervisor starts it again.',
+  },
   SETTEE_MESH_INTERCEPT_FAILED: {
     retryable: false,
     summary: 'The interception rules or socket options could not be set.',

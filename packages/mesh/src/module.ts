@@ -17,11 +17,13 @@ import { MetricsPort } from './run/metrics-port.ts'
 import { limitPlaintext } from './run/plaintext.ts'
 import type { ConfigStatus, Reloader } from './run/reloader.ts'
 import { meshSettings, sidecarProcessSettings, type MeshSettings } from './run/settings.ts'
-import { Sidecar, type SidecarPart, type SidecarStatus } from './sidecar.ts'
+import { Sidecar, type SidecarOptions, type SidecarPart, type SidecarStatus } from './sidecar.ts'
 
 export interface SidecarModuleOptions {
   /** Whether `--url` has been given. A sidecar never dials the default address. */
   readonly hasControlPlane: boolean
+  /** Set if `--workers` is above 1. */
+  readonly useWorkers?: ((ctx: AppContext) => SidecarOptions['createProxy']) | undefined
 }
 
 /** What a stop may need besides the withdrawal and the draining. */
@@ -66,6 +68,7 @@ export class SidecarInstance implements ModuleInstance {
       upgradeSocket: settings['upgrade-socket'] || undefined,
       upgradeTimeoutMs: settings['upgrade-timeout'] || undefined,
       parts: [createLive, createApplication, ...(address === '' ? [] : [createMetricsPort])],
+      createProxy: options.useWorkers?.(ctx),
       guard,
       clock,
       random,

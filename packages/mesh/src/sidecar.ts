@@ -8,7 +8,7 @@ import { Ports } from './net/ports.ts'
 import { MeshProxy } from './proxy/proxy.ts'
 import type { ProxyOptions } from './proxy/runtime.ts'
 import type { ProxyStatus } from './proxy/status.ts'
-import { ProxyConnections, wantedBy } from './upgrade/connections.ts'
+import { ProxyConnections, wantedBy, type MovableConnections } from './upgrade/connections.ts'
 import type { UpgradeStatus } from './upgrade/status.ts'
 import { Upgrades } from './upgrade/upgrades.ts'
 
@@ -52,6 +52,10 @@ export interface SidecarOptions extends ProxyOptions {
   readonly upgradeTimeoutMs?: number | undefined
   /** The release of this program, for the history of upgrades. */
   readonly version?: string | undefined
+  /** Creates the proxy of a sidecar that has worker threads. */
+  readonly createProxy?:
+    | ((options: ProxyOptions) => MeshProxy & { readonly connections: MovableConnections })
+    | undefined
 }
 
 export interface SidecarStatus extends ProxyStatus {
@@ -84,7 +88,8 @@ export class Sidecar {
   #ending: Promise<void> | undefined
 
   constructor(options: SidecarOptions) {
-    this.proxy = new MeshProxy(options)
+    const threaded = options.createProxy?.(options)
+    this.proxy = threaded ?? new MeshProxy(options)
     this.ports = new Ports(this.proxy.runtime)
     this.listeners = new Listeners(this.ports, this.proxy, this.proxy.runtime.log)
     this.#parts = (options.parts ?? []).map((create) => create(this))
@@ -95,7 +100,7 @@ export class Sidecar {
       version: options.version ?? '',
       runtime: this.proxy.runtime,
       ports: this.ports,
-      connections: new ProxyConnections(this.proxy),
+      connections: threaded?.connections ?? new ProxyConnections(this.proxy),
       exclusively: (work) => this.#exclusively(work),
       saveParts: () => Object.fromEntries(this.#parts.map((part) => [part.name, part.save?.()])),
       collectNotes: () => Object.fromEntries(this.#parts.map((part) => [part.name, part.note?.()])),
@@ -140,6 +145,7 @@ export class Sidecar {
   }
 
   async status(): Promise<SidecarStatus> {
+    const proxyStatus = await this.proxy.status()
     const listeners = (this.config?.listeners ?? []).map(({ name, host }) => ({
       name,
       host,
@@ -149,7 +155,7 @@ export class Sidecar {
     const { generation = 1, history = [] } = this.#upgrades?.context ?? {}
     const upgrade = { canPassDescriptors: problem === '', problem, generation, history }
     const added = this.#parts.map((part) => part.status?.())
-    return Object.assign({ ...this.proxy.status(), listeners, upgrade }, ...added) as SidecarStatus
+    return Object.assign({ ...proxyStatus, listeners, upgrade }, ...added) as SidecarStatus
   }
 
   /** Withdraws the application, lets the running requests finish, and closes. */

@@ -121,7 +121,8 @@ class ApplicationPart implements SidecarPart {
     if (outbound.length === 0) return
     // The application may need to call others until it has ended, so its listeners stay open.
     while (clock.monotonic() < endMs && this.#application.isChecked) {
-      if (!this.#application.isHealthy && !this.#sidecar.proxy.hasConnections(outbound)) return
+      if (!this.#application.isHealthy && !(await this.#sidecar.proxy.hasConnections(outbound)))
+        return
       await sleep(exitPollMs, clock)
     }
   }

@@ -20,7 +20,7 @@ import type { Endpoint } from '../upstream/endpoint.ts'
 import type { Upstream } from '../upstream/upstream.ts'
 import type { Source } from './downstream.ts'
 import { reportEnd, runFilters } from './filter-chain.ts'
-import type { Route } from './route.ts'
+import type { PendingEntry, Route } from './route.ts'
 import type { Runtime } from './runtime.ts'
 import { endSpan, openSpan } from './spans.ts'
 
@@ -281,8 +281,17 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
     this.#deadlineMs = this.#startMs + this.#timeoutMs
     if (route.headerChanges.length > 0 && !this.#changeHeaders(route)) return
     const waitMs = this.#enterLimits(route, nowMs)
-    if (waitMs > 0) this.#pause(waitMs, () => this.#findCluster(this.runtime.clock.monotonic()))
-    else if (!this.isDone) this.#findCluster(nowMs)
+    if (waitMs !== Infinity) return this.#afterLimits(waitMs, nowMs)
+    this.#arm(nowMs)
+    const { decision } = this.#firstEntry as PendingEntry
+    void decision.then((answer) => this.#afterLimits(answer, this.runtime.clock.monotonic()))
+  }
+
+  #afterLimits(answer: number | string, nowMs: number): void {
+    if (this.isDone) return
+    if (typeof answer === 'string') return this.fail(createFailure('LIMITED', answer))
+    if (answer === 0) return this.#findCluster(nowMs)
+    this.#pause(answer, () => this.#findCluster(this.runtime.clock.monotonic()))
   }
 
   #changeHeaders({ headerChanges, config }: Route): boolean {

@@ -71,14 +71,14 @@ export class MeshProxy {
     link.destroy()
   }
 
-  hasConnections(listenerNames: readonly string[]): boolean {
+  hasConnections(listenerNames: readonly string[]): boolean | Promise<boolean> {
     const { connections } = this.runtime
     return connections
       .values()
       .some(({ source }) => listenerNames.includes(source.listener.config.name))
   }
 
-  status(): ProxyStatus {
+  status(): ProxyStatus | Promise<ProxyStatus> {
     return describeProxy(this.runtime, [...this.listeners.values()], [...this.upstreams.values()])
   }
 

@@ -1,10 +1,17 @@
 /** A route of the running configuration, and its statistics. */
-import type { Counter, Guard, GuardResource, Histogram, Meter, Random, Span } from '@settee/kit'
+import type { Counter, Guard, GuardEntry, GuardResource, Histogram } from '@settee/kit'
+import type { Meter, Random, Span } from '@settee/kit'
 import type { RouteConfig } from '../config/model.ts'
 import type { Failure } from '../core/failure.ts'
 import { compileMatch, type Matcher } from '../core/match.ts'
 import { metrics } from '../metrics.ts'
 import type { Upstream } from '../upstream/upstream.ts'
+
+/** In a worker thread, the only entry of a request whose `waitMs` is `Infinity`. */
+export interface PendingEntry extends GuardEntry {
+  /** The main thread's answer: the time to wait in ms, or why a rule refuses the request. */
+  readonly decision: Promise<number | string>
+}
 
 /** Outlives a change of the configuration that keeps the route's name. */
 export class RouteStatistics {

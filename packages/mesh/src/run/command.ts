@@ -12,6 +12,9 @@ import { meshSettings } from './settings.ts'
 
 const { version } = createRequire(import.meta.url)('../../package.json') as { version: string }
 
+/** With the default limits, each of these threads can still hold the largest frame. */
+const maxWorkers = 16
+
 /** The sidecar counts its requests for the health gate, so guard must not count them again. */
 const uncountedGuard: Module = {
   ...guard,
@@ -22,9 +25,15 @@ const uncountedGuard: Module = {
   },
 }
 
-async function createSidecarApp(name: string, hasControlPlane: boolean): Promise<App> {
+async function createSidecarApp(
+  name: string,
+  hasControlPlane: boolean,
+  workerCount = 1,
+): Promise<App> {
   const app = createApp({ name, version }).use(log)
-  const mesh = sidecarModule({ hasControlPlane })
+  const workers = workerCount > 1 ? await import('../workers/setup.ts') : undefined
+  const useWorkers = workers?.useWorkers(workerCount, hasControlPlane ? uncountedGuard : guard)
+  const mesh = sidecarModule({ hasControlPlane, useWorkers })
   if (!hasControlPlane) return app.use([observeAlone, guard, mesh])
   // The sidecar comes first, because a successor must take over before it asks for settings.
   return app.use([observe, uncountedGuard, mesh, (await import('@settee/config')).dynamicSettings])
@@ -87,7 +96,10 @@ async function planRun(argv: readonly string[]): Promise<{ app: App; argv: reado
   const name = String(config['mesh.name'])
   if (!/^[\w.-]{1,100}$/.test(name))
     throw usageError('--name must have 1 to 100 letters, digits, dots, hyphens or underscores')
-  const app = await createSidecarApp(name, config['url'] !== '')
+  const workerCount = Number(config['mesh.workers'])
+  if (workerCount < 1 || workerCount > maxWorkers)
+    throw usageError(`--workers must be from 1 to ${maxWorkers}`)
+  const app = await createSidecarApp(name, config['url'] !== '', workerCount)
   // The argument is the first such text that is not the value of a flag.
   const at = argv.findIndex(
     (one, index) => one === argument && !takesValue(argv[index - 1], schema),

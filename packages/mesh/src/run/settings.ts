@@ -13,6 +13,11 @@ export const meshSettings = {
     default: 'sidecar',
     summary: 'Name of the sidecar in failures, traces, the registry and the console.',
   },
+  workers: {
+    type: 'integer',
+    default: 1,
+    summary: 'Number of threads that serve connections, from 1 to 16. More threads use more cores.',
+  },
   'upgrade-socket': {
     type: 'string',
     default: '',

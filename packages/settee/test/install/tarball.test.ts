@@ -124,6 +124,7 @@ test('the files of worker threads and child processes are at their places', () =
     'journal/dist/snapshot-worker.js',
     'cluster/dist/server/journal/snapshot-worker.js',
     'observe/dist/store/store-worker.js',
+    'mesh/dist/workers/proxy-worker.js',
     'settee/dist/dev/cleaner-process.js',
     'settee/dist/dev/report-imports-child.js',
   ]

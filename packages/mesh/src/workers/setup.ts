@@ -1,0 +1,17 @@
+/** Connects the worker threads to the process. Nothing in this folder is loaded for one worker. */
+import type { AppContext, Module } from '@settee/boot'
+import type { WrittenRules } from '@settee/guard'
+import type { ProxyOptions } from '../proxy/runtime.ts'
+import { ThreadedProxy } from './threaded-proxy.ts'
+
+/** @param guard the module whose settings are the rules of the process. */
+export function useWorkers(count: number, guard: Module) {
+  return (ctx: AppContext) =>
+    (options: ProxyOptions): ThreadedProxy => {
+      const settings = ctx.settings.of(guard)
+      const readRules = (): WrittenRules => ({ ...settings }) as WrittenRules
+      const proxy = new ThreadedProxy(options, { count, readRules, onFailure: ctx.fail })
+      settings.onChange(() => proxy.updateRules())
+      return proxy
+    }
+}
