@@ -16,7 +16,8 @@ const namePattern = /^\.\w+$/
  */
 export class UpgradeSocket {
   readonly path: string
-  readonly temporaryName: string = `.${randomBytes(5).toString('hex')}`
+  /** The letter keeps Node from taking a relative path such as `.123` for a port number. */
+  readonly temporaryName: string = `.u${randomBytes(5).toString('hex').slice(1)}`
   readonly #server: Server
   #inode: bigint | undefined
 
