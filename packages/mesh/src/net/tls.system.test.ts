@@ -10,12 +10,11 @@ import { credentials } from '@grpc/grpc-js'
 import { createManualClock, messageOf } from '@settee/kit'
 import { createRpcClient } from '@settee/rpc'
 import { until } from '@settee/test-support/until'
-import { createAdmission } from '../../../rpc/test/tls.ts'
 import { ask, dial, Peer, startHttpServer } from '../../test/support/http1.ts'
 import { createGrpcClient, dialHttp2, startGrpcServer } from '../../test/support/http2.ts'
 import { bank, createCaller, startProvider } from '../../test/support/rpc.ts'
 import { listenFor, startSidecar, testConfig, type TestConfig } from '../../test/support/sidecar.ts'
-import { createAuthority, recordLog } from '../../test/support/tls.ts'
+import { createAdmission, createAuthority, recordLog } from '../../test/support/tls.ts'
 import type { ClientTls, ServerTls } from '../config/model.ts'
 
 const [ours, foreign] = [createAuthority('ours'), createAuthority('foreign')]

@@ -1,5 +1,9 @@
 /** Certificates of one authority, and a log that a test can search. */
-import type { Logger } from '@settee/kit'
+import { mkdtempDisposable, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { systemClock, type Logger } from '@settee/kit'
+import { Credentials, StrictAdmission, type CredentialFiles } from '@settee/wire/secure'
 import { createCertificate, type CertificateOptions } from '@settee/wire/secure'
 
 export function createAuthority(name: string) {
@@ -9,6 +13,26 @@ export function createAuthority(name: string) {
     return { cert, key, ca: issuer.cert }
   }
   return { ca: issuer.cert, issue }
+}
+
+/** The TLS of a Settee application, from PEM texts. */
+export async function createAdmission(pem: CredentialFiles): Promise<StrictAdmission> {
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'mesh-tls-'))
+  const files = { ...pem }
+  for (const name of ['ca', 'cert', 'key'] as const) {
+    await writeFile((files[name] = join(folder.path, name)), pem[name])
+  }
+  return new StrictAdmission({
+    credentials: await Credentials.read(files),
+    name: '',
+    plaintext: '',
+    listenersWithSecret: [],
+    maxConnections: 100,
+    maxConnectsPerSecond: 1000,
+    maxFailuresPerMinute: 100,
+    handshakeLimitMs: 10_000,
+    clock: systemClock,
+  })
 }
 
 export function recordLog(): { log: Logger; lines: string[] } {
