@@ -85,12 +85,12 @@ export class ThreadConnections implements MovableConnections {
   }
 
   deliver(id: number, bytes: Uint8Array): void {
-    this.#owners.get(id)?.tell('deliver', id, new Uint8Array(bytes))
+    this.#owners.get(id)?.notify('deliver', id, new Uint8Array(bytes))
   }
 
   endDeliveries(): void {
     this.#owners.clear()
-    for (const peer of this.#peers) peer.tell('endDeliveries')
+    for (const peer of this.#peers) peer.notify('endDeliveries')
   }
 
   #each<Result>(work: (peer: Peer<WorkerCalls>) => Promise<Result>): Promise<Result[]> {

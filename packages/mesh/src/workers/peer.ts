@@ -23,7 +23,7 @@ export class Peer<Remote extends Handlers> {
   }
 
   /** If the handler throws, that is an uncaught error of its thread. */
-  tell<Name extends keyof Remote & string>(name: Name, ...args: Parameters<Remote[Name]>): void {
+  notify<Name extends keyof Remote & string>(name: Name, ...args: Parameters<Remote[Name]>): void {
     this.#post([name, 0, args])
   }
 

@@ -37,7 +37,7 @@ const handlers: WorkerCalls = {
   freeze: (wanted) => connections.freeze(wanted),
   thaw: () => connections.thaw(),
   abandon: (batch) =>
-    connections.abandon((id, bytes) => main.tell('forward', batch, id, new Uint8Array(bytes))),
+    connections.abandon((id, bytes) => main.notify('forward', batch, id, new Uint8Array(bytes))),
   isForwarding: () => connections.isForwarding(),
   drainOthers: (wanted) => connections.drainOthers(wanted),
   warmUp: (workload) => connections.warmUp(workload),
@@ -58,7 +58,7 @@ const proxy: MeshProxy = new MeshProxy({
   meter,
   guard: rules.guard,
   resolver: hasResolver ? resolver : undefined,
-  tracer: hasTracer ? createThreadTracer((span) => main.tell('span', span)) : silentTracer,
+  tracer: hasTracer ? createThreadTracer((span) => main.notify('span', span)) : silentTracer,
 })
 const connections = new ProxyConnections(proxy)
 

@@ -16,10 +16,10 @@ export function createRemoteLog(main: Main, components: readonly string[] = []):
     (level: Level): LogFunction =>
     (logged, fields) => {
       try {
-        main.tell('log', components, level, ...structuredClone([logged, fields] as const))
+        main.notify('log', components, level, ...structuredClone([logged, fields] as const))
       } catch {
         // A filter has logged a value that cannot be copied, such as a function.
-        main.tell('log', components, level, messageOf(logged))
+        main.notify('log', components, level, messageOf(logged))
       }
     }
   const component = (name: string): Logger => createRemoteLog(main, [...components, name])
@@ -56,7 +56,7 @@ export class RemoteMeter implements Meter {
     const key = JSON.stringify(series)
     if (!this.#ids.has(key)) {
       this.#ids.set(key, this.#ids.size)
-      this.#main.tell('addSeries', series)
+      this.#main.notify('addSeries', series)
     }
     return this.#ids.get(key)!
   }
@@ -74,7 +74,7 @@ export class RemoteMeter implements Meter {
       gauge.value = value
     }
     if (this.#samples.length + traffic.callCount === 0) return
-    this.#main.tell('report', new Float64Array(this.#samples), this.#traceIds, { ...traffic })
+    this.#main.notify('report', new Float64Array(this.#samples), this.#traceIds, { ...traffic })
     this.#samples.length = 0
     this.#traceIds = new Map()
     Object.assign(traffic, { callCount: 0, errorCount: 0, sumMs: 0 })
@@ -111,7 +111,7 @@ export class RemoteGuard {
       end: (nowMs, entry, outcome) => {
         const { id, startMs } = entry as Entry
         if (id === 0) this.#meter.add(seriesIds[outcome], nowMs - startMs)
-        else this.#main.tell('end', id, outcome)
+        else this.#main.notify('end', id, outcome)
       },
     }
   }
@@ -139,9 +139,9 @@ export class RemoteResolver implements Resolver {
   readonly watch: Resolver['watch'] = (service, protocol, onChange) => {
     const id = ++this.#lastId
     this.listeners.set(id, onChange)
-    this.#main.tell('watch', id, service, protocol)
+    this.#main.notify('watch', id, service, protocol)
     return () => {
-      if (this.listeners.delete(id)) this.#main.tell('unwatch', id)
+      if (this.listeners.delete(id)) this.#main.notify('unwatch', id)
     }
   }
 }

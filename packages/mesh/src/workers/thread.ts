@@ -39,7 +39,9 @@ export function startThread(host: ThreadHost): Thread {
     ...serveRules(host),
     forward: host.forward,
     watch(id, service, protocol) {
-      const stop = resolver!.watch(service, protocol, (list) => peer.tell('setEndpoints', id, list))
+      const stop = resolver!.watch(service, protocol, (list) =>
+        peer.notify('setEndpoints', id, list),
+      )
       watches.set(id, stop)
     },
     unwatch: (id) => void (watches.get(id)?.(), watches.delete(id)),

@@ -65,18 +65,18 @@ export class ThreadedProxy extends MeshProxy {
       this.runtime.limits = config.limits
       this.#rules.apply(config, prepared.guards)
       this.updateRules()
-      for (const peer of this.#peers) peer.tell('apply')
+      for (const peer of this.#peers) peer.notify('apply')
     }
   }
 
   updateRules(): void {
     const limited = this.#rules.findLimited(this.#options.readRules())
-    for (const peer of this.#peers) peer.tell('setLimited', ...limited)
+    for (const peer of this.#peers) peer.notify('setLimited', ...limited)
   }
 
   /** Listeners always pass a descriptor where descriptors can be passed. */
   override accept(fd: Socket | number, arrival: Arrival): void {
-    this.#peers[this.#acceptedCount++ % this.#peers.length]!.tell('accept', fd as number, arrival)
+    this.#peers[this.#acceptedCount++ % this.#peers.length]!.notify('accept', fd as number, arrival)
   }
 
   override async hasConnections(listenerNames: readonly string[]): Promise<boolean> {
