@@ -23,7 +23,7 @@ const maxStreams = 256
 const lastStreamId = 2 ** 31 - 1
 /** Servers close a connection with many resets, with all its calls; Netty does after 200. */
 const maxResets = 150
-/** A silent server is probed after this time, and avoided if it does not answer within it. */
+/** A silent server is probed after this time, and its connection is replaced after twice as long. */
 const probeMs = 5000
 
 export function poolOf(endpoint: Endpoint): Http2Pool {
@@ -35,6 +35,8 @@ export class Http2Pool implements ConnectionPool {
   readonly connections: Set<UpstreamConnection> = new Set()
   /** A user that gives up removes itself. */
   readonly waiting: Set<StreamUser> = new Set()
+
+  #isSuspected = false
 
   constructor(endpoint: Endpoint) {
     this.endpoint = endpoint
@@ -67,8 +69,18 @@ export class Http2Pool implements ConnectionPool {
     for (const user of users) user.onConnectFailure(problem)
   }
 
+  /**
+   * After an unanswered probe, the server is frozen or the connection is half-open. Only a new
+   * connection can tell which, and the endpoint is avoided until that one is answered.
+   */
+  setSilence(problem: string | undefined): void {
+    this.#isSuspected = problem !== undefined
+    this.endpoint.setProblem(this, problem)
+  }
+
   sweep(nowMs: number): void {
     for (const connection of this.connections) connection.sweep(nowMs)
+    if (this.#isSuspected && !this.endpoint.isRetired) this.#addConnection()
   }
 
   destroy(): void {
@@ -171,7 +183,10 @@ export class UpstreamConnection {
     if (!this.#isProbing) return silentMs >= probeMs ? this.#probe(nowMs) : undefined
     const problem = `it has not answered a probe for ${Math.round(silentMs)} ms`
     if (silentMs > stallTimeoutMs) this.destroy(`${problem} (limits.stallTimeoutMs)`)
-    else if (silentMs >= probeMs) endpoint.setProblem(this, problem)
+    else if (silentMs >= probeMs && !this.isRetired) {
+      this.isRetired = true
+      this.#pool.setSilence(problem)
+    }
   }
 
   destroy(problem: string): void {
@@ -207,6 +222,7 @@ export class UpstreamConnection {
   #onSettings(settings: Settings & { customSettings?: Record<number, number> }): void {
     if (this.#isClosing()) return
     if (!this.isReady) this.session!.setLocalWindowSize(connectionWindowBytes)
+    this.#pool.setSilence(undefined)
     this.isReady = true
     this.isSidecar ||= settings.customSettings?.[sidecarSetting] === 1
     this.#streamLimit = Math.min(settings.maxConcurrentStreams ?? Infinity, maxStreams)
@@ -221,7 +237,7 @@ export class UpstreamConnection {
     this.session!.settings({}, (error) => {
       if (error) return
       this.#isProbing = false
-      this.#pool.endpoint.setProblem(this, undefined)
+      this.#pool.setSilence(undefined)
     })
   }
 
@@ -230,7 +246,6 @@ export class UpstreamConnection {
     this.isRetired = true
     this.problem ??= 'the server has closed the connection'
     pool.connections.delete(this)
-    pool.endpoint.setProblem(this, undefined)
     if (this.isReady) pool.serveWaiting()
     else pool.failWaiting(`not accepted an HTTP/2 connection: ${this.problem}`)
   }

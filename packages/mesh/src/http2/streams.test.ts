@@ -223,6 +223,22 @@ test('a server that has gone silent is avoided, and then disconnected', async (t
   assertFailure(await outcome, '13', /not answered a probe.*limits.stallTimeoutMs/)
 })
 
+test('a new connection replaces one that has gone silent, whose calls may still finish', async (t) => {
+  const { server, ask, clock, endpoint } = await startRelay(t)
+  const running = ask()
+  const first = await server.accept()
+  const handle = (server.sockets[0] as never as { _handle: Record<string, () => void> })._handle
+  handle['readStop']!()
+  clock.advance(12_000)
+  await until(() => endpoint().problem === undefined)
+  const next = ask()
+  answerOk(await server.accept())
+  assert.deepEqual([(await next)['grpc-status'], server.sockets.length], ['0', 2])
+  handle['readStart']!()
+  answerOk(first)
+  assert.equal((await running)['grpc-status'], '0')
+})
+
 test('a small call without an xid is mirrored', async (t) => {
   const shadow = await startManualHttp2(t)
   const routes = [{ to: 'bank', mirror: { upstream: 'shadow', percent: 100 } }]
