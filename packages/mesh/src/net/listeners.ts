@@ -5,6 +5,7 @@ import { probeDescriptors } from '@settee/wire/descriptors'
 import type { ListenerConfig } from '../config/model.ts'
 import { prepareInterception, readDestination } from '../intercept/destination.ts'
 import { addressKeyOf, type MeshProxy } from '../proxy/proxy.ts'
+import { keepAlive } from './opening.ts'
 import type { Port, Ports } from './ports.ts'
 
 interface OpenListener {
@@ -65,6 +66,7 @@ export class Listeners {
   #accept(key: string, socket: Socket): void {
     const { config, port } = this.#open.get(key)!
     const { descriptors } = probeDescriptors()
+    keepAlive(socket)
     const arrival = {
       listener: config.name,
       remoteAddress: socket.remoteAddress ?? '',

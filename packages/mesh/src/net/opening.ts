@@ -1,4 +1,5 @@
 /** What the users of a TLS connection need to know without loading the code for TLS. */
+import type { Socket } from 'node:net'
 
 /**
  * The ALPN name between two sidecars. They detect the protocol by its first bytes, report a refused
@@ -12,4 +13,12 @@ export const tlsOpenEvent = 'accepted'
 export interface OpeningError extends Error {
   /** Whether the server has refused the handshake after it seemed complete, and has read nothing. */
   isRefusal?: boolean
+}
+
+/**
+ * Lets the kernel probe a silent connection, and close it about a minute after its peer has
+ * vanished. The application's own probes end at the sidecar, so they cannot do that.
+ */
+export function keepAlive(socket: Socket): void {
+  socket.setKeepAlive(true, 30_000, 5000, 6)
 }

@@ -12,10 +12,12 @@ import { createRpcClient } from '@settee/rpc'
 import { until } from '@settee/test-support/until'
 import { ask, dial, Peer, startHttpServer } from '../../test/support/http1.ts'
 import { createGrpcClient, dialHttp2, startGrpcServer } from '../../test/support/http2.ts'
+import { answerOk, startManualHttp2 } from '../../test/support/http2.ts'
 import { bank, createCaller, startProvider } from '../../test/support/rpc.ts'
 import { listenFor, startSidecar, testConfig, type TestConfig } from '../../test/support/sidecar.ts'
 import { createAdmission, createAuthority, recordLog } from '../../test/support/tls.ts'
-import type { ClientTls, ServerTls } from '../config/model.ts'
+import type { ClientTls, HealthCheckConfig, ServerTls } from '../config/model.ts'
+import { defaultHealthCheck } from '../config/upstreams.ts'
 
 const [ours, foreign] = [createAuthority('ours'), createAuthority('foreign')]
 const bankTls = { ...ours.issue('bank'), allowsPlaintext: false }
@@ -222,4 +224,35 @@ test('plain TCP passes over mutual TLS, and a stalled handshake ends', async (t)
   await until(() => socket.closed, { onPoll: () => clock.advance(2000), intervalMs: 1 })
   assert.match(lines.join(), /its TLS handshake took more than 10000 ms/)
   await until(() => inbound.sidecar.proxy.runtime.connections.size === 0)
+})
+
+test("health checks use the upstream's TLS, unless they are plain and have their own port", async (t) => {
+  const { port } = await startSidecar(t, (await describeInbound(t))(bankTls))
+  const serving = Buffer.from([0, 0, 0, 0, 2, 8, 1])
+  const health = await startManualHttp2(t)
+  health.server.on('stream', (stream, headers) => answerOk({ stream, headers } as never, serving))
+  const grpc = await startSidecar(t, {
+    upstreams: { app: [health.port] },
+    listener: { tls: bankTls },
+  })
+  const plainPort = await startHttpServer(t, 'plain')
+  const webTls = { upstreams: { app: [plainPort] }, listener: { tls: bankTls } }
+  const web = await startSidecar(t, webTls)
+  const cases: [HealthCheckConfig['check'], port: number, checkPort: number, ClientTls, RegExp?][] =
+    [
+      ['bolt', port, 0, shopTls],
+      ['grpc', grpc.port, 0, shopTls],
+      ['http', web.port, 0, shopTls],
+      ['https', port, web.port, shopTls],
+      ['http', port, plainPort, shopTls],
+      ['bolt', port, 0, { ...shopTls, cert: undefined, key: undefined }, /has sent no certificate/],
+    ]
+  const upstreams = cases.map(([check, endpoint, port, tls], index) => {
+    const healthCheck = { ...defaultHealthCheck, timeoutMs: 30_000, check, port }
+    return [`u${index}`, { endpoints: [endpoint], tls, healthCheck }] as [string, object]
+  })
+  const { sidecar } = await startSidecar(t, { upstreams: Object.fromEntries(upstreams) })
+  const endpoints = [...sidecar.proxy.runtime.endpoints]
+  await until(() => endpoints.every((one) => one.isChecked))
+  cases.forEach((one, index) => assert.match(endpoints[index]!.problem ?? '', one[4] ?? /^$/))
 })

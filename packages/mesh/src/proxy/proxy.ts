@@ -133,8 +133,8 @@ export class MeshProxy {
     runtime.tracing = config.tracing
     const upstreams = config.upstreams.map((one) => {
       const known = this.upstreams.get(one.name)
-      const isSame = known !== undefined && JSON.stringify(known.config) === JSON.stringify(one)
-      return isSame ? known : new Upstream(one, runtime, prepared.connectors.get(one.name))
+      const tls = prepared.connectors.get(one.name)
+      return known?.reconfigure(one, tls) === true ? known : new Upstream(one, runtime, tls)
     })
     this.upstreams = new Map(upstreams.map((upstream) => [upstream.config.name, upstream]))
     // Connections stay with the address of their listener, even if the listener is renamed.

@@ -70,7 +70,7 @@ export interface MovableConnections {
   endDeliveries(): void
 }
 
-/** How long the registry may delay an upgrade. Requests wait for it again afterwards. */
+/** How long the registry and the first health checks may delay an upgrade. */
 const maxWarmUpMs = 3000
 const warmUpPollMs = 10
 /** How many connections are opened or closed before the event loop runs again. */
@@ -189,7 +189,10 @@ export class ProxyConnections implements MovableConnections {
     })
     for (const protocol of protocols) if (served.has(protocol)) await serverOf(protocol)
     const endMs = runtime.clock.monotonic() + maxWarmUpMs
-    while (clusters.some((cluster) => cluster instanceof Cluster && !cluster.isResolved)) {
+    while (
+      clusters.some((cluster) => cluster instanceof Cluster && !cluster.isResolved) ||
+      runtime.endpoints.values().some(({ isChecked, isRetired }) => !isChecked && !isRetired)
+    ) {
       if (runtime.clock.monotonic() >= endMs) return
       await sleep(warmUpPollMs, runtime.clock)
     }

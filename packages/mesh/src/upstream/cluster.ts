@@ -19,7 +19,7 @@ export interface Member extends RoutedProvider<Endpoint> {
 export class Cluster {
   /** The service or address that the cluster stands for; empty for static endpoints. */
   readonly name: string
-  readonly router: Router<Member>
+  router: Router<Member>
   readonly retryBudget: RetryBudget = new RetryBudget()
   /** Called after the next list, once each. */
   readonly waiters: Set<() => void> = new Set()
@@ -33,27 +33,10 @@ export class Cluster {
   readonly #upstream: Upstream
 
   constructor(upstream: Upstream, name: string) {
-    const { runtime, config } = upstream
-    const { balancing, ejectionMs } = config
     this.name = name
     this.#upstream = upstream
-    this.lastUsedMs = runtime.clock.monotonic()
-    const ejection = { ejectionMs, ejectsFailing: ejectionMs > 0, ejectsSlow: ejectionMs > 0 }
-    const routing = { ...defaultRouting, ...ejection, balancing, preferredZone: runtime.zone }
-    this.router = new Router<Member>(
-      {
-        routing,
-        random: runtime.random,
-        onOutlier(event) {
-          const { endpoint } = event.item
-          const subject = `the endpoint ${endpoint.address} of the upstream "${config.name}"`
-          endpoint.outlierProblem = event.kind === 'returned' ? undefined : event.problem
-          if (event.kind === 'returned') runtime.log.info(`${subject} gets requests again`)
-          else runtime.log.warn(`${subject} is ejected for ${event.pauseMs} ms: ${event.problem}`)
-        },
-      },
-      () => this.members,
-    )
+    this.lastUsedMs = upstream.runtime.clock.monotonic()
+    this.router = this.#createRouter()
   }
 
   update(list: readonly ResolvedEndpoint[]): void {
@@ -69,9 +52,7 @@ export class Cluster {
       previous.delete(address)
       const isSame = known?.url === url && known.isKept === isKept
       const attributes = readAttributes(new URLSearchParams(parsed.metadata))
-      const endpoint =
-        known?.endpoint ??
-        new Endpoint(this.#upstream, parsed.host, parsed.port, () => this.router.invalidate())
+      const endpoint = known?.endpoint ?? this.#createEndpoint(parsed)
       const isSameRun = known?.attributes.startTime === attributes.startTime
       const joinedAtMs = isSameRun ? known.joinedAtMs : nowMs
       members.set(address, isSame ? known : { url, isKept, endpoint, attributes, joinedAtMs })
@@ -84,10 +65,60 @@ export class Cluster {
     this.#wakeWaiters()
   }
 
+  /** Applies new settings of the upstream. The list and the results of health checks stay. */
+  renew(): void {
+    this.router = this.#createRouter()
+    this.#replace(() => true)
+  }
+
   close(): void {
     this.stopWatching?.()
     for (const { endpoint } of this.members) endpoint.retire()
     this.#wakeWaiters()
+  }
+
+  /** Running requests finish on the connections of the old endpoints. */
+  #replace(isOutdated: (endpoint: Endpoint) => boolean): void {
+    this.members = this.members.map((member) => {
+      const { endpoint } = member
+      if (!isOutdated(endpoint)) return member
+      endpoint.retire()
+      return { ...member, endpoint: this.#createEndpoint(endpoint, endpoint) }
+    })
+    this.router.invalidate()
+  }
+
+  #createEndpoint(
+    { host, port }: { host: string; port: number },
+    predecessor?: Endpoint,
+  ): Endpoint {
+    return new Endpoint(this.#upstream, host, port, {
+      onChange: () => this.router.invalidate(),
+      onOutdated: (outdated) => this.#replace((endpoint) => endpoint === outdated),
+      isJoining: this.members.length > 0,
+      predecessor,
+    })
+  }
+
+  #createRouter(): Router<Member> {
+    const { runtime, config } = this.#upstream
+    const { balancing, ejectionMs } = config
+    const ejection = { ejectionMs, ejectsFailing: ejectionMs > 0, ejectsSlow: ejectionMs > 0 }
+    const routing = { ...defaultRouting, ...ejection, balancing, preferredZone: runtime.zone }
+    return new Router<Member>(
+      {
+        routing,
+        random: runtime.random,
+        onOutlier(event) {
+          const { endpoint } = event.item
+          const subject = `the endpoint ${endpoint.address} of the upstream "${config.name}"`
+          endpoint.outlierProblem = event.kind === 'returned' ? undefined : event.problem
+          if (event.kind === 'returned') runtime.log.info(`${subject} gets requests again`)
+          else runtime.log.warn(`${subject} is ejected for ${event.pauseMs} ms: ${event.problem}`)
+        },
+      },
+      () => this.members,
+    )
   }
 
   #wakeWaiters(): void {

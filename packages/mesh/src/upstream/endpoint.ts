@@ -1,13 +1,15 @@
 /** One address of an upstream: its health, and its connections in each protocol. */
-import { connect, type Socket } from 'node:net'
+import { once } from 'node:events'
+import { connect, isIP, type Socket } from 'node:net'
 import { messageOf } from '@settee/kit'
 import type { RoutedEndpoint } from '@settee/rpc/routing'
 import { formatAddress } from '@settee/wire'
-import type { Protocol } from '../config/model.ts'
+import type { HealthCheckConfig, Protocol } from '../config/model.ts'
 import { Link } from '../net/link.ts'
-import { tlsOpenEvent, type OpeningError } from '../net/opening.ts'
+import { keepAlive, tlsOpenEvent, type OpeningError } from '../net/opening.ts'
 import type { Runtime } from '../proxy/runtime.ts'
 import { watchHealth } from './health-watch.ts'
+import { HostName } from './host-name.ts'
 import type { Upstream } from './upstream.ts'
 
 /** The connections to one endpoint in one protocol. They are opened when a request needs one. */
@@ -18,6 +20,17 @@ export interface ConnectionPool {
   /** Called every second. If `endpoint.isRetired`, it closes each connection that is unused. */
   sweep(nowMs: number): void
   destroy(): void
+}
+
+export interface EndpointOptions {
+  /** Called when `health` has changed. */
+  readonly onChange: () => void
+  /** Asks for a new endpoint in place of this one, because its connections are outdated. */
+  readonly onOutdated: (endpoint: Endpoint) => void
+  /** Whether other endpoints are already serving, so that requests need not rely on this one. */
+  readonly isJoining: boolean
+  /** The endpoint that this one replaces. Its last health check still counts. */
+  readonly predecessor?: Endpoint | undefined
 }
 
 /** Finds out when an endpoint that has refused a connection is back, without risking a request. */
@@ -48,28 +61,39 @@ export class Endpoint implements RoutedEndpoint {
   isRetired = false
   /** Why it is ejected as an outlier; only for the status. */
   outlierProblem: string | undefined
+  /** False until the first result of a configured health check. */
+  isChecked = true
   readonly #runtime: Runtime
+  readonly #onChange: () => void
+  readonly #hostName: HostName | undefined
+  readonly #isJoining: boolean
   /** Each reporter's reason why the endpoint should get no requests. */
   readonly #problems = new Map<unknown, string>()
   #stopChecks: (() => void) | undefined
   #stopRecoveryChecks: (() => void) | undefined
 
-  constructor(upstream: Upstream, host: string, port: number, onChange: () => void) {
+  constructor(upstream: Upstream, host: string, port: number, options: EndpointOptions) {
+    const { predecessor } = options
     this.upstream = upstream
     this.host = host
     this.port = port
     this.address = formatAddress(host, port)
     this.#runtime = upstream.runtime
-    this.#onChange = onChange
+    this.#onChange = options.onChange
+    this.#isJoining = predecessor === undefined ? options.isJoining : predecessor.#isJoining
     this.#runtime.endpoints.add(this)
+    if (isIP(host) === 0) {
+      this.#hostName = new HostName(host, (address) => {
+        if (this.isRetired) return
+        this.#runtime.log.info(
+          `${this.#name} gets new connections, because DNS no longer lists ${address}`,
+        )
+        options.onOutdated(this)
+      })
+    }
     const { healthCheck } = upstream.config
-    if (healthCheck === undefined) return
-    this.#stopChecks = watchHealth(this.address, healthCheck, this.#runtime.clock, (problem) =>
-      this.setProblem('check', problem),
-    )
+    if (healthCheck !== undefined) this.#startChecks(healthCheck, predecessor)
   }
-
-  readonly #onChange: () => void
 
   get isReading(): boolean {
     return !this.isCongested && this.pendingCount < this.upstream.config.maxPendingRequests
@@ -94,15 +118,14 @@ export class Endpoint implements RoutedEndpoint {
 
   /** The endpoint is avoided while any `reporter` has a problem, such as missing heartbeats. */
   setProblem(reporter: unknown, problem: string | undefined): void {
+    const wasHealthy = this.#problems.size === 0
     if (problem === undefined) this.#problems.delete(reporter)
     else this.#problems.set(reporter, problem)
-    const isSilent = this.#problems.size > 0
-    if (isSilent === this.health.isSilent || this.isRetired) return
-    this.health.isSilent = isSilent
-    const name = `the endpoint ${this.address} of the upstream "${this.upstream.config.name}"`
-    if (isSilent) this.#runtime.log.warn(`${name} is unhealthy: ${problem}`)
-    else this.#runtime.log.info(`${name} is healthy again`)
-    this.#onChange()
+    if (this.isRetired) return
+    this.#updateHealth()
+    if (wasHealthy === (this.#problems.size === 0)) return
+    if (wasHealthy) this.#runtime.log.warn(`${this.#name} is unhealthy: ${problem}`)
+    else this.#runtime.log.info(`${this.#name} is healthy again`)
   }
 
   /** @param alpn the protocols to offer if the upstream uses TLS. */
@@ -129,6 +152,7 @@ export class Endpoint implements RoutedEndpoint {
 
   sweep(nowMs: number): void {
     for (const pool of Object.values(this.pools)) pool.sweep(nowMs)
+    if (!this.isRetired) this.#hostName?.sweep(nowMs, this.connectionCount > 0)
     const isUnused = this.pendingCount === 0 && this.connectionCount === 0
     if (this.isRetired && isUnused) this.#runtime.endpoints.delete(this)
   }
@@ -136,6 +160,47 @@ export class Endpoint implements RoutedEndpoint {
   destroy(): void {
     this.retire()
     for (const pool of Object.values(this.pools)) pool.destroy()
+  }
+
+  get #name(): string {
+    return `the endpoint ${this.address} of the upstream "${this.upstream.config.name}"`
+  }
+
+  #updateHealth(): void {
+    const isSilent = this.#problems.size > 0 || (this.#isJoining && !this.isChecked)
+    if (isSilent === this.health.isSilent) return
+    this.health.isSilent = isSilent
+    this.#onChange()
+  }
+
+  #startChecks(config: HealthCheckConfig, predecessor: Endpoint | undefined): void {
+    const { host, upstream } = this
+    const { tls } = upstream
+    const hasResult = predecessor?.isChecked === true && predecessor.#stopChecks !== undefined
+    const lastProblem = hasResult ? predecessor.#problems.get('check') : undefined
+    if (lastProblem !== undefined) this.#problems.set('check', lastProblem)
+    this.isChecked = hasResult
+    this.#updateHealth()
+    const onResult = (problem: string | undefined): void => {
+      this.isChecked = true
+      this.setProblem('check', problem)
+    }
+    const port = config.port || this.port
+    const open = async (signal: AbortSignal): Promise<Socket> => {
+      const socket = tls!.connect(host, port, [config.check === 'grpc' ? 'h2' : 'http/1.1'])
+      signal.addEventListener('abort', () => socket.destroy())
+      await once(socket, tlsOpenEvent, { signal })
+      return socket
+    }
+    // Another port is usually a plain one for management.
+    const usesTls = config.check === 'https' || (config.check !== 'tcp' && port === this.port)
+    this.#stopChecks = watchHealth(
+      this.address,
+      { ...config, open: tls !== undefined && usesTls ? open : undefined },
+      this.#runtime.clock,
+      onResult,
+      hasResult ? lastProblem === undefined : undefined,
+    )
   }
 
   #watchOpening(socket: Socket, openEvent: string): void {
@@ -151,6 +216,8 @@ export class Endpoint implements RoutedEndpoint {
     socket.once(openEvent, () => {
       hasOpened = true
       timer.cancel()
+      keepAlive(socket)
+      this.#hostName?.onConnected(socket.remoteAddress)
       this.#onConnectResult(undefined)
     })
     socket.on('error', (error: OpeningError) => {

@@ -1,5 +1,6 @@
 /** Checks one address again and again, and reports when its health changes. */
 import { messageOf, type Clock, type Timer } from '@settee/kit'
+import type { Probed } from '@settee/registry/probes'
 import type { HealthCheckConfig } from '../config/model.ts'
 
 /**
@@ -10,12 +11,12 @@ import type { HealthCheckConfig } from '../config/model.ts'
  */
 export function watchHealth(
   address: string,
-  config: HealthCheckConfig,
+  config: HealthCheckConfig & Pick<Probed, 'open'>,
   clock: Clock,
   onChange: (problem: string | undefined) => void,
   wasHealthy?: boolean,
 ): () => void {
-  const { check, path: checkPath, port: checkPort, timeoutMs } = config
+  const { check, path: checkPath, port: checkPort, timeoutMs, open } = config
   let isHealthy = wasHealthy
   let streak = 0
   let isStopped = false
@@ -29,7 +30,7 @@ export function watchHealth(
     const controller = (running = new AbortController())
     timer = clock.after(timeoutMs, () => controller.abort())
     try {
-      await probe({ address, check, checkPath, checkPort, timeoutMs }, controller.signal)
+      await probe({ address, check, checkPath, checkPort, timeoutMs, open }, controller.signal)
       return undefined
     } catch (error) {
       const reason = controller.signal.aborted ? `no answer in ${timeoutMs} ms` : messageOf(error)

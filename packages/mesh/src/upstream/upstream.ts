@@ -20,9 +20,9 @@ const unusedMs = 600_000
 const shortUnusedMs = 30_000
 
 export class Upstream {
-  readonly config: UpstreamConfig
+  config: UpstreamConfig
   readonly runtime: Runtime
-  readonly tls: TlsConnector | undefined
+  tls: TlsConnector | undefined
   isClosed = false
   readonly #clusters = new Map<Protocol, Map<string, Cluster>>()
   #clusterCount = 0
@@ -35,6 +35,23 @@ export class Upstream {
     if (config.source.kind !== 'static') return
     this.#static = new Cluster(this, '')
     this.#static.update(config.source.endpoints.map((url) => ({ url })))
+  }
+
+  /**
+   * Takes a new configuration without forgetting the registry's lists or the endpoints' health.
+   * Returns false, and changes nothing, if its endpoints come from another source.
+   */
+  reconfigure(config: UpstreamConfig, tls: TlsConnector | undefined): boolean {
+    const { source: oldSource, ...oldSettings } = this.config
+    const { source, ...settings } = config
+    const isStatic = source.kind === 'static' && this.#static !== undefined
+    if (!isStatic && !isSame(source, oldSource)) return false
+    this.config = config
+    this.tls = tls
+    if (!isSame(settings, oldSettings)) for (const cluster of this.clusters) cluster.renew()
+    if (isStatic && !isSame(source, oldSource))
+      this.#static.update(source.endpoints.map((url) => ({ url })))
+    return true
   }
 
   get clusters(): Cluster[] {
@@ -107,6 +124,10 @@ export class Upstream {
     }
     return formatAddress(address.host.includes(':') ? '::1' : '127.0.0.1', address.port)
   }
+}
+
+function isSame(one: object, other: object): boolean {
+  return JSON.stringify(one) === JSON.stringify(other)
 }
 
 /** Triple names the version and the group in headers, and each of them has its own providers. */

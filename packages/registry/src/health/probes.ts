@@ -12,7 +12,10 @@ import type { StaticInstance } from './instance.ts'
 export type Probed = Pick<
   StaticInstance,
   'address' | 'check' | 'checkPort' | 'checkPath' | 'timeoutMs'
->
+> & {
+  /** Opens the connection instead of the check, for example with the caller's own TLS settings. */
+  readonly open?: ((signal: AbortSignal) => Promise<Socket>) | undefined
+}
 
 interface Target {
   readonly host: string
@@ -20,13 +23,14 @@ interface Target {
   readonly path: string
   readonly timeoutMs: number
   readonly signal: AbortSignal
+  readonly open: Probed['open']
 }
 
 /** Rejects if the instance is unhealthy. Aborting `signal` closes the connection. */
 export function probe(instance: Probed, signal: AbortSignal): Promise<unknown> {
-  const { address, check, checkPort, checkPath: path, timeoutMs } = instance
+  const { address, check, checkPort, checkPath: path, timeoutMs, open } = instance
   const { host, port } = parseEndpoint(address)!
-  return probes[check]({ host, port: checkPort || port, path, timeoutMs, signal })
+  return probes[check]({ host, port: checkPort || port, path, timeoutMs, signal, open })
 }
 
 const probes: Record<StaticInstance['check'], (target: Target) => Promise<unknown>> = {
@@ -38,19 +42,22 @@ const probes: Record<StaticInstance['check'], (target: Target) => Promise<unknow
   bolt: probeBolt,
 }
 
-async function openSocket({ host, port, signal }: Target): Promise<Socket> {
+async function openSocket({ host, port, signal, open }: Target): Promise<Socket> {
+  if (open !== undefined) return open(signal)
   const socket = connect({ host, port, signal }).on('error', () => {})
   await once(socket, 'connect')
   return socket
 }
 
-async function probeHttp(get: typeof getHttp, { host, port, path, signal }: Target): Promise<void> {
+async function probeHttp(get: typeof getHttp, target: Target): Promise<void> {
+  const { host, port, path, signal } = target
+  const socket = await target.open?.(signal)
   const request = get({
     host,
     port,
     path: path.startsWith('/') ? path : `/${path}`,
     headers: { 'user-agent': 'settee-health-check' },
-    agent: false,
+    ...(socket === undefined ? { agent: false } : { createConnection: () => socket.resume() }),
     signal,
   }).on('error', () => {})
   const [{ statusCode = 0 }] = (await once(request, 'response', { signal })) as [IncomingMessage]
