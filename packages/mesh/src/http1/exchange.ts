@@ -165,7 +165,7 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
       if (link.isCongested) this.#upstream!.link.pause()
       return
     }
-    if (!this.onResponse(isFailure(status) ? 'failed' : 'ok')) return
+    if (!this.onResponse(isFailure(status) ? 'failed' : 'ok', status)) return
     this.#status = status
     if (head.bodyLength < 0) {
       this.#framing = isOld ? 'close' : 'chunks'

@@ -256,7 +256,8 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     const isMarked = notExecutedHeader in head
     const isRefused = isMarked && upstream.connection.isSidecar
     const verdict = isRefused ? 'refused' : judge(head)
-    if (!this.onResponse(verdict) || client.closed || client.destroyed) return
+    const httpStatus = this.isGrpc ? undefined : Number(head[':status'])
+    if (!this.onResponse(verdict, httpStatus) || client.closed || client.destroyed) return
     if (isMarked && !isRefused) replaceHeader(raw, notExecutedHeader, null)
     this.#hasFailed = verdict !== 'ok'
     this.#dropKept()

@@ -19,6 +19,7 @@ import { Cluster, type Member } from '../upstream/cluster.ts'
 import type { Endpoint } from '../upstream/endpoint.ts'
 import type { Upstream } from '../upstream/upstream.ts'
 import type { Source } from './downstream.ts'
+import { explainNoEndpoint, explainNoRoute } from './explanations.ts'
 import { reportEnd, runFilters } from './filter-chain.ts'
 import type { PendingEntry, Route } from './route.ts'
 import type { Runtime } from './runtime.ts'
@@ -161,7 +162,8 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
    * Reports the upstream's response, or its head. Returns true if the subclass forwards it and then
    * calls `finish`. Returns false if the request is repeated; `abortAttempt` has then been called.
    */
-  onResponse(verdict: Verdict): boolean {
+  onResponse(verdict: Verdict, httpStatus?: number): boolean {
+    if (httpStatus !== undefined) this.#span?.set('http.response.status_code', httpStatus)
     if (verdict === 'ok') return true
     const mayHaveRun = verdict === 'failed'
     const uncertain = this.#uncertainFailure
@@ -269,9 +271,7 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
       break
     }
     if (route === undefined) {
-      const target = this.service ? `${this.service}.${this.method}` : this.host + this.path
-      const request = `the ${this.protocol} request${target && ` for ${quote(target)}`}`
-      const message = `no route of the listener "${listener.config.name}" matches ${request}`
+      const message = explainNoRoute(this, listener.config.name)
       return this.fail(createFailure('NO_ROUTE', message))
     }
     const routeMs = route.config.timeoutMs
@@ -349,10 +349,8 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
     // A slow filter has used up the route's timeout, so nobody would wait for the response.
     if (nowMs >= this.#deadlineMs) return this.expire()
     const candidate = cluster.router.pick(nowMs, this.#describePick(cluster))
-    if (candidate === undefined) {
-      const tagged = this.tag === '' ? '' : ` for the tag ${quote(this.tag)}`
-      return this.fail(this.#lackOfEndpoints(`has no endpoint${tagged}`))
-    }
+    if (candidate === undefined)
+      return this.fail(this.#lackOfEndpoints(explainNoEndpoint(this, this.#upstream!.config)))
     const { endpoint } = candidate
     const { maxPendingRequests } = endpoint.upstream.config
     if (endpoint.pendingCount >= maxPendingRequests) {
@@ -470,7 +468,8 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
 
   #report(hasFailed: boolean, failure: Failure | undefined): void {
     const name = this.route?.config.name ?? ''
-    if (failure !== undefined) this.runtime.warnRarely(`${failure.cause} ${name}`, failure.message)
+    if (failure !== undefined)
+      this.runtime.warnRarely(`${failure.cause} ${name}`, `${failure.code}: ${failure.message}`)
     const span = (this.#span ??= openSpan(this, this.source, this.readSpan()))
     if (span === undefined) return
     if (name !== '') span.set('mesh.route', name)

@@ -31,9 +31,14 @@ export function openSpan(request: MeshRequest, source: Source, caller?: Span): S
 
 export function endSpan(span: Span, hasFailed: boolean, failure: Failure | undefined): void {
   if (!hasFailed) return span.end()
-  const message = failure?.message ?? 'the upstream has answered with a failure'
-  // A plain object, because a stack trace would cost more than the refused request.
-  const error = { name: 'Error', message, ...(failure && { code: failure.code }) }
   if (failure !== undefined) span.set('error.type', failure.code)
-  span.end(Object.setPrototypeOf(error, Error.prototype))
+  // These two messages may contain text of a filter or client, which must not enter a trace.
+  if (failure !== undefined && !['FILTER_REFUSED', 'BAD_REQUEST'].includes(failure.cause))
+    span.set('error.message', failure.message)
+  const message = failure?.message ?? 'the upstream has answered with a failure'
+  // A plain object, because a stack trace would cost more than the refused request. A trace shows its name.
+  const error = { name: failure?.code ?? 'UpstreamFailure', message }
+  span.end(
+    Object.setPrototypeOf({ ...error, ...(failure && { code: failure.code }) }, Error.prototype),
+  )
 }

@@ -30,13 +30,19 @@ test('a trace is a tree with log lines below their spans, and log lines without 
     spanCount: 4,
     errorCount: 1,
     omittedCount: 7,
-    spans: [span('a', '', 0), span('b', 'a', 1), span('c', 'a', 2), span('d', 'b', 3, 'NO')],
+    spans: [
+      span('a', '', 0),
+      span('b', 'a', 1),
+      span('c', 'a', 2),
+      { ...span('d', 'b', 3, 'NO'), attributes: { 'error.message': 'no\u001bmoney' } },
+    ],
     logs: [log('d', 'too\u001bmuch'), log('gone', 'dying')],
   }
   assert.deepEqual(renderTrace(trace).split('\n').slice(3), [
     '       0.0        2.0  pay: a',
     '       1.0        2.0    pay: b',
     '       3.0        2.0      pay: d, failed: NO',
+    '                             no money',
     '       5.0                   warn: too much',
     '       2.0        2.0    pay: c',
     '       5.0             warn: dying',

@@ -30,9 +30,11 @@ export function renderTrace({ traceId, startedAt, spans, logs, omittedCount }: T
   const stack = roots.map((node) => ({ node, depth: 0 })).toReversed()
   while (stack.length > 0) {
     const { node, depth } = stack.pop()!
-    const { service, name, error, durationMs, startedAt: at } = node.span
+    const { service, name, error, durationMs, startedAt: at, attributes } = node.span
     const text = `${service}: ${name}${error === '' ? '' : `, failed: ${error}`}`
     lines.push(formatRow(formatOffset(at), durationMs.toFixed(1), depth, text))
+    const explanation = attributes['error.message']
+    if (explanation !== undefined) lines.push(formatRow('', '', depth + 1, String(explanation)))
     addLogs(logsByNode.get(node), depth + 1)
     for (const child of node.children.toReversed()) stack.push({ node: child, depth: depth + 1 })
   }
