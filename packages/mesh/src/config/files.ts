@@ -17,7 +17,7 @@ export const unresolvedFiles: Files = {
   module: (field) => field.nonEmptyText(),
 }
 
-/** @param onPath is told of each certificate or key file before it is read. */
+/** @param onPath is told of each file before it is read. */
 export function filesIn(dir: string, onPath: (path: string) => void = () => {}): Files {
   return {
     pem(field: Field) {
@@ -40,6 +40,7 @@ export function filesIn(dir: string, onPath: (path: string) => void = () => {}):
     },
     module(field) {
       const path = resolve(dir, field.nonEmptyText())
+      onPath(path)
       if (existsSync(path) && statSync(path).isFile()) return path
       return field.refuse(`names ${path}, which is not a file`)
     },

@@ -55,9 +55,12 @@ function onError(request: Exchange, index: number, error: unknown): void {
   request.fail(createFailure('FILTER_FAILED', `${subject} has failed; see the sidecar's log`))
 }
 
-function toFailure({ message, httpStatus = 403 }: Refusal): Failure {
+function toFailure(refusal: Refusal): Failure {
+  const { message, httpStatus = 403, status } = refusal as Refusal & { status?: unknown }
   const isStatus = Number.isInteger(httpStatus) && httpStatus >= 400 && httpStatus <= 599
-  if (typeof message === 'string' && isStatus)
+  if (typeof message === 'string' && isStatus && status === undefined)
     return createFailure('FILTER_REFUSED', message, httpStatus)
-  throw new TypeError('onRequest must return nothing, or a message with a status from 400 to 599')
+  throw new TypeError(
+    'onRequest must return nothing, {message}, or {message, httpStatus} with 400 to 599',
+  )
 }

@@ -1,13 +1,13 @@
 /** Does everything that can fail before a configuration takes effect: TLS, filters and rules. */
-import { pathToFileURL } from 'node:url'
 import { messageOf, type Guard } from '@settee/kit'
-import type { FilterConfig, ListenerConfig, MeshConfig } from '../config/model.ts'
+import type { ListenerConfig, MeshConfig } from '../config/model.ts'
 import { compileMatch } from '../core/match.ts'
 import { badConfig } from '../errors.ts'
-import type { FilterFactory, MeshFilter } from '../filters.ts'
+import type { MeshFilter } from '../filters.ts'
 import { compileNetworks } from '../net/plaintext-clients.ts'
 import { sidecarAlpn } from '../net/opening.ts'
 import type { TlsAcceptor, TlsConnector } from '../net/tls.ts'
+import { isOutdated, loadFilter } from './filter-module.ts'
 import type { Runtime } from './runtime.ts'
 
 export interface Prepared {
@@ -71,7 +71,9 @@ async function prepareListener(config: ListenerConfig, runtime: Runtime, reuse: 
   const filters: MeshFilter[] = []
   for (const filter of config.filters) {
     const subject = `the filter ${filter.module} of the listener "${name}"`
-    filters.push(await reuse(subject, filter, () => loadFilter(filter, runtime)))
+    if (isOutdated(filter.module))
+      runtime.log.warn(`${subject} has changed, but its old code runs until a restart or upgrade`)
+    filters.push(await reuse(subject, filter, () => loadFilter(filter, runtime.log)))
   }
   const admitsPlaintext = await compileNetworks(config.plaintextNetworks)
   return { tls: acceptor, admitsPlaintext, filters }
@@ -85,19 +87,6 @@ function chooseAlpn(protocols: ListenerConfig['protocols']): string[] {
   if (protocols.every((one) => one === 'tcp')) return []
   const needsHttp2 = protocols.includes('http2') && !protocols.includes('http1')
   return needsHttp2 ? [sidecarAlpn, 'h2'] : [sidecarAlpn, 'http/1.1', 'h2']
-}
-
-async function loadFilter(
-  { module, options }: FilterConfig,
-  { log }: Runtime,
-): Promise<MeshFilter> {
-  const { createFilter } = (await import(pathToFileURL(module).href)) as {
-    createFilter?: FilterFactory
-  }
-  if (typeof createFilter !== 'function') throw new Error('it exports no function createFilter')
-  const filter = (await createFilter(options, log)) as MeshFilter | undefined
-  if (typeof filter?.onRequest === 'function' || typeof filter?.onEnd === 'function') return filter
-  throw new Error('createFilter must return an object with onRequest or onEnd')
 }
 
 function checkReferences({ listeners, upstreams }: MeshConfig, { resolver }: Runtime): void {
