@@ -13,6 +13,9 @@ when it or a certificate changes, and on SIGHUP. It uses a control plane only if
 --url is set. The published setting mesh.document then replaces FILE, which may
 be omitted.
 
+The options of tls and admission do not apply to the listeners and upstreams. Set
+their TLS and limits in FILE.
+
 To upgrade, start a second process with the same --upgrade-socket. It takes over
 the ports and connections, and the first process then exits with 0.
 

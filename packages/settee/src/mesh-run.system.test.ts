@@ -80,7 +80,7 @@ tracing: all`,
   const flags = [
     '--name',
     'shop',
-    '--metrics-address=127.0.0.1:0',
+    '--metrics-address=0',
     '--check-every=0',
     '--upgrade-socket=up.sock',
   ]

@@ -132,6 +132,7 @@ const refusals: [document: string, message: RegExp][] = [
   [documentOf(`protocols: tcp, ${route('service: s')}`), /service would have no effect/],
   [documentOf(`protocols: bolt, ${route('protocols: http')}`), /among those of the listener/],
   [documentOf(route('service: "com.*"')), /no wildcard/],
+  [documentOf(route('path: /a, method: get')), /write it in upper case/],
   [documentOf(route('host: "shop:80"')), /would never match/],
   [documentOf(route('path: {regex: "a)|(b"}')), /regex is invalid/],
   [documentOf(route('path: /a, rewritePrefix: /b')), /rewritePrefix would have no effect/],

@@ -35,6 +35,7 @@ const conditions = {
   tag: withHeaders,
   destination: [...withHeaders, 'tcp'],
 } as const satisfies Record<string, readonly Protocol[]>
+const lowerCaseMethod = /^(get|head|post|put|patch|delete|options)$/
 const conditionNames = Object.keys(conditions) as (keyof typeof conditions)[]
 const actionNames = ['to', 'timeoutMs', 'retry', 'mirror', 'hashHeader', 'setHeaders'] as const
 const routeKeys = [
@@ -48,6 +49,14 @@ export const defaultRouteKeys: readonly (typeof actionNames)[number][] = actionN
 export function formatProtocols(protocols: readonly Protocol[]): string {
   const entries = Object.entries(protocolNames).filter(([, one]) => protocols.includes(one))
   return entries.map(([written]) => written).join(', ')
+}
+
+/** The protocols of a listener whose requests have all the texts that the conditions name. */
+export function protocolsOf(match: RouteMatch, served: readonly Protocol[]): Protocol[] {
+  const needed = conditionNames.filter((key) => match[key] !== undefined)
+  const lists: (readonly Protocol[])[] = needed.map((key) => conditions[key])
+  if (match.headers !== undefined) lists.push(withHeaders)
+  return (match.protocols ?? served).filter((one) => lists.every((list) => list.includes(one)))
 }
 
 export function readProtocols(field: Field): Protocol[] | undefined {
@@ -121,6 +130,12 @@ function readMatch(route: Field, { listener }: RouteScope): RouteMatch {
     if (key === 'path' && /^[^/]|\?/.test(text))
       field.refuse('would never match; a path begins with "/" and has no query')
   }
+  const served = protocolsOf(match, listener.protocols)
+  const isForHttp = served.includes('http1') && served.every((one) => withPath.includes(one))
+  if (isForHttp && typeof match.method === 'string' && lowerCaseMethod.test(match.method))
+    route
+      .get('method')
+      .refuse('would match no HTTP request; write it in upper case, or set protocols: grpc')
   const headers = route.get('headers')
   needProtocol(headers, withHeaders, protocols ?? listener.protocols)
   if (headers.entries().length === 0) return match

@@ -2,7 +2,7 @@
 import { print, printError, renderTable, usageError } from '@settee/boot/cli'
 import { formatAddress, isLoopback } from '@settee/wire'
 import { readMeshFile } from '../config/document.ts'
-import { formatProtocols } from '../config/routes.ts'
+import { formatProtocols, protocolsOf } from '../config/routes.ts'
 import { prepareConfig } from '../proxy/preparation.ts'
 import { Runtime } from '../proxy/runtime.ts'
 
@@ -26,7 +26,7 @@ export async function checkFile([path, extra]: readonly string[]): Promise<void>
       route: ({ route }) => route.name,
       address: ({ listener }) => formatAddress(listener.host, listener.port),
       protocols: ({ listener, route }) =>
-        formatProtocols(route.match.protocols ?? listener.protocols),
+        formatProtocols(protocolsOf(route.match, listener.protocols)),
       to: ({ route: { to } }) =>
         to.map(({ upstream, weight }) => upstream + (to.length > 1 ? ` ${weight}` : '')).join(', '),
     },

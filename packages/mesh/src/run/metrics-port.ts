@@ -33,8 +33,9 @@ export class MetricsPort implements SidecarPart {
   #isStopping = false
 
   constructor(ctx: AppContext, sidecar: Sidecar, address: string, status: () => Promise<unknown>) {
-    const parsed = parseAddress(address)
-    if (parsed === undefined) throw badConfig('--metrics-address must have the form host:port')
+    const parsed = parseAddress(/^\d+$/.test(address) ? `127.0.0.1:${address}` : address)
+    if (parsed === undefined)
+      throw badConfig(`--metrics-address is "${address}", but must be a port or host:port`)
     const flag = String(ctx.settings.values['allow-plaintext'])
     this.#networks = isLoopback(parsed.host) ? undefined : networksOf(flag, 'metrics')
     if (this.#networks?.length === 0) {

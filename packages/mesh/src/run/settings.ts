@@ -32,7 +32,8 @@ export const meshSettings = {
   'metrics-address': {
     type: 'string',
     default: '',
-    summary: 'host:port that serves /metrics, /status, /ready and /health; empty means none.',
+    summary:
+      'Port on 127.0.0.1, or host:port, that serves /metrics, /status, /ready and /health; empty means none.',
   },
   'check-every': {
     type: 'durationMs',
