@@ -44,13 +44,11 @@ export async function runOnce(
   await faults?.whenHealthy()
   const injectFaults = (): Promise<FaultResult> =>
     faults ? injectNodeFaults(workload, faults, options) : injectSingleNodeFaults(workload)
-  const [{ faultResult, ...changed }] = await Promise.all([
-    workload.during(
-      options.isCalm ? Promise.resolve({ checks: [], counts: {} }) : injectFaults(),
-      faults?.gaps,
-    ),
-    upgradeSidecars(workload, progress),
-  ])
+  const buying = workload.during(
+    options.isCalm ? Promise.resolve({ checks: [], counts: {} }) : injectFaults(),
+    faults?.gaps,
+  )
+  const [{ faultResult, ...changed }] = await Promise.all([buying, upgradeMesh(workload, progress)])
   progress.update('rolling out a bad flow rule')
   const rollout = await sale.rollOutBadRule()
   const settings = { ...changed, rollout, appliedCount: await sale.countApplied() }
@@ -80,17 +78,16 @@ export async function runOnce(
   const traces = await auditTraces(shop, workload.bought, audit, (count) =>
     showWaiting(`${count} traces are still incomplete`),
   )
-  const { checks: meshChecks = [], ...meshCounts } =
-    (await shop.sidecars?.audit(audit.xidOfOrder.size)) ?? {}
+  const mesh = await shop.sidecars?.audit(audit.xidOfOrder.size)
   progress.end()
   return report({
     workload,
     faultResult: {
-      checks: [...faultResult.checks, ...(faults?.checks ?? []), ...meshChecks],
+      checks: [...faultResult.checks, ...(faults?.checks ?? []), ...(mesh?.checks ?? [])],
       counts: {
         ...(faults && { nodes, ...faults.counts, longestGapMs: faults.gaps.longestMs }),
         ...faultResult.counts,
-        ...meshCounts,
+        ...mesh?.counts,
       },
     },
     omissions: faults?.omissions ?? [],
@@ -105,7 +102,7 @@ export async function runOnce(
 }
 
 /** Upgrades the sidecars before the kills, and again after them. */
-async function upgradeSidecars(workload: Workload, progress: ProgressLine): Promise<void> {
+async function upgradeMesh(workload: Workload, progress: ProgressLine): Promise<void> {
   const { sidecars } = workload.shop
   if (sidecars === undefined) return
   for (const share of [0.1, 0.7]) {

@@ -13,7 +13,7 @@ import type { ServiceName } from './contracts.ts'
 import { setteeScript, type ControlPlane } from './control-plane.ts'
 import { serviceNames } from './databases.ts'
 import { startProcess, type RunningProcess } from './processes.ts'
-import type { Check } from './sale.ts'
+import type { Check, CheckResults } from './sale.ts'
 
 export interface SidecarsOptions {
   readonly controlPlane: ControlPlane
@@ -94,7 +94,7 @@ export class Sidecars {
     return (this.#turn = this.#turn.then(() => this.#upgrades && sleep(paceMs)))
   }
 
-  async audit(committedCount: number): Promise<{ checks: Check[]; meshUpgrades: number }> {
+  async audit(committedCount: number): Promise<CheckResults> {
     const statuses = await this.#readStatuses()
     const meshUpgrades = statuses.reduce((sum, { upgrade }) => sum + upgrade.generation - 1, 0)
     const requestCount = this.#earlierRequestCount + countRequests(statuses)
@@ -102,7 +102,7 @@ export class Sidecars {
       ['requests through sidecars, at least', String(requestCount), requestCount >= committedCount],
       ['sidecars upgraded', String(meshUpgrades), meshUpgrades === this.#startedUpgradeCount],
     ]
-    return { checks, meshUpgrades }
+    return { checks, counts: { meshUpgrades } }
   }
 
   async stop(): Promise<void> {
