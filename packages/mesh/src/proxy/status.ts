@@ -1,5 +1,5 @@
 /** The state of a proxy, for operators. It contains no keys and no header values. */
-import type { Protocol } from '../config/model.ts'
+import type { Protocol, TextMatch } from '../config/model.ts'
 import type { Upstream } from '../upstream/upstream.ts'
 import type { ListenerState } from './listener-state.ts'
 import type { RouteStatistics } from './route.ts'
@@ -63,7 +63,7 @@ function describeRoutes({
     const { headers = {}, ...fields } = match
     const conditions = [
       ...Object.entries(fields).flatMap(([field, value]) =>
-        value ? `${field} ${JSON.stringify(value)}` : [],
+        value ? `${field} ${describeCondition(value)}` : [],
       ),
       ...Object.keys(headers).map((header) => `header ${header}`),
     ]
@@ -74,6 +74,12 @@ function describeRoutes({
     ...described,
     { name: `${listener}/unrouted`, listener, match: '', to: [], ...countsOf(unrouted) },
   ]
+}
+
+function describeCondition(value: TextMatch | readonly Protocol[]): string {
+  if (typeof value === 'string') return value
+  if ('prefix' in value) return `${value.prefix}*`
+  return 'regex' in value ? `~ ${value.regex}` : value.join(' or ')
 }
 
 function countsOf({ requestCount, failureCount, lastFailure }: RouteStatistics) {
