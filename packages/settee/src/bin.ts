@@ -1,13 +1,14 @@
 /** The `settee` command, started by bin/settee.js. */
 import { importQuickly } from '@settee/kit/import-quickly'
+import { directCommands } from '@settee/server/direct-commands'
 
 const argv = process.argv.slice(2)
 const wantsHelp = argv.includes('--help') || argv.includes('-h')
+const loadCommand = directCommands.get(argv.slice(0, 2).join(' '))
 
-if (argv[0] === 'mesh' && argv[1] === 'run' && !wantsHelp) {
-  // The search for a command loads every service, which a sidecar would keep in memory.
-  const { runSidecar } = await importQuickly(import.meta.url, () => import('@settee/mesh/run'))
-  await runSidecar(argv.slice(2))
+if (loadCommand !== undefined && !wantsHelp) {
+  const main = await importQuickly(import.meta.url, loadCommand)
+  await main(argv.slice(2))
 } else {
   const { runCli } = await importQuickly(import.meta.url, () => import('./cli.ts'))
   await runCli(argv)

@@ -23,7 +23,7 @@ export interface GrpcHandlers {
   bidi?: grpc.handleBidiStreamingCall<Buffer, Buffer>
 }
 
-export const echo: GrpcHandlers = { unary: ({ request }, answer) => answer(null, request) }
+const echo: GrpcHandlers = { unary: ({ request }, answer) => answer(null, request) }
 
 /** Serves each handler as `/shop.Bank/KIND`. */
 export async function startGrpcServer(
@@ -65,7 +65,7 @@ export function createGrpcClient(
   return { client, call }
 }
 
-export const grpcHead = {
+const grpcHead = {
   ':method': 'POST',
   ':path': '/shop.Bank/pay',
   'content-type': 'application/grpc',
