@@ -36,6 +36,19 @@ export function createFailure(cause: Cause, message: string, httpStatus?: number
   return { ...usual, cause, code, message, httpStatus: httpStatus ?? usual.httpStatus }
 }
 
+/** Whether another endpoint may succeed where this sidecar has not forwarded the request. */
+export function isWorthRepeating({ httpStatus, mayHaveRun }: Failure): boolean {
+  return !mayHaveRun && httpStatus === 503
+}
+
+/**
+ * Tells the previous sidecar that it may repeat the request. `settee-error` cannot prove that,
+ * because applications pass on the metadata of a failed call that they have made. So in HTTP/2 each
+ * sidecar removes this header from what it forwards, and believes it only from another sidecar. In
+ * HTTP/1.1 its value names the connection. @format
+ */
+export const notExecutedHeader = 'settee-not-executed'
+
 /** Quotes text from a request, which may be long. */
 export function quote(text: string): string {
   return JSON.stringify(text.length > 200 ? `${text.slice(0, 200)}...` : text)

@@ -10,6 +10,7 @@ import { Exchange } from '../proxy/exchange.ts'
 import type { Endpoint } from '../upstream/endpoint.ts'
 import { writeChunk, writeFailure, writeLastChunk, writeResponseHead } from './output.ts'
 import { discardingSink, poolOf, type Receiver, type UpstreamConnection } from './pool.ts'
+import { isRefusal, markRefusal } from './refusal.ts'
 import { Request } from './request.ts'
 
 /** The client's connection. */
@@ -165,7 +166,9 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
       if (link.isCongested) this.#upstream!.link.pause()
       return
     }
-    if (!this.onResponse(isFailure(status) ? 'failed' : 'ok', status)) return
+    const verdict = isFailure(status) ? 'failed' : 'ok'
+    if (!this.onResponse(isRefusal(head, this.#upstream!.link) ? 'refused' : verdict, status))
+      return
     this.#status = status
     if (head.bodyLength < 0) {
       this.#framing = isOld ? 'close' : 'chunks'
@@ -269,8 +272,10 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
 
   protected respond(failure: Failure): void {
     const { link } = this.#client
-    if (this.#status === 0) writeFailure(link, failure, this.method, this.#decideConnection())
-    else {
+    if (this.#status === 0) {
+      const lines = markRefusal(failure, link, this.destination) + this.#decideConnection()
+      writeFailure(link, failure, this.method, lines)
+    } else {
       this.#isPersistent = false
       // Only a reset shows such a client that the response is incomplete.
       if (this.#framing === 'close' && !this.#hasResponseEnded) {

@@ -3,13 +3,6 @@ import type { IncomingHttpHeaders } from 'node:http2'
 import type { Cause, Failure } from '../core/failure.ts'
 import type { Verdict } from '../proxy/exchange.ts'
 
-/**
- * Tells the previous sidecar that it may repeat the request. `settee-error` cannot prove that,
- * because applications pass on the metadata of a failed call that they have made. So each sidecar
- * removes this header from what it forwards, and believes it only from another sidecar. @format
- */
-export const notExecutedHeader = 'settee-not-executed'
-
 export const grpcStatus = {
   cancelled: '1',
   deadlineExceeded: '4',
@@ -74,11 +67,6 @@ export function describeInGrpc(failure: Failure): Record<string, string> {
     'grpc-message': text.replaceAll(/[^ -$&-~]+/gu, encodeURIComponent),
     'settee-error': code,
   }
-}
-
-/** Whether another endpoint may succeed where this sidecar has not forwarded the request. */
-export function isWorthRepeating({ httpStatus, mayHaveRun }: Failure): boolean {
-  return !mayHaveRun && httpStatus === 503
 }
 
 /** Judges a response's head or trailers. An application's own error is not the endpoint's failure. */
