@@ -7,6 +7,7 @@ import { hostOf } from '../core/http-target.ts'
 import type { Link } from '../net/link.ts'
 import type { Source } from '../proxy/downstream.ts'
 import { Exchange } from '../proxy/exchange.ts'
+import { reset } from '../proxy/tunnel.ts'
 import type { Endpoint } from '../upstream/endpoint.ts'
 import { writeChunk, writeFailure, writeLastChunk, writeResponseHead } from './output.ts'
 import { discardingSink, poolOf, type Receiver, type UpstreamConnection } from './pool.ts'
@@ -278,10 +279,7 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
     } else {
       this.#isPersistent = false
       // Only a reset shows such a client that the response is incomplete.
-      if (this.#framing === 'close' && !this.#hasResponseEnded) {
-        if (this.source.tls === undefined && !link.isClosed) link.socket.resetAndDestroy()
-        link.destroy()
-      }
+      if (this.#framing === 'close' && !this.#hasResponseEnded) reset(link)
     }
     this.#endMirror()
     this.#client.onExchangeEnd(this.#isPersistent)

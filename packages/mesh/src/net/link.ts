@@ -43,7 +43,13 @@ const ignoringHandler: LinkHandler = { onData: () => 0, onEnd() {}, onDrain() {}
 function flushAll(): void {
   const links = dirtyLinks
   dirtyLinks = []
-  for (const link of links) link.flush()
+  for (const link of links) {
+    try {
+      link.flush()
+    } catch (error) {
+      link.destroy(error as Error)
+    }
+  }
 }
 
 export class Link {
@@ -149,7 +155,7 @@ export class Link {
 
   /** Whether `freeze` can be used. */
   get canMove(): boolean {
-    return this.#isDirect && !this.#isClosed && !this.#isEnding && !this.hasEnded
+    return !this.#isClosed && !this.#isEnding && !this.hasEnded && this.descriptor >= 0
   }
 
   /** Adds `sizeBytes` to the output, and returns their position. Fill them before anything else. */

@@ -27,6 +27,8 @@ export function copyBytes(from: Link, to: Link): LinkHandler {
 export function reset(link: Link): void {
   const { socket } = link
   // A TLS socket cannot be reset. Its peer sees that the closing message of TLS is missing.
-  if (!link.isClosed && !socket.destroyed && !('encrypted' in socket)) socket.resetAndDestroy()
+  // Node never closes a socket that is reset while it shuts down, and then its data is complete.
+  const canReset = !socket.destroyed && !socket.writableEnded && !('encrypted' in socket)
+  if (!link.isClosed && canReset) socket.resetAndDestroy()
   link.destroy()
 }
