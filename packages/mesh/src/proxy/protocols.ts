@@ -13,5 +13,12 @@ const loaders: Partial<Record<Protocol, () => Promise<ServeProtocol>>> = {
 const servers: Partial<Record<Protocol, ServeProtocol | Promise<ServeProtocol>>> = { tcp: serveTcp }
 
 export function serverOf(protocol: Protocol): ServeProtocol | Promise<ServeProtocol> {
-  return (servers[protocol] ??= loaders[protocol]!().then((serve) => (servers[protocol] = serve)))
+  return (servers[protocol] ??= loaders[protocol]!().then(
+    (serve) => (servers[protocol] = serve),
+    (error: unknown) => {
+      // The cause may pass, such as a lack of descriptors.
+      delete servers[protocol]
+      throw error
+    },
+  ))
 }

@@ -1,7 +1,7 @@
 /** One address of an upstream: its health, and its connections in each protocol. */
 import { once } from 'node:events'
 import { connect, isIP, type Socket } from 'node:net'
-import { messageOf } from '@settee/kit'
+import { messageOf, type Timer } from '@settee/kit'
 import type { RoutedEndpoint } from '@settee/rpc/routing'
 import { formatAddress } from '@settee/wire'
 import type { HealthCheckConfig, Protocol } from '../config/model.ts'
@@ -33,14 +33,6 @@ export interface EndpointOptions {
   readonly predecessor?: Endpoint | undefined
 }
 
-/** Finds out when an endpoint that has refused a connection is back, without risking a request. */
-const recoveryCheck = {
-  check: 'tcp',
-  path: '',
-  port: 0,
-  healthyAfter: 1,
-  unhealthyAfter: 1,
-} as const
 const recoveryIntervalMs = 500
 
 export class Endpoint implements RoutedEndpoint {
@@ -70,7 +62,7 @@ export class Endpoint implements RoutedEndpoint {
   /** Each reporter's reason why the endpoint should get no requests. */
   readonly #problems = new Map<unknown, string>()
   #stopChecks: (() => void) | undefined
-  #stopRecoveryChecks: (() => void) | undefined
+  #recoveryTimer: Timer | undefined
 
   constructor(upstream: Upstream, host: string, port: number, options: EndpointOptions) {
     const { predecessor } = options
@@ -147,7 +139,7 @@ export class Endpoint implements RoutedEndpoint {
   retire(): void {
     this.isRetired = true
     this.#stopChecks?.()
-    this.#stopRecoveryChecks?.()
+    this.#recoveryTimer?.cancel()
   }
 
   sweep(nowMs: number): void {
@@ -159,6 +151,10 @@ export class Endpoint implements RoutedEndpoint {
 
   destroy(): void {
     this.retire()
+    this.closeConnections()
+  }
+
+  closeConnections(): void {
     for (const pool of Object.values(this.pools)) pool.destroy()
   }
 
@@ -229,20 +225,24 @@ export class Endpoint implements RoutedEndpoint {
   #onConnectResult(error: string | undefined): void {
     this.setProblem('connect', error && `a connection could not be opened: ${error}`)
     if (error === undefined) {
-      this.#stopRecoveryChecks?.()
-      this.#stopRecoveryChecks = undefined
-      return
+      this.#recoveryTimer?.cancel()
+      this.#recoveryTimer = undefined
+    } else if (!this.isRetired && this.upstream.config.source.kind !== 'original') {
+      this.#recoveryTimer ??= this.#runtime.clock.after(recoveryIntervalMs, () =>
+        this.#checkRecovery(),
+      )
     }
-    const { connectTimeoutMs: timeoutMs, source } = this.upstream.config
-    if (this.isRetired || this.#stopRecoveryChecks !== undefined || source.kind === 'original')
-      return
-    const { clock } = this.#runtime
-    const config = { ...recoveryCheck, intervalMs: recoveryIntervalMs, timeoutMs }
-    const timer = clock.after(recoveryIntervalMs, () => {
-      this.#stopRecoveryChecks = watchHealth(this.address, config, clock, (problem) => {
-        if (problem === undefined) this.#onConnectResult(undefined)
-      })
+  }
+
+  /** Finds out whether an endpoint that has refused a connection is back, without risking a request. */
+  #checkRecovery(): void {
+    const socket = connect({ host: this.host, port: this.port }).unref()
+    // First, so that a failure starts the next timer, and no other failure does until then.
+    socket.once('error', () => {
+      this.#recoveryTimer?.cancel()
+      this.#recoveryTimer = undefined
     })
-    this.#stopRecoveryChecks = () => timer.cancel()
+    this.#watchOpening(socket, 'connect')
+    socket.once('connect', () => socket.destroy())
   }
 }

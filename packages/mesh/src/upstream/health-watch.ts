@@ -24,19 +24,19 @@ export function watchHealth(
   let running: AbortController | undefined
 
   async function findProblem(): Promise<string | undefined> {
-    // Loaded late, because the probes load the HTTP and gRPC clients.
-    const { probe } = await import('@settee/registry/probes')
-    if (isStopped) return undefined
     const controller = (running = new AbortController())
-    timer = clock.after(timeoutMs, () => controller.abort())
     try {
+      // Loaded late, because the probes load the HTTP and gRPC clients.
+      const { probe } = await import('@settee/registry/probes')
+      if (isStopped) return undefined
+      timer = clock.after(timeoutMs, () => controller.abort())
       await probe({ address, check, checkPath, checkPort, timeoutMs, open }, controller.signal)
       return undefined
     } catch (error) {
       const reason = controller.signal.aborted ? `no answer in ${timeoutMs} ms` : messageOf(error)
       return `the ${check} health check has failed: ${reason}`
     } finally {
-      timer.cancel()
+      timer?.cancel()
       controller.abort()
     }
   }
