@@ -43,6 +43,8 @@ export interface TimerWheelOptions {
   readonly tickMs?: number
   /** Number of slots, a power of two. Default 512. */
   readonly slotCount?: number
+  /** Gets what an `expire` throws. By default, that is an uncaught exception. */
+  readonly onError?: (error: unknown, entry: WheelEntry) => void
 }
 
 const slotRange = { min: 1, max: 2 ** 20, unit: '' }
@@ -51,6 +53,7 @@ export class TimerWheel {
   readonly #clock: Clock
   readonly #tickMs: number
   readonly #slots: readonly SlotHead[]
+  readonly #onError: TimerWheelOptions['onError']
   #originMs: number
   #currentTick = 0
   #armedCount = 0
@@ -59,6 +62,7 @@ export class TimerWheel {
   /** @throws SETTEE_WIRE_BAD_OPTION if a numeric option is out of range. */
   constructor(options: TimerWheelOptions) {
     this.#clock = options.clock
+    this.#onError = options.onError
     this.#tickMs = numberOption('tickMs', options.tickMs, 10, durationRange, badOption)
     const slotCount = numberOption('slotCount', options.slotCount, 512, slotRange, badOption)
     if ((slotCount & (slotCount - 1)) !== 0) {
@@ -143,7 +147,12 @@ export class TimerWheel {
       // An earlier callback of this tick may have disarmed this entry or moved it.
       if (entry.following === undefined || entry.dueTick > nowTick) continue
       this.disarm(entry)
-      entry.expire()
+      try {
+        entry.expire()
+      } catch (error) {
+        if (this.#onError === undefined) throw error
+        this.#onError(error, entry)
+      }
     }
   }
 }

@@ -48,6 +48,10 @@ export class FrameDownstream extends LinkDownstream implements FrameHandler {
     return this.#splitter.skipBytes > 0 ? 'later' : 'now'
   }
 
+  override get incompleteBytes(): number {
+    return this.#partialBytes > 0 ? 0 : super.incompleteBytes
+  }
+
   protected get isBusy(): boolean {
     return this.#calls.size > 0
   }

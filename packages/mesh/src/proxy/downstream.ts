@@ -33,6 +33,8 @@ export interface Downstream {
   readonly mobility: 'now' | 'later' | 'never'
   /** Whether a request is running. It is also read after the connection has moved. */
   readonly hasRunningRequests?: boolean
+  /** The bytes of an incomplete message that `runtime.heldBytes` does not count. */
+  readonly incompleteBytes?: number
   /** While held, a connection that moves between requests starts no further request. */
   hold?(isHeld: boolean): void
   /** Called instead of a close, when another process has taken the connection. */
@@ -72,11 +74,14 @@ export abstract class LinkDownstream implements Downstream, LinkHandler {
     return this.isBusy
   }
 
+  get incompleteBytes(): number {
+    return this.link.isPaused || this.link.isFrozen ? 0 : this.link.unreadBytes
+  }
+
   onClose(error: Error | undefined): void {
     const { runtime } = this.source.listener
     runtime.connections.delete(this)
-    if (error === undefined || 'code' in error) return
-    runtime.warnRarely('bug', `a connection was closed after an internal error: ${error.stack}`)
+    if (error !== undefined && !('code' in error)) runtime.reportBug(error)
   }
 
   sweep(nowMs: number): void {

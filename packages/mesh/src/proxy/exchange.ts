@@ -324,7 +324,11 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
     let upstream = (this.#upstream ??= this.route!.pickUpstream(this.runtime.random))
     // The configuration has changed while the request was waiting.
     if (upstream.isClosed) {
-      const current = this.source.listener.routes.find((route) => route.matches(this))
+      const { config, headerChanges } = this.route!
+      // A request whose headers its route has changed could now match another route.
+      const current = this.source.listener.routes.find((route) =>
+        headerChanges.length > 0 ? route.config.name === config.name : route.matches(this),
+      )
       upstream = this.#upstream = current?.pickUpstream(this.runtime.random) ?? upstream
     }
     const cluster = upstream.isClosed

@@ -7,8 +7,10 @@ import { sleep, type Timer } from '@settee/kit'
 import type { MeshConfig } from '../config/model.ts'
 import { metrics } from '../metrics.ts'
 import { Link } from '../net/link.ts'
+import { Endpoint } from '../upstream/endpoint.ts'
 import { Upstream } from '../upstream/upstream.ts'
 import { serveConnection } from './detection.ts'
+import type { Downstream } from './downstream.ts'
 import { ListenerState } from './listener-state.ts'
 import { prepareConfig, type Prepared } from './preparation.ts'
 import { serverOf } from './protocols.ts'
@@ -160,9 +162,39 @@ export class MeshProxy {
     const { clock, connections, endpoints } = this.runtime
     const nowMs = clock.monotonic()
     this.#sweepTimer = clock.after(sweepIntervalMs, this.#sweep)
-    for (const connection of connections) if (!connection.link?.isFrozen) connection.sweep(nowMs)
+    let incompleteBytes = 0
+    for (const connection of connections) {
+      if (!connection.link?.isFrozen) this.#sweepOne(connection, nowMs)
+      incompleteBytes += connection.incompleteBytes ?? 0
+    }
+    this.#limitIncomplete(incompleteBytes)
     for (const upstream of this.upstreams.values()) upstream.sweep(nowMs)
-    for (const endpoint of endpoints) endpoint.sweep(nowMs)
+    for (const endpoint of endpoints) this.#sweepOne(endpoint, nowMs)
+  }
+
+  #sweepOne(owner: Downstream | Endpoint, nowMs: number): void {
+    try {
+      owner.sweep(nowMs)
+    } catch (error) {
+      this.runtime.reportBug(error)
+      if (owner instanceof Endpoint) owner.closeConnections()
+      else owner.destroy()
+    }
+  }
+
+  /** Each incomplete head or frame is small, but those of all connections together need not be. */
+  #limitIncomplete(totalBytes: number): void {
+    const { connections, limits } = this.runtime
+    let excessBytes = totalBytes - limits.maxHeldBytes
+    if (excessBytes <= 0) return
+    const reason = `the incomplete messages of all clients exceed ${limits.maxHeldBytes} bytes (limits.maxHeldBytes)`
+    const sizeOf = ({ incompleteBytes = 0 }: Downstream): number => incompleteBytes
+    for (const connection of [...connections].toSorted((a, b) => sizeOf(b) - sizeOf(a))) {
+      if (excessBytes <= 0) return
+      excessBytes -= sizeOf(connection)
+      connection.source.listener.reportRefusal(connection.source, reason)
+      connection.destroy()
+    }
   }
 }
 

@@ -6,7 +6,7 @@ import { TimerWheel } from '@settee/wire'
 import { defaultLimits, type Limits, type MeshConfig } from '../config/model.ts'
 import type { Endpoint } from '../upstream/endpoint.ts'
 import type { Resolver } from '../upstream/resolver.ts'
-import type { Downstream } from './downstream.ts'
+import type { Downstream, Source } from './downstream.ts'
 
 export interface ProxyOptions {
   /** Appears in each failure, so that a caller knows which sidecar has caused it. */
@@ -68,7 +68,24 @@ export class Runtime {
     this.log = options.log ?? processLogger.component('mesh')
     this.meter = options.meter ?? silentMeter
     this.tracer = options.tracer ?? silentTracer
-    this.wheel = new TimerWheel({ clock: this.clock })
+    this.wheel = new TimerWheel({
+      clock: this.clock,
+      onError: (error, entry) => {
+        // All entries are requests. Only the close of its connection can tell the caller now.
+        const { source } = entry as { source?: Source }
+        this.connections
+          .values()
+          .find((one) => one.source === source)
+          ?.destroy()
+        this.reportBug(error)
+      },
+    })
+  }
+
+  /** A bug that one connection triggers closes that connection, and must not end the process. */
+  reportBug(error: unknown): void {
+    const text = error instanceof Error ? error.stack : String(error)
+    this.warnRarely('bug', `a connection was closed after an internal error: ${text}`)
   }
 
   countRequest(durationMs: number, hasFailed: boolean): void {

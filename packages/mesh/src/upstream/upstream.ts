@@ -4,6 +4,7 @@
  * the first request, and removed when they are no longer used.
  */
 import { unescape } from 'node:querystring'
+import { messageOf } from '@settee/kit'
 import { formatAddress, parseAddress } from '@settee/wire'
 import type { Protocol, UpstreamConfig } from '../config/model.ts'
 import { createFailure, quote, type Failure } from '../core/failure.ts'
@@ -86,14 +87,18 @@ export class Upstream {
       return createFailure('OVERLOADED', `${subject} already has ${maxClusters} destinations`)
     }
     const cluster = new Cluster(this, name)
+    const { resolver } = this.runtime
+    try {
+      if (isOriginal) cluster.update([{ url: name }])
+      else cluster.stopWatching = resolver!.watch(name, protocol, (list) => cluster.update(list))
+    } catch (error) {
+      cluster.close()
+      const message = `${subject} cannot look up ${quote(name)}: ${messageOf(error)}`
+      return createFailure('NO_ENDPOINT', message)
+    }
     const byName = this.#clusters.get(protocol) ?? new Map<string, Cluster>()
     this.#clusters.set(protocol, byName.set(name, cluster))
     this.#clusterCount++
-    if (isOriginal) cluster.update([{ url: name }])
-    else {
-      const { resolver } = this.runtime
-      cluster.stopWatching = resolver!.watch(name, protocol, (list) => cluster.update(list))
-    }
     return cluster
   }
 
