@@ -2,6 +2,7 @@
 import type { AppContext, Shared } from '@settee/boot'
 import type { Registries, RpcRegistry } from '@settee/discovery'
 import { createRegistryClient, findListCopies } from '@settee/registry'
+import { sidecarParameter } from './routing/attributes.ts'
 import { readRegistryConfig } from './settings.ts'
 
 export { readRegistryConfig, registrySettings } from './settings.ts'
@@ -44,7 +45,7 @@ export function createSidecarRegistry(address: string): Pick<RpcRegistry, 'subsc
   return {
     outage: undefined,
     subscribe(_dataId, onChange) {
-      onChange([address], new Set())
+      onChange([`${address}?settee=1&${sidecarParameter}`], new Set())
       return { close() {} }
     },
   }

@@ -43,6 +43,7 @@ import {
 import type { FilterChain, FilteredCall } from '../filters.ts'
 import { countRetries, describeCall, MethodMetrics } from '../metrics.ts'
 import type { Route } from '../routing/router.ts'
+import { markTagStrict } from '../routing/tag.ts'
 import type { Endpoint } from './endpoint.ts'
 import { copyIfData, HeldRequest, snapshotRequest } from './held-request.ts'
 import { applyOptions, checkCallOptions, recordFailedAttempt } from './logical-call.ts'
@@ -219,6 +220,8 @@ export class MethodCaller implements CalledMethod {
       context = options === undefined ? callerContext : applyOptions(callerContext, options)
       if (context.tccTryXid !== undefined) context = markTccTry(context)
       route = routing.routeOf(request, context)
+      // The option isTagStrict reaches a sidecar only in the request.
+      if (route?.isStrict && route.tag && providers.hasSidecar) context = markTagStrict(context)
     } catch (error) {
       return Promise.reject(error)
     }

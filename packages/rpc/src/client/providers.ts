@@ -88,6 +88,10 @@ export class Providers {
     return this.#service.members.size > 1
   }
 
+  get hasSidecar(): boolean {
+    return this.#router.hasSidecar
+  }
+
   /** Returns the next provider; undefined if none is reachable. */
   pick(nowMs: number, route?: Route): Choice | undefined {
     return this.#router.pick(nowMs, route)

@@ -25,7 +25,11 @@ export interface ProviderAttributes {
   readonly zone: string
   /** Empty if the provider has none. */
   readonly tag: string
+  /** Set for a sidecar, which gets the calls of every tag and chooses their providers. */
+  readonly isSidecar?: true
 }
+
+export const sidecarParameter = 'settee.sidecar'
 
 export const defaultWeight = 100
 const dubboWarmUpMs = 600_000
@@ -47,6 +51,7 @@ export function readAttributes(parameters: URLSearchParams): ProviderAttributes 
     startTime: parameters.get('startTime') ?? parameters.get('timestamp') ?? '',
     zone: parameters.get('zone') ?? '',
     tag: parameters.get('dubbo.tag') ?? '',
+    ...(parameters.has(sidecarParameter) && { isSidecar: true }),
   }
 }
 

@@ -32,6 +32,7 @@ export class Router<Provider extends RoutedProvider> {
   readonly #poolsByTag = new Map<string, Pool<Provider>>()
   #defaultPool: Pool<Provider>
   #localTag: string | undefined
+  #hasSidecar = false
   #isStale = true
 
   constructor(options: PoolOptions<Provider>, listProviders: () => readonly Provider[]) {
@@ -39,6 +40,12 @@ export class Router<Provider extends RoutedProvider> {
     this.#listProviders = listProviders
     this.#localPool = new Pool(options)
     this.#defaultPool = this.#untaggedPool = new Pool(options)
+  }
+
+  /** Whether a sidecar chooses the providers, so that it decides about a strict tag too. */
+  get hasSidecar(): boolean {
+    if (this.#isStale) this.#update()
+    return this.#hasSidecar
   }
 
   /** Called when the providers or their connections have changed. The next pick does the work. */
@@ -57,6 +64,7 @@ export class Router<Provider extends RoutedProvider> {
 
   #findPool({ tag, isStrict, isUrgent }: Route, nowMs: number): Pool<Provider> | undefined {
     if (tag === undefined || tag === this.#localTag) return this.#defaultPool
+    if (isStrict && this.#hasSidecar) return this.#untaggedPool
     const pool = this.#poolsByTag.get(tag)
     if (isStrict || pool?.isUsable(nowMs) === true) return pool
     return isUrgent !== true && pool?.isStarting(nowMs) === true ? pool : this.#defaultPool
@@ -68,6 +76,7 @@ export class Router<Provider extends RoutedProvider> {
     const local = providers.find(({ endpoint }) => endpoint.isLocal)
     const remote = providers.filter((one) => one !== local && one.attributes.weight > 0)
     const providersByTag = Map.groupBy(remote, ({ attributes }) => attributes.tag)
+    this.#hasSidecar = remote.some(({ attributes }) => attributes.isSidecar)
     this.#localTag = local?.attributes.tag
     this.#localPool.update(local === undefined ? [] : [local])
     this.#untaggedPool.update(providersByTag.get('') ?? [])

@@ -48,6 +48,10 @@ export function hasStrictTag(context: RequestContext): boolean {
   return context.baggage?.[strictTagName] === 'true'
 }
 
+export function markTagStrict<Context extends RequestContext>(context: Context): Context {
+  return { ...context, baggage: { ...context.baggage, [strictTagName]: 'true' } }
+}
+
 /** Returns the attachments in which a Triple provider expects the request's tag. */
 export function writeDubboTag(context: RequestContext): Record<string, string> | undefined {
   const tag = currentRoutingTag(context)
