@@ -1,5 +1,7 @@
 package settee.interop.transactions;
 
+import java.util.HashMap;
+import java.util.Map;
 import org.apache.dubbo.config.ApplicationConfig;
 import org.apache.dubbo.config.ProtocolConfig;
 import org.apache.dubbo.config.ReferenceConfig;
@@ -7,11 +9,12 @@ import org.apache.dubbo.config.RegistryConfig;
 import org.apache.dubbo.config.ServiceConfig;
 import org.apache.dubbo.config.bootstrap.DubboBootstrap;
 import org.apache.dubbo.rpc.Filter;
+import org.apache.dubbo.rpc.RpcContext;
 import org.apache.dubbo.rpc.model.ApplicationModel;
 import settee.interop.Control;
 
 /** Apache Dubbo with the protocol `dubbo` or `tri`. Seata's filters activate themselves. */
-final class DubboTransport implements Transport {
+final class DubboTransport implements ProxyTransport {
   /**
    * 127.0.0.1 as one number. If a host starts with "127.", Dubbo listens on all interfaces, and
    * connects to the machine's network address.
@@ -31,13 +34,20 @@ final class DubboTransport implements Transport {
 
   DubboTransport(String protocolName) {
     protocol = new ProtocolConfig(protocolName);
+    protocol.setPreferSerialization("hessian2,fastjson2");
+  }
+
+  @Override
+  public <T> int serveOnly(Class<T> type, T service) throws Exception {
+    protocol.setHost(LOOPBACK);
+    protocol.setPort(Control.findFreePort());
+    provide(type, service).export();
+    return protocol.getPort();
   }
 
   @Override
   public int serve(Bank bank, JavaHolds holds) throws Exception {
-    protocol.setHost(LOOPBACK);
-    protocol.setPort(Control.findFreePort());
-    provide(Bank.class, bank).export();
+    serveOnly(Bank.class, bank);
     provide(JavaHolds.class, holds).export();
     ServiceConfig<Bank> unfiltered = provide(Bank.class, bank);
     unfiltered.setGroup(UNFILTERED);
@@ -63,13 +73,17 @@ final class DubboTransport implements Transport {
   }
 
   @Override
-  public <T> T refer(Class<T> type, int port) {
+  public <T> T refer(Class<T> type, int port, Map<String, String> parameters) {
     var config = new ReferenceConfig<T>();
     config.setInterface(type);
     config.setUrl(protocol.getName() + "://" + LOOPBACK + ":" + port);
     config.setScope("remote");
-    config.setTimeout(50_000);
-    config.setRetries(0);
+    config.setParameters(new HashMap<>(parameters));
     return config.get();
+  }
+
+  @Override
+  public void setHeader(String name, String value) {
+    RpcContext.getClientAttachment().setAttachment(name, value);
   }
 }
