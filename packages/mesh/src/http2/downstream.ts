@@ -1,6 +1,11 @@
 /** A client's HTTP/2 connection. Node holds its state, so it cannot move and is drained instead. */
 import { performServerHandshake } from 'node:http2'
-import type { IncomingHttpHeaders, ServerHttp2Session, ServerHttp2Stream } from 'node:http2'
+import type {
+  IncomingHttpHeaders,
+  ServerHttp2Session,
+  ServerHttp2Stream,
+  Settings,
+} from 'node:http2'
 import type { Socket } from 'node:net'
 import { messageOf } from '@settee/kit'
 import type { Downstream, ServeProtocol, Source } from '../proxy/downstream.ts'
@@ -12,6 +17,8 @@ import type { RawHeaders } from './streams.ts'
 const resetsPerSecond = 200
 /** How long a client has to close its side after the last stream and the GOAWAY. */
 const closeWaitMs = 10_000
+/** A client that has had no stream for this long probably has no request on its way. */
+const quietMs = 100
 
 export const serveHttp2: ServeProtocol = (link, source) => {
   link.handler = {
@@ -34,6 +41,11 @@ class Http2Downstream implements Downstream {
   readonly #session: ServerHttp2Session
   readonly #exchanges = new Set<Http2Exchange>()
   #hasSettings = false
+  #isFromSidecar = false
+  /** Whether a request has come from Dubbo's Triple client. */
+  #hasDubboCalls = false
+  #wasActive = false
+  #isDraining = false
   /** When a sweep first saw the connection without streams. */
   #idleSinceMs: number | undefined
 
@@ -41,14 +53,10 @@ class Http2Downstream implements Downstream {
     const { limits, connections } = source.listener.runtime
     const { maxStreamsPerConnection: maxConcurrentStreams } = limits
     const shared = sessionOptions(limits, maxConcurrentStreams)
-    const { maxHeaderListSize } = shared.settings
+    const { maxHeaderListSize, customSettings } = shared.settings
     const options = {
       ...shared,
-      settings: {
-        maxHeaderListSize,
-        maxConcurrentStreams,
-        customSettings: { [sidecarSetting]: 1 },
-      },
+      settings: { maxHeaderListSize, maxConcurrentStreams, customSettings },
       streamResetBurst: Math.max(2 * maxConcurrentStreams, 1000),
       streamResetRate: resetsPerSecond,
     }
@@ -57,7 +65,13 @@ class Http2Downstream implements Downstream {
     socket.once('close', () => connections.delete(this))
     this.#session = performServerHandshake(socket, options)
     this.#session.setLocalWindowSize(connectionWindowBytes)
-    this.#session.once('remoteSettings', () => (this.#hasSettings = true))
+    this.#session.once(
+      'remoteSettings',
+      (settings: Settings & { customSettings?: Record<number, number> }) => {
+        this.#hasSettings = true
+        this.#isFromSidecar = settings.customSettings?.[sidecarSetting] === 1
+      },
+    )
     this.#session.on('stream', this.#onStream as never).on('error', (error) => {
       // A reset of the socket is the client's own business.
       if (!('syscall' in error)) this.#refuse(`HTTP/2 has failed: ${messageOf(error)}`)
@@ -69,8 +83,10 @@ class Http2Downstream implements Downstream {
    * gRPC clients repeat them on a new connection. Node cannot send the usual advance notice.
    */
   drain(): void {
-    this.#idleSinceMs = undefined
-    this.#session.close()
+    if (this.#isDraining) return
+    this.#isDraining = true
+    if (this.#hasDubboCalls && !this.#isFromSidecar) this.#goAwayWhenQuiet()
+    else this.#goAway()
   }
 
   sweep(nowMs: number): void {
@@ -90,6 +106,30 @@ class Http2Downstream implements Downstream {
     this.#socket.destroy()
   }
 
+  #goAway(): void {
+    this.#idleSinceMs = undefined
+    this.#session.close()
+  }
+
+  /**
+   * Dubbo does not repeat a call that crosses a GOAWAY. It also reconnects after one second, and
+   * loses that new connection if the old one closes later.
+   */
+  #goAwayWhenQuiet(): void {
+    const { clock, limits } = this.source.listener.runtime
+    const overdueAtMs = clock.monotonic() + limits.drainTimeoutMs / 2
+    const wait = (): void => {
+      this.#wasActive = this.#exchanges.size > 0
+      clock.after(quietMs, check)
+    }
+    const check = (): void => {
+      if (this.#socket.destroyed) return
+      if (this.#wasActive && clock.monotonic() < overdueAtMs) wait()
+      else this.#goAway()
+    }
+    wait()
+  }
+
   #refuse(reason: string): void {
     this.source.listener.reportRefusal(this.source, reason)
     this.#session.destroy()
@@ -102,6 +142,8 @@ class Http2Downstream implements Downstream {
     rawHeaders: RawHeaders,
   ): void => {
     this.#idleSinceMs = undefined
+    this.#wasActive = true
+    this.#hasDubboCalls ||= headers['tri-consumer-appname'] !== undefined
     if (stream.destroyed) return void stream.on('error', ignore)
     new Http2Exchange(this.source, stream, headers, rawHeaders, this.#exchanges).begin()
   }

@@ -202,7 +202,6 @@ export class UpstreamConnection {
   #startSession(): void {
     const options = {
       ...sessionOptions(this.#pool.endpoint.upstream.runtime.limits, maxStreams),
-      remoteCustomSettings: [sidecarSetting],
       createConnection: () => this.#socket,
     }
     // Each request has its own `:scheme` and `:authority`, so this URL is never used.

@@ -6,7 +6,7 @@ import type { Limits } from '../config/model.ts'
 /** Names and values in turn, so that repeated headers stay separate and in order. */
 export type RawHeaders = string[]
 
-/** A listener's SETTINGS have this id, from the experimental range, to show a sidecar. @format */
+/** A sidecar's SETTINGS have this id, from the experimental range, to show what it is. @format */
 export const sidecarSetting = 0xf5e7
 /** The window of each stream stays at 64 KiB, which limits what a paused stream buffers. */
 export const connectionWindowBytes = 4 * 2 ** 20
@@ -22,7 +22,12 @@ export function sessionOptions({ maxHeadBytes }: Limits, maxStreams: number) {
     // Node closes the whole connection if it cannot send a head, and routes may add headers.
     maxSendHeaderBlockLength: 2 ** 30,
     strictSingleValueFields: false,
-    settings: { enablePush: false, maxHeaderListSize: maxHeadBytes },
+    remoteCustomSettings: [sidecarSetting],
+    settings: {
+      enablePush: false,
+      maxHeaderListSize: maxHeadBytes,
+      customSettings: { [sidecarSetting]: 1 },
+    },
   }
 }
 
