@@ -8,4 +8,4 @@ export const testSets: Suite['testSets'] = {
   'upgrade-faults': () => import('./mesh/upgrade/faults.ts'),
 }
 
-export const shortTestSets: readonly string[] = ['upgrade']
+export const shortTestSets: readonly string[] = ['java', 'upgrade']

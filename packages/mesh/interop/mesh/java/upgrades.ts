@@ -181,6 +181,21 @@ export async function checkUpgrades(
   }
 }
 
+/** After a GOAWAY, Dubbo itself refuses calls until it has reconnected. They must not have run. */
+async function waitForReconnection(peers: Peers, { client, port }: Traffic): Promise<void> {
+  await eventually('Dubbo has reconnected', async () => {
+    const call = crypto.randomUUID()
+    try {
+      await peers.caller.request('call', { reference: referTo(client, port), method: 'note', call })
+      return true
+    } catch (error) {
+      assert.match(String(error), /upstream \S+ is unavailable|No provider available/)
+      assert.deepEqual(await listExecutions(peers, call), [])
+      return false
+    }
+  })
+}
+
 /**
  * HTTP/2 connections are drained. Dubbo fails a call that crosses a GOAWAY, so the caller's sidecar
  * is upgraded under traffic that has pauses, and the provider's under traffic that has none.
@@ -190,7 +205,7 @@ export async function checkTriple(group: CheckGroup, peers: Peers, client: Clien
   const [outbound, inbound] = await startPair(stack, peers, 'plaintext')
   const traffic = new Traffic(peers, client, outbound.portOf(client.name), 'plaintext')
   await group.check(
-    `no call fails in ${upgradeCount} upgrades of the caller's sidecar`,
+    `no sent call fails in ${upgradeCount} upgrades of the caller's sidecar`,
     async () => {
       for (let round = 0; round < upgradeCount && traffic.failures.length === 0; round++) {
         const release = await traffic.hold(round)
@@ -199,6 +214,7 @@ export async function checkTriple(group: CheckGroup, peers: Peers, client: Clien
         await traffic.transact()
         await release()
         await outbound.expectPredecessorsToExit()
+        await waitForReconnection(peers, traffic)
         await traffic.transact()
       }
       return traffic.audit()
