@@ -16,14 +16,15 @@ test("Dubbo's Triple client gets the GOAWAY only when no call is running", async
   const { clock, server, sidecar, session, ask } = await startRelay(t)
   const running = [ask(fromDubbo), await server.accept()] as const
   drain(sidecar)
-  await clock.advance(300)
+  clock.advance(300)
   const later = ask(fromDubbo)
   answerOk(await Promise.race([server.accept(), later.then(() => assert.fail('it was refused'))]))
   answerOk(running[1])
   for (const outcome of [running[0], later]) assert.equal((await outcome)['grpc-status'], '0')
   await untilSettled(sidecar)
   assert.equal(session.closed, false)
-  await Promise.all([once(session, 'goaway'), clock.advance(300)])
+  clock.advance(300)
+  await once(session, 'goaway')
 })
 
 test('a Triple client without a pause gets the GOAWAY after half of the time', async (t) => {
@@ -31,7 +32,8 @@ test('a Triple client without a pause gets the GOAWAY after half of the time', a
   const { clock, server, sidecar, session, ask } = await startRelay(t, { limits })
   const [outcome, arrived] = [ask(fromDubbo), await server.accept()]
   drain(sidecar)
-  await Promise.all([once(session, 'goaway'), clock.advance(500)])
+  clock.advance(500)
+  await once(session, 'goaway')
   answerOk(arrived)
   assert.equal((await outcome)['grpc-status'], '0')
 })
