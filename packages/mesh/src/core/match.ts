@@ -1,5 +1,4 @@
 /** Compiles the conditions of a route into one function. */
-import { setFlagsFromString } from 'node:v8'
 import type { RouteMatch, TextMatch } from '../config/model.ts'
 import type { MeshRequest } from './request.ts'
 
@@ -40,8 +39,6 @@ function compileService(wanted: TextMatch): (text: string) => boolean {
 function compileText(wanted: TextMatch): (text: string) => boolean {
   if (typeof wanted === 'string') return (text) => text === wanted
   if ('prefix' in wanted) return (text) => text.startsWith(wanted.prefix)
-  // A client chooses the text, so V8 must switch to its linear engine instead of backtracking on.
-  setFlagsFromString('--enable-experimental-regexp-engine-on-excessive-backtracks')
   const pattern = new RegExp(`^(?:${wanted.regex})$`, 's')
   return (text) => pattern.test(text)
 }

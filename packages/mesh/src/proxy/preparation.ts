@@ -1,4 +1,5 @@
 /** Does everything that can fail before a configuration takes effect: TLS, filters and rules. */
+import { setFlagsFromString } from 'node:v8'
 import { messageOf, type Guard } from '@settee/kit'
 import type { ListenerConfig, MeshConfig } from '../config/model.ts'
 import { compileMatch } from '../core/match.ts'
@@ -28,6 +29,7 @@ export async function prepareConfig(
   runtime: Runtime,
   previous: Prepared | undefined,
 ): Promise<Prepared> {
+  limitBacktracking(config)
   checkReferences(config, runtime)
   const parts = new Map<string, unknown>()
   const reuse: Reuse = async (subject, input, create) => {
@@ -87,6 +89,13 @@ function chooseAlpn(protocols: ListenerConfig['protocols']): string[] {
   if (protocols.every((one) => one === 'tcp')) return []
   const needsHttp2 = protocols.includes('http2') && !protocols.includes('http1')
   return needsHttp2 ? [sidecarAlpn, 'h2'] : [sidecarAlpn, 'http/1.1', 'h2']
+}
+
+/** Clients choose the texts that patterns see. The flag affects the whole process, so it is set late. */
+function limitBacktracking({ listeners }: MeshConfig): void {
+  const matches = listeners.flatMap(({ routes }) => routes.map(({ match }) => match))
+  if (!JSON.stringify(matches).includes('"regex":')) return
+  setFlagsFromString('--enable-experimental-regexp-engine-on-excessive-backtracks')
 }
 
 function checkReferences({ listeners, upstreams }: MeshConfig, { resolver }: Runtime): void {

@@ -5,9 +5,7 @@ import { silentTracer } from '@settee/kit'
 import { until } from '@settee/test-support/until'
 import { causeOf, openClient, startServer, startTimed, wires } from '../../test/support/frames.ts'
 import { answer, ask, dial, startManualServer } from '../../test/support/http1.ts'
-import { silentLogger, testConfig } from '../../test/support/sidecar.ts'
-import { compileMatch } from '../core/match.ts'
-import type { MeshRequest } from '../core/request.ts'
+import { silentLogger, startSidecar, testConfig } from '../../test/support/sidecar.ts'
 
 const wire = wires.bolt
 
@@ -92,10 +90,10 @@ test('the largest incomplete messages are closed when together they exceed the l
   assert.match(await small.read(), /^HTTP\/1.1 200/)
 })
 
-test('a text that makes a pattern backtrack exponentially is matched', () => {
-  const matches = compileMatch({ path: { regex: '/(\\w+/?)*' } })
-  const results = ['!', '/'].map((end) =>
-    matches({ path: `/${'a'.repeat(99)}${end}` } as MeshRequest),
-  )
-  assert.deepEqual(results, [false, true])
+test('a path that makes a pattern backtrack exponentially is answered', async (t) => {
+  const routes = [{ match: { path: { regex: '/(\\w+/?)*' } } }]
+  const { port } = await startSidecar(t, { upstreams: { none: [] }, routes })
+  const get = (end: string) => dial(t, port, ask(`GET /${'a'.repeat(99)}${end}`)).read()
+  assert.match(await get('!'), /NO_ROUTE/)
+  assert.match(await get('/'), /NO_ENDPOINT/)
 })
