@@ -43,7 +43,6 @@ import {
 import type { FilterChain, FilteredCall } from '../filters.ts'
 import { countRetries, describeCall, MethodMetrics } from '../metrics.ts'
 import type { Route } from '../routing/router.ts'
-import { markTagStrict } from '../routing/tag.ts'
 import type { Endpoint } from './endpoint.ts'
 import { copyIfData, HeldRequest, snapshotRequest } from './held-request.ts'
 import { applyOptions, checkCallOptions, recordFailedAttempt } from './logical-call.ts'
@@ -220,8 +219,7 @@ export class MethodCaller implements CalledMethod {
       context = options === undefined ? callerContext : applyOptions(callerContext, options)
       if (context.tccTryXid !== undefined) context = markTccTry(context)
       route = routing.routeOf(request, context)
-      // The option isTagStrict reaches a sidecar only in the request.
-      if (route?.isStrict && route.tag && providers.hasSidecar) context = markTagStrict(context)
+      context = providers.contextFor(route, context)
     } catch (error) {
       return Promise.reject(error)
     }

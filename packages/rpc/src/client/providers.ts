@@ -2,7 +2,7 @@
  * Chooses a provider for one method, and queues the calls that wait until a provider is reachable.
  */
 import { callWithContext, isSetteeError, messageOf } from '@settee/kit'
-import type { Clock, Logger, Meter, Random, SetteeError, Timer } from '@settee/kit'
+import type { Clock, Logger, Meter, Random, RequestContext, SetteeError, Timer } from '@settee/kit'
 import { rpcError } from '../errors.ts'
 import { rpcCatalog } from '../message-catalog.ts'
 import { metrics } from '../metrics.ts'
@@ -10,6 +10,7 @@ import type { Routing } from '../routing/options.ts'
 import type { OutlierEvent } from '../routing/outliers.ts'
 import type { Candidate, RoutedProvider } from '../routing/pool.ts'
 import { defaultRoute, Router, type Route } from '../routing/router.ts'
+import { markTagStrict } from '../routing/tag.ts'
 import { adviseOnScheme } from './call-errors.ts'
 import type { Endpoint } from './endpoint.ts'
 
@@ -88,8 +89,10 @@ export class Providers {
     return this.#service.members.size > 1
   }
 
-  get hasSidecar(): boolean {
-    return this.#router.hasSidecar
+  /** Returns the context to send. The option `isTagStrict` reaches a sidecar only in the request. */
+  contextFor<Context extends RequestContext>(route: Route | undefined, context: Context): Context {
+    const isStrict = route?.tag !== undefined && route.isStrict
+    return isStrict && this.#router.hasSidecar ? markTagStrict(context) : context
   }
 
   /** Returns the next provider; undefined if none is reachable. */
