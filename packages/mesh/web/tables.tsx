@@ -18,6 +18,8 @@ export const healthTones = {
   draining: 'active',
   unchecked: 'calm',
 } as const
+/** An IPv4 address with its port stays on one line. */
+const maxUnbrokenAddress = 21
 const outcomeTones = { moved: 'good', drained: 'waiting', failed: 'bad' } as const
 
 export function RoutesPanel({ report }: Props): ReactNode {
@@ -75,7 +77,11 @@ export function EndpointsPanel({ report }: Props): ReactNode {
       isObvious: true,
       render: ({ state }) => <Label tone={healthTones[state]}>{t(`health.${state}`)}</Label>,
     },
-    { key: 'address', title: t('address'), render: (row) => wrap(row.address) },
+    {
+      key: 'address',
+      title: t('address'),
+      render: ({ address }) => (address.length > maxUnbrokenAddress ? wrap(address) : address),
+    },
     {
       key: 'connections',
       title: t('connections'),
