@@ -130,17 +130,18 @@ function readMatch(route: Field, { listener }: RouteScope): RouteMatch {
     if (key === 'path' && /^[^/]|\?/.test(text))
       field.refuse('would never match; a path begins with "/" and has no query')
   }
-  const served = protocolsOf(match, listener.protocols)
-  const isForHttp = served.includes('http1') && served.every((one) => withPath.includes(one))
-  if (isForHttp && typeof match.method === 'string' && lowerCaseMethod.test(match.method))
-    route
-      .get('method')
-      .refuse('would match no HTTP request; write it in upper case, or set protocols: grpc')
+  checkMethod(route.get('method'), match, protocolsOf(match, listener.protocols))
   const headers = route.get('headers')
   needProtocol(headers, withHeaders, protocols ?? listener.protocols)
   if (headers.entries().length === 0) return match
   const entries = headers.entries().map((one) => [one.key, readTextMatch(one)] as const)
   return { ...match, headers: Object.fromEntries(entries) }
+}
+
+function checkMethod(field: Field, { method }: RouteMatch, served: readonly Protocol[]): void {
+  const isForHttp = served.includes('http1') && served.every((one) => withPath.includes(one))
+  if (isForHttp && typeof method === 'string' && lowerCaseMethod.test(method))
+    field.refuse('would match no HTTP request; write it in upper case, or set protocols: grpc')
 }
 
 function needProtocol(field: Field, needed: readonly Protocol[], actual: readonly Protocol[]) {
