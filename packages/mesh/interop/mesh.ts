@@ -3,7 +3,7 @@ import type { Suite } from '@settee/interop/suite'
 
 export const testSets: Suite['testSets'] = {
   registration: () => import('@settee/interop/mesh-registration'),
-  java: () => import('./mesh/java/run.ts'),
+  java: () => import('@settee/interop/mesh-java'),
   upgrade: () => import('./mesh/upgrade/run.ts'),
   'upgrade-faults': () => import('./mesh/upgrade/faults.ts'),
 }
