@@ -11,7 +11,7 @@ if (isSupported(process.versions.node)) runHere()
 else runOnNewerNode()
 
 function runHere() {
-  if (process.argv[2] === 'mesh' && process.argv[3] === 'run') limitYoungGeneration()
+  if (process.argv[2] === 'mesh' && process.argv[3] === 'run') limitMemory()
   // Caches compiled code, which halves the startup time.
   module.enableCompileCache()
   import('#bin').catch((error) => {
@@ -30,12 +30,15 @@ function runHere() {
 }
 
 /**
- * Keeps a sidecar small: under load, V8 would enlarge its young generation by tens of MB. The flag
- * is set before the compile cache is opened, because each set of flags needs its own cache.
+ * Keeps a sidecar small. Under load, V8 would enlarge its young generation by tens of MB, and its
+ * middle compiler would take 7 MB without making the proxy faster. The flags are set before the
+ * compile cache is opened, because each set of flags needs its own cache.
  */
-function limitYoungGeneration() {
+function limitMemory() {
   if (/semi.space/.test([...process.execArgv, process.env.NODE_OPTIONS].join(' '))) return
-  process.getBuiltinModule('node:v8').setFlagsFromString('--semi-space-growth-factor=1')
+  const { setFlagsFromString } = process.getBuiltinModule('node:v8')
+  setFlagsFromString('--semi-space-growth-factor=1')
+  setFlagsFromString('--no-maglev')
 }
 
 function runOnNewerNode() {

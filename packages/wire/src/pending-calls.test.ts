@@ -4,6 +4,20 @@ import fc from 'fast-check'
 import { PendingCalls } from './pending-calls.ts'
 
 describe('pending calls', () => {
+  test('keep their ids within a range, and skip an id that is still in use', () => {
+    const calls = new PendingCalls<object>(4, 1, 16)
+    const slow = {}
+    assert.equal(calls.add(slow), 1)
+    for (let round = 0; round < 100; round++) {
+      const id = calls.add({})
+      assert.ok(id >= 2 && id <= 16, String(id))
+      assert.equal(calls.list().length, 2)
+      calls.take(id)
+      assert.equal(calls.get(id), undefined)
+    }
+    assert.equal(calls.get(1), slow)
+  })
+
   test('behave like a map from id to call', () => {
     fc.assert(
       fc.property(

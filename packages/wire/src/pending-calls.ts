@@ -28,13 +28,17 @@ export class PendingCalls<Call extends object> {
   #size = 0
   #nextId: number
   readonly #limit: number
+  readonly #idRange: { readonly first: number; readonly last: number } | undefined
 
   /**
    * @param limit the maximum number of pending calls. Default 65,536.
    * @param firstId the id of the first call. Default 1.
+   * @param lastId after this id, the ids start again at `firstId`. Default: they wrap around to 0.
+   *   There must be more ids than twice `limit`.
    * @throws SETTEE_WIRE_BAD_OPTION.
    */
-  constructor(limit?: number, firstId = 1) {
+  constructor(limit?: number, firstId = 1, lastId?: number) {
+    this.#idRange = lastId === undefined ? undefined : { first: firstId, last: lastId }
     this.#limit = callLimit(limit)
     this.#nextId = firstId >>> 0
     this.#slots = new Array<Call | undefined>(4)
@@ -57,12 +61,23 @@ export class PendingCalls<Call extends object> {
     }
     if (this.#size * 2 >= this.#slots.length) this.#grow()
     let id = this.#nextId
-    while (this.#slots[id & this.#mask] !== undefined) id = (id + 1) >>> 0
-    this.#nextId = (id + 1) >>> 0
+    while (this.#slots[id & this.#mask] !== undefined) id = this.#idAfter(id)
+    this.#nextId = this.#idAfter(id)
     this.#slots[id & this.#mask] = call
     this.#ids[id & this.#mask] = id
     this.#size++
     return id
+  }
+
+  /** Returns undefined if the call is no longer pending. */
+  get(id: number): Call | undefined {
+    const slot = id & this.#mask
+    return this.#ids[slot] === id >>> 0 ? this.#slots[slot] : undefined
+  }
+
+  /** Returns the pending calls, in no particular order. */
+  list(): Call[] {
+    return this.#slots.filter((call) => call !== undefined)
   }
 
   /** Removes and returns the call with this id; undefined if it is no longer pending. */
@@ -89,6 +104,11 @@ export class PendingCalls<Call extends object> {
     }
     this.#size = 0
     return entries.sort((a, b) => a.id - b.id).map((entry) => entry.call)
+  }
+
+  #idAfter(id: number): number {
+    const range = this.#idRange
+    return range !== undefined && id === range.last ? range.first : (id + 1) >>> 0
   }
 
   #grow(): void {

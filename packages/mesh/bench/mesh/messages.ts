@@ -9,7 +9,7 @@ export type CaseName = 'http1' | 'bolt' | 'grpc'
 
 export const service = 'shop.Account'
 export const path: string = `/${service}/debit`
-/** The trace is not sampled, so no proxy records a span. */
+/** The trace is not sampled, so no proxy records a span of an HTTP or gRPC request. */
 export const traceparent = '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-00'
 export const timeoutMs = 60_000
 export const body: Buffer = Buffer.alloc(1024, '0123456789abcde')

@@ -23,6 +23,8 @@ export abstract class FrameCall extends Exchange {
   upstream: FrameUpstream | undefined
   /** The id on that connection; 0 while the request waits there to be sent. */
   upstreamId = 0
+  /** Its id among the requests of the client's connection. */
+  tableId = 0
   /** When it began to wait. */
   queuedAtMs = 0
   protected readonly canResend = true

@@ -6,6 +6,7 @@ import { createFailure, type Failure } from '../core/failure.ts'
 import type { Link } from '../net/link.ts'
 import { LinkDownstream, type Downstream, type Source } from '../proxy/downstream.ts'
 import { sidecarAlpn } from '../net/opening.ts'
+import { createRequestTable } from '../proxy/request-table.ts'
 import type { Runtime } from '../proxy/runtime.ts'
 import type { FrameCall } from './call.ts'
 import type { FrameCodec, FrameKind } from './codec.ts'
@@ -20,7 +21,7 @@ export class FrameDownstream extends LinkDownstream implements FrameHandler {
   readonly #codec: FrameCodec
   readonly #runtime: Runtime
   readonly #splitter: FrameSplitter
-  readonly #calls = new Set<FrameCall>()
+  readonly #calls = createRequestTable<FrameCall>()
   #callBytes = 0
   /** This connection's parts of `runtime.heldBytes`, for a half-sent frame, and of `unsentBytes`. */
   #partialBytes = 0
@@ -117,7 +118,7 @@ export class FrameDownstream extends LinkDownstream implements FrameHandler {
   }
 
   onCallEnd(call: FrameCall): void {
-    this.#calls.delete(call)
+    this.#calls.take(call.tableId)
     this.#callBytes -= call.arrivedBytes
     this.#wasActive = true
     if (this.link.isPaused) this.#resumeSoon()
@@ -144,7 +145,7 @@ export class FrameDownstream extends LinkDownstream implements FrameHandler {
     super.onClose(error)
     this.release()
     // The caller of a one-way request has been told that it was sent.
-    for (const call of this.#calls) if (!call.isOneway) call.abort(false)
+    for (const call of this.#calls.list()) if (!call.isOneway) call.abort(false)
   }
 
   override sweep(nowMs: number): void {
@@ -188,13 +189,13 @@ export class FrameDownstream extends LinkDownstream implements FrameHandler {
     const call = this.#codec.createCall(this)
     // No response could be sent, so the request must not be executed.
     if (this.#isEnding && !call.isOneway) return
-    this.#calls.add(call)
+    call.tableId = this.#calls.add(call)
     this.#callBytes += call.arrivedBytes
     call.begin(failure)
   }
 
   #cancel(id: number): void {
-    for (const call of this.#calls) if (call.cancelId === id) return call.abort(true)
+    for (const call of this.#calls.list()) if (call.cancelId === id) return call.abort(true)
   }
 
   #mustWait(): boolean {

@@ -6,6 +6,7 @@
 import { createFailure, type Cause } from '../core/failure.ts'
 import type { Link, LinkHandler } from '../net/link.ts'
 import { sidecarAlpn } from '../net/opening.ts'
+import { createRequestTable } from '../proxy/request-table.ts'
 import type { Runtime } from '../proxy/runtime.ts'
 import type { Endpoint } from '../upstream/endpoint.ts'
 import type { FrameCall } from './call.ts'
@@ -19,8 +20,6 @@ const heartbeatAfterSeconds = 5
 const silentAfterSeconds = 10
 const stalledAfterSeconds = 2
 const maxGreetingSeconds = 2
-/** V8 does not allocate integers up to this one. */
-const maxId = 2 ** 30 - 1
 const stoppingProblem = 'announced its shutdown'
 const stalledProblem = 'stopped reading requests'
 
@@ -34,11 +33,10 @@ export class FrameUpstream implements LinkHandler, FrameHandler {
   readonly #codec: FrameCodec
   readonly #dialect: number
   readonly #splitter: FrameSplitter
-  readonly #sent = new Map<number, FrameCall>()
+  readonly #sent = createRequestTable<FrameCall>()
   readonly #waiting = new Set<FrameCall>()
   /** The size of the requests in `#sent`. */
   #sentBytes = 0
-  #lastId = 0
   #isReady = false
   #hasAnswered = false
   #isSuspected = false
@@ -78,7 +76,9 @@ export class FrameUpstream implements LinkHandler, FrameHandler {
   /** The response will have an unknown id, so it is dropped. */
   sendCopy(call: FrameCall): boolean {
     if (this.#isStopping || this.link.isCongested) return false
-    call.writeRequest(this.link, this.#takeId(), call.remainingMs)
+    const id = this.#sent.add(call)
+    this.#sent.take(id)
+    call.writeRequest(this.link, id, call.remainingMs)
     return true
   }
 
@@ -89,7 +89,7 @@ export class FrameUpstream implements LinkHandler, FrameHandler {
   forget(call: FrameCall): void {
     if (call.upstreamId === 0) this.#waiting.delete(call)
     else {
-      this.#sent.delete(call.upstreamId)
+      this.#sent.take(call.upstreamId)
       this.#sentBytes -= call.arrivedBytes
     }
     call.upstream = undefined
@@ -158,7 +158,7 @@ export class FrameUpstream implements LinkHandler, FrameHandler {
     const reason = error === undefined ? '' : `: ${error.message}`
     const invalid = this.#badFrame && `sent an invalid frame: ${this.#badFrame}`
     const closed = invalid ?? `closed the connection${reason}`
-    this.#fail(this.#sent.values(), invalid ? 'BAD_RESPONSE' : 'CONNECTION_LOST', closed)
+    this.#fail(this.#sent.list(), invalid ? 'BAD_RESPONSE' : 'CONNECTION_LOST', closed)
     const unsent = this.link.hasOpened ? closed : `not accepted a connection${reason}`
     this.#fail(this.#waiting, 'CONNECT_FAILED', unsent)
   }
@@ -202,21 +202,17 @@ export class FrameUpstream implements LinkHandler, FrameHandler {
   }
 
   #write(call: FrameCall, remainingMs: number): void {
-    const id = this.#takeId()
+    const id = this.#sent.add(call)
     call.writeRequest(this.link, id, remainingMs)
-    if (call.isOneway) return call.onOnewaySent()
+    if (call.isOneway) {
+      this.#sent.take(id)
+      return call.onOnewaySent()
+    }
     call.upstream = this
     call.upstreamId = id
-    this.#sent.set(id, call)
     this.#sentBytes += call.arrivedBytes
     // Another sidecar would stop reading here, which would delay the requests of all clients.
     if (isFull(this.#sent.size, this.#sentBytes, this.#runtime.limits)) this.#retire()
-  }
-
-  #takeId(): number {
-    do this.#lastId = (this.#lastId % maxId) + 1
-    while (this.#sent.has(this.#lastId))
-    return this.#lastId
   }
 
   #becomeReady(): void {

@@ -12,6 +12,7 @@ import {
 import type { Link } from '../net/link.ts'
 import type { Source } from '../proxy/downstream.ts'
 import { writeFields } from './output.ts'
+import { isUnsampledParent } from '../proxy/spans.ts'
 
 type TraceContext = ReturnType<typeof readTrace>
 
@@ -66,7 +67,7 @@ export class Request {
   /** Recognises the usual unsampled request, without the cost of reading every trace format. */
   get isUnsampled(): boolean {
     const parent = this.get('traceparent')
-    if (parent?.length !== 55 || !(parent.endsWith('0') || parent.endsWith('2'))) return false
+    if (parent === undefined || !isUnsampledParent(parent)) return false
     for (const name of otherTraceHeaders) if (this.#has(name)) return false
     return true
   }

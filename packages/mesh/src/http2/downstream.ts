@@ -9,6 +9,7 @@ import type {
 import type { Socket } from 'node:net'
 import { messageOf } from '@settee/kit'
 import type { Downstream, ServeProtocol, Source } from '../proxy/downstream.ts'
+import { createRequestTable } from '../proxy/request-table.ts'
 import { Http2Exchange } from './exchange.ts'
 import { connectionWindowBytes, ignore, sessionOptions, sidecarSetting } from './streams.ts'
 import type { RawHeaders } from './streams.ts'
@@ -39,7 +40,7 @@ class Http2Downstream implements Downstream {
   readonly source: Source
   readonly #socket: Socket
   readonly #session: ServerHttp2Session
-  readonly #exchanges = new Set<Http2Exchange>()
+  readonly #exchanges = createRequestTable<Http2Exchange>()
   #hasSettings = false
   #isFromSidecar = false
   /** Whether a request has come from Dubbo's Triple client. */
@@ -90,7 +91,7 @@ class Http2Downstream implements Downstream {
   }
 
   sweep(nowMs: number): void {
-    for (const exchange of this.#exchanges) exchange.sweep(nowMs)
+    for (const exchange of this.#exchanges.list()) exchange.sweep(nowMs)
     if (this.#exchanges.size > 0) return
     const { headTimeoutMs, idleTimeoutMs } = this.source.listener.runtime.limits
     const idleMs = nowMs - (this.#idleSinceMs ??= nowMs)
@@ -102,7 +103,7 @@ class Http2Downstream implements Downstream {
   }
 
   destroy(): void {
-    for (const exchange of this.#exchanges) exchange.cancel()
+    for (const exchange of this.#exchanges.list()) exchange.cancel()
     this.#socket.destroy()
   }
 

@@ -4,6 +4,7 @@ import { constants } from 'node:http2'
 import type { ClientHttp2Stream, IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2'
 import { Readable } from 'node:stream'
 import { messageOf } from '@settee/kit'
+import type { PendingCalls } from '@settee/wire'
 import { createFailure, type Failure } from '../core/failure.ts'
 import { isWorthRepeating, notExecutedHeader } from '../core/failure.ts'
 import type { Source } from '../proxy/downstream.ts'
@@ -34,7 +35,8 @@ type UpstreamStream = ClientHttp2Stream & Owned & { connection: UpstreamConnecti
 export class Http2Exchange extends Http2Request implements StreamUser {
   readonly #client: ClientStream
   /** The exchanges of the client's connection. This one leaves when the client's stream closes. */
-  readonly #siblings: Set<Http2Exchange>
+  readonly #siblings: PendingCalls<Http2Exchange>
+  readonly #siblingId: number
   #pool: Http2Pool | undefined
   #upstream: UpstreamStream | undefined
   #mirror: Endpoint | undefined
@@ -61,11 +63,12 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     client: ServerHttp2Stream,
     headers: IncomingHttpHeaders,
     rawHeaders: RawHeaders,
-    siblings: Set<Http2Exchange>,
+    siblings: PendingCalls<Http2Exchange>,
   ) {
     super(source, headers, rawHeaders)
     this.#client = client
-    this.#siblings = siblings.add(this)
+    this.#siblings = siblings
+    this.#siblingId = siblings.add(this)
     this.#hasRequestEnded = client.endAfterHeaders
   }
 
@@ -345,7 +348,7 @@ export class Http2Exchange extends Http2Request implements StreamUser {
 
   static #onClientClose(this: ClientStream): void {
     const exchange = this[owner]!
-    exchange.#siblings.delete(exchange)
+    exchange.#siblings.take(exchange.#siblingId)
     if (exchange.isDone) {
       if (!exchange.#hasRequestEnded) return exchange.abortAttempt()
       // The server has answered early. No sweep sees the rest of the request any more.

@@ -15,6 +15,11 @@ class CallerSpan extends Span {
   }
 }
 
+/** Recognises the usual `traceparent` of an unsampled trace, without parsing it. */
+export function isUnsampledParent(header: string): boolean {
+  return header.length === 55 && (header.endsWith('0') || header.endsWith('2'))
+}
+
 export function openSpan(request: MeshRequest, source: Source, caller?: Span): Span | undefined {
   const { runtime, config } = source.listener
   const parent = caller && new CallerSpan(caller.traceId, caller.id, caller)
