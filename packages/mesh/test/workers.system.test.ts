@@ -58,7 +58,8 @@ test('threads serve as one sidecar, and upgrades change their number under traff
   assert.deepEqual(await statusesOf('/a', 3), [200, 200, 200])
 
   await upgradeTo(1)
-  assert.equal(readExported().match(/SETTEE_MESH_FILTER_REFUSED/g)?.length, 3, 'exported spans')
+  const errorTypes = readExported().match(/error\.type.{0,40}?SETTEE_MESH_FILTER_REFUSED/gs)
+  assert.equal(errorTypes?.length, 3, 'exported spans')
   const { history } = (await sidecar.status()).upgrade
   assert.deepEqual(
     history.map(({ outcome, movedCount }) => [outcome, movedCount >= clients.length]),
