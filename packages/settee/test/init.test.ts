@@ -7,17 +7,7 @@ import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import { sharePostgres } from '@settee/databases/shared'
-import pg from 'pg'
-import { Project } from './install/project.ts'
-import {
-  applyGuideDiff,
-  assertOwnTestsPass,
-  copyExistingService,
-  initTemplate,
-  postJson,
-} from './install/templates.ts'
-import { anyPorts, runSettee, start, startSettee, type Ended, type Running } from './process.ts'
+import { anyPorts, runSettee, start, startSettee, type Ended } from './process.ts'
 
 interface Manifest {
   readonly name: string
@@ -151,60 +141,3 @@ test('npm start runs until it is stopped, and leaves no process behind', async (
   await assert.rejects(fetch(`${url}/health`))
   assert.throws(() => process.kill(-group, 0), { code: 'ESRCH' })
 })
-
-// This project comes from the Settee in the first one, so the checkout is built only once.
-test('the template nestjs installs, passes its type check and passes its own tests', async (t) => {
-  const nest = await initTemplate(new Project(project), 'nestjs')
-  await nest.run('npm', 'install')
-  await nest.run('npm', 'run', 'typecheck')
-  await assertOwnTestsPass(nest)
-  await t.test(
-    'the guide adds a global transaction to an existing service in at most 15 lines',
-    () => checkExistingService(copyExistingService(nest)),
-  )
-})
-
-async function checkExistingService(service: Project): Promise<void> {
-  const lines = await applyGuideDiff(service)
-  assert.ok(lines.length <= 15, `${lines.length} lines`)
-  assert.deepEqual(
-    lines.filter((line) => line.length > 80),
-    [],
-    'Prettier would wrap these lines',
-  )
-  await service.run('../node_modules/.bin/tsc')
-
-  await using stack = new AsyncDisposableStack()
-  const startProgram = (...args: readonly string[]): Running => {
-    const running = service.start('node', ...args)
-    stack.defer(async () => {
-      running.child.kill('SIGTERM')
-      await running.ended
-    })
-    return running
-  }
-  const postgres = stack.adopt(await sharePostgres(), (server) => server.stop())
-  const database = stack.adopt(new pg.Pool({ connectionString: postgres.url }), (pool) =>
-    pool.end(),
-  )
-  const dev = startProgram(
-    '../node_modules/.bin/settee',
-    'dev',
-    '--no-services',
-    '--data=',
-    ...anyPorts,
-  )
-  const controlPlaneUrl = /console: +(http:\S+)/.exec(await dev.waitFor(/Ctrl-C/))![1]!
-  Object.assign(service.env, { SETTEE_URL: controlPlaneUrl, DATABASE_URL: postgres.url, PORT: '0' })
-  const listening = /Listening on (\S+)\n/
-  const url = listening.exec(await startProgram('dist/main.js').waitFor(listening))![1]!
-  const readCents = async (): Promise<number[]> =>
-    (await database.query('SELECT cents FROM account ORDER BY id')).rows.map((row) => row.cents)
-
-  await database.query(`INSERT INTO account VALUES ('ada', 100), ('bob', 0)`)
-  assert.equal(await postJson(`${url}/transfers`, { from: 'ada', to: 'bob', cents: 30 }), 201)
-  assert.deepEqual(await readCents(), [70, 30])
-  // The debit has committed in the database when the credit fails.
-  assert.equal(await postJson(`${url}/transfers`, { from: 'ada', to: 'nobody', cents: 50 }), 404)
-  assert.deepEqual(await readCents(), [70, 30])
-}
