@@ -12,17 +12,10 @@ import {
 import type { Link } from '../net/link.ts'
 import type { Source } from '../proxy/downstream.ts'
 import { writeFields } from './output.ts'
-import { isUnsampledParent } from '../proxy/spans.ts'
+import { isUnsampledParent, otherTraceHeaders } from '../proxy/spans.ts'
 
 type TraceContext = ReturnType<typeof readTrace>
 
-const otherTraceHeaders = [
-  'new_rpc_trace_context',
-  'sofa-traceid',
-  'tri-trace-traceid',
-  'b3',
-  'x-b3-traceid',
-]
 const traceHeaders = ['traceparent', ...otherTraceHeaders]
 const tagHeaders = ['baggage', 'rpc_req_baggage.routing-tag']
 /** These are forwarded even if Connection names them. */

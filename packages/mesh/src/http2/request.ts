@@ -7,21 +7,13 @@ import { hostOf, isAuthority, normalizePath } from '../core/http-target.ts'
 import { readPathLeniently, replacePrefix } from '../core/http-target.ts'
 import type { Source } from '../proxy/downstream.ts'
 import { Exchange } from '../proxy/exchange.ts'
-import { isUnsampledParent } from '../proxy/spans.ts'
+import { isUnsampledParent, otherTraceHeaders } from '../proxy/spans.ts'
 import { replaceHeader, toSendable, type RawHeaders } from './streams.ts'
 
 const namePattern = /^[\w!#$%&'*+.^`|~-]+$/
 const valuePattern = /^(?![ \t])[\t -~\x80-\xff]*(?<![ \t])$/
 const framingNames =
   /^(?:connection|content-length|http2-settings|keep-alive|proxy-connection|te|transfer-encoding|upgrade|grpc-(?:timeout|encoding))$/
-/** The trace formats besides `traceparent`. */
-const otherTraceNames = [
-  'b3',
-  'x-b3-traceid',
-  'sofa-traceid',
-  'tri-trace-traceid',
-  'new_rpc_trace_context',
-]
 
 export abstract class Http2Request extends Exchange {
   readonly protocol = 'http2'
@@ -163,7 +155,7 @@ export abstract class Http2Request extends Exchange {
 
   protected readSpan(mayOmitUnsampled = false): Span | undefined {
     const { headers } = this
-    for (const name of otherTraceNames) if (name in headers) return readTrace(headers).span
+    for (const name of otherTraceHeaders) if (name in headers) return readTrace(headers).span
     const parent = headers['traceparent'] as string | undefined
     if (parent === undefined || (mayOmitUnsampled && isUnsampledParent(parent))) return undefined
     return readTrace(headers).span

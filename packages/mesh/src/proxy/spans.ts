@@ -15,6 +15,15 @@ class CallerSpan extends Span {
   }
 }
 
+/** One header of each trace format that `readTrace` reads, apart from `traceparent`. */
+export const otherTraceHeaders: readonly string[] = [
+  'new_rpc_trace_context',
+  'sofa-traceid',
+  'tri-trace-traceid',
+  'b3',
+  'x-b3-traceid',
+]
+
 /** Recognises the usual `traceparent` of an unsampled trace, without parsing it. */
 export function isUnsampledParent(header: string): boolean {
   return header.length === 55 && (header.endsWith('0') || header.endsWith('2'))
