@@ -62,7 +62,7 @@ export interface Guard {
     handle: (request: Request, call: Call) => Result,
     queueing?: Queueing<Request, Call>,
   ) => (request: Request, call: Call) => Result | Promise<Awaited<Result>>
-  /** Absent if the guard has no rules. */
+  /** Returns a resource without promises. A guard that allows every call may omit it. */
   readonly resource?: (name: string, direction: Direction) => GuardResource
 }
 

@@ -1,3 +1,4 @@
+/** Formats a failure of the proxy for Bolt and Dubbo callers. */
 import type { Failure } from '../core/failure.ts'
 import { meshErrors } from '../errors.ts'
 

@@ -1,4 +1,4 @@
-/** Balancing, outlier ejection and the retry budget, for other packages that choose among providers. */
+/** The parts of `rpc` with which a proxy announces, finds and chooses providers. */
 export { RetryBudget } from '../client/retry-budget.ts'
 export { addressToAnnounce, parseAdvertise } from '../server/announcement.ts'
 export { readAttributes, type ProviderAttributes } from './attributes.ts'
