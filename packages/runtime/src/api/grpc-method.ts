@@ -1,0 +1,18 @@
+/** Declares the gRPC methods of the building blocks. */
+import type { GrpcCall, GrpcMethod } from '@settee/grpc/server'
+import type { MessageType } from '@settee/wire/protobuf-schema'
+
+/**
+ * A unary method. Like every method, it runs in the context of the request, and may throw any
+ * `SetteeError`. The byte fields of the request are views into its buffer.
+ */
+export function unary<Request, Response>(
+  requestType: Pick<MessageType<Request, never>, 'decode'>,
+  responseType: Pick<MessageType<unknown, Response>, 'encode'>,
+  handle: (request: Request, call: GrpcCall) => NoInfer<Response> | Promise<NoInfer<Response>>,
+): GrpcMethod {
+  return {
+    unary: async (bytes, call) =>
+      responseType.encode(await handle(requestType.decode(bytes), call)),
+  }
+}

@@ -1,0 +1,73 @@
+/** Finds the route of an HTTP request. */
+import type { IncomingHttpHeaders } from 'node:http'
+import { badRequest, runtimeError } from '../errors.ts'
+import type { HttpRoute } from './http-route.ts'
+import { findOmission } from './unimplemented.ts'
+
+export interface Match {
+  readonly route: HttpRoute
+  readonly params: Readonly<Record<string, string>>
+}
+
+const version = /^v1\.0(-(alpha|beta)\d)?$/
+
+export class HttpRouter {
+  readonly #routes: readonly { route: HttpRoute; pattern: readonly string[] }[]
+
+  constructor(routes: readonly HttpRoute[]) {
+    this.#routes = routes
+      .toSorted((a, b) => Number(a.header === undefined) - Number(b.header === undefined))
+      .map((route) => ({ route, pattern: route.path.split('/').slice(1) }))
+  }
+
+  /** @throws SETTEE_RUNTIME_NOT_FOUND, SETTEE_RUNTIME_UNIMPLEMENTED, SETTEE_RUNTIME_BAD_REQUEST. */
+  find(method: string, path: string, headers: IncomingHttpHeaders): Match {
+    const all = path.split('/').slice(1)
+    const belowVersion = version.test(all[0] ?? '') ? all.slice(1) : undefined
+    for (const { route, pattern } of this.#routes) {
+      // A header must not redirect a request to the API, which a client may send on every request.
+      const isByHeader = route.header !== undefined
+      if (isByHeader && (headers[route.header] === undefined || belowVersion !== undefined))
+        continue
+      const segments = route.isAtRoot === true ? all : belowVersion
+      if (segments === undefined || !acceptsMethod(route, method)) continue
+      const params = matchPath(pattern, segments)
+      if (params !== undefined) return { route, params }
+    }
+    const isQuery = belowVersion?.[0] === 'state' && belowVersion[2] === 'query'
+    throw (
+      findOmission(isQuery ? 'query' : (belowVersion?.[0] ?? '')) ??
+      runtimeError('SETTEE_RUNTIME_NOT_FOUND', `there is no route ${method} ${path.slice(0, 200)}`)
+    )
+  }
+}
+
+function acceptsMethod({ methods }: HttpRoute, method: string): boolean {
+  return methods === '*' || methods === method || methods.split(' ').includes(method)
+}
+
+function matchPath(
+  pattern: readonly string[],
+  segments: readonly string[],
+): Match['params'] | undefined {
+  const hasRest = pattern.at(-1)!.endsWith('*')
+  if (hasRest ? segments.length < pattern.length : segments.length !== pattern.length)
+    return undefined
+  const isParameter = (part: string): boolean => part === '*' || part.startsWith(':')
+  if (!pattern.every((part, at) => isParameter(part) || part === segments[at])) return undefined
+  const params: Record<string, string> = {}
+  for (const [at, part] of pattern.entries()) {
+    if (part === '*') params['*'] = segments.slice(at).join('/')
+    else if (part.endsWith('*')) params[part.slice(1, -1)] = decode(segments.slice(at).join('/'))
+    else if (isParameter(part)) params[part.slice(1)] = decode(segments[at]!)
+  }
+  return params
+}
+
+function decode(segment: string): string {
+  try {
+    return decodeURIComponent(segment)
+  } catch {
+    throw badRequest(`${JSON.stringify(segment.slice(0, 200))} is not percent-encoded UTF-8`)
+  }
+}

@@ -1,0 +1,128 @@
+/** The runtime's connection to its application, over HTTP or gRPC. */
+import { Agent, request as sendRequest } from 'node:http'
+import type { IncomingHttpHeaders, IncomingMessage, OutgoingHttpHeaders } from 'node:http'
+import { GrpcClient, type GrpcClientStream } from '@settee/grpc'
+import { isSetteeError, messageOf, type Clock, type SetteeError } from '@settee/kit'
+import { formatAddress, readBody } from '@settee/wire'
+import { writeContext } from '../api/context.ts'
+import { tokenHeader } from '../api/token.ts'
+import type { AppAddress, Limits } from '../config/model.ts'
+import { runtimeError } from '../errors.ts'
+
+export interface AppRequest {
+  readonly method: string
+  /** With the query, percent-encoded. */
+  readonly path: string
+  readonly headers?: OutgoingHttpHeaders
+  readonly body?: Uint8Array | string
+  /** Default: `limits.appTimeoutMs`. */
+  readonly timeoutMs?: number | undefined
+}
+
+export interface AppResponse {
+  readonly status: number
+  readonly headers: IncomingHttpHeaders
+  readonly body: Buffer
+}
+
+/** Shorter than the idle time of common servers (gunicorn: 2 s), so that the runtime closes first. */
+const idleConnectionMs = 1000
+
+/** Every request gets the application's token, and the xid and trace of the current context. */
+export class AppChannel {
+  readonly address: AppAddress
+  readonly #limits: Limits
+  readonly #clock: Clock
+  readonly #agent = new Agent({ keepAlive: true, timeout: idleConnectionMs })
+  #client: GrpcClient | undefined
+
+  constructor(address: AppAddress, limits: Limits, clock: Clock) {
+    this.address = address
+    this.#limits = limits
+    this.#clock = clock
+  }
+
+  /**
+   * Resolves for any status.
+   * @throws SETTEE_RUNTIME_APP_UNREACHABLE, SETTEE_RUNTIME_APP_NO_RESPONSE, SETTEE_RUNTIME_TOO_LARGE.
+   */
+  async request({ method, path, headers, body, ...rest }: AppRequest): Promise<AppResponse> {
+    const { host, port } = this.address
+    const { appTimeoutMs, maxBodyBytes } = this.#limits
+    const { timeoutMs = appTimeoutMs } = rest
+    const options = { host, port, method, path, agent: this.#agent }
+    const request = sendRequest({ ...options, headers: this.#complete(headers, 'http') })
+    const what = `${method} ${path.split('?', 1)[0]!.slice(0, 200)}`
+    let failure: SetteeError | undefined
+    const timer = this.#clock.after(timeoutMs, () =>
+      request.destroy((failure = noResponse(what, `${timeoutMs} ms have passed`, 504))),
+    )
+    try {
+      const response = await new Promise<IncomingMessage>((resolve, reject) =>
+        request.on('response', resolve).on('error', reject).end(body),
+      )
+      const bytes = await readBody(response, maxBodyBytes, () =>
+        runtimeError(
+          'SETTEE_RUNTIME_TOO_LARGE',
+          `the application has handled ${what}, but its response has more than ${maxBodyBytes} bytes; raise --max-body-size`,
+          { status: 502 },
+        ),
+      )
+      return { status: response.statusCode!, headers: response.headers, body: bytes }
+    } catch (error) {
+      if (isSetteeError(error)) throw error
+      const isRefused = (error as NodeJS.ErrnoException).syscall === 'connect'
+      throw failure ?? (isRefused ? this.#unreachable(error) : noResponse(what, messageOf(error)))
+    } finally {
+      timer.cancel()
+    }
+  }
+
+  /** Calls a unary gRPC method. @throws the errors of `GrpcClient`; see `statusOf`. */
+  call(
+    path: string,
+    request: Uint8Array,
+    options: { readonly metadata?: OutgoingHttpHeaders; readonly timeoutMs?: number } = {},
+  ): Promise<Buffer> {
+    const { metadata, timeoutMs = this.#limits.appTimeoutMs } = options
+    const complete = this.#complete(metadata, 'grpc')
+    return this.#connect().unary(path, request, { metadata: complete, timeoutMs })
+  }
+
+  /** Opens a gRPC call of any kind, without a deadline. */
+  stream(path: string, metadata?: OutgoingHttpHeaders): GrpcClientStream {
+    return this.#connect().stream(path, this.#complete(metadata, 'grpc'))
+  }
+
+  close(): void {
+    this.#agent.destroy()
+    this.#client?.close()
+  }
+
+  #complete(headers: OutgoingHttpHeaders = {}, carrier: 'http' | 'grpc'): OutgoingHttpHeaders {
+    const { token } = this.address
+    const own = writeContext(carrier)
+    if (!token.isEmpty) own[tokenHeader] = token.reveal()
+    return { ...headers, ...own }
+  }
+
+  #connect(): GrpcClient {
+    const { host, port } = this.address
+    return (this.#client ??= new GrpcClient(`http://${formatAddress(host, port)}`, {
+      clock: this.#clock,
+      maxMessageBytes: this.#limits.maxBodyBytes,
+      onEnd: () => (this.#client = undefined),
+    }))
+  }
+
+  #unreachable(cause: unknown): SetteeError {
+    const address = formatAddress(this.address.host, this.address.port)
+    const message = `the application does not accept connections at ${address}: ${messageOf(cause)}`
+    return runtimeError('SETTEE_RUNTIME_APP_UNREACHABLE', message, { cause })
+  }
+}
+
+function noResponse(what: string, reason: string, status?: number): SetteeError {
+  const message = `the application has not responded to ${what}, and may have handled it: ${reason}`
+  return runtimeError('SETTEE_RUNTIME_APP_NO_RESPONSE', message, { status })
+}

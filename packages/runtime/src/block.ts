@@ -1,0 +1,39 @@
+/** A building block is one part of the API, such as state. It brings its own routes and methods. */
+import type { GrpcCall, GrpcMethod } from '@settee/grpc/server'
+import type { HttpRoute } from './api/http-route.ts'
+
+/** The fields that a block adds to the metadata API and to the console. They must be JSON. */
+export interface BlockStatus {
+  readonly subscriptions?: readonly SubscriptionStatus[]
+}
+
+export interface SubscriptionStatus {
+  readonly pubsubName: string
+  readonly topic: string
+  readonly rules: readonly { readonly match: string; readonly path: string }[]
+  readonly deadLetterTopic: string
+  readonly type: 'DECLARATIVE' | 'PROGRAMMATIC' | 'STREAMING'
+}
+
+/**
+ * The runtime calls the hooks of all blocks in this order:
+ *
+ *     start ─► (the application starts) ─► open ─► … ─► close ─► (the application exits) ─► stop
+ *
+ * The routes and methods are served from the end of `start` until `stop`.
+ */
+export interface BuildingBlock {
+  readonly httpRoutes?: readonly HttpRoute[]
+  /** By path, such as `${daprService}/GetState`. */
+  readonly grpcMethods?: Readonly<Record<string, GrpcMethod>>
+  /** Returns the handler for a path that no block lists, or undefined. */
+  findGrpcMethod?(path: string, call: GrpcCall): GrpcMethod | undefined
+  start?(): Promise<void>
+  /** The application accepts connections: ask it for its subscriptions, and start to deliver. */
+  open?(): Promise<void>
+  /** Stops delivering to the application, and waits for the running deliveries. */
+  close?(): Promise<void>
+  /** It is also called if `start` has failed or was never called. */
+  stop?(): Promise<void>
+  status?(): BlockStatus
+}

@@ -1,0 +1,14 @@
+/** The list of building blocks. They start in this order. */
+import type { BuildingBlock } from './block.ts'
+import { createLifecycleBlock } from './lifecycle/block.ts'
+import type { Runtime } from './runtime.ts'
+
+export interface Blocks {
+  readonly lifecycle: BuildingBlock
+}
+
+export function createBlocks(runtime: Runtime): Blocks {
+  return {
+    lifecycle: createLifecycleBlock(runtime),
+  }
+}

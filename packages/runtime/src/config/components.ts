@@ -1,0 +1,88 @@
+/** The component types that exist, the default components, and the lookup by name. */
+import { badOption, runtimeError } from '../errors.ts'
+import type { Component, ComponentKind } from './model.ts'
+
+/** `settee` means the control plane. It also serves `in-memory`, so that data survives a restart. */
+const storeTypes = ['settee', 'in-memory', 'postgresql', 'postgres', 'redis']
+
+export const supportedTypes: Readonly<Record<ComponentKind, readonly string[]>> = {
+  state: storeTypes,
+  lock: storeTypes,
+  sequencer: storeTypes,
+  pubsub: ['settee', 'in-memory'],
+  configuration: ['settee', 'in-memory'],
+  secretstores: ['local.file', 'local.env'],
+  function: ['wasm'],
+}
+
+/** The names are those of Dapr's quickstarts. */
+const defaultNames = {
+  state: 'statestore',
+  lock: 'lockstore',
+  sequencer: 'sequencer',
+  pubsub: 'pubsub',
+  configuration: 'configstore',
+} as const
+
+/** The components of a runtime that has no `--resources-path`. */
+export const defaultComponents: readonly Component[] = Object.entries(defaultNames).map(
+  ([kind, name]) => ({
+    name,
+    kind: kind as ComponentKind,
+    type: 'settee',
+    version: 'v1',
+    metadata: new Map(),
+    path: undefined,
+  }),
+)
+
+/** Names a component in a message. */
+export function describeComponent({ name, path }: Pick<Component, 'name' | 'path'>): string {
+  return `component "${name}"${path === undefined ? '' : ` in ${path}`}`
+}
+
+/**
+ * Refuses metadata that the component would ignore, because it could be a security setting.
+ * @throws SETTEE_RUNTIME_BAD_OPTION.
+ */
+export function checkMetadataNames(component: Component, names: readonly string[]): void {
+  const known = new Set(names.map((name) => name.toLowerCase()))
+  const unknown = [...component.metadata.keys()].find((name) => !known.has(name))
+  if (unknown === undefined) return
+  throw badOption(
+    `${describeComponent(component)} has the metadata "${unknown}", which ${component.kind}.${component.type} does not support; remove it${names.length === 0 ? '' : `, or use one of ${names.join(', ')}`}`,
+  )
+}
+
+/** The values that a building block has created for the components of one kind. */
+export class ComponentMap<Value> {
+  readonly #values = new Map<string, Value>()
+  readonly #kind: ComponentKind
+
+  constructor(
+    components: readonly Component[],
+    kind: ComponentKind,
+    create: (component: Component) => Value,
+  ) {
+    this.#kind = kind
+    for (const component of components) {
+      if (component.kind === kind) this.#values.set(component.name, create(component))
+    }
+  }
+
+  get values(): readonly Value[] {
+    return [...this.#values.values()]
+  }
+
+  /** @throws SETTEE_RUNTIME_NO_COMPONENT, with `daprCode` as Dapr's name for the error. */
+  get(name: string, daprCode: string): Value {
+    const value = this.#values.get(name)
+    if (value !== undefined) return value
+    const names = [...this.#values.keys()].map((one) => `"${one}"`).join(', ') || 'none'
+    throw runtimeError(
+      'SETTEE_RUNTIME_NO_COMPONENT',
+      `${this.#kind} component ${JSON.stringify(name.slice(0, 200))} is not found; this application has ${names}`,
+      { details: { daprCode } },
+    )
+  }
+}

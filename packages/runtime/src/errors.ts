@@ -1,0 +1,80 @@
+/** The error codes of the runtime. */
+import { defineErrors, type ErrorFactory, type SetteeError } from '@settee/kit'
+
+export const runtimeErrors = {
+  SETTEE_RUNTIME_BAD_OPTION: {
+    retryable: false,
+    summary: 'An option, a component or a subscription is invalid or not supported.',
+  },
+  SETTEE_RUNTIME_BAD_REQUEST: {
+    retryable: false,
+    status: 400,
+    summary: 'The request is malformed, or a value in it is invalid.',
+  },
+  SETTEE_RUNTIME_UNAUTHENTICATED: {
+    retryable: false,
+    status: 401,
+    summary: 'The request lacks the value of DAPR_API_TOKEN in its header dapr-api-token.',
+  },
+  SETTEE_RUNTIME_FORBIDDEN: {
+    retryable: false,
+    status: 403,
+    summary: 'The configuration does not allow this application to do that.',
+  },
+  SETTEE_RUNTIME_NOT_FOUND: {
+    retryable: false,
+    status: 404,
+    summary: 'The route, or the item that the request names, does not exist.',
+  },
+  SETTEE_RUNTIME_NO_COMPONENT: {
+    retryable: false,
+    status: 400,
+    summary: 'The application has no component of this name and kind.',
+  },
+  SETTEE_RUNTIME_TOO_LARGE: {
+    retryable: false,
+    status: 413,
+    summary: 'A request or a response exceeds --max-body-size.',
+  },
+  SETTEE_RUNTIME_OVERLOADED: {
+    retryable: true,
+    status: 429,
+    summary: 'Too many requests are in progress. This one was not executed.',
+  },
+  SETTEE_RUNTIME_UNIMPLEMENTED: {
+    retryable: false,
+    status: 501,
+    summary: "Settee does not implement this part of Dapr's or Layotto's API.",
+  },
+  SETTEE_RUNTIME_NOT_READY: {
+    retryable: true,
+    status: 500,
+    summary: 'The application is starting or stopping.',
+  },
+  SETTEE_RUNTIME_APP_UNREACHABLE: {
+    retryable: true,
+    status: 503,
+    summary: 'The runtime cannot connect to its application. The request was not sent.',
+  },
+  SETTEE_RUNTIME_APP_NO_RESPONSE: {
+    retryable: false,
+    status: 502,
+    summary: 'The application did not respond in time, or disconnected. The request may have run.',
+  },
+} as const
+
+export type RuntimeErrorCode = keyof typeof runtimeErrors
+
+/**
+ * In the `details` of an error, `daprCode` replaces the route's `errorCode` in an HTTP response, and
+ * `grpcStatus` replaces the status that gRPC derives from the HTTP status.
+ */
+export const runtimeError: ErrorFactory<RuntimeErrorCode> = defineErrors(runtimeErrors)
+
+export function badOption(message: string): SetteeError {
+  return runtimeError('SETTEE_RUNTIME_BAD_OPTION', message)
+}
+
+export function badRequest(message: string, daprCode = 'ERR_MALFORMED_REQUEST'): SetteeError {
+  return runtimeError('SETTEE_RUNTIME_BAD_REQUEST', message, { details: { daprCode } })
+}

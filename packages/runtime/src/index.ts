@@ -1,0 +1,1 @@
+export { runtimeErrors, type RuntimeErrorCode } from './errors.ts'

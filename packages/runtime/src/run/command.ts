@@ -1,0 +1,2 @@
+/** `settee runtime run`. */
+export {}

@@ -1,0 +1,108 @@
+/** One application's runtime: its two ports, its building blocks, and their lifecycle. */
+import type { AppContext } from '@settee/boot'
+import type { GrpcServer } from '@settee/grpc/server'
+import { messageOf } from '@settee/kit'
+import { assertMayBind } from '@settee/wire'
+import { createGrpcApi, type RequestCounts } from './api/grpc-api.ts'
+import { HttpApi } from './api/http-api.ts'
+import { AppChannel } from './application/channel.ts'
+import type { BlockStatus, BuildingBlock } from './block.ts'
+import { createBlocks, type Blocks } from './blocks.ts'
+import type { RuntimeConfig } from './config/model.ts'
+
+/** `starting` lasts until the application accepts connections and deliveries have begun. */
+export type Phase = 'starting' | 'ready' | 'stopping'
+
+export class Runtime {
+  readonly ctx: AppContext
+  readonly config: RuntimeConfig
+  /** The application's name, which is also the name of the process. */
+  readonly appId: string
+  /** Undefined if the application has no port. */
+  readonly app: AppChannel | undefined
+  /** A block may use the others from its `start` on. */
+  readonly blocks: Blocks
+  readonly counts: RequestCounts = { requestCount: 0, failureCount: 0 }
+  readonly #stopRequest = Promise.withResolvers<void>()
+  /** Resolves when the application has called the shutdown API. */
+  readonly stopRequested: Promise<void> = this.#stopRequest.promise
+  phase: Phase = 'starting'
+  grpcPort = 0
+  readonly #list: readonly BuildingBlock[]
+  readonly #http: HttpApi
+  readonly #grpc: GrpcServer
+  #opening: Promise<unknown> = Promise.resolve()
+
+  /** Call it in the `create` of a module. @throws SETTEE_RUNTIME_BAD_OPTION. */
+  constructor(ctx: AppContext, config: RuntimeConfig) {
+    this.ctx = ctx
+    this.config = config
+    this.appId = ctx.identity.name
+    this.app = config.app && new AppChannel(config.app, config.limits, ctx.clock)
+    this.blocks = createBlocks(this)
+    this.#list = Object.values(this.blocks)
+    const routes = this.#list.flatMap(({ httpRoutes = [] }) => httpRoutes)
+    this.#http = new HttpApi(ctx, config, routes, this.counts)
+    this.#grpc = createGrpcApi(ctx, config, this.#list, this.counts)
+  }
+
+  get httpPort(): number {
+    return this.#http.listener.port
+  }
+
+  status(): BlockStatus {
+    return Object.assign({}, ...this.#list.map((block) => block.status?.())) as BlockStatus
+  }
+
+  requestStop(): void {
+    this.#stopRequest.resolve()
+  }
+
+  /** Afterwards the application can make calls. */
+  async start(): Promise<void> {
+    const { host, httpPort, grpcPort } = this.config
+    try {
+      assertMayBind('runtime', host, this.ctx.allowRemote)
+      for (const block of this.#list) await block.start?.()
+      // SDKs wait for the HTTP port, and then use the gRPC port.
+      this.grpcPort = await this.#grpc.start(grpcPort, host)
+      await this.#http.listener.start(httpPort)
+    } catch (error) {
+      await this.stop()
+      throw error
+    }
+  }
+
+  /** Starts to deliver invocations, messages and jobs. The application must accept connections. */
+  async open(): Promise<void> {
+    if (this.phase !== 'starting') return
+    const openings = this.#list.map(async (block) => block.open?.())
+    this.#opening = Promise.allSettled(openings)
+    await Promise.all(openings)
+    if (this.phase === 'starting') this.phase = 'ready'
+  }
+
+  /** Stops the deliveries. The application can still make calls. */
+  async close(): Promise<void> {
+    if (this.phase === 'stopping') return
+    this.phase = 'stopping'
+    await this.#opening
+    await Promise.all(this.#list.map((block) => this.#report(block.close?.())))
+  }
+
+  async stop(): Promise<void> {
+    this.phase = 'stopping'
+    await this.#grpc.flush(100)
+    await Promise.all([this.#http.listener.stop(), this.#grpc.stop()])
+    for (const block of this.#list.toReversed()) await this.#report(block.stop?.())
+    this.app?.close()
+  }
+
+  async #report(step: Promise<void> | undefined): Promise<void> {
+    try {
+      await step
+    } catch (error) {
+      this.ctx.log.error(`a building block could not be stopped: ${messageOf(error)}`)
+    }
+  }
+}

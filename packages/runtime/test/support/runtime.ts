@@ -1,0 +1,153 @@
+/** Starts a control plane, runtimes and small applications in the process of a test. */
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { IncomingHttpHeaders } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { buffer } from 'node:stream/consumers'
+import type { TestContext } from 'node:test'
+import { createApp, defineModule, http, type App, type Module } from '@settee/boot'
+import { dynamicSettings } from '@settee/config'
+import { config } from '@settee/config/module'
+import { GrpcClient } from '@settee/grpc'
+import { Secret } from '@settee/kit'
+import { mq } from '@settee/mq/module'
+import { log } from '@settee/observe/log'
+import { registry } from '@settee/registry/module'
+import { saga } from '@settee/saga/module'
+import { scheduler } from '@settee/scheduler/module'
+import { tx } from '@settee/tx/module'
+import { defaultComponents } from '../../src/config/components.ts'
+import { defaultLimits, type Component, type RuntimeConfig } from '../../src/config/model.ts'
+import { Runtime } from '../../src/runtime.ts'
+
+const services: readonly Module[] = [config, registry, tx, scheduler, saga, mq]
+
+/** Everything that it starts is stopped, in reverse order, when the test ends. */
+export async function startEnvironment(t: Pick<TestContext, 'after'>) {
+  const stops: (() => unknown)[] = []
+  t.after(async () => {
+    for (const stop of stops.toReversed()) await stop()
+  })
+  const start = async (app: App, argv: readonly string[]) => {
+    const running = await app.use(log).start({ argv: ['--log.level=error', ...argv] })
+    stops.push(() => running.stop())
+    return running
+  }
+  const controlPlane = await start(
+    createApp({ name: 'settee' })
+      .use(log)
+      .use(services)
+      .use(http({ port: 0 })),
+    ['--tx.port=0', '--registry.port=0', '--registry.push-pause=0', '--registry.warm-up=0'],
+  )
+  const url = controlPlane.listeners.find(({ name }) => name === 'http')!.address
+  /** Starts an ordinary application of Settee. */
+  const startApp = (app: App, argv: readonly string[] = []) => start(app, ['--url', url, ...argv])
+  return {
+    controlPlane,
+    url,
+    startApp,
+    /** Starts and opens a runtime on free ports. */
+    async startRuntime(name: string, options: Partial<RuntimeConfig> = {}) {
+      let runtime!: Runtime
+      const module = defineModule({
+        name: 'runtime',
+        summary: 'A runtime under test.',
+        create(ctx) {
+          runtime = new Runtime(ctx, { ...defaultConfig, ...options })
+          return {
+            start: () => runtime.start(),
+            open: () => runtime.open(),
+            close: () => runtime.close(),
+            stop: () => runtime.stop(),
+          }
+        },
+      })
+      const running = await startApp(createApp({ name }).use([log, dynamicSettings, module]))
+      const grpc = new GrpcClient(`http://127.0.0.1:${runtime.grpcPort}`)
+      stops.push(() => grpc.close())
+      /** A `body` that is not text or bytes is sent as JSON. */
+      const request = (method: string, path: string, body?: unknown, headers = {}) =>
+        fetch(`http://127.0.0.1:${runtime.httpPort}${path}`, {
+          method,
+          headers: { connection: 'close', 'content-type': 'application/json', ...headers },
+          body: isSentAsIs(body) ? (body ?? null) : JSON.stringify(body),
+        })
+      return { runtime, running, grpc, request }
+    },
+    /** Starts an HTTP application. Its `address` is the option `app` of a runtime. */
+    async startHttpApp(handle: (request: Received) => Reply | Promise<Reply>) {
+      const server = createServer(async (request, response) => {
+        const { method, url: path, headers } = request
+        const reply = await handle({
+          method: method!,
+          path: path!,
+          headers,
+          body: await buffer(request),
+        })
+        const { status = 200, headers: replyHeaders, body } = reply ?? { status: 404 }
+        response.writeHead(status, replyHeaders).end(isSentAsIs(body) ? body : JSON.stringify(body))
+      })
+      await once(server.listen(0, '127.0.0.1'), 'listening')
+      const stop = () => void server.close().closeAllConnections()
+      // The runtimes need their applications while they stop.
+      stops.splice(1, 0, stop)
+      const { port } = server.address() as AddressInfo
+      return {
+        address: { host: '127.0.0.1', port, protocol: 'http', token: new Secret('') } as const,
+        stop,
+      }
+    },
+  }
+}
+
+export interface Received {
+  readonly method: string
+  readonly path: string
+  readonly headers: IncomingHttpHeaders
+  readonly body: Buffer
+}
+
+/** Undefined means 404. */
+export type Reply =
+  | {
+      readonly status?: number
+      readonly headers?: Record<string, string | string[]>
+      readonly body?: unknown
+    }
+  | undefined
+
+function isSentAsIs(body: unknown): body is string | Buffer<ArrayBuffer> | undefined {
+  return body === undefined || typeof body === 'string' || body instanceof Uint8Array
+}
+
+const defaultConfig: RuntimeConfig = {
+  host: '127.0.0.1',
+  httpPort: 0,
+  grpcPort: 0,
+  apiToken: new Secret(''),
+  app: undefined,
+  components: defaultComponents,
+  resources: [],
+  limits: defaultLimits,
+}
+
+/** @param type such as `state.redis`. */
+export function component(
+  name: string,
+  type: string,
+  metadata: Record<string, string> = {},
+): Component {
+  const [kind, ...rest] = type.split('.')
+  const entries = Object.entries(metadata).map(
+    ([key, value]) => [key.toLowerCase(), value] as const,
+  )
+  return {
+    name,
+    kind: kind as Component['kind'],
+    type: rest.join('.'),
+    version: 'v1',
+    metadata: new Map(entries),
+    path: undefined,
+  }
+}

@@ -1,0 +1,34 @@
+/** The error codes of state, locks and sequences. */
+import { defineErrors, type ErrorFactory } from '@settee/kit'
+
+export const stateErrors = {
+  SETTEE_STATE_BAD_OPTION: {
+    retryable: false,
+    status: 400,
+    summary: 'A key, name or option is invalid.',
+  },
+  SETTEE_STATE_TOO_LARGE: {
+    retryable: false,
+    status: 413,
+    summary: 'A key, a value or a transaction exceeds its limit. Nothing was written.',
+  },
+  SETTEE_STATE_ETAG_MISMATCH: {
+    retryable: false,
+    status: 409,
+    summary: 'A key does not have the expected ETag. Nothing was written; read the key again.',
+  },
+  SETTEE_STATE_UNAVAILABLE: {
+    retryable: true,
+    status: 503,
+    summary: 'The store cannot be reached or has refused the request. Nothing was written.',
+  },
+  SETTEE_STATE_OUTCOME_UNKNOWN: {
+    retryable: false,
+    status: 500,
+    summary: 'The store did not respond to a write, which may or may not have been applied.',
+  },
+} as const
+
+export type StateErrorCode = keyof typeof stateErrors
+
+export const stateError: ErrorFactory<StateErrorCode> = defineErrors(stateErrors)

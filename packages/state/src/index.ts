@@ -1,0 +1,2 @@
+export type { StateBackend, StoredValue, WriteOperation } from './backend.ts'
+export { stateErrors, type StateErrorCode } from './errors.ts'

@@ -1,0 +1,1 @@
+export { wasmErrors, type WasmErrorCode } from './errors.ts'
