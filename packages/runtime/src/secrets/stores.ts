@@ -1,0 +1,91 @@
+/** The secret stores: a JSON file, and the environment. No message contains a secret's value. */
+import { messageOf, readTextFile } from '@settee/kit'
+import { checkMetadataNames, describeComponent } from '../config/components.ts'
+import type { Component } from '../config/model.ts'
+import { badOption } from '../errors.ts'
+import { asJsonText, splitJsonArray, splitJsonObject } from '../protocol/json.ts'
+
+/** The values of one secret, by key. A single value has the secret's name as its key. */
+export type SecretValues = Readonly<Record<string, string>>
+
+/** The secrets by name, as they were when the store was opened. */
+export type SecretStore = ReadonlyMap<string, SecretValues>
+
+/** These variables configure the runtime itself, and include its tokens. */
+const reservedVariables = /^(SETTEE_|DAPR_|APP_API_TOKEN$)/i
+
+/** @throws SETTEE_RUNTIME_BAD_OPTION. */
+export function openSecretStore(
+  component: Component,
+  env: Readonly<Record<string, string | undefined>>,
+): SecretStore {
+  if (component.type === 'local.file') return readSecretsFile(component)
+  checkMetadataNames(component, ['prefix'])
+  const prefix = component.metadata.get('prefix') ?? ''
+  const secrets = new Map<string, SecretValues>()
+  for (const [variable, value] of Object.entries(env)) {
+    const name = variable.slice(prefix.length)
+    const isOffered = variable.startsWith(prefix) && !reservedVariables.test(variable)
+    if (isOffered && name !== '' && value !== undefined) secrets.set(name, { [name]: value })
+  }
+  return secrets
+}
+
+function readSecretsFile(component: Component): SecretStore {
+  checkMetadataNames(component, ['secretsFile', 'nestedSeparator', 'multiValued'])
+  const { metadata } = component
+  const refuse = (problem: string): never => {
+    throw badOption(`${describeComponent(component)} cannot be opened: ${problem}`)
+  }
+  const path = metadata.get('secretsfile') || refuse('set the metadata "secretsFile"')
+  const separator = metadata.get('nestedseparator') || ':'
+  const multiValued = (metadata.get('multivalued') || 'false').toLowerCase()
+  if (multiValued !== 'true' && multiValued !== 'false')
+    refuse('the metadata "multiValued" must be true or false')
+  let text: string
+  try {
+    text = readTextFile(path)
+  } catch (error) {
+    return refuse(messageOf(error))
+  }
+  // The parser's own message would quote a part of the file.
+  const fields =
+    splitJsonObject(asJsonText(Buffer.from(text)) ?? '') ??
+    refuse(`${path} must contain one valid JSON object`)
+  const flatten = (members: ReadonlyMap<string, string>): Map<string, string> => {
+    const values = new Map<string, string>()
+    for (const [name, value] of listValues(members, '', separator)) {
+      if (values.has(name)) refuse(`${path} has two values with the name "${name}"; rename one`)
+      values.set(name, value)
+    }
+    return values
+  }
+  if (multiValued === 'false')
+    return new Map(Array.from(flatten(fields), ([name, value]) => [name, { [name]: value }]))
+  return new Map(
+    Array.from(fields, ([name, json]) => [
+      name,
+      Object.fromEntries(flatten(membersOf(json) ?? new Map([[name, json]]))),
+    ]),
+  )
+}
+
+/** Lists the values at any depth, with their joined names. Numbers keep their digits. */
+function* listValues(
+  members: ReadonlyMap<string, string>,
+  prefix: string,
+  separator: string,
+): Generator<readonly [string, string]> {
+  for (const [key, json] of members) {
+    const nested = membersOf(json)
+    if (nested !== undefined) yield* listValues(nested, prefix + key + separator, separator)
+    else if (json.startsWith('"')) yield [prefix + key, JSON.parse(json) as string]
+    else yield [prefix + key, json === 'null' ? '' : json]
+  }
+}
+
+/** Returns the fields of an object or the elements of an array, and undefined for other JSON. */
+function membersOf(json: string): ReadonlyMap<string, string> | undefined {
+  const elements = splitJsonArray(json)
+  return elements ? new Map(elements.map((one, at) => [String(at), one])) : splitJsonObject(json)
+}
