@@ -1,1 +1,2 @@
 export { wasmErrors, type WasmErrorCode } from './errors.ts'
+export { loadModule, type LoadOptions } from './load.ts'
