@@ -1,0 +1,175 @@
+/** Starts an instance of a proxy-wasm module, links its imports, and turns a trap into an error. */
+import { messageOf } from '@settee/kit'
+import { wasmError } from '../errors.ts'
+import {
+  bufferTypes,
+  findAbiVersion,
+  HostCallError,
+  hostStatus,
+  logLevels,
+  type AbiVersion,
+  type ModuleLogLevel,
+} from './abi.ts'
+import { HostContext } from './context.ts'
+import { createHostCalls } from './host-calls.ts'
+import type { HostCalls, InstanceOptions, ProxyWasmInstance } from './host-types.ts'
+import { ModuleMemory } from './memory.ts'
+import { createWasiCalls, errno, ModuleExit } from './wasi.ts'
+
+type ModuleFunction = (...values: number[]) => number | undefined
+
+const wasiModules = new Set(['wasi_snapshot_preview1', 'wasi_unstable'])
+const rootId = 1
+
+class Instance implements ProxyWasmInstance {
+  readonly abiVersion: AbiVersion
+  readonly memory: ModuleMemory
+  readonly root: HostContext
+  current: HostContext
+  failure: Error | undefined
+  readonly #options: InstanceOptions
+  readonly #exports: Record<string, unknown>
+  readonly #contexts = new Map<number, HostContext>()
+  readonly #reported = new Set<string>()
+  #lastId = rootId
+
+  constructor(module: WebAssembly.Module, options: InstanceOptions) {
+    this.#options = options
+    this.current = this.root = options.root ?? new HostContext()
+    this.#contexts.set((this.root.id = rootId), this.root)
+    this.abiVersion =
+      findAbiVersion(module) ??
+      this.#refuse('exports no proxy_abi_version_0_1_0, _0_2_0 or _0_2_1. Use a proxy-wasm SDK')
+    const imports = this.#link(module)
+    try {
+      this.#exports = new WebAssembly.Instance(module, imports).exports
+    } catch (error) {
+      this.#refuse(`cannot be instantiated: ${messageOf(error)}`)
+    }
+    const { memory, proxy_on_memory_allocate: allocate = this.#exports['malloc'] } = this.#exports
+    if (!(memory instanceof WebAssembly.Memory)) this.#refuse('does not export "memory"')
+    if (typeof allocate !== 'function')
+      this.#refuse('exports neither "proxy_on_memory_allocate" nor "malloc"')
+    this.memory = new ModuleMemory(memory, allocate as (sizeBytes: number) => number)
+    this.#start()
+  }
+
+  has(name: string): boolean {
+    return typeof this.#exports[name] === 'function'
+  }
+
+  call(context: HostContext, name: string, ...values: number[]): number | undefined {
+    if (this.failure !== undefined) throw this.failure
+    this.current = context
+    try {
+      return (this.#exports[name] as ModuleFunction | undefined)?.(...values)
+    } catch (cause) {
+      if (name === '_start' && cause instanceof ModuleExit && cause.exitCode === 0) return undefined
+      const sizeMiB = Math.ceil(this.memory.sizeBytes / 2 ** 20)
+      const message = `${this.#options.subject} has trapped in ${name}, with ${sizeMiB} MiB of memory: ${messageOf(cause)}`
+      throw (this.failure = wasmError('SETTEE_WASM_TRAPPED', message, { cause }))
+    } finally {
+      this.current = this.root
+    }
+  }
+
+  open(context: HostContext): void {
+    do this.#lastId = (this.#lastId % 0x7fff_ffff) + 1
+    while (this.#contexts.has(this.#lastId))
+    this.#contexts.set((context.id = this.#lastId), context)
+    this.call(context, 'proxy_on_context_create', context.id, rootId)
+  }
+
+  close(context: HostContext): void {
+    if (this.failure === undefined && this.#contexts.get(context.id) === context) {
+      this.call(context, 'proxy_on_done', context.id)
+      if (context !== this.root) this.call(context, 'proxy_on_log', context.id)
+      this.call(context, 'proxy_on_delete', context.id)
+    }
+    this.#contexts.delete(context.id)
+  }
+
+  select(contextId: number): boolean {
+    this.current = this.#contexts.get(contextId) ?? this.current
+    return this.current.id === contextId
+  }
+
+  log(level: ModuleLogLevel, message: string): void {
+    if (logLevels.indexOf(level) >= logLevels.indexOf(this.#options.logLevel ?? 'info'))
+      this.#options.log(level, message)
+  }
+
+  nowNs(): bigint {
+    return BigInt(Math.floor((this.#options.now ?? Date.now)())) * 1_000_000n
+  }
+
+  #start(): void {
+    const { root } = this
+    if (this.has('_initialize')) {
+      this.call(root, '_initialize')
+      this.call(root, 'main', 0, 0)
+    } else this.call(root, '_start')
+    this.call(root, 'proxy_on_context_create', rootId, 0)
+    for (const [callback, type, text] of [
+      ['proxy_on_vm_start', bufferTypes.vmConfiguration, this.#options.vmConfiguration],
+      ['proxy_on_configure', bufferTypes.pluginConfiguration, this.#options.configuration],
+    ] as const) {
+      const { length } = (root.buffers[type] = Buffer.from(text ?? ''))
+      if (this.call(root, callback, rootId, length) === 0)
+        this.#refuse(`has rejected its configuration in ${callback}. Its log may give the reason`)
+    }
+  }
+
+  #link(module: WebAssembly.Module): WebAssembly.Imports {
+    const env = { ...createHostCalls(this, this.#options), ...this.#options.imports?.(this) }
+    const wasi = createWasiCalls(this)
+    const imports: Record<string, HostCalls> = {}
+    for (const { module: from, name, kind } of WebAssembly.Module.imports(module)) {
+      const isWasi = wasiModules.has(from)
+      const calls = isWasi ? wasi : env
+      const call = Object.hasOwn(calls, name) ? calls[name] : undefined
+      const isKnown = from === 'env' && (call !== undefined || name.startsWith('proxy_'))
+      if (kind !== 'function' || !(isWasi || isKnown))
+        this.#refuse(`imports the ${kind} ${JSON.stringify(`${from}.${name}`)}, which is unknown`)
+      imports[from] ??= Object.create(null) as HostCalls
+      imports[from][name] = this.#wrap(name, call, isWasi)
+    }
+    return imports
+  }
+
+  #wrap(name: string, call: HostCalls[string] | undefined, isWasi: boolean): HostCalls[string] {
+    if (call === undefined)
+      return () => {
+        this.#reportOnce(name, 'this host does not implement it')
+        return isWasi ? errno.unsupported : hostStatus.unimplemented
+      }
+    return (...values) => {
+      try {
+        return call(...values)
+      } catch (error) {
+        // Any other error ends the callback as a trap does.
+        if (!(error instanceof HostCallError)) throw error
+        this.#reportOnce(name, error.message)
+        return isWasi ? errno.fault : error.status
+      }
+    }
+  }
+
+  #reportOnce(name: string, problem: string): void {
+    if (this.#reported.has(name)) return
+    this.#reported.add(name)
+    this.#options.log('warn', `the host call ${name} has failed: ${problem}`)
+  }
+
+  #refuse(problem: string): never {
+    throw wasmError('SETTEE_WASM_BAD_MODULE', `${this.#options.subject} ${problem}`)
+  }
+}
+
+/** Runs the module's start and configuration callbacks. Throws if it traps or rejects them. */
+export function startInstance(
+  module: WebAssembly.Module,
+  options: InstanceOptions,
+): ProxyWasmInstance {
+  return new Instance(module, options)
+}
