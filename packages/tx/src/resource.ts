@@ -5,6 +5,7 @@ export type { ChangedRow, ChangedRows, DirtyRow, DirtyRows, RepairChoice } from 
 export { interceptBarrier, type BarrierInterceptor } from './barrier/barrier.ts'
 export { BarrierCallTracker } from './barrier/call-tracker.ts'
 export { oversee, Passages, type Overseer } from './barrier/deprecated.ts'
+export { idOf as barrierIdOf, sanitizeName as barrierLabelOf } from './barrier/table.ts'
 export { branchXid, lockOnlyXid } from '@settee/kit'
 export {
   defineBranch,
@@ -20,6 +21,7 @@ export type {
   TransactionHost,
   UndoLogKey,
 } from './client/resource.ts'
+export { runInNewBranch } from './client/tcc.ts'
 export { badOption, txError } from './errors.ts'
 export { txMessageCatalog } from './message-catalog.ts'
 export { longOf } from './protocol/fields.ts'

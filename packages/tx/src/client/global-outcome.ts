@@ -13,6 +13,7 @@
  *       TimeoutRollbackFailed
  *     Finished, Deleting                                OUTCOME_UNKNOWN       done
  *     result Failed with TimeoutRollbacking: a veto     ROLLED_BACK
+ *     Begin with GlobalTransactionStatusInvalid         PROPAGATION
  *     UnKnown, Begin, or result Failed                  retry                 retry
  *
  * Once phase two has begun, the outcome is decided and the coordinator continues until it is
@@ -36,7 +37,6 @@ type Ending =
   | 'commitFailed'
   | 'rolledBack'
   | 'timedOut'
-  | 'vetoed'
   | 'rollbackFailed'
   | 'gone'
 
@@ -87,6 +87,8 @@ export function findCommitError(
   switch (endingOf(response)) {
     case 'vetoed':
       return txError('SETTEE_TX_ROLLED_BACK', response.msg, { details: { xid } })
+    case 'notOwner':
+      return txError('SETTEE_TX_PROPAGATION', response.msg, { details: { xid } })
     case 'timedOut':
       return txError(
         'SETTEE_TX_ROLLED_BACK',
@@ -156,8 +158,14 @@ export function rollbackStatusOf(status: GlobalStatus): 'finished' | 'unfinished
   return ending === 'rolledBack' || ending === 'timedOut' ? 'unfinished' : 'failed'
 }
 
-function endingOf(response: EndResponse): Ending {
+export function endingOfStatus(status: GlobalStatus): Ending {
+  return endings[status]
+}
+
+function endingOf(response: EndResponse): Ending | 'vetoed' | 'notOwner' {
   if (response.resultCode === ResultCode.Success) return endings[response.globalStatus]
   if (response.globalStatus === GlobalStatus.TimeoutRollbacking) return 'vetoed'
+  const isInvalid = response.exceptionCode === ExceptionCode.GlobalTransactionStatusInvalid
+  if (isInvalid && response.globalStatus === GlobalStatus.Begin) return 'notOwner'
   return response.exceptionCode === ExceptionCode.GlobalTransactionNotExist ? 'gone' : 'undecided'
 }

@@ -16,6 +16,7 @@ import {
   type SetteeError,
 } from '@settee/kit'
 import { badOption, txError } from '../errors.ts'
+import { ownerOnly } from '../protocol/global-end.ts'
 import { GlobalStatus, MessageType, ResultCode } from '../protocol/index.ts'
 import { callWithRetry } from './call-with-retry.ts'
 import type { CoordinatorLink } from './coordinator-link.ts'
@@ -83,15 +84,17 @@ export class TransactionManager {
   /**
    * Resolves when the coordinator has decided to commit.
    *
+   * @param checksOwner if true, Settee's coordinator refuses with SETTEE_TX_PROPAGATION unless this
+   *   application began the transaction.
    * @throws SETTEE_TX_ROLLED_BACK; SETTEE_TX_OUTCOME_UNKNOWN if the coordinator did not respond in
    *   time or has forgotten the transaction; SETTEE_TX_COMMIT_FAILED.
    */
-  async commit(xid: string): Promise<void> {
+  async commit(xid: string, { checksOwner = false } = {}): Promise<void> {
     let failure: SetteeError | undefined
     try {
       const response = await callWithRetry<typeof MessageType.GlobalCommit>(
         this.#link,
-        { type: MessageType.GlobalCommit, xid, extraData: '' },
+        { type: MessageType.GlobalCommit, xid, extraData: checksOwner ? ownerOnly : '' },
         this.#endRetryOptions,
       )
       failure = findCommitError(xid, response)

@@ -1,13 +1,10 @@
 /** The options of {@link createTx}. */
 import {
-  causesOf,
   checkOptionNames,
   currentBusinessKey,
   currentContext,
   durationRange,
-  findSetteeError,
   isSetteeError,
-  messageOf,
   numberOption,
   PendingWork,
   processLogger,
@@ -32,6 +29,8 @@ import { DeprecatedTx } from '../compat.ts'
 import { badOption, txError } from '../errors.ts'
 import { MessageType, type GlobalStatus } from '../protocol/index.ts'
 import { joinName, maxNameLength } from '../protocol/transaction-name.ts'
+import { parseXid } from '../protocol/xid.ts'
+import { commitByXid, readStatus, rollBackByXid, type TransactionStatus } from './by-xid.ts'
 import { clientVersion, CoordinatorLink } from './coordinator-link.ts'
 import { rollbackStatusOf } from './global-outcome.ts'
 import { holdLocks } from './hold-locks.ts'
@@ -39,6 +38,7 @@ import { stepPropagation, type Propagation } from './propagation.ts'
 import type { ResourceHost, TransactionHost } from './resource.ts'
 import { ResourceManager, type ResourceManagerOptions } from './resource-manager.ts'
 import { noteRollback, rollbackOutcomeFromError, type RollbackOutcome } from './rollback-outcome.ts'
+import { describeRollbackReason } from './rollback-reason.ts'
 import { TransactionManager, type TransactionManagerOptions } from './transaction-manager.ts'
 import { txMessageCatalog } from '../message-catalog.ts'
 
@@ -89,6 +89,29 @@ export interface Tx extends TransactionHost, DeprecatedTx {
    *   and the errors of `work`.
    */
   run<Result>(options: TxRunOptions, work: () => Result | PromiseLike<Result>): Promise<Result>
+  /**
+   * Begins a transaction that a later request ends, and returns its xid. Do its work with
+   * `runWithXid`. Prefer `run` if one function can do all the work.
+   *
+   * @throws SETTEE_TX_BEGIN_FAILED, SETTEE_TX_CLOSED.
+   */
+  begin(options: Pick<TxRunOptions, 'name' | 'timeoutMs'>): Promise<string>
+  /**
+   * Commits a transaction that any process of this application has begun with `begin`. Idempotent.
+   *
+   * @throws SETTEE_TX_ROLLED_BACK; SETTEE_TX_OUTCOME_UNKNOWN; SETTEE_TX_COMMIT_FAILED;
+   *   SETTEE_TX_PROPAGATION if another application began it, or `run` in this process.
+   */
+  commit(xid: string): Promise<void>
+  /**
+   * Rolls back a transaction of any application. Idempotent.
+   *
+   * @param reason shown to operators.
+   * @throws SETTEE_TX_ROLLBACK_FAILED if it was committed; SETTEE_TX_OUTCOME_UNKNOWN.
+   */
+  rollback(xid: string, reason?: string): Promise<RollbackOutcome>
+  /** Returns the outcome of a transaction. Rejects if the coordinator does not respond. */
+  status(xid: string): Promise<TransactionStatus>
   /**
    * Runs `work` outside any global transaction, but respects global locks: its writes, and its
    * reads with FOR UPDATE, wait until no global transaction holds the rows. Nothing is undone
@@ -242,14 +265,7 @@ class SeataTx extends DeprecatedTx implements Tx {
   ): Promise<Result> {
     checkOptionNames('tx.run()', options, runOptionNames, badOption)
     const { name, onRollback, propagation = 'REQUIRED' } = options
-    checkName('name', name)
-    const timeoutMs = numberOption(
-      'timeoutMs',
-      options.timeoutMs,
-      defaultTimeoutMs,
-      timeoutRange,
-      badOption,
-    )
+    const timeoutMs = checkNameAndTimeout(options)
     const context = currentContext()
     switch (stepPropagation(propagation, context.xid, name)) {
       case 'stay':
@@ -259,6 +275,29 @@ class SeataTx extends DeprecatedTx implements Tx {
       default:
         return this.#track(this.#runTraced({ name, timeoutMs, onRollback }, context, work))
     }
+  }
+
+  async begin(options: Pick<TxRunOptions, 'name' | 'timeoutMs'>): Promise<string> {
+    checkOptionNames('tx.begin()', options, { name: true, timeoutMs: true }, badOption)
+    const timeoutMs = checkNameAndTimeout(options)
+    this.#checkOpen(`"${options.name}"`, {})
+    return this.#track(this.#manager.begin(joinName(options.name, currentBusinessKey()), timeoutMs))
+  }
+
+  async commit(xid: string): Promise<void> {
+    parseXid(xid)
+    if (!this.#commitHolds.has(xid)) return this.#track(commitByXid(this.#manager, xid))
+    throw txError('SETTEE_TX_PROPAGATION', `tx.run began ${xid}, and commits it when its work ends`)
+  }
+
+  async rollback(xid: string, reason = ''): Promise<RollbackOutcome> {
+    parseXid(xid)
+    return this.#track(rollBackByXid(this.#manager, xid, reason))
+  }
+
+  async status(xid: string): Promise<TransactionStatus> {
+    parseXid(xid)
+    return readStatus(this.#manager, xid)
   }
 
   async globalLock<Result>(work: () => Result | PromiseLike<Result>): Promise<Result> {
@@ -392,28 +431,6 @@ class SeataTx extends DeprecatedTx implements Tx {
   }
 }
 
-/**
- * Returns the reason for the transaction's timeline. ORMs put the statement and its values into
- * their error messages. Such messages belong only in the application's log, so they are not used.
- */
-function describeRollbackReason(error: unknown): string {
-  const setteeError = findSetteeError(error)
-  if (setteeError !== undefined) return setteeError.message
-  if (!quotesStatement(error)) return messageOf(error)
-  const cause = causesOf(error).find((one) => !quotesStatement(one))
-  return cause === undefined ? txMessageCatalog.format('tx.queryFailed') : messageOf(cause)
-}
-
-function quotesStatement(error: unknown): boolean {
-  const message = messageOf(error)
-  try {
-    const { query, sql } = error as { readonly query?: unknown; readonly sql?: unknown }
-    return [query, sql].some((text) => typeof text === 'string' && message.includes(text))
-  } catch {
-    return false
-  }
-}
-
 function withoutXid({ xid: _xid, ...context }: RequestContext): RequestContext {
   return context
 }
@@ -434,6 +451,12 @@ function timedOutError(xid: string, timeoutMs: number): SetteeError {
     txMessageCatalog.format('tx.clientTimedOut', { xid, timeoutMs }),
     { details: { xid, timeoutMs } },
   )
+}
+
+/** Returns the timeout in ms. */
+function checkNameAndTimeout({ name, timeoutMs }: TxRunOptions): number {
+  checkName('name', name)
+  return numberOption('timeoutMs', timeoutMs, defaultTimeoutMs, timeoutRange, badOption)
 }
 
 function checkName(option: string, value: string): void {

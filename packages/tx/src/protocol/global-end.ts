@@ -18,6 +18,12 @@ import {
 } from './result.ts'
 import type { GlobalStatus } from './status.ts'
 
+/**
+ * As the extraData of a commit, it asks for a refusal unless the client's application began the
+ * transaction. Seata's coordinator and earlier releases ignore it.
+ */
+export const ownerOnly = 'settee:owner-only'
+
 type EndType =
   | typeof MessageType.GlobalCommit
   | typeof MessageType.GlobalRollback

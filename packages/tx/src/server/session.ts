@@ -7,7 +7,7 @@ import { isSetteeError, messageOf, type SetteeError } from '@settee/kit'
 import type { Connection } from '@settee/wire'
 import type { BranchOutcome } from '../core/commands.ts'
 import { failedOutcome, type BranchCall } from '../core/phase-two.ts'
-import { refusalMessage, unknownBranch, type Refusal } from '../core/refusal.ts'
+import { refuse, refusalMessage, unknownBranch, type Refusal } from '../core/refusal.ts'
 import { answered, refused } from '../core/result.ts'
 import type { OrphanedBranch } from '../api.ts'
 import { txError } from '../errors.ts'
@@ -33,6 +33,7 @@ import {
   type TransactionResult,
   type UnregisterRMRequest,
 } from '../protocol/index.ts'
+import { ownerOnly, type GlobalCommitRequest } from '../protocol/global-end.ts'
 import { readOrphan } from '../protocol/orphan.ts'
 import { findBranchOwner } from './branch-owner.ts'
 import type { Channel, ChannelTable } from './channel-table.ts'
@@ -171,7 +172,7 @@ export class Session implements Channel {
       case MessageType.BranchReport:
         return this.#reportBranch(message, respond)
       case MessageType.GlobalCommit:
-        return this.#shell.commit(message.xid, this.#statusReply(message, respond))
+        return this.#commit(message, this.#statusReply(message, respond))
       case MessageType.GlobalRollback:
         return this.#shell.rollback(
           message.xid,
@@ -232,6 +233,18 @@ export class Session implements Channel {
       },
       this.entry,
     )
+  }
+
+  #commit({ xid, extraData }: GlobalCommitRequest, reply: Reply): void {
+    const open = extraData === ownerOnly ? this.#shell.state.transactions.get(xid) : undefined
+    if (open?.status !== GlobalStatus.Begin || open.applicationId === this.applicationId)
+      return this.#shell.commit(xid, reply)
+    const refusal = refuse(
+      ExceptionCode.GlobalTransactionStatusInvalid,
+      `Global transaction[${xid}] was not committed`,
+      `"${open.applicationId}" began it, so "${this.applicationId}" may only roll it back`,
+    )
+    reply(undefined, { ...refused(refusal), status: GlobalStatus.Begin })
   }
 
   #registerBranch(message: BranchRegisterRequest, respond: Respond): void {

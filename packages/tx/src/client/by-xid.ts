@@ -1,0 +1,97 @@
+/**
+ * Ends and inspects a transaction by its xid alone. Everything is stored at the coordinator, so
+ * these calls work in any process, also after a restart.
+ */
+import { isSetteeError, type SetteeError } from '@settee/kit'
+import { txError } from '../errors.ts'
+import { GlobalStatus } from '../protocol/index.ts'
+import { endingOfStatus, rollbackStatusOf } from './global-outcome.ts'
+import { rollbackOutcomeFromError, type RollbackOutcome } from './rollback-outcome.ts'
+import type { TransactionManager } from './transaction-manager.ts'
+
+/** The result of `tx.status`. */
+export interface TransactionStatus {
+  readonly xid: string
+  /**
+   * `committed` and `rolledBack` are final, even while branches are still being ended. `unknown`
+   * means that the coordinator has forgotten the transaction or never began it, so it may have
+   * committed.
+   */
+  readonly status: 'active' | 'committed' | 'rolledBack' | 'unknown'
+  /** Whether every branch is known to have been committed or rolled back. */
+  readonly isFinished: boolean
+  /** Why the transaction was rolled back, is unknown, or needs an operator. */
+  readonly reason?: string
+}
+
+const finishedStatuses: ReadonlySet<GlobalStatus> = new Set([
+  GlobalStatus.Committed,
+  GlobalStatus.Rollbacked,
+  GlobalStatus.TimeoutRollbacked,
+])
+
+const descriptions = {
+  undecided: { status: 'active' },
+  committed: { status: 'committed' },
+  commitFailed: { status: 'committed', reason: 'a branch cannot commit without an operator' },
+  rolledBack: {
+    status: 'rolledBack',
+    reason: 'an application requested the rollback, or a branch had failed',
+  },
+  timedOut: { status: 'rolledBack', reason: 'it was not committed within its timeout' },
+  rollbackFailed: { status: 'rolledBack', reason: 'a branch cannot roll back without an operator' },
+  gone: {
+    status: 'unknown',
+    reason: 'the coordinator has forgotten it, or never began it; look it up with "settee tx show"',
+  },
+} as const
+
+export async function readStatus(
+  manager: TransactionManager,
+  xid: string,
+): Promise<TransactionStatus> {
+  const status = await manager.getStatus(xid)
+  const ending = status === GlobalStatus.UnKnown ? 'gone' : endingOfStatus(status)
+  return { xid, ...descriptions[ending], isFinished: finishedStatuses.has(status) }
+}
+
+export async function commitByXid(manager: TransactionManager, xid: string): Promise<void> {
+  try {
+    await manager.commit(xid, { checksOwner: true })
+  } catch (error) {
+    const isGone = isSetteeError(error, 'SETTEE_TX_OUTCOME_UNKNOWN') && 'status' in error.details
+    if (!isGone) throw error
+    // For Seata's clients, the coordinator responds to a commit after a finished rollback as if it
+    // had forgotten the transaction. Its status tells the two cases apart.
+    const { status, reason } = await readStatus(manager, xid).catch(() => Promise.reject(error))
+    if (status !== 'rolledBack') throw forgottenError(xid)
+    const details = { xid }
+    throw txError('SETTEE_TX_ROLLED_BACK', `${xid} was rolled back: ${reason}`, { details })
+  }
+}
+
+export async function rollBackByXid(
+  manager: TransactionManager,
+  xid: string,
+  reason: string,
+): Promise<RollbackOutcome> {
+  let status: GlobalStatus
+  try {
+    status = await manager.rollback(xid, reason)
+  } catch (cause) {
+    const name = (cause as SetteeError).details['status'] as keyof typeof GlobalStatus | undefined
+    if (name === undefined) {
+      const message = `${(cause as SetteeError).message}, unless it has been committed`
+      throw txError('SETTEE_TX_OUTCOME_UNKNOWN', message, { cause, details: { xid } })
+    }
+    if (endingOfStatus(GlobalStatus[name]) !== 'rollbackFailed') throw cause
+    return rollbackOutcomeFromError(xid, cause)
+  }
+  if (endingOfStatus(status) === 'gone') throw forgottenError(xid)
+  return { xid, status: rollbackStatusOf(status) }
+}
+
+function forgottenError(xid: string): SetteeError {
+  const message = `the outcome of ${xid} is unknown: ${descriptions.gone.reason}`
+  return txError('SETTEE_TX_OUTCOME_UNKNOWN', message, { details: { xid, isForgotten: true } })
+}
