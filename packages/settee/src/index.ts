@@ -97,3 +97,16 @@ export {
   type TccStep,
   type Tx,
 } from '@settee/tx'
+export {
+  byteStore,
+  locks,
+  sequences,
+  stateStore,
+  type HeldLock,
+  type Lease,
+  type Locks,
+  type Sequences,
+  type StateEntry,
+  type StateOperation,
+  type StateStore,
+} from '@settee/state'

@@ -1,5 +1,5 @@
 /** The error codes of state, locks and sequences. */
-import { defineErrors, type ErrorFactory } from '@settee/kit'
+import { defineErrors, type ErrorFactory, type SetteeError } from '@settee/kit'
 
 export const stateErrors = {
   SETTEE_STATE_BAD_OPTION: {
@@ -17,6 +17,31 @@ export const stateErrors = {
     status: 409,
     summary: 'A key does not have the expected ETag. Nothing was written; read the key again.',
   },
+  SETTEE_STATE_BAD_VALUE: {
+    retryable: false,
+    status: 500,
+    summary: 'A stored value is not JSON, or has a number that JavaScript would round.',
+  },
+  SETTEE_STATE_FULL: {
+    retryable: true,
+    status: 507,
+    summary: 'The store or the application has reached its limit. Nothing was written.',
+  },
+  SETTEE_STATE_LOCK_TIMEOUT: {
+    retryable: true,
+    status: 409,
+    summary: 'A lock was still held when the time limit of the wait ended.',
+  },
+  SETTEE_STATE_LOCK_LOST: {
+    retryable: false,
+    status: 500,
+    summary: 'A lease may have ended while its function ran, so another owner may have run too.',
+  },
+  SETTEE_STATE_NOT_FOUND: {
+    retryable: false,
+    status: 404,
+    summary: 'The lock that an operator has named is not held, or has another fencing token.',
+  },
   SETTEE_STATE_UNAVAILABLE: {
     retryable: true,
     status: 503,
@@ -32,3 +57,7 @@ export const stateErrors = {
 export type StateErrorCode = keyof typeof stateErrors
 
 export const stateError: ErrorFactory<StateErrorCode> = defineErrors(stateErrors)
+
+export function badOption(message: string): SetteeError {
+  return stateError('SETTEE_STATE_BAD_OPTION', message)
+}

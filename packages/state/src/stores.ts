@@ -1,0 +1,102 @@
+/** Chooses the backend for a URL, and shares it among the users of one application. */
+import type { AppContext } from '@settee/boot'
+import { checkOptionNames, numberOption, runWithContext, type OptionNames } from '@settee/kit'
+import type { StateBackend } from './backend.ts'
+import { badOption, stateError } from './errors.ts'
+import { checkText, quote, separator, stateLimits } from './limits.ts'
+
+/** Where state, locks and sequences are stored. */
+export interface StoreOptions {
+  /** `postgres://…`, `redis://…` or `rediss://…`. Default: the control plane. */
+  readonly url?: string | undefined
+  /**
+   * Precedes each key and name as `PREFIX||KEY`. Applications with the same prefix share their data;
+   * '' stores the keys as they are. Default: the application's name.
+   */
+  readonly keyPrefix?: string | undefined
+  /** The time limit of one request to the store, including its retries, in ms. Default 10,000. */
+  readonly timeoutMs?: number | undefined
+}
+
+export interface Store {
+  /** Includes the separator, or is empty. */
+  readonly prefix: string
+  /** Opens the backend at first use. */
+  readonly backend: () => StateBackend | Promise<StateBackend>
+  /** For each lock, the functions that wake its waiters in this process, oldest first. */
+  readonly waiters: Map<string, Set<() => void>>
+}
+
+interface SharedStore extends Omit<Store, 'prefix'> {
+  close(): Promise<void>
+}
+
+const optionNames: OptionNames<StoreOptions> = { url: true, keyPrefix: true, timeoutMs: true }
+/** The control plane remembers a write for twice as long, so it recognises every repeat. */
+const timeoutRange = { min: 1, max: 300_000, unit: 'ms' }
+const storesKey = Symbol('state')
+
+/** @param functionName such as `locks()`, for messages. */
+export function storeOf(ctx: AppContext, functionName: string, options: StoreOptions): Store {
+  checkOptionNames(functionName, options, optionNames, badOption)
+  const { url, keyPrefix = ctx.identity.name } = options
+  const timeoutMs = numberOption('timeoutMs', options.timeoutMs, 10_000, timeoutRange, badOption)
+  if (keyPrefix !== '') checkText('key prefix', keyPrefix, stateLimits.maxPrefixBytes)
+  // With a single "|", the prefix "a|" and the key "b" would name the key "|b" of the prefix "a".
+  if (keyPrefix.includes('|'))
+    throw badOption(`the key prefix ${quote(keyPrefix)} must not contain "|"`)
+  const open = chooseBackend(ctx, url, timeoutMs)
+  const shared = ctx.share(storesKey, () => {
+    const value = { stores: new Map<string, SharedStore>(), isStopped: false }
+    const stop = async (): Promise<void> => {
+      value.isStopped = true
+      await Promise.all([...value.stores.values()].map((store) => store.close()))
+    }
+    return { value, instance: { stop } }
+  })
+  const key = `${timeoutMs} ${url}`
+  if (!shared.stores.has(key)) shared.stores.set(key, createSharedStore(open, shared))
+  const { backend, waiters } = shared.stores.get(key)!
+  return { prefix: keyPrefix && keyPrefix + separator, backend, waiters }
+}
+
+function chooseBackend(
+  ctx: AppContext,
+  url: string | undefined,
+  timeoutMs: number,
+): () => Promise<StateBackend> {
+  if (url === undefined) {
+    return async () =>
+      (await import('./client/backend.ts')).createControlPlaneBackend(ctx, timeoutMs)
+  }
+  // The message omits the URL, which may contain a password.
+  throw badOption(
+    'url must begin with postgres://, redis:// or rediss://; omit it to use the control plane',
+  )
+}
+
+function createSharedStore(
+  open: () => Promise<StateBackend>,
+  application: { readonly isStopped: boolean },
+): SharedStore {
+  let backend: StateBackend | undefined
+  let opening: Promise<StateBackend> | undefined
+  const openOnce = async (): Promise<StateBackend> => {
+    try {
+      // The backend's timers and sockets must not inherit the xid of the first request.
+      return (backend = await runWithContext({}, open))
+    } catch (error) {
+      opening = undefined
+      throw error
+    }
+  }
+  return {
+    waiters: new Map(),
+    backend() {
+      if (application.isStopped)
+        throw stateError('SETTEE_STATE_UNAVAILABLE', 'the application has stopped')
+      return backend ?? (opening ??= openOnce())
+    },
+    close: async () => (await opening?.catch(() => {}))?.close(),
+  }
+}
