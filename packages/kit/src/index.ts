@@ -122,6 +122,7 @@ export {
   parseDataFile,
   parseExactJson,
   readDataFile,
+  readYamlDocuments,
   type DataFile,
   type DataFormat,
 } from './files/data.ts'

@@ -93,6 +93,7 @@ export const registryServices: readonly Module[] = [
 export const standaloneClis: readonly LoadCli[] = [
   () => import('@settee/xa/cli'),
   () => import('@settee/contract/cli'),
+  () => import('@settee/runtime/cli'),
 ]
 
 /** The options of {@link createControlPlane}. */

@@ -8,4 +8,5 @@ type Main = (argv: readonly string[]) => Promise<void>
 /** By the command's two words. Each function loads the command. */
 export const directCommands: ReadonlyMap<string, () => Promise<Main>> = new Map([
   ['mesh run', async () => (await import('@settee/mesh/run')).runSidecar],
+  ['runtime run', async () => (await import('@settee/runtime/run')).runRuntime],
 ])

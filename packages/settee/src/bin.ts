@@ -3,7 +3,9 @@ import { importQuickly } from '@settee/kit/import-quickly'
 import { directCommands } from '@settee/server/direct-commands'
 
 const argv = process.argv.slice(2)
-const wantsHelp = argv.includes('--help') || argv.includes('-h')
+// What follows `--` belongs to another program.
+const ownArgv = argv.includes('--') ? argv.slice(0, argv.indexOf('--')) : argv
+const wantsHelp = ownArgv.includes('--help') || ownArgv.includes('-h')
 const loadCommand = directCommands.get(argv.slice(0, 2).join(' '))
 
 if (loadCommand !== undefined && !wantsHelp) {

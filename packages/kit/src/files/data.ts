@@ -7,7 +7,7 @@ import { parseJsonSource } from './json.ts'
 import { isFields, resolveLiterals, type Literal } from './literal.ts'
 import { Source, type Fields } from './source.ts'
 import { badFile, readTextFile } from './text.ts'
-import { parseYamlSource } from './yaml.ts'
+import { parseYamlDocuments, parseYamlSource } from './yaml.ts'
 
 export type DataFormat = 'json' | 'yaml'
 
@@ -30,6 +30,16 @@ export function dataFormatOf(path: string): DataFormat | undefined {
 /** Reads a file that holds one object. @throws SETTEE_CONFIG_BAD_FILE with file, line and cause. */
 export function readDataFile(path: string): DataFile {
   return parseDataFile(readTextFile(path), path)
+}
+
+/**
+ * Reads a YAML file that holds any number of objects, separated by `---`.
+ * @throws SETTEE_CONFIG_BAD_FILE with file, line and cause.
+ */
+export function readYamlDocuments(path: string): readonly DataFile[] {
+  const source = new Source(readTextFile(path), path)
+  const positionOf: DataFile['positionOf'] = (fields, key) => source.positionOf(fields, key)
+  return parseYamlDocuments(source).map((fields) => ({ fields, positionOf }))
 }
 
 /**

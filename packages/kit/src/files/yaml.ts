@@ -25,6 +25,31 @@ const options = {
 /** @returns undefined for a text that has only whitespace and comments. */
 export function parseYamlSource(source: Source): unknown {
   const yaml = loadParser('yaml') as typeof Yaml
+  const [firstDocument, secondDocument] = compose(yaml, source)
+  if (secondDocument !== undefined) {
+    source.refuse(
+      secondDocument.range[0],
+      'a second YAML document begins; put each into its own file',
+    )
+  }
+  return firstDocument === undefined
+    ? undefined
+    : new ValueBuilder(yaml, source).build(firstDocument.contents, 1)
+}
+
+/** Returns the mapping of each document that is not empty. */
+export function parseYamlDocuments(source: Source): readonly Fields[] {
+  const yaml = loadParser('yaml') as typeof Yaml
+  const builder = new ValueBuilder(yaml, source)
+  return compose(yaml, source).map(({ contents }) => {
+    const value = builder.build(contents, 1)
+    if (isFields(value)) return value
+    return source.refuse(contents!.range[0], 'a document must be a mapping, such as key: value')
+  })
+}
+
+/** Returns the documents that are not empty. */
+function compose(yaml: typeof Yaml, source: Source): readonly Yaml.Document.Parsed[] {
   const documents = [...new yaml.Composer(options).compose(tokenize(yaml, source), true)]
   for (const { errors, warnings } of documents) {
     const problem = errors[0] ?? warnings[0]
@@ -38,18 +63,9 @@ export function parseYamlSource(source: Source): unknown {
         : `this is not valid YAML: ${formatParserError(problem)}`,
     )
   }
-  const [firstDocument, secondDocument] = documents.filter(
+  return documents.filter(
     ({ contents }) => contents !== null && !(yaml.isScalar(contents) && contents.value === null),
   )
-  if (secondDocument !== undefined) {
-    source.refuse(
-      secondDocument.range[0],
-      'a second YAML document begins; put each into its own file',
-    )
-  }
-  return firstDocument === undefined
-    ? undefined
-    : new ValueBuilder(yaml, source).build(firstDocument.contents, 1)
 }
 
 /** Stops at the limit of nesting, before the recursive composer could overflow the stack. */

@@ -1,2 +1,115 @@
-/** `settee runtime run`. */
-export {}
+/** `settee runtime run`. The launcher imports this file directly, so that it loads no server code. */
+import { createRequire } from 'node:module'
+import { createApp, exitCodeOf, runUntilStopped, type App, type RunningApp } from '@settee/boot'
+import { handleOutputErrors, print, printError, usageError } from '@settee/boot/cli'
+import { dynamicSettings } from '@settee/config'
+import { guard } from '@settee/guard/module'
+import { environmentName, isSetteeError, parseConfig, readTextFile } from '@settee/kit'
+import type { ConfigSchema } from '@settee/kit'
+import { queueSettings } from '@settee/mq'
+import { log } from '@settee/observe/log'
+import { observe } from '@settee/observe/module'
+import { rpcSettings } from '@settee/rpc'
+import { jobSettings } from '@settee/scheduler'
+import { RuntimeInstance, runtimeModule } from '../module.ts'
+import { daprFlags, daprVariables, runtimeSettings } from './settings.ts'
+
+const { version } = createRequire(import.meta.url)('../../package.json') as { version: string }
+
+const usage = 'usage: settee runtime run --app-id NAME [OPTIONS] [-- COMMAND]'
+
+/** A successor could not take over the application's process, and threads would not share it. */
+const unsupportedMeshSettings = ['mesh.name', 'mesh.workers', 'mesh.upgrade-socket']
+
+async function createRuntimeApp(
+  name: string,
+  command: readonly string[],
+  hasSidecar: boolean,
+): Promise<App> {
+  const app = createApp({ name, version })
+  app.use([log, observe, guard, rpcSettings, queueSettings, jobSettings])
+  if (hasSidecar)
+    app.use((await import('@settee/mesh/module')).sidecarModule({ hasControlPlane: true }))
+  return app.use([dynamicSettings, runtimeModule(command)])
+}
+
+export async function listRunOptions(): Promise<ConfigSchema> {
+  return (await createRuntimeApp('runtime', [], false)).settings
+}
+
+/** Runs until the application exits or the process is stopped, and then exits. */
+export async function runRuntime(args: readonly string[]): Promise<void> {
+  handleOutputErrors()
+  const commandAt = args.includes('--') ? args.indexOf('--') : args.length
+  const argv = args.slice(0, commandAt).map(expandFlag)
+  for (const [name, key] of Object.entries(daprVariables)) {
+    if (process.env[name]) process.env[environmentName(`runtime.${key}`)] ||= process.env[name]
+  }
+  try {
+    const app = await planRun(argv, args.slice(commandAt + 1))
+    await runUntilStopped(app, argv, (running) => void supervise(running))
+  } catch (error) {
+    if (!isSetteeError(error)) throw error
+    printError(error.message)
+    process.exitCode = 2
+  }
+}
+
+/** Expands `--app-id` to `--runtime.app-id`, and translates Dapr's flags. */
+function expandFlag(argument: string): string {
+  const [, flag = '', rest = ''] = /^--([\w-]+)(=.*|)$/s.exec(argument) ?? []
+  const key = Object.hasOwn(daprFlags, flag) ? daprFlags[flag]! : flag
+  return Object.hasOwn(runtimeSettings, key) ? `--runtime.${key}${rest}` : argument
+}
+
+/** Reads the settings that decide the name and the modules of the process. */
+async function planRun(argv: readonly string[], command: readonly string[]): Promise<App> {
+  const hasSidecar =
+    argv.some((argument) => argument.startsWith('--mesh.')) ||
+    Object.keys(process.env).some((name) => name.startsWith('SETTEE_MESH_'))
+  const { settings } = await createRuntimeApp('runtime', command, hasSidecar)
+  const schema: ConfigSchema = { ...settings, config: { type: 'string', default: '', summary: '' } }
+  const sources = { argv, env: process.env }
+  const path = String(parseConfig(schema, sources).config['config'])
+  const file = path === '' ? undefined : { path, text: readTextFile(path) }
+  if (/^kind: *["']?Configuration/m.test(file?.text ?? ''))
+    throw usageError(`--config takes Settee's settings; give ${path} as a --resources-path`)
+  const { config, positional } = parseConfig(schema, { ...sources, ...(file && { file }) })
+  if (positional.length > 0) throw usageError(`put -- before "${positional[0]}"; ${usage}`)
+  const name = String(config['runtime.app-id'])
+  if (name === '') throw usageError(`${usage}; see settee runtime run --help`)
+  if (!/^[A-Za-z0-9][\w-]{0,62}$/.test(name) || name === 'settee') {
+    throw usageError(
+      '--app-id must have 1 to 63 letters, digits, hyphens or underscores, and must not be "settee"',
+    )
+  }
+  const unsupported = unsupportedMeshSettings.find((key) => config[key] !== schema[key]?.default)
+  if (unsupported !== undefined)
+    throw usageError(`--${unsupported} needs a sidecar in its own process; use settee mesh run`)
+  return createRuntimeApp(name, command, hasSidecar)
+}
+
+async function supervise(running: RunningApp): Promise<void> {
+  const { modules, controlPlane } = running.context
+  const { runtime, supervisor, listeners } = modules
+    .map(({ instance }) => instance)
+    .find((instance) => instance instanceof RuntimeInstance)!
+  const [http, grpc] = listeners.map(({ address }) => address)
+  const warning = controlPlane.isAway
+    ? `, but no control plane answers at ${controlPlane.urls.join(' or ')} yet`
+    : ''
+  print(`the runtime of ${runtime.appId} serves HTTP at ${http} and gRPC at ${grpc}${warning}`)
+  // A signal ends the process elsewhere, so the exit code is set at the last moment.
+  process.once('exit', () => (process.exitCode ||= supervisor.exitCode))
+  try {
+    await supervisor.launch()
+    if (runtime.phase === 'ready' && runtime.app !== undefined) print(`${runtime.appId} is ready`)
+    await supervisor.ended
+  } catch (error) {
+    if (!isSetteeError(error)) throw error
+    printError(error.message)
+    process.exitCode = exitCodeOf(error)
+  }
+  await running.stop()
+  process.exit()
+}

@@ -1,0 +1,28 @@
+/** The commands `settee runtime …`. `run` loads the runtime's code only when it runs. */
+import type { ModuleCli, UnparsedCommand } from '@settee/boot/cli'
+
+const run: UnparsedCommand = {
+  words: 'runtime run',
+  arguments: '[-- COMMAND]',
+  summary: "Serve Dapr's and Layotto's APIs to an application in any language.",
+  details: `Starts the runtime, and then COMMAND with DAPR_HTTP_PORT, DAPR_GRPC_PORT, APP_ID
+and APP_PORT in its environment. On SIGTERM or Ctrl-C it stops the deliveries,
+sends SIGTERM to COMMAND, and serves it until it has exited. It exits with the
+exit code of COMMAND.
+
+  settee runtime run --app-id orders --app-port 8000 -- python app.py
+
+A flag may omit "runtime.". Dapr's names work too: --dapr-http-port,
+--dapr-grpc-port, --components-path, --app-channel-address, and the variables
+APP_ID, APP_PORT, APP_PROTOCOL, APP_API_TOKEN, DAPR_HTTP_PORT, DAPR_GRPC_PORT and
+DAPR_API_TOKEN.
+
+With --mesh.file FILE, the same process also runs a sidecar; see settee mesh run.`,
+  loadOptions: async () => (await import('./run/command.ts')).listRunOptions(),
+  main: async (argv) => (await import('./run/command.ts')).runRuntime(argv),
+}
+
+export const cli: ModuleCli = {
+  summary: 'Runtimes: the APIs of Dapr and Layotto for applications in any language.',
+  commands: [run],
+}

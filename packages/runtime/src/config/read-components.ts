@@ -1,0 +1,117 @@
+/** Turns documents of the kind `Component` into components, and resolves their references. */
+import { randomUUID } from 'node:crypto'
+import { isFields } from '@settee/kit'
+import { openSecretStore } from '../secrets/stores.ts'
+import { defaultComponents, supportedTypes } from './components.ts'
+import type { Document } from './document.ts'
+import type { Component, ComponentKind } from './model.ts'
+
+interface Options {
+  readonly appId: string
+  readonly env: Readonly<Record<string, string | undefined>>
+  readonly warn: (message: string) => void
+}
+
+type Fields = Readonly<Record<string, unknown>>
+
+/** What the metadata of a component can refer to. */
+interface References extends Options {
+  readonly secretStores: readonly Component[]
+}
+
+/**
+ * @param own the documents that apply to this application.
+ * @param all also those of other applications.
+ */
+export function readComponents(
+  own: readonly Document[],
+  all: readonly Document[],
+  options: Options,
+): readonly Component[] {
+  const supported = own.filter((document) => checkType(document, options))
+  const isSecretStore = (document: Document): boolean => kindOf(document) === 'secretstores'
+  const secretStores = supported
+    .filter(isSecretStore)
+    .map((document) => readComponent(document, { ...options, secretStores: [] }))
+  const others = supported
+    .filter((document) => !isSecretStore(document))
+    .map((document) => readComponent(document, { ...options, secretStores }))
+  // Beside declared stores, a default would hide a missing file or a wrong scope behind an empty store.
+  const replacesDefaults = all.some((one) => defaultComponents.some(({ kind }) => kind === kindOf(one)))
+  return [...(replacesDefaults ? [] : defaultComponents), ...secretStores, ...others]
+}
+
+function kindOf(document: Document): string {
+  return document.text(document.spec, 'type').toLowerCase().split('.', 1)[0]!
+}
+
+/** Returns false for an unsupported component that has `ignoreErrors`. */
+function checkType(document: Document, { warn }: Options): boolean {
+  const { spec } = document
+  document.checkKeys(spec, ['type', 'version', 'metadata', 'initTimeout', 'ignoreErrors'])
+  const kind = kindOf(document)
+  const types = Object.hasOwn(supportedTypes, kind)
+    ? supportedTypes[kind as ComponentKind].map((type) => `${kind}.${type}`)
+    : []
+  const type = document.text(spec, 'type')
+  if (types.includes(type.toLowerCase())) return true
+  const advice =
+    types.length > 0
+      ? `use ${types.join(', ')}`
+      : `the kinds of components are ${Object.keys(supportedTypes).join(', ')}`
+  const problem = `the type "${type}" is not supported; ${advice}`
+  if (document.text(spec, 'ignoreErrors', '').toLowerCase() !== 'true')
+    document.refuse(problem, spec, 'type')
+  warn(document.describe(`${problem}. It is skipped because of ignoreErrors`, spec, 'type'))
+  return false
+}
+
+function readComponent(document: Document, references: References): Component {
+  const { name, path, spec } = document
+  const [kind, ...rest] = document.text(spec, 'type').toLowerCase().split('.')
+  const metadata = new Map<string, string>()
+  for (const item of document.list(spec, 'metadata')) {
+    if (!isFields(item))
+      return document.refuse('each item of metadata needs a name and a value', spec, 'metadata')
+    document.checkKeys(item, ['name', 'value', 'secretKeyRef', 'envRef'])
+    const key = document.text(item, 'name')
+    if (metadata.has(key.toLowerCase())) document.refuse(`"${key}" is given twice`, item)
+    metadata.set(key.toLowerCase(), readValue(document, item, references))
+  }
+  const version = document.text(spec, 'version', 'v1')
+  return { name, kind: kind as ComponentKind, type: rest.join('.'), version, metadata, path }
+}
+
+function readValue(document: Document, item: Fields, references: References): string {
+  if (item['secretKeyRef'] !== undefined)
+    return readSecret(document, document.mapping(item, 'secretKeyRef'), references)
+  const { env, appId } = references
+  const readVariable = (name: string): string =>
+    env[name] ?? document.refuse(`the environment variable ${name} is not set`, item)
+  if (item['envRef'] !== undefined) return readVariable(document.text(item, 'envRef'))
+  const placeholders: Readonly<Record<string, () => string>> = {
+    '{uuid}': randomUUID,
+    '{appID}': () => appId,
+    '{podName}': () => readVariable('POD_NAME'),
+    '{namespace}': () => `${env['NAMESPACE'] ?? ''}.${appId}`,
+  }
+  return document
+    .text(item, 'value', '')
+    .replaceAll(/\{(uuid|appID|podName|namespace)\}/g, (name) => placeholders[name]!())
+}
+
+function readSecret(document: Document, reference: Fields, references: References): string {
+  const storeName = document.text(document.mapping(document.fields, 'auth'), 'secretStore', '')
+  const store = references.secretStores.find(({ name }) => name === storeName)
+  if (store === undefined) {
+    return document.refuse(
+      `secretKeyRef needs auth.secretStore to name a secret store of this application${storeName && `, but "${storeName}" is none`}`,
+      reference,
+    )
+  }
+  const name = document.text(reference, 'name')
+  const key = document.text(reference, 'key', '') || name
+  const secret = openSecretStore(store, references.env).get(name)
+  if (secret !== undefined && Object.hasOwn(secret, key)) return secret[key]!
+  return document.refuse(`"${storeName}" has no secret "${name}" with the key "${key}"`, reference)
+}
