@@ -52,7 +52,7 @@ export class ChildApplication {
     // A launcher such as `npm start` may exit before the program that it has started.
     let isRunning = this.#signal('SIGTERM')
     while (isRunning && this.#clock.monotonic() < endMs) {
-      await sleep(this.#clock, pollIntervalMs)
+      await sleep(pollIntervalMs, this.#clock)
       isRunning = this.#signal(0)
     }
     if (isRunning) {

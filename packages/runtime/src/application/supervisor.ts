@@ -66,13 +66,15 @@ export class Supervisor {
     ctx.log.info(`the runtime serves its application for up to ${exitTimeoutMs} ms, until it stops`)
     const endMs = ctx.clock.monotonic() + exitTimeoutMs
     while (!this.#hasEnded && ctx.clock.monotonic() < endMs && (await isListening(config.app)))
-      await sleep(ctx.clock, pollIntervalMs)
+      await sleep(pollIntervalMs, ctx.clock)
   }
 
   #onExit(code: number): void {
     if (!this.#isTerminating || code !== terminatedExitCode) this.exitCode = code
     if (!this.#isTerminating)
-      this.#runtime.ctx.log[code === 0 ? 'info' : 'error'](`the application has exited with ${code}`)
+      this.#runtime.ctx.log[code === 0 ? 'info' : 'error'](
+        `the application has exited with ${code}`,
+      )
     this.#finish()
   }
 
@@ -85,14 +87,18 @@ export class Supervisor {
     const { clock, log } = this.#runtime.ctx
     const { readyPath } = this.#options
     let reminderAtMs = clock.monotonic() + reminderIntervalMs
-    while (this.#runtime.phase === 'starting' && !this.#hasEnded && !(await this.#isReady(address))) {
+    while (
+      this.#runtime.phase === 'starting' &&
+      !this.#hasEnded &&
+      !(await this.#isReady(address))
+    ) {
       if (clock.monotonic() > reminderAtMs) {
         reminderAtMs = clock.monotonic() + reminderIntervalMs
         log.warn(
           `the application is not ready at ${formatAddress(address.host, address.port)}${readyPath} yet, so it gets no invocations, messages or jobs; check --app-port`,
         )
       }
-      await sleep(clock, pollIntervalMs)
+      await sleep(pollIntervalMs, clock)
     }
   }
 
@@ -100,7 +106,10 @@ export class Supervisor {
     const { readyPath: path } = this.#options
     if (path === '') return isListening(address)
     const request = this.#runtime.app!.request({ method: 'GET', path, timeoutMs: probeTimeoutMs })
-    return request.then(({ status }) => status >= 200 && status < 300, () => false)
+    return request.then(
+      ({ status }) => status >= 200 && status < 300,
+      () => false,
+    )
   }
 }
 

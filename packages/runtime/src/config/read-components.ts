@@ -37,7 +37,9 @@ export function readComponents(
     .filter((document) => !isSecretStore(document))
     .map((document) => readComponent(document, { ...options, secretStores }))
   // Beside declared stores, a default would hide a missing file or a wrong scope behind an empty store.
-  const replacesDefaults = all.some((one) => defaultComponents.some(({ kind }) => kind === kindOf(one)))
+  const replacesDefaults = all.some((one) =>
+    defaultComponents.some(({ kind }) => kind === kindOf(one)),
+  )
   return [...(replacesDefaults ? [] : defaultComponents), ...secretStores, ...others]
 }
 

@@ -1,0 +1,105 @@
+import assert from 'node:assert/strict'
+import { mkdtempDisposableSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { readResources } from './resources.ts'
+
+function read(files: Record<string, string>, env: Record<string, string> = {}) {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'settee-resources-'))
+  for (const [name, text] of Object.entries(files))
+    writeFileSync(join(folder.path, name), text.replaceAll('FOLDER', folder.path))
+  const warnings: string[] = []
+  const warn = (message: string) => void warnings.push(message)
+  return { ...readResources([folder.path], { appId: 'shop', env, warn }), warnings }
+}
+
+const document = (kind: string, name: string, spec: string, rest = '') =>
+  `---\napiVersion: dapr.io/v1alpha1\nkind: ${kind}\nmetadata: { name: ${name} }\nspec: { ${spec} }\n${rest}\n`
+const component = (name: string, type: string, metadata = '', rest = '') =>
+  document('Component', name, `type: ${type}, version: v1, metadata: [${metadata}]`, rest)
+const namesOf = (items: readonly { name: string }[]) => items.map(({ name }) => name)
+
+test('values keep their spelling, and references are resolved', () => {
+  const metadata = `{ name: redisPassword, value: 007 }, { name: enableTLS, value: true },
+    { name: keyPrefix, value: "{appID}-{podName}" }, { name: redisHost, envRef: HOST },
+    { name: redisUsername, secretKeyRef: { name: "redis:user" } }`
+  const { components } = read(
+    {
+      'a.yaml':
+        component('store', 'state.Redis', metadata, 'auth: { secretStore: vault }') +
+        component(
+          'vault',
+          'secretstores.local.file',
+          '{ name: secretsFile, value: FOLDER/s.json }',
+        ),
+      's.json': '{ "redis": { "user": "ada" } }',
+    },
+    { HOST: 'cache:6379', POD_NAME: 'p1' },
+  )
+  const { kind, type, metadata: values } = components.find(({ name }) => name === 'store')!
+  assert.deepEqual([kind, type], ['state', 'redis'])
+  assert.deepEqual(Object.fromEntries(values), {
+    redispassword: '007',
+    enabletls: 'true',
+    keyprefix: 'shop-p1',
+    redishost: 'cache:6379',
+    redisusername: 'ada',
+  })
+})
+
+test("an application gets only the resources in its scope, and no default instead of another's", () => {
+  const { components, resources } = read({
+    'a.yml':
+      component('theirs', 'state.mongodb', '', 'scopes: [bank]') +
+      component('ours', 'pubsub.settee', '', 'scopes: [bank, shop]') +
+      document('Subscription', 'theirs', 'topic: a', 'scopes: [bank]') +
+      document('Subscription', 'ours', 'topic: b'),
+  })
+  assert.deepEqual([namesOf(components), namesOf(resources)], [['ours'], ['ours']])
+})
+
+test('the default components remain if no file declares a store', () => {
+  const { components } = read({ 'a.yaml': document('Subscription', 'orders', 'topic: a') })
+  assert.ok(namesOf(components).includes('statestore'))
+})
+
+test('ignoreErrors and settings for diagnostics cause a warning', () => {
+  const { components, warnings } = read({
+    'a.yaml':
+      document('Component', 'cron', 'type: bindings.cron, ignoreErrors: true') +
+      document('Configuration', 'daprConfig', 'tracing: { samplingRate: "1" }'),
+  })
+  assert.ok(!namesOf(components).includes('cron'))
+  assert.match(
+    warnings.join('\n'),
+    /"bindings.cron" is not supported.*\n.*spec.tracing has no effect/,
+  )
+})
+
+const refusals = [
+  [
+    component('bus', 'pubsub.kafka'),
+    /a.yaml:5:9: Component "bus": the type "pubsub.kafka" is not supported; use pubsub.settee/,
+  ],
+  [component('s3', 'bindings.aws.s3'), /"bindings.aws.s3" is not supported/],
+  [component('a', 'state.settee', '', 'scope: [bank]'), /the key "scope" is unknown/],
+  [component('a', 'state.settee', '', 'scopes: bank'), /scopes must be a list/],
+  [component('a', 'state.settee') + component('a', 'lock.settee'), /is also defined in/],
+  [component('a', 'state.redis', '{ name: redisHost, envRef: UNSET }'), /UNSET is not set/],
+  [
+    component('a', 'state.redis', '{ name: p, secretKeyRef: { name: p } }'),
+    /needs auth.secretStore/,
+  ],
+  [document('Resiliency', 'r', ''), /Resiliency "r": this kind is not supported/],
+  [document('Configuration', 'c', 'accessControl: {}'), /spec.accessControl is not supported/],
+  ['- a', /a document must be a mapping/],
+] as const
+
+for (const [text, message] of refusals) {
+  test(`refused: ${message.source}`, () => assert.throws(() => read({ 'a.yaml': text }), message))
+}
+
+test('a folder without YAML files is refused', () => {
+  assert.throws(() => read({}), /has no .yaml file/)
+})
