@@ -16,6 +16,7 @@ import {
   type ClientOf,
   type ClientOptions,
   type RpcClient,
+  type RpcClientOptions,
 } from './client/rpc-client.ts'
 import { badOption } from './errors.ts'
 import { checkFilters, type Filter } from './filters.ts'
@@ -24,6 +25,7 @@ import {
   LinkedRpcServer,
   type HandlersOf,
   type RpcServer,
+  type RpcServerOptions,
   type ServeOptions,
 } from './server/rpc-server.ts'
 import { readRpcConfig, registrySettings, rpcSettings, settings } from './settings.ts'
@@ -134,18 +136,18 @@ function filtersOf(ctx: AppContext): { client: Filter<'client'>[]; server: Filte
   return ctx.share(filtersKey, () => ({ value: { client: [], server: [] }, instance: {} }))
 }
 
-function createSharedServer(ctx: AppContext): Shared<RpcServer> {
+/** Returns the options of `createRpcServer` that the application's settings and services give. */
+export function serverOptionsOf(ctx: AppContext): RpcServerOptions {
   const {
     advertise,
-    prefersLocal,
+    prefersLocal: _prefersLocal,
     routing: _routing,
     sidecar: _sidecar,
     connectWaitMs: _wait,
     ...config
   } = readRpcConfig(ctx)
   const { identity, clock, tracer, meter, log, allowRemote } = ctx
-  const link = prefersLocal ? linkOf(ctx) : undefined
-  const options = {
+  return {
     application: identity.name,
     identity,
     registry: registryOf(ctx),
@@ -160,7 +162,11 @@ function createSharedServer(ctx: AppContext): Shared<RpcServer> {
     meter,
     log: log.component('rpc'),
   }
-  const server = new LinkedRpcServer(options, link)
+}
+
+function createSharedServer(ctx: AppContext): Shared<RpcServer> {
+  const link = readRpcConfig(ctx).prefersLocal ? linkOf(ctx) : undefined
+  const server = new LinkedRpcServer(serverOptionsOf(ctx), link)
   const instance = {
     open: () => server.start(),
     close() {
@@ -178,10 +184,11 @@ function createSharedServer(ctx: AppContext): Shared<RpcServer> {
   return { value: server, instance }
 }
 
-function createSharedClient(ctx: AppContext): Shared<RpcClient> {
+/** Returns the options of `createRpcClient` that the application's settings and services give. */
+export function clientOptionsOf(ctx: AppContext): RpcClientOptions {
   const { identity, clock, random, tracer, meter, log } = ctx
   const { routing, connectWaitMs, maxFrameBytes, sidecar } = readRpcConfig(ctx)
-  const options = {
+  return {
     application: identity.name,
     registry: sidecar === '' ? registryOf(ctx) : createSidecarRegistry(sidecar),
     ...routing,
@@ -196,7 +203,10 @@ function createSharedClient(ctx: AppContext): Shared<RpcClient> {
     meter,
     log: log.component('rpc'),
   }
-  const value = createLinkedClient(options, linkOf(ctx))
+}
+
+function createSharedClient(ctx: AppContext): Shared<RpcClient> {
+  const value = createLinkedClient(clientOptionsOf(ctx), linkOf(ctx))
   return { value, instance: { stop: async () => value.close() } }
 }
 
