@@ -22,6 +22,10 @@ export interface GrpcClientStream extends GrpcStream {
   abort(failure: Error): void
   /** The headers of the response, together with its trailers once they have arrived. */
   readonly metadata: IncomingHttpHeaders
+  /** Only the headers. They contain the status if the server has failed before its first message. */
+  readonly headers: IncomingHttpHeaders
+  /** Only the trailers; empty until they have arrived. */
+  readonly trailers: IncomingHttpHeaders
   /** Whether the server has declined the stream without processing it, as it does after GOAWAY. */
   readonly wasRefused: boolean
 }
@@ -48,6 +52,8 @@ export class ClientCall implements MessageSource {
   readonly stream: ClientHttp2Stream
   encoding: unknown
   metadata: IncomingHttpHeaders = {}
+  headers: IncomingHttpHeaders = this.metadata
+  trailers: IncomingHttpHeaders = this.metadata
   readonly #findCloseReason: () => string | undefined
   /**
    * The trailers, or the headers until the trailers arrive. The headers are kept because a failed
@@ -64,7 +70,7 @@ export class ClientCall implements MessageSource {
       .on('error', ignore)
       .on('response', (headers) => this.#onResponse(headers))
       .on('trailers', (trailers: IncomingHttpHeaders) => {
-        this.#statusHeaders = trailers
+        this.#statusHeaders = this.trailers = trailers
         this.metadata = { ...this.metadata, ...trailers }
       })
   }
@@ -84,7 +90,7 @@ export class ClientCall implements MessageSource {
   }
 
   #onResponse(headers: IncomingHttpHeaders): void {
-    this.#statusHeaders = this.metadata = headers
+    this.#statusHeaders = this.metadata = this.headers = headers
     this.encoding = headers['grpc-encoding']
     const [status, type] = [Number(headers[':status']), headers['content-type']]
     if (status === 200 && isGrpcType(type)) return

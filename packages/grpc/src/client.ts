@@ -137,13 +137,17 @@ export class GrpcClient {
   }
 
   /**
-   * Opens a call of any kind, without a deadline.
+   * Opens a call of any kind.
    * @param metadata may contain a `content-type` such as `application/grpc+json`. With the
    *   `grpc-encoding` `gzip`, the messages of this call are compressed.
+   * @param timeoutMs after this time the call fails with DEADLINE_EXCEEDED. Default: no deadline.
    */
-  stream(path: string, metadata: OutgoingHttpHeaders = {}): GrpcClientStream {
+  stream(path: string, metadata: OutgoingHttpHeaders = {}, timeoutMs = Infinity): GrpcClientStream {
     const { maxMessageBytes, maxQueuedBytes } = this.#limits
-    const call = this.#open(path, metadata)
+    const call =
+      timeoutMs > timeoutRange.max
+        ? this.#open(path, metadata)
+        : this.#openWithDeadline(path, metadata, timeoutMs)
     const { stream } = call
     const compression =
       this.#compression ?? (metadata['grpc-encoding'] === 'gzip' ? 'gzip' : undefined)
@@ -155,6 +159,12 @@ export class GrpcClient {
       abort: (failure) => call.abort(failure),
       get metadata() {
         return call.metadata
+      },
+      get headers() {
+        return call.headers
+      },
+      get trailers() {
+        return call.trailers
       },
       get wasRefused() {
         return call.wasRefused && !mayBeProcessed()
@@ -201,6 +211,15 @@ export class GrpcClient {
   readonly #findCloseReason = (): string | undefined => {
     const { closed, destroyed } = this.#session
     return closed || destroyed ? (this.#closeReason ?? 'the connection was closed') : undefined
+  }
+
+  #openWithDeadline(path: string, metadata: OutgoingHttpHeaders, timeoutMs: number): ClientCall {
+    const call = this.#open(path, { ...metadata, 'grpc-timeout': `${Math.ceil(timeoutMs)}m` })
+    const timer = this.#clock.after(timeoutMs, () =>
+      call.abort(grpcError('DEADLINE_EXCEEDED', `${path} has not answered in ${timeoutMs} ms`)),
+    )
+    call.stream.once('close', () => timer.cancel())
+    return call
   }
 
   #open(path: string, metadata: OutgoingHttpHeaders): ClientCall {
