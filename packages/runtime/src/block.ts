@@ -18,7 +18,7 @@ export interface SubscriptionStatus {
 /**
  * The runtime calls the hooks of all blocks in this order:
  *
- *     start ─► (the application starts) ─► open ─► … ─► close ─► (the application exits) ─► stop
+ *     start ─► (the application starts) ─► open ─► announce ─► … ─► close ─► (the application exits) ─► stop
  *
  * The routes and methods are served from the end of `start` until `stop`.
  */
@@ -31,6 +31,8 @@ export interface BuildingBlock {
   start?(): Promise<void>
   /** The application accepts connections: ask it for its subscriptions, and start to deliver. */
   open?(): Promise<void>
+  /** Called after every block has opened, so that callers find an application that is complete. */
+  announce?(): Promise<void>
   /** Stops delivering to the application, and waits for the running deliveries. */
   close?(): Promise<void>
   /** It is also called if `start` has failed or was never called. */

@@ -1,14 +1,17 @@
 /** The list of building blocks. They start in this order. */
 import type { BuildingBlock } from './block.ts'
+import { createInvocationBlock, type InvocationBlock } from './invocation/block.ts'
 import { createLifecycleBlock } from './lifecycle/block.ts'
 import type { Runtime } from './runtime.ts'
 
 export interface Blocks {
   readonly lifecycle: BuildingBlock
+  readonly invocation: InvocationBlock
 }
 
 export function createBlocks(runtime: Runtime): Blocks {
   return {
     lifecycle: createLifecycleBlock(runtime),
+    invocation: createInvocationBlock(runtime),
   }
 }

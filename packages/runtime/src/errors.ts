@@ -61,6 +61,10 @@ export const runtimeErrors = {
     status: 502,
     summary: 'The application did not respond in time, or disconnected. The request may have run.',
   },
+  SETTEE_RUNTIME_INVOCATION_FAILED: {
+    retryable: false,
+    summary: 'The called application responded with a status other than 2xx; see `details.status`.',
+  },
 } as const
 
 export type RuntimeErrorCode = keyof typeof runtimeErrors

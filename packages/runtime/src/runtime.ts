@@ -79,6 +79,10 @@ export class Runtime {
     const openings = this.#list.map(async (block) => block.open?.())
     this.#opening = Promise.allSettled(openings)
     await Promise.all(openings)
+    if (this.phase !== 'starting') return
+    const announcements = this.#list.map(async (block) => block.announce?.())
+    this.#opening = Promise.allSettled(announcements)
+    await Promise.all(announcements)
     if (this.phase === 'starting') this.phase = 'ready'
   }
 

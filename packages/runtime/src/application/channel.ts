@@ -89,9 +89,9 @@ export class AppChannel {
     return this.#connect().unary(path, request, { metadata: complete, timeoutMs })
   }
 
-  /** Opens a gRPC call of any kind, without a deadline. */
-  stream(path: string, metadata?: OutgoingHttpHeaders): GrpcClientStream {
-    return this.#connect().stream(path, this.#complete(metadata, 'grpc'))
+  /** Opens a gRPC call of any kind. Its messages must be read, or it must be aborted. */
+  stream(path: string, metadata?: OutgoingHttpHeaders, timeoutMs = Infinity): GrpcClientStream {
+    return this.#connect().stream(path, this.#complete(metadata, 'grpc'), timeoutMs)
   }
 
   close(): void {

@@ -1,0 +1,97 @@
+/** Makes the invocations of the runtime's application. Nothing here repeats a call. */
+import { isSetteeError, longestTimerMs, SetteeError } from '@settee/kit'
+import { clientOptionsOf } from '@settee/rpc/application'
+import { badRequest } from '../errors.ts'
+import type { Runtime } from '../runtime.ts'
+import { callContract } from './contract-call.ts'
+import { contractOf, frameBytesFor, isAppId } from './contract.ts'
+import type { Invocation, InvocationResponse, ProxyHead, ProxyResponse } from './contract.ts'
+import { forwardedHeaders } from './headers.ts'
+import { Targets } from './targets.ts'
+
+/** The defaults are `POST`, and no query, headers or body. */
+export interface InvokeRequest extends Partial<Omit<Invocation, 'callerId' | 'headers'>> {
+  readonly path: string
+  readonly headers?: Readonly<Record<string, string | string[] | undefined>>
+  /** Default: `limits.appTimeoutMs`. */
+  readonly timeoutMs?: number | undefined
+}
+
+export class Caller {
+  readonly #runtime: Runtime
+  readonly #targets: Targets
+
+  constructor(runtime: Runtime) {
+    const options = clientOptionsOf(runtime.ctx)
+    const maxFrameBytes = frameBytesFor(runtime.config.limits.maxBodyBytes, options.maxFrameBytes)
+    this.#runtime = runtime
+    this.#targets = new Targets({ ...options, maxFrameBytes })
+  }
+
+  async invoke(id: string, request: InvokeRequest): Promise<InvocationResponse> {
+    const { appId, config } = this.#runtime
+    const { timeoutMs = config.limits.appTimeoutMs, headers = {}, ...rest } = request
+    const invocation = {
+      method: 'POST',
+      query: '',
+      body: Buffer.alloc(0),
+      ...rest,
+      headers: forwardedHeaders(headers),
+      callerId: appId,
+    }
+    const options = { timeoutMs: Math.min(timeoutMs, longestTimerMs) }
+    try {
+      if (!isAppId(id)) return await callContract(this.#targets, id, invocation, options.timeoutMs)
+      return await this.#targets.use(contractOf(id), (target) => target.invoke(invocation, options))
+    } catch (error) {
+      throw explainFailure(error, id)
+    }
+  }
+
+  /** Relays a gRPC call of any kind. It resolves after `onResponse` has got the outcome. */
+  async proxy(
+    id: string,
+    { path, headers, messages, timeoutMs, signal }: ProxiedCall,
+    onResponse: (response: ProxyResponse) => unknown,
+  ): Promise<void> {
+    const head = { callerId: this.#runtime.appId, path, headers: forwardedHeaders(headers) }
+    async function* listItems(): AsyncGenerator<ProxyHead | Uint8Array> {
+      yield head
+      yield* messages
+    }
+    const options = { signal, timeoutMs: timeoutMs > longestTimerMs ? Infinity : timeoutMs }
+    try {
+      if (!isAppId(id)) throw badRequest('dapr-app-id must be an app id')
+      await this.#targets.use(contractOf(id), async (target) => {
+        for await (const response of target.proxy(listItems(), options)) await onResponse(response)
+      })
+    } catch (error) {
+      throw explainFailure(error, id)
+    }
+  }
+
+  close(): void {
+    this.#targets.close()
+  }
+}
+
+interface ProxiedCall extends Required<Pick<InvokeRequest, 'path' | 'headers'>> {
+  readonly messages: AsyncIterable<Uint8Array>
+  readonly timeoutMs: number
+  readonly signal: AbortSignal
+}
+
+/** As in Dapr, a failure has status 500 unless the request was refused, so no client repeats it. */
+function explainFailure(error: unknown, id: string): unknown {
+  if (!isSetteeError(error) || !error.code.startsWith('SETTEE_')) return error
+  const { code, retryable, status = 500, details } = error
+  const advice =
+    code !== 'SETTEE_RPC_NO_PROVIDER'
+      ? ''
+      : isAppId(id)
+        ? '; check the app id, and that the application runs with an app port'
+        : '; an id with a dot or a colon names a contract, not an application'
+  const message = `failed to invoke ${JSON.stringify(id.slice(0, 200))}: ${error.message}${advice}`
+  const options = status < 500 ? { status, details } : { status: 500 }
+  return new SetteeError(code, retryable, message, { ...options, cause: error })
+}

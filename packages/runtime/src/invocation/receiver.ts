@@ -1,0 +1,135 @@
+/** Receives the invocations of other applications, on an RPC port that is in the registry. */
+import { currentContext } from '@settee/kit'
+import { createRpcServer, type RpcServer } from '@settee/rpc'
+import { serverOptionsOf } from '@settee/rpc/application'
+import type { AppChannel } from '../application/channel.ts'
+import { badOption, badRequest, runtimeError } from '../errors.ts'
+import type { Runtime } from '../runtime.ts'
+import { contractOf, frameBytesFor, isAppId } from './contract.ts'
+import type { Invocation, InvocationResponse, ProxyHead, ProxyResponse } from './contract.ts'
+import { deliver, relay } from './delivery.ts'
+import { forwardedHeaders } from './headers.ts'
+import { normalizePath, ReservedPaths } from './paths.ts'
+
+export interface IncomingInvocation extends Invocation {
+  /** The app id of this runtime, or an id that a block serves. */
+  readonly calleeId: string
+}
+
+/**
+ * Runs in the caller's context, after the path has been normalised and checked. It responds itself,
+ * or calls `next`, which delivers to the application. A `SetteeError` reaches the caller.
+ */
+export type Interceptor = (
+  invocation: IncomingInvocation,
+  next: (invocation: IncomingInvocation) => Promise<InvocationResponse>,
+) => Promise<InvocationResponse>
+
+/** The services through which Dapr and Layotto deliver messages and jobs. */
+const callbackService = /^\/(dapr|spec)\.proto\./i
+
+export class Receiver {
+  readonly reserved: ReservedPaths = new ReservedPaths()
+  readonly interceptors: Interceptor[] = []
+  readonly #runtime: Runtime
+  readonly #server: RpcServer
+  readonly #ids = new Set<string>()
+  #isOpen = false
+
+  constructor(runtime: Runtime) {
+    const options = serverOptionsOf(runtime.ctx)
+    const { limits } = runtime.config
+    this.#runtime = runtime
+    this.#server = createRpcServer({
+      ...options,
+      drainLimitMs: limits.drainTimeoutMs,
+      maxFrameBytes: frameBytesFor(limits.maxBodyBytes, options.maxFrameBytes),
+    })
+    for (const path of ['/dapr/*', '/job/*']) this.reserved.add(path)
+    if (runtime.app !== undefined) this.serve(runtime.appId)
+  }
+
+  serve(id: string): void {
+    if (!isAppId(id))
+      throw badOption(`no application could invoke "${id}"; use only letters, digits, "-" and "_"`)
+    if (this.#ids.has(id)) return
+    this.#ids.add(id)
+    this.#server.serve(contractOf(id), {
+      invoke: (invocation) => this.#intercept(this.#admit(invocation, id), 0),
+      proxy: (items, { signal }) => this.#proxy(items, id, signal),
+    })
+    if (this.#isOpen) this.#server.start().catch(this.#runtime.ctx.fail)
+  }
+
+  /** A runtime that serves no id has no RPC port. */
+  async open(): Promise<void> {
+    const { app } = this.#runtime
+    const subscriptions =
+      app?.address.protocol === 'http' ? this.#runtime.status().subscriptions : []
+    for (const { path } of subscriptions?.flatMap(({ rules }) => rules) ?? [])
+      if (path !== '') this.reserved.add(path)
+    this.#isOpen = true
+    if (this.#ids.size > 0) await this.#server.start()
+  }
+
+  /** Leaves the registry, and waits for the running invocations. */
+  async close(): Promise<void> {
+    this.#isOpen = false
+    await this.#server.stop()
+  }
+
+  #admit<Request extends ProxyHead>(request: Request, calleeId: string) {
+    const path = normalizePath(request.path)
+    if (calleeId === this.#runtime.appId) this.reserved.check(path, calleeId)
+    const headers = {
+      ...forwardedHeaders(request.headers),
+      'dapr-caller-app-id': request.callerId,
+      'dapr-callee-app-id': calleeId,
+    }
+    return { ...request, calleeId, path, headers }
+  }
+
+  async #intercept(invocation: IncomingInvocation, index: number): Promise<InvocationResponse> {
+    const interceptor = this.interceptors[index]
+    if (interceptor !== undefined)
+      return interceptor(invocation, (passed) => this.#intercept(passed, index + 1))
+    const timeoutMs = Math.min(this.#runtime.config.limits.appTimeoutMs, this.#remainingMs())
+    return deliver(this.#applicationOf(invocation.calleeId), invocation, timeoutMs)
+  }
+
+  async *#proxy(
+    items: AsyncIterable<ProxyHead | Uint8Array>,
+    calleeId: string,
+    signal: AbortSignal,
+  ): AsyncGenerator<ProxyResponse> {
+    const iterator = items[Symbol.asyncIterator]()
+    const { path, headers } = this.#admit((await iterator.next()).value as ProxyHead, calleeId)
+    if (!/^\/[\w.]+\/\w+$/.test(path))
+      throw badRequest(`${JSON.stringify(path.slice(0, 200))} is not the path of a gRPC method`)
+    if (callbackService.test(path))
+      throw runtimeError(
+        'SETTEE_RUNTIME_FORBIDDEN',
+        `only the runtime of "${calleeId}" may call ${path}`,
+      )
+    const app = this.#applicationOf(calleeId)
+    if (app.address.protocol !== 'grpc')
+      throw badRequest(`"${calleeId}" speaks HTTP, so it has no gRPC methods; use InvokeService`)
+    const messages = { [Symbol.asyncIterator]: () => iterator as AsyncIterator<Uint8Array> }
+    yield* relay(app.stream(path, headers, this.#remainingMs()), path, messages, signal)
+  }
+
+  /** Returns the time until the caller's deadline; Infinity if it has none. */
+  #remainingMs(): number {
+    const { deadlineMs = Infinity } = currentContext()
+    return Math.max(1, Math.ceil(deadlineMs - this.#runtime.ctx.clock.monotonic()))
+  }
+
+  #applicationOf(calleeId: string): AppChannel {
+    const { app, appId } = this.#runtime
+    if (app !== undefined && calleeId === appId) return app
+    throw runtimeError(
+      'SETTEE_RUNTIME_NOT_FOUND',
+      `no application serves this call of "${calleeId}"`,
+    )
+  }
+}
