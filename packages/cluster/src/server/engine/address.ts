@@ -1,6 +1,6 @@
 /** `--journal`: `postgres://USER:PASSWORD@HOST:PORT,HOST:PORT/DATABASE?cluster=NAME`, or `mysql://`. */
 import { clusterError } from '../../errors.ts'
-import { isTlsOption, normalizeTls } from './tls-options.ts'
+import { isTlsOption, normalizeTls } from '@settee/wire/database-tls'
 
 export interface EngineAddress {
   readonly kind: 'postgres' | 'mysql'
@@ -56,7 +56,9 @@ export function parseEngineAddress(text: string): EngineAddress {
     .filter((name) => !knownOptions[kind].includes(name))
   for (const url of urls) {
     for (const name of ['cluster', ...rowOptions]) url.searchParams.delete(name)
-    normalizeTls(url, kind)
+    normalizeTls(url, kind, '--journal', (message) =>
+      clusterError('SETTEE_CLUSTER_BAD_OPTION', message),
+    )
   }
   return { kind, cluster, urls, shown: `${scheme}://${hosts}${urls[0]!.pathname}`, ignored }
 }

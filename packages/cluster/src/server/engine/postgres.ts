@@ -2,7 +2,7 @@
 import { hash53 } from '@settee/kit'
 import pg from 'pg'
 import type { Dialect, EngineConnection, Risk, Session } from './connection.ts'
-import { readTlsOptions, withoutTls } from './tls-options.ts'
+import { readTlsOptions, withoutTls } from '@settee/wire/database-tls'
 
 /**
  * Overrides the defaults of the role and the database. Without a lock timeout, abandoned statements

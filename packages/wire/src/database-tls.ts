@@ -1,7 +1,6 @@
-/** The TLS options of `--journal`, with the names and meanings of libpq and of MySQL's clients. */
+/** The TLS options in a database's URL, with the names and meanings of libpq and of MySQL's clients. */
 import tls, { checkServerIdentity, type ConnectionOptions } from 'node:tls'
 import { messageOf, readTextFile } from '@settee/kit'
-import { clusterError } from '../../errors.ts'
 
 const fileOptions = { sslrootcert: 'ca', sslcert: 'cert', sslkey: 'key', sslcrl: 'crl' }
 const textOptions = { sslpassword: 'passphrase', ssl_min_protocol_version: 'minVersion' }
@@ -30,10 +29,20 @@ export function isTlsOption(name: string): boolean {
 /**
  * Renames the TLS options to libpq's names, and refuses unsupported TLS options: a driver ignores
  * an option that it does not know, and would then send everything in plaintext.
- * @throws SETTEE_CLUSTER_BAD_OPTION.
+ * @param subject names the URL in a message, such as `--journal`.
  */
-export function normalizeTls({ searchParams: options }: URL, kind: 'postgres' | 'mysql'): void {
-  if (kind === 'mysql') renameMysqlOptions(options)
+export function normalizeTls(
+  { searchParams: options }: URL,
+  kind: 'postgres' | 'mysql',
+  subject: string,
+  badOption: (message: string) => Error,
+): void {
+  const badTlsOption = (reason: string): Error =>
+    badOption(
+      `TLS in ${subject} is ?sslmode=${modes.join('|')}, with sslrootcert=FILE or ` +
+        `sslrootcert=system, sslcert, sslkey, sslpassword and sslcrl: ${reason}`,
+    )
+  if (kind === 'mysql') renameMysqlOptions(options, badTlsOption)
   const usesSystemRoots = options.get('sslrootcert') === 'system'
   if (usesSystemRoots && !options.has('sslmode')) options.set('sslmode', 'verify-full')
   const names = [...options.keys()].filter(isTlsOption)
@@ -55,7 +64,10 @@ export function normalizeTls({ searchParams: options }: URL, kind: 'postgres' | 
   }
 }
 
-function renameMysqlOptions(options: URLSearchParams): void {
+function renameMysqlOptions(
+  options: URLSearchParams,
+  badTlsOption: (reason: string) => Error,
+): void {
   for (const [name, libpqName] of Object.entries(mysqlNames)) {
     const value = options.get(name)
     if (value === null) continue
@@ -65,14 +77,6 @@ function renameMysqlOptions(options: URLSearchParams): void {
   }
   const mode = mysqlModes.get(options.get('sslmode')?.toUpperCase() ?? '')
   if (mode !== undefined) options.set('sslmode', mode)
-}
-
-function badTlsOption(reason: string): Error {
-  return clusterError(
-    'SETTEE_CLUSTER_BAD_OPTION',
-    `TLS in --journal is ?sslmode=${modes.join('|')}, with sslrootcert=FILE or ` +
-      `sslrootcert=system, sslcert, sslkey, sslpassword and sslcrl: ${reason}`,
-  )
 }
 
 /** Reads the files each time, because they may have been renewed. */
