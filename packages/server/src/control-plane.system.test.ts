@@ -126,7 +126,7 @@ describe('a control plane with transactions of every state', () => {
     const { listeners } = (await ask(url, '/api/v1/system/overview')).json<Overview>()
     assert.deepEqual(
       listeners.map(({ name }) => name),
-      ['observe', 'config', 'registry', 'tx', 'job', 'mq', 'http'],
+      ['observe', 'config', 'registry', 'tx', 'job', 'state', 'mq', 'http'],
     )
   })
 

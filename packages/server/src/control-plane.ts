@@ -18,6 +18,7 @@ import { observeAll } from '@settee/observe/store'
 import { discovery } from '@settee/registry/http'
 import { sofaRegistry } from '@settee/registry/sofa'
 import { xds } from '@settee/registry/xds'
+import { state } from '@settee/state/module'
 import { tx } from '@settee/tx/module'
 import { application } from './application/module.ts'
 import { backup } from './backup/module.ts'
@@ -57,6 +58,7 @@ export const services: readonly Module[] = [
   xxl,
   saga,
   sharding,
+  state,
   alerts,
   backup,
   scrub,
@@ -76,6 +78,7 @@ const otherServices = new Set([
   xxl,
   saga,
   sharding,
+  state,
   alerts,
   mq,
   rocketmq,

@@ -72,7 +72,7 @@ test('it sends its addresses to its parent, and stops when the IPC channel close
   const addresses = new Map(ready.listeners.map(({ name, address }) => [name, address]))
   assert.deepEqual(
     [...addresses.keys()],
-    ['observe', 'config', 'registry', 'tx', 'job', 'mq', 'http'],
+    ['observe', 'config', 'registry', 'tx', 'job', 'state', 'mq', 'http'],
   )
   // Ctrl-C reaches the whole process group, and the parent decides the order of stopping.
   dev.child.kill('SIGINT')

@@ -58,7 +58,17 @@ const nodes: RunningApp[] = []
  * The listeners that check a secret. Every other listener, including future ones, must require a
  * certificate.
  */
-const withSecret = new Set(['http', 'observe', 'config', 'mq', 'job', 'nacos', 'rocketmq', 'xxl'])
+const withSecret = new Set([
+  'http',
+  'observe',
+  'config',
+  'mq',
+  'job',
+  'state',
+  'nacos',
+  'rocketmq',
+  'xxl',
+])
 const portAt = (node: RunningApp, listener: string) =>
   portOf(node.listeners.find(({ name }) => name === listener)!)
 const urlAt = (node: RunningApp, listener = 'http') => `https://${host}:${portAt(node, listener)}`

@@ -37,11 +37,6 @@ export const stateErrors = {
     status: 500,
     summary: 'A lease may have ended while its function ran, so another owner may have run too.',
   },
-  SETTEE_STATE_NOT_FOUND: {
-    retryable: false,
-    status: 404,
-    summary: 'The lock that an operator has named is not held, or has another fencing token.',
-  },
   SETTEE_STATE_UNAVAILABLE: {
     retryable: true,
     status: 503,

@@ -15,12 +15,13 @@ import { log } from '@settee/observe/log'
 import { registry } from '@settee/registry/module'
 import { saga } from '@settee/saga/module'
 import { scheduler } from '@settee/scheduler/module'
+import { state } from '@settee/state/module'
 import { tx } from '@settee/tx/module'
 import { defaultComponents } from '../../src/config/components.ts'
 import { defaultLimits, type Component, type RuntimeConfig } from '../../src/config/model.ts'
 import { Runtime } from '../../src/runtime.ts'
 
-const services: readonly Module[] = [config, registry, tx, scheduler, saga, mq]
+const services: readonly Module[] = [config, registry, tx, scheduler, saga, state, mq]
 
 /** Everything that it starts is stopped, in reverse order, when the test ends. */
 export async function startEnvironment(t: Pick<TestContext, 'after'>) {

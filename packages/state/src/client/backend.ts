@@ -122,7 +122,7 @@ const limitMessages: Partial<Record<Outcome['status'], (limit: bigint) => string
   'application-full': (limit) =>
     `the state of the application would exceed ${limit} bytes; delete keys, or raise --state.max-application-size of the control plane`,
   'too-many-locks': (limit) =>
-    `the application holds ${limit} locks, which is the limit; release some, or raise --state.max-locks of the control plane`,
+    `the limit of ${limit} held locks is reached; release some, or raise --state.max-locks of the control plane`,
 }
 
 function toOperation(write: WriteOperation): Operation {

@@ -36,6 +36,8 @@ export type Change =
       readonly count: number
       readonly above: bigint
     }
+  /** An operator's release of the lock with this fencing token. */
+  | { readonly kind: 'revoke'; readonly name: string; readonly token: number }
   /** Changes nothing itself. Like every command, it advances the time. */
   | { readonly kind: 'tick' }
 
@@ -112,6 +114,7 @@ const changeFields = {
   renew: struct({ name: text, owner: text, leaseMs: uint }),
   release: struct({ name: text, owner: text }),
   reserve: struct({ name: text, count: uint, above: uint64 }),
+  revoke: struct({ name: text, token: uint }),
   tick: struct({}),
 } as Readonly<Record<Change['kind'], Field<object>>>
 const changeKind = oneOf(Object.keys(changeFields) as Change['kind'][])

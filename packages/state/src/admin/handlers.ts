@@ -1,0 +1,66 @@
+/** The handlers of the admin API. */
+import { bootError, type ApiHandlers } from '@settee/boot'
+import type { ResponseOf } from '@settee/kit'
+import type { stateApi } from '../api.ts'
+import type { Limits } from '../core/commands.ts'
+import { applicationOf, type Lock } from '../core/state.ts'
+import { quote, separator } from '../limits.ts'
+import type { StateServer } from '../server/server.ts'
+
+type Methods = typeof stateApi.methods
+
+export function createHandlers(
+  server: StateServer,
+  readLimits: () => Limits,
+): ApiHandlers<Methods> {
+  function listHeldLocks(): [string, Lock][] {
+    const { uptimeMs } = server
+    return [...server.state.locks.entries].filter(([, lock]) => lock.expiresAtMs > uptimeMs)
+  }
+
+  function rowOf([key, lock]: [string, Lock]): ResponseOf<Methods['release']> {
+    const application = applicationOf(key)
+    return {
+      application,
+      name: application === '' ? key : key.slice(application.length + separator.length),
+      owner: lock.owner,
+      fencingToken: String(lock.token),
+      acquiredAt: lock.acquiredAtMs,
+      remainingMs: Math.max(lock.expiresAtMs - server.uptimeMs, 0),
+    }
+  }
+
+  return {
+    list() {
+      const { usages, sizeBytes } = server.state
+      const { maxBytes, maxApplicationBytes } = readLimits()
+      const applications = [...usages]
+        .map(([application, usage]) => ({ application, ...usage }))
+        .toSorted((one, other) => other.sizeBytes - one.sizeBytes)
+      return { applications, sizeBytes, maxBytes, maxApplicationBytes }
+    },
+    locks({ application, limit }) {
+      const held = listHeldLocks().filter(
+        ([key]) => application === undefined || applicationOf(key) === application,
+      )
+      return { locks: held.slice(0, limit).map(rowOf), total: held.length }
+    },
+    async release({ fencingToken }, { describe }) {
+      // The token names one acquisition, so the operator cannot release a later owner's lock.
+      const found = listHeldLocks().find(([, lock]) => String(lock.token) === fencingToken)
+      const outcome =
+        found && (await server.submitOwn({ kind: 'revoke', name: found[0], token: found[1].token }))
+      if (outcome?.status !== 'done') {
+        throw bootError(
+          'SETTEE_HTTP_NOT_FOUND',
+          `no lock is held with the fencing token ${quote(fencingToken)}; list the locks again`,
+        )
+      }
+      const row = rowOf(found!)
+      describe({
+        message: `Released the lock ${quote(row.name)} of ${quote(row.application)}, which ${quote(row.owner)} held.`,
+      })
+      return row
+    },
+  }
+}

@@ -1,0 +1,47 @@
+/** `settee state`. */
+import { formatBytes, formatAge, formatInstant, paragraphs } from '@settee/boot/cli'
+import { describeOmitted, renderTable, type ModuleCli } from '@settee/boot/cli'
+import type { stateApi } from './api.ts'
+import { quote } from './limits.ts'
+
+export const cli: ModuleCli<typeof stateApi.methods> = {
+  summary: 'State, locks and sequences that the control plane stores.',
+  methods: {
+    list: {
+      render: ({ applications, sizeBytes, maxBytes, maxApplicationBytes }) =>
+        paragraphs(
+          renderTable(applications, {
+            columns: {
+              application: (one) => one.application || '(no prefix)',
+              keys: (one) => one.keyCount,
+              locks: (one) => one.lockCount,
+              sequences: (one) => one.sequenceCount,
+              size: (one) => formatBytes(one.sizeBytes),
+            },
+            empty: 'No application has state, locks or sequences.',
+          }),
+          `${formatBytes(sizeBytes)} of ${formatBytes(maxBytes)} are used. One application may use ${formatBytes(maxApplicationBytes)}.`,
+        ),
+    },
+    locks: {
+      render: ({ locks, total }) =>
+        paragraphs(
+          renderTable(locks, {
+            columns: {
+              'fencing token': (one) => one.fencingToken,
+              application: (one) => one.application || '(no prefix)',
+              lock: (one) => one.name,
+              since: (one) => formatInstant(one.acquiredAt),
+              'ends in': (one) => formatAge(one.remainingMs),
+              owner: (one) => one.owner,
+            },
+            empty: 'No locks.',
+          }),
+          describeOmitted(total - locks.length, '--application'),
+        ),
+    },
+    release: {
+      render: ({ name, owner }) => `Released the lock ${quote(name)}, which ${quote(owner)} held.`,
+    },
+  },
+}

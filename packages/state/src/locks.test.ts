@@ -1,0 +1,123 @@
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { test } from 'node:test'
+import { until } from '@settee/test-support/until'
+import { startManualStore } from '../test/support/control-plane.ts'
+import { locks, type HeldLock, type Locks } from './index.ts'
+
+const lost = { code: 'SETTEE_STATE_LOCK_LOST' }
+
+/** Holds the lock until `finish` is called. */
+async function hold(all: Locks, leaseMs: number) {
+  const started = Promise.withResolvers<HeldLock>()
+  const finished = Promise.withResolvers<string>()
+  const work = (lock: HeldLock) => (started.resolve(lock), finished.promise)
+  const result = all.withLock('job', work, { leaseMs })
+  return { ...(await started.promise), result, finish: () => finished.resolve('done') }
+}
+
+test('only the owner renews and releases, a lease ends on time, and tokens increase', async (t) => {
+  const { ctx, clock } = await startManualStore(t)
+  const all = locks(ctx)
+  const first = await all.tryAcquire('job', { owner: 'a', leaseMs: 100 })
+  assert.equal(await all.tryAcquire('job', { owner: 'a' }), undefined)
+  assert.equal(await all.renew('job', 'b'), 'other-owner')
+  assert.equal(await all.release('job', 'b'), 'other-owner')
+  await assert.rejects(all.release('job', undefined as never), { code: 'SETTEE_STATE_BAD_OPTION' })
+  clock.advance(99)
+  assert.equal(await all.renew('job', 'a', 100), 'renewed')
+  clock.advance(99)
+  assert.equal(await all.tryAcquire('job'), undefined)
+  clock.advance(1)
+  assert.equal(await all.renew('job', 'a'), 'not-locked')
+  const second = await all.tryAcquire('job')
+  assert.ok(second!.token > first!.token)
+  assert.equal(await all.release('job', second!.owner), 'released')
+})
+
+test('a wait ends with the lease, at its time limit, or with its signal', async (t) => {
+  const { ctx, clock } = await startManualStore(t)
+  const all = locks(ctx)
+  const { token } = (await all.tryAcquire('job', { leaseMs: 300 }))!
+  await assert.rejects(all.acquire('job', { waitMs: 0 }), { code: 'SETTEE_STATE_LOCK_TIMEOUT' })
+  const controller = new AbortController()
+  const aborted = all.acquire('job', { signal: controller.signal })
+  await all.renew('other', 'nobody')
+  controller.abort(new Error('enough'))
+  await assert.rejects(aborted, /enough/)
+  const outcomes: unknown[] = []
+  all.acquire('job', { waitMs: 100 }).catch(({ code }) => outcomes.push(code))
+  void all.acquire('job').then((lease) => outcomes.push(lease.token > token))
+  while (outcomes.length < 2) {
+    clock.advance(50)
+    await all.renew('other', 'nobody')
+  }
+  assert.deepEqual(outcomes, ['SETTEE_STATE_LOCK_TIMEOUT', true])
+})
+
+test('withLock runs its callers one at a time, and releases after an error', async (t) => {
+  const all = locks((await startManualStore(t)).ctx)
+  const events: string[] = []
+  const work = async () => {
+    events.push('start')
+    await all.renew('other', 'nobody')
+    events.push('end')
+    throw new Error('failed')
+  }
+  await Promise.all([1, 2, 3].map(() => assert.rejects(all.withLock('job', work), /failed/)))
+  assert.equal(events.join(' '), 'start end start end start end')
+})
+
+test('withLock renews its lease for as long as the function runs', async (t) => {
+  const { ctx, clock } = await startManualStore(t)
+  const all = locks(ctx)
+  const { signal, finish, result } = await hold(all, 300)
+  for (let step = 0; step < 10; step++) {
+    clock.advance(100)
+    assert.equal(await all.tryAcquire('job'), undefined)
+  }
+  assert.equal(signal.aborted, false)
+  finish()
+  assert.equal(await result, 'done')
+})
+
+test('without a confirmed renewal, the signal aborts before the lease ends', async (t) => {
+  const { ctx, clock } = await startManualStore(t)
+  const { signal, finish, result } = await hold(locks(ctx), 1000)
+  // No response can arrive while the clock advances.
+  clock.advance(899)
+  assert.equal(signal.aborted, false)
+  clock.advance(1)
+  assert.equal(signal.reason.code, lost.code)
+  clock.advance(100)
+  finish()
+  await assert.rejects(result, lost)
+})
+
+test('an operator releases a lock by its token, which is logged and aborts its holder', async (t) => {
+  const { ctx, clock, call } = await startManualStore(t)
+  const { token, signal, finish, result } = await hold(locks(ctx), 300)
+  const [row] = (await call('state/locks?application=shop')).body.locks
+  assert.deepEqual([row.name, row.fencingToken, row.remainingMs], ['job', String(token), 300])
+  const release = () => call('state/locks/release', { fencingToken: row.fencingToken })
+  assert.equal((await release()).status, 200)
+  assert.ok(await locks(ctx).tryAcquire('job'))
+  assert.equal((await release()).status, 404)
+  clock.advance(100)
+  await once(signal, 'abort')
+  finish()
+  await assert.rejects(result, lost)
+  await until(async () =>
+    JSON.stringify((await call('system/changes')).body).includes('Released the lock \\"job\\"'),
+  )
+})
+
+test('an application may hold a quarter of the locks', async (t) => {
+  const { ctx } = await startManualStore(t, ['--state.max-locks=4'])
+  const all = locks(ctx)
+  await all.tryAcquire('a', { owner: 'me' })
+  await assert.rejects(all.tryAcquire('b'), { code: 'SETTEE_STATE_FULL' })
+  assert.ok(await locks(ctx, { keyPrefix: 'other' }).tryAcquire('b'))
+  await all.release('a', 'me')
+  assert.ok(await all.tryAcquire('b'))
+})
