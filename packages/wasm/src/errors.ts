@@ -22,6 +22,31 @@ export const wasmErrors = {
     status: 504,
     summary: 'The module has exceeded its time limit, and was stopped.',
   },
+  SETTEE_WASM_BAD_RESPONSE: {
+    retryable: false,
+    status: 500,
+    summary: 'The function has run, but its response is missing, invalid or too large.',
+  },
+  SETTEE_WASM_BAD_HOST_CALL: {
+    retryable: false,
+    summary:
+      "The arguments of a function's call to the host are too large, or the host has failed.",
+  },
+  SETTEE_WASM_BUSY: {
+    retryable: true,
+    status: 429,
+    summary: 'No instance of the function is free. The call was not executed.',
+  },
+  SETTEE_WASM_TOO_DEEP: {
+    retryable: false,
+    status: 508,
+    summary: 'Too many functions are calling each other. The last call was not executed.',
+  },
+  SETTEE_WASM_NOT_RUNNING: {
+    retryable: true,
+    status: 503,
+    summary: 'The function is stopped, or cannot start an instance. The call was not executed.',
+  },
 } as const
 
 export type WasmErrorCode = keyof typeof wasmErrors

@@ -125,6 +125,7 @@ test('the files of worker threads and child processes are at their places', () =
     'cluster/dist/server/journal/snapshot-worker.js',
     'observe/dist/store/store-worker.js',
     'mesh/dist/workers/proxy-worker.js',
+    'wasm/dist/functions/function-worker.js',
     'settee/dist/dev/cleaner-process.js',
     'settee/dist/dev/report-imports-child.js',
   ]

@@ -80,6 +80,9 @@ export class HostContext {
     properties.set(path, value)
   }
 
+  /** A host call of the module is returning an error status. */
+  onCallFailed(_name: string, _problem: string): void {}
+
   /** The three methods below run inside a host call, so they must not call the module. */
   sendLocalResponse(response: LocalResponse): void {
     this.localResponse ??= response

@@ -150,6 +150,7 @@ class Instance implements ProxyWasmInstance {
         // Any other error ends the callback as a trap does.
         if (!(error instanceof HostCallError)) throw error
         this.#reportOnce(name, error.message)
+        this.current.onCallFailed(name, error.message)
         return isWasi ? errno.fault : error.status
       }
     }

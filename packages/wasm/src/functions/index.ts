@@ -1,0 +1,3 @@
+export type { FunctionLimits, HostCallKind } from './messages.ts'
+export { FunctionPool } from './pool.ts'
+export type { Caller, FunctionOptions, FunctionRequest, FunctionResponse } from './types.ts'
