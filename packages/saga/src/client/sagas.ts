@@ -11,7 +11,7 @@ import {
   sleep,
 } from '@settee/kit'
 import { jobs, type Enqueued, type EnqueueOptions } from '@settee/scheduler'
-import { linkOf } from '@settee/scheduler/durable'
+import { linkOf, type DurableApi } from '@settee/scheduler/durable'
 import type { Graph, Variables } from '../core/graph.ts'
 import { badOption, sagaError } from '../errors.ts'
 import { jobNameOf } from '../job.ts'
@@ -59,7 +59,18 @@ export interface Sagas {
     id: string,
     options?: { readonly signal?: AbortSignal },
   ) => Promise<Results>
+  /**
+   * Waits up to 5 s for the saga to end, and returns its status.
+   * @throws SETTEE_JOB_NOT_FOUND, like `result`.
+   */
+  readonly status: <Results>(saga: Saga<never, Results>, id: string) => Promise<SagaStatus<Results>>
 }
+
+/** `failed` means that nothing had to be compensated, and `cancelled` that an operator ended it. */
+export type SagaStatus<Results> =
+  | { readonly status: 'running' }
+  | { readonly status: 'succeeded'; readonly results: Results }
+  | { readonly status: 'compensated' | 'failed' | 'cancelled'; readonly reason: string }
 
 const sagasKey = Symbol('sagas')
 const retryPauseMs = 200
@@ -109,11 +120,17 @@ export function sagas(ctx: AppContext): Sagas {
       async result({ graph }, id, options = {}) {
         refuseInTransaction('a saga starts only after the commit, so result() would wait forever')
         checkOptionNames('result()', options, { signal: true }, badOption)
-        return collectResults(
-          graph,
-          id,
-          await watcher.watch(jobNameOf(graph), id, options.signal),
-        ) as never
+        const ended = readEnd(graph, await watcher.watch(jobNameOf(graph), id, options.signal))
+        if (ended.status === 'succeeded') return ended.results as never
+        throw sagaError(
+          'SETTEE_SAGA_FAILED',
+          `saga "${graph.name}" with id "${id}" ended as ${ended.status}: ${ended.reason}`,
+          { details: { id, verdict: ended.status } },
+        )
+      },
+      async status({ graph }, id) {
+        const { hasEnded, entries } = await watcher.watchOnce(jobNameOf(graph), id)
+        return hasEnded ? (readEnd(graph, entries) as never) : { status: 'running' }
       },
     }
     return { value, instance: {} }
@@ -148,38 +165,42 @@ class Watcher {
   ): Promise<readonly string[]> {
     for (;;) {
       signal?.throwIfAborted()
-      if (this.#count++ >= maxWatches)
-        await new Promise<void>((resolve) => this.#waiters.push(resolve))
       try {
-        const { hasEnded, entries } = await linkOf(this.#ctx).watch(job, id)
+        const { hasEnded, entries } = await this.watchOnce(job, id)
         if (hasEnded) return entries
       } catch (error) {
         if (!isSetteeError(error) || !error.retryable) throw error
         await sleep(retryPauseMs, this.#ctx.clock)
-      } finally {
-        this.#count--
-        this.#waiters.shift()?.()
       }
+    }
+  }
+
+  async watchOnce(job: string, id: string): ReturnType<DurableApi['watch']> {
+    if (this.#count++ >= maxWatches)
+      await new Promise<void>((resolve) => this.#waiters.push(resolve))
+    try {
+      return await linkOf(this.#ctx).watch(job, id)
+    } finally {
+      this.#count--
+      this.#waiters.shift()?.()
     }
   }
 }
 
-function collectResults(graph: Graph, id: string, texts: readonly string[]): Variables {
+function readEnd(
+  graph: Graph,
+  texts: readonly string[],
+): Exclude<SagaStatus<Variables>, { status: 'running' }> {
   const entries = readEntries(texts)
   const { verdict = 'cancelled', why = 'an operator abandoned the saga' } =
     entries.findLast((one) => one.is === 'finish') ?? {}
-  if (verdict !== 'succeeded') {
-    throw sagaError(
-      'SETTEE_SAGA_FAILED',
-      `saga "${graph.name}" with id "${id}" ended as ${verdict}: ${why}`,
-      { details: { id, verdict } },
-    )
-  }
+  if (verdict !== 'succeeded') return { status: verdict, reason: why }
   // In Seata's language, variables written inside loops and called state machines are local.
   const endEntries = entries
     .filter((one) => one.is === 'end')
     .filter(({ key }) => graph.compensatesFailures || !key.includes('/'))
-  return Object.fromEntries(endEntries.flatMap(({ writes = {} }) => Object.entries(writes)))
+  const results = endEntries.flatMap(({ writes = {} }) => Object.entries(writes))
+  return { status: verdict, results: Object.fromEntries(results) }
 }
 
 function refuseInTransaction(why: string): void {
