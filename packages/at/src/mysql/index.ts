@@ -1,6 +1,6 @@
-/** The MySQL internals that XA mode shares. Not a stable API. */
+/** The MySQL internals that XA mode and the database proxy share. Not a stable API. */
 export { analyzeMysql, parseStatements, questionIn } from './analyze-sql.ts'
-export { modeOf } from './at-connection.ts'
+export { createAtConnection, modeOf } from './at-connection.ts'
 export { errnoOf, queryCatalog } from './catalog.ts'
 export { interceptMysql, isMysqlTarget, type Mysql2PoolLike } from '@settee/drivers/mysql'
 export { isIntercepted, sourceBeside } from '@settee/drivers/mysql'
@@ -13,7 +13,12 @@ export type {
   StatementCall,
 } from '@settee/drivers/mysql'
 export { rollbackSql } from './local-branch.ts'
-export { createPlanner, resourceIdOf } from './mysql-resource.ts'
+export {
+  createPlanner,
+  openMysqlDatabase,
+  resourceIdOf,
+  type MysqlOptions,
+} from './mysql-resource.ts'
 export { createOwnConnections } from './own-connections.ts'
 export { withSession } from './undo-dialect.ts'
 export { isExecute, isPrepare, isQuery, readsBinaryLog } from '@settee/drivers/mysql'

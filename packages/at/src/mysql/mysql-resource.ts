@@ -139,6 +139,17 @@ function attach(
   if (source.address !== undefined) environment = open(source, source.address)
 }
 
+/** Creates the resource of a source's database, without intercepting any connection. */
+export function openMysqlDatabase(
+  options: MysqlOptions,
+  source: MysqlSource,
+): { environment: AtEnvironment; resource: Resource } {
+  const outsideWrites = new OutsideWriteMonitor(options)
+  const { environment, resource } = openResource(options, source, source.address, outsideWrites)
+  if (resource === undefined) throw refusalOf(resourceIdOf(options, source.address), source)!
+  return { environment, resource }
+}
+
 /** @param source connections for phase two. */
 function openResource(
   options: MysqlOptions,

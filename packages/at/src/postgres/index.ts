@@ -1,4 +1,4 @@
-/** The PostgreSQL internals that XA mode shares. Not a stable API. */
+/** The PostgreSQL internals that XA mode and the database proxy share. Not a stable API. */
 export { refuseOnPool } from './at-client.ts'
 export { isDriverPool, type AtPool } from '@settee/drivers/postgres'
 export { limitPool } from '@settee/drivers/postgres'
@@ -9,7 +9,11 @@ export { rawText, sqlState, transactionStatus, withConnection } from '@settee/dr
 export type { Connection, PgClient, PgPool, PgQuery, PgResult } from '@settee/drivers/postgres'
 export { checkBackslash } from './planner.ts'
 export { openLike } from '@settee/drivers/postgres'
-export { defaultResourceId } from './postgres-resource.ts'
+export {
+  defaultResourceId,
+  openPostgresDatabase,
+  type PostgresOptions,
+} from './postgres-resource.ts'
 export {
   parseStatements,
   splitStatements,

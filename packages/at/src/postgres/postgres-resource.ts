@@ -86,11 +86,18 @@ export function createPostgresResource<Pool extends PgPool>(
   options: PostgresResourceOptions<Pool>,
 ): { pool: AtPool<Pool>; resource: Resource } {
   const { pool } = options
-  const timeouts = answerLimitOf(options)
-  const connections = createPhaseTwoPool(pool, timeouts.firstAnswerMs)
-  const { environment, resource } = openResource(options, connections, timeouts)
+  const { environment, resource } = openPostgresDatabase(options, pool)
   interceptPool(pool, fixedEnvironment(environment))
   return { pool: addTransaction(environment, pool), resource }
+}
+
+/** Creates the resource of a pool's database, and leaves the pool unchanged. */
+export function openPostgresDatabase(
+  options: PostgresOptions,
+  pool: PgPool,
+): { environment: AtEnvironment; resource: Resource } {
+  const timeouts = answerLimitOf(options)
+  return openResource(options, createPhaseTwoPool(pool, timeouts.firstAnswerMs), timeouts)
 }
 
 /**

@@ -24,6 +24,7 @@ export {
 } from './mysql2-driver.ts'
 export { isIntercepted, sourceBeside } from './mysql2-pool.ts'
 export { asSent } from './mysql2-text.ts'
+export { InternalSession } from './own-statements.ts'
 export {
   adoptConnection,
   callbackPoolOf,
