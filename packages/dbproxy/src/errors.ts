@@ -34,6 +34,10 @@ export const dbproxyErrors = {
     summary:
       'The transaction commits on all shards or on none, but this process does not know the outcome.',
   },
+  SETTEE_DBPROXY_CANNOT_JOIN: {
+    retryable: false,
+    summary: 'A client of the proxy cannot join the global transaction. Roll back its transaction.',
+  },
   SETTEE_DBPROXY_SCHEMA_DIFFERS: {
     retryable: false,
     summary: 'A table differs between its shards.',
@@ -75,4 +79,9 @@ export function refuse(offset: number, reason: string, remedy: string): SetteeEr
 export function rolledBack(why: string, cause?: unknown): SetteeError {
   const message = `the transaction was rolled back on all shards, because ${why}; run it again`
   return dbproxyError('SETTEE_DBPROXY_ROLLED_BACK', message, { cause })
+}
+
+/** Replaces advice that only a TypeScript application can follow. */
+export function messageForClient({ message }: SetteeError): string {
+  return message.replace(/To wait for the row, wrap .*?\(\)/, 'Run the local transaction again')
 }

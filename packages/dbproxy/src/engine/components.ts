@@ -4,16 +4,13 @@
  */
 import type { ReplicaStatus } from '../api.ts'
 import type { IdKind } from '../core/rules.ts'
-import type { Cell, Server } from './ports.ts'
+import type { Cell, Ending, Server } from './ports.ts'
 
 /** Runs an SQL text on the connection that has the transaction. */
 export type RunSql = (text: string) => Promise<readonly (readonly Cell[])[]>
 
 /** A local transaction on one shard. Exactly one of its methods ends it, but `rollback` may follow a failure. */
-export interface LocalTransaction {
-  commit(): Promise<void>
-  /** Rejects if the connection cannot be used again. */
-  rollback(): Promise<void>
+export interface LocalTransaction extends Ending {
   /**
    * Registers the transaction as a branch of `xid` and prepares it. The coordinator then commits or
    * rolls back the branch, and the connection can be reused.

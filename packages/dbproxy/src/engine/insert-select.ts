@@ -10,7 +10,7 @@ import type { Insert } from '../core/outline.ts'
 import { textLiteral } from '../core/plan-update.ts'
 import { planStatement, type Execution } from '../core/plan.ts'
 import type { WritePlan } from '../core/write-plan.ts'
-import { runQuery, readAll, sizeOf } from './links.ts'
+import { openOn, runQuery, readAll, sizeOf } from './links.ts'
 import type { Cell } from './ports.ts'
 import { readTraits } from './run-plan.ts'
 import type { SessionContext } from './session-context.ts'
@@ -55,7 +55,7 @@ export async function selectIntoValues(
   let remainingBytes = session.engine.limits.maxMergeBytes
   for (const shard of shards) {
     const heldLink = await session.acquire(shard, readTraits)
-    const reader = await heldLink.link.open(query, undefined)
+    const reader = await openOn(heldLink, query, undefined)
     const shardRows = await readAll(reader, remainingBytes)
     remainingBytes -= sizeOf(shardRows)
     for (const { hidden } of shardRows) rows.push(hidden)

@@ -5,7 +5,8 @@ import { isSetteeError, messageOf } from '@settee/kit'
 import { dbproxyError, rolledBack } from '../errors.ts'
 import type { EngineContext } from './engine-context.ts'
 import type { LocalTransaction } from './components.ts'
-import type { Cell, Frontend, Link, LinkReader, LinkRow, Server, Statement } from './ports.ts'
+import type { AtBranch, Cell, Frontend, Link, LinkReader, LinkRow } from './ports.ts'
+import type { Server, Statement } from './ports.ts'
 import { setRowLimit } from './row-limit.ts'
 
 export interface HeldLink {
@@ -25,6 +26,8 @@ export interface HeldLink {
   rowLimit: string | undefined
   /** The connection's local transaction within the session's transaction. */
   localTransaction: LocalTransaction | undefined
+  /** Set while the local transaction is under AT mode. Use {@link openOn} for its statements. */
+  atBranch: AtBranch | undefined
   hasWritten: boolean
 }
 
@@ -112,6 +115,7 @@ export class Links {
       shard,
       settingCount: 0,
       localTransaction: undefined,
+      atBranch: undefined,
       rowLimit: undefined,
       ...flags,
     }
@@ -204,6 +208,16 @@ export class Links {
   }
 }
 
+/** Runs a statement on a connection, through AT mode if its transaction is under AT mode. */
+export function openOn(
+  { link, atBranch }: HeldLink,
+  statement: Statement,
+  shape: Parameters<Link['open']>[1],
+): ReturnType<Link['open']> {
+  if (atBranch === undefined) return link.open(statement, shape)
+  return atBranch.run(statement, shape).then((reader) => reader ?? link.open(statement, shape))
+}
+
 /** Runs an internal statement on a connection and returns its rows. */
 export async function runQuery(
   heldLink: HeldLink,
@@ -211,7 +225,7 @@ export async function runQuery(
   values: readonly unknown[] = [],
 ): Promise<(readonly Cell[])[]> {
   if (heldLink.rowLimit !== undefined) await setRowLimit(heldLink, undefined)
-  const reader = await heldLink.link.open({ text, values }, undefined)
+  const reader = await openOn(heldLink, { text, values }, undefined)
   const rows = await readAll(reader, Infinity)
   if (text === 'COMMIT' && reader.summary.command === 'ROLLBACK') {
     throw rolledBack(`a statement has failed on ${heldLink.server.name}`)

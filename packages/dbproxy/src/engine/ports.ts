@@ -11,7 +11,8 @@
  * come back as a {@link Reader}. The connections create the reader's rows; the engine only orders,
  * counts and drops rows.
  */
-import type { Cell, Link, RoutedSession } from '@settee/drivers'
+import type { Cell, Link, LinkReader, RoutedSession } from '@settee/drivers'
+import type { Resource } from '@settee/tx/resource'
 import type { KeyType } from '../core/rules.ts'
 
 export type {
@@ -69,6 +70,56 @@ export interface Frontend<FrontendLink> {
    * a statement join the global transaction of its async context.
    */
   isIntercepted?(server: Server): boolean
+  /** Set for the clients of a proxy that may join global transactions. */
+  readonly joins?: Joins | undefined
+}
+
+export type BranchMode = 'at' | 'xa'
+
+/** The global transaction that a client of the proxy has joined. */
+export interface Joined {
+  readonly xid: string
+  readonly mode: BranchMode
+  readonly joins: Joins
+}
+
+export interface Joins {
+  /** The modes that clients may use. The first is the default. */
+  readonly modes: readonly BranchMode[]
+  /** Whether the global transaction still accepts branches. */
+  isOpen(xid: string): Promise<boolean>
+  /** Until the returned function has resolved, the global transaction can only roll back. */
+  holdCommit(xid: string): Promise<() => Promise<void>>
+  /** Puts an open local transaction that has not written under AT mode. */
+  openAt(
+    xid: string,
+    connection: { readonly shard: number; readonly server: Server; readonly link: Link },
+    local: Ending,
+  ): Promise<AtBranch>
+}
+
+/** Ends a local transaction. */
+export interface Ending {
+  commit(): Promise<void>
+  /** Rejects if the connection cannot be used again. */
+  rollback(): Promise<void>
+}
+
+/** AT mode on one server. */
+export interface AtDatabase {
+  readonly resource: Resource
+  openBranch(xid: string, link: Link, local: Ending): Promise<AtBranch>
+}
+
+/** A local transaction under AT mode. */
+export interface AtBranch {
+  /**
+   * Like `Link.open`, but records what is needed to undo the statement. Returns undefined for a
+   * statement that changes and locks no rows, which the caller must then send itself.
+   */
+  run(...args: Parameters<Link['open']>): Promise<LinkReader<unknown, unknown> | undefined>
+  /** Registers the branch, writes its undo log and commits. */
+  commit(): Promise<void>
 }
 
 /**

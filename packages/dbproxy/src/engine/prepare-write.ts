@@ -4,7 +4,7 @@
  */
 import { isSetteeError } from '@settee/kit'
 import type { LookupResult, IdsStep, Lookup, WritePlan, Writes } from '../core/write-plan.ts'
-import { runQuery, readAll, settleAll, tooLarge, type HeldLink } from './links.ts'
+import { openOn, runQuery, readAll, settleAll, tooLarge, type HeldLink } from './links.ts'
 import type { Summary } from './ports.ts'
 import type { SessionContext } from './session-context.ts'
 
@@ -65,7 +65,7 @@ async function lookUp(
   const queryShard = async (heldLink: HeldLink): Promise<void> => {
     for (const [at, { shard, sql }] of queries.entries()) {
       if (shard !== heldLink.shard) continue
-      const reader = await heldLink.link.open(sql, undefined)
+      const reader = await openOn(heldLink, sql, undefined)
       const rows = await readAll(reader, session.engine.limits.maxMergeBytes).catch(
         (error: unknown) => {
           if (!isSetteeError(error, 'SETTEE_DBPROXY_TOO_LARGE')) throw error

@@ -2,7 +2,7 @@
 import { compose } from '../core/compose.ts'
 import type { GatheredTable, GeneralPlan } from '../core/plan-general.ts'
 import { dbproxyError, refuse } from '../errors.ts'
-import { runQuery, settleAll, type HeldLink } from './links.ts'
+import { openOn, runQuery, settleAll, type HeldLink } from './links.ts'
 import type { Cell, LinkReader, Reader } from './ports.ts'
 import { readUnlimited, type ReadContext } from './read-shards.ts'
 
@@ -42,12 +42,14 @@ export async function readGeneral(
     ])
     const limitClause = plan.top === undefined ? ` LIMIT ${maxGatherRows + 1}` : ''
     const sql = compose(plan.sql, plan.outline, [unionSql, limitClause])
-    return collector.take(await linkOn(shard).link.open(sql, undefined))
+    return collector.take(await openOn(linkOn(shard), sql, undefined))
   })
   const byShard = await settleAll(reads)
   const rows = plan.tables.map((_, at) => byShard.flatMap((tables) => tables[at] ?? []))
-  const { link } = linkOn(plan.host)
-  const finalReader = await transfer.finish(rows, (sql) => link.open(sql, { form, hiddenCount: 0 }))
+  const host = linkOn(plan.host)
+  const finalReader = await transfer.finish(rows, (sql) =>
+    openOn(host, sql, { form, hiddenCount: 0 }),
+  )
   return readUnlimited(finalReader, transaction)
 }
 

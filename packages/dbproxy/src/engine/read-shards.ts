@@ -6,7 +6,7 @@ import type { StreamPlan, Window } from '../core/plan-stream.ts'
 import { fastPathSupport, type TypeUse } from '../core/fast-path-support.ts'
 import { dbproxyError } from '../errors.ts'
 import type { EngineContext } from './engine-context.ts'
-import { readAll, settleAll, sizeOf, tooLarge, type HeldLink, type Links } from './links.ts'
+import { openOn, readAll, settleAll, sizeOf, tooLarge, type HeldLink, type Links } from './links.ts'
 import { exposedOf, Merger, Sorter, type Row } from './merge.ts'
 import type { Column, Link, LinkReader, Reader, Summary } from './ports.ts'
 import type { Transaction } from './transaction.ts'
@@ -117,7 +117,7 @@ export async function readGathered(
     if (rows !== undefined) {
       await closeAll(readers)
       if (dialect.name === 'mysql' && rows.some(hasAmbiguousLocalTime)) return undefined
-      const finalReader = await heldLinks[0]!.link.open(buildFinalSql(rows, false), {
+      const finalReader = await openOn(heldLinks[0]!, buildFinalSql(rows, false), {
         form,
         hiddenCount: 0,
       })
@@ -190,8 +190,8 @@ async function readInBatches(
   }
 }
 
-async function readColumnNames({ link }: HeldLink, sql: Sql): Promise<string[]> {
-  const reader = await link.open(sql, undefined)
+async function readColumnNames(heldLink: HeldLink, sql: Sql): Promise<string[]> {
+  const reader = await openOn(heldLink, sql, undefined)
   await readAll(reader, Infinity)
   return reader.hiddenColumns.map(({ name }) => name)
 }
@@ -201,7 +201,7 @@ async function openAll(
   sql: Sql,
   shape: Parameters<Link['open']>[1],
 ): Promise<AnyReader[]> {
-  const opening = heldLinks.map(({ link }) => link.open(sql, shape))
+  const opening = heldLinks.map((heldLink) => openOn(heldLink, sql, shape))
   try {
     const readers = await settleAll(opening)
     const mismatchIndex = readers.findIndex((reader) => !hasSameColumns(reader, readers[0]!))
@@ -276,4 +276,15 @@ export function completedReader(
 ): Reader<unknown> {
   const pendingBatches = [rows.map(({ row }) => row)]
   return { head, summary, read: async () => pendingBatches.pop() ?? [], close: async () => {} }
+}
+
+/** A connection's result whose rows have all been read. */
+export function bufferedReader(
+  result: Pick<AnyReader, 'summary'> & Partial<AnyReader>,
+  rows: readonly Row[],
+): AnyReader {
+  const { summary, head, hiddenColumns = [], signature = '' } = result
+  const pendingBatches = [rows]
+  const read = async (): Promise<readonly Row[]> => pendingBatches.pop() ?? []
+  return { summary, head, hiddenColumns, signature, read, close: async () => {} }
 }

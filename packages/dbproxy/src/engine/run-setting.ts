@@ -7,7 +7,7 @@ import { isVolatile, tableOf } from '../core/context.ts'
 import type { Outline, Setting, SettingTarget } from '../core/outline.ts'
 import { checkViewsAndRoutines, isOnFirstShardOnly } from '../core/plan-schema.ts'
 import { refuse } from '../errors.ts'
-import { runQuery, readAll, type HeldLink } from './links.ts'
+import { openOn, runQuery, readAll, type HeldLink } from './links.ts'
 import type { Reader, Statement } from './ports.ts'
 import { completedReader } from './read-shards.ts'
 import { setRowLimit } from './row-limit.ts'
@@ -140,7 +140,7 @@ export async function runSettingOnLink(
   usesRowLimit: boolean,
 ): Promise<Reader<unknown>> {
   if (usesRowLimit) await setRowLimit(heldLink, rowLimit)
-  const reader = await heldLink.link.open(call, { form: call.form, hiddenCount: 0 })
+  const reader = await openOn(heldLink, call, { form: call.form, hiddenCount: 0 })
   const rows = await readAll(reader, engine.limits.maxMergeBytes)
   // The statement may have changed the connection's limit. The session then reads the new limit and
   // resets it on the connection.

@@ -55,6 +55,8 @@ export interface SessionControl extends SessionContext {
   cachedRouteOf(text: string): CachedRoute | undefined
   loadDefinitions(): Promise<void>
   checkUsable(): void
+  /** Returns the open transaction. Without autocommit, begins one if none is open. */
+  ensureTransaction(): Transaction | undefined
   control(control: Control, text: string): Promise<AnyOutcome>
   set(
     setting: Setting,

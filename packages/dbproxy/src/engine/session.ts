@@ -7,7 +7,7 @@ import type { Context } from '../core/context.ts'
 import type { Control, Outline, Setting } from '../core/outline.ts'
 import { anyShard } from '../core/routing.ts'
 import { checkStatementLimits, explainStackOverflow } from '../core/statement-limits.ts'
-import { dbproxyError, rolledBack } from '../errors.ts'
+import { dbproxyError, refuse, rolledBack } from '../errors.ts'
 import type { ParseResult } from './dialect.ts'
 import type { EngineContext } from './engine-context.ts'
 import { runQuery, endsTransaction, Links, type HeldLink } from './links.ts'
@@ -290,6 +290,7 @@ class SessionState implements SessionControl {
     if (heldLink.rowLimit !== this.rowLimit) return false
     if (transaction !== undefined) {
       if (usesTime && transaction.members[0] !== heldLink) return false
+      if (heldLink.atBranch !== undefined) return false
       const isLimited = heldLink.hasLockWait || isPlainRead || transaction.members.length === 1
       return (
         heldLink.localTransaction !== undefined &&
@@ -328,7 +329,7 @@ class SessionState implements SessionControl {
     { isWrite, isPlainRead }: Pick<Traits, 'isWrite' | 'isPlainRead'>,
   ): Promise<HeldLink> {
     this.#observedStatement?.recordShard(shard, isWrite)
-    const transaction = this.#ensureTransaction()
+    const transaction = this.ensureTransaction()
     if (transaction === undefined) {
       const mayUseReplica = isPlainRead && this.links.primaries[shard]?.isIrreplaceable !== true
       const heldLink = await (mayUseReplica ? this.links.reader(shard) : this.links.primary(shard))
@@ -354,7 +355,7 @@ class SessionState implements SessionControl {
    */
   async side(): Promise<Side> {
     const watch = this.engine.watch!
-    const transaction = this.#ensureTransaction()
+    const transaction = this.ensureTransaction()
     const hasUsedTables = transaction?.side !== undefined
     let side = watch.side(hasUsedTables)
     for (; side === undefined; side = watch.side(hasUsedTables)) await watch.wait(hasUsedTables)
@@ -373,7 +374,7 @@ class SessionState implements SessionControl {
   }
 
   /** Without autocommit, each statement is in a transaction. */
-  #ensureTransaction(): Transaction | undefined {
+  ensureTransaction(): Transaction | undefined {
     return this.transaction ?? (this.isAutocommit ? undefined : this.begin({}))
   }
 
@@ -385,8 +386,13 @@ class SessionState implements SessionControl {
     }))
   }
 
-  async end(commits: boolean): Promise<void> {
+  /** @param isExplicit whether the client has sent a plain COMMIT or ROLLBACK. */
+  async end(commits: boolean, isExplicit = false): Promise<void> {
     const { transaction } = this
+    if (transaction?.joined !== undefined && !isExplicit) {
+      const reason = `the statement would end a transaction that has joined ${transaction.joined.xid}`
+      throw refuse(0, reason, 'send a plain COMMIT or ROLLBACK first')
+    }
     this.transaction = undefined
     if (transaction === undefined) return
     if (commits && !transaction.isFailed) return transaction.commit()
@@ -401,6 +407,9 @@ class SessionState implements SessionControl {
     if (transaction === undefined) return
     if (engine.dialect.name === 'postgres') transaction.isFailed = true
     else if (endsTransaction(error) || isSetteeError(error, 'SETTEE_DBPROXY_MOVING')) {
+      // The client must end a joined transaction, or its next write would run without the xid.
+      transaction.isFailed = true
+      if (transaction.joined !== undefined) return
       this.transaction = undefined
       // The rollback waits until the frontend has finished with the result.
       const ending = new Promise(setImmediate).then(() => transaction.rollback())
@@ -429,7 +438,7 @@ class SessionState implements SessionControl {
     if (action === 'commit' || action === 'rollback') {
       const { begin, isFailed } = this.transaction ?? {}
       const commits = action === 'commit' && (isMysql || isFailed !== true)
-      await this.end(commits)
+      await this.end(commits, !isChained)
       if (isChained && begin !== undefined) this.begin(begin)
       return outcomeOf(commits ? 'COMMIT' : 'ROLLBACK')
     }
@@ -441,7 +450,7 @@ class SessionState implements SessionControl {
       transaction.isImplicit = false
       return outcomeOf(/^\s*START/i.test(text) ? 'START TRANSACTION' : 'BEGIN')
     }
-    const transaction = this.#ensureTransaction()
+    const transaction = this.ensureTransaction()
     if (transaction === undefined) return { kind: 'pass', link: (await this.links.primary(0)).link }
     await transaction.savepoint(control, text)
     return outcomeOf(commands[action])

@@ -11,7 +11,9 @@ import { findDistributedName, unanalyzableError, wordsIn } from '../core/plan-sc
 import { checkTableCount } from '../core/statement-limits.ts'
 import { refuse } from '../errors.ts'
 import { hasOtherTime } from './transaction-time.ts'
-import { runQuery } from './links.ts'
+import { namesXid, runJoin } from './join.ts'
+import { readAll, runQuery } from './links.ts'
+import { completedReader } from './read-shards.ts'
 import type { Side } from './components.ts'
 import { limitRows } from './row-limit.ts'
 import { forward, readTraits, writeTraits } from './run-plan.ts'
@@ -23,6 +25,7 @@ import type { AnyCall, AnyOutcome, SessionControl } from './session-context.ts'
 
 export async function runStatement(session: SessionControl, call: AnyCall): Promise<AnyOutcome> {
   const { onStatement, dialect } = session.engine
+  if (session.transaction?.joined?.mode === 'at') return runUnderAt(session, call)
   if (onStatement === undefined) return run(session, call)
   const text = digestOf(call.text, dialect.name === 'mysql' ? 'mysql' : 'postgresql')
   session.verdict = undefined
@@ -37,6 +40,17 @@ export async function runStatement(session: SessionControl, call: AnyCall): Prom
   } finally {
     if (session.verdict !== undefined) onStatement({ text, verdict: session.verdict })
   }
+}
+
+/** The frontend may forward a statement only if AT mode has nothing to record for it. */
+async function runUnderAt(session: SessionControl, call: AnyCall): Promise<AnyOutcome> {
+  const outcome = await run(session, call)
+  if (outcome.kind !== 'pass') return outcome
+  const heldLink = session.transaction?.members.find(({ link }) => link === outcome.link)
+  const reader = await heldLink?.atBranch?.run(call, { form: call.form, hiddenCount: 0 })
+  if (reader === undefined) return outcome
+  const rows = await readAll(reader, Infinity)
+  return { kind: 'read', reader: completedReader(reader.summary, reader.head, rows) }
 }
 
 /** Returns a shard that has the tables of the text. */
@@ -71,6 +85,8 @@ async function run(session: SessionControl, call: AnyCall): Promise<AnyOutcome> 
   const outline = cachedRoute?.outline
   const parsed = outline ? { kind: 'one' as const, outline } : await session.parse(call.text)
   if (parsed.kind === 'many') return parsed
+  if (session.frontend.isIntercepted === undefined && namesXid(call.text))
+    return runJoin(session, call)
   const body = parsed.kind === 'one' ? parsed.outline.body : undefined
   if (body?.kind === 'control') {
     if (body.action === 'begin') await unlockTables(session)

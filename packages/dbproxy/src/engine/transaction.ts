@@ -5,6 +5,7 @@
  *     one shard has written     COMMIT on that shard
  *     several have written      begin a global transaction, prepare each shard as a branch, commit
  *     inside the app's tx.run   each shard becomes a branch, through at(), xa() or this class
+ *     after settee_join()       each shard becomes an AT or XA branch (join.ts)
  */
 import { currentContext, isSetteeError, messageOf } from '@settee/kit'
 import type { Definitions } from '../core/context.ts'
@@ -12,9 +13,11 @@ import type { Table } from '../core/layout.ts'
 import type { Control } from '../core/outline.ts'
 import { dbproxyError, refuse, rolledBack } from '../errors.ts'
 import type { EngineContext } from './engine-context.ts'
+import { commitJoined } from './joined-commit.ts'
 import { runQuery, settleAll, type HeldLink, type ReplayedSetting, type Links } from './links.ts'
 import type { LocalTransaction, Side } from './components.ts'
-import type { Frontend, Statement } from './ports.ts'
+import type { Frontend, Joined, Statement } from './ports.ts'
+import { setRowLimit } from './row-limit.ts'
 
 export interface BeginOptions {
   /** The text of the client's BEGIN statement. */
@@ -58,6 +61,8 @@ export class Transaction {
    * before a switch would see stale copies on the new side.
    */
   sideAtBegin: Side | undefined
+  /** The global transaction that the client has named. */
+  joined: Joined | undefined
   readonly members: HeldLink[] = []
   /** The tables whose sequences were opened before the transaction locked the tables. */
   readonly openedTables: Set<Table> = new Set()
@@ -83,6 +88,27 @@ export class Transaction {
 
   get writerCount(): number {
     return this.members.filter(({ hasWritten }) => hasWritten).length
+  }
+
+  get hasSavepoint(): boolean {
+    return this.#steps.some(({ savepoint }) => savepoint !== undefined)
+  }
+
+  async joinGlobal(joined: Joined): Promise<void> {
+    this.joined = joined
+    for (const heldLink of this.members) await this.#attachAt(heldLink)
+  }
+
+  async #attachAt(heldLink: HeldLink): Promise<void> {
+    if (this.joined?.mode !== 'at') return
+    const { xid, joins } = this.joined
+    try {
+      heldLink.atBranch = await joins.openAt(xid, heldLink, heldLink.localTransaction!)
+    } catch (error) {
+      // Closing ends the local transaction, so that it cannot write without an undo log.
+      heldLink.link.close(false)
+      throw error
+    }
   }
 
   /**
@@ -149,6 +175,7 @@ export class Transaction {
     }
     this.members.push(heldLink)
     try {
+      await this.#attachAt(heldLink)
       for (const { text: sql, values, sessionSetting } of this.#steps) {
         heldLink.isDirty ||= sessionSetting !== undefined
         await runQuery(heldLink, sql, values)
@@ -217,7 +244,9 @@ export class Transaction {
       const lostLink = this.members.find(({ link }) => link.isClosed)
       if (lostLink !== undefined) throw this.#failOnLostLink(lostLink)
       const writers = this.members.filter(({ hasWritten }) => hasWritten)
-      if (this.#xid !== undefined) await this.#commitAsBranches(this.#xid)
+      const { joined } = this
+      if (joined) await commitJoined(joined, this.members, (one) => commitBranch(one, joined.xid))
+      else if (this.#xid !== undefined) await this.#commitAsBranches(this.#xid)
       else if (writers.length > 1) await this.#commitGlobally(writers)
       else if (writers[0] !== undefined) await this.#commitLocally(writers[0])
       // The shards that were only read have held their locks until now. If their commit fails, the
@@ -295,6 +324,7 @@ export class Transaction {
     this.#forgetLockWaits()
     const ending = this.members.splice(0).map(async (heldLink) => {
       heldLink.hasWritten = false
+      heldLink.atBranch = undefined
       if (heldLink.localTransaction === undefined) return
       await end(heldLink, (localTransaction) => localTransaction.rollback()).catch(() =>
         this.#links.drop(heldLink),
@@ -313,12 +343,20 @@ async function end(
   heldLink.localTransaction = undefined
 }
 
+async function commitBranch(heldLink: HeldLink, xid: string): Promise<void> {
+  const { atBranch } = heldLink
+  if (atBranch === undefined) return prepare(heldLink, xid)
+  heldLink.atBranch = undefined
+  if (heldLink.rowLimit !== undefined) await setRowLimit(heldLink, undefined)
+  await end(heldLink, () => atBranch.commit())
+}
+
 async function prepare(heldLink: HeldLink, xid: string): Promise<void> {
   try {
     await end(heldLink, (localTransaction) => localTransaction.prepare(xid))
   } catch (cause) {
     if (!isSetteeError(cause) || !/BARRIER_MISSING|XA_UNAVAILABLE/.test(cause.code)) throw cause
-    const message = `${heldLink.server.name} cannot commit together with other shards until you fix this directly on that database: ${cause.message}`
+    const message = `${heldLink.server.name} cannot take part in a global transaction until you fix this directly on that database: ${cause.message}`
     throw dbproxyError('SETTEE_DBPROXY_BAD_OPTION', message, { cause })
   }
 }

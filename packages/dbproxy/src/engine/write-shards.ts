@@ -2,7 +2,7 @@
 import type { WritePart } from '../core/write-plan.ts'
 import { dbproxyError, refuse } from '../errors.ts'
 import type { EngineContext } from './engine-context.ts'
-import { runQuery, readAll, sizeOf, type HeldLink } from './links.ts'
+import { openOn, runQuery, readAll, sizeOf, type HeldLink } from './links.ts'
 import type { Row } from './merge.ts'
 import type { Reader, Summary } from './ports.ts'
 import { completedReader } from './read-shards.ts'
@@ -51,7 +51,7 @@ export async function writeShards(
       }
       if (writeContext.sharesTime === true) time ??= await readTimestamp(heldLink)
       const { reader, rows } = await withTimestamp(heldLink, time, async () => {
-        const openedReader = await heldLink.link.open(sql, { form, hiddenCount: 0 })
+        const openedReader = await openOn(heldLink, sql, { form, hiddenCount: 0 })
         return { reader: openedReader, rows: await readAll(openedReader, remainingBytes) }
       })
       if ((reader.summary.count ?? 0) > maxCount)

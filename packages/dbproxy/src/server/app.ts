@@ -21,8 +21,15 @@ import { metrics } from '../metrics.ts'
 import { monitorSharding } from '../monitor/monitor.ts'
 import { findRules } from '../client/load-rules.ts'
 import { loadDialect, openDatabases } from './databases.ts'
+import { openJoins } from './joins.ts'
 import type { ProxyOptions } from './listener.ts'
-import { limitsOf, proxySettings, readUsers, type ProxySettings } from './settings.ts'
+import {
+  limitsOf,
+  proxySettings,
+  readBranchModes,
+  readUsers,
+  type ProxySettings,
+} from './settings.ts'
 
 const name = 'dbproxy'
 
@@ -53,14 +60,17 @@ function createProxy(ctx: AppContext, settings: ProxySettings): ModuleInstance {
     const rules = await findRules(ctx, settings.rules)
     const { dialect, pools } = await openDatabases(settings, rules)
     const users = readUsers(settings)
+    const modes = readBranchModes(settings)
     const options = { rules, pools, tx, monitor, clock: ctx.clock, ...limitsOf(settings) }
     const engine = createEngine(await loadDialect(dialect), options)
     resources.defer(() => engine.close())
+    const lockWaitMs = settings['global-lock-wait']
+    const joins = modes.length > 0 ? await openJoins(engine, tx, { modes, lockWaitMs }) : undefined
     const listen =
       dialect === 'postgres'
         ? (await import('../postgres/wire/server.ts')).listenPostgres
         : (await import('../mysql/wire/server.ts')).listenMysql
-    const port = await listen({ engine, users, ...portOptions(ctx, settings) })
+    const port = await listen({ engine, joins, users, ...portOptions(ctx, settings) })
     resources.defer(() => port.stop())
     listeners.push({
       address: port.address,

@@ -21,10 +21,13 @@ import {
 import { formatAddress, isLoopback, listen } from '@settee/wire'
 import { Accounts, isFull } from '@settee/wire/secure'
 import type { Engine } from '../engine/engine.ts'
+import type { Joins } from '../engine/ports.ts'
 import { badOption } from '../errors.ts'
 
 export interface ProxyOptions {
   readonly engine: Engine
+  /** Without it, clients cannot join global transactions. */
+  readonly joins?: Joins | undefined
   /** Default 127.0.0.1. An address other than loopback requires `tls` or `allowPlaintext`. */
   readonly host?: string
   /** 0 picks a free port. */

@@ -3,6 +3,7 @@
  */
 import { hostSetting, type Config, type ConfigSchema } from '@settee/kit'
 import { limitTable, type Limits } from '../engine/options.ts'
+import type { BranchMode } from '../engine/ports.ts'
 import { badOption } from '../errors.ts'
 
 export const proxySettings = {
@@ -28,6 +29,18 @@ export const proxySettings = {
     type: 'secret',
     default: '',
     summary: 'Users that may connect, as NAME=PASSWORD,NAME=….',
+  },
+  'branch-modes': {
+    type: 'string',
+    default: '',
+    summary:
+      'Modes in which clients may join a global transaction: at, xa, or both with the default first, as at,xa. Empty means none.',
+  },
+  'global-lock-wait': {
+    type: 'durationMs',
+    default: 1000,
+    summary:
+      'Maximum time that a COMMIT or a locking read waits for a global lock in AT mode. 0 means no wait.',
   },
   host: { ...hostSetting, summary: 'Address on which the proxy listens for SQL clients.' },
   port: {
@@ -114,6 +127,14 @@ export function limitsOf(settings: ProxySettings): Limits {
     maxStatementDepth: settings['max-depth'],
     replicaWaitMs: settings['replica-wait'],
   }
+}
+
+export function readBranchModes(settings: ProxySettings): readonly BranchMode[] {
+  const modes: string[] = settings['branch-modes'].toLowerCase().match(/[^\s,]+/g) ?? []
+  if (modes.every((mode) => mode === 'at' || mode === 'xa')) return modes
+  throw badOption(
+    `--branch-modes is "${settings['branch-modes']}", but must be at, xa, at,xa or xa,at`,
+  )
 }
 
 /** Returns the passwords by user name. */

@@ -73,6 +73,7 @@ export class Client implements ConnectionHandler {
     const frontend: Frontend<WireLink> = {
       openLink: (server) => WireLink.open(server, this.#login),
       readValue,
+      joins: ctx.options.joins,
     }
     this.#session = ctx.options.engine.openSession(frontend)
     channel.onCommand = (message) => this.#onCommand(message)

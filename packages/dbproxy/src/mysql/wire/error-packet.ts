@@ -1,5 +1,6 @@
 /** Errors in the protocol's format: a number, an SQLSTATE and a message. */
 import { causesOf, isSetteeError, messageOf } from '@settee/kit'
+import { messageForClient } from '../../errors.ts'
 import { encodeUint, Fields, marker } from './packets.ts'
 import { decodeText, encodeText } from './text.ts'
 
@@ -30,6 +31,7 @@ export const errorKind = {
   hostBlocked: [1129, 'HY000'],
   packetTooLarge: [1153, '08S01'],
   outOfOrder: [1156, '08S01'],
+  cannotJoin: [1179, '25000'],
   duringCommit: [1180, 'HY000'],
   wrongArguments: [1210, 'HY000'],
   rolledBack: [1213, '40001'],
@@ -48,6 +50,10 @@ const kindByCode: Readonly<Record<string, ErrorKind>> = {
   SETTEE_DBPROXY_ROLLED_BACK: errorKind.rolledBack,
   SETTEE_DBPROXY_MOVING: errorKind.rolledBack,
   SETTEE_DBPROXY_IN_DOUBT: errorKind.duringCommit,
+  SETTEE_DBPROXY_CANNOT_JOIN: errorKind.cannotJoin,
+  SETTEE_TX_BRANCH_REFUSED: errorKind.cannotJoin,
+  SETTEE_TX_LOCK_CONFLICT: errorKind.rolledBack,
+  SETTEE_TX_UNSUPPORTED_SQL: errorKind.unsupported,
   SETTEE_SQL_SYNTAX: errorKind.syntax,
   SETTEE_WIRE_TRUNCATED: errorKind.malformed,
 }
@@ -65,7 +71,7 @@ export function toServerError(error: unknown): ServerError | undefined {
         : errorKind.unknown
       return new ServerError(
         kindByCode[cause.code] ?? defaultKind,
-        `${cause.code}: ${cause.message}`,
+        `${cause.code}: ${messageForClient(cause)}`,
       )
     }
     const { errno, sqlState } = cause as Partial<ServerError>

@@ -83,7 +83,7 @@ export function splitRow(
   return { row, hidden, sizeBytes }
 }
 
-function skipNull(fields: Fields): boolean {
+export function skipNull(fields: Fields): boolean {
   if (fields.bytes[fields.offset] !== marker.null) return false
   fields.skip(1)
   return true

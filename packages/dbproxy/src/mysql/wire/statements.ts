@@ -2,6 +2,7 @@
  * The prepared statements of one client. A statement is prepared on a shard connection when it is
  * first routed to that connection.
  */
+import { withoutJoin } from '../../engine/join.ts'
 import { errorKind, ServerError } from './error-packet.ts'
 import type { WireLink } from './link.ts'
 import { command, encodeCounted, encodeUint, Fields, headerBytes, noBytes } from './packets.ts'
@@ -267,7 +268,8 @@ export async function prepareOn(link: WireLink, execution: Execution): Promise<v
 export function requestPrepare(link: WireLink, text: string): Promise<Buffer[]> {
   const { promise, resolve, reject } = Promise.withResolvers<Buffer[]>()
   const payloads: Buffer[] = []
-  const message = encodeText(String.fromCharCode(command.prepare) + text, link.charset)
+  const sql = withoutJoin(text, 'mysql')
+  const message = encodeText(String.fromCharCode(command.prepare) + sql, link.charset)
   link.request([message], 'prepared', {
     take(bytes: Buffer, start: number, end: number, part: Part) {
       if (part !== 'eof') payloads.push(bytes.subarray(start + headerBytes, end))

@@ -59,6 +59,7 @@ export class ClientConnection implements LinkOwner {
     this.#session = options.engine.openSession<Form, Buffer, Buffer, WireLink>({
       openLink: (server) => this.#openLink(server, settings),
       readValue,
+      joins: options.joins,
     })
     this.#runner = new Runner(
       client,

@@ -3,7 +3,7 @@
  * SQLSTATE.
  */
 import { isSetteeError, messageOf } from '@settee/kit'
-import type { DbproxyErrorCode } from '../../errors.ts'
+import { messageForClient, type DbproxyErrorCode } from '../../errors.ts'
 
 /** Maps the letter of each field to the name that `pg` uses. */
 const fieldNames = {
@@ -41,9 +41,13 @@ const sqlStates: Readonly<Record<string, string>> = {
   SETTEE_DBPROXY_NO_ID: '55000',
   SETTEE_DBPROXY_MOVING: '40001',
   SETTEE_DBPROXY_MOVE_FAILED: '55000',
+  SETTEE_DBPROXY_CANNOT_JOIN: '25000',
+  SETTEE_TX_BRANCH_REFUSED: '25000',
+  SETTEE_TX_LOCK_CONFLICT: '40001',
+  SETTEE_TX_UNSUPPORTED_SQL: '0A000',
   SETTEE_SQL_TOO_DEEP: '54001',
   SETTEE_WIRE_TRUNCATED: '08P01',
-} satisfies Partial<Record<DbproxyErrorCode | `SETTEE_${'SQL' | 'WIRE'}_${string}`, string>>
+} satisfies Partial<Record<DbproxyErrorCode | `SETTEE_${'SQL' | 'TX' | 'WIRE'}_${string}`, string>>
 
 export const internalError = 'XX000'
 
@@ -76,7 +80,7 @@ export function decodeError(body: Buffer): SqlError {
 
 export function fieldsOf(error: unknown): Fields {
   if (isSetteeError(error)) {
-    const fields = { code: sqlStates[error.code] ?? '58000', message: error.message }
+    const fields = { code: sqlStates[error.code] ?? '58000', message: messageForClient(error) }
     if (error.code !== 'SETTEE_DBPROXY_REFUSED') return { ...fields, detail: error.code }
     const { position, reason, wayOut: remedy } = error.details as Record<string, string | undefined>
     if (reason === undefined || remedy === undefined) return { ...fields, detail: error.code }

@@ -5,6 +5,7 @@
  */
 import { assert, messageOf } from '@settee/kit'
 import { ByteReader, FrameSplitter, type ByteWriter } from '@settee/wire'
+import { withoutJoin } from '../../engine/join.ts'
 import type { Link, Statement } from '../../engine/ports.ts'
 import type { Backend } from './dial.ts'
 import { decodeError, sqlError, type SqlError } from './failures.ts'
@@ -132,7 +133,7 @@ export class WireLink implements Link<Form, Buffer, Buffer> {
     this.forget(name)
     const writer = this.output.begin(fromClient.parse)
     this.output.text(name)
-    this.output.text(text)
+    this.output.text(withoutJoin(text, 'postgres'))
     writer.u16(types.length)
     for (const type of types) writer.u32(this.#toLocalOid(type))
     this.output.end()
@@ -199,7 +200,7 @@ export class WireLink implements Link<Form, Buffer, Buffer> {
       return this.#read(Infinity)
     }
     const { form = [], hiddenCount = Infinity } = shape ?? {}
-    const types = values.map((value) => (isParameter(value) ? value.type : 0))
+    const types = typesOf(values)
     const prepared = { name: '', text, types }
     if (types.some((type) => type >= firstUserOid)) await this.loadTypes(types)
     let formats = form.includes(1) ? form : []
@@ -207,7 +208,9 @@ export class WireLink implements Link<Form, Buffer, Buffer> {
       // Hidden columns must be text, so a single format for all columns is expanded to one per
       // column.
       const count =
-        form.length > 1 ? form.length : (await this.#countColumns(prepared)) - hiddenCount
+        form.length > 1
+          ? form.length
+          : (await this.describe(statement, Infinity)).hiddenColumns.length - hiddenCount
       formats = Array.from({ length: count + hiddenCount }, (_, index) =>
         index < count ? formatAt(form, index) : 0,
       )
@@ -245,13 +248,14 @@ export class WireLink implements Link<Form, Buffer, Buffer> {
     this.#end(this.#createLostError('the session was closed'))
   }
 
-  async #countColumns(statement: PreparedStatement): Promise<number> {
-    this.parse(statement, true)
+  /** Returns the columns of a statement, without running it. */
+  async describe({ text, values }: Statement, hiddenCount: number): Promise<RowReader> {
+    this.parse({ name: '', text, types: typesOf(values) }, true)
     this.output.writeTargetMessage(fromClient.describe, target.statement, '')
     this.output.message(fromClient.sync)
-    const reader = await this.#read(Infinity)
+    const reader = await this.#read(hiddenCount)
     await reader.read()
-    return reader.hiddenColumns.length
+    return reader
   }
 
   #read(hiddenCount: number): Promise<RowReader> {
@@ -367,6 +371,10 @@ export class WireLink implements Link<Form, Buffer, Buffer> {
     const problem = `the connection to ${this.#name} was lost: ${reason}`
     return sqlError('08006', `${problem}; a statement outside of a transaction may have run`)
   }
+}
+
+function typesOf(values: readonly unknown[]): number[] {
+  return values.map((value) => (isParameter(value) ? value.type : 0))
 }
 
 function isParameter(value: unknown): value is Parameter {

@@ -152,7 +152,7 @@ export function keepsColumns(statement: PreparedStatement, bytes: Buffer, start 
   return (statement.columns ??= columns) === columns
 }
 
-function setFormats(message: Buffer, start: number, formats: Form): void {
+export function setFormats(message: Buffer, start: number, formats: Form): void {
   visitColumns(message, start, (bytes, offset, index) => {
     bytes.writeUInt16BE(formatAt(formats, index), offset + columnBytes - 2)
   })

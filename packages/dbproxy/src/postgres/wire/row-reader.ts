@@ -20,7 +20,8 @@ const noBytes = Buffer.alloc(0)
 
 export class RowReader implements LinkReader<Buffer, Buffer> {
   head: Buffer | undefined
-  hiddenColumns: Column[] = []
+  /** `table` is the OID of the column's table, or 0 for an expression. */
+  hiddenColumns: (Column & { readonly table: number })[] = []
   signature = ''
   summary: Summary = { command: '', count: undefined }
   readonly hiddenCount: number
@@ -88,7 +89,12 @@ export class RowReader implements LinkReader<Buffer, Buffer> {
     this.hiddenColumns = []
     while (reader.remaining > 0) {
       const name = readText(reader)
-      this.hiddenColumns.push({ name, type: reader.raw(columnBytes).readUInt32BE(6) })
+      const numbers = reader.raw(columnBytes)
+      this.hiddenColumns.push({
+        name,
+        type: numbers.readUInt32BE(6),
+        table: numbers.readUInt32BE(),
+      })
     }
     this.#isDescribed = true
     this.#wake()

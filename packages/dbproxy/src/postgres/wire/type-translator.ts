@@ -37,7 +37,7 @@ export class TypeTranslator {
   describe(bytes: Buffer, start: number, hiddenCount: number): void {
     const map = this.types.toFirst
     const isRowDescription = bytes[start] === fromServer.rowDescription
-    if (isRowDescription) visitColumns(bytes, start, hideTable)
+    if (isRowDescription && hiddenCount !== Infinity) visitColumns(bytes, start, hideTable)
     this.#nestedTypes = noOids
     if (!hasUserTypes(bytes, start)) return
     const nestedTypes = findTypeOffsets(bytes, start, hiddenCount).map((at) => {

@@ -1,0 +1,3 @@
+import { testJoins } from './support/join-scenarios.ts'
+
+testJoins('mysql')
