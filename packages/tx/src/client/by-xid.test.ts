@@ -58,3 +58,8 @@ test('commit refuses the transaction of a running tx.run', async () => {
     assert.rejects(first.commit(first.currentXid()!), { code: 'SETTEE_TX_PROPAGATION' }),
   )
 })
+
+test('tx.run reports the rollback that a called service has requested', async () => {
+  const running = first.run({ name: 'purchase' }, () => stock.rollback(first.currentXid()!))
+  await assert.rejects(running, { code: 'SETTEE_TX_ROLLED_BACK' })
+})

@@ -55,19 +55,39 @@ export async function readStatus(
   return { xid, ...descriptions[ending], isFinished: finishedStatuses.has(status) }
 }
 
-export async function commitByXid(manager: TransactionManager, xid: string): Promise<void> {
+/** Like `manager.commit`, but also recognises a rollback that another process has finished. */
+export async function commitOrExplain(
+  manager: TransactionManager,
+  xid: string,
+  checksOwner: boolean,
+): Promise<void> {
   try {
-    await manager.commit(xid, { checksOwner: true })
+    await manager.commit(xid, { checksOwner })
   } catch (error) {
-    const isGone = isSetteeError(error, 'SETTEE_TX_OUTCOME_UNKNOWN') && 'status' in error.details
-    if (!isGone) throw error
+    if (!isGone(error)) throw error
     // For Seata's clients, the coordinator responds to a commit after a finished rollback as if it
     // had forgotten the transaction. Its status tells the two cases apart.
-    const { status, reason } = await readStatus(manager, xid).catch(() => Promise.reject(error))
-    if (status !== 'rolledBack') throw forgottenError(xid)
-    const details = { xid }
+    const { status, reason, isFinished } = await readStatus(manager, xid).catch(() =>
+      Promise.reject(error),
+    )
+    if (status !== 'rolledBack') throw error
+    const details = { xid, status: isFinished ? 'Rollbacked' : 'RollbackFailed' }
     throw txError('SETTEE_TX_ROLLED_BACK', `${xid} was rolled back: ${reason}`, { details })
   }
+}
+
+export async function commitByXid(manager: TransactionManager, xid: string): Promise<void> {
+  try {
+    await commitOrExplain(manager, xid, true)
+  } catch (error) {
+    // Seata's text for this case suggests a rollback.
+    throw isGone(error) ? forgottenError(xid) : error
+  }
+}
+
+/** Whether the coordinator has responded, but without an outcome. */
+function isGone(error: unknown): boolean {
+  return isSetteeError(error, 'SETTEE_TX_OUTCOME_UNKNOWN') && 'status' in error.details
 }
 
 export async function rollBackByXid(
@@ -93,5 +113,5 @@ export async function rollBackByXid(
 
 function forgottenError(xid: string): SetteeError {
   const message = `the outcome of ${xid} is unknown: ${descriptions.gone.reason}`
-  return txError('SETTEE_TX_OUTCOME_UNKNOWN', message, { details: { xid, isForgotten: true } })
+  return txError('SETTEE_TX_OUTCOME_UNKNOWN', message, { details: { xid } })
 }

@@ -214,7 +214,7 @@ describe('run', () => {
       gone.tx.run({ name: 'forgotten' }, async () => {}),
       { code: 'SETTEE_TX_OUTCOME_UNKNOWN' },
     )
-    assert.deepEqual(gone.sent(), [GlobalBegin, GlobalCommit])
+    assert.deepEqual(gone.sent(), [GlobalBegin, GlobalCommit, MessageType.GlobalStatus])
   })
 
   test('does not begin, nor run, when the coordinator refuses', async () => {

@@ -30,7 +30,13 @@ import { badOption, txError } from '../errors.ts'
 import { MessageType, type GlobalStatus } from '../protocol/index.ts'
 import { joinName, maxNameLength } from '../protocol/transaction-name.ts'
 import { parseXid } from '../protocol/xid.ts'
-import { commitByXid, readStatus, rollBackByXid, type TransactionStatus } from './by-xid.ts'
+import {
+  commitByXid,
+  commitOrExplain,
+  readStatus,
+  rollBackByXid,
+  type TransactionStatus,
+} from './by-xid.ts'
 import { clientVersion, CoordinatorLink } from './coordinator-link.ts'
 import { rollbackStatusOf } from './global-outcome.ts'
 import { holdLocks } from './hold-locks.ts'
@@ -389,7 +395,7 @@ class SeataTx extends DeprecatedTx implements Tx {
       this.#commitHolds.delete(xid)
     }
     try {
-      await this.#manager.commit(xid)
+      await commitOrExplain(this.#manager, xid, false)
     } catch (error) {
       if (isSetteeError(error, 'SETTEE_TX_ROLLED_BACK')) {
         this.#reportRollback(error, rollbackOutcomeFromError(xid, error), onRollback)
