@@ -91,6 +91,7 @@ export class Worker {
    * considers this worker and its declarations newer than they are. The worker then joins again.
    */
   #isAgeStale = false
+  #hasNewHandlers = false
   #isReporting = false
   #noteTimer: Timer | undefined
   #lastWarning: string | undefined
@@ -112,7 +113,7 @@ export class Worker {
     return [...this.#handlersByName.keys()]
   }
 
-  /** Registers a handler. Call it before {@link start}. */
+  /** Registers a handler. If the worker has started, it joins again to declare it. */
   add<Payload>(offer: Offer, job: Job<Payload>, handler: Handler<Payload>): void {
     const { guard, meter } = this.#ctx
     const handle = guard.around(
@@ -129,6 +130,8 @@ export class Worker {
     const maxWaitMs = Math.max(timeoutMs / 4, minWaitMs)
     const seconds = measureHandler(meter, offer.name)
     this.#handlersByName.set(offer.name, { offer, job, handle, seconds, maxWaitMs })
+    this.#hasNewHandlers = true
+    if (this.#phase === 'running') this.#restartPolling()
   }
 
   /** Resolves when the jobs are declared, or after a short wait if the scheduler is unreachable. */
@@ -179,7 +182,7 @@ export class Worker {
   readonly #pollLoop = async (generation: number): Promise<void> => {
     for (let failures = 0; generation === this.#generation;) {
       try {
-        if (!this.#hasJoined || this.#isAgeStale) await this.#join()
+        if (!this.#hasJoined || this.#isAgeStale || this.#hasNewHandlers) await this.#join()
         if (generation !== this.#generation) return
         this.#lastPollMs = this.#ctx.clock.monotonic()
         this.#wake()
@@ -201,6 +204,7 @@ export class Worker {
   async #join(): Promise<void> {
     const { identity, clock, log } = this.#ctx
     const sentMs = clock.monotonic()
+    const handlerCount = this.#handlersByName.size
     const refusals = await this.#api.join({
       app: identity.name,
       zone: identity.zone,
@@ -213,6 +217,7 @@ export class Worker {
     // A restarted scheduler has lost the progress of running attempts, so send the progress again.
     for (const attempt of this.#attempts.values()) attempt.hasNews = true
     this.#hasJoined = true
+    this.#hasNewHandlers = this.#handlersByName.size > handlerCount
     this.#isAgeStale = clock.monotonic() - sentMs > maxAgeErrorMs
     this.#wake()
   }
