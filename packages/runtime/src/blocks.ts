@@ -3,15 +3,21 @@ import type { BuildingBlock } from './block.ts'
 import { createInvocationBlock, type InvocationBlock } from './invocation/block.ts'
 import { createLifecycleBlock } from './lifecycle/block.ts'
 import type { Runtime } from './runtime.ts'
+import { createSagasBlock } from './sagas/block.ts'
+import { createTransactionsBlock } from './transactions/block.ts'
 
 export interface Blocks {
   readonly lifecycle: BuildingBlock
   readonly invocation: InvocationBlock
+  readonly transactions: BuildingBlock
+  readonly sagas: BuildingBlock
 }
 
 export function createBlocks(runtime: Runtime): Blocks {
   return {
     lifecycle: createLifecycleBlock(runtime),
     invocation: createInvocationBlock(runtime),
+    transactions: createTransactionsBlock(runtime),
+    sagas: createSagasBlock(runtime),
   }
 }

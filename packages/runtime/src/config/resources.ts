@@ -15,7 +15,7 @@ export interface ResourceOptions {
 }
 
 /** The kinds that a building block reads from `config.resources`. */
-const blockKinds: readonly string[] = ['Subscription', 'Configuration']
+const blockKinds: readonly string[] = ['Subscription', 'Configuration', 'TccAction', 'Saga']
 
 /** What to use instead of the kinds of Dapr that Settee does not support. */
 const replacements: Readonly<Record<string, string>> = {

@@ -1,4 +1,5 @@
 /** Service invocation: applications call each other through RPC and the registry. */
+import type { HttpRoute } from '../api/http-route.ts'
 import type { BuildingBlock } from '../block.ts'
 import type { Runtime } from '../runtime.ts'
 import { Caller, type InvokeRequest } from './caller.ts'
@@ -16,6 +17,10 @@ export interface InvocationBlock extends BuildingBlock {
   serve(id: string): void
   /** Refuses invocations of a route that only the runtime may call; `/a/*` covers all below `/a`. */
   reservePath(path: string): void
+  /** Lets the application reach these routes of its own runtime by invoking the id `settee`. */
+  addOwnRoutes(routes: readonly HttpRoute[]): void
+  /** Returns the id of an invocation with this xid that has not returned yet, if there is one. */
+  findRunningCallee(xid: string): string | undefined
 }
 
 export function createInvocationBlock(runtime: Runtime): InvocationBlock {
@@ -29,6 +34,8 @@ export function createInvocationBlock(runtime: Runtime): InvocationBlock {
     intercept: (interceptor) => void receiver.interceptors.push(interceptor),
     serve: (id) => receiver.serve(id),
     reservePath: (path) => receiver.reserved.add(path),
+    addOwnRoutes: (routes) => caller.ownRoutes.add(routes),
+    findRunningCallee: (xid) => caller.findRunningCallee(xid),
     // The other blocks must have reserved their routes before the first invocation arrives.
     announce: () => receiver.open(),
     close: () => receiver.close(),

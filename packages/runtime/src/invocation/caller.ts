@@ -1,5 +1,5 @@
 /** Makes the invocations of the runtime's application. Nothing here repeats a call. */
-import { isSetteeError, longestTimerMs, SetteeError } from '@settee/kit'
+import { currentContext, isSetteeError, longestTimerMs, SetteeError } from '@settee/kit'
 import { clientOptionsOf } from '@settee/rpc/application'
 import { badRequest } from '../errors.ts'
 import type { Runtime } from '../runtime.ts'
@@ -7,6 +7,7 @@ import { callContract } from './contract-call.ts'
 import { contractOf, frameBytesFor, isAppId } from './contract.ts'
 import type { Invocation, InvocationResponse, ProxyHead, ProxyResponse } from './contract.ts'
 import { forwardedHeaders } from './headers.ts'
+import { OwnRoutes, reservedAppId } from './own-routes.ts'
 import { Targets } from './targets.ts'
 
 /** The defaults are `POST`, and no query, headers or body. */
@@ -18,8 +19,10 @@ export interface InvokeRequest extends Partial<Omit<Invocation, 'callerId' | 'he
 }
 
 export class Caller {
+  readonly ownRoutes: OwnRoutes = new OwnRoutes()
   readonly #runtime: Runtime
   readonly #targets: Targets
+  readonly #running = new Set<{ readonly id: string; readonly xid: string | undefined }>()
 
   constructor(runtime: Runtime) {
     const options = clientOptionsOf(runtime.ctx)
@@ -39,13 +42,22 @@ export class Caller {
       headers: forwardedHeaders(headers),
       callerId: appId,
     }
+    if (id === reservedAppId) return this.ownRoutes.invoke(invocation)
     const options = { timeoutMs: Math.min(timeoutMs, longestTimerMs) }
+    const call = { id, xid: currentContext().xid }
+    this.#running.add(call)
     try {
       if (!isAppId(id)) return await callContract(this.#targets, id, invocation, options.timeoutMs)
       return await this.#targets.use(contractOf(id), (target) => target.invoke(invocation, options))
     } catch (error) {
       throw explainFailure(error, id)
+    } finally {
+      this.#running.delete(call)
     }
+  }
+
+  findRunningCallee(xid: string): string | undefined {
+    return this.#running.values().find((call) => call.xid === xid)?.id
   }
 
   /** Relays a gRPC call of any kind. It resolves after `onResponse` has got the outcome. */

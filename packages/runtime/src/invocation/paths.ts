@@ -40,6 +40,14 @@ export class ReservedPaths {
     else this.#exact.add(key)
   }
 
+  /** Whether any web framework might route the normalised `path` to one of the added paths. */
+  has(path: string): boolean {
+    const key = readSegments(path).join('/')
+    // Rails and older versions of Spring route `/confirm.json` to `/confirm`.
+    const isExact = this.#exact.has(key) || this.#exact.has(key.replace(/\.\w+$/, ''))
+    return isExact || this.#prefixes.values().some((prefix) => key.startsWith(prefix))
+  }
+
   /** @param path normalised. @throws SETTEE_RUNTIME_FORBIDDEN, SETTEE_RUNTIME_BAD_REQUEST. */
   check(path: string, appId: string): void {
     if (path.length > maxPathLength)
@@ -48,10 +56,7 @@ export class ReservedPaths {
     const segments = readSegments(path)
     if (segments.includes('..') || segments.includes('.'))
       throw badRequest(`the path ${shown} contains an encoded dot segment; remove it`)
-    const key = segments.join('/')
-    // Rails and older versions of Spring route `/confirm.json` to `/confirm`.
-    const isExact = this.#exact.has(key) || this.#exact.has(key.replace(/\.\w+$/, ''))
-    if (!isExact && !this.#prefixes.values().some((prefix) => key.startsWith(prefix))) return
+    if (!this.has(path)) return
     throw runtimeError(
       'SETTEE_RUNTIME_FORBIDDEN',
       `only the runtime of "${appId}" may call ${shown}; give the method another route`,

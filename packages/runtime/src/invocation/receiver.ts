@@ -9,6 +9,7 @@ import { contractOf, frameBytesFor, isAppId } from './contract.ts'
 import type { Invocation, InvocationResponse, ProxyHead, ProxyResponse } from './contract.ts'
 import { deliver, relay } from './delivery.ts'
 import { forwardedHeaders } from './headers.ts'
+import { reservedAppId } from './own-routes.ts'
 import { normalizePath, ReservedPaths } from './paths.ts'
 
 export interface IncomingInvocation extends Invocation {
@@ -52,6 +53,8 @@ export class Receiver {
   serve(id: string): void {
     if (!isAppId(id))
       throw badOption(`no application could invoke "${id}"; use only letters, digits, "-" and "_"`)
+    if (id === reservedAppId)
+      throw badOption(`the id "${id}" is reserved for the runtime's own routes; choose another`)
     if (this.#ids.has(id)) return
     this.#ids.add(id)
     this.#server.serve(contractOf(id), {

@@ -14,6 +14,7 @@ import { mq } from '@settee/mq/module'
 import { log } from '@settee/observe/log'
 import { registry } from '@settee/registry/module'
 import { saga } from '@settee/saga/module'
+import { jobSettings } from '@settee/scheduler'
 import { scheduler } from '@settee/scheduler/module'
 import { state } from '@settee/state/module'
 import { tx } from '@settee/tx/module'
@@ -64,7 +65,9 @@ export async function startEnvironment(t: Pick<TestContext, 'after'>) {
           }
         },
       })
-      const running = await startApp(createApp({ name }).use([log, dynamicSettings, module]))
+      const running = await startApp(
+        createApp({ name }).use([log, jobSettings, dynamicSettings, module]),
+      )
       const grpc = new GrpcClient(`http://127.0.0.1:${runtime.grpcPort}`)
       stops.push(() => grpc.close())
       /** A `body` that is not text or bytes is sent as JSON. */

@@ -1,0 +1,63 @@
+/** Reads the resources of the kind `Saga`. */
+import { messageOf, parseDuration } from '@settee/kit'
+import * as v from 'valibot'
+import type { Resource } from '../config/model.ts'
+import { readSpec, routeSchema } from '../transactions/resource-spec.ts'
+
+/** A unit is required, because a bare number could mean seconds or milliseconds. */
+const duration = v.pipe(
+  v.string('expected a duration such as 30s'),
+  v.regex(/[a-z]$/, 'expected a duration such as 30s'),
+  v.rawTransform(({ dataset, addIssue, NEVER }) => {
+    try {
+      return parseDuration('the duration', dataset.value)
+    } catch (error) {
+      addIssue({ message: messageOf(error) })
+      return NEVER
+    }
+  }),
+)
+
+const step = v.strictObject({
+  name: v.string(),
+  /** Default: this application. */
+  app: v.optional(v.pipe(v.string(), v.nonEmpty())),
+  route: routeSchema,
+  compensate: v.optional(routeSchema),
+  kind: v.optional(v.picklist(['compensable', 'pivot', 'retriable', 'query'])),
+  money: v.optional(v.picklist(['debit', 'credit'])),
+  refusals: v.optional(
+    v.array(v.pipe(v.number(), v.integer(), v.minValue(400), v.maxValue(499))),
+    [],
+  ),
+  maxAttempts: v.optional(v.number()),
+  timeout: v.optional(duration),
+  backoff: v.optional(v.strictObject({ min: duration, max: duration })),
+})
+
+const versionFields = {
+  version: v.optional(v.pipe(v.union([v.string(), v.number()]), v.transform(String)), '1'),
+  timeout: v.optional(duration),
+  steps: v.pipe(v.array(step), v.nonEmpty('expected at least one step')),
+}
+const version = v.strictObject(versionFields)
+const saga = v.strictObject({ ...versionFields, formerVersions: v.optional(v.array(version), []) })
+
+export type StepSpec = v.InferOutput<typeof step>
+export type VersionSpec = v.InferOutput<typeof version>
+
+export interface SagaSpec {
+  readonly resource: Resource
+  /** New sagas use the first version. The others only finish their open sagas. */
+  readonly versions: readonly VersionSpec[]
+}
+
+/** @throws SETTEE_RUNTIME_BAD_OPTION. */
+export function readSagaSpecs(resources: readonly Resource[]): SagaSpec[] {
+  return resources
+    .filter(({ kind }) => kind === 'Saga')
+    .map((resource) => {
+      const { formerVersions, ...current } = readSpec(resource, saga)
+      return { resource, versions: [current, ...formerVersions] }
+    })
+}

@@ -1,0 +1,79 @@
+/** Starts, reads and runs the sagas of the application. It is loaded only if there are any. */
+import type { Module } from '@settee/boot'
+import { isSetteeError, messageOf } from '@settee/kit'
+import { orchestrate, sagas, type Sagas } from '@settee/saga'
+import { badOption, badRequest, runtimeError } from '../errors.ts'
+import { isAppId } from '../invocation/contract.ts'
+import { describeResource } from '../transactions/resource-spec.ts'
+import { callRoute } from '../transactions/route-call.ts'
+import type { Runtime } from '../runtime.ts'
+import { defineRouteSaga, formatResults, type RouteSaga } from './definition.ts'
+import type { SagaSpec } from './resource.ts'
+
+export class SagaService {
+  /** One for each version of each saga. */
+  readonly orchestrators: Module[] = []
+  readonly #currentVersions = new Map<string, RouteSaga>()
+  readonly #client: Sagas
+
+  /** @throws SETTEE_RUNTIME_BAD_OPTION. */
+  constructor(runtime: Runtime, specs: readonly SagaSpec[]) {
+    for (const spec of specs) {
+      const { name } = spec.resource
+      try {
+        checkSpec(runtime, spec)
+        const versions = spec.versions.map((version) =>
+          defineRouteSaga(name, version, (call) => callRoute(runtime, call)),
+        )
+        this.#currentVersions.set(name, versions[0]!)
+        this.orchestrators.push(...versions.map((version) => orchestrate(version)))
+      } catch (error) {
+        throw badOption(`${describeResource(spec.resource)}: ${messageOf(error)}`)
+      }
+    }
+    this.#client = sagas(runtime.ctx)
+  }
+
+  has(name: string): boolean {
+    return this.#currentVersions.has(name)
+  }
+
+  /** In a transaction, the saga starts only after the commit. */
+  async start(name: string, id: string, inputJson: string): Promise<{ isDuplicate: boolean }> {
+    if (id === '') throw badRequest('the id of a saga must not be empty')
+    const saga = this.#currentVersions.get(name)!
+    const { isDuplicate, isDifferent } = await this.#client.start(
+      saga,
+      { $json: inputJson },
+      { id },
+    )
+    if (isDifferent !== true) return { isDuplicate: isDuplicate === true }
+    throw runtimeError(
+      'SETTEE_RUNTIME_BAD_REQUEST',
+      `the saga "${name}" with id ${JSON.stringify(id)} was already started with another input; use a new id`,
+      { status: 409 },
+    )
+  }
+
+  /** Returns JSON text, because the results must keep their digits. */
+  async readStatus(name: string, id: string): Promise<string> {
+    try {
+      const status = await this.#client.status(this.#currentVersions.get(name)!, id)
+      if (status.status !== 'succeeded') return JSON.stringify({ id, ...status })
+      return `{"id":${JSON.stringify(id)},"status":"succeeded","results":${formatResults(status.results)}}`
+    } catch (error) {
+      if (!isSetteeError(error, 'SETTEE_JOB_NOT_FOUND')) throw error
+      throw runtimeError('SETTEE_RUNTIME_NOT_FOUND', error.message)
+    }
+  }
+}
+
+function checkSpec({ app: channel, appId }: Runtime, { versions }: SagaSpec): void {
+  if (new Set(versions.map(({ version }) => version)).size < versions.length)
+    throw badOption('a version appears twice; give the new steps a new spec.version')
+  for (const { name, app = appId } of versions.flatMap(({ steps }) => steps)) {
+    if (!isAppId(app)) throw badOption(`the app "${app}" of step "${name}" is no app id`)
+    if (app === appId && channel === undefined)
+      throw badOption(`step "${name}" is a route of this application, which needs an --app-port`)
+  }
+}
