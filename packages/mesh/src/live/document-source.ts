@@ -11,14 +11,14 @@ import { readMeshText, type MeshDocument } from '../config/document.ts'
 import type { Field } from '../config/field.ts'
 import { filesIn, type Files } from '../config/files.ts'
 import { badConfig } from '../errors.ts'
-import { FileWatch } from '../run/file-source.ts'
+import { createFileWatch } from '../run/file-source.ts'
 import type { MeshSettings } from '../run/settings.ts'
 import type { ConfigSource } from '../run/source.ts'
 
 type Flags = Pick<MeshSettings, 'document-dir' | 'document-hosts' | 'check-every'>
 
 export function documentSource(text: string, flags: Flags, clock: Clock): ConfigSource {
-  const watch = new FileWatch()
+  const watch = createFileWatch()
   return {
     name: documentKey,
     read: () => watch.track((onPath) => readDocument(text, flags, onPath)),
