@@ -37,6 +37,12 @@ export const stateErrors = {
     status: 500,
     summary: 'A lease may have ended while its function ran, so another owner may have run too.',
   },
+  SETTEE_STATE_INCOMPATIBLE: {
+    retryable: false,
+    status: 500,
+    summary:
+      'PostgreSQL or Redis lacks a table, or has data in another layout. Nothing was written.',
+  },
   SETTEE_STATE_UNAVAILABLE: {
     retryable: true,
     status: 503,

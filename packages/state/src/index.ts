@@ -1,5 +1,5 @@
 export type { NotHeld, StateBackend, StoredValue, WriteOperation } from './backend.ts'
-export { stateErrors, type StateErrorCode } from './errors.ts'
+export { stateError, stateErrors, type StateErrorCode } from './errors.ts'
 export { stateLimits } from './limits.ts'
 export {
   locks,

@@ -58,3 +58,18 @@ export function tooLarge(message: string): Error {
 export function quote(text: string): string {
   return JSON.stringify(text.length > 100 ? `${text.slice(0, 100)}…` : text)
 }
+
+export function sequenceExhausted(name: string): Error {
+  return tooLarge(`the sequence ${quote(name)} would exceed 2^63 - 1; use another sequence`)
+}
+
+/** @param etag the condition that does not hold. */
+export function etagMismatch(key: string, etag: string | null | undefined): Error {
+  return stateError(
+    'SETTEE_STATE_ETAG_MISMATCH',
+    etag === null
+      ? `the key ${quote(key)} exists already; nothing was written`
+      : `the key ${quote(key)} does not have the ETag ${quote(etag!)}; nothing was written, so read it again`,
+    { details: { key } },
+  )
+}

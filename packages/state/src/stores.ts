@@ -2,8 +2,11 @@
 import type { AppContext } from '@settee/boot'
 import { checkOptionNames, numberOption, runWithContext, type OptionNames } from '@settee/kit'
 import type { StateBackend } from './backend.ts'
+import type { DatabaseOptions } from './database.ts'
 import { badOption, stateError } from './errors.ts'
 import { checkText, quote, separator, stateLimits } from './limits.ts'
+import type { PostgresOptions } from './postgres/backend.ts'
+import type { RedisOptions } from './redis/backend.ts'
 
 /** Where state, locks and sequences are stored. */
 export interface StoreOptions {
@@ -16,6 +19,10 @@ export interface StoreOptions {
   readonly keyPrefix?: string | undefined
   /** The time limit of one request to the store, including its retries, in ms. Default 10,000. */
   readonly timeoutMs?: number | undefined
+  /** Only with a `url` of PostgreSQL. */
+  readonly postgres?: Omit<PostgresOptions, keyof DatabaseOptions> | undefined
+  /** Only with a `url` of Redis. */
+  readonly redis?: Omit<RedisOptions, keyof DatabaseOptions> | undefined
 }
 
 export interface Store {
@@ -31,7 +38,13 @@ interface SharedStore extends Omit<Store, 'prefix'> {
   close(): Promise<void>
 }
 
-const optionNames: OptionNames<StoreOptions> = { url: true, keyPrefix: true, timeoutMs: true }
+const optionNames: OptionNames<StoreOptions> = {
+  url: true,
+  keyPrefix: true,
+  timeoutMs: true,
+  postgres: true,
+  redis: true,
+}
 /** The control plane remembers a write for twice as long, so it recognises every repeat. */
 const timeoutRange = { min: 1, max: 300_000, unit: 'ms' }
 const storesKey = Symbol('state')
@@ -45,7 +58,7 @@ export function storeOf(ctx: AppContext, functionName: string, options: StoreOpt
   // With a single "|", the prefix "a|" and the key "b" would name the key "|b" of the prefix "a".
   if (keyPrefix.includes('|'))
     throw badOption(`the key prefix ${quote(keyPrefix)} must not contain "|"`)
-  const open = chooseBackend(ctx, url, timeoutMs)
+  const open = chooseBackend(ctx, options, timeoutMs)
   const shared = ctx.share(storesKey, () => {
     const value = { stores: new Map<string, SharedStore>(), isStopped: false }
     const stop = async (): Promise<void> => {
@@ -54,7 +67,7 @@ export function storeOf(ctx: AppContext, functionName: string, options: StoreOpt
     }
     return { value, instance: { stop } }
   })
-  const key = `${timeoutMs} ${url}`
+  const key = JSON.stringify([timeoutMs, url, options.postgres, options.redis])
   if (!shared.stores.has(key)) shared.stores.set(key, createSharedStore(open, shared))
   const { backend, waiters } = shared.stores.get(key)!
   return { prefix: keyPrefix && keyPrefix + separator, backend, waiters }
@@ -62,9 +75,20 @@ export function storeOf(ctx: AppContext, functionName: string, options: StoreOpt
 
 function chooseBackend(
   ctx: AppContext,
-  url: string | undefined,
+  { url, postgres, redis }: StoreOptions,
   timeoutMs: number,
 ): () => Promise<StateBackend> {
+  const shared = { timeoutMs, clock: ctx.clock, log: ctx.log.component('state') }
+  if (url !== undefined && /^(postgres(ql)?:\/\/|\s*\w+\s*=)/.test(url) && !redis) {
+    return async () =>
+      (await import('./postgres/backend.ts')).createPostgresBackend(url, { ...postgres, ...shared })
+  }
+  if (url !== undefined && /^rediss?:\/\//.test(url) && !postgres) {
+    return async () =>
+      (await import('./redis/backend.ts')).createRedisBackend(url, { ...redis, ...shared })
+  }
+  if (postgres || redis)
+    throw badOption(`the option ${postgres ? 'postgres' : 'redis'} needs a url of that database`)
   if (url === undefined) {
     return async () =>
       (await import('./client/backend.ts')).createControlPlaneBackend(ctx, timeoutMs)

@@ -5,7 +5,7 @@ import type { SetteeError } from '@settee/kit'
 import type { NotHeld, StateBackend, StoredValue, WriteOperation } from '../backend.ts'
 import type { Change, Operation, Outcome } from '../core/commands.ts'
 import { stateError } from '../errors.ts'
-import { quote, tooLarge } from '../limits.ts'
+import { etagMismatch, sequenceExhausted } from '../limits.ts'
 import { exchanges, protocol } from '../protocol/exchanges.ts'
 
 export function createControlPlaneBackend(ctx: AppContext, timeoutMs = 10_000): StateBackend {
@@ -55,13 +55,7 @@ class ControlPlaneBackend implements StateBackend {
     if (status === 'done')
       return writes.map(({ kind }, index) => (kind === 'set' ? String(first + index) : ''))
     const { key, etag } = writes[first]!
-    throw stateError(
-      'SETTEE_STATE_ETAG_MISMATCH',
-      etag === null
-        ? `the key ${quote(key)} exists already; nothing was written`
-        : `the key ${quote(key)} does not have the ETag ${quote(etag!)}; nothing was written, so read it again`,
-      { details: { key } },
-    )
+    throw etagMismatch(key, etag)
   }
 
   async acquire(name: string, owner: string, leaseMs: number): Promise<bigint | undefined> {
@@ -82,7 +76,7 @@ class ControlPlaneBackend implements StateBackend {
   async reserve(name: string, count: number, above: bigint): Promise<bigint> {
     const { status, number } = await this.#change({ kind: 'reserve', name, count, above })
     if (status === 'done') return number
-    throw tooLarge(`the sequence ${quote(name)} would exceed 2^63 - 1; use another sequence`)
+    throw sequenceExhausted(name)
   }
 
   async close(): Promise<void> {

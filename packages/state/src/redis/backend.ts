@@ -1,0 +1,115 @@
+/** State, locks and sequences in Redis, in the layouts of Dapr and, for sequences, of Layotto. */
+import type { ConnectionOptions } from 'node:tls'
+import { checkOptionNames, durationRange, numberOptions, processLogger } from '@settee/kit'
+import type { NotHeld, StateBackend, StoredValue, WriteOperation } from '../backend.ts'
+import { defaultTimeoutMs, incompatible, type DatabaseOptions } from '../database.ts'
+import { badOption } from '../errors.ts'
+import { etagMismatch, maxInt64, sequenceExhausted } from '../limits.ts'
+import { RedisConnection } from './connection.ts'
+import {
+  acquireScript,
+  metaKey,
+  readScript,
+  reserveScript,
+  setLeaseScript,
+  writeScript,
+} from './scripts.ts'
+
+export interface RedisOptions extends DatabaseOptions {
+  /** For a `rediss://` address, such as `ca`, `cert` and `key`. */
+  readonly tls?: ConnectionOptions | undefined
+}
+
+const numberTable = { timeoutMs: [defaultTimeoutMs, durationRange] } as const
+
+/**
+ * Loads the driver and connects at the first call.
+ * @throws SETTEE_STATE_BAD_OPTION.
+ */
+export function createRedisBackend(url: string, options: RedisOptions = {}): StateBackend {
+  checkOptionNames('Redis', options, { ...numberTable, tls: 0, log: 0, clock: 0 }, badOption)
+  const { timeoutMs } = numberOptions('', options, numberTable, badOption)
+  const { tls, log = processLogger } = options
+  return new RedisBackend(new RedisConnection(url, timeoutMs, tls, log))
+}
+
+class RedisBackend implements StateBackend {
+  readonly #connection: RedisConnection
+
+  constructor(connection: RedisConnection) {
+    this.#connection = connection
+  }
+
+  async read(keys: readonly string[]): Promise<readonly (StoredValue | undefined)[]> {
+    const [, [nowMs, ...entries]] = await this.#run('read', readScript, keys)
+    return (entries as [value: Buffer | undefined, etag: Buffer, leftMs: number][]).map(
+      ([value, etag, leftMs]) =>
+        value && {
+          value,
+          etag: String(etag),
+          expiresAtMs: leftMs < 0 ? undefined : Number(nowMs) + leftMs,
+        },
+    )
+  }
+
+  async write(operations: readonly WriteOperation[]): Promise<readonly string[]> {
+    const keys = [metaKey, ...operations.map(({ key }) => key)]
+    const [outcome, reply] = await this.#run('write', writeScript, keys, operations.flatMap(encode))
+    if (outcome === 'ok') return reply.map(String)
+    const { key, etag } = operations[Number(reply[0]) - 2]!
+    throw etagMismatch(key, etag)
+  }
+
+  async acquire(name: string, owner: string, leaseMs: number): Promise<bigint | undefined> {
+    const values = [owner, String(Math.ceil(leaseMs))]
+    const keys = [metaKey, `lock||${name}`]
+    const [outcome, [token]] = await this.#run('write', acquireScript, keys, values)
+    return outcome === 'ok' ? BigInt(String(token)) : undefined
+  }
+
+  async renew(name: string, owner: string, leaseMs: number): Promise<'renewed' | NotHeld> {
+    return (await this.#setLease(name, owner, leaseMs)) ?? 'renewed'
+  }
+
+  async release(name: string, owner: string): Promise<'released' | NotHeld> {
+    return (await this.#setLease(name, owner, 0)) ?? 'released'
+  }
+
+  async #setLease(name: string, owner: string, leaseMs: number): Promise<NotHeld | undefined> {
+    const values = [owner, String(Math.ceil(leaseMs))]
+    const [outcome] = await this.#run('write', setLeaseScript, [`lock||${name}`], values)
+    return outcome === 'ok' ? undefined : (outcome as NotHeld)
+  }
+
+  async reserve(name: string, count: number, above: bigint): Promise<bigint> {
+    const values = [count, above, maxInt64 - BigInt(count)].map(String)
+    const keys = [`sequencer|||${name}`]
+    const [outcome, [last]] = await this.#run('write', reserveScript, keys, values)
+    if (outcome !== 'ok') throw sequenceExhausted(name)
+    return BigInt(String(last)) + 1n
+  }
+
+  close(): Promise<void> {
+    return this.#connection.close()
+  }
+
+  async #run(
+    ...call: Parameters<RedisConnection['evaluate']>
+  ): Promise<[outcome: string, rest: unknown[]]> {
+    const [outcome, ...rest] = await this.#connection.evaluate(...call)
+    if (String(outcome) !== 'foreign') return [String(outcome), rest]
+    const key = call[2][Number(rest[0]) - 1]
+    throw incompatible(
+      `the key ${JSON.stringify(key)} of ${this.#connection.server} holds data in another layout, such as RedisJSON or that of another program; convert it, or use another key prefix`,
+    )
+  }
+}
+
+function encode(operation: WriteOperation): (string | Buffer)[] {
+  const { etag } = operation
+  const condition = etag === null ? 'absent' : etag === undefined ? '' : `=${etag}`
+  if (operation.kind === 'delete') return ['delete', condition, '', '']
+  const { value, ttlMs } = operation
+  const data = Buffer.from(value.buffer, value.byteOffset, value.length)
+  return ['set', condition, data, ttlMs === undefined ? '' : String(Math.ceil(ttlMs))]
+}
