@@ -12,7 +12,18 @@ import { createFileJournal, createFileJournalGroup, unpack, type Journal } from 
 import type { SetteeError } from '@settee/kit'
 import { createControlPlane } from './control-plane.ts'
 
-const streams = ['tx', 'job', 'mq', 'config', 'login', 'alerts', 'sharding', 'changes', 'xxl']
+const streams = [
+  'tx',
+  'job',
+  'mq',
+  'config',
+  'login',
+  'alerts',
+  'sharding',
+  'changes',
+  'xxl',
+  'state',
+]
 const places = ['record', 'snapshot'] as const
 const small = { segmentBytes: 2 ** 18, maxRecordBytes: 2 ** 16 }
 const marked = Buffer.from('#settee-v2 and what a later release puts behind it')

@@ -1,0 +1,52 @@
+/** The store on a cluster of two nodes. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { createApp, http } from '@settee/boot'
+import { cluster } from '@settee/cluster/module'
+import { TestCluster } from '@settee/cluster/testing'
+import { sharePostgres } from '@settee/databases/shared'
+import { state } from '../src/module.ts'
+import { addressOf } from './support/control-plane.ts'
+import { connectTo, startRelay } from './support/relay.ts'
+
+test('a follower forwards, the leader answers only after the database, and a successor has all', async () => {
+  await using stack = new AsyncDisposableStack()
+  const database = stack.adopt(await sharePostgres(), (one) => one.stop())
+  const url = new URL(database.url)
+  const relay = stack.use(await startRelay(Number(url.port)))
+  url.port = String(relay.port)
+  const app = createApp({ name: 'settee' }).use([cluster, state, http({ port: 0 })])
+  const nodes = stack.use(new TestCluster(url.href, app))
+  await nodes.start(0)
+  const [leader, follower] = [await nodes.leader(), await nodes.start(1)]
+  const argv = ['--url', addressOf(follower, 'http')]
+  const client = stack.adopt(await createApp({ name: 'shop' }).start({ argv }), (one) => one.stop())
+  const backend = stack.use(connectTo(client.context, addressOf(follower, 'state')))
+  const [etag] = await backend.write([{ kind: 'set', key: 'key', value: Buffer.of(1) }])
+  const token = await backend.acquire('lock', 'me', 600_000)
+  assert.equal(await backend.reserve('id', 5, 0n), 1n)
+
+  // Without its database, the leader cannot know that it has not been replaced.
+  relay.setPaused(true)
+  let answerCount = 0
+  const answers = [backend.read(['key']), backend.acquire('lock', 'you', 1000)].map((call) =>
+    call.then(() => answerCount++),
+  )
+  // The leader refuses this later request by itself, so it has received the other two.
+  await assert.rejects(backend.reserve('id', 0, 0n), { code: 'SETTEE_STATE_BAD_OPTION' })
+  await assert.rejects(backend.reserve('id', 0, 0n), { code: 'SETTEE_STATE_BAD_OPTION' })
+  const countWhilePaused = answerCount
+  relay.setPaused(false)
+  await Promise.all(answers)
+  assert.equal(countWhilePaused, 0)
+
+  await leader.stop()
+  assert.equal(await nodes.leader(), follower)
+  await using successor = connectTo(client.context, addressOf(follower, 'state'))
+  assert.equal((await successor.read(['key']))[0]?.etag, etag)
+  assert.equal(await successor.acquire('lock', 'you', 1000), undefined)
+  assert.equal(await successor.release('lock', 'me'), 'released')
+  assert.ok((await successor.acquire('lock', 'you', 1000))! > token!)
+  assert.equal(await successor.reserve('id', 1, 0n), 6n)
+  assert.deepEqual(nodes.failures, [])
+})

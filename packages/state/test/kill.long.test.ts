@@ -1,0 +1,66 @@
+/** Kills the control plane with SIGKILL while an application writes, locks and counts. */
+import assert from 'node:assert/strict'
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempDisposableSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { createApp } from '@settee/boot'
+import { until } from '@settee/test-support/until'
+import { locks, sequences, stateStore } from '../src/index.ts'
+
+const rounds = Number(process.env['KILL_ROUNDS'] ?? 8)
+const program = `
+  import { addressOf, controlPlaneApp } from '${new URL('support/control-plane.ts', import.meta.url)}'
+  console.log(addressOf(await controlPlaneApp.start({ argv: process.argv.slice(1) }), 'http'))`
+
+async function startControlPlane(dir: string, port: string) {
+  const flags = ['--conditions=@settee/source', '--input-type=module', '-e', program, '--']
+  const child = spawn(process.execPath, [...flags, `--data=${dir}`, `--http.port=${port}`], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  })
+  const exited = once(child, 'exit')
+  const [line] = await Promise.race([once(child.stdout, 'data'), exited])
+  return { url: new URL(String(line).trim()), kill: () => (child.kill('SIGKILL'), exited) }
+}
+
+test('each acknowledged write, token and number survives, and none is applied twice', async () => {
+  using dir = mkdtempDisposableSync(join(tmpdir(), 'settee-state-kill-'))
+  await using stack = new AsyncDisposableStack()
+  let controlPlane = await startControlPlane(dir.path, '0')
+  stack.defer(async () => void (await controlPlane.kill()))
+  const app = await createApp({ name: 'shop' }).start({ argv: ['--url', controlPlane.url.origin] })
+  stack.defer(() => app.stop())
+  const options = { timeoutMs: 120_000 }
+  const store = stateStore<{ count: number; padding: string }>(app.context, options)
+  const [allLocks, allSequences] = [locks(app.context, options), sequences(app.context, options)]
+  const held = await allLocks.acquire('held', { leaseMs: 3_600_000 })
+  // The padding makes the journal take snapshots between the kills.
+  const padding = 'x'.repeat(100_000)
+  let [isRunning, stepCount] = [true, 0]
+  async function work(name: string): Promise<void> {
+    let [etag, token] = [await store.set(name, { count: 0, padding }, { createOnly: true }), 0n]
+    for (let count = 1; isRunning; count++, stepCount++) {
+      etag = await store.set(name, { count, padding }, { etag })
+      assert.equal(await allSequences.next(name), BigInt(count))
+      const lease = await allLocks.tryAcquire(name, { leaseMs: 3_600_000 })
+      assert.ok(lease!.token > token)
+      token = lease!.token
+      assert.equal(await allLocks.release(name, lease!.owner), 'released')
+      assert.equal((await store.get(name))?.value.count, count)
+    }
+  }
+  const workers = Promise.all(Array.from({ length: 8 }, (_, index) => work(`worker-${index}`)))
+  stack.defer(() => void (isRunning = false))
+  for (let round = 0; round <= rounds; round++) {
+    const target = stepCount + 200
+    await Promise.race([workers, until(() => !isRunning || stepCount >= target)])
+    if (round === rounds) break
+    await controlPlane.kill()
+    controlPlane = await startControlPlane(dir.path, controlPlane.url.port)
+  }
+  isRunning = false
+  await workers
+  assert.equal(await allLocks.release('held', held.owner), 'released')
+})

@@ -1,0 +1,102 @@
+/** Lost connections and restarts of the control plane's store. */
+import assert from 'node:assert/strict'
+import { mkdtempDisposableSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { createApp } from '@settee/boot'
+import { createManualClock } from '@settee/kit'
+import { until } from '@settee/test-support/until'
+import { locks, sequences, stateStore } from '../src/index.ts'
+import { addressOf, startManualStore, startStore } from './support/control-plane.ts'
+import { connectTo, startRelay } from './support/relay.ts'
+
+const create = (key: string) => [{ kind: 'set', key, value: Buffer.of(1), etag: null }] as const
+const portOf = (address: string) => Number(address.split(':')[1])
+
+test('a change whose response was lost is repeated, and applied once', async (t) => {
+  const { controlPlane, startApp } = await startStore(t)
+  using relay = await startRelay(portOf(addressOf(controlPlane, 'state')))
+  await using backend = connectTo(await startApp('shop'), `127.0.0.1:${relay.port}`)
+  await backend.read(['key'])
+  async function loseResponse<Result>(change: () => Promise<Result>): Promise<Result> {
+    let responseCount = 0
+    relay.cutIf(() => responseCount++ === 0)
+    const result = await change()
+    assert.ok(responseCount > 1)
+    return result
+  }
+  const [etag] = await loseResponse(() => backend.write(create('key')))
+  assert.equal((await backend.read(['key']))[0]?.etag, etag)
+  assert.equal(await loseResponse(() => backend.reserve('id', 1, 0n)), 1n)
+  assert.ok(await loseResponse(() => backend.acquire('lock', 'me', 600_000)))
+  assert.equal(await loseResponse(() => backend.release('lock', 'me')), 'released')
+})
+
+test('without a response, a sent write has an unknown outcome and an unsent one has failed', async (t) => {
+  const { controlPlane, ctx, clock } = await startManualStore(t)
+  using relay = await startRelay(portOf(addressOf(controlPlane, 'state')))
+  await using backend = connectTo(ctx, `127.0.0.1:${relay.port}`, 1000)
+  await backend.read(['key'])
+  relay.cutIf(() => true)
+  async function codeOf(call: Promise<unknown>): Promise<string> {
+    let code = ''
+    call.catch((error) => (code = error.code))
+    return until(() => code, { onPoll: () => clock.advance(200) })
+  }
+  const store = stateStore(ctx, { keyPrefix: '' })
+  const sent = backend.write([{ kind: 'set', key: 'sent', value: Buffer.from('1') }])
+  await until(() => store.get('sent'))
+  assert.equal(await codeOf(sent), 'SETTEE_STATE_OUTCOME_UNKNOWN')
+  assert.equal(await codeOf(backend.write(create('unsent'))), 'SETTEE_STATE_UNAVAILABLE')
+  assert.equal(await codeOf(backend.read(['sent'])), 'SETTEE_STATE_UNAVAILABLE')
+  assert.equal(await store.get('unsent'), undefined)
+})
+
+test('after a restart with a later wall clock, values have expired and leases have not', async (t) => {
+  using dir = mkdtempDisposableSync(join(tmpdir(), 'settee-state-'))
+  const argv = ['--data', dir.path]
+  const before = await startManualStore(t, argv)
+  const etag = await stateStore(before.ctx).set('kept', 1)
+  await stateStore(before.ctx).set('expiring', 1, { ttlMs: 1000 })
+  before.clock.advance(300)
+  const lease = await locks(before.ctx).tryAcquire('lock', { leaseMs: 500 })
+  await sequences(before.ctx).next('id', { blockSize: 10 })
+  await before.controlPlane.stop()
+
+  const clock = createManualClock(before.clock.now() + 3_600_000)
+  const after = await startStore(t, argv, clock)
+  const ctx = await after.startApp('shop')
+  const entries = await stateStore(ctx).getMany(['kept', 'expiring'])
+  assert.deepEqual(entries, [{ value: 1, etag, expiresAtMs: undefined }, undefined])
+  assert.equal(await sequences(ctx).next('id'), 11n)
+  clock.advance(499)
+  assert.equal(await locks(ctx).tryAcquire('lock'), undefined)
+  clock.advance(1)
+  assert.ok((await locks(ctx).tryAcquire('lock'))!.token > lease!.token)
+  await after.controlPlane.stop()
+})
+
+test('a folder opens without the module until the first change is stored', async (t) => {
+  using dir = mkdtempDisposableSync(join(tmpdir(), 'settee-state-'))
+  const argv = ['--data', dir.path]
+  const startWithoutModule = async () =>
+    (await createApp({ name: 'settee' }).start({ argv })).stop()
+  const unused = await startManualStore(t, argv)
+  await stateStore(unused.ctx).get('key')
+  unused.clock.advance(60_000)
+  await unused.controlPlane.stop()
+  await startWithoutModule()
+  const used = await startManualStore(t, argv)
+  await stateStore(used.ctx).set('key', 1)
+  await used.controlPlane.stop()
+  await assert.rejects(startWithoutModule(), { code: 'SETTEE_BOOT_FORGOTTEN_STATE' })
+})
+
+test('a client without the token reads nothing', async (t) => {
+  const token = '--token=the-token-of-this-test'
+  const { controlPlane, startApp } = await startStore(t, [token])
+  await stateStore(await startApp('shop', [token])).set('key', 1)
+  await using stranger = connectTo(await startApp('shop'), addressOf(controlPlane, 'state'), 100)
+  await assert.rejects(stranger.read(['shop||key']), { code: 'SETTEE_STATE_UNAVAILABLE' })
+})
