@@ -61,6 +61,11 @@ export interface SettingsHooks {
    * listed after the config client gets the first call before it has started.
    */
   applySettings?(update: SettingsUpdate): Promise<void>
+  /**
+   * For a module that uses undeclared keys: reports published or cached settings that no module has
+   * refused. It must not throw.
+   */
+  onSettingsApplied?(published: PublishedSettings): void
 }
 
 export interface SettingsUpdate {

@@ -149,3 +149,17 @@ test('secrets are adopted even if the first instance started from its cache', as
   await cluster.call('adopt')
   for (const { settings } of [stock, cached]) assert.equal(settings.payKey.reveal(), 'hunter2')
 })
+
+test('undeclared keys are adopted if an instance uses them', async (t) => {
+  const { cluster, stock } = await startWithSettings(t)
+  await stock.running.stop()
+  let texts = {}
+  await cluster.startStock([], { onSettingsApplied: (published) => (texts = published.texts) })
+  await cluster.call('set', { values: { rate: '1.10' }, undeclared: true })
+  await cluster.startPlane()
+  await cluster.until(async () => (await cluster.incidents())[0]?.kind === 'stateLost')
+  texts = {}
+  await cluster.call('adopt')
+  await cluster.until(async () => Object.keys(texts).length > 0)
+  assert.deepEqual(texts, { rate: '1.10', 'shop.rules': '[{"count":2}]' })
+})

@@ -77,10 +77,11 @@ function serveSettings(components: Components) {
         .map((one) => Object.entries(one))
         .reduce((a, b) => (b.length > a.length ? b : a))
       const document = requireDocument(components, keyOf(request))
-      // Drops undeclared keys, because they may be secrets and no instance uses them.
-      const declaredEntries = texts.filter(([key]) => declarationOf(document, key) !== undefined)
-      const content = JSON.stringify(Object.fromEntries(declaredEntries))
-      return publish(components, document, { ...request, content }, call)
+      // Drops undeclared keys unless an instance uses them, because they may be secrets.
+      const undeclared = largestGroup.some(({ usesUndeclared }) => usesUndeclared)
+      const entries = texts.filter(([key]) => undeclared || declarationOf(document, key))
+      const content = JSON.stringify(Object.fromEntries(entries))
+      return publish(components, document, { ...request, content, undeclared }, call)
     },
   } satisfies Partial<Handlers>
 }

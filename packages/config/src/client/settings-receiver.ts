@@ -60,6 +60,7 @@ export class SettingsReceiver implements MessageHandlers {
       declared: JSON.stringify(Object.fromEntries(declared)),
       has: { version, at },
       traffic: this.traffic,
+      usesUndeclared: this.#ctx.modules.some(({ instance }) => 'onSettingsApplied' in instance),
     }
   }
 
@@ -117,6 +118,7 @@ export class SettingsReceiver implements MessageHandlers {
       }
       throw error
     }
+    for (const { instance } of this.#ctx.modules) instance.onSettingsApplied?.(state)
   }
 
   #updateOf({ trial, ...published }: State, isCached: boolean): SettingsUpdate {

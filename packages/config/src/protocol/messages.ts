@@ -60,6 +60,8 @@ export const messages = {
       /** The version that the instance has applied or cached, and its publish time. */
       has: v.pick(State, ['version', 'at']),
       traffic: Traffic,
+      /** Set by a runtime, whose application reads the keys that nothing declares. */
+      usesUndeclared: v.optional(v.boolean()),
     }),
     response: v.object({ refusal: v.string() }),
   },

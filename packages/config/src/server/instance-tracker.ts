@@ -35,6 +35,7 @@ interface Program {
 export interface Session extends ConnectedInstance {
   readonly program: Program
   readonly link: Link
+  readonly usesUndeclared: boolean
   /** The last version that the instance has applied or cached, and its publish time. */
   applied: Pick<State, 'version' | 'at'>
   /**
@@ -139,7 +140,7 @@ export class InstanceTracker {
   }
 
   register(
-    { identity, declared: text, has, traffic }: Request<'hello'>,
+    { identity, declared: text, has, traffic, usesUndeclared = false }: Request<'hello'>,
     ip: string,
     link: Link,
   ): Session {
@@ -151,6 +152,7 @@ export class InstanceTracker {
       instance: { ip, ...identity },
       program,
       link,
+      usesUndeclared,
       applied: has,
       tag: '',
       since: this.#ctx.clock.now(),
