@@ -1,16 +1,20 @@
 /** The list of building blocks. They start in this order. */
 import type { BuildingBlock } from './block.ts'
+import { createConfigurationBlock } from './configuration/block.ts'
 import { createInvocationBlock, type InvocationBlock } from './invocation/block.ts'
 import { createLifecycleBlock } from './lifecycle/block.ts'
 import type { Runtime } from './runtime.ts'
 import { createSagasBlock } from './sagas/block.ts'
 import { createTransactionsBlock } from './transactions/block.ts'
+import { createSecretsBlock } from './secrets/block.ts'
 
 export interface Blocks {
   readonly lifecycle: BuildingBlock
   readonly invocation: InvocationBlock
   readonly transactions: BuildingBlock
   readonly sagas: BuildingBlock
+  readonly configuration: BuildingBlock
+  readonly secrets: BuildingBlock
 }
 
 export function createBlocks(runtime: Runtime): Blocks {
@@ -19,5 +23,7 @@ export function createBlocks(runtime: Runtime): Blocks {
     invocation: createInvocationBlock(runtime),
     transactions: createTransactionsBlock(runtime),
     sagas: createSagasBlock(runtime),
+    configuration: createConfigurationBlock(runtime),
+    secrets: createSecretsBlock(runtime),
   }
 }
