@@ -1,5 +1,6 @@
 /** The connections to PostgreSQL, and the decision whether a failed write may have been applied. */
-import { importDriver, isSetteeError } from '@settee/kit'
+import { isSetteeError } from '@settee/kit'
+import { importDriver } from '@settee/kit/drivers'
 import { readTlsOptions, withoutTls } from '@settee/wire/database-tls'
 import type { Pool, PoolClient } from 'pg'
 import { outcomeUnknown, unavailable } from '../database.ts'
