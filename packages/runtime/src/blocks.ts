@@ -5,11 +5,13 @@ import { createInvocationBlock, type InvocationBlock } from './invocation/block.
 import { createLifecycleBlock } from './lifecycle/block.ts'
 import type { Runtime } from './runtime.ts'
 import { createSagasBlock } from './sagas/block.ts'
+import { createStateBlock, type StateBlock } from './state/block.ts'
 import { createTransactionsBlock } from './transactions/block.ts'
 import { createSecretsBlock } from './secrets/block.ts'
 
 export interface Blocks {
   readonly lifecycle: BuildingBlock
+  readonly state: StateBlock
   readonly invocation: InvocationBlock
   readonly transactions: BuildingBlock
   readonly sagas: BuildingBlock
@@ -20,6 +22,7 @@ export interface Blocks {
 export function createBlocks(runtime: Runtime): Blocks {
   return {
     lifecycle: createLifecycleBlock(runtime),
+    state: createStateBlock(runtime),
     invocation: createInvocationBlock(runtime),
     transactions: createTransactionsBlock(runtime),
     sagas: createSagasBlock(runtime),

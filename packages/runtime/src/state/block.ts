@@ -1,0 +1,50 @@
+/** The building block for state, locks and sequences. */
+import { messageOf } from '@settee/kit'
+import { byteStore } from '@settee/state'
+import type { BuildingBlock } from '../block.ts'
+import { describeComponent } from '../config/components.ts'
+import { badOption } from '../errors.ts'
+import type { Runtime } from '../runtime.ts'
+import { readStoreOptions, refuseUnintendedSharing } from './components.ts'
+import { lockMethods, stateMethods } from './grpc.ts'
+import { lockRoutes, stateRoutes } from './http.ts'
+import { LockService, SequenceService } from './locks.ts'
+import { StateService, type Entry, type Write } from './service.ts'
+
+/** Other blocks use the application's state through these functions. */
+export interface StateBlock extends BuildingBlock {
+  get(storeName: string, key: string): Promise<Entry | undefined>
+  set(storeName: string, key: string, value: Uint8Array, options?: WriteOptions): Promise<void>
+  delete(storeName: string, key: string, options?: WriteOptions): Promise<void>
+}
+
+type WriteOptions = Omit<Write, 'key' | 'value'>
+
+export function createStateBlock(runtime: Runtime): StateBlock {
+  const { ctx, appId, config } = runtime
+  const components = config.components.filter(({ kind }) => /^(state|lock|sequencer)$/.test(kind))
+  refuseUnintendedSharing(components, appId)
+  const state = new StateService(runtime)
+  const locks = new LockService(runtime)
+  const sequences = new SequenceService(runtime)
+  return {
+    httpRoutes: [...stateRoutes(state), ...lockRoutes(locks, sequences)],
+    grpcMethods: { ...stateMethods(state), ...lockMethods(locks, sequences) },
+    /** As in Dapr, a database that cannot be used stops the start. */
+    async start() {
+      for (const component of components) {
+        const options = readStoreOptions(component, appId)
+        if (options.url === undefined) continue
+        try {
+          await byteStore(ctx, options).get('settee-start-check')
+        } catch (error) {
+          throw badOption(`${describeComponent(component)} cannot be used: ${messageOf(error)}`)
+        }
+      }
+    },
+    get: async (storeName, key) => state.get(storeName, key),
+    set: (storeName, key, value, options) => state.save(storeName, [{ ...options, key, value }]),
+    delete: (storeName, key, options) =>
+      state.save(storeName, [{ ...options, key, value: undefined }]),
+  }
+}

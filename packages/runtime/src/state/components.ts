@@ -1,0 +1,139 @@
+/** Turns the metadata of a state, lock or sequencer component into the options of its store. */
+import { parseDuration } from '@settee/kit'
+import type { StoreOptions } from '@settee/state'
+import { checkMetadataNames, describeComponent } from '../config/components.ts'
+import type { Component } from '../config/model.ts'
+import { badOption } from '../errors.ts'
+
+const namesByKind: Readonly<Record<string, string>> = {
+  state: 'keyPrefix ttlInSeconds actorStateStore',
+  lock: 'keyPrefix waitInSeconds renewIfOwner',
+  sequencer: 'keyPrefix biggerThan',
+}
+
+/** The second lines have names that only tune Dapr's own drivers. They have no effect. */
+const postgresNames = `connectionString url tableName tablePrefix maxConns timeout timeoutInSeconds cleanupInterval cleanupIntervalInSeconds
+  metadataTableName connectionMaxIdleTime queryExecMode`
+const redisNames = `redisHost redisPort redisUsername redisPassword redisDB redisType failover enableTLS insecureSkipTLSVerify clientCert clientKey readTimeout
+  dialTimeout writeTimeout poolSize poolTimeout minIdleConns idleTimeout idleCheckFrequency maxConnAge`
+
+/** Reads the values of a component. An empty value counts as missing, as in Dapr. */
+export class Metadata {
+  readonly component: Component
+
+  constructor(component: Component) {
+    this.component = component
+  }
+
+  text(name: string): string | undefined {
+    return this.component.metadata.get(name.toLowerCase()) || undefined
+  }
+
+  flag(name: string): boolean {
+    const text = this.text(name) ?? 'false'
+    if (/^(true|t|yes|y|on|1)$/i.test(text)) return true
+    if (/^(false|f|no|n|off|0)$/i.test(text)) return false
+    throw this.refuse(name, 'true or false')
+  }
+
+  integer(name: string, min: number, max = 2 ** 31 - 1): number | undefined {
+    const text = this.text(name)
+    if (text === undefined) return undefined
+    if (/^-?\d+$/.test(text) && Number(text) >= min && Number(text) <= max) return Number(text)
+    throw this.refuse(name, `a whole number from ${min} to ${max}`)
+  }
+
+  /** @param unitMs of a number without a unit. A negative duration is read as 0. */
+  durationMs(name: string, unitMs: number): number | undefined {
+    const text = this.text(name)
+    if (text === undefined) return undefined
+    if (/^-?\d+$/.test(text)) return Math.max(0, Number(text) * unitMs)
+    return parseDuration(`${name} of ${describeComponent(this.component)}`, text)
+  }
+
+  /** The message omits the value, which may be a password. */
+  refuse(name: string, expected: string): Error {
+    return badOption(`${name} of ${describeComponent(this.component)} must be ${expected}`)
+  }
+}
+
+/** @throws SETTEE_RUNTIME_BAD_OPTION. */
+export function readStoreOptions(component: Component, appId: string): StoreOptions {
+  const metadata = new Metadata(component)
+  const [names, read] = component.type.startsWith('postgres')
+    ? [postgresNames, readPostgres]
+    : component.type === 'redis'
+      ? [redisNames, readRedis]
+      : ['', () => ({})]
+  checkMetadataNames(component, `${namesByKind[component.kind]} ${names}`.trim().split(/\s+/))
+  return { ...read(metadata), keyPrefix: readKeyPrefix(metadata, appId) }
+}
+
+function readKeyPrefix(metadata: Metadata, appId: string): string {
+  // Dapr also stores a literal prefix in lower case.
+  const strategy = metadata.text('keyPrefix')?.toLowerCase() ?? 'appid'
+  if (strategy === 'namespace')
+    throw metadata.refuse('keyPrefix', `appid, name, none, or a prefix such as NAMESPACE.${appId}`)
+  if (strategy === 'appid') return appId
+  if (strategy === 'name') return metadata.component.name
+  return strategy === 'none' ? '' : strategy
+}
+
+function readPostgres(metadata: Metadata): StoreOptions {
+  const url = metadata.text('connectionString') ?? metadata.text('url') ?? ''
+  if (!/^(postgres|\s*\w+\s*=)/.test(url))
+    throw metadata.refuse('connectionString', 'postgres://… or host=… user=… dbname=…')
+  const readSeconds = (name: string): number | undefined =>
+    metadata.durationMs(name, 1000) ?? metadata.durationMs(`${name}InSeconds`, 1000)
+  return {
+    url,
+    timeoutMs: readSeconds('timeout'),
+    postgres: {
+      table: metadata.text('tableName') ?? `${metadata.text('tablePrefix') ?? ''}state`,
+      maxConnections: metadata.integer('maxConns', 0) || undefined,
+      cleanupIntervalMs: readSeconds('cleanupInterval'),
+    },
+  }
+}
+
+function readRedis(metadata: Metadata): StoreOptions {
+  if (metadata.flag('failover'))
+    throw metadata.refuse('failover', 'false; Sentinel is not supported')
+  if ((metadata.text('redisType') ?? 'node') !== 'node')
+    throw metadata.refuse('redisType', 'node; Redis Cluster is not supported')
+  const host = metadata.text('redisHost') ?? ''
+  if (!/^([\w.-]+|\[[\da-f:]+\])(:\d+)?$/i.test(host))
+    throw metadata.refuse('redisHost', 'HOST:PORT')
+  const port = /:\d+$/.test(host) ? '' : `:${metadata.integer('redisPort', 1, 65_535) ?? 6379}`
+  const [user, password] = ['redisUsername', 'redisPassword'].map((name) =>
+    encodeURIComponent(metadata.text(name) ?? ''),
+  )
+  const [cert, key] = [metadata.text('clientCert'), metadata.text('clientKey')]
+  const usesTls = metadata.flag('enableTLS')
+  if (!usesTls && (cert ?? key)) throw metadata.refuse('enableTLS', 'true to use clientCert')
+  const tls = { cert, key, rejectUnauthorized: !metadata.flag('insecureSkipTLSVerify') }
+  return {
+    url: `${usesTls ? 'rediss' : 'redis'}://${user}:${password}@${host}${port}/${metadata.integer('redisDB', 0) ?? 0}`,
+    timeoutMs: metadata.durationMs('readTimeout', 1) || undefined,
+    redis: usesTls ? { tls } : {},
+  }
+}
+
+/**
+ * The name of a component is not part of its keys, so a rename hides no data. But Dapr gives each
+ * `in-memory` component its own data, and two of them must not overwrite each other unnoticed.
+ */
+export function refuseUnintendedSharing(components: readonly Component[], appId: string): void {
+  const seen = new Map<string, Component>()
+  for (const component of components) {
+    const { url, keyPrefix } = readStoreOptions(component, appId)
+    if (url !== undefined) continue
+    const other = seen.get(`${component.kind} ${keyPrefix}`)
+    seen.set(`${component.kind} ${keyPrefix}`, component)
+    if (other === undefined || [other, component].every((one) => one.metadata.has('keyprefix')))
+      continue
+    throw badOption(
+      `${describeComponent(other)} and ${describeComponent(component)} would share their keys in the control plane; give the newer one another keyPrefix, or set the same keyPrefix in both`,
+    )
+  }
+}

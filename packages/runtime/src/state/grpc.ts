@@ -1,0 +1,105 @@
+/** The gRPC methods of Dapr and Layotto for state, locks and sequences. */
+import type { GrpcMethod } from '@settee/grpc/server'
+import { headerText } from '@settee/kit'
+import type { Decoded } from '@settee/wire/protobuf-schema'
+import { unary } from '../api/grpc-method.ts'
+import { daprService, empty, layottoService } from '../protocol/fields.ts'
+import type { LockService, SequenceService } from './locks.ts'
+import * as messages from './messages.ts'
+import {
+  checkMetadata,
+  describeExpiry,
+  isUpsert,
+  type Entry,
+  type StateService,
+  type Write,
+} from './service.ts'
+
+type Methods = Readonly<Record<string, GrpcMethod>>
+
+export function stateMethods(state: StateService): Methods {
+  const saveItems = (hasValues: boolean): GrpcMethod =>
+    unary(messages.itemsRequest, empty, async ({ storeName, states }) => {
+      await state.save(
+        storeName,
+        states.map((item) => toWrite(item, hasValues)),
+      )
+      return {}
+    })
+  const methods: Methods = {
+    GetState: unary(messages.keyRequest, messages.getResponse, async (request) => {
+      checkMetadata(request.metadata)
+      return toFields(await state.get(request.storeName, request.key))
+    }),
+    GetBulkState: unary(messages.getManyRequest, messages.getManyResponse, async (request) => {
+      checkMetadata(request.metadata)
+      const entries = await state.getMany(request.storeName, request.keys)
+      return { items: request.keys.map((key, at) => ({ key, ...toFields(entries[at]) })) }
+    }),
+    SaveState: saveItems(true),
+    DeleteBulkState: saveItems(false),
+    DeleteState: unary(
+      messages.deleteRequest,
+      empty,
+      async ({ storeName, key, etag, metadata }) => {
+        await state.save(storeName, [{ key, value: undefined, etag: etag.value, metadata }])
+        return {}
+      },
+    ),
+    ExecuteStateTransaction: unary(messages.transactionRequest, empty, async (request) => {
+      checkMetadata(request.metadata)
+      const writes = request.operations.map((one) => toWrite(one.request, isUpsert(one.type)))
+      await state.transact(request.storeName, writes)
+      return {}
+    }),
+  }
+  return Object.fromEntries(
+    [daprService, layottoService].flatMap((service) =>
+      Object.entries(methods).map(([name, method]) => [`${service}/${name}`, method]),
+    ),
+  )
+}
+
+function toFields(entry: Entry | undefined) {
+  return { data: entry?.value, etag: entry?.etag, metadata: describeExpiry(entry) }
+}
+
+function toWrite(item: Decoded<typeof messages.stateItem>, hasValue: boolean): Write {
+  return {
+    key: item.key,
+    value: hasValue ? item.value : undefined,
+    etag: item.etag.value,
+    isFirstWrite: item.options.concurrency === 'FIRST_WRITE',
+    metadata: item.metadata,
+  }
+}
+
+export function lockMethods(locks: LockService, sequences: SequenceService): Methods {
+  const { lockRequest, statusResponse } = messages
+  const tryLock = unary(lockRequest, messages.lockResponse, async (request, call) => {
+    const wait = headerText(call.metadata, 'wait-in-seconds')
+    const outcome = await locks.tryLock(request, wait === '' ? undefined : Number(wait), call)
+    if (outcome.fencingToken) call.responseHeaders = { 'fencing-token': outcome.fencingToken }
+    return outcome
+  })
+  const unlock = unary(lockRequest, statusResponse, async (request) => ({
+    status: await locks.unlock(request),
+  }))
+  return {
+    [`${daprService}/TryLockAlpha1`]: tryLock,
+    [`${daprService}/UnlockAlpha1`]: unlock,
+    [`${layottoService}/TryLock`]: tryLock,
+    [`${layottoService}/Unlock`]: unlock,
+    [`${layottoService}/LockKeepAlive`]: unary(lockRequest, statusResponse, async (request) => ({
+      status: await locks.renew(request),
+    })),
+    [`${layottoService}/GetNextId`]: unary(
+      messages.keyRequest,
+      messages.nextIdResponse,
+      (request) => {
+        checkMetadata(request.metadata)
+        return sequences.next(request.storeName, request.key)
+      },
+    ),
+  }
+}
