@@ -55,6 +55,23 @@ test('a wait ends with the lease, at its time limit, or with its signal', async 
   assert.deepEqual(outcomes, ['SETTEE_STATE_LOCK_TIMEOUT', true])
 })
 
+test('when the polling waiter gives up, the next one polls for the lock of another process', async (t) => {
+  const { ctx, clock, startApp } = await startManualStore(t)
+  const [all, other] = [locks(ctx), locks(await startApp('shop'))]
+  await other.tryAcquire('job', { owner: 'other' })
+  const controller = new AbortController()
+  const first = all.acquire('job', { signal: controller.signal })
+  const second = all.acquire('job').then(() => 'acquired')
+  await all.renew('other', 'nobody')
+  await all.renew('other', 'nobody')
+  controller.abort()
+  await assert.rejects(first, { name: 'AbortError' })
+  await all.renew('other', 'nobody')
+  await other.release('job', 'other')
+  clock.advance(250)
+  assert.equal(await second, 'acquired')
+})
+
 test('withLock runs its callers one at a time, and releases after an error', async (t) => {
   const all = locks((await startManualStore(t)).ctx)
   const events: string[] = []

@@ -138,12 +138,13 @@ class LockClient {
 
   async release({ key, owner }: LockRequest): Promise<'released' | NotHeld> {
     const outcome = await (await this.#store.backend()).release(key, owner)
-    if (outcome === 'released') this.#store.waiters.get(key)?.values().next().value?.()
+    if (outcome === 'released') oldestOf(this.#store.waiters.get(key))?.()
     return outcome
   }
 
   /**
-   * Polls the store. A release in this process wakes the oldest waiter immediately.
+   * Each waiter tries once, and then only the oldest of this process polls the store. A release in
+   * this process wakes it immediately.
    * @returns the token, and the time before which the lease cannot have begun.
    */
   async wait(
@@ -155,7 +156,7 @@ class LockClient {
     const deadlineMs = clock.monotonic() + waitMs
     let woken = Promise.withResolvers<void>()
     const wake = (): void => woken.resolve()
-    const waiters = this.#store.waiters.get(request.key) ?? new Set()
+    const waiters = this.#store.waiters.get(request.key) ?? new Set<() => void>()
     this.#store.waiters.set(request.key, waiters.add(wake))
     signal?.addEventListener('abort', wake)
     try {
@@ -175,14 +176,17 @@ class LockClient {
             `the lock ${quote(request.name)} was still held after ${waitMs} ms; try again later, or raise waitMs`,
           )
         }
-        const pauseMs = Math.min(backoffMs(attempts, pollBackoff, random), remainingMs)
-        const timer = clock.after(pauseMs, wake)
+        const pauseMs =
+          oldestOf(waiters) === wake ? backoffMs(attempts, pollBackoff, random) : Infinity
+        const timer = clock.after(Math.min(pauseMs, remainingMs), wake)
         await woken.promise
         timer.cancel()
       }
     } finally {
       signal?.removeEventListener('abort', wake)
+      const wasOldest = oldestOf(waiters) === wake
       waiters.delete(wake)
+      if (wasOldest) oldestOf(waiters)?.()
       if (waiters.size === 0) this.#store.waiters.delete(request.key)
     }
   }
@@ -258,6 +262,10 @@ class LockClient {
     const check = (): void => void (clock.monotonic() >= safeUntilMs && lose(failure))
     return { signal: controller.signal, check, stop }
   }
+}
+
+function oldestOf(waiters: Set<() => void> | undefined): (() => void) | undefined {
+  return waiters?.values().next().value
 }
 
 function lockLost({ name }: LockRequest, reason: string): Error {
