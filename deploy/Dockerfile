@@ -20,9 +20,10 @@ ENV PATH=/opt/settee/node_modules/.bin:$PATH \
     SETTEE_DATA=/var/lib/settee/data \
     SETTEE_CONFIG_PORT=7093 \
     SETTEE_JOB_PORT=7094 \
-    SETTEE_MQ_PORT=7095
+    SETTEE_MQ_PORT=7095 \
+    SETTEE_STATE_PORT=7096
 VOLUME /var/lib/settee
-EXPOSE 4318 7091 7092 7093 7094 7095 8091 9600
+EXPOSE 4318 7091 7092 7093 7094 7095 7096 8091 9600
 HEALTHCHECK --interval=10s --timeout=10s --start-period=60s CMD ["node", "/opt/settee/probe.js", "ready"]
 ENTRYPOINT ["settee"]
 CMD ["server"]

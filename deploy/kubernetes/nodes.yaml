@@ -58,6 +58,7 @@ spec:
             - { name: config, containerPort: 7093 }
             - { name: job, containerPort: 7094 }
             - { name: mq, containerPort: 7095 }
+            - { name: state, containerPort: 7096 }
             - { name: tx, containerPort: 8091 }
             - { name: registry, containerPort: 9600 }
           readinessProbe:
