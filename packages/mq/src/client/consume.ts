@@ -120,7 +120,8 @@ export function consume<Body>(
   })
 }
 
-function planOf(options: ConsumeOptions): Omit<Plan, 'group'> {
+/** @throws SETTEE_MQ_BAD_OPTION. */
+export function planOf(options: ConsumeOptions): Omit<Plan, 'group'> {
   checkOptionNames('consume()', options, optionNames, badOption)
   const { tags = [], from = 'oldest' } = options
   if (typeof tags !== 'object') throw badOption('tags must be an array of strings')

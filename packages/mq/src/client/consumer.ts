@@ -60,6 +60,19 @@ export interface Message {
  */
 export type Handler<Body> = (body: Body, message: Message) => unknown
 
+/**
+ * Thrown by a handler that chooses the outcome: `dead` makes the message a dead letter at once, and
+ * `release` returns it to the queue without counting the attempt.
+ */
+export class OutcomeError extends Error {
+  readonly kind: 'dead' | 'release'
+
+  constructor(kind: 'dead' | 'release', reason: string) {
+    super(reason)
+    this.kind = kind
+  }
+}
+
 export interface Plan extends Pick<
   ReceiveRequest,
   'group' | 'tags' | 'maxAttempts' | 'startsAtEnd'
@@ -317,7 +330,10 @@ export class Consumer<Body> {
 
   #failureOf({ delivery: { attempt }, hasBegun }: Job, error: unknown): Outcome {
     const { maxAttempts, backoff } = this.#plan
-    const isPermanent = !hasBegun && isSetteeError(error, 'SETTEE_MQ_BAD_BODY')
+    const chosenKind = error instanceof OutcomeError ? error.kind : undefined
+    if (chosenKind === 'release') return release
+    const isPermanent =
+      chosenKind === 'dead' || (!hasBegun && isSetteeError(error, 'SETTEE_MQ_BAD_BODY'))
     return {
       kind: isPermanent || (maxAttempts > 0 && attempt >= maxAttempts) ? 'dead' : 'retry',
       afterMs: Math.ceil(backoffMs(attempt, backoff, this.#ctx.random)),

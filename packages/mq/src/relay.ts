@@ -1,0 +1,43 @@
+/**
+ * Internal exports for `@settee/runtime`, which relays messages to an application in another
+ * language. They are not a stable API.
+ */
+import type { AppContext } from '@settee/boot'
+import { planOf, type ConsumeOptions } from './client/consume.ts'
+import { Consumer, type Handler } from './client/consumer.ts'
+import { linkOf } from './client/link.ts'
+import { decodeBody, topic } from './client/topic.ts'
+import { checkText, type Envelope } from './protocol/message.ts'
+
+export { OutcomeError } from './client/consumer.ts'
+export { toPlainJson } from './client/exact-json.ts'
+export { isValid } from './protocol/message.ts'
+
+export interface RelayedBody {
+  /** Decompressed, but not decoded. */
+  readonly bytes: Uint8Array
+  readonly producer: string
+}
+
+export type Relay = Pick<Consumer<RelayedBody>, 'start' | 'stop'>
+
+/**
+ * Creates a consumer that the caller starts and stops at any time.
+ * @throws SETTEE_MQ_BAD_OPTION.
+ */
+export function createRelay(
+  ctx: AppContext,
+  topicName: string,
+  options: ConsumeOptions & { readonly group: string },
+  handler: Handler<RelayedBody>,
+): Relay {
+  const { group } = options
+  checkText('group', group)
+  const source = topic<RelayedBody>(topicName, { format: 'bytes' })
+  const decode = (message: Envelope): RelayedBody => ({
+    bytes: decodeBody(source, message) as Uint8Array,
+    producer: message.producer,
+  })
+  const plan = { ...planOf(options), group }
+  return new Consumer(ctx, { ...linkOf(ctx), decode }, source, plan, handler)
+}
