@@ -69,6 +69,7 @@ export class GrpcClient {
   /** The streams up to this id may have been processed, even if they end as refused. */
   #lastAbortedStreamId = 0
   #callCount = 0
+  #hasConnected = false
   #isProbing = false
 
   /**
@@ -93,6 +94,7 @@ export class GrpcClient {
       })
       .once('close', () => this.#reportEnd())
       .on('error', (error) => (this.#closeReason ??= messageOf(error)))
+      .on('connect', () => (this.#hasConnected = true))
       .on('goaway', (code: number, lastStreamId: number, data?: Buffer) => {
         // Node ends all streams with the error code of the GOAWAY frame.
         if (code !== 0) this.#lastAbortedStreamId = lastStreamId
@@ -101,6 +103,11 @@ export class GrpcClient {
         this.#reportEnd()
       })
     keepAlive(this.#session, this.#clock, this.#limits.keepaliveMs, () => this.close())
+  }
+
+  /** While this is false, the server has received no call. */
+  get hasConnected(): boolean {
+    return this.#hasConnected
   }
 
   /** The IP address of this end of the connection; undefined while there is none. */

@@ -3,6 +3,7 @@ import type { BuildingBlock } from './block.ts'
 import { createConfigurationBlock } from './configuration/block.ts'
 import { createInvocationBlock, type InvocationBlock } from './invocation/block.ts'
 import { createLifecycleBlock } from './lifecycle/block.ts'
+import { createPubsubBlock, type PubsubBlock } from './pubsub/block.ts'
 import type { Runtime } from './runtime.ts'
 import { createSagasBlock } from './sagas/block.ts'
 import { createStateBlock, type StateBlock } from './state/block.ts'
@@ -13,6 +14,7 @@ export interface Blocks {
   readonly lifecycle: BuildingBlock
   readonly state: StateBlock
   readonly invocation: InvocationBlock
+  readonly pubsub: PubsubBlock
   readonly transactions: BuildingBlock
   readonly sagas: BuildingBlock
   readonly configuration: BuildingBlock
@@ -24,6 +26,7 @@ export function createBlocks(runtime: Runtime): Blocks {
     lifecycle: createLifecycleBlock(runtime),
     state: createStateBlock(runtime),
     invocation: createInvocationBlock(runtime),
+    pubsub: createPubsubBlock(runtime),
     transactions: createTransactionsBlock(runtime),
     sagas: createSagasBlock(runtime),
     configuration: createConfigurationBlock(runtime),

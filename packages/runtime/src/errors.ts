@@ -65,6 +65,11 @@ export const runtimeErrors = {
     retryable: false,
     summary: 'The called application responded with a status other than 2xx; see `details.status`.',
   },
+  SETTEE_RUNTIME_UNCONFIRMED: {
+    retryable: false,
+    status: 500,
+    summary: 'The control plane has not confirmed the request, which may have been executed.',
+  },
 } as const
 
 export type RuntimeErrorCode = keyof typeof runtimeErrors

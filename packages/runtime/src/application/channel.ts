@@ -28,12 +28,16 @@ export interface AppResponse {
 /** Shorter than the idle time of common servers (gunicorn: 2 s), so that the runtime closes first. */
 const idleConnectionMs = 1000
 
+/** How long a message or job is held while the application is down, before it is given back. */
+export const downPauseMs = 1000
+
 /** Every request gets the application's token, and the xid and trace of the current context. */
 export class AppChannel {
   readonly address: AppAddress
   readonly #limits: Limits
   readonly #clock: Clock
   readonly #agent = new Agent({ keepAlive: true, timeout: idleConnectionMs })
+  readonly #unsentCalls = new WeakSet<Error>()
   #client: GrpcClient | undefined
 
   constructor(address: AppAddress, limits: Limits, clock: Clock) {
@@ -79,14 +83,28 @@ export class AppChannel {
   }
 
   /** Calls a unary gRPC method. @throws the errors of `GrpcClient`; see `statusOf`. */
-  call(
+  async call(
     path: string,
     request: Uint8Array,
     options: { readonly metadata?: OutgoingHttpHeaders; readonly timeoutMs?: number } = {},
   ): Promise<Buffer> {
     const { metadata, timeoutMs = this.#limits.appTimeoutMs } = options
     const complete = this.#complete(metadata, 'grpc')
-    return this.#connect().unary(path, request, { metadata: complete, timeoutMs })
+    const client = this.#connect()
+    try {
+      return await client.unary(path, request, { metadata: complete, timeoutMs })
+    } catch (error) {
+      if (!client.hasConnected) this.#unsentCalls.add(error as Error)
+      throw error
+    }
+  }
+
+  /** Whether an error of `request` or `call` means that the application has received nothing. */
+  isUnreachable(error: unknown): boolean {
+    return (
+      isSetteeError(error, 'SETTEE_RUNTIME_APP_UNREACHABLE') ||
+      this.#unsentCalls.has(error as Error)
+    )
   }
 
   /** Opens a gRPC call of any kind. Its messages must be read, or it must be aborted. */

@@ -75,14 +75,14 @@ export class ComponentMap<Value> {
   }
 
   /** @throws SETTEE_RUNTIME_NO_COMPONENT, with `daprCode` as Dapr's name for the error. */
-  get(name: string, daprCode: string): Value {
+  get(name: string, daprCode: string, status?: number): Value {
     const value = this.#values.get(name)
     if (value !== undefined) return value
     const names = [...this.#values.keys()].map((one) => `"${one}"`).join(', ') || 'none'
     throw runtimeError(
       'SETTEE_RUNTIME_NO_COMPONENT',
       `${this.#kind} component ${JSON.stringify(name.slice(0, 200))} is not found; this application has ${names}`,
-      { details: { daprCode } },
+      { status, details: { daprCode } },
     )
   }
 }

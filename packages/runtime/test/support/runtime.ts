@@ -10,6 +10,7 @@ import { dynamicSettings } from '@settee/config'
 import { config } from '@settee/config/module'
 import { GrpcClient } from '@settee/grpc'
 import { Secret } from '@settee/kit'
+import { queueSettings } from '@settee/mq'
 import { mq } from '@settee/mq/module'
 import { log } from '@settee/observe/log'
 import { registry } from '@settee/registry/module'
@@ -66,7 +67,7 @@ export async function startEnvironment(t: Pick<TestContext, 'after'>) {
         },
       })
       const running = await startApp(
-        createApp({ name }).use([log, jobSettings, dynamicSettings, module]),
+        createApp({ name }).use([log, queueSettings, jobSettings, dynamicSettings, module]),
       )
       const grpc = new GrpcClient(`http://127.0.0.1:${runtime.grpcPort}`)
       stops.push(() => grpc.close())
@@ -80,10 +81,13 @@ export async function startEnvironment(t: Pick<TestContext, 'after'>) {
       return { runtime, running, grpc, request }
     },
     /** Starts an HTTP application. Its `address` is the option `app` of a runtime. */
-    async startHttpApp(handle: (request: Received) => Reply | Promise<Reply>) {
+    async startHttpApp(
+      handle: (request: Received) => Reply | Promise<Reply>,
+      listSubscriptions = (): Reply => undefined,
+    ) {
       const server = createServer(async (request, response) => {
         const { method, url: path, headers } = request
-        const reply = await handle({
+        const reply = await (path === '/dapr/subscribe' ? listSubscriptions : handle)({
           method: method!,
           path: path!,
           headers,

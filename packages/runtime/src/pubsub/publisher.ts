@@ -1,0 +1,193 @@
+/** Publishes events to the queue, for every protocol. */
+import { hash } from 'node:crypto'
+import { callWithContext, currentContext, isSetteeError, messageOf } from '@settee/kit'
+import { producer, type Producer, type SendOptions, type Topic } from '@settee/mq'
+import { isValid } from '@settee/mq/relay'
+import { readXid } from '../api/context.ts'
+import type { ComponentMap } from '../config/components.ts'
+import { badRequest, runtimeError } from '../errors.ts'
+import { readDurationMs, readInstant } from '../protocol/times.ts'
+import type { Runtime } from '../runtime.ts'
+import { cloudEventType, isEventProperty, mediaTypeOf, parseEvent } from './cloud-event.ts'
+import { setText, storeEvent, toBuffer, type CloudEvent } from './cloud-event.ts'
+import { toQueueName, type PubsubComponent } from './component.ts'
+
+type Metadata = Readonly<Record<string, string>>
+
+export interface Publication {
+  readonly pubsubName: string
+  readonly topic: string
+  readonly data: Uint8Array
+  /** Default: `text/plain`. */
+  readonly contentType?: string | undefined
+  /** Options such as `ttlInSeconds`. Other entries become properties of the message. */
+  readonly metadata?: Metadata | undefined
+}
+
+export interface BulkPublication extends Pick<Publication, 'pubsubName' | 'topic'> {
+  readonly metadata: Metadata
+  readonly entries: readonly (Omit<Publication, 'pubsubName' | 'topic'> & { entryId: string })[]
+}
+
+export interface FailedEntry {
+  readonly entryId: string
+  readonly error: string
+}
+
+interface Draft {
+  readonly topic: Topic<Uint8Array>
+  readonly body: Uint8Array
+  readonly options: { -readonly [Name in keyof SendOptions]: SendOptions[Name] }
+  readonly xid: string | undefined
+}
+
+const optionPattern =
+  /^(?:rawpayload|ttlinseconds|partitionkey|deliverafter|deliverat|messageid|tx[-_]xid)$/
+const overridePattern = /^cloudevent\.(id|source|type|subject|traceid|traceparent|tracestate)$/
+
+export class Publisher {
+  readonly #runtime: Runtime
+  readonly #components: ComponentMap<PubsubComponent>
+  readonly #producer: Producer
+
+  /** Creates the producer at once, because it sends what was committed while no runtime ran. */
+  constructor(runtime: Runtime, components: ComponentMap<PubsubComponent>) {
+    this.#runtime = runtime
+    this.#components = components
+    this.#producer = producer(runtime.ctx)
+  }
+
+  /** Resolves with the message's id when the queue, or the transaction's coordinator, has it. */
+  async publish(publication: Publication): Promise<string> {
+    return this.#send(this.#prepare(publication))
+  }
+
+  /** Sends nothing if an entry is malformed. Otherwise returns the entries that the queue refused. */
+  async publishAll({ entries, metadata, ...target }: BulkPublication): Promise<FailedEntry[]> {
+    const ids = new Set(entries.map(({ entryId }) => entryId))
+    if (ids.size < entries.length || ids.has(''))
+      throw badRequest('entryId is duplicated or not present for entry', 'ERR_PUBSUB_EVENTS_SER')
+    if (Object.keys(metadata).some((name) => name.toLowerCase() === 'messageid'))
+      throw badMetadata('all entries would have the same messageId; set it for each entry')
+    const drafts = entries.map((entry) =>
+      this.#prepare({ ...target, ...entry, metadata: { ...metadata, ...entry.metadata } }),
+    )
+    // An entry must not overtake an earlier one with the same key, so it also fails with that one.
+    const lastSends = new Map<string, Promise<string>>()
+    const sends = drafts.map((draft) => {
+      const { orderKey } = draft.options
+      if (orderKey === undefined) return this.#send(draft)
+      const send = Promise.resolve(lastSends.get(orderKey)).then(
+        () => this.#send(draft),
+        () => Promise.reject(new Error('an earlier entry with this partitionKey has failed')),
+      )
+      lastSends.set(orderKey, send)
+      return send
+    })
+    return (await Promise.allSettled(sends)).flatMap((result, at) =>
+      result.status === 'rejected'
+        ? { entryId: entries[at]!.entryId, error: messageOf(result.reason) }
+        : [],
+    )
+  }
+
+  /** Sends a received event to a dead-letter topic. The queue stores it once for each `key`. */
+  async forward(topic: string, event: CloudEvent, metadata: Metadata, key: string): Promise<void> {
+    const properties = { ...metadata }
+    const attributes = new Map(event.attributes)
+    // With its expiration, the event could be discarded by the subscriber of the dead letters.
+    for (const name of ['expiration', 'topic', 'pubsubname']) attributes.delete(name)
+    const body = storeEvent({ ...event, attributes }, properties)
+    await this.#producer.send(topicOf(topic), body, { properties, id: hash('sha1', key) })
+  }
+
+  #prepare({ pubsubName, topic, data, contentType, metadata = {} }: Publication): Draft {
+    const component = this.#components.get(pubsubName, 'ERR_PUBSUB_NOT_FOUND', 404)
+    if (topic === '') throw badRequest('the topic is empty', 'ERR_TOPIC_NAME_EMPTY')
+    component.checkAccess('publish', topic)
+    const { given, overrides, properties } = sortMetadata(metadata)
+    const isRaw = readFlag('rawPayload', given['rawpayload'])
+    const isEvent = !isRaw && mediaTypeOf(contentType ?? '') === cloudEventType
+    const event = isEvent ? parseEvent(data) : { attributes: new Map(), data: toBuffer(data) }
+    if (!isEvent && (contentType || !isRaw))
+      setText(event, 'datacontenttype', contentType || 'text/plain')
+    // As in Dapr, the overrides do not apply to the application's own event.
+    if (!isRaw && !isEvent) for (const [name, value] of overrides) setText(event, name, value)
+    if (!isRaw && !event.attributes.has('source')) setText(event, 'source', this.#runtime.appId)
+    const ttl = given['ttlinseconds']
+    if (ttl !== undefined) {
+      if (!/^[1-9]\d{0,9}$/.test(ttl)) throw badMetadata('ttlInSeconds must be a positive integer')
+      const expiration = new Date(this.#runtime.ctx.clock.now() + Number(ttl) * 1000)
+      setText(event, 'expiration', expiration.toISOString())
+    }
+    const body = storeEvent(event, properties)
+    return {
+      topic: topicOf(topic),
+      body,
+      options: toOptions(given, properties),
+      xid: readXid(given),
+    }
+  }
+
+  async #send({ topic, body, options, xid }: Draft): Promise<string> {
+    const context = currentContext()
+    if (xid !== undefined && (context.xid ?? xid) !== xid)
+      throw badMetadata(`the header has the xid ${context.xid}, but the metadata has ${xid}`)
+    const send = (): ReturnType<Producer['send']> => this.#producer.send(topic, body, options)
+    try {
+      return (await (xid === undefined ? send() : callWithContext({ ...context, xid }, send))).id
+    } catch (error) {
+      throw withoutRetry(error)
+    }
+  }
+}
+
+/** SDKs repeat a request after 503, which would double a message that may have been stored. */
+function withoutRetry(error: unknown): unknown {
+  if (!isSetteeError(error) || !error.retryable) return error
+  if (/^SETTEE_MQ_(?:BUSY|FULL|UNREACHABLE)$/.test(error.code)) return error
+  const advice = error.code.startsWith('SETTEE_MQ_')
+    ? 'as the metadata messageId'
+    : 'and the message may have joined the transaction; roll the transaction back'
+  return runtimeError('SETTEE_RUNTIME_UNCONFIRMED', `${error.message}, ${advice}`, { cause: error })
+}
+
+function topicOf(name: string): Topic<Uint8Array> {
+  return { name: toQueueName(name), format: 'bytes' }
+}
+
+function sortMetadata(metadata: Metadata) {
+  const given: Record<string, string> = {}
+  const overrides: [name: string, value: string][] = []
+  const properties = Object.create(null) as Record<string, string>
+  for (const [name, value] of Object.entries(metadata)) {
+    const key = name.toLowerCase()
+    const attribute = overridePattern.exec(key)?.[1]
+    if (value === '') continue
+    if (optionPattern.test(key)) given[key] = value
+    else if (attribute !== undefined) overrides.push([attribute, value])
+    else if (!key.startsWith('cloudevent.') && !isEventProperty(key)) properties[name] = value
+    else throw badMetadata(`the metadata "${name}" cannot be set; publish a whole CloudEvent`)
+  }
+  return { given, overrides, properties }
+}
+
+function toOptions(given: Metadata, properties: Metadata): Draft['options'] {
+  const { partitionkey: key, deliverafter: delay, deliverat: time, messageid: id } = given
+  const options: Draft['options'] = { properties }
+  if (key !== undefined) options.orderKey = isValid('orderKey', key) ? key : hash('sha1', key)
+  if (delay !== undefined) options.delayMs = readDurationMs('deliverAfter', delay)
+  if (time !== undefined) options.deliverAt = new Date(readInstant('deliverAt', time))
+  if (id !== undefined) options.id = id
+  return options
+}
+
+/** @throws SETTEE_RUNTIME_BAD_REQUEST. */
+export function readFlag(name: string, text = 'false'): boolean {
+  if (/^(?:true|t|1|false|f|0)$/i.test(text)) return /^[t1]/i.test(text)
+  throw badMetadata(`${name} must be true or false, not ${JSON.stringify(text.slice(0, 100))}`)
+}
+
+function badMetadata(message: string): Error {
+  return badRequest(message, 'ERR_PUBSUB_REQUEST_METADATA')
+}
