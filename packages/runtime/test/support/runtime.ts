@@ -26,7 +26,10 @@ import { Runtime } from '../../src/runtime.ts'
 const services: readonly Module[] = [config, registry, tx, scheduler, saga, state, mq]
 
 /** Everything that it starts is stopped, in reverse order, when the test ends. */
-export async function startEnvironment(t: Pick<TestContext, 'after'>) {
+export async function startEnvironment(
+  t: Pick<TestContext, 'after'>,
+  controlPlaneArgv: readonly string[] = [],
+) {
   const stops: (() => unknown)[] = []
   t.after(async () => {
     for (const stop of stops.toReversed()) await stop()
@@ -41,7 +44,13 @@ export async function startEnvironment(t: Pick<TestContext, 'after'>) {
       .use(log)
       .use(services)
       .use(http({ port: 0 })),
-    ['--tx.port=0', '--registry.port=0', '--registry.push-pause=0', '--registry.warm-up=0'],
+    [
+      '--tx.port=0',
+      '--registry.port=0',
+      '--registry.push-pause=0',
+      '--registry.warm-up=0',
+      ...controlPlaneArgv,
+    ],
   )
   const url = controlPlane.listeners.find(({ name }) => name === 'http')!.address
   /** Starts an ordinary application of Settee. */

@@ -174,3 +174,14 @@ it('log and progress are visible during a run, and a flood keeps its last lines 
     [5000, 200, 'line 4801'],
   )
 })
+
+it('a handler that is added after the start is declared, and runs', async () => {
+  const cluster = await TestCluster.start()
+  const worker = await cluster.addWorker('a', { first: [{}, () => {}] })
+  const offer = { name: 'late', concurrency: 4, options: '{}', payload: '' }
+  worker.add(offer, { name: 'late' }, () => {})
+  await cluster.pass(0)
+  await cluster.call('late')
+  await cluster.pass(0)
+  assert.deepEqual(cluster.timelineOf('late'), ['succeeded: succeeded'])
+})
