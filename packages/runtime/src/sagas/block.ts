@@ -2,7 +2,6 @@
 import { jsonHeaders, jsonResponse, type HttpRoute } from '../api/http-route.ts'
 import type { BuildingBlock } from '../block.ts'
 import { runtimeError } from '../errors.ts'
-import { LateModules } from '../late-modules.ts'
 import { checkJson } from '../protocol/json.ts'
 import type { Runtime } from '../runtime.ts'
 import { readSagaSpecs } from './resource.ts'
@@ -10,7 +9,6 @@ import type { SagaService } from './service.ts'
 
 export function createSagasBlock(runtime: Runtime): BuildingBlock {
   const specs = readSagaSpecs(runtime.config.resources)
-  const modules = new LateModules(runtime.ctx)
   let service: SagaService | undefined
   const httpRoutes = sagaRoutes((name) => {
     if (service?.has(name) === true) return service
@@ -33,11 +31,8 @@ export function createSagasBlock(runtime: Runtime): BuildingBlock {
       }
     },
     // Before the application accepts connections, a step would only use up its attempts.
-    async open() {
-      await Promise.all(service?.orchestrators.map((module) => modules.open(module)) ?? [])
-    },
-    close: () => modules.close(),
-    stop: () => modules.stop(),
+    open: async () => service?.open(),
+    close: async () => service?.close(),
   }
 }
 

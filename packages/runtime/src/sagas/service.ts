@@ -2,8 +2,10 @@
 import type { Module } from '@settee/boot'
 import { isSetteeError, messageOf } from '@settee/kit'
 import { orchestrate, sagas, type Sagas } from '@settee/saga'
+import { workerOf } from '@settee/scheduler/durable'
 import { badOption, badRequest, runtimeError } from '../errors.ts'
 import { isAppId } from '../invocation/contract.ts'
+import { LateModules } from '../late-modules.ts'
 import { describeResource } from '../transactions/resource-spec.ts'
 import { callRoute } from '../transactions/route-call.ts'
 import type { Runtime } from '../runtime.ts'
@@ -11,13 +13,18 @@ import { defineRouteSaga, formatResults, type RouteSaga } from './definition.ts'
 import type { SagaSpec } from './resource.ts'
 
 export class SagaService {
+  readonly #runtime: Runtime
   /** One for each version of each saga. */
-  readonly orchestrators: Module[] = []
+  readonly #orchestrators: Module[] = []
+  readonly #modules: LateModules
   readonly #currentVersions = new Map<string, RouteSaga>()
   readonly #client: Sagas
+  #isOpen = false
 
   /** @throws SETTEE_RUNTIME_BAD_OPTION. */
   constructor(runtime: Runtime, specs: readonly SagaSpec[]) {
+    this.#runtime = runtime
+    this.#modules = new LateModules(runtime.ctx)
     for (const spec of specs) {
       const { name } = spec.resource
       try {
@@ -26,12 +33,24 @@ export class SagaService {
           defineRouteSaga(name, version, (call) => callRoute(runtime, call)),
         )
         this.#currentVersions.set(name, versions[0]!)
-        this.orchestrators.push(...versions.map((version) => orchestrate(version)))
+        this.#orchestrators.push(...versions.map((version) => orchestrate(version)))
       } catch (error) {
         throw badOption(`${describeResource(spec.resource)}: ${messageOf(error)}`)
       }
     }
     this.#client = sagas(runtime.ctx)
+  }
+
+  /** Starts to run steps. The modules only add handlers to the process's worker. */
+  async open(): Promise<void> {
+    this.#isOpen = true
+    await Promise.all(this.#orchestrators.map((module) => this.#modules.open(module)))
+  }
+
+  /** Waits for the running steps, and leaves the later ones to other replicas. */
+  async close(): Promise<void> {
+    const { ctx, config } = this.#runtime
+    if (this.#isOpen) await workerOf(ctx).stop(config.limits.drainTimeoutMs)
   }
 
   has(name: string): boolean {

@@ -242,6 +242,32 @@ test('transactions and TCC routes', async (t) => {
     assert.deepEqual([pathsOf(xid), callsOf(xid)[0]!.body], [['/moved?n=1'], binary])
   })
 
+  await t.test('a publish goes out only on commit, also if its runtime was replaced', async () => {
+    const events: string[] = []
+    const inbox = await startHttpApp(({ path, body }) => {
+      if (path === '/orders') events.push(JSON.parse(body.toString()).data)
+      return {}
+    })
+    const spec = { pubsubname: 'pubsub', topic: 'orders', routes: { default: '/orders' } }
+    const subscription = { ...resource('Subscription', 'a', spec), apiVersion: 'dapr.io/v2alpha1' }
+    await startRuntime('mail', { app: inbox.address, resources: [subscription] })
+    let sales = await startRuntime('sales')
+    const publish = async (data: string, xid: string) => {
+      const path = '/v1.0/publish/pubsub/orders?metadata.partitionKey=k'
+      assert.equal((await sales.request('POST', path, `"${data}"`, { 'tx-xid': xid })).status, 204)
+    }
+    const [dropped, kept] = await Promise.all([0, 1].map(() => transactionClient(sales).begin()))
+    await publish('dropped', dropped!)
+    await publish('kept', kept!)
+    await sales.running.stop()
+    sales = await startRuntime('sales')
+    await publish('before', '')
+    await transactionClient(sales).end(dropped!, 'rollback')
+    await transactionClient(sales).end(kept!, 'commit')
+    await until(() => events.includes('kept'))
+    assert.deepEqual(events, ['before', 'kept'])
+  })
+
   async function startTypeScriptApp(name: string) {
     let clients!: { tx: Tx; seats: ApplicationClient }
     const module = defineModule({
