@@ -1,0 +1,116 @@
+import assert from 'node:assert/strict'
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { connect } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, test, type TestContext } from 'node:test'
+import { freePort } from '@settee/databases/free-port'
+import { startTestEnvironment } from '@settee/server/testing'
+import { until } from '@settee/test-support/until'
+
+const launcher = join(import.meta.dirname, '../bin/settee.js')
+const environment = await startTestEnvironment()
+const dir = mkdtempSync(join(tmpdir(), 'settee-runtime-'))
+after(async () => {
+  await environment.stop()
+  rmSync(dir, { recursive: true, force: true })
+})
+
+/** It uses its runtime before it listens and after SIGTERM. `/slow` waits for `/release`. */
+const application = `import { createServer } from 'node:http'
+const api = 'http://127.0.0.1:' + process.env.DAPR_HTTP_PORT + '/v1.0'
+const save = async (key) =>
+  (await fetch(api + '/state/statestore', { method: 'POST', body: JSON.stringify([{ key, value: 1 }]) })).status
+console.log('before', await save('a'), (await fetch(api + '/healthz')).status, process.env.SETTEE_URL)
+let slow
+createServer((request, response) => {
+  if (request.url === '/slow') return console.log('slow', (slow = response) && '')
+  if (request.url === '/release') slow.end('finished'), console.log('released')
+  response.writeHead(request.url === '/dapr/subscribe' ? 404 : 200).end('hello')
+}).listen(process.env.APP_PORT, '127.0.0.1')
+process.on('SIGTERM', async () => {
+  console.log('after', await save('b'))
+  process.exit(0)
+})`
+writeFileSync(join(dir, 'app.mjs'), application)
+
+function run(t: TestContext, args: readonly string[], variables = {}) {
+  const env = { ...process.env, XDG_STATE_HOME: dir, SETTEE_URL: environment.url, ...variables }
+  const argv = ['--conditions=@settee/source', launcher, 'runtime', 'run', ...args]
+  const child = spawn(process.execPath, argv, { cwd: dir, env })
+  t.after(() => child.kill('SIGKILL'))
+  let text = ''
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (bytes) => (text += bytes))
+  const exitCode = once(child, 'close').then(([code]) => code as number)
+  const waitFor = (pattern: RegExp) =>
+    until(() => pattern.exec(text) ?? assert.equal(child.exitCode, null, text))
+  return { child, exitCode, waitFor, output: () => text }
+}
+
+test('the runtime starts before its application, drains, and serves it until it has exited', async (t) => {
+  const [appPort, sidecarPort] = [await freePort(), await freePort()]
+  writeFileSync(
+    join(dir, 'sidecar.yaml'),
+    `listeners: { web: { address: "127.0.0.1:${sidecarPort}", to: shop } }
+upstreams: { shop: { endpoints: ${appPort} } }`,
+  )
+  const { child, exitCode, waitFor, output } = run(
+    t,
+    ['--mesh.file=sidecar.yaml', '--', process.execPath, 'app.mjs', '--help'],
+    { APP_ID: 'shop', APP_PORT: appPort },
+  )
+  const [, address] = await waitFor(/serves HTTP at (\S+)/)
+  await waitFor(/shop is ready/)
+  assert.match(output(), /before 204 500 undefined/)
+  assert.equal(await (await fetch(`http://127.0.0.1:${sidecarPort}/`)).text(), 'hello')
+
+  const slow = fetch(`http://${address}/v1.0/invoke/shop/method/slow`)
+  await waitFor(/slow/)
+  child.kill('SIGTERM')
+  await until(async () => (await fetch(`http://${address}/v1.0/healthz`)).status === 500)
+  await fetch(`http://127.0.0.1:${appPort}/release`)
+  assert.equal(await (await slow).text(), 'finished')
+  assert.equal(await exitCode, 0, output())
+  assert.match(output(), /released\n(.*\n)*after 204/)
+})
+
+test('an application does not outlive a runtime that is killed', async (t) => {
+  const port = await freePort()
+  const script = `require('net').createServer().listen(${port}, '127.0.0.1')`
+  // The server is a grandchild, as it is under `npm start`.
+  const command = ['sh', '-c', '"$0" -e "$1"; true', process.execPath, script]
+  const { child, waitFor } = run(t, ['--app-id=killed', '--', ...command])
+  await waitFor(/serves HTTP/)
+  const isOpen = () =>
+    new Promise((resolve) => {
+      const socket = connect(port, '127.0.0.1', () => resolve(socket.destroy()))
+      socket.on('error', () => resolve(false))
+    })
+  await until(isOpen)
+  child.kill('SIGKILL')
+  await until(async () => !(await isOpen()))
+})
+
+test("the runtime exits with its application's code", async (t) => {
+  assert.equal(await run(t, ['--app-id=a', '--', 'sh', '-c', 'exit 7']).exitCode, 7)
+})
+
+test('an application that ignores SIGTERM is killed', async (t) => {
+  const command = ['sh', '-c', 'trap "" TERM; echo trapped; sleep 60']
+  const runtime = run(t, ['--app-id=a', '--exit-timeout=50ms', '--', ...command])
+  await runtime.waitFor(/trapped/)
+  runtime.child.kill('SIGINT')
+  assert.equal(await runtime.exitCode, 137)
+  assert.match(runtime.output(), /has not exited 50 ms after SIGTERM/)
+})
+
+test('an unsupported component is refused by name, before the application starts', async (t) => {
+  const component =
+    'apiVersion: v1\nkind: Component\nmetadata: {name: bus}\nspec: {type: pubsub.kafka}'
+  writeFileSync(join(dir, 'bus.yaml'), component)
+  const runtime = run(t, ['--app-id=a', '--components-path=bus.yaml', '--', 'echo', 'started'])
+  assert.equal(await runtime.exitCode, 2)
+  assert.match(runtime.output(), /^a: bus.yaml:4:8: Component "bus": the type "pubsub.kafka" .*\n$/)
+})
