@@ -33,6 +33,7 @@ import {
   checkPureCores,
 } from './tidy/source-rules.ts'
 import { checkLicenses, checkRegistry } from './tidy/supply-rules.ts'
+import { checkTestImports } from './tidy/test-rules.ts'
 import { checkFileReaders, checkTerminalWriters } from './tidy/text-rules.ts'
 import { rootDirectory, sourceEnvironment, toolCommand } from './tool.ts'
 
@@ -75,6 +76,7 @@ const steps: readonly Step[] = [
     : []),
   tidy('layers', 'layers are in the manifests, see ARCHITECTURE.md#layers', checkLayers),
   tidy('dependencies', 'package.json lists exactly what the code imports', checkDependencies),
+  tidy('test imports', 'make it a devDependency of the package', checkTestImports),
   tidy('relative imports', 'relative imports stay within a package', checkRelativeImports),
   tidy('exports', 'every entry needs its source file and its built names', checkExports),
   tidy('entries', 'run `npm run entries`, then `npm install`', checkEntries),

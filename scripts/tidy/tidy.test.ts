@@ -19,6 +19,7 @@ import {
 } from './source-rules.ts'
 import { blankNonCode, importsOf } from './source-text.ts'
 import { checkLicenses, checkRegistry, isAllowedLicense } from './supply-rules.ts'
+import { checkTestImports } from './test-rules.ts'
 import { checkFileReaders, checkTerminalWriters } from './text-rules.ts'
 
 function fakeRepository(texts: Readonly<Record<string, string>>): Repository {
@@ -108,6 +109,17 @@ const cases: readonly Case[] = [
       'packages/tx/src/a.test.ts': "import fc from 'fast-check'\nimport sax from 'sax'\n",
     },
     problems: [/src\/a\.ts imports sax/],
+  },
+  {
+    title: 'a unit test must not need a package that npm ci omits',
+    rule: checkTestImports,
+    texts: {
+      'package-lock.json': '{ "packages": { "node_modules/knip": { "peer": true } } }',
+      'packages/tx/src/a.test.ts': "import { start } from '../test/support.ts'\n",
+      'packages/tx/src/b.integration.test.ts': "import 'knip'\n",
+      'packages/tx/test/support.ts': "import 'knip'\nimport 'pg'\n",
+    },
+    problems: [/a\.test\.ts needs knip through packages\/tx\/test\/support\.ts/],
   },
   {
     title: 'our own packages move in lockstep',
