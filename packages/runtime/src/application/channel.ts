@@ -140,7 +140,7 @@ export class AppChannel {
   }
 }
 
-function noResponse(what: string, reason: string, status?: number): SetteeError {
+function noResponse(what: string, reason: string, status = 502): SetteeError {
   const message = `the application has not responded to ${what}, and may have handled it: ${reason}`
   return runtimeError('SETTEE_RUNTIME_APP_NO_RESPONSE', message, { status })
 }

@@ -75,7 +75,7 @@ export class ComponentMap<Value> {
   }
 
   /** @throws SETTEE_RUNTIME_NO_COMPONENT, with `daprCode` as Dapr's name for the error. */
-  get(name: string, daprCode: string, status?: number): Value {
+  get(name: string, daprCode: string, status = 400): Value {
     const value = this.#values.get(name)
     if (value !== undefined) return value
     const names = [...this.#values.keys()].map((one) => `"${one}"`).join(', ') || 'none'
