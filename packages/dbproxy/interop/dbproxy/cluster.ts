@@ -7,7 +7,7 @@ import { startMysql } from '@settee/databases/mysql'
 import { startPostgres } from '@settee/databases/postgres'
 import { createMemoryJournal } from '@settee/journal'
 import { processLogger } from '@settee/kit'
-import { createTx, mysqlBarrierDdl, postgresBarrierDdl } from '@settee/tx'
+import { createTx, mysqlBarrierDdl, postgresBarrierDdl, type Tx } from '@settee/tx'
 import { createTxServer } from '@settee/tx/server'
 import mysql from 'mysql2/promise'
 import pg from 'pg'
@@ -17,14 +17,16 @@ import type { DialectName } from '../../src/engine/ports.ts'
 import { listenMysql } from '../../src/mysql/wire/server.ts'
 import { listenPostgres } from '../../src/postgres/wire/server.ts'
 import { loadDialect } from '../../src/server/databases.ts'
+import { openJoins } from '../../src/server/joins.ts'
 
 export interface Cluster extends AsyncDisposable {
+  readonly tx: Tx
   /** The URL of a new, empty database. */
   createDatabase(): Promise<string>
   /** Starts a new proxy over three new databases. */
   createProxy(): Promise<{ readonly url: string; readonly shardUrls: readonly string[] }>
   /** Runs a statement on a separate connection, and returns its rows. */
-  runQuery(url: string, sql: string): Promise<unknown[]>
+  readonly runQuery: (url: string, sql: string) => Promise<unknown[]>
 }
 
 const shards = ['s0', 's1', 's2'] as const
@@ -35,6 +37,7 @@ const tables: Rules['tables'] = {
   jdbc_item: { ...byUser, ids: { id: 'sequence' } },
   psycopg_item: byUser,
   asyncpg_item: byUser,
+  join_item: byUser,
   alchemy_order: { ...byUser, ids: { id: 'sequence' } },
   alchemy_country: { everywhere: true },
   shop_order: { ...byUser, ids: { id: 'sequence' } },
@@ -83,7 +86,14 @@ export async function startCluster(dialect: DialectName): Promise<Cluster> {
     const rules = { name: url.pathname.slice(1), shards, tables }
     const engine = createEngine(await loadDialect(dialect), { rules, pools, tx })
     opened.defer(() => engine.close())
-    const options = { engine, port: 0, users: { [url.username]: url.password }, log: processLogger }
+    const joins = await openJoins(engine, tx, { modes: ['at', 'xa'], lockWaitMs: 1000 })
+    const options = {
+      engine,
+      joins,
+      port: 0,
+      users: { [url.username]: url.password },
+      log: processLogger,
+    }
     const port = await (isPostgres ? listenPostgres(options) : listenMysql(options))
     opened.defer(() => port.stop())
     url.port = String(port.port)
@@ -91,6 +101,7 @@ export async function startCluster(dialect: DialectName): Promise<Cluster> {
   }
 
   return {
+    tx,
     createDatabase,
     createProxy,
     runQuery,

@@ -22,3 +22,19 @@ export async function runProgram(
   running.child.stdin!.on('error', () => {}).end(input)
   return (await running).stdout
 }
+
+/** Runs `use-NAME.py` with the packages in this folder. */
+export function runPython(
+  packages: string,
+  name: string,
+  words: readonly string[],
+): Promise<string> {
+  const file = join(import.meta.dirname, `use-${name}.py`)
+  return runProgram('python3', ['-X', 'utf8', file, ...words], {
+    env: {
+      PYTHONPATH: packages,
+      PYTHONPYCACHEPREFIX: join(target, 'pycache'),
+      PYTHONDONTWRITEBYTECODE: '',
+    },
+  })
+}

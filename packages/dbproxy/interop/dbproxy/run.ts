@@ -8,7 +8,8 @@ import type { DialectName } from '../../src/engine/ports.ts'
 import { startCluster } from './cluster.ts'
 import { checkDumps } from './dumps.ts'
 import { installDumpTools, installPython, pythonPackages } from './install.ts'
-import { runProgram, target, timeoutMs } from './programs.ts'
+import { checkJoins } from './joins.ts'
+import { runProgram, runPython, timeoutMs } from './programs.ts'
 
 const jvmOptions = ['-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Dfile.encoding=UTF-8']
 
@@ -32,6 +33,11 @@ export function partOf(dialect: DialectName): TestSet {
           Promise.all([client.run(plainUrl), client.run(proxy.url)]),
         )
       }
+      const joins = (): Promise<void> => checkJoins(dialect, cluster, python)
+      if (!short)
+        await report
+          .group(`${dialect}, Python`)
+          .check('joins global transactions', joins, timeoutMs)
       await checkDumps(report, { dialect, cluster, tools, proxyUrl: proxy.url, short })
     },
   }
@@ -40,14 +46,7 @@ export function partOf(dialect: DialectName): TestSet {
 function clientsOf(dialect: DialectName, packages: string, java: JavaBuild): Client[] {
   const inPython = (name: string): Client => ({
     name: pythonPackages.find((one) => one.startsWith(`${name}==`))!.replace('==', ' '),
-    run: (url) =>
-      runProgram('python3', ['-X', 'utf8', join(import.meta.dirname, `use-${name}.py`), url], {
-        env: {
-          PYTHONPATH: packages,
-          PYTHONPYCACHEPREFIX: join(target, 'pycache'),
-          PYTHONDONTWRITEBYTECODE: '',
-        },
-      }),
+    run: (url) => runPython(packages, name, [url]),
   })
   const jdbc: Client = {
     name: dialect === 'postgres' ? 'pgjdbc 42.7.7' : 'Connector/J 8.4.0',

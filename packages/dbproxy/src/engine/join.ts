@@ -69,7 +69,9 @@ async function joinGlobal(session: SessionControl, call: AnyCall): Promise<void>
   })
   if (typeof xid !== 'string' || !xidPattern.test(xid))
     throw cannotJoin(`${quote(xid)} is not an xid; pass the caller's xid, as HOST:PORT:NUMBER`)
-  const knownMode = joins.modes.find((one) => one === String(mode).toLowerCase())
+  const knownMode = joins.modes.find(
+    (one) => typeof mode === 'string' && one === mode.toLowerCase(),
+  )
   if (knownMode === undefined)
     throw cannotJoin(`the mode ${quote(mode)} is not in --branch-modes (${joins.modes.join()})`)
   // An implicit transaction of PostgreSQL may end before the client's next statement arrives.

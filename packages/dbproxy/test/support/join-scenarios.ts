@@ -235,13 +235,14 @@ function testPostgres(): void {
   test('at: a named statement returns its rows as text or binary', async () => {
     const driver = client.driver as pg.Client
     await rollBack(async (xid) => {
-      const text = 'UPDATE account SET money = 1 WHERE id = $1 RETURNING 7::int AS n, name'
+      const text = `UPDATE account SET money = 1, mood = 'calm' WHERE id = $1
+        RETURNING 7::int AS n, name, mood`
       for (const binary of [false, true]) {
-        await driver.query('BEGIN')
+        await driver.query('BEGIN; SET TRANSACTION ISOLATION LEVEL REPEATABLE READ')
         await driver.query({ name: 'join', text: 'SELECT settee_join($1)', values: [xid] })
         const query = { name: 'pay', text, values: [101], binary }
         const { rows, rowCount, fields } = await driver.query(query)
-        assert.deepEqual([rows, rowCount], [[{ n: 7, name: null }], 1])
+        assert.deepEqual([rows, rowCount], [[{ n: 7, name: null, mood: 'calm' }], 1])
         assert.equal(fields[0]!.format, binary ? 'binary' : 'text')
         await driver.query('COMMIT')
       }
