@@ -4,7 +4,7 @@ import type { GrpcMethod } from '@settee/grpc/server'
 import { enumeration, flag, int, text } from '@settee/wire/protobuf-schema'
 import { unary } from '../api/grpc-method.ts'
 import { apiMessage } from '../protocol/fields.ts'
-import { describeOutcome, type Outcome, type TransactionService } from './service.ts'
+import type { Outcome, TransactionService } from './service.ts'
 
 const servicePath = '/settee.runtime.v1.Transactions'
 
@@ -37,5 +37,5 @@ function expect(outcome: Outcome, wanted: Outcome['status']): Outcome {
   const { status } = outcome
   if (status === wanted) return outcome
   const decided = status === 'rolledBack' ? 'ABORTED' : 'FAILED_PRECONDITION'
-  throw grpcError(status === 'unknown' ? 'UNKNOWN' : decided, describeOutcome(outcome))
+  throw grpcError(status === 'unknown' ? 'UNKNOWN' : decided, outcome.reason!)
 }

@@ -3,7 +3,7 @@ import * as v from 'valibot'
 import { jsonResponse, readJson } from '../api/http-route.ts'
 import type { ApiRequest, ApiResponse, HttpRoute } from '../api/http-route.ts'
 import { badRequest } from '../errors.ts'
-import { describeOutcome, type Outcome, type TransactionService } from './service.ts'
+import type { Outcome, TransactionService } from './service.ts'
 
 const beginBody = v.strictObject({
   name: v.optional(v.string()),
@@ -53,7 +53,7 @@ function respond(outcome: Outcome, wanted: Outcome['status']): ApiResponse {
   const { status } = outcome
   if (status === wanted) return jsonResponse(outcome)
   const name = status === 'rolledBack' ? 'ROLLED_BACK' : status.toUpperCase()
-  const failure = { errorCode: `ERR_TRANSACTION_${name}`, message: describeOutcome(outcome) }
+  const failure = { errorCode: `ERR_TRANSACTION_${name}`, message: outcome.reason }
   return jsonResponse({ ...outcome, ...failure }, status === 'unknown' ? 500 : 409)
 }
 

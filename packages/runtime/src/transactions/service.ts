@@ -47,7 +47,7 @@ export class TransactionService {
     // As in `tx.run`, the transaction must not commit without work that is still on its way.
     const callee = this.#runtime.blocks.invocation.findRunningCallee(xid)
     if (callee !== undefined) {
-      const reason = `its invocation of ${JSON.stringify(callee.slice(0, 200))} was still running at the commit; wait for every call first`
+      const reason = `${xid} was rolled back, because its invocation of ${JSON.stringify(callee.slice(0, 200))} was still running at the commit; wait for every call first`
       return this.rollback(xid, reason)
     }
     try {
@@ -80,12 +80,6 @@ export class TransactionService {
       return { xid, status: 'unknown', reason, isFinished: false }
     }
   }
-}
-
-/** The text of an error response for an outcome that the caller did not ask for. */
-export function describeOutcome({ xid, status, reason }: Outcome): string {
-  const text = { active: 'is active', committed: 'has committed', rolledBack: 'was rolled back' }
-  return `the transaction ${xid} ${status === 'unknown' ? 'has an unknown outcome' : text[status]}: ${reason}`
 }
 
 function readOutcome(xid: string, error: unknown): Outcome {
