@@ -46,5 +46,6 @@ spec:
         - port: config
         - port: job
         - port: mq
+        - port: state
         - port: tx
         - port: registry

@@ -37,7 +37,6 @@ ${lines.join('\n')}
 
 Nouns, each with the verbs list and show:
 ${describeEntries(nouns)}
-
 Nouns that need no control plane:
 ${describeEntries([...standaloneNouns])}
 

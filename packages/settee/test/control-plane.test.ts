@@ -30,7 +30,7 @@ function startDev(t: TestContext, args: readonly string[] = [], withChannel = fa
 
 async function assertAllPortsFree(stdout: string): Promise<void> {
   const ports = new Set([...stdout.matchAll(/127\.0\.0\.1:(\d+)/g)].map(([, port]) => Number(port)))
-  assert.equal(ports.size, 7)
+  assert.equal(ports.size, 8)
   for (const port of ports) {
     const probe = createServer().listen(port, '127.0.0.1')
     await once(probe, 'listening')

@@ -54,6 +54,7 @@ test('a backup has the values, locks and sequences, which the commands show with
     const [list, held] = await Promise.all([run('list'), run('locks')])
     assert.match(list, /shop +1 +1 +1 +0\.5 KiB/)
     assert.match(held, new RegExp(`${token} +shop +settle.* worker-1`))
+    assert.match(await run('show', 'shop'), /keys +1\n/)
     assert.ok(!held.includes('\u001B'))
     assert.match(await run('release', String(token), '--by=ada'), /^Released the lock "settle/)
     assert.ok(await locks(ctx).tryAcquire('settle\u001B[2J'))

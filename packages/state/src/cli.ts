@@ -1,11 +1,37 @@
 /** `settee state`. */
 import { formatBytes, formatAge, formatInstant, paragraphs } from '@settee/boot/cli'
-import { describeOmitted, renderTable, type ModuleCli } from '@settee/boot/cli'
-import type { stateApi } from './api.ts'
+import {
+  defineShowCommand,
+  describeOmitted,
+  renderFields,
+  renderTable,
+  type ModuleCli,
+} from '@settee/boot/cli'
+import { stateApi } from './api.ts'
 import { quote } from './limits.ts'
+
+const show = defineShowCommand({
+  noun: 'state',
+  itemName: 'application',
+  argument: 'APPLICATION',
+  summary: 'Show how many keys, locks and sequences one application has, and their size.',
+  async find(client, name) {
+    const { applications } = await client.call(stateApi.methods.list)
+    return applications.find(({ application }) => application === name)
+  },
+  render: (one) =>
+    renderFields({
+      application: one.application,
+      keys: one.keyCount,
+      locks: one.lockCount,
+      sequences: one.sequenceCount,
+      size: formatBytes(one.sizeBytes),
+    }),
+})
 
 export const cli: ModuleCli<typeof stateApi.methods> = {
   summary: 'State, locks and sequences that the control plane stores.',
+  commands: [show],
   methods: {
     list: {
       render: ({ applications, sizeBytes, maxBytes, maxApplicationBytes }) =>

@@ -26,13 +26,13 @@ export async function startStore(
   const url = addressOf(controlPlane, 'http')
   return {
     controlPlane,
-    async startApp(name: string, appArgv: readonly string[] = []): Promise<AppContext> {
+    async startApp(this: void, name: string, appArgv: readonly string[] = []): Promise<AppContext> {
       const app = await createApp({ name }).start({ argv: ['--url', url, ...appArgv], clock })
       apps.push(app)
       return app.context
     },
     /** Calls the admin API; with a `body`, as an operator. */
-    async call(path: string, body?: object) {
+    async call(this: void, path: string, body?: object) {
       const response = await fetch(`${url}/api/v1/${path}`, {
         headers: { connection: 'close', 'content-type': 'application/json' },
         ...(body && { method: 'POST', body: JSON.stringify({ by: 'ada', ...body }) }),
