@@ -25,6 +25,7 @@ import {
   producer,
   schedule,
   serve,
+  stateStore,
   topic,
   transactions,
 } from '../src/index.ts'
@@ -288,6 +289,10 @@ test('guesses are limited at each listener that has a secret', async (t) => {
       argv: flagsOf({ 'tls.ca': service['tls.ca']!, url, token: 'x', 'log.level': 'error' }),
     })
   t.after(() => guesser.stop())
+  // The client of the state store connects at its first request.
+  void stateStore(guesser.context)
+    .get('any')
+    .catch(() => {})
   const paths = {
     http: '/api/v1/x',
     observe: '/v1/traces',
