@@ -32,6 +32,11 @@ const checks: Readonly<Record<string, (code: string) => unknown>> = {
     })
     if (status !== 0) throw new Error(stderr.trim())
   },
+  python(code) {
+    const parse = ['-c', 'import ast, sys; ast.parse(sys.stdin.read())']
+    const { status, stderr, error } = spawnSync('python3', parse, { input: code, encoding: 'utf8' })
+    if (status !== 0) throw error ?? new Error(stderr.trim())
+  },
   // Output and diagrams.
   text() {},
 }
