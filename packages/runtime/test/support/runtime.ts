@@ -25,6 +25,13 @@ import { Runtime } from '../../src/runtime.ts'
 
 const services: readonly Module[] = [config, registry, tx, scheduler, saga, state, mq]
 
+const defaultArgv = [
+  '--tx.port=0',
+  '--registry.port=0',
+  '--registry.push-pause=0',
+  '--registry.warm-up=0',
+]
+
 /** Everything that it starts is stopped, in reverse order, when the test ends. */
 export async function startEnvironment(
   t: Pick<TestContext, 'after'>,
@@ -44,13 +51,7 @@ export async function startEnvironment(
       .use(log)
       .use(services)
       .use(http({ port: 0 })),
-    [
-      '--tx.port=0',
-      '--registry.port=0',
-      '--registry.push-pause=0',
-      '--registry.warm-up=0',
-      ...controlPlaneArgv,
-    ],
+    [...defaultArgv, ...controlPlaneArgv],
   )
   const url = controlPlane.listeners.find(({ name }) => name === 'http')!.address
   /** Starts an ordinary application of Settee. */
@@ -94,17 +95,7 @@ export async function startEnvironment(
       handle: (request: Received) => Reply | Promise<Reply>,
       listSubscriptions = (): Reply => undefined,
     ) {
-      const server = createServer(async (request, response) => {
-        const { method, url: path, headers } = request
-        const reply = await (path === '/dapr/subscribe' ? listSubscriptions : handle)({
-          method: method!,
-          path: path!,
-          headers,
-          body: await buffer(request),
-        })
-        const { status = 200, headers: replyHeaders, body } = reply ?? { status: 404 }
-        response.writeHead(status, replyHeaders).end(isSentAsIs(body) ? body : JSON.stringify(body))
-      })
+      const server = createAppServer(handle, listSubscriptions)
       await once(server.listen(0, '127.0.0.1'), 'listening')
       const stop = () => void server.close().closeAllConnections()
       // The runtimes need their applications while they stop.
@@ -116,6 +107,23 @@ export async function startEnvironment(
       }
     },
   }
+}
+
+function createAppServer(
+  handle: (request: Received) => Reply | Promise<Reply>,
+  listSubscriptions: () => Reply,
+) {
+  return createServer(async (request, response) => {
+    const { method, url: path, headers } = request
+    const reply = await (path === '/dapr/subscribe' ? listSubscriptions : handle)({
+      method: method!,
+      path: path!,
+      headers,
+      body: await buffer(request),
+    })
+    const { status = 200, headers: replyHeaders, body } = reply ?? { status: 404 }
+    response.writeHead(status, replyHeaders).end(isSentAsIs(body) ? body : JSON.stringify(body))
+  })
 }
 
 export interface Received {
