@@ -17,7 +17,7 @@ import { openJoins } from '../../src/server/joins.ts'
 import type { Rows, TestCluster } from './cluster.ts'
 
 /** The accounts 1 and 2 are on s0, and 101 and 102 on s1. */
-export const rules: Rules = {
+const rules: Rules = {
   name: 'bank',
   shards: ['s0', 's1'],
   tables: {
