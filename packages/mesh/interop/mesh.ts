@@ -6,6 +6,7 @@ export const testSets: Suite['testSets'] = {
   java: () => import('@settee/interop/mesh-java'),
   upgrade: () => import('./mesh/upgrade/run.ts'),
   'upgrade-faults': () => import('./mesh/upgrade/faults.ts'),
+  wasm: () => import('./mesh/wasm/run.ts'),
 }
 
 export const shortTestSets: readonly string[] = ['java', 'upgrade']

@@ -35,6 +35,10 @@ export const meshErrors = {
     retryable: false,
     summary: 'A filter has refused the request. It was not forwarded.',
   },
+  SETTEE_MESH_FILTER_ABORTED: {
+    retryable: false,
+    summary: 'A WebAssembly filter has failed after the request was forwarded. It may have run.',
+  },
   SETTEE_MESH_FILTER_FAILED: {
     retryable: false,
     summary: 'A filter has thrown an error. The request was not forwarded.',

@@ -28,6 +28,11 @@ export const metrics = defineMetrics({
     summary: 'Client connections that the sidecar closed because of a limit or invalid input.',
     labels: ['listener'],
   },
+  settee_mesh_filter_value: {
+    type: 'gauge',
+    summary: 'A counter or gauge that a WebAssembly filter has defined.',
+    labels: ['filter', 'name'],
+  },
   settee_mesh_config_refused: {
     type: 'gauge',
     summary: '1 while the newest configuration is refused and an earlier one is in force.',

@@ -1,22 +1,16 @@
 /** Turns a written configuration into a `MeshConfig`. docs/reference/sidecar.md lists the keys. */
 import { dirname, resolve } from 'node:path'
 import { checkRules, type WrittenRules } from '@settee/guard'
-import {
-  isFields,
-  isSetteeError,
-  messageOf,
-  parseDataFile,
-  readDataFile,
-  resolveLiterals,
-} from '@settee/kit'
+import { isSetteeError, messageOf, parseDataFile, readDataFile, resolveLiterals } from '@settee/kit'
 import { checkApplication } from '../application/checks.ts'
 import { badConfig } from '../errors.ts'
 import { readApplication } from './application.ts'
 import { advise, Field, type Origin } from './field.ts'
 import { filesIn, unresolvedFiles, type Files } from './files.ts'
+import { readFilter } from './filters.ts'
 import { checkAddress } from './listener-address.ts'
 import { defaultLimits } from './model.ts'
-import type { FilterConfig, Limits, ListenerConfig, MeshConfig, ServerTls } from './model.ts'
+import type { Limits, ListenerConfig, MeshConfig, ServerTls } from './model.ts'
 import { isMosnDocument, translateMosn } from './mosn/servers.ts'
 import { defaultRouteKeys, readProtocols, readRoutes, type RouteScope } from './routes.ts'
 import { readUpstream } from './upstreams.ts'
@@ -86,7 +80,9 @@ function readConfig(root: Field, files: Files): MeshConfig {
   if (listeners.length === 0) keys.listeners.refuse('must contain at least one listener')
   const routes = listeners.flatMap((listener) => listener.routes)
   const targets = routes.flatMap(({ to, mirror }) => [...to, ...(mirror ? [mirror] : [])])
-  const usedNames = new Set(targets.map(({ upstream }) => upstream))
+  const filters = listeners.flatMap((listener) => listener.filters)
+  const calledNames = filters.flatMap(({ wasm }) => wasm?.upstreams ?? [])
+  const usedNames = new Set([...targets.map(({ upstream }) => upstream), ...calledNames])
   for (const field of keys.upstreams.entries()) {
     if (!usedNames.has(field.key)) field.refuseIfSet('no route names it; remove it')
   }
@@ -121,7 +117,7 @@ function readListener(
     protocols: readProtocols(keys.protocols) ?? (['bolt', 'dubbo', 'http1', 'http2'] as const),
     tls: keys.tls.optional((one) => readServerTls(one, files)),
     intercept: keys.intercept.optional((one) => one.oneOf(['redirect', 'tproxy'])),
-    filters: keys.filters.list().map((one) => readFilter(one, files)),
+    filters: keys.filters.list().map((one) => readFilter(one, files, scope.upstreams)),
   }
   return { ...listener, routes: readRoutes(field, { ...scope, listener }) }
 }
@@ -134,13 +130,6 @@ function readServerTls(field: Field, files: Files): ServerTls {
     ca: ca.optional((one) => files.pem(one)),
     allowsPlaintext: allowPlaintext.boolean(false),
   }
-}
-
-/** The short form is only the path. */
-function readFilter(field: Field, files: Files): FilterConfig {
-  if (!isFields(field.value)) return { module: files.module(field) }
-  const { module, options } = field.keys(['module', 'options'])
-  return { module: files.module(module), options: resolveLiterals(options.value) }
 }
 
 function readLimits(field: Field): Limits {

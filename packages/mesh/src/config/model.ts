@@ -42,6 +42,32 @@ export interface ListenerConfig {
 export interface FilterConfig {
   readonly module: string
   readonly options?: unknown
+  /** Set if the module is a proxy-wasm filter. */
+  readonly wasm?: WasmFilterConfig
+}
+
+export interface WasmFilterConfig {
+  readonly configuration: string
+  readonly vmConfiguration: string
+  /** Selects one of the filters in a module that has several. */
+  readonly rootId: string
+  /** The operator's statement that the filter needs neither bodies nor responses. */
+  readonly requestHeadersOnly: boolean
+  readonly maxMemoryBytes: number
+  /** How much of one body the filter may buffer. */
+  readonly maxBodyBytes: number
+  /** The upstreams that the filter may call. */
+  readonly upstreams: readonly string[]
+}
+
+export const wasmFilterDefaults: WasmFilterConfig = {
+  configuration: '',
+  vmConfiguration: '',
+  rootId: '',
+  requestHeadersOnly: false,
+  maxMemoryBytes: 64 * 2 ** 20,
+  maxBodyBytes: 2 ** 20,
+  upstreams: [],
 }
 
 /** Certificates and keys are PEM text. */

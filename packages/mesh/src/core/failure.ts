@@ -10,6 +10,7 @@ const causes = {
   LIMITED: { httpStatus: 429, mayHaveRun: false },
   FILTER_REFUSED: { httpStatus: 403, mayHaveRun: false },
   FILTER_FAILED: { httpStatus: 500, mayHaveRun: false },
+  FILTER_ABORTED: { httpStatus: 502, mayHaveRun: true },
   TIMEOUT: { httpStatus: 504, mayHaveRun: true },
   CONNECTION_LOST: { httpStatus: 502, mayHaveRun: true },
   BAD_RESPONSE: { httpStatus: 502, mayHaveRun: true },
@@ -28,6 +29,13 @@ export interface Failure {
    * that a caller takes as "not executed", such as Bolt's "thread pool busy".
    */
   readonly mayHaveRun: boolean
+  /** A proxy-wasm filter's own answer. In HTTP it replaces the code and the message. */
+  readonly response?: {
+    readonly headers: readonly (readonly [name: string, value: string])[]
+    readonly body: Buffer
+    /** -1 if the filter has given none. */
+    readonly grpcStatus: number
+  }
 }
 
 export function createFailure(cause: Cause, message: string, httpStatus?: number): Failure {

@@ -27,3 +27,12 @@ export interface MeshRequest {
   /** An HTTP header (in any case), a Bolt header, or a Dubbo attachment. */
   header(name: string): string | undefined
 }
+
+/** What a proxy-wasm filter needs beyond `MeshRequest`. */
+export interface RequestHead {
+  /** The arguments for `header`. A name may be repeated. */
+  readonly names: readonly string[]
+  /** With the question mark. */
+  readonly query: string
+  readonly hasBody: boolean
+}

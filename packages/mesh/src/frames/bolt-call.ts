@@ -16,6 +16,7 @@ import { formatSpan, parseSpan, type Span } from '@settee/kit'
 import { writeHeader, writeRequestAsHeaders, xidHeader } from '@settee/rpc/frames'
 import { ByteWriter } from '@settee/wire'
 import type { Failure } from '../core/failure.ts'
+import type { RequestHead } from '../core/request.ts'
 import type { Link } from '../net/link.ts'
 import { encodeFailure } from './bolt-encoding.ts'
 import { FrameCall } from './call.ts'
@@ -101,6 +102,10 @@ export class BoltCall extends FrameCall {
 
   header(name: string): string | undefined {
     return (this.#decoded ??= decodeHeaders(this.#map)).get(name)
+  }
+
+  override describeHead(): RequestHead {
+    return { names: [...decodeHeaders(this.#map).keys()], query: '', hasBody: true }
   }
 
   setHeader(name: string, value: string | null): void {

@@ -9,6 +9,7 @@ import {
 } from '@settee/dubbo'
 import { longestTimerMs, readTrace, writeTrace, type Span } from '@settee/kit'
 import type { Failure } from '../core/failure.ts'
+import type { RequestHead } from '../core/request.ts'
 import type { Link } from '../net/link.ts'
 import { FrameCall } from './call.ts'
 import { changeAttachment, encodeFailure } from './dubbo-encoding.ts'
@@ -57,6 +58,10 @@ export class DubboCall extends FrameCall {
 
   header(name: string): string | undefined {
     return this.#attachments[name]
+  }
+
+  override describeHead(): RequestHead {
+    return { names: Object.keys(this.#attachments), query: '', hasBody: true }
   }
 
   setHeader(name: string, value: string | null): void {

@@ -137,7 +137,7 @@ class Http1Downstream extends LinkDownstream implements Client {
     const { link } = this
     let exchange = this.#exchange
     let position = start
-    if (exchange === undefined ? this.#isHeld || link.isCongested : exchange.hasRequestEnded) {
+    if (exchange === undefined ? this.#isHeld || link.isCongested : this.#body.isDone) {
       link.pause()
       return start
     }
@@ -151,7 +151,8 @@ class Http1Downstream extends LinkDownstream implements Client {
       position = head.end
       this.#waitingSinceMs = undefined
       this.#body.start(head.bodyLength)
-      exchange = this.#exchange = new Http1Exchange(this, head)
+      const { http1Exchange: ExchangeClass = Http1Exchange } = this.source.listener
+      exchange = this.#exchange = new ExchangeClass(this, head)
     }
     position = this.#body.decode(bytes, position, end, exchange)
     if (position > start) exchange.onRequestProgress(this.#body.isDone)
@@ -162,7 +163,7 @@ class Http1Downstream extends LinkDownstream implements Client {
   #onInputEnd(): void {
     const exchange = this.#exchange
     if (exchange === undefined) this.#close()
-    else if (!exchange.hasRequestEnded || exchange.isEventStream) {
+    else if (!this.#body.isDone || exchange.isEventStream) {
       exchange.cancel()
       this.onExchangeEnd(false)
     }

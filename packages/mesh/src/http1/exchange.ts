@@ -4,6 +4,7 @@ import { writeTrace, type Span } from '@settee/kit'
 import { currentRoutingTag, hasStrictTag } from '@settee/rpc/routing'
 import { createFailure, quote, type Cause, type Failure } from '../core/failure.ts'
 import { hostOf } from '../core/http-target.ts'
+import type { RequestHead } from '../core/request.ts'
 import type { Link } from '../net/link.ts'
 import type { Source } from '../proxy/downstream.ts'
 import { Exchange } from '../proxy/exchange.ts'
@@ -40,9 +41,9 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
   /** Whether the whole request has arrived. */
   hasRequestEnded = false
   isEventStream = false
-  readonly #client: Client
-  readonly #request: Request
-  #upstream: UpstreamConnection | undefined
+  protected readonly client: Client
+  protected readonly request: Request
+  protected upstream: UpstreamConnection | undefined
   /** The content so far; undefined once it has become too large. */
   #kept: Buffer | undefined = noBytes
   #keptLength = 0
@@ -63,26 +64,26 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
 
   constructor(client: Client, head: Head) {
     super(client.source)
-    this.#client = client
-    this.#request = new Request(head)
+    this.client = client
+    this.request = new Request(head)
     this.method = head.method
-    this.path = this.#request.path
+    this.path = this.request.path
   }
 
   get host(): string {
-    return hostOf(this.#request.get('host') ?? '')
+    return hostOf(this.request.get('host') ?? '')
   }
 
   get tag(): string {
-    return currentRoutingTag(this.#request.tagContext) ?? ''
+    return currentRoutingTag(this.request.tagContext) ?? ''
   }
 
   get xid(): string {
-    return this.#request.get('tx_xid') ?? ''
+    return this.request.get('tx_xid') ?? ''
   }
 
   protected get isTagStrict(): boolean {
-    return hasStrictTag(this.#request.tagContext) && this.tag !== ''
+    return hasStrictTag(this.request.tagContext) && this.tag !== ''
   }
 
   protected get canResend(): boolean {
@@ -90,23 +91,34 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
   }
 
   header(name: string): string | undefined {
-    return this.#request.get(name.toLowerCase())
+    return this.request.get(name.toLowerCase())
   }
 
   setHeader(name: string, value: string | null): void {
-    this.#request.set(name, value)
+    this.request.set(name, value)
+  }
+
+  override describeHead(): RequestHead {
+    return this.request.describe()
+  }
+
+  override setTarget(pathAndQuery: string): void {
+    const failure = this.request.setTarget(pathAndQuery)
+    this.path = this.request.path
+    const problem = (failure ?? this.#checkPath())?.message
+    if (problem !== undefined) throw new TypeError(problem)
   }
 
   onContent(bytes: Buffer, start: number, end: number): void {
     if (this.isDone) return
     this.#hasContinued = true
     this.#progressMs = undefined
-    if (this.#upstream !== undefined) this.#writeContent(this.#upstream.link, bytes, start, end)
+    if (this.upstream !== undefined) this.#writeContent(this.upstream.link, bytes, start, end)
     if (this.#kept === undefined) return
     const length = this.#keptLength + end - start
     const isHeld = !this.#hasStarted || this.hold(end - start)
     // Until a connection is open, another endpoint may need the bytes, so they are always kept.
-    if (this.#upstream?.link.hasOpened === true && (!isHeld || length > maxKeptBytes)) {
+    if (this.upstream?.link.hasOpened === true && (!isHeld || length > maxKeptBytes)) {
       this.#kept = undefined
       return
     }
@@ -136,7 +148,7 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
       this.restartDeadline()
       if (hasEnded) this.#endRequest()
     }
-    if (!hasEnded && !this.isDone && this.#isFull()) this.#client.link.pause()
+    if (!hasEnded && !this.isDone && this.#isFull()) this.client.link.pause()
   }
 
   /** Ends the request because its body is invalid or does not arrive. */
@@ -147,30 +159,36 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
   }
 
   onClientDrain(): void {
-    this.#upstream?.link.resume()
+    this.upstream?.link.resume()
   }
 
   onWritable(): void {
     this.#progressMs = undefined
-    if (!this.hasRequestEnded && !this.#isFull()) this.#client.proceed()
+    if (!this.hasRequestEnded && !this.#isFull()) this.client.proceed()
   }
 
   onHead(head: Head): void {
     const { status } = head
-    const { link } = this.#client
-    const isOld = this.#request.head.minorVersion === 0
+    const { link } = this.client
+    const isOld = this.request.head.minorVersion === 0
     this.#progressMs = undefined
     if (status === 101) return this.#switchProtocols(head)
     if (status < 200) {
       this.#hasContinued ||= status === 100
       if (!isOld) writeResponseHead(link, head, '')
-      if (link.isCongested) this.#upstream!.link.pause()
+      if (link.isCongested) this.upstream!.link.pause()
       return
     }
     const verdict = isFailure(status) ? 'failed' : 'ok'
-    if (!this.onResponse(isRefusal(head, this.#upstream!.link) ? 'refused' : verdict, status))
-      return
-    this.#status = status
+    if (this.onResponse(isRefusal(head, this.upstream!.link) ? 'refused' : verdict, status))
+      this.forwardHead(head)
+  }
+
+  /** Sends the head of the final response to the client. */
+  protected forwardHead(head: Head): void {
+    const { link } = this.client
+    const isOld = this.request.head.minorVersion === 0
+    this.#status = head.status
     if (head.bodyLength < 0) {
       this.#framing = isOld ? 'close' : 'chunks'
       this.isEventStream = /^text\/event-stream/i.test(head.get('content-type') ?? '')
@@ -184,22 +202,22 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
     this.#progressMs = undefined
     if (!this.#isStreaming) this.clearDeadline()
     this.#isStreaming = true
-    if (this.#client.link.isCongested) this.#upstream!.link.pause()
+    if (this.client.link.isCongested) this.upstream!.link.pause()
   }
 
   onResponseEnd(): void {
     this.#hasResponseEnded = true
     if (this.#framing === 'chunks') {
-      writeLastChunk(this.#client.link, (this.responseSink as ResponseWriter).trailers)
+      writeLastChunk(this.client.link, (this.responseSink as ResponseWriter).trailers)
     }
     // A server that accepts a request early still expects the rest of its body.
-    const wantsRest = this.#status < 300 && this.#upstream!.isPersistent
+    const wantsRest = this.#status < 300 && this.upstream!.isPersistent
     if (this.hasRequestEnded || !wantsRest) this.#complete()
     else this.clearDeadline()
   }
 
   onLost(cause: Cause, problem: string, isStale: boolean): void {
-    this.#upstream = undefined
+    this.upstream = undefined
     if (this.#hasResponseEnded) return this.#complete()
     // Even a GET may change data in a global transaction.
     this.failAttempt(cause, problem, isStale && safeMethods.has(this.method) && this.xid === '')
@@ -219,9 +237,9 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
   /** Enforces the limit for a body that makes no progress. */
   sweep(nowMs: number): void {
     const { stallTimeoutMs, idleTimeoutMs } = this.runtime.limits
-    const upstream = this.#upstream?.link
+    const upstream = this.upstream?.link
     // The client's connection has its own limit for a client that does not read.
-    if (this.#client.link.backlogBytes > 0) this.#progressMs = undefined
+    if (this.client.link.backlogBytes > 0) this.#progressMs = undefined
     const progressMs = Math.max((this.#progressMs ??= nowMs), upstream?.lastWriteMs ?? 0)
     const limitMs = this.isEventStream ? idleTimeoutMs || Infinity : stallTimeoutMs
     if (upstream?.hasOpened !== true || nowMs - progressMs < limitMs) return
@@ -236,7 +254,7 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
   }
 
   protected readSpan(mayOmitUnsampled = false): Span | undefined {
-    return mayOmitUnsampled && this.#request.isUnsampled ? undefined : this.#request.trace.span
+    return mayOmitUnsampled && this.request.isUnsampled ? undefined : this.request.trace.span
   }
 
   protected writeSpan(span: Span): void {
@@ -246,20 +264,20 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
   }
 
   protected send(endpoint: Endpoint): void {
-    const target = this.#request.targetFor(this.route!.config)
+    const target = this.request.targetFor(this.route!.config)
     if (target === undefined) {
       const message = `rewritePrefix would give the path ${quote(this.path)} a segment "." or ".."`
       return this.fail(createFailure('BAD_REQUEST', message))
     }
-    this.#upstream = poolOf(endpoint).take(this)
-    this.#writeRequest(this.#upstream.link, target, endpoint)
+    this.upstream = poolOf(endpoint).take(this)
+    this.#writeRequest(this.upstream.link, target, endpoint)
     this.onWritable()
   }
 
   protected sendCopy(endpoint: Endpoint): boolean | undefined {
-    if (this.#request.isWebSocket || this.#keptLength > maxKeptBytes) return false
+    if (this.request.isWebSocket || this.#keptLength > maxKeptBytes) return false
     if (!this.hasRequestEnded) return void (this.#mirror = endpoint)
-    const target = this.#kept && this.#request.targetFor(this.route!.config)
+    const target = this.#kept && this.request.targetFor(this.route!.config)
     if (target === undefined || endpoint.isRetired) return false
     const link = poolOf(endpoint).takeForCopy(this.method)
     if (link !== undefined) this.#writeRequest(link, target, endpoint)
@@ -267,12 +285,12 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
   }
 
   protected abortAttempt(): void {
-    this.#upstream?.destroy()
-    this.#upstream = undefined
+    this.upstream?.destroy()
+    this.upstream = undefined
   }
 
   protected respond(failure: Failure): void {
-    const { link } = this.#client
+    const { link } = this.client
     if (this.#status === 0) {
       const lines = markRefusal(failure, link, this.destination) + this.#decideConnection()
       writeFailure(link, failure, this.method, lines)
@@ -282,19 +300,19 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
       if (this.#framing === 'close' && !this.#hasResponseEnded) reset(link)
     }
     this.#endMirror()
-    this.#client.onExchangeEnd(this.#isPersistent)
+    this.client.onExchangeEnd(this.#isPersistent)
   }
 
   #begin(): void {
-    const failure = this.#request.failure ?? this.#checkPath()
+    const failure = this.request.failure ?? this.#checkPath()
     this.#hasStarted = true
-    if (failure === undefined) this.start(0, this.#request.head.end + this.#keptLength)
+    if (failure === undefined) this.start(0, this.request.head.end + this.#keptLength)
     else this.reject(failure)
   }
 
   /** Refuses a path whose route depends on how a server reads it, such as "/admin%2Fusers". */
   #checkPath(): Failure | undefined {
-    const { path, literalPath } = this.#request
+    const { path, literalPath } = this.request
     if (path === literalPath) return undefined
     const { routes } = this.source.listener
     this.path = literalPath
@@ -306,33 +324,33 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
   }
 
   #isFull(): boolean {
-    const link = this.#upstream?.link
+    const link = this.upstream?.link
     return link?.hasOpened === true ? link.isCongested : this.#keptLength > maxKeptBytes
   }
 
   #isWaitingForClient(): boolean {
-    const link = this.#upstream?.link
+    const link = this.upstream?.link
     if (this.hasRequestEnded || link?.hasOpened !== true || link.backlogBytes > 0) return false
-    return this.#hasContinued || this.#request.get('expect') === undefined
+    return this.#hasContinued || this.request.get('expect') === undefined
   }
 
   #writeRequest(link: Link, target: string, { address }: Endpoint): void {
-    this.#request.write(link, target, address, this.source)
+    this.request.write(link, target, address, this.source)
     if (this.#keptLength > 0) this.#writeContent(link, this.#kept!, 0, this.#keptLength)
     if (this.hasRequestEnded) this.#writeEnd(link)
   }
 
   #writeContent(link: Link, bytes: Buffer, start: number, end: number): void {
-    if (this.#request.head.bodyLength === chunked) writeChunk(link, bytes, start, end)
+    if (this.request.head.bodyLength === chunked) writeChunk(link, bytes, start, end)
     else link.write(bytes, start, end)
   }
 
   #writeEnd(link: Link): void {
-    if (this.#request.head.bodyLength === chunked) writeLastChunk(link, this.#trailers)
+    if (this.request.head.bodyLength === chunked) writeLastChunk(link, this.#trailers)
   }
 
   #endRequest(): void {
-    if (this.#upstream !== undefined) this.#writeEnd(this.#upstream.link)
+    if (this.upstream !== undefined) this.#writeEnd(this.upstream.link)
     this.#endMirror()
     if (this.#hasResponseEnded) this.#complete()
   }
@@ -346,34 +364,31 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
 
   /** Decides whether the client's connection persists, and returns the header that says so. */
   #decideConnection(): string {
-    const { isPersistent, minorVersion } = this.#request.head
+    const { isPersistent, minorVersion } = this.request.head
     this.#isPersistent =
-      isPersistent &&
-      this.hasRequestEnded &&
-      this.#framing !== 'close' &&
-      !this.#client.wantsClose()
+      isPersistent && this.hasRequestEnded && this.#framing !== 'close' && !this.client.wantsClose()
     if (!this.#isPersistent) return 'connection: close\r\n'
     return minorVersion === 0 ? 'connection: keep-alive\r\n' : ''
   }
 
   #switchProtocols(head: Head): void {
-    if (!this.#request.isWebSocket || head.get('upgrade')?.toLowerCase() !== 'websocket') {
+    if (!this.request.isWebSocket || head.get('upgrade')?.toLowerCase() !== 'websocket') {
       this.abortAttempt()
       return this.failAttempt('BAD_RESPONSE', 'switched to a protocol that was not requested')
     }
-    writeResponseHead(this.#client.link, head, 'connection: upgrade\r\nupgrade: websocket\r\n')
+    writeResponseHead(this.client.link, head, 'connection: upgrade\r\nupgrade: websocket\r\n')
     this.finish(false)
-    this.#client.startTunnel(this.#upstream!)
+    this.client.startTunnel(this.upstream!)
   }
 
   #complete(): void {
     // After a refused upgrade, some servers no longer parse the connection as HTTP.
-    if (this.hasRequestEnded && !this.#request.isWebSocket) this.#upstream?.release()
-    else this.#upstream?.destroy()
-    this.#upstream = undefined
+    if (this.hasRequestEnded && !this.request.isWebSocket) this.upstream?.release()
+    else this.upstream?.destroy()
+    this.upstream = undefined
     this.finish(isFailure(this.#status))
     this.#endMirror()
-    this.#client.onExchangeEnd(this.#isPersistent)
+    this.client.onExchangeEnd(this.#isPersistent)
   }
 }
 

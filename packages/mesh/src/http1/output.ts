@@ -36,6 +36,17 @@ export function writeResponseHead(link: Link, head: Head, lines: string): void {
   writeLineEnd(link)
 }
 
+/** The fields that `writeResponseHead` forwards. */
+export function readResponseFields(head: Head): [name: string, value: string][] {
+  return Array.from({ length: head.fieldCount }, (_, index) => index)
+    .filter((index) => responseFilter.keepsField(head, index))
+    .map((index) => [head.nameAt(index), head.valueAt(index)])
+}
+
+export function formatFields(fields: readonly (readonly [name: string, value: string])[]): string {
+  return fields.map(([name, value]) => `${name}: ${value}\r\n`).join('')
+}
+
 /** A chunk gets a new size line, so the peer never sees an extension or an unusual size. */
 export function writeChunk(link: Link, bytes: Buffer, start: number, end: number): void {
   link.writeLatin1(`${(end - start).toString(16)}\r\n`)
@@ -55,6 +66,7 @@ const reasons: Record<number, string> = {
   403: 'Forbidden',
   404: 'Not Found',
   408: 'Request Timeout',
+  413: 'Content Too Large',
   414: 'URI Too Long',
   429: 'Too Many Requests',
   431: 'Request Header Fields Too Large',
@@ -67,7 +79,15 @@ const reasons: Record<number, string> = {
 }
 
 export function writeFailure(link: Link, failure: Failure, method: string, lines: string): void {
-  const { httpStatus, code, message } = failure
+  const { httpStatus, code, message, response } = failure
+  if (response !== undefined) {
+    const hasBody = httpStatus !== 204 && httpStatus !== 304
+    const length = hasBody ? `content-length: ${response.body.length}\r\n` : ''
+    const fields = formatFields(response.headers) + length + lines
+    link.writeLatin1(`HTTP/1.1 ${httpStatus} ${reasons[httpStatus] ?? ''}\r\n${fields}\r\n`)
+    if (hasBody && method !== 'HEAD') link.write(response.body)
+    return
+  }
   // The message may quote the request, and a gateway may drop the content type.
   const text = message.replace(
     /[<>\p{Cc}]/gu,

@@ -9,6 +9,7 @@ import {
   readPathLeniently,
   replacePrefix,
 } from '../core/http-target.ts'
+import type { RequestHead } from '../core/request.ts'
 import type { Link } from '../net/link.ts'
 import type { Source } from '../proxy/downstream.ts'
 import { writeFields } from './output.ts'
@@ -89,6 +90,29 @@ export class Request {
     }
     this.#changes = (this.#changes ?? new Map()).set(name, value)
     this.#context = undefined
+  }
+
+  describe(): RequestHead {
+    const { head } = this
+    const names = [...(this.#changes?.keys() ?? [])]
+    for (let index = 0; index < head.fieldCount; index++)
+      if (head.kindAt(index) <= FieldKind.contentLength || head.kindAt(index) === FieldKind.listed)
+        names.push(head.nameAt(index))
+    return { names, query: this.#query, hasBody: head.bodyLength !== 0 }
+  }
+
+  /** Returns a failure if the target is not a safe path. */
+  setTarget(target: string): Failure | undefined {
+    if (/^\/[!-~]*$/.test(target)) return this.#readPath(target)
+    return createFailure('BAD_REQUEST', `${quote(target)} is not a path`)
+  }
+
+  /** For a body that filters have begun to read, and whose size they may have changed. */
+  setBodyLength(length: number): void {
+    const changes = (this.#changes ??= new Map<string, string | null>()).set('expect', null)
+    if (length === this.head.bodyLength) return
+    this.head.bodyLength = length
+    changes.set('content-length', length === chunked ? null : String(length))
   }
 
   /** Returns the target to forward, or undefined if `rewritePrefix` gives an unsafe one. */
@@ -184,9 +208,13 @@ export class Request {
       this.set('host', authority)
       target = `/${rest}`
     }
+    return this.#readPath(target)
+  }
+
+  #readPath(target: string): Failure | undefined {
     const queryStart = target.indexOf('?')
     const sentPath = queryStart < 0 ? target : target.slice(0, queryStart)
-    if (queryStart >= 0) this.#query = target.slice(queryStart)
+    this.#query = queryStart < 0 ? '' : target.slice(queryStart)
     this.literalPath = normalizePath(sentPath)
     // Checked before decoding too, which would turn "%%32e" into the valid "%2e".
     const isValid = sentPath === this.literalPath || readPathLeniently(sentPath) !== undefined

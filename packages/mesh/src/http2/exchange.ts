@@ -7,12 +7,13 @@ import { messageOf } from '@settee/kit'
 import type { PendingCalls } from '@settee/wire'
 import { createFailure, type Failure } from '../core/failure.ts'
 import { isWorthRepeating, notExecutedHeader } from '../core/failure.ts'
+import type { RequestHead } from '../core/request.ts'
 import type { Source } from '../proxy/downstream.ts'
 import type { Endpoint } from '../upstream/endpoint.ts'
 import { sendToMirror } from './mirror.ts'
 import { poolOf, type Http2Pool, type StreamUser, type UpstreamConnection } from './pool.ts'
 import { Http2Request } from './request.ts'
-import { describeInGrpc, formatTimeout, grpcStatus } from './status.ts'
+import { describeInGrpc, formatTimeout, grpcStatus, headersOf } from './status.ts'
 import { judge, parseTimeout } from './status.ts'
 import { cancelStream, ignore, replaceHeader, toSendable, toTrailers } from './streams.ts'
 import type { RawHeaders } from './streams.ts'
@@ -202,8 +203,15 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     head[':status'] = this.isGrpc ? 200 : failure.httpStatus
     head['content-type'] = this.isGrpc ? 'application/grpc' : 'text/plain; charset=utf-8'
     if (!this.isGrpc) head['x-content-type-options'] = 'nosniff'
-    client.respond(head, { endStream: this.isGrpc })
-    if (!client.writableEnded) client.end(`${failure.code}: ${failure.message}\n`)
+    const answer = this.isGrpc ? undefined : failure.response
+    const own = answer === undefined ? head : { ':status': failure.httpStatus }
+    client.respond({ ...headersOf(failure), ...own }, { endStream: this.isGrpc })
+    if (!client.writableEnded) client.end(answer?.body ?? `${failure.code}: ${failure.message}\n`)
+  }
+
+  override describeHead(): RequestHead {
+    const query = /\?.*/s.exec(this.headers[':path']!)?.[0] ?? ''
+    return { names: Object.keys(this.headers), query, hasBody: !this.#client.endAfterHeaders }
   }
 
   #headFor({ upstream }: Endpoint): never {

@@ -1,5 +1,5 @@
 /** Converts between gRPC's headers and the proxy's timeouts, verdicts and failures. */
-import type { IncomingHttpHeaders } from 'node:http2'
+import type { IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http2'
 import type { Cause, Failure } from '../core/failure.ts'
 import type { Verdict } from '../proxy/exchange.ts'
 
@@ -25,6 +25,7 @@ const statusByCause: Record<Cause, string> = {
   LIMITED: grpcStatus.resourceExhausted,
   FILTER_REFUSED: grpcStatus.permissionDenied,
   FILTER_FAILED: grpcStatus.internal,
+  FILTER_ABORTED: grpcStatus.internal,
   TIMEOUT: grpcStatus.deadlineExceeded,
   CONNECTION_LOST: grpcStatus.internal,
   BAD_RESPONSE: grpcStatus.internal,
@@ -58,15 +59,27 @@ export function formatTimeout(timeoutMs: number): string {
 }
 
 export function describeInGrpc(failure: Failure): Record<string, string> {
-  const { cause, code, message, httpStatus } = failure
+  const { cause, code, message, httpStatus, response } = failure
   const refusal = cause === 'FILTER_REFUSED' ? statusByRefusal[httpStatus] : undefined
+  const chosen = cause === 'FILTER_REFUSED' ? (response?.grpcStatus ?? -1) : -1
   const text = `${code}: ${message.slice(0, maxMessageLength)}`.toWellFormed().trim()
   return {
-    'grpc-status': refusal ?? statusByCause[cause],
+    'grpc-status': chosen > 0 ? String(chosen) : (refusal ?? statusByCause[cause]),
     // grpc-js decodes with `decodeURI`, which would leave encoded punctuation as it is.
     'grpc-message': text.replaceAll(/[^ -$&-~]+/gu, encodeURIComponent),
     'settee-error': code,
   }
+}
+
+/** Returns the headers of a filter's own answer, in the form that `node:http2` accepts. */
+export function headersOf({ response }: Failure): OutgoingHttpHeaders {
+  const groups = Map.groupBy(response?.headers ?? [], ([name]) => name)
+  return Object.fromEntries(
+    groups.entries().map(([name, pairs]) => {
+      const values = pairs.map(([, value]) => value)
+      return [name, name === 'set-cookie' ? values : values.join(', ')]
+    }),
+  )
 }
 
 /** Judges a response's head or trailers. An application's own error is not the endpoint's failure. */

@@ -14,6 +14,7 @@ import { hashKey, type Candidate, type Route as Pick } from '@settee/rpc/routing
 import { WheelEntry } from '@settee/wire'
 import type { Protocol } from '../config/model.ts'
 import { createFailure, quote, type Cause, type Failure } from '../core/failure.ts'
+import type { RequestHead } from '../core/request.ts'
 import type { FilterRequest } from '../filters.ts'
 import { Cluster, type Member } from '../upstream/cluster.ts'
 import type { Endpoint } from '../upstream/endpoint.ts'
@@ -79,6 +80,10 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
 
   abstract header(name: string): string | undefined
   abstract setHeader(name: string, value: string | null): void
+  /** These three are for proxy-wasm filters. With `afterFilters`, the subclass starts the routing. */
+  describeHead?(): RequestHead
+  setTarget?(pathAndQuery: string): void
+  afterFilters?(findRoute: () => void): void
   /** Whether the request must fail if no endpoint has its tag. */
   protected abstract readonly isTagStrict: boolean
   /** Whether the whole request is still available for another attempt. */
@@ -204,7 +209,8 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
     const { message, ...rest } = latest.mayHaveRun ? latest : (this.#uncertainFailure ?? latest)
     const failure = { ...rest, message: `sidecar "${this.runtime.name}": ${message}` }
     if (this.#candidate !== undefined) this.abortAttempt()
-    this.#end(true, failure)
+    // A filter's own answer, such as a redirect, need not be a failure.
+    this.#end(failure.httpStatus >= 400, failure.httpStatus >= 400 ? failure : undefined)
     this.respond(failure)
   }
 
@@ -454,7 +460,8 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
     runtime.heldBytes -= this.#heldBytes
     runtime.wheel.disarm(this)
     this.#stopWaiting?.()
-    this.#endAttempt(failure?.cause === 'BAD_REQUEST' ? undefined : hasFailed, nowMs)
+    const isBlameless = failure?.cause === 'BAD_REQUEST' || failure?.cause === 'FILTER_ABORTED'
+    this.#endAttempt(isBlameless ? undefined : hasFailed, nowMs)
     if (this.#firstEntry !== undefined) {
       const isVoid = isCancelled || failure?.cause === 'LIMITED' || failure?.cause === 'BAD_REQUEST'
       const outcome = isVoid ? 'void' : hasFailed ? 'failed' : 'done'

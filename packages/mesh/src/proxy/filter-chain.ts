@@ -27,7 +27,8 @@ export function runFilters(
       return onError(request, index, error)
     }
   }
-  proceed()
+  if (request.afterFilters === undefined) proceed()
+  else request.afterFilters(proceed)
 }
 
 export function reportEnd(

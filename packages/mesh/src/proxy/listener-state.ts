@@ -1,6 +1,7 @@
 /** What the connections of one listener share. A new configuration changes it in place. */
 import type { ListenerConfig, Protocol } from '../config/model.ts'
 import type { MeshFilter } from '../filters.ts'
+import type { Http1Exchange } from '../http1/exchange.ts'
 import { metrics } from '../metrics.ts'
 import type { TlsAcceptor } from '../net/tls.ts'
 import type { ServeProtocol, Source } from './downstream.ts'
@@ -12,6 +13,8 @@ export class ListenerState {
   config: ListenerConfig
   routes: readonly Route[] = []
   filters: readonly MeshFilter[] = []
+  /** Replaces the usual class if a proxy-wasm filter sees bodies and responses. */
+  http1Exchange: typeof Http1Exchange | undefined = undefined
   tls: TlsAcceptor | undefined
   /** Whether `--allow-plaintext` lets the client with this IP address connect without TLS. */
   admitsPlaintext: (ip: string) => boolean = () => true

@@ -7,13 +7,19 @@ import { badConfig } from '../errors.ts'
 import type { MeshFilter } from '../filters.ts'
 import { compileNetworks } from '../net/plaintext-clients.ts'
 import { sidecarAlpn } from '../net/opening.ts'
-import type { TlsAcceptor, TlsConnector } from '../net/tls.ts'
+import type { TlsConnector } from '../net/tls.ts'
+import type { WasmFilter } from '../wasm/filter.ts'
 import { isOutdated, loadFilter } from './filter-module.ts'
+import type { ListenerState } from './listener-state.ts'
 import type { Runtime } from './runtime.ts'
+
+type PreparedListener = Pick<ListenerState, 'tls' | 'admitsPlaintext' | 'filters' | 'http1Exchange'>
 
 export interface Prepared {
   /** By the name of the listener. */
-  readonly listeners: ReadonlyMap<string, { tls: TlsAcceptor | undefined; filters: MeshFilter[] }>
+  readonly listeners: ReadonlyMap<string, PreparedListener>
+  /** Each proxy-wasm filter, with its listener. */
+  readonly wasmFilters: ReadonlyMap<WasmFilter, ListenerConfig>
   /** By the name of the upstream. */
   readonly connectors: ReadonlyMap<string, TlsConnector>
   readonly guards: readonly Guard[]
@@ -21,7 +27,11 @@ export interface Prepared {
   readonly parts: ReadonlyMap<string, unknown>
 }
 
-type Reuse = <Part>(subject: string, input: unknown, create: () => Promise<Part>) => Promise<Part>
+export type Reuse = <Part>(
+  subject: string,
+  input: unknown,
+  create: () => Promise<Part>,
+) => Promise<Part>
 
 /** @throws SETTEE_MESH_BAD_CONFIG. */
 export async function prepareConfig(
@@ -42,9 +52,10 @@ export async function prepareConfig(
       throw badConfig(`${subject} cannot be used: ${messageOf(error)}`)
     }
   }
-  const listeners = new Map<string, { tls: TlsAcceptor | undefined; filters: MeshFilter[] }>()
+  const listeners = new Map<string, PreparedListener>()
+  const wasmFilters = new Map<WasmFilter, ListenerConfig>()
   for (const listener of config.listeners) {
-    listeners.set(listener.name, await prepareListener(listener, runtime, reuse))
+    listeners.set(listener.name, await prepareListener(listener, runtime, reuse, wasmFilters))
   }
   const connectors = new Map<string, TlsConnector>()
   for (const { name, tls } of config.upstreams) {
@@ -59,10 +70,15 @@ export async function prepareConfig(
     const create = async () => (await import('@settee/guard')).createGuard(rules, { clock, log })
     guards.push(await reuse('the rules', rules, create))
   }
-  return { listeners, connectors, guards, parts }
+  return { listeners, wasmFilters, connectors, guards, parts }
 }
 
-async function prepareListener(config: ListenerConfig, runtime: Runtime, reuse: Reuse) {
+async function prepareListener(
+  config: ListenerConfig,
+  runtime: Runtime,
+  reuse: Reuse,
+  wasmFilters: Map<WasmFilter, ListenerConfig>,
+): Promise<PreparedListener> {
   const { name, tls, protocols } = config
   const alpn = chooseAlpn(protocols)
   const acceptor =
@@ -71,14 +87,23 @@ async function prepareListener(config: ListenerConfig, runtime: Runtime, reuse: 
       (await import('../net/tls.ts')).createTlsAcceptor(tls, alpn),
     ))
   const filters: MeshFilter[] = []
+  let http1Exchange: PreparedListener['http1Exchange']
   for (const filter of config.filters) {
+    if (filter.wasm !== undefined) {
+      const { prepareWasmFilter, FilteredHttp1Exchange } = await import('../wasm/preparation.ts')
+      const wasmFilter = await prepareWasmFilter(filter, config, runtime, reuse)
+      if (wasmFilter.seesAll) http1Exchange = FilteredHttp1Exchange
+      wasmFilters.set(wasmFilter, config)
+      filters.push(wasmFilter)
+      continue
+    }
     const subject = `the filter ${filter.module} of the listener "${name}"`
     if (isOutdated(filter.module))
       runtime.log.warn(`${subject} has changed, but its old code runs until a restart or upgrade`)
     filters.push(await reuse(subject, filter, () => loadFilter(filter, runtime.log)))
   }
   const admitsPlaintext = await compileNetworks(config.plaintextNetworks)
-  return { tls: acceptor, admitsPlaintext, filters }
+  return { tls: acceptor, admitsPlaintext, filters, http1Exchange }
 }
 
 /**

@@ -119,6 +119,7 @@ export class MeshProxy {
   /** Closes all connections at once. */
   close(): void {
     this.#sweepTimer.cancel()
+    for (const filter of this.#prepared?.wasmFilters.keys() ?? []) filter.retire()
     for (const connection of this.runtime.connections) connection.destroy()
     for (const upstream of this.upstreams.values()) upstream.close()
     for (const endpoint of this.runtime.endpoints) endpoint.destroy()
@@ -130,6 +131,8 @@ export class MeshProxy {
     const oldListeners = [...this.listeners.values()]
     const oldRoutes = oldListeners.flatMap(({ routes }) => routes)
     const statistics = new Map(oldRoutes.map((route) => [route.config.name, route.statistics]))
+    for (const filter of this.#prepared?.wasmFilters.keys() ?? [])
+      if (!prepared.wasmFilters.has(filter)) filter.retire()
     this.#prepared = prepared
     runtime.limits = config.limits
     runtime.tracing = config.tracing
@@ -150,6 +153,7 @@ export class MeshProxy {
       return Object.assign(listener, { config: one, routes }, prepared.listeners.get(one.name))
     })
     this.listeners = new Map(listeners.map((listener) => [listener.config.name, listener]))
+    for (const [filter, listener] of prepared.wasmFilters) filter.activate(listener, this.upstreams)
     for (const upstream of oldUpstreams) if (!upstreams.includes(upstream)) upstream.close()
     for (const connection of runtime.connections) {
       const { source, protocol } = connection

@@ -6,6 +6,7 @@ import {
   HostCallError,
   hostStatus,
   logLevels,
+  mapTypes,
   type HeaderPair,
 } from './abi.ts'
 import type { HeaderMap } from './context.ts'
@@ -13,6 +14,8 @@ import type { HostCalls, InstanceOptions, ProxyWasmInstance } from './host-types
 
 const { ok, notFound, badArgument } = hostStatus
 const noBytes = new Uint8Array()
+const { callBody, vmConfiguration, pluginConfiguration } = bufferTypes
+const rootBuffers = new Set<number>([callBody, vmConfiguration, pluginConfiguration])
 const maxLogBytes = 16_384
 
 /** Refuses what would end a header early in HTTP/1.1. Returns the name in lower case. */
@@ -24,8 +27,11 @@ export function checkHeader([name, value]: HeaderPair): HeaderPair {
 }
 
 function createHeaderCalls(host: ProxyWasmInstance): HostCalls {
+  // The response to an HTTP call belongs to the root context, whichever context has made the call.
+  const findMap = (type: number): HeaderMap | undefined =>
+    (type >= mapTypes.callHeaders ? host.root : host.current).headers[type]
   const mapOf = (type: number): HeaderMap => {
-    const map = host.current.headers[type]
+    const map = findMap(type)
     if (map !== undefined) return map
     throw new HostCallError(badArgument, `the header map ${type} is not available now`)
   }
@@ -45,12 +51,12 @@ function createHeaderCalls(host: ProxyWasmInstance): HostCalls {
       return ok
     },
     proxy_get_header_map_value(type: number, name: number, size: number, ...to: [number, number]) {
-      const value = host.current.headers[type]?.get(text(name, size).toLowerCase())
+      const value = findMap(type)?.get(text(name, size).toLowerCase())
       if (value === undefined && host.abiVersion !== '0.1.0') return notFound
       return host.memory.returnBytes(Buffer.from(value ?? '', 'latin1'), ...to)
     },
     proxy_get_header_map_pairs: (type: number, ...to: [number, number]) =>
-      host.memory.returnBytes(encodePairs(host.current.headers[type]?.pairs() ?? []), ...to),
+      host.memory.returnBytes(encodePairs(findMap(type)?.pairs() ?? []), ...to),
     proxy_get_header_map_size(type: number, sizePointer: number) {
       host.memory.writeU32(sizePointer, encodePairs(mapOf(type).pairs()).length)
       return ok
@@ -73,10 +79,7 @@ function createHeaderCalls(host: ProxyWasmInstance): HostCalls {
 function createBufferCalls(host: ProxyWasmInstance, options: InstanceOptions): HostCalls {
   const { maxBufferBytes = 16 * 1024 * 1024 } = options
   const bufferOf = (type: number): Uint8Array | undefined =>
-    (type === bufferTypes.vmConfiguration || type === bufferTypes.pluginConfiguration
-      ? host.root
-      : host.current
-    ).buffers[type]
+    (rootBuffers.has(type) ? host.root : host.current).buffers[type]
   return {
     proxy_get_buffer_bytes(type: number, start: number, size: number, ...to: [number, number]) {
       const part = bufferOf(type)?.subarray(start >>> 0, (start >>> 0) + (size >>> 0))

@@ -1,0 +1,183 @@
+/** `proxy_http_call`: a filter's own HTTP/1.1 requests to the upstreams that its entry names. */
+import type { BodySink, Head } from '@settee/http1'
+import { bufferTypes, checkHeader, decodePairs, HeaderList, HostCallError } from '@settee/wasm/host'
+import { hostStatus, mapTypes } from '@settee/wasm/host'
+import type { HeaderPair, HostCalls, ProxyWasmInstance } from '@settee/wasm/host'
+import { defaultRetry, type ListenerConfig } from '../config/model.ts'
+import { quote, type Cause, type Failure } from '../core/failure.ts'
+import { hostOf } from '../core/http-target.ts'
+import { formatFields, readResponseFields } from '../http1/output.ts'
+import { poolOf, type Receiver, type UpstreamConnection } from '../http1/pool.ts'
+import { Exchange } from '../proxy/exchange.ts'
+import { ListenerState } from '../proxy/listener-state.ts'
+import { serverOf } from '../proxy/protocols.ts'
+import { Route, RouteStatistics } from '../proxy/route.ts'
+import type { Endpoint } from '../upstream/endpoint.ts'
+import type { Upstream } from '../upstream/upstream.ts'
+import type { WasmFilter } from './filter.ts'
+import { withoutFraming } from './stream.ts'
+
+interface Call {
+  readonly headers: HeaderList
+  readonly body: Buffer
+  readonly maxResponseBytes: number
+  onResult(headers: readonly HeaderPair[], body: Buffer): void
+}
+
+export class Callouts {
+  readonly #filter: WasmFilter
+  /** By the name of the upstream, a listener without filters whose only route leads there. */
+  readonly #listeners = new Map<string, ListenerState>()
+  readonly #activation = Promise.withResolvers<void>()
+  #lastToken = 0
+
+  constructor(filter: WasmFilter) {
+    this.#filter = filter
+  }
+
+  activate(config: ListenerConfig, upstreams: ReadonlyMap<string, Upstream>): void {
+    const { runtime } = this.#filter
+    for (const upstream of this.#filter.config.upstreams) {
+      const name = `${this.#filter.name}/${upstream}`
+      const to = [{ upstream, weight: 1 }]
+      const route = { name, match: {}, to, timeoutMs: 0, retry: defaultRetry }
+      const listener = new ListenerState(runtime, config, serverOf)
+      listener.routes = [new Route(route, upstreams, new RouteStatistics(runtime.meter, name), [])]
+      this.#listeners.set(upstream, listener)
+    }
+    this.#activation.resolve()
+  }
+
+  createCalls(instance: ProxyWasmInstance): HostCalls {
+    const { config } = this.#filter
+    const refuse = (problem: string): never => {
+      throw new HostCallError(hostStatus.badArgument, problem)
+    }
+    const call = (name: number, nameSize: number, ...values: number[]): number => {
+      const { memory } = instance
+      const [pairs, body, trailers] = [0, 2, 4].map((at) =>
+        memory.readBytes(values[at]!, values[at + 1]!),
+      )
+      const upstream = memory.readText(name, nameSize)
+      const headers = new HeaderList(decodePairs(pairs!).map(checkHeader))
+      if (!config.upstreams.includes(upstream))
+        refuse(`add ${quote(upstream)} to the filter's "upstreams"`)
+      if (
+        ![':method', ':path', ':authority'].every((one) => /^[!-~]+$/.test(headers.get(one) ?? ''))
+      )
+        refuse('a call needs :method, :path and :authority, without spaces')
+      if (decodePairs(trailers!).length > 0) refuse('trailers are not supported')
+      const token = (this.#lastToken = (this.#lastToken % 0x7fff_ffff) + 1)
+      memory.writeU32(values[7]!, token)
+      const onResult: Call['onResult'] = (...result) => this.#deliver(instance, token, ...result)
+      const request = { headers, body: body!, maxResponseBytes: config.maxBodyBytes, onResult }
+      const start = (): void =>
+        new Callout(this.#listeners.get(upstream)!, request).start(values[6]! >>> 0, body!.length)
+      // The result must not arrive during this host call, and a filter that repeats a failed call
+      // must not block the thread.
+      void this.#activation.promise.then(() => setImmediate(start))
+      return hostStatus.ok
+    }
+    return { proxy_http_call: call }
+  }
+
+  #deliver(instance: ProxyWasmInstance, token: number, pairs: readonly HeaderPair[], body: Buffer) {
+    const { root } = instance
+    this.#filter.run(instance, () => {
+      root.headers[mapTypes.callHeaders] = new HeaderList(pairs)
+      root.buffers[bufferTypes.callBody] = body
+      const sizes = [pairs.length, body.length, 0]
+      instance.call(root, 'proxy_on_http_call_response', root.id, token, ...sizes)
+      root.headers[mapTypes.callHeaders] = root.buffers[bufferTypes.callBody] = undefined
+    })
+  }
+}
+
+/** It gets the balancing, TLS, timeouts and metrics of any other request. */
+class Callout extends Exchange implements Receiver, BodySink {
+  readonly protocol = 'http1'
+  readonly service = ''
+  readonly tag = ''
+  readonly xid = ''
+  readonly method: string
+  readonly host: string
+  readonly path: string
+  readonly responseSink: BodySink = this
+  protected readonly isTagStrict = false
+  protected canResend = true
+  readonly #call: Call
+  readonly #parts: Buffer[] = []
+  #sizeBytes = 0
+  #head: HeaderPair[] = []
+  #connection: UpstreamConnection | undefined
+
+  constructor(listener: ListenerState, call: Call) {
+    super({ listener, remoteAddress: '', destination: '' })
+    this.#call = call
+    this.method = call.headers.get(':method')!
+    this.host = hostOf(call.headers.get(':authority')!)
+    this.path = call.headers.get(':path')!
+  }
+
+  header(name: string): string | undefined {
+    return this.#call.headers.get(name)
+  }
+
+  onHead(head: Head): void {
+    const { status } = head
+    if (status === 101) return this.#giveUp('switched to a protocol that was not requested')
+    if (status < 200 || !this.onResponse('ok', status)) return
+    this.canResend = false
+    this.#head = [[':status', String(status)], ...readResponseFields(head)]
+  }
+
+  onContent(bytes: Buffer, start: number, end: number): void {
+    const { maxResponseBytes } = this.#call
+    if (this.isDone) return
+    if ((this.#sizeBytes += end - start) > maxResponseBytes || !this.hold(end - start))
+      this.#giveUp(`sent more than maxBodyBytes (${maxResponseBytes}) or limits.maxHeldBytes`)
+    else this.#parts.push(Buffer.from(bytes.subarray(start, end)))
+  }
+
+  onResponseEnd(): void {
+    if (this.isDone) return
+    this.#connection!.release()
+    this.finish(/^50[234]$/.test(this.#head[0]![1]))
+    this.#call.onResult(this.#head, Buffer.concat(this.#parts))
+  }
+
+  onLost(cause: Cause, problem: string, isStale: boolean): void {
+    this.failAttempt(cause, problem, isStale && this.method === 'GET')
+  }
+
+  setHeader(): void {}
+  onTrailers(): void {}
+  onPartialResponse(): void {}
+  onWritable(): void {}
+  protected readSpan(): undefined {}
+  protected writeSpan(): void {}
+  protected sendCopy(): undefined {}
+
+  protected send(endpoint: Endpoint): void {
+    const { headers, body } = this.#call
+    const fields = withoutFraming(headers.pairs()).filter(([name]) => name !== 'host')
+    fields.push(['host', headers.get(':authority')!], ['content-length', String(body.length)])
+    const { link } = (this.#connection = poolOf(endpoint).take(this))
+    link.writeLatin1(`${this.method} ${this.path} HTTP/1.1\r\n${formatFields(fields)}\r\n`)
+    link.write(body)
+  }
+
+  protected abortAttempt(): void {
+    this.#connection?.destroy()
+  }
+
+  /** As in Envoy, the filter gets the proxy's own failure as a response. */
+  protected respond({ httpStatus, code }: Failure): void {
+    this.#call.onResult([[':status', String(httpStatus)]], Buffer.from(code))
+  }
+
+  #giveUp(problem: string): void {
+    this.abortAttempt()
+    this.failAttempt('BAD_RESPONSE', problem)
+  }
+}

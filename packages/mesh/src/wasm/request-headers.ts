@@ -1,0 +1,74 @@
+/** The headers of a request in any protocol, in the form of HTTP/2 that proxy-wasm filters expect. */
+import { HeaderList, type HeaderPair } from '@settee/wasm/host'
+import { quote } from '../core/failure.ts'
+import type { RequestHead } from '../core/request.ts'
+import type { Exchange } from '../proxy/exchange.ts'
+
+/** Bolt and Dubbo have Unicode text, and a filter has bytes. */
+const toBytes = (text: string): string => Buffer.from(text).toString('latin1')
+const toText = (bytes: string): string => Buffer.from(bytes, 'latin1').toString()
+const isFramed = ({ protocol }: Exchange): boolean => protocol === 'bolt' || protocol === 'dubbo'
+
+function readPairs(request: Exchange, { names, query }: RequestHead): HeaderPair[] {
+  const isFrame = isFramed(request)
+  const values = new Map([
+    [':authority', isFrame ? '' : (request.header('host') ?? '')],
+    [':path', isFrame ? `/${request.service}/${request.method}` : request.path + query],
+    [':method', isFrame ? 'POST' : (request.header(':method') ?? request.method)],
+    [':scheme', request.source.tls === undefined ? 'http' : 'https'],
+  ])
+  for (const anyName of names) {
+    const [name, value] = [anyName.toLowerCase(), request.header(anyName)]
+    if (value === undefined || name.startsWith(':') || (name === 'host' && !isFrame)) continue
+    // The filter would check one value, and the server might read the other.
+    if ((values.get(name) ?? value) !== value)
+      throw new Error(`the request has the header ${quote(name)} in two spellings`)
+    values.set(name, value)
+  }
+  return [...values].map((pair) => (isFrame ? [toBytes(pair[0]), toBytes(pair[1])] : pair))
+}
+
+export class RequestHeaders extends HeaderList {
+  readonly hasBody: boolean
+  readonly isRpc: boolean
+  readonly #request: Exchange
+  #applied: readonly HeaderPair[]
+
+  constructor(request: Exchange, head: RequestHead = request.describeHead!()) {
+    super(readPairs(request, head))
+    this.hasBody = head.hasBody
+    this.isRpc = isFramed(request) || request.service !== ''
+    this.#request = request
+    this.#applied = this.pairs()
+  }
+
+  /** Writes the filter's changes into the request. Throws if the protocol cannot carry one. */
+  apply(): void {
+    if (!this.isChanged) return
+    this.isChanged = false
+    const [before, after] = [joinValues(this.#applied), joinValues(this.pairs())]
+    this.#applied = this.pairs()
+    for (const name of new Set([...before.keys(), ...after.keys()]))
+      if (before.get(name) !== after.get(name)) this.#write(name, after.get(name) ?? null)
+  }
+
+  #write(name: string, value: string | null): void {
+    const request = this.#request
+    if (name === ':path' && request.setTarget !== undefined) return request.setTarget(value ?? '')
+    if (!isFramed(request)) return request.setHeader(name === ':authority' ? 'host' : name, value)
+    if (name.startsWith(':')) throw new Error(`${quote(name)} is fixed in ${request.protocol}`)
+    const text = toText(name)
+    const spellings = request.describeHead!().names.filter((one) => one.toLowerCase() === text)
+    for (const spelling of spellings.length > 0 ? spellings : [text])
+      request.setHeader(spelling, value && toText(value))
+  }
+}
+
+function joinValues(pairs: readonly HeaderPair[]): Map<string, string> {
+  const values = new Map<string, string>()
+  for (const [name, value] of pairs) {
+    const separator = name === 'cookie' ? '; ' : ', '
+    values.set(name, values.has(name) ? values.get(name) + separator + value : value)
+  }
+  return values
+}
