@@ -1,6 +1,7 @@
 /** The options and errors that the backends for PostgreSQL and Redis share. */
 import { messageOf, type Clock, type Logger, type SetteeError } from '@settee/kit'
 import { stateError } from './errors.ts'
+import { stateLimits, tooLarge } from './limits.ts'
 
 export interface DatabaseOptions {
   /** The time for connecting, and for each response of the server. Default 10,000. */
@@ -37,4 +38,10 @@ export function outcomeUnknown(server: string, error: unknown): SetteeError {
 /** The driver's error is not kept as a cause, because it may hold a password or a user's value. */
 function reasonOf(error: unknown): string {
   return messageOf(error instanceof AggregateError ? error.errors[0] : error)
+}
+
+export function readTooLarge(): Error {
+  return tooLarge(
+    `the values have more than ${stateLimits.maxReadBytes} bytes together; read fewer keys at once`,
+  )
 }

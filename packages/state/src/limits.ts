@@ -11,6 +11,8 @@ export const stateLimits = {
   maxOperations: 1000,
   /** The keys and values of one transaction together. */
   maxTransactionBytes: 4_194_304,
+  /** The values of one `getMany` together. */
+  maxReadBytes: 16_777_216,
 } as const
 
 /** Stands between the prefix and the key, as in Dapr. */

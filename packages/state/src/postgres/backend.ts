@@ -11,9 +11,9 @@ import {
   systemClock,
 } from '@settee/kit'
 import type { NotHeld, StateBackend, StoredValue, WriteOperation } from '../backend.ts'
-import { defaultTimeoutMs, unavailable, type DatabaseOptions } from '../database.ts'
+import { defaultTimeoutMs, readTooLarge, unavailable, type DatabaseOptions } from '../database.ts'
 import { badOption } from '../errors.ts'
-import { etagMismatch, sequenceExhausted } from '../limits.ts'
+import { etagMismatch, sequenceExhausted, stateLimits } from '../limits.ts'
 import { parsePostgresAddress } from './address.ts'
 import { PostgresPool, type Query } from './pool.ts'
 import { prepareTables } from './tables.ts'
@@ -74,10 +74,12 @@ class PostgresBackend implements StateBackend {
   async read(keys: readonly string[]): Promise<readonly (StoredValue | undefined)[]> {
     await this.#prepare()
     const rows = await this.#pool.read((query) =>
-      query<{ key: string; value: Buffer; etag: string; ms: string | null }>(
-        `SELECT key, value, etag::text, floor(extract(epoch FROM expires_at) * 1000)::text AS ms
-         FROM ${this.#table} WHERE key = ANY($1) AND (expires_at IS NULL OR expires_at > now())`,
-        [keys],
+      query<{ key: string; value: Buffer | null; etag: string; ms: string | null }>(
+        `SELECT key, CASE WHEN sum(octet_length(value)) OVER () <= $2 THEN value END AS value,
+           etag::text, floor(extract(epoch FROM expires_at) * 1000)::text AS ms
+         FROM unnest($1::text[]) AS wanted(key) JOIN ${this.#table} USING (key)
+         WHERE expires_at IS NULL OR expires_at > now()`,
+        [keys, stateLimits.maxReadBytes],
       ),
     )
     const byKey = new Map(rows.map((row) => [row.key, row]))
@@ -85,6 +87,7 @@ class PostgresBackend implements StateBackend {
       const row = byKey.get(key)
       if (row === undefined) return undefined
       const { value, etag, ms } = row
+      if (value === null) throw readTooLarge()
       return { value, etag, expiresAtMs: ms === null ? undefined : Number(ms) }
     })
   }

@@ -6,7 +6,7 @@ import { callField, outcomeField } from '../core/commands.ts'
 import { stateLimits } from '../limits.ts'
 
 /** The values of one response together. */
-export const maxReadBytes: number = 16 * 2 ** 20
+export const maxReadBytes: number = stateLimits.maxReadBytes
 
 /** `expiresAtMs` is 0 for a value that does not expire. */
 const entry = struct({ value: bytes, revision: uint, expiresAtMs: uint })

@@ -2,9 +2,9 @@
 import type { ConnectionOptions } from 'node:tls'
 import { checkOptionNames, durationRange, numberOptions, processLogger } from '@settee/kit'
 import type { NotHeld, StateBackend, StoredValue, WriteOperation } from '../backend.ts'
-import { defaultTimeoutMs, incompatible, type DatabaseOptions } from '../database.ts'
+import { defaultTimeoutMs, incompatible, readTooLarge, type DatabaseOptions } from '../database.ts'
 import { badOption } from '../errors.ts'
-import { etagMismatch, maxInt64, sequenceExhausted } from '../limits.ts'
+import { etagMismatch, maxInt64, sequenceExhausted, stateLimits } from '../limits.ts'
 import { RedisConnection } from './connection.ts'
 import {
   acquireScript,
@@ -41,7 +41,9 @@ class RedisBackend implements StateBackend {
   }
 
   async read(keys: readonly string[]): Promise<readonly (StoredValue | undefined)[]> {
-    const [, [nowMs, ...entries]] = await this.#run('read', readScript, keys)
+    const limit = [String(stateLimits.maxReadBytes)]
+    const [outcome, [nowMs, ...entries]] = await this.#run('read', readScript, keys, limit)
+    if (outcome !== 'ok') throw readTooLarge()
     return (entries as [value: Buffer | undefined, etag: Buffer, leftMs: number][]).map(
       ([value, etag, leftMs]) =>
         value && {

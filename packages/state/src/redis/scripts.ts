@@ -30,13 +30,19 @@ local function readVersion(key)
   return redis.call('HGET', key, 'version') or nil
 end`
 
-/** Returns the time in ms, and for each key its data, version and remaining ms, or nothing. */
+/**
+ * ARGV: the limit in bytes. Returns the time in ms, and for each key its data, version and
+ * remaining ms, or nothing.
+ */
 export const readScript: string = `${readVersion}
 local time = redis.call('TIME')
 local reply = {'ok', time[1] * 1000 + math.floor(time[2] / 1000)}
+local leftBytes = tonumber(ARGV[1])
 for at, key in ipairs(KEYS) do
   local version = readVersion(key)
   if version == nil then return {'foreign', at} end
+  leftBytes = leftBytes - redis.call('HSTRLEN', key, 'data')
+  if leftBytes < 0 then return {'too-large'} end
   reply[at + 2] = version and {redis.call('HGET', key, 'data'), version, redis.call('PTTL', key)} or {}
 end
 return reply`
