@@ -1,9 +1,9 @@
 /** Turns the metadata of a state, lock or sequencer component into the options of its store. */
-import { parseDuration } from '@settee/kit'
 import type { StoreOptions } from '@settee/state'
 import { checkMetadataNames, describeComponent } from '../config/components.ts'
 import type { Component } from '../config/model.ts'
 import { badOption } from '../errors.ts'
+import { readDurationMs } from '../protocol/times.ts'
 
 const namesByKind: Readonly<Record<string, string>> = {
   state: 'keyPrefix ttlInSeconds actorStateStore',
@@ -43,12 +43,12 @@ export class Metadata {
     throw this.refuse(name, `a whole number from ${min} to ${max}`)
   }
 
-  /** @param unitMs of a number without a unit. A negative duration is read as 0. */
+  /** @param unitMs of a number without a unit. A negative number is read as 0. */
   durationMs(name: string, unitMs: number): number | undefined {
     const text = this.text(name)
     if (text === undefined) return undefined
     if (/^-?\d+$/.test(text)) return Math.max(0, Number(text) * unitMs)
-    return parseDuration(`${name} of ${describeComponent(this.component)}`, text)
+    return readDurationMs(`${name} of ${describeComponent(this.component)}`, text)
   }
 
   /** The message omits the value, which may be a password. */

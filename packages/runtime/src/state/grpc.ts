@@ -18,6 +18,19 @@ import {
 type Methods = Readonly<Record<string, GrpcMethod>>
 
 export function stateMethods(state: StateService): Methods {
+  // Layotto's SDK for Node sends the ETag "0" when its caller gives none.
+  return { ...methodsOf(daprService, state, ''), ...methodsOf(layottoService, state, '0') }
+}
+
+function methodsOf(service: string, state: StateService, noEtag: string): Methods {
+  const etagOf = ({ value }: { value: string }): string => (value === noEtag ? '' : value)
+  const toWrite = (item: Decoded<typeof messages.stateItem>, hasValue: boolean): Write => ({
+    key: item.key,
+    value: hasValue ? item.value : undefined,
+    etag: etagOf(item.etag),
+    isFirstWrite: item.options.concurrency === 'FIRST_WRITE',
+    metadata: item.metadata,
+  })
   const saveItems = (hasValues: boolean): GrpcMethod =>
     unary(messages.itemsRequest, empty, async ({ storeName, states }) => {
       await state.save(
@@ -42,7 +55,7 @@ export function stateMethods(state: StateService): Methods {
       messages.deleteRequest,
       empty,
       async ({ storeName, key, etag, metadata }) => {
-        await state.save(storeName, [{ key, value: undefined, etag: etag.value, metadata }])
+        await state.save(storeName, [{ key, value: undefined, etag: etagOf(etag), metadata }])
         return {}
       },
     ),
@@ -54,24 +67,12 @@ export function stateMethods(state: StateService): Methods {
     }),
   }
   return Object.fromEntries(
-    [daprService, layottoService].flatMap((service) =>
-      Object.entries(methods).map(([name, method]) => [`${service}/${name}`, method]),
-    ),
+    Object.entries(methods).map(([name, method]) => [`${service}/${name}`, method]),
   )
 }
 
 function toFields(entry: Entry | undefined) {
   return { data: entry?.value, etag: entry?.etag, metadata: describeExpiry(entry) }
-}
-
-function toWrite(item: Decoded<typeof messages.stateItem>, hasValue: boolean): Write {
-  return {
-    key: item.key,
-    value: hasValue ? item.value : undefined,
-    etag: item.etag.value,
-    isFirstWrite: item.options.concurrency === 'FIRST_WRITE',
-    metadata: item.metadata,
-  }
 }
 
 export function lockMethods(locks: LockService, sequences: SequenceService): Methods {
