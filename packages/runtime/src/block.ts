@@ -5,6 +5,23 @@ import type { HttpRoute } from './api/http-route.ts'
 /** The fields that a block adds to the metadata API and to the console. They must be JSON. */
 export interface BlockStatus {
   readonly subscriptions?: readonly SubscriptionStatus[]
+  readonly functions?: readonly FunctionStatus[]
+}
+
+export interface FunctionStatus {
+  readonly id: string
+  readonly component: string
+  readonly file: string
+  /** The SHA-256 of the running version, and when it was loaded. Absent if no version runs. */
+  readonly hash?: string
+  readonly loadedAtMs?: number
+  readonly instanceCount: number
+  readonly callCount: number
+  /** Calls that ended with an error of the runtime. A status that the function chose is not one. */
+  readonly failureCount: number
+  readonly lastError?: { readonly code: string; readonly message: string; readonly atMs: number }
+  /** Why the file, as it is now, is not the running version. */
+  readonly loadError?: string
 }
 
 export interface SubscriptionStatus {

@@ -1,6 +1,7 @@
 /** The list of building blocks. They start in this order. */
 import type { BuildingBlock } from './block.ts'
 import { createConfigurationBlock } from './configuration/block.ts'
+import { createFunctionsBlock } from './functions/block.ts'
 import { createInvocationBlock, type InvocationBlock } from './invocation/block.ts'
 import { createLifecycleBlock } from './lifecycle/block.ts'
 import { createPubsubBlock, type PubsubBlock } from './pubsub/block.ts'
@@ -8,7 +9,7 @@ import type { Runtime } from './runtime.ts'
 import { createSagasBlock } from './sagas/block.ts'
 import { createStateBlock, type StateBlock } from './state/block.ts'
 import { createTransactionsBlock } from './transactions/block.ts'
-import { createSecretsBlock } from './secrets/block.ts'
+import { createSecretsBlock, type SecretsBlock } from './secrets/block.ts'
 
 export interface Blocks {
   readonly lifecycle: BuildingBlock
@@ -18,7 +19,8 @@ export interface Blocks {
   readonly transactions: BuildingBlock
   readonly sagas: BuildingBlock
   readonly configuration: BuildingBlock
-  readonly secrets: BuildingBlock
+  readonly secrets: SecretsBlock
+  readonly functions: BuildingBlock
 }
 
 export function createBlocks(runtime: Runtime): Blocks {
@@ -31,5 +33,6 @@ export function createBlocks(runtime: Runtime): Blocks {
     sagas: createSagasBlock(runtime),
     configuration: createConfigurationBlock(runtime),
     secrets: createSecretsBlock(runtime),
+    functions: createFunctionsBlock(runtime),
   }
 }

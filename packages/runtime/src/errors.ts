@@ -70,6 +70,11 @@ export const runtimeErrors = {
     status: 500,
     summary: 'The control plane has not confirmed the request, which may have been executed.',
   },
+  SETTEE_RUNTIME_FUNCTION_NOT_LOADED: {
+    retryable: false,
+    status: 500,
+    summary: "The function's file is missing or invalid. The call was not executed.",
+  },
 } as const
 
 export type RuntimeErrorCode = keyof typeof runtimeErrors

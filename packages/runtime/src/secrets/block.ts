@@ -71,7 +71,12 @@ class Secrets {
   }
 }
 
-export function createSecretsBlock(runtime: Runtime): BuildingBlock {
+export interface SecretsBlock extends BuildingBlock {
+  /** Reads a secret as the application would, within `secrets.scopes`. */
+  get(storeName: string, name: string): SecretValues
+}
+
+export function createSecretsBlock(runtime: Runtime): SecretsBlock {
   const secrets = new Secrets(runtime)
   const getOne = unary(getRequest, getResponse, ({ storeName, key, metadata }) => ({
     data: secrets.get(storeName, key, metadata),
@@ -82,6 +87,7 @@ export function createSecretsBlock(runtime: Runtime): BuildingBlock {
     ),
   }))
   return {
+    get: (storeName, name) => secrets.get(storeName, name, {}),
     httpRoutes: [
       {
         methods: 'GET',
