@@ -34,12 +34,20 @@ export class HttpRouter {
       const params = matchPath(pattern, segments)
       if (params !== undefined) return { route, params }
     }
-    const isQuery = belowVersion?.[0] === 'state' && belowVersion[2] === 'query'
-    throw (
-      findOmission(isQuery ? 'query' : (belowVersion?.[0] ?? '')) ??
-      runtimeError('SETTEE_RUNTIME_NOT_FOUND', `there is no route ${method} ${path.slice(0, 200)}`)
-    )
+    // The called application may have a version in its own paths, such as /v1.0/orders.
+    const fallback = this.#routes.find(({ route }) => route.header && headers[route.header])
+    const params = fallback && matchPath(fallback.pattern, all)
+    if (params !== undefined) return { route: fallback!.route, params }
+    throw explainMissingRoute(method, path, belowVersion ?? [])
   }
+}
+
+function explainMissingRoute(method: string, path: string, segments: readonly string[]): Error {
+  const isQuery = segments[0] === 'state' && segments[2] === 'query'
+  return (
+    findOmission(isQuery ? 'query' : (segments[0] ?? '')) ??
+    runtimeError('SETTEE_RUNTIME_NOT_FOUND', `there is no route ${method} ${path.slice(0, 200)}`)
+  )
 }
 
 function acceptsMethod({ methods }: HttpRoute, method: string): boolean {

@@ -74,6 +74,13 @@ test('invocation of an HTTP application', async (t) => {
     )
   })
 
+  await t.test("the header dapr-app-id redirects any path except the API's own", async () => {
+    const headers = { 'dapr-app-id': 'orders' }
+    await send('GET', '/v1.0/orders', headers)
+    assert.equal(JSON.parse(String((await send('GET', '/v1.0/metadata', headers)).body)).id, 'shop')
+    assert.equal(received.at(-1)!.path, '/v1.0/orders')
+  })
+
   await t.test('no spelling of a reserved route reaches the application', async () => {
     orders.runtime.blocks.invocation.reservePath('pay/confirm')
     const count = received.length

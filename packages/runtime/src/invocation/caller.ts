@@ -72,6 +72,8 @@ export class Caller {
       yield* messages
     }
     const options = { signal, timeoutMs: timeoutMs > longestTimerMs ? Infinity : timeoutMs }
+    const call = { id, xid: currentContext().xid }
+    this.#running.add(call)
     try {
       if (!isAppId(id)) throw badRequest('dapr-app-id must be an app id')
       await this.#targets.use(contractOf(id), async (target) => {
@@ -79,6 +81,8 @@ export class Caller {
       })
     } catch (error) {
       throw explainFailure(error, id)
+    } finally {
+      this.#running.delete(call)
     }
   }
 

@@ -46,7 +46,7 @@ test('invocation of a gRPC application', async (t) => {
   await startRuntime('echo', {
     app: { host: '127.0.0.1', port, protocol: 'grpc', token: new Secret('') },
   })
-  const { request, grpc } = await startRuntime('shop')
+  const { request, grpc, runtime } = await startRuntime('shop')
   const base = '/v1.0/invoke/echo/method'
   await until(async () => (await request('GET', `${base}/ping`)).ok)
   const metadata = { 'dapr-app-id': 'echo', 'dapr-caller-app-id': 'bank', 'tx-xid': xid }
@@ -100,8 +100,10 @@ test('invocation of a gRPC application', async (t) => {
     await call.send(binary)
     await call[Symbol.asyncIterator]().next()
     const { signal } = calls.at(-1)!
+    const { invocation } = runtime.blocks
+    assert.equal(invocation.findRunningCallee(xid), 'echo')
     call.abort(new Error('enough'))
-    await until(() => signal.aborted)
+    await until(() => signal.aborted && invocation.findRunningCallee(xid) === undefined)
   })
 
   await t.test('the callback services cannot be reached through the proxy', async () => {
