@@ -46,7 +46,10 @@ test('PostgreSQL', async (t) => {
     const ids = [1, 2, 3, 4].map((one) =>
       sequences(ctx, { url, timeoutMs: 60_000 + one }).next('s'),
     )
-    assert.deepEqual((await Promise.all(ids)).toSorted(), [1n, 2n, 3n, 4n])
+    assert.deepEqual(
+      (await Promise.all(ids)).toSorted((x, y) => Number(x - y)),
+      [1n, 2n, 3n, 4n],
+    )
   })
 
   await t.test('the stored rows of format 1 open, and a newer format is refused', async () => {

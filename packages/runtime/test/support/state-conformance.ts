@@ -152,7 +152,10 @@ const cases: Record<string, (fixture: Fixture, t: TestContext) => Promise<void>>
     const statuses = await times(6, (value) =>
       (value % 2 ? a : b).save({ key: 'f', value, ...firstWrite }),
     )
-    assert.deepEqual(statuses.toSorted(), [204, 409, 409, 409, 409, 409])
+    assert.deepEqual(
+      statuses.toSorted((x, y) => x - y),
+      [204, 409, 409, 409, 409, 409],
+    )
     const { json, etag } = (await a.get('f'))!
     assert.equal(Number(json), statuses.indexOf(204))
     assert.equal(await a.save({ key: 'f', value: 7, etag, ...firstWrite }), 204)
@@ -248,7 +251,10 @@ const cases: Record<string, (fixture: Fixture, t: TestContext) => Promise<void>>
 
   async 'a sequence never repeats, and is exact up to 2^63 - 1'({ a, b, direct }) {
     const ids = await times(6, (index) => (index % 2 ? a : b).next('w'))
-    assert.deepEqual(ids.toSorted(), [1n, 2n, 3n, 4n, 5n, 6n])
+    assert.deepEqual(
+      ids.toSorted((x, y) => Number(x - y)),
+      [1n, 2n, 3n, 4n, 5n, 6n],
+    )
     const next = (above: bigint) => sequences(...direct).next('w', { above })
     assert.deepEqual([await next(3n), await next(10n), await next(9n)], [7n, 11n, 12n])
     assert.equal(await next(2n ** 63n - 3n), 2n ** 63n - 2n)
