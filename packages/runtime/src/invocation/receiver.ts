@@ -66,11 +66,6 @@ export class Receiver {
 
   /** A runtime that serves no id has no RPC port. */
   async open(): Promise<void> {
-    const { app } = this.#runtime
-    const subscriptions =
-      app?.address.protocol === 'http' ? this.#runtime.status().subscriptions : []
-    for (const { path } of subscriptions?.flatMap(({ rules }) => rules) ?? [])
-      if (path !== '') this.reserved.add(path)
     this.#isOpen = true
     if (this.#ids.size > 0) await this.#server.start()
   }

@@ -60,3 +60,20 @@ test('a call of an unknown application fails with advice, and nothing is sent', 
   )
   assert.match(message, /failed to invoke "nobody": .*check the app id/)
 })
+
+test("a subscription's route is reserved, even if the application lists it late", async (t) => {
+  const { startRuntime, startHttpApp } = await startEnvironment(t)
+  let isListing = false
+  const list = [{ pubsubname: 'pubsub', topic: 'paid', route: '/paid' }]
+  const app = await startHttpApp(
+    () => ({}),
+    () => (isListing ? { body: list } : { status: 500 }),
+  )
+  const { request, runtime } = await startRuntime('orders', { app: app.address })
+  isListing = true
+  await until(() => runtime.status().subscriptions?.length)
+  const call = async (path: string) =>
+    (await request('POST', `/v1.0/invoke/orders/method/${path}`)).status
+  await until(async () => (await call('other')) === 200)
+  assert.equal(await call('paid'), 403)
+})

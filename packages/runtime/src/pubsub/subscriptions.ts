@@ -134,6 +134,10 @@ export class Subscriptions {
 
   #start(subscriber: Subscriber): void {
     if (this.#closing.signal.aborted) return
+    const { app, blocks } = this.#runtime
+    // Another application could otherwise forge a message by invoking its route.
+    for (const { path } of app?.address.protocol === 'http' ? subscriber.subscription.rules : [])
+      if (path !== '') blocks.invocation.reservePath(path)
     this.#running.add(subscriber)
     subscriber.relay.start()
   }
