@@ -61,7 +61,7 @@ export async function startEnvironment(
     url,
     startApp,
     /** Starts and opens a runtime on free ports. */
-    async startRuntime(name: string, options: Partial<RuntimeConfig> = {}) {
+    async startRuntime(this: void, name: string, options: Partial<RuntimeConfig> = {}) {
       let runtime!: Runtime
       const module = defineModule({
         name: 'runtime',
@@ -92,6 +92,7 @@ export async function startEnvironment(
     },
     /** Starts an HTTP application. Its `address` is the option `app` of a runtime. */
     async startHttpApp(
+      this: void,
       handle: (request: Received) => Reply | Promise<Reply>,
       listSubscriptions = (): Reply => undefined,
     ) {
