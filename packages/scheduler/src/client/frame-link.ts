@@ -18,6 +18,7 @@ import {
   type WatchResult,
 } from '../protocol/durable.ts'
 import { exchanges, protocol } from '../protocol/frames.ts'
+import type { ManagedName, ManagedPage, PutRequest } from '../protocol/managed.ts'
 
 /** A request that times out rejects with SETTEE_JOB_UNREACHABLE or SETTEE_JOB_UNCONFIRMED. */
 export class FrameLink implements Link {
@@ -61,6 +62,22 @@ export class FrameLink implements Link {
 
   watch(job: string, id: string): Promise<WatchResult> {
     return this.#caller.poll(exchanges.watch, { job, id }, watchWaitMs)
+  }
+
+  putJob(request: PutRequest): Promise<boolean> {
+    return this.#caller.bulk(exchanges.put, request, request.payload.length)
+  }
+
+  getJob(name: ManagedName): Promise<string> {
+    return this.#caller.call(exchanges.get, name)
+  }
+
+  deleteJob(name: ManagedName): Promise<boolean> {
+    return this.#caller.call(exchanges.delete, name)
+  }
+
+  listJobs(app: string, after: number): Promise<ManagedPage> {
+    return this.#caller.call(exchanges.list, { app, after })
   }
 
   async close(): Promise<void> {

@@ -65,10 +65,10 @@ export function configOf(ctx: AppContext): Config<typeof settings> {
   return ctx.settings.of(jobSettings) as unknown as Config<typeof settings>
 }
 
-export function linkOf(ctx: AppContext): Link {
+/** Creates a connection with a client id of its own. The caller closes it. */
+export function createLink(ctx: AppContext): FrameLink {
   const { identity, clock, random, token, controlPlane } = ctx
-  const holder = connectionHolderOf(ctx)
-  const link = (holder.link ??= new FrameLink({
+  return new FrameLink({
     address: controlPlane.addressOf('job'),
     client: clientIdOf(identity.name),
     timeoutMs: configOf(ctx).timeout,
@@ -76,7 +76,12 @@ export function linkOf(ctx: AppContext): Link {
     token,
     clock,
     random,
-  }))
+  })
+}
+
+export function linkOf(ctx: AppContext): Link {
+  const holder = connectionHolderOf(ctx)
+  const link = (holder.link ??= createLink(ctx))
   // Nothing else would close a connection that is first requested after the stop.
   if (holder.isStopped) void link.close()
   return link

@@ -65,6 +65,9 @@ export interface Run<Payload = void> {
  */
 export type Handler<Payload = void> = (run: Run<Payload>) => unknown
 
+/** Thrown by a handler that could not begin its work. The attempt is then not counted. */
+export class NotAttemptedError extends Error {}
+
 export type AttemptContext = Pick<AppContext, 'clock' | 'log' | 'tracer'>
 
 const stopMessages = {

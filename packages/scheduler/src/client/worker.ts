@@ -35,7 +35,7 @@ import type {
   Start,
 } from '../protocol/worker-api.ts'
 import { decodePayload, encodePayload, validatePayload, type Job } from './job.ts'
-import { Attempt, HandledRun, type Handler } from './run.ts'
+import { Attempt, HandledRun, NotAttemptedError, type Handler } from './run.ts'
 
 export type WorkerContext = Pick<
   AppContext,
@@ -434,6 +434,7 @@ export class Worker {
 }
 
 function classifyFailure({ hasBegun, stopReason }: Attempt, error: unknown): Outcome['kind'] {
+  if (error instanceof NotAttemptedError) return 'released'
   if (hasBegun) return stopReason?.details['why'] === 'closed' ? 'lost' : 'failed'
   if (isSetteeError(error, 'SETTEE_GUARD_REFUSED')) return 'released'
   return isSetteeError(error, 'SETTEE_JOB_BAD_PAYLOAD') ? 'hopeless' : 'failed'

@@ -39,7 +39,7 @@ function cachedJsonField<Value extends object>(
   }
 }
 
-export const timing = cachedJsonField(defaultTiming)
+export const timing = cachedJsonField(defaultTiming, { ...defaultTiming, window: undefined })
 export const policy = cachedJsonField(defaultPolicy, {
   ...defaultPolicy,
   pastShards: undefined,

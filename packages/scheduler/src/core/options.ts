@@ -202,7 +202,7 @@ function checkDurable(name: string, timing: Timing, { shards, overlap, next }: P
 }
 
 /** Throws SETTEE_JOB_BAD_OPTION. */
-export function timingOf(input: Pick<JobOptions, keyof Timing>): Timing {
+export function timingOf(input: Pick<JobOptions, Exclude<keyof Timing, 'window'>>): Timing {
   const usedNames = scheduleOptionNames.filter((name) => name in input)
   if (usedNames.length > 1)
     throw badOption(`${usedNames.join(' and ')} cannot be combined; keep one`)

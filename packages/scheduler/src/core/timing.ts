@@ -11,6 +11,18 @@ export interface Timing {
   readonly timeZone: string
   readonly except: readonly string[]
   readonly calendar: string
+  /** Set only for a managed job (see protocol/managed.ts); not an option. */
+  readonly window?: TimeWindow | undefined
+}
+
+/** @format */
+export interface TimeWindow {
+  /** The first scheduled time, even if `cron` does not match it. A fixed rate counts from here. */
+  readonly first: number
+  /** No later time fires. */
+  readonly last: number
+  /** The request that has defined the job, so that its repetition is recognized. */
+  readonly requestId: string
 }
 
 /** All times are whole ms since the Unix epoch. */

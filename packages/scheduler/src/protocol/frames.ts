@@ -27,6 +27,7 @@ import type {
   Stop,
 } from './worker-api.ts'
 import { checkpoint, storedSignals } from './durable.ts'
+import { managedName, managedPage, putRequest } from './managed.ts'
 
 const maxLabels = 1000
 const maxNoteLines = 1000
@@ -136,6 +137,10 @@ export const exchanges = {
     struct({ job: text, id: text }),
     struct({ hasEnded: flag, entries: list(text) }),
   ),
+  put: exchange('put', putRequest, flag),
+  get: exchange('get', managedName, text),
+  delete: exchange('delete', managedName, flag),
+  list: exchange('list', struct({ app: text, after: uint }), managedPage),
 }
 
 export const protocol = defineProtocol({

@@ -384,7 +384,7 @@ export class Catalog {
     const pastShards =
       job && (job.policy.shards === policy.shards ? job.policy.pastShards : this.#recordShards(job))
     const spec = {
-      timing: timings.share(timing),
+      timing: timings.share({ ...timing, window: job?.timing.window }),
       policy: policies.share({ ...policy, pastShards }),
       payload: payload.toWellFormed(),
     }

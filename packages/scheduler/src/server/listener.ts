@@ -4,6 +4,7 @@ import type { Listener } from '@settee/wire'
 import type { WorkerApi } from '../protocol/worker-api.ts'
 import { protocol } from '../protocol/frames.ts'
 import type { Durables } from './durables.ts'
+import type { ManagedJobs } from './managed-jobs.ts'
 import type { Receipts } from './receipts.ts'
 
 /** The handlers behind the listener. `worker` is the id from the client's hello. */
@@ -11,6 +12,7 @@ export interface ListenerHandlers {
   /** Called for each worker request, and never for a client that only enqueues. */
   workerApiOf(worker: string): WorkerApi
   readonly durables: Pick<Durables, 'save' | 'signal' | 'watch'>
+  readonly managedJobs: Pick<ManagedJobs, 'put' | 'get' | 'delete' | 'list'>
   readonly receipts: Pick<Receipts, 'enqueue' | 'check'>
   /**
    * Called when the worker's connection was lost or replaced. It is never called after a newer
@@ -44,6 +46,10 @@ export function createListener(
         watch: ({ job, id }) => scheduler.durables.watch(job, id),
         enqueue: (call) => scheduler.receipts.enqueue(call),
         check: async (call) => scheduler.receipts.check(call),
+        put: (request) => scheduler.managedJobs.put(request),
+        get: async (name) => scheduler.managedJobs.get(name),
+        delete: (name) => scheduler.managedJobs.delete(name),
+        list: async ({ app, after }) => scheduler.managedJobs.list(app, after),
       },
       leave: () => scheduler.leave(worker),
     }),

@@ -31,6 +31,7 @@ import { Catalog } from './catalog.ts'
 import { WorkerRegistry } from './worker-registry.ts'
 import { Durables } from './durables.ts'
 import { createMachine } from './machine.ts'
+import { ManagedJobs } from './managed-jobs.ts'
 import { MissedTimes } from './missed-times.ts'
 import { AttemptLogs } from './attempt-logs.ts'
 import { Receipts } from './receipts.ts'
@@ -75,6 +76,7 @@ export class Scheduler {
   readonly durables = new Durables(this)
   readonly receipts = new Receipts(this)
   readonly missedTimes = new MissedTimes(this)
+  readonly managedJobs = new ManagedJobs(this)
   dispatcher!: Dispatcher
   #planner!: Planner
   readonly #workers = new WorkerRegistry(this)
@@ -125,6 +127,7 @@ export class Scheduler {
     this.#warmUpEndMs = state.jobs.size === 0 ? 0 : state.steadyMs + warmUpMs
     this.missedTimes.start()
     this.#workers.start()
+    for (const job of state.jobs.values()) this.managedJobs.review(job)
     state.observer = this.#observer
     this.#isRunning = true
     this.#sweepTimer = this.clock.after(sweepIntervalMs, this.#sweep)
@@ -298,6 +301,7 @@ export class Scheduler {
     this.#workers.sweep(sweepIntervalMs)
     this.#planner.sweep()
     this.durables.sweep(this.steadyMs)
+    this.managedJobs.removeEnded()
     void this.catalog.reconcile()
     if (state.leases.open.size > 0 && this.steadyMs >= state.steadyMs + steadyTimeWriteIntervalMs)
       writer.durable().catch(() => {})
@@ -309,11 +313,13 @@ export class Scheduler {
       this.catalog.unplanned.delete(job)
       this.#planner.plan(job)
       this.dispatcher.review(job)
+      this.managedJobs.review(job)
     },
     onCursor: (job) => this.#planner.plan(job),
     onFiring: (firing) => {
       this.#planner.defer(firing)
       this.missedTimes.add(firing)
+      this.managedJobs.review(firing.job)
       if (firing.memory !== undefined) this.durables.notify(firing)
       this.#measures.countFiring(firing)
       this.#logFiring(firing)

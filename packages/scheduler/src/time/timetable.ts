@@ -45,7 +45,8 @@ const calendarCache = new WeakMap<readonly string[], ParsedCalendar>()
  */
 export function timetableOf(timing: Timing, calendar: readonly string[] = noCalendar): Timetable {
   const allowedTimes = allowedTimesOf(timing.except, calendar.length === 0 ? noCalendar : calendar)
-  const timetable = createTimetable(timing, cronOf(timing), zoneOf(timing.timeZone), allowedTimes)
+  const unlimited = createTimetable(timing, cronOf(timing), zoneOf(timing.timeZone), allowedTimes)
+  const timetable = timing.window === undefined ? unlimited : limitToWindow(unlimited, timing)
   if (allowedTimes === undefined) return timetable
   return {
     next(after) {
@@ -54,6 +55,17 @@ export function timetableOf(timing: Timing, calendar: readonly string[] = noCale
       const at = timetable.next(after)
       if (at === Infinity) exhaustedTimings.set(timing, { open: allowedTimes, after })
       return at
+    },
+  }
+}
+
+function limitToWindow(timetable: Timetable, { window, fixedRateMs }: Timing): Timetable {
+  const { first, last } = window!
+  const offsetMs = fixedRateMs === 0 ? 0 : first % fixedRateMs
+  return {
+    next(after) {
+      const at = after < first ? first : timetable.next(after - offsetMs) + offsetMs
+      return at <= last ? at : Infinity
     },
   }
 }

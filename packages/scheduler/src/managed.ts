@@ -1,0 +1,5 @@
+/** Internal exports for the jobs API of `@settee/runtime`. They are not a stable API. */
+export { configOf, createLink } from './client/link.ts'
+export { NotAttemptedError } from './client/run.ts'
+export { Worker } from './client/worker.ts'
+export type { PutRequest } from './protocol/managed.ts'
