@@ -3,6 +3,7 @@ import type { BuildingBlock } from './block.ts'
 import { createConfigurationBlock } from './configuration/block.ts'
 import { createFunctionsBlock } from './functions/block.ts'
 import { createInvocationBlock, type InvocationBlock } from './invocation/block.ts'
+import { createJobsBlock } from './jobs/block.ts'
 import { createLifecycleBlock } from './lifecycle/block.ts'
 import { createPubsubBlock, type PubsubBlock } from './pubsub/block.ts'
 import type { Runtime } from './runtime.ts'
@@ -16,6 +17,7 @@ export interface Blocks {
   readonly state: StateBlock
   readonly invocation: InvocationBlock
   readonly pubsub: PubsubBlock
+  readonly jobs: BuildingBlock
   readonly transactions: BuildingBlock
   readonly sagas: BuildingBlock
   readonly configuration: BuildingBlock
@@ -29,6 +31,7 @@ export function createBlocks(runtime: Runtime): Blocks {
     state: createStateBlock(runtime),
     invocation: createInvocationBlock(runtime),
     pubsub: createPubsubBlock(runtime),
+    jobs: createJobsBlock(runtime),
     transactions: createTransactionsBlock(runtime),
     sagas: createSagasBlock(runtime),
     configuration: createConfigurationBlock(runtime),

@@ -20,7 +20,8 @@ export function readDurationMs(name: string, text: string): number {
   let totalMs = 0
   for (const [, count, unit] of text.toLowerCase().matchAll(/([\d.]+)([nuµm]s|[smhdw])/g))
     totalMs += Math.round(Number(count) * unitsMs[unit!]! * 1e6) / 1e6
-  return Math.ceil(totalMs)
+  if (Number.isSafeInteger(Math.ceil(totalMs))) return Math.ceil(totalMs)
+  throw badRequest(`${name} is too long: ${text}`)
 }
 
 /** Returns ms since the Unix epoch. @throws SETTEE_RUNTIME_BAD_REQUEST. */
