@@ -56,7 +56,7 @@ test('jobs', async (t) => {
       ['0 0 9 2 * 0', '01-02T09:00:00', '01-04T09:00:00'],
       ['CRON_TZ=Asia/Shanghai @daily', '01-01T16:00:00', '01-02T16:00:00'],
       ['@every 1h7m', '01-01T01:07:00', '01-01T02:14:00'],
-    ]) {
+    ] as const) {
       assert.equal(await put('later', { schedule, dueTime, repeats: 3, overwrite: true }), 204)
       const expected = [dueTime, ...times.map((one) => `2099-${one}Z`)].map((one) =>
         Date.parse(one),
