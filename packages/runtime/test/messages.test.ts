@@ -54,7 +54,7 @@ test('messages and jobs', { concurrency: true }, async (t) => {
           [`${service}/OnTopicEvent`](bytes, { metadata }) {
             const { data, source, contentType } = type.decode(bytes)
             const attempt = metadata['settee-attempt']
-            seen.push(`${name} ${data} ${source} ${contentType} ${attempt}`)
+            seen.push(`${name} ${String(data)} ${source} ${contentType} ${String(attempt)}`)
             if (attempt === '1') throw grpcError('UNAVAILABLE', 'connect ECONNREFUSED')
             return messages.eventResponse.encode({ status: attempt === '2' ? 1 : 0 })
           },
@@ -80,7 +80,7 @@ test('messages and jobs', { concurrency: true }, async (t) => {
           const { id, data, extensions } = messages.daprEvent.decode(Buffer.from(event))
           const processed = { id, response: { status } }
           if (status !== undefined) await stream.send(messages.streamRequest.encode({ processed }))
-          return `${data} ${extensions.fields['setteeattempt']}`
+          return `${String(data)} ${String(extensions.fields['setteeattempt'])}`
         }
         return { next, end: () => stream.end() }
       }
@@ -195,7 +195,7 @@ test('messages and jobs', { concurrency: true }, async (t) => {
       const bodies: string[] = []
       const { address } = await startHttpApp(async ({ body }) => {
         const again = { schedule: '@every 10ms', data: 2, overwrite: true }
-        const isFirst = bodies.push(`${body}`) === 1
+        const isFirst = bodies.push(`${String(body)}`) === 1
         await request(isFirst ? 'POST' : 'DELETE', '/v1.0/jobs/self', again)
         return { status: 500 }
       })
@@ -221,7 +221,7 @@ test('messages and jobs', { concurrency: true }, async (t) => {
       })
       await until(() => inbox.length === 1)
       assert.match(
-        `${inbox[0]!.body}`,
+        `${String(inbox[0]!.body)}`,
         /"source":"s","n":1\.10,"datacontenttype":"a\/b".*"data_base64":"YWJj"/,
       )
       const link = createLink(ctx)
@@ -247,7 +247,7 @@ test('messages and jobs', { concurrency: true }, async (t) => {
       assert.deepEqual([await put('1'), await put('1'), await put('2')], [true, true, false])
       await link.close()
       await until(() => inbox.length === 2)
-      assert.equal(`${inbox[1]!.path} ${inbox[1]!.body}`, '/job/a 1.10')
+      assert.equal(`${inbox[1]!.path} ${String(inbox[1]!.body)}`, '/job/a 1.10')
     },
   }
   await Promise.all(Object.entries(scenarios).map(([name, run]) => t.test(name, run)))

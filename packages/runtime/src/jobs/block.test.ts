@@ -73,7 +73,10 @@ test('jobs', async (t) => {
   await t.test('get, overwrite and delete, and only for the own application', async () => {
     const job = { schedule: '@yearly', failurePolicy: { constant: { interval: '1.5s' } } }
     const statuses = await Promise.all([1, 2].map(() => put('yearly', { ...job, data: [1] })))
-    assert.deepEqual(statuses.sort(), [204, 409])
+    assert.deepEqual(
+      statuses.toSorted((a, b) => a - b),
+      [204, 409],
+    )
     const { version } = await show('yearly')
     assert.equal(await put('yearly', { ...job, data: [1], overwrite: true }), 204)
     assert.equal((await show('yearly')).version, version, 'the same definition changes nothing')

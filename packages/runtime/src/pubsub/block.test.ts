@@ -86,7 +86,7 @@ test('publish and subscribe over HTTP', async (t) => {
       region: 'eu',
       host: `127.0.0.1:${address.port}`,
       'settee-attempt': '1',
-      'settee-idempotency-key': `a%2Eb%2Fc/shop/${event['id']}`,
+      'settee-idempotency-key': `a%2Eb%2Fc/shop/${String(event['id'])}`,
     })
     for (const [data, type, expected] of [
       ['héllo "', 'text/plain', { data: 'héllo "' }],
@@ -208,7 +208,7 @@ test('publish and subscribe over HTTP', async (t) => {
     })
     for (const { event, headers, body } of await take('/paid', 2)) {
       assert.equal(event['data'], 'yes')
-      assert.doesNotMatch(`${Object.keys(headers)}${body}`, /xid/i)
+      assert.doesNotMatch(`${String(Object.keys(headers))}${String(body)}`, /xid/i)
     }
   })
 
