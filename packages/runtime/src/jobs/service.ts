@@ -19,12 +19,18 @@ const postVerb = 3
 export class Jobs {
   readonly #runtime: Runtime
   /** Not the process's shared connection, because this worker stops with the deliveries. */
-  readonly #link: ReturnType<typeof createLink>
+  #connection: ReturnType<typeof createLink> | undefined
+  #isStopped = false
   #worker: Worker | undefined
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime
-    this.#link = createLink(runtime.ctx)
+  }
+
+  /** Connects at first use, because `stop` is not called if another block cannot be created. */
+  get #link(): ReturnType<typeof createLink> {
+    if (this.#isStopped) throw runtimeError('SETTEE_RUNTIME_NOT_READY', 'the runtime has stopped')
+    return (this.#connection ??= createLink(this.#runtime.ctx))
   }
 
   async open(): Promise<void> {
@@ -42,7 +48,8 @@ export class Jobs {
 
   async stop(): Promise<void> {
     await this.close()
-    await this.#link.close()
+    this.#isStopped = true
+    await this.#connection?.close()
   }
 
   async schedule(job: JobDefinition, overwrites: boolean): Promise<void> {
