@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { until } from '@settee/test-support/until'
-import { foreignCall, functionModule } from '../../wasm/test/support/function-module.ts'
+import { foreignCall, functionModule } from '@settee/test-support/wasm-function'
 import { defaultComponents } from '../src/config/components.ts'
 import { component, startEnvironment, type Received } from './support/runtime.ts'
 import { transactionClient } from './support/transactions.ts'
@@ -118,9 +118,9 @@ test('functions in a runtime', async (t) => {
   })
 
   await t.test("an invocation and a publish carry the caller's xid and trace", async () => {
-    const { begin, end } = transactionClient(shop)
+    const tx = transactionClient(shop)
     const traceId = '0af7651916cd43dd8448eb211c80319c'
-    const [kept, undone] = [await begin(), await begin()]
+    const [kept, undone] = [await tx.begin(), await tx.begin()]
     const headers = { 'tx-xid': kept, traceparent: `00-${traceId}-b7ad6b7169203331-01` }
     await until(async () => (await call('id_1', 'ibank', headers)) === 'paid')
     assert.equal(received.at(-1)!.headers['tx-xid'], kept)
@@ -130,8 +130,8 @@ test('functions in a runtime', async (t) => {
     const sold = { pubsub: 'pubsub', topic: 'sold', metadata: { partitionKey: 'a' } }
     assert.match(await foreign('publish', sold, 'undone', { 'tx-xid': undone }), /^\{"id":/)
     assert.match(await foreign('publish', sold, 'kept', headers), /^\{"id":/)
-    assert.equal((await end(undone, 'rollback'))[0], 200)
-    assert.equal((await end(kept, 'commit'))[0], 200)
+    assert.equal((await tx.end(undone, 'rollback'))[0], 200)
+    assert.equal((await tx.end(kept, 'commit'))[0], 200)
     const events = () => received.filter(({ path }) => path === '/sold')
     await until(() => events().length > 0)
     assert.deepEqual(

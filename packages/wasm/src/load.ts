@@ -1,4 +1,5 @@
 /** Checks a WebAssembly file, writes size limits into its memory and tables, and compiles it. */
+import { webAssembly, type WasmModule } from './engine.ts'
 import { wasmError } from './errors.ts'
 
 export interface LoadOptions {
@@ -20,13 +21,10 @@ const sectionIds = { type: 1, table: 4, memory: 5 }
  * Compiles a module whose instances cannot grow beyond `maxMemoryBytes`: `memory.grow` fails there.
  * It rejects with SETTEE_WASM_BAD_MODULE. The caller checks the names of imports and exports.
  */
-export async function loadModule(
-  bytes: Uint8Array,
-  options: LoadOptions,
-): Promise<WebAssembly.Module> {
+export async function loadModule(bytes: Uint8Array, options: LoadOptions): Promise<WasmModule> {
   try {
-    const module = await WebAssembly.compile(withLimits(bytes, options.maxMemoryBytes))
-    for (const { module: from, name, kind } of WebAssembly.Module.imports(module)) {
+    const module = await webAssembly.compile(withLimits(bytes, options.maxMemoryBytes))
+    for (const { module: from, name, kind } of webAssembly.Module.imports(module)) {
       if (kind === 'function') continue
       const imported = JSON.stringify(`${from}.${name}`)
       throw new Error(`it imports the ${kind} ${imported}, but it may import only functions`)

@@ -3,7 +3,7 @@ import { EventEmitter, once } from 'node:events'
 import { test } from 'node:test'
 import { createManualClock, type Logger } from '@settee/kit'
 import { FunctionPool, type Caller } from '../src/functions/index.ts'
-import { functionModule } from './support/function-module.ts'
+import { functionModule } from '@settee/test-support/wasm-function'
 
 test('recursion, an endless start, and replacement under load', async (t) => {
   const clock = createManualClock()

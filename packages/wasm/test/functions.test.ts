@@ -3,7 +3,7 @@ import { EventEmitter, once } from 'node:events'
 import { test, type TestContext } from 'node:test'
 import { createManualClock, currentContext, runWithContext, type Logger } from '@settee/kit'
 import { FunctionPool, type Caller, type FunctionLimits } from '../src/functions/index.ts'
-import { functionModule } from './support/function-module.ts'
+import { functionModule } from '@settee/test-support/wasm-function'
 
 const defaults: FunctionLimits = {
   maxMemoryBytes: 2 ** 20,
@@ -32,7 +32,7 @@ function createFunctions(t: TestContext) {
     lines,
     send,
     call,
-    async add(name: string, limits: Partial<FunctionLimits> = {}) {
+    async add(this: void, name: string, limits: Partial<FunctionLimits> = {}) {
       const pool = new FunctionPool({
         name,
         limits: { ...defaults, ...limits },
@@ -50,7 +50,7 @@ function createFunctions(t: TestContext) {
       return pool
     },
     /** Starts a call that stays in its instance until `release`, and then runs `body`. */
-    async hold(name: string, body: string) {
+    async hold(this: void, name: string, body: string) {
       const result = call(name, `K${body}`)
       const [release, context] = await once(events, 'read')
       return { result, release, context }

@@ -1,5 +1,6 @@
 /** A proxy-wasm filter of one listener and one thread: its instance, its timer and its requests. */
 import { messageOf, printable, type Timer } from '@settee/kit'
+import type { WasmModule } from '@settee/wasm'
 import { hostStatus, startInstance, type ProxyWasmInstance } from '@settee/wasm/host'
 import type { ListenerConfig, WasmFilterConfig } from '../config/model.ts'
 import type { MeshRequest } from '../core/request.ts'
@@ -29,7 +30,7 @@ export class WasmFilter implements MeshFilter {
   readonly streams: Map<MeshRequest, FilterStream> = new Map()
   /** The streams on which the running callback has acted. */
   readonly touched: Set<FilterStream> = new Set()
-  readonly #module: WebAssembly.Module
+  readonly #module: WasmModule
   readonly #callouts: Callouts
   #instance: ProxyWasmInstance
   #isActive = false
@@ -37,12 +38,7 @@ export class WasmFilter implements MeshFilter {
   #tickTimer: Timer | undefined
 
   /** Throws if the module cannot start. It has no timer and sends nothing until `activate`. */
-  constructor(
-    module: WebAssembly.Module,
-    name: string,
-    config: WasmFilterConfig,
-    runtime: Runtime,
-  ) {
+  constructor(module: WasmModule, name: string, config: WasmFilterConfig, runtime: Runtime) {
     this.name = name
     this.subject = `the filter "${name}"`
     this.config = config

@@ -3,7 +3,7 @@ import { hash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import { messageOf } from '@settee/kit'
-import { loadModule } from '@settee/wasm'
+import { loadModule, webAssembly } from '@settee/wasm'
 import type { FilterConfig, ListenerConfig } from '../config/model.ts'
 import { badConfig } from '../errors.ts'
 import type { Reuse } from '../proxy/preparation.ts'
@@ -37,7 +37,7 @@ export async function prepareWasmFilter(
       'proxy_on_request_headers',
       ...(config.requestHeadersOnly ? [] : laterCallbacks),
     ]
-    if (WebAssembly.Module.exports(module).some((one) => wanted.includes(one.name)))
+    if (webAssembly.Module.exports(module).some((one) => wanted.includes(one.name)))
       return new WasmFilter(module, name, config, runtime)
     throw new Error(`it exports no callback that the sidecar would call: ${wanted.join(', ')}`)
   })

@@ -2,6 +2,7 @@
  * The messages between a function's worker and the main thread. Bytes travel as Latin-1 text,
  * because a string is cloned faster than a buffer, and a small buffer would take its whole pool along.
  */
+import type { WasmModule } from '../engine.ts'
 import type { HeaderPair, ModuleLogLevel } from '../host/index.ts'
 
 export interface FunctionLimits {
@@ -21,7 +22,7 @@ export interface FunctionLimits {
 }
 
 export interface WorkerData {
-  readonly module: WebAssembly.Module
+  readonly module: WasmModule
   readonly name: string
   readonly configuration: string | undefined
   readonly limits: FunctionLimits

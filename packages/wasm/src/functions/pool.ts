@@ -9,6 +9,7 @@ import {
   type SetteeError,
   type Timer,
 } from '@settee/kit'
+import type { WasmModule } from '../engine.ts'
 import { wasmError, type WasmErrorCode } from '../errors.ts'
 import type { ModuleLogLevel } from '../host/index.ts'
 import { loadModule } from '../load.ts'
@@ -57,7 +58,7 @@ interface Call extends Caller {
 
 interface Instance {
   readonly thread: FunctionThread
-  readonly module: WebAssembly.Module
+  readonly module: WasmModule
   isReady: boolean
   call: Call | undefined
 }
@@ -68,7 +69,7 @@ export class FunctionPool {
   /** Each one is starting, idle or running a call. Only a running one can have an old module. */
   #instances: Instance[] = []
   #queue: Call[] = []
-  #module: WebAssembly.Module | undefined
+  #module: WasmModule | undefined
   /** One timer serves all calls. It is not cancelled when a call ends, so most calls set none. */
   #timer: Timer | undefined
   #timerMs = Infinity
@@ -277,7 +278,7 @@ export class FunctionPool {
     this.#dispatch()
   }
 
-  #createInstance(module: WebAssembly.Module): Instance {
+  #createInstance(module: WasmModule): Instance {
     const { name, configuration, limits } = this.#options
     const thread = new FunctionThread({ module, name, configuration, limits })
     return { thread, module, isReady: false, call: undefined }

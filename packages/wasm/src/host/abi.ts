@@ -1,4 +1,5 @@
 /** The constants of the proxy-wasm ABI, and its encoding of header maps. */
+import { webAssembly, type WasmModule } from '../engine.ts'
 
 export type AbiVersion = '0.1.0' | '0.2.0' | '0.2.1'
 
@@ -48,8 +49,8 @@ export class HostCallError extends Error {
   }
 }
 
-export function findAbiVersion(module: WebAssembly.Module): AbiVersion | undefined {
-  const names = new Set(WebAssembly.Module.exports(module).map(({ name }) => name))
+export function findAbiVersion(module: WasmModule): AbiVersion | undefined {
+  const names = new Set(webAssembly.Module.exports(module).map(({ name }) => name))
   const versions = ['0.2.1', '0.2.0', '0.1.0'] as const
   return versions.find((version) => names.has(`proxy_abi_version_${version.replaceAll('.', '_')}`))
 }

@@ -1,5 +1,6 @@
 /** Starts an instance of a proxy-wasm module, links its imports, and turns a trap into an error. */
 import { messageOf } from '@settee/kit'
+import { webAssembly, type WasmImports, type WasmModule } from '../engine.ts'
 import { wasmError } from '../errors.ts'
 import {
   bufferTypes,
@@ -33,7 +34,7 @@ class Instance implements ProxyWasmInstance {
   readonly #reported = new Set<string>()
   #lastId = rootId
 
-  constructor(module: WebAssembly.Module, options: InstanceOptions) {
+  constructor(module: WasmModule, options: InstanceOptions) {
     this.#options = options
     this.current = this.root = options.root ?? new HostContext()
     this.#contexts.set((this.root.id = rootId), this.root)
@@ -42,12 +43,12 @@ class Instance implements ProxyWasmInstance {
       this.#refuse('exports no proxy_abi_version_0_1_0, _0_2_0 or _0_2_1. Use a proxy-wasm SDK')
     const imports = this.#link(module)
     try {
-      this.#exports = new WebAssembly.Instance(module, imports).exports
+      this.#exports = new webAssembly.Instance(module, imports).exports
     } catch (error) {
       this.#refuse(`cannot be instantiated: ${messageOf(error)}`)
     }
     const { memory, proxy_on_memory_allocate: allocate = this.#exports['malloc'] } = this.#exports
-    if (!(memory instanceof WebAssembly.Memory)) this.#refuse('does not export "memory"')
+    if (!(memory instanceof webAssembly.Memory)) this.#refuse('does not export "memory"')
     if (typeof allocate !== 'function')
       this.#refuse('exports neither "proxy_on_memory_allocate" nor "malloc"')
     this.memory = new ModuleMemory(memory, allocate as (sizeBytes: number) => number)
@@ -120,11 +121,11 @@ class Instance implements ProxyWasmInstance {
     }
   }
 
-  #link(module: WebAssembly.Module): WebAssembly.Imports {
+  #link(module: WasmModule): WasmImports {
     const env = { ...createHostCalls(this, this.#options), ...this.#options.imports?.(this) }
     const wasi = createWasiCalls(this)
     const imports: Record<string, HostCalls> = {}
-    for (const { module: from, name, kind } of WebAssembly.Module.imports(module)) {
+    for (const { module: from, name, kind } of webAssembly.Module.imports(module)) {
       const isWasi = wasiModules.has(from)
       const calls = isWasi ? wasi : env
       const call = Object.hasOwn(calls, name) ? calls[name] : undefined
@@ -168,9 +169,6 @@ class Instance implements ProxyWasmInstance {
 }
 
 /** Runs the module's start and configuration callbacks. Throws if it traps or rejects them. */
-export function startInstance(
-  module: WebAssembly.Module,
-  options: InstanceOptions,
-): ProxyWasmInstance {
+export function startInstance(module: WasmModule, options: InstanceOptions): ProxyWasmInstance {
   return new Instance(module, options)
 }

@@ -1,12 +1,13 @@
 /** Reads and writes a module's memory, and checks every pointer and length that it passes. */
+import type { WasmMemory } from '../engine.ts'
 import { HostCallError, hostStatus } from './abi.ts'
 
 export class ModuleMemory {
-  readonly #memory: WebAssembly.Memory
+  readonly #memory: WasmMemory
   readonly #allocate: (sizeBytes: number) => number
   #bytes: Buffer
 
-  constructor(memory: WebAssembly.Memory, allocate: (sizeBytes: number) => number) {
+  constructor(memory: WasmMemory, allocate: (sizeBytes: number) => number) {
     this.#memory = memory
     this.#allocate = allocate
     this.#bytes = Buffer.from(memory.buffer)
