@@ -14,7 +14,7 @@ import { badRequest } from '../errors.ts'
  * The first name is Seata's. The second exists because many web servers, such as gunicorn, drop a
  * header whose name has an underscore.
  */
-export const xidHeaders = ['tx_xid', 'tx-xid'] as const
+const xidHeaders = ['tx_xid', 'tx-xid'] as const
 
 /**
  * Returns the xid in headers or in the metadata of a request, or undefined.
