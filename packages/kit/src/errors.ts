@@ -67,7 +67,8 @@ export function defineErrors<const Table extends Readonly<Record<Uppercase<strin
 ): ErrorFactory<keyof Table & string> {
   return (code, message, options) => {
     const { retryable, status } = table[code as keyof Table] as ErrorSpec
-    const allOptions = status === undefined ? options : { status, ...options }
+    const allOptions =
+      status === undefined ? options : { ...options, status: options?.status ?? status }
     return new SetteeError(code, retryable, message, allOptions)
   }
 }
