@@ -40,6 +40,13 @@ test('the APIs of Dapr, Layotto and TypeScript', async (t) => {
   )
   const { grpc, request, runtime } = client
 
+  await t.test('a write that carries an xid is refused, and a read is not', async () => {
+    const headers = { 'tx-xid': 'host:1:2' }
+    const write = await request('POST', '/v1.0/state/store', [{ key: 'x', value: 1 }], headers)
+    assert.match((await write.json()).message, /a rollback cannot undo/)
+    assert.equal((await request('GET', '/v1.0/state/store/x', undefined, headers)).status, 204)
+  })
+
   await t.test('all see the same data', async () => {
     const states = [{ key: 'k', value: Buffer.from('{"n":1}'), etag: { value: '0' } }]
     await grpc.unary(

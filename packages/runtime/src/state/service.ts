@@ -1,5 +1,5 @@
 /** Dapr's rules for state, on the stores of `@settee/state`. */
-import { isSetteeError, messageOf } from '@settee/kit'
+import { currentContext, isSetteeError, messageOf } from '@settee/kit'
 import {
   byteStore,
   stateError,
@@ -52,6 +52,11 @@ export class StateService {
   /** Applies all writes in order, or none. */
   async transact(storeName: string, writes: readonly Write[]): Promise<void> {
     const store = this.#find(storeName)
+    if (currentContext().xid !== undefined) {
+      throw badRequest(
+        'a rollback cannot undo a write to a state store; send the request without the xid, or write in a TCC action',
+      )
+    }
     await store.bytes.transaction(writes.map((write) => toOperation(write, store)))
   }
 
