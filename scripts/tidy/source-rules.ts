@@ -12,7 +12,7 @@ const foreignIdentifiers: ReadonlySet<string> = new Set(['CommonTableExpr'])
 /** File names that have capitals by convention. */
 const conventionalNames: readonly RegExp[] = [
   /^(README|CHANGELOG|CONTRIBUTING|ARCHITECTURE|SECURITY)(\.zh-CN)?\.md$/,
-  /^(LICENSE|NOTICE|Dockerfile)$/,
+  /^(LICENSE|NOTICE|Dockerfile|Cargo\.toml|Cargo\.lock)$/,
   /^[A-Z][A-Za-z0-9]*\.java$/,
 ]
 

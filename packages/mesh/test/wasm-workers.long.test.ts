@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'node:test'
 import { until } from '@settee/test-support/until'
-import { assembleFilter } from '../../wasm/test/support/filter-module.ts'
+import { assembleFilter } from '@settee/test-support/wasm-filter'
 import { ask, patience, setUpWorkers } from './support/workers.ts'
 
 test('every thread runs a WebAssembly filter, and takes a changed file', async (t) => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { assemble } from '../test/support/assemble.ts'
+import { assemble } from '@settee/test-support/assemble'
 import { loadModule, wasmPageBytes } from './load.ts'
 
 const options = { name: 'sample', maxMemoryBytes: 200 * wasmPageBytes + 1 }

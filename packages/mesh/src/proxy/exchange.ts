@@ -36,6 +36,8 @@ export type Verdict = 'ok' | 'failed' | 'refused'
 const maxResolveMs = 3000
 /** The pause before an attempt at an endpoint that has already failed; it doubles. */
 const retryPauseMs = 25
+/** These failures say nothing about the endpoint. */
+const blamelessCauses = new Set<Cause>(['BAD_REQUEST', 'FILTER_ABORTED'])
 
 export abstract class Exchange extends WheelEntry implements FilterRequest {
   abstract readonly protocol: Protocol
@@ -460,8 +462,10 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
     runtime.heldBytes -= this.#heldBytes
     runtime.wheel.disarm(this)
     this.#stopWaiting?.()
-    const isBlameless = failure?.cause === 'BAD_REQUEST' || failure?.cause === 'FILTER_ABORTED'
-    this.#endAttempt(isBlameless ? undefined : hasFailed, nowMs)
+    this.#endAttempt(
+      failure !== undefined && blamelessCauses.has(failure.cause) ? undefined : hasFailed,
+      nowMs,
+    )
     if (this.#firstEntry !== undefined) {
       const isVoid = isCancelled || failure?.cause === 'LIMITED' || failure?.cause === 'BAD_REQUEST'
       const outcome = isVoid ? 'void' : hasFailed ? 'failed' : 'done'

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { createManualClock } from '@settee/kit'
 import { until } from '@settee/test-support/until'
-import { assembleFilter, into, result } from '../../../wasm/test/support/filter-module.ts'
+import { assembleFilter, into, result } from '@settee/test-support/wasm-filter'
 import { createFolder } from '../../test/support/config-folder.ts'
 import { causeOf, openClient, startServer, wires } from '../../test/support/frames.ts'
 import { answer, ask, dial, startManualServer } from '../../test/support/http1.ts'
@@ -49,6 +49,12 @@ test('a refused request is not forwarded, and its connection serves the next', a
   const client = send(`${ask('POST /a', 'Content-Length: 1')}x${ask('GET /b', 'Token: ann')}`)
   assert.match(await client.read('no token'), /^HTTP\/1.1 401 /)
   assert.match(await (await server.accept()).read(), /^GET \/b .*user: ann\r\n/s)
+})
+
+test('a refused body is not forwarded, even if the callback returns "continue"', async (t) => {
+  const { send, runtime } = await start(t, { request_body: `${refuse} #0` })
+  await send(`${ask('POST /', 'Content-Length: 1')}x`).read('no token')
+  assert.ok(runtime.endpoints.values().every(({ pools }) => pools.http1 === undefined))
 })
 
 test('gRPC, Bolt and Dubbo show their request headers, and carry a refusal', async (t) => {
@@ -122,7 +128,7 @@ test('a message that is never resumed fails', async (t) => {
     if (code === 'ABORTED') (await accept()).send(answer(200, 'secret')).socket.end()
     await until(() => info.mock.calls.some((call) => String(call.arguments[0]).endsWith('paused')))
     info.mock.restore()
-    await clock.advance(runtime.limits.defaultTimeoutMs + 1000)
+    clock.advance(runtime.limits.defaultTimeoutMs + 1000)
     assert.match(await client.read('in time'), new RegExp(`FILTER_${code}.*has not resumed`, 's'))
   }
 })

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { assemble } from '../../test/support/assemble.ts'
-import { assembleFilter, into, result } from '../../test/support/filter-module.ts'
+import { assemble } from '@settee/test-support/assemble'
+import { assembleFilter, into, result } from '@settee/test-support/wasm-filter'
 import { decodePairs, encodePairs, HeaderList, HostContext, startInstance } from './index.ts'
 
 function start(bytes: Uint8Array) {

@@ -91,7 +91,7 @@ export function serveUpstream(name: string, received: unknown[]): RequestListene
       received.push({ name, method, url, ...describe(fields, body) })
       if (name === 'auth') {
         if (body.toString() === 'close') return response.destroy()
-        return response.writeHead(body.toString() === 'ann' ? 200 : 403).end(`user ${body}`)
+        return response.writeHead(body.toString() === 'ann' ? 200 : 403).end(`user ${String(body)}`)
       }
       response.statusCode = Number(/^\/status\/(\d+)/.exec(url)?.[1] ?? 200)
       response.setHeader('x-internal', 'secret').setHeader('set-cookie', ['a=1', 'b=2'])

@@ -27,7 +27,7 @@ export async function runTestSet(report: Report): Promise<void> {
   const ports: Record<string, number> = {}
   for (const name of ['shop', 'other', 'auth']) {
     const server = createServer(serveUpstream(name, received)).listen(0, '127.0.0.1')
-    stack.defer(() => void server.close().closeAllConnections())
+    stack.defer(() => server.close().closeAllConnections())
     await once(server, 'listening')
     ports[name] = (server.address() as AddressInfo).port
   }
