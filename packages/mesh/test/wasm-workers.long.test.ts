@@ -3,8 +3,9 @@ import { writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'node:test'
 import { until } from '@settee/test-support/until'
-import { assembleFilter } from '@settee/test-support/wasm-filter'
 import { ask, patience, setUpWorkers } from './support/workers.ts'
+
+const { assembleFilter } = await import('@settee/test-support/wasm-filter')
 
 test('every thread runs a WebAssembly filter, and takes a changed file', async (t) => {
   const { configure, start } = await setUpWorkers(t)

@@ -4,10 +4,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { until } from '@settee/test-support/until'
-import { foreignCall, functionModule } from '@settee/test-support/wasm-function'
 import { defaultComponents } from '../src/config/components.ts'
 import { component, startEnvironment, type Received } from './support/runtime.ts'
 import { transactionClient } from './support/transactions.ts'
+
+const { foreignCall, functionModule } = await import('@settee/test-support/wasm-function')
 
 test('functions in a runtime', async (t) => {
   const { startRuntime, startHttpApp } = await startEnvironment(t)

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { assemble } from '@settee/test-support/assemble'
 import { loadModule, wasmPageBytes } from './load.ts'
+
+const { assemble } = await import('@settee/test-support/assemble')
 
 const options = { name: 'sample', maxMemoryBytes: 200 * wasmPageBytes + 1 }
 

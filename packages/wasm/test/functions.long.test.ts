@@ -3,7 +3,8 @@ import { EventEmitter, once } from 'node:events'
 import { test } from 'node:test'
 import { createManualClock, type Logger } from '@settee/kit'
 import { FunctionPool, type Caller } from '../src/functions/index.ts'
-import { functionModule } from '@settee/test-support/wasm-function'
+
+const { functionModule } = await import('@settee/test-support/wasm-function')
 
 test('recursion, an endless start, and replacement under load', async (t) => {
   const clock = createManualClock()

@@ -3,7 +3,8 @@ import { EventEmitter, once } from 'node:events'
 import { test, type TestContext } from 'node:test'
 import { createManualClock, currentContext, runWithContext, type Logger } from '@settee/kit'
 import { FunctionPool, type Caller, type FunctionLimits } from '../src/functions/index.ts'
-import { functionModule } from '@settee/test-support/wasm-function'
+
+const { functionModule } = await import('@settee/test-support/wasm-function')
 
 const defaults: FunctionLimits = {
   maxMemoryBytes: 2 ** 20,

@@ -1,4 +1,9 @@
-/** Assembles the test modules, which are written in WebAssembly's text format (WAT). */
+/**
+ * Assembles the test modules, which are written in WebAssembly's text format (WAT).
+ *
+ * A test file must load this module, and those that use it, with `await import()`. With a static
+ * import, all files that wait for the top-level await below would join the first one's suite.
+ */
 import loadWabt from 'wabt'
 
 const wabt = await loadWabt()

@@ -4,13 +4,14 @@ import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { createManualClock } from '@settee/kit'
 import { until } from '@settee/test-support/until'
-import { assembleFilter, into, result } from '@settee/test-support/wasm-filter'
 import { createFolder } from '../../test/support/config-folder.ts'
 import { causeOf, openClient, startServer, wires } from '../../test/support/frames.ts'
 import { answer, ask, dial, startManualServer } from '../../test/support/http1.ts'
 import { answerOk, dialHttp2, startManualHttp2 } from '../../test/support/http2.ts'
 import { startSidecar, testConfig, type TestConfig } from '../../test/support/sidecar.ts'
 import { wasmFilterDefaults, type Protocol, type WasmFilterConfig } from '../config/model.ts'
+
+const { assembleFilter, into, result } = await import('@settee/test-support/wasm-filter')
 
 const refuse = `(drop (call $send_local_response #401 #0 #0 'no token' #0 #0 #-1))`
 const hasToken = `(i32.eqz (call $get_header_map_value #0 'token' ${into}))`

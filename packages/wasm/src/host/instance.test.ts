@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { assemble } from '@settee/test-support/assemble'
-import { assembleFilter, into, result } from '@settee/test-support/wasm-filter'
 import { decodePairs, encodePairs, HeaderList, HostContext, startInstance } from './index.ts'
+
+const { assemble } = await import('@settee/test-support/assemble')
+const { assembleFilter, into, result } = await import('@settee/test-support/wasm-filter')
 
 function start(bytes: Uint8Array) {
   const logs: string[] = []
