@@ -68,8 +68,8 @@ test("the guide's barrier", async (t) => {
 
   await t.test('barrier() in TypeScript has the same table, and reads these rows', async () => {
     assert.ok(readGuideBlocks('sql')[0]!.startsWith(postgresBarrierDdl()))
-    const [tried, confirmed] = (await run('commit')).map(
-      ({ headers }) => `${headers['idempotency-key']}`,
+    const [tried, confirmed] = (await run('commit')).map(({ headers }) =>
+      String(headers['idempotency-key']),
     )
     const key = { idempotencyKey: confirmed!, confirms: tried }
     assert.equal(await barrier(pool)(key, () => assert.fail()), false)

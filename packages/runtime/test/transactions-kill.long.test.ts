@@ -37,7 +37,7 @@ test('transactions and sagas across failures', async (t) => {
   await createStock(pool)
   const { begin, end, status, invoke, waitFor } = transactionClient(await startRuntime('shop'))
   const waitForStock = (counts: number[]) =>
-    until(async () => `${await readStock(pool)}` === `${counts}`)
+    until(async () => (await readStock(pool)).join() === counts.join())
 
   /** The application does the work of `silentPath`, but never responds. */
   async function launch(appId: string, silentPath = '') {

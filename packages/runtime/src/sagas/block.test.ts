@@ -54,7 +54,7 @@ test('sagas of routes', async (t) => {
     )
     const { body, headers } = callsOf('a')[1]!
     assert.equal(
-      `${body}`,
+      String(body),
       `{"saga":"payout","id":"a","step":"wire","input":${input},"results":{${debited}}}`,
     )
     assert.equal(headers['idempotency-key'], 'saga payout/a/wire')

@@ -60,7 +60,7 @@ test('transactions and TCC routes', async (t) => {
       [tried, 'try'],
       [confirmed, 'confirm'],
     ] as const) {
-      const key = `${xid}:${tried.headers['tcc-branch-id']}:${phase}`
+      const key = `${xid}:${String(tried.headers['tcc-branch-id'])}:${phase}`
       assert.deepEqual([call.headers['tcc-phase'], call.headers['idempotency-key']], [phase, key])
       assert.deepEqual([call.headers['tx-xid'], call.headers['tcc_phase']], [undefined, undefined])
     }
@@ -189,7 +189,7 @@ test('transactions and TCC routes', async (t) => {
     const calls: string[] = []
     const onInvoke = unary(invokeRequest, invokeResponse, ({ method, data }, { metadata }) => {
       const body = Buffer.from(data.value).toString()
-      calls.push(`${method} ${metadata['tcc-phase']} ${body}`)
+      calls.push(`${method} ${String(metadata['tcc-phase'])} ${body}`)
       if (method === 'reserve' && body === 'taken') throw grpcError('ABORTED', 'taken')
       return {}
     })

@@ -66,15 +66,7 @@ export async function startEnvironment(
       const module = defineModule({
         name: 'runtime',
         summary: 'A runtime under test.',
-        create(ctx) {
-          runtime = new Runtime(ctx, { ...defaultConfig, ...options })
-          return {
-            start: () => runtime.start(),
-            open: () => runtime.open(),
-            close: () => runtime.close(),
-            stop: () => runtime.stop(),
-          }
-        },
+        create: (ctx) => hooksOf((runtime = new Runtime(ctx, { ...defaultConfig, ...options }))),
       })
       const running = await startApp(
         createApp({ name }).use([log, queueSettings, jobSettings, dynamicSettings, module]),
@@ -98,7 +90,7 @@ export async function startEnvironment(
     ) {
       const server = createAppServer(handle, listSubscriptions)
       await once(server.listen(0, '127.0.0.1'), 'listening')
-      const stop = () => void server.close().closeAllConnections()
+      const stop = () => server.close().closeAllConnections()
       // The runtimes need their applications while they stop.
       stops.splice(1, 0, stop)
       const { port } = server.address() as AddressInfo
@@ -107,6 +99,15 @@ export async function startEnvironment(
         stop,
       }
     },
+  }
+}
+
+function hooksOf(runtime: Runtime) {
+  return {
+    start: () => runtime.start(),
+    open: () => runtime.open(),
+    close: () => runtime.close(),
+    stop: () => runtime.stop(),
   }
 }
 

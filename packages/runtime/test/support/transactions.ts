@@ -19,7 +19,7 @@ export function transactionClient({ request }: { readonly request: Request }) {
     begin: async (options = {}) => (await read(request('POST', '/v1.0/transactions', options))).xid,
     status: (xid: string) => read(request('GET', `/v1.0/transactions/${xid}`)),
     /** Returns the HTTP status and the transaction's status. */
-    async end(xid: string, verb: 'commit' | 'rollback') {
+    async end(this: void, xid: string, verb: 'commit' | 'rollback') {
       const response = request('POST', `/v1.0/transactions/${xid}/${verb}`)
       return [(await response).status, (await read(response)).status] as const
     },
