@@ -3,8 +3,9 @@
  * Envoy (from PyPI), HAProxy (Debian: haproxy) and a direct connection. It needs Linux.
  */
 import { casesOf, createReport, measure, startProcess } from '@settee/bench'
-import type { BenchOptions, Figures, Metric, Report, Row } from '@settee/bench'
+import type { BenchOptions, Figures, Report, Row } from '@settee/bench'
 import { installSettee } from '@settee/bench/installed'
+import { addRounds, roundCountOf } from '@settee/bench/rounds'
 import { cpuUsOf, peakMiBOf } from '@settee/bench/usage'
 import { loads, openClient } from './mesh/clients.ts'
 import type { CaseName } from './mesh/messages.ts'
@@ -29,7 +30,7 @@ async function measureCase(
   const backend = stack.adopt(await startProcess(module, [name]), (one) => one.stop())
   const hops = await startHops(stack, { name, project, backendPort: backend.ready as number })
   const rounds = hops.map((): Figures[] => [])
-  for (let round = 0; round < (quick ? 1 : 3); round++) {
+  for (let round = 0; round < roundCountOf({ quick }); round++) {
     let directP99Ms = 0
     // The direct connection is first, and also warms up the client and the backend.
     for (const [index, hop] of hops.entries()) {
@@ -46,10 +47,9 @@ async function measureCase(
   const { connections, callsEach } = loads[name]
   const label = `${name}, ${connections} x ${callsEach}`
   for (const [index, { system, version, pid }] of hops.entries()) {
-    const { medians, ranges } = summarize(rounds[index]!)
-    const figures = pid === undefined ? medians : { ...medians, peakMiB: peakMiBOf(pid) }
-    report.add({ case: label, system, version, ours: system === 'settee', figures })
-    console.log(`range mesh, ${label}: ${system}: ${ranges.join(', ')}`)
+    const figures = pid === undefined ? {} : { peakMiB: peakMiBOf(pid) }
+    const finding = { case: label, system, version, ours: system === 'settee', figures }
+    addRounds(report, finding, rounds[index]!)
   }
 }
 
@@ -71,15 +71,4 @@ async function measureTurn(
   const counted = (await countRequests()) - countBefore!
   if (counted === client.countSent()) return figures
   throw new Error(`${name}: the sidecar has counted ${counted} of ${client.countSent()} requests`)
-}
-
-function summarize(rounds: readonly Figures[]): { medians: Figures; ranges: string[] } {
-  const medians: Partial<Record<Metric, number>> = {}
-  const ranges = (Object.keys(rounds[0]!) as Metric[]).map((metric) => {
-    const values = rounds.map((round) => round[metric]!).toSorted((one, other) => one - other)
-    medians[metric] = values[values.length >> 1]!
-    const [lowest, highest] = [values[0]!, values.at(-1)!].map((one) => Number(one.toPrecision(3)))
-    return `${metric} ${lowest} to ${highest}`
-  })
-  return { medians, ranges }
 }

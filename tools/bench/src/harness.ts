@@ -50,6 +50,7 @@ const metrics = {
   maxPauseMs: { unit: 'ms', higherIsBetter: false },
   maxMs: { unit: 'ms', higherIsBetter: false },
   peakMiB: { unit: 'MiB', higherIsBetter: false },
+  residentMiB: { unit: 'MiB', higherIsBetter: false },
   bytesPerItem: { unit: 'B', higherIsBetter: false },
 } as const
 
@@ -311,6 +312,7 @@ export interface Finding {
 }
 
 export interface Report {
+  readonly name: string
   /** Adds what was measured and prints one line of progress. */
   add(finding: Finding): void
   /** All rows, with the ratios between Settee and its peers of the same case. */
@@ -332,6 +334,7 @@ export function createReport(name: string, options: BenchOptions): Report {
   }
 
   return {
+    name,
     add(finding) {
       findings.push(finding)
       const figures = Object.entries(finding.figures).map(

@@ -1,6 +1,6 @@
 /** Builds Settee as users install it. Run from its sources, a process needs more time and memory. */
 import { execFileSync } from 'node:child_process'
-import { cpSync, mkdirSync, rmSync } from 'node:fs'
+import { cpSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 
 const root = join(import.meta.dirname, '..', '..', '..')
@@ -19,4 +19,12 @@ export function installSettee(benchName: string): string {
   for (const path of ['package.json', 'bundle', 'packages/settee/bin'])
     cpSync(join(root, path), join(installed, path), { recursive: true })
   return project
+}
+
+/** Returns the words that start the command `settee` of a project. */
+export function setteeCommandOf(project: string): string[] {
+  const installed = join(project, 'node_modules', 'settee')
+  const manifest = readFileSync(join(installed, 'package.json'), 'utf8')
+  const { bin } = JSON.parse(manifest) as { bin: { settee: string } }
+  return [process.execPath, join(installed, bin.settee)]
 }

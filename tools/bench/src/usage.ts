@@ -37,5 +37,14 @@ function statOf(pid: number): number[] {
 
 /** The peak resident memory of a process, in MiB. */
 export function peakMiBOf(pid: number): number {
-  return Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))![1]) / 1024
+  return readMiB(pid, /VmHWM:\s*(\d+)/)
+}
+
+/** The current resident memory of a process, in MiB. */
+export function residentMiBOf(pid: number): number {
+  return readMiB(pid, /VmRSS:\s*(\d+)/)
+}
+
+function readMiB(pid: number, field: RegExp): number {
+  return Number(field.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))![1]) / 1024
 }

@@ -1,50 +1,22 @@
 /** The load of each case. A response with another status, id or body fails the benchmark. */
 import { once } from 'node:events'
-import { connect as connectHttp2 } from 'node:http2'
 import { connect } from 'node:net'
-import type { Workload } from '@settee/bench'
+import { openConnections, openGrpc } from '@settee/bench/clients'
+import type { Client, Connection, Done, Load } from '@settee/bench/clients'
 import { BoltFrame, responseStatus } from '@settee/bolt'
 import { body, boltIdOffset, createBoltRequest, grpcMessage, path } from './messages.ts'
 import { readMessages, timeoutMs, traceparent, type CaseName } from './messages.ts'
 
-export const loads: Record<CaseName, { connections: number; callsEach: number }> = {
+export const loads: Record<CaseName, Load> = {
   http1: { connections: 32, callsEach: 1 },
   bolt: { connections: 32, callsEach: 1 },
   grpc: { connections: 4, callsEach: 16 },
 }
 
-type Done = Parameters<Workload['start']>[0]
-
-interface Connection {
-  call(done: Done): void
-  close(): void
-}
-
-export interface Client extends Pick<Workload, 'inFlight' | 'start'>, Disposable {
-  countSent(): number
-}
-
 export async function openClient(name: CaseName, port: number): Promise<Client> {
-  const { connections, callsEach } = loads[name]
-  const open = () => (name === 'grpc' ? openGrpc(port) : openSocket(name, port))
-  const all = await Promise.all(Array.from({ length: connections }, open))
-  const free = Array.from({ length: callsEach }, () => all).flat()
-  let sentCount = 0
-  return {
-    inFlight: free.length,
-    start(done) {
-      const connection = free.pop()!
-      sentCount++
-      connection.call((error) => {
-        free.push(connection)
-        done(error)
-      })
-    },
-    countSent: () => sentCount,
-    [Symbol.dispose]() {
-      for (const connection of all) connection.close()
-    },
-  }
+  const call = { path, request: grpcMessage, response: grpcMessage, timeoutMs, traceparent }
+  const open = () => (name === 'grpc' ? openGrpc(port, call) : openSocket(name, port))
+  return openConnections(loads[name], open)
 }
 
 async function openSocket(name: 'http1' | 'bolt', port: number): Promise<Connection> {
@@ -77,36 +49,5 @@ async function openSocket(name: 'http1' | 'bolt', port: number): Promise<Connect
       socket.write(request)
     },
     close: () => void socket.destroy(),
-  }
-}
-
-async function openGrpc(port: number): Promise<Connection> {
-  const session = connectHttp2(`http://127.0.0.1:${port}`)
-  await once(session, 'connect')
-  // The streams report the failure.
-  session.on('error', () => {})
-  const headers = {
-    ':method': 'POST',
-    ':path': path,
-    'content-type': 'application/grpc',
-    'grpc-timeout': `${timeoutMs}m`,
-    te: 'trailers',
-    traceparent,
-  }
-  return {
-    call(done) {
-      const stream = session.request(headers)
-      const chunks: Buffer[] = []
-      let last: Record<string, unknown> = {}
-      stream.on('response', (fields) => (last = fields)).on('trailers', (fields) => (last = fields))
-      stream.on('data', (chunk: Buffer) => chunks.push(chunk))
-      stream.on('error', (error: Error) => (last = { error: error.message }))
-      stream.on('close', () => {
-        const isRight = last['grpc-status'] === '0' && grpcMessage.equals(Buffer.concat(chunks))
-        done(isRight ? undefined : new Error(`a wrong response: ${JSON.stringify(last)}`))
-      })
-      stream.end(grpcMessage)
-    },
-    close: () => session.close(),
   }
 }
