@@ -14,6 +14,7 @@ import { rewriteSpecifiers } from './specifiers.ts'
 const origins: Readonly<Record<string, string>> = {
   'shop/src': 'examples/shop/src',
   'shop/deploy': 'examples/shop/deploy',
+  'shop/python': 'examples/shop/python',
   databases: 'tools/databases/src',
 }
 

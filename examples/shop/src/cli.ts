@@ -11,6 +11,7 @@
  *     npm start -- --db mixed                one transaction across PostgreSQL and MariaDB
  *     npm start -- --once --mesh             calls pass through sidecars, which are upgraded
  *     npm start -- --once --java             the account service is a Java one, on SOFARPC
+ *     npm start -- --once --python           a Python service awards points, through its runtime
  *     npm start -- --once --nodes 3          three control plane nodes: killed, paused, partitioned
  */
 import { describeConfig, isSetteeError, parseConfig, printable, type Config } from '@settee/kit'
@@ -53,6 +54,12 @@ const schema = {
     default: false,
     summary:
       'Send the calls of a purchase through sidecars. With --once, upgrade them during the run.',
+  },
+  python: {
+    type: 'boolean',
+    default: false,
+    summary:
+      'Add a Python service that awards loyalty points, under settee runtime run. It needs python3. With --once, kill it and its runtime during the run.',
   },
   nodes: {
     type: 'integer',
@@ -160,6 +167,7 @@ async function main(command: ShopCommand, argv: readonly string[]): Promise<numb
     db: config.java && config.db === 'sqlite' ? 'postgres' : config.db,
     usesJava: config.java,
     usesMesh: config.mesh,
+    usesPython: config.python,
     isCalm,
     nodeCount: nodes,
     standby,
@@ -208,6 +216,7 @@ function findUsageError(config: Config<typeof schema>): string | undefined {
   }
   if (config.mesh && (config.java || nodes > 1))
     return '--mesh cannot be combined with --java or --nodes'
+  if (config.python && nodes > 1) return '--python needs one node; leave out --nodes'
   if (!['', ...standbyKinds].includes(standby)) return '--standby must be sync or async'
   if (rolling && standby !== '') return '--rolling and --standby cannot be combined; choose one'
   const lacksNodes = (rolling || standby !== '') && !(once && nodes > 1)

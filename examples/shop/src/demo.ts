@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { isSetteeError } from '@settee/kit'
 import { Faults } from './nodes/faults.ts'
 import { makePurchase } from './purchases.ts'
+import { pointsVictims } from './python-points.ts'
 import type { Shop, Victim } from './shop.ts'
 import type { ProgressLine } from './terminal.ts'
 
@@ -14,7 +15,7 @@ const pauseMs = 400
 const buyerCount = 4
 /** Time between two kills, in ms. */
 const killPeriodMs = 20_000
-const victims: readonly Victim[] = ['account', 'server', 'stock', 'order', 'shipping']
+const usualVictims: readonly Victim[] = ['account', 'server', 'stock', 'order', 'shipping']
 
 /** Runs until `signal` aborts. */
 export async function runDemo(
@@ -24,6 +25,7 @@ export async function runDemo(
 ): Promise<void> {
   const seed = Date.now() % 1_000_000
   const faults = new Faults(shop.controlPlane, progress, signal)
+  const victims = [...usualVictims, ...(shop.points ? pointsVictims : [])]
   let nextNumber = 0
   let boughtCount = 0
   let failedCount = 0

@@ -17,7 +17,8 @@ import { Faults } from './nodes/faults.ts'
 import { auditDeliveries, auditPayments, waitForDeliveries } from './external-audit.ts'
 import { refused, Sale, type Check, type CheckResults } from './sale.ts'
 import { waitForPendingWork, type PendingWork } from './pending-work.ts'
-import type { Shop } from './shop.ts'
+import { auditPoints } from './points-audit.ts'
+import type { Shop, Victim } from './shop.ts'
 import { checkTakeover, settleAll } from './takeover.ts'
 import type { ProgressLine } from './terminal.ts'
 import { auditTraces, type TraceAudit } from './trace-audit.ts'
@@ -48,7 +49,11 @@ export async function runOnce(
     options.isCalm ? Promise.resolve({ checks: [], counts: {} }) : injectFaults(),
     faults?.gaps,
   )
-  const [{ faultResult, ...changed }] = await Promise.all([buying, upgradeMesh(workload, progress)])
+  const [{ faultResult, ...changed }] = await Promise.all([
+    buying,
+    upgradeMesh(workload, progress),
+    options.isCalm || killPoints(workload),
+  ])
   progress.update('rolling out a bad flow rule')
   const rollout = await sale.rollOutBadRule()
   const settings = { ...changed, rollout, appliedCount: await sale.countApplied() }
@@ -78,16 +83,16 @@ export async function runOnce(
   const traces = await auditTraces(shop, workload.bought, audit, (count) =>
     showWaiting(`${count} traces are still incomplete`),
   )
-  const mesh = await shop.sidecars?.audit(audit.xidOfOrder.size)
+  const optional = await checkOptionalParts(workload, audit)
   progress.end()
   return report({
     workload,
     faultResult: {
-      checks: [...faultResult.checks, ...(faults?.checks ?? []), ...(mesh?.checks ?? [])],
+      checks: [...faultResult.checks, ...(faults?.checks ?? []), ...optional.checks],
       counts: {
         ...(faults && { nodes, ...faults.counts, longestGapMs: faults.gaps.longestMs }),
         ...faultResult.counts,
-        ...mesh?.counts,
+        ...optional.counts,
       },
     },
     omissions: faults?.omissions ?? [],
@@ -109,6 +114,33 @@ async function upgradeMesh(workload: Workload, progress: ProgressLine): Promise<
     await workload.whenCompleted(share)
     await sidecars.upgrade()
     progress.log(`  ✓ new sidecars have taken over after ${workload.bought.length} purchases`)
+  }
+}
+
+/** Kills the Python process, and later its runtime. */
+async function killPoints({ shop, whenCompleted, kill }: Workload): Promise<void> {
+  if (shop.points === undefined) return
+  await whenCompleted(0.15)
+  await kill('points')
+  await whenCompleted(0.45)
+  await kill('points-runtime')
+}
+
+/** Audits what `--mesh` and `--python` add. */
+async function checkOptionalParts({ shop, killed }: Workload, audit: Audit): Promise<CheckResults> {
+  const mesh = await shop.sidecars?.audit(audit.xidOfOrder.size)
+  const points = shop.points && (await auditPoints(shop.databases, shop.points.databasePath))
+  const countKills = (victim: Victim): number => killed.filter((one) => one === victim).length
+  return {
+    checks: [...(mesh?.checks ?? []), ...(points?.checks ?? [])],
+    counts: {
+      ...mesh?.counts,
+      ...(points && {
+        ...points.counts,
+        pythonKills: countKills('points'),
+        runtimeKills: countKills('points-runtime'),
+      }),
+    },
   }
 }
 

@@ -30,8 +30,9 @@ export interface ServiceProcess {
 export interface RunningProcess extends ServiceProcess {
   /** Sends SIGSTOP to simulate a frozen machine. Returns a function that resumes the process. */
   pause(): () => void
-  /** Announces that the process will exit by itself, with 0. */
-  expectExit(): void
+  /** Announces that the process will exit by itself, with this code (default 0). */
+  expectExit(code?: number): void
+  readonly exited: Promise<unknown>
   /** The last line on stderr that was not a log record. Undefined until the process has exited. */
   readonly lastLine: string | undefined
 }
@@ -78,10 +79,10 @@ export async function startProcess(options: ProcessOptions): Promise<RunningProc
   const listeners = await whenReady(child, name, () => errorOutput)
   const exited = once(child, 'exit')
   let lastLine: string | undefined
-  let mayExit = false
+  let expectedCode: number | undefined
   child.once('close', (code, signal) => {
     lastLine = lastPlainLine
-    if (child.killed || (mayExit && code === 0)) return
+    if (child.killed || code === expectedCode) return
     onProblem(`${name} exited unexpectedly (${code ?? signal}): ${errorOutput}`)
   })
   return {
@@ -92,7 +93,8 @@ export async function startProcess(options: ProcessOptions): Promise<RunningProc
       child.kill('SIGKILL')
       await exited
     },
-    expectExit: () => void (mayExit = true),
+    expectExit: (code = 0) => void (expectedCode = code),
+    exited,
     get lastLine() {
       return lastLine
     },

@@ -23,6 +23,7 @@ import type { FakeService } from './external/fake-service.ts'
 import { JavaAccount } from './java-account.ts'
 import { startProcess, type ServiceProcess } from './processes.ts'
 import { seedSql } from './purchases.ts'
+import { checkPython, PythonPoints, type PointsVictim } from './python-points.ts'
 import { arrived, delivery } from './services/delivery.ts'
 import { Sidecars } from './sidecars.ts'
 
@@ -37,6 +38,8 @@ export interface ShopOptions extends ControlPlaneOptions {
   readonly usesJava?: boolean
   /** Whether the calls of a purchase pass through sidecars. Default false. */
   readonly usesMesh?: boolean
+  /** Whether a purchase also earns points in the Python service. Default false. */
+  readonly usesPython?: boolean
   /** The services that use XA instead of AT. Not supported on SQLite. Default none. */
   readonly xaServices?: readonly ServiceName[]
   /** The transaction timeout of a purchase, in ms. Default 4000. */
@@ -55,7 +58,7 @@ export interface ShopOptions extends ControlPlaneOptions {
 /** The name of a service process. */
 export type Instance = ServiceName | 'stock-2' | (typeof consumerNames)[number]
 
-export type Victim = 'server' | Instance | ServerName
+export type Victim = 'server' | Instance | ServerName | PointsVictim
 
 export interface Shop {
   readonly databases: Databases
@@ -68,6 +71,8 @@ export interface Shop {
   readonly javaAccount: JavaAccount | undefined
   /** Undefined unless the calls pass through sidecars. */
   readonly sidecars: Sidecars | undefined
+  /** Undefined unless the shop has the Python service. */
+  readonly points: PythonPoints | undefined
   /** The buyer's tracer. */
   readonly tracer: Tracer
   /** The services of a purchase that use Settee's SDK, and so have its settings and spans. */
@@ -99,6 +104,7 @@ class RunningShop implements Shop {
   couriers!: FakeService<Booking>
   javaAccount: JavaAccount | undefined
   sidecars: Sidecars | undefined
+  points: PythonPoints | undefined
   readonly #externalServices = new AsyncDisposableStack()
   readonly #options: ShopOptions
   readonly #folder: string
@@ -139,6 +145,7 @@ class RunningShop implements Shop {
 
   async start(): Promise<void> {
     const { db, isCalm, onProgress, signal } = this.#options
+    if (this.#options.usesPython === true) await checkPython()
     if (this.#options.usesJava === true) {
       onProgress('Building the Java service with Maven')
       this.javaAccount = await JavaAccount.build()
@@ -167,6 +174,17 @@ class RunningShop implements Shop {
     }
     onProgress('Starting the services order, stock, account, shipping and mail')
     const starts = this.#instances.map((instance) => this.#startService(instance))
+    if (this.#options.usesPython === true) {
+      onProgress('Starting the points service in Python, with its runtime')
+      const { controlPlane } = this
+      this.points = new PythonPoints({
+        controlPlane,
+        folder: this.#folder,
+        isCalm: isCalm === true,
+        onProgress,
+      })
+      starts.push(this.points.start())
+    }
     // If one fails, wait for the others too, so that `stop` knows their processes.
     await Promise.allSettled(starts)
     await Promise.all(starts)
@@ -180,7 +198,8 @@ class RunningShop implements Shop {
   components(): readonly (readonly string[])[] {
     const { nodes } = this.controlPlane
     const services = this.#instances.map((instance) => this.#processes.get(instance)!)
-    return [...nodes, ...services, ...(this.sidecars?.processes ?? [])].flatMap((one) => {
+    const others = [...(this.points?.processes ?? []), ...(this.sidecars?.processes ?? [])]
+    return [...nodes, ...services, ...others].flatMap((one) => {
       const runsIn = `process ${one.pid}`
       if (one.listeners.length === 0) return [[one.name, '', 'consumer', runsIn]]
       const isNode = nodes.some((node) => node === one)
@@ -208,6 +227,8 @@ class RunningShop implements Shop {
     if (victim === 'postgres' || victim === 'mariadb' || victim === 'mysql') {
       return this.databases.killAndRestart(victim)
     }
+    if (victim === 'points' || victim === 'points-runtime')
+      return this.points!.killAndRestart(victim)
     if (victim === 'server') {
       await this.controlPlane.nodes[0]!.kill()
       return this.controlPlane.startNode(0)
@@ -230,6 +251,7 @@ class RunningShop implements Shop {
     await Promise.all(
       this.#instances.map(async (instance) => this.#processes.get(instance)?.stop()),
     )
+    await this.points?.stop()
     await this.sidecars?.stop()
     await this.controlPlane.stop()
     await this.#externalServices.disposeAsync()
@@ -276,6 +298,7 @@ class RunningShop implements Shop {
         SETTEE_CONFIG_COPY_DIR: join(this.#folder, 'copies', instance),
         DATABASE_URL: name === 'mail' ? '' : this.#databases!.urlOf(name),
         DATABASE_MODE: this.#options.xaServices?.some((one) => one === name) ? 'xa' : 'at',
+        AWARDS_POINTS: String(this.#options.usesPython === true),
         BANK_URL: this.bank.url,
         COURIERS_URL: this.couriers.url,
         PURCHASE_TIMEOUT_MS: String(this.#options.purchaseTimeoutMs ?? 4000),

@@ -73,6 +73,8 @@ export class Workload implements Target {
       for (;;) {
         if (gaps) await (turn = turn.then(() => sleep(paceMs)))
         await this.shop.sidecars?.pace()
+        // Otherwise all remaining purchases could fail during one restart, before the next kill.
+        await this.shop.points?.whenRunning()
         if (nextNumber >= endNumber) return
         await this.#buy(nextNumber++, gaps)
       }
@@ -102,7 +104,9 @@ export class Workload implements Target {
     this.#progress.log(`  ✗ SIGKILL to ${victim} after ${this.#doneCount} purchases`)
     await this.shop.killAndRestart(victim)
     this.killed.push(victim)
-    for (const one of this.bought) one.killed.push(victim)
+    // A runtime reports its spans under the name of its application.
+    const service = victim === 'points-runtime' ? 'points' : victim
+    for (const one of this.bought) one.killed.push(service)
     this.#progress.log(`  ✓ ${victim} is back`)
   }
 

@@ -8,6 +8,7 @@ import {
   transactions,
   withBusinessKey,
 } from 'settee'
+import { applicationClient } from 'settee/runtime'
 import {
   accountContract,
   orderContract,
@@ -31,6 +32,9 @@ export const orderSchema = `
 /** The transaction timeout in ms. A purchase that takes longer is rolled back. */
 const timeoutMs = Number(process.env['PURCHASE_TIMEOUT_MS'] ?? 4000)
 
+/** Whether the shop runs with `--python`. */
+const awardsPoints = process.env['AWARDS_POINTS'] === 'true'
+
 export const order = createApp({ name: 'order' }).use(
   serve(
     orderContract,
@@ -39,6 +43,7 @@ export const order = createApp({ name: 'order' }).use(
       const database = openDatabase(ctx, { respectGlobalLocks: true })
       const stock = client(ctx, stockContract)
       const account = client(ctx, accountContract)
+      const points = awardsPoints ? applicationClient(ctx, 'points') : undefined
       const { send } = producer(ctx)
 
       async function purchase({ orderId, userId, productId, quantity, paymentDelayMs }: Purchase) {
@@ -57,6 +62,12 @@ export const order = createApp({ name: 'order' }).use(
         // The message is delivered only if the transaction commits, so it is discarded if the
         // payment below fails.
         await send(orders, { orderId, userId, sellerId: sellerOf(productId), amount })
+        // This route is the try of a TCC action, so the points count only if the payment succeeds.
+        await points?.invoke({
+          path: '/points/reserve',
+          body: JSON.stringify({ orderId, userId, amount }),
+          timeoutMs: 10_000,
+        })
         await account.debit({ orderId, userId, amount, delayMs: paymentDelayMs })
         ctx.log.info(`user "${userId}" paid ${amount} cents`, { userId, amount })
         return { amount }
