@@ -109,6 +109,8 @@ export function documentsOf({ modules }: AppContext): Documents {
   return moduleInstance.documents as Documents
 }
 
+export { LatestReports, type LatestReport } from './server/latest-reports.ts'
+
 /** Returns the instances that are connected to this node. In a cluster, only the leader has any. */
 export function connectedInstancesOf({ modules }: AppContext): readonly ConnectedInstance[] {
   const moduleInstance = modules.find(({ module }) => module === config)?.instance

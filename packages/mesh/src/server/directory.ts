@@ -1,40 +1,23 @@
 /** The last report of each connected sidecar. Nothing is stored on disk. */
 import { bootError, type AppContext, type Instance } from '@settee/boot'
+import { LatestReports } from '@settee/config/module'
 import * as v from 'valibot'
 import { problemsOf, SidecarReport, SidecarRow, type SidecarView } from '../api.ts'
 
 const maxListed = 1000
 const maxShown = 10
-const silentAfterMs = 10_000
-
-interface Received {
-  /** The last valid report. */
-  readonly report: SidecarReport | null
-  readonly isReadable: boolean
-  readonly at: number
-}
 
 export class SidecarDirectory {
-  /** Each connection has its own `Instance`, so an entry ends with the connection. */
-  readonly #received = new WeakMap<Instance, Received>()
+  readonly #reports: LatestReports<SidecarReport>
   readonly #instances: () => readonly Instance[]
-  readonly #ctx: Pick<AppContext, 'clock' | 'log'>
 
   constructor(instances: () => readonly Instance[], ctx: Pick<AppContext, 'clock' | 'log'>) {
     this.#instances = instances
-    this.#ctx = ctx
+    this.#reports = new LatestReports<SidecarReport>('sidecar', SidecarReport, ctx)
   }
 
   record(input: unknown, from: Instance): void {
-    const { issues, output } = v.safeParse(SidecarReport, input, { abortEarly: true })
-    const previous = this.#received.get(from)
-    if (issues !== undefined && previous?.isReadable !== false) {
-      const problem = `${v.getDotPath(issues[0]) ?? 'it'} must be ${issues[0].expected}`
-      this.#ctx.log.warn(`the report of the sidecar "${from.name}" cannot be read: ${problem}`)
-    }
-    const isReadable = issues === undefined
-    const report = isReadable ? output : (previous?.report ?? null)
-    this.#received.set(from, { report, isReadable, at: this.#ctx.clock.now() })
+    this.#reports.record(input, from)
   }
 
   /** Sorted by name. A successor comes before its draining predecessor. */
@@ -61,11 +44,11 @@ export class SidecarDirectory {
   }
 
   #describe(instance: Instance): SidecarView | undefined {
-    const received = this.#received.get(instance)
+    const received = this.#reports.of(instance)
     if (received === undefined) return undefined
     const { name, namespace, id, lineageId = id, ip, zone, version } = instance
-    const { report, at: reportedAt } = received
-    const state = stateOf(received, this.#ctx.clock.now())
+    const { report, reportedAt, fault } = received
+    const state = fault ?? (report!.isDraining ? 'draining' : 'serving')
     return {
       name,
       namespace,
@@ -79,12 +62,6 @@ export class SidecarDirectory {
       report,
     }
   }
-}
-
-function stateOf({ report, isReadable, at }: Received, now: number): SidecarView['state'] {
-  if (now - at > silentAfterMs) return 'silent'
-  if (!isReadable) return 'unreadable'
-  return report!.isDraining ? 'draining' : 'serving'
 }
 
 function limit(all: SidecarView[], max: number): { sidecars: SidecarView[]; omittedCount: number } {
