@@ -22,6 +22,8 @@ export interface FunctionStatus {
   readonly lastError?: { readonly code: string; readonly message: string; readonly atMs: number }
   /** Why the file, as it is now, is not the running version. */
   readonly loadError?: string
+  /** The first failure to load since the last success. */
+  readonly loadFailedAtMs?: number
 }
 
 export interface SubscriptionStatus {

@@ -1,5 +1,7 @@
 /** The commands `settee runtime …`. `run` loads the runtime's code only when it runs. */
 import type { ModuleCli, UnparsedCommand } from '@settee/boot/cli'
+import type { runtimeApi } from './api.ts'
+import { renderList } from './render.ts'
 
 const run: UnparsedCommand = {
   words: 'runtime run',
@@ -22,7 +24,8 @@ With --mesh.file FILE, the same process also runs a sidecar; see settee mesh run
   main: async (argv) => (await import('./run/command.ts')).runRuntime(argv),
 }
 
-export const cli: ModuleCli = {
+export const cli: ModuleCli<typeof runtimeApi.methods> = {
   summary: 'Runtimes: the APIs of Dapr and Layotto for applications in any language.',
+  methods: { list: { render: renderList } },
   commands: [run],
 }

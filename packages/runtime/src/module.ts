@@ -2,10 +2,12 @@
 import { existsSync } from 'node:fs'
 import { defineModule, type AppContext, type Module, type ModuleInstance } from '@settee/boot'
 import { formatAddress, isLoopback } from '@settee/wire'
+import type { RuntimeReport } from './api.ts'
 import { Supervisor } from './application/supervisor.ts'
 import type { AppAddress, RuntimeConfig } from './config/model.ts'
 import { readResources } from './config/resources.ts'
 import { badOption } from './errors.ts'
+import { buildReport } from './report.ts'
 import { runtimeSettings, type RuntimeSettings } from './run/settings.ts'
 import { Runtime } from './runtime.ts'
 
@@ -31,9 +33,11 @@ export class RuntimeInstance implements ModuleInstance {
   readonly runtime: Runtime
   /** The command calls its `launch` when all modules are open, so that every client works. */
   readonly supervisor: Supervisor
+  readonly #start: { readonly at: number; readonly monotonicMs: number }
 
   constructor(ctx: AppContext, settings: RuntimeSettings, command: readonly string[]) {
     checkSettings(ctx, settings)
+    this.#start = { at: ctx.clock.now(), monotonicMs: ctx.clock.monotonic() }
     this.runtime = new Runtime(ctx, readConfig(ctx, settings))
     this.supervisor = new Supervisor(this.runtime, {
       command,
@@ -48,6 +52,12 @@ export class RuntimeInstance implements ModuleInstance {
       { address: formatAddress(config.host, httpPort), protocol: 'http', connectionCount: 0 },
       { address: formatAddress(config.host, grpcPort), protocol: 'grpc', connectionCount: 0 },
     ]
+  }
+
+  report(): RuntimeReport {
+    const { at, monotonicMs } = this.#start
+    const uptimeMs = Math.round(this.runtime.ctx.clock.monotonic() - monotonicMs)
+    return buildReport(this.runtime, at, uptimeMs)
   }
 
   start(): Promise<void> {

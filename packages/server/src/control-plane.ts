@@ -18,6 +18,7 @@ import { observeAll } from '@settee/observe/store'
 import { discovery } from '@settee/registry/http'
 import { sofaRegistry } from '@settee/registry/sofa'
 import { xds } from '@settee/registry/xds'
+import { runtimeServer } from '@settee/runtime/server'
 import { state } from '@settee/state/module'
 import { tx } from '@settee/tx/module'
 import { application } from './application/module.ts'
@@ -47,6 +48,7 @@ export const services: readonly Module[] = [
   config,
   guard,
   meshServer,
+  runtimeServer,
   registry,
   sofaRegistry,
   nacos,
@@ -72,6 +74,7 @@ export const services: readonly Module[] = [
 const otherServices = new Set([
   guard,
   meshServer,
+  runtimeServer,
   tx,
   seata,
   scheduler,
@@ -96,7 +99,6 @@ export const registryServices: readonly Module[] = [
 export const standaloneClis: readonly LoadCli[] = [
   () => import('@settee/xa/cli'),
   () => import('@settee/contract/cli'),
-  () => import('@settee/runtime/cli'),
 ]
 
 /** The options of {@link createControlPlane}. */

@@ -143,6 +143,7 @@ describe('the console in Chromium', () => {
       ['/transactions', 'No transaction yet'],
       ['/traces', 'No traces yet'],
       ['/mesh', 'No sidecar is connected'],
+      ['/runtime', 'No runtime is connected'],
       ['/needs', 'No incidents'],
       ['/changes', 'No changes yet'],
       ['/find?key=order-1', 'No results for order-1'],

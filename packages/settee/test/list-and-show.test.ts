@@ -143,7 +143,7 @@ test('the last provider is drained only with --force, and is listed until it is 
   }
 })
 
-test('settee dev loads the commands of no service, and none of the proxy', async () => {
+test('settee dev loads the commands of no service, and none of the proxy or the runtime', async () => {
   const hook = `
     import { registerHooks } from 'node:module'
     registerHooks({ load: (url, context, next) => (console.error(url), next(url, context)) })`
@@ -158,4 +158,6 @@ test('settee dev loads the commands of no service, and none of the proxy', async
   assert.deepEqual([...new Set(packages)].toSorted(), ['boot', 'settee'])
   const meshParts = loaded.flatMap((path) => /packages\/mesh\/src\/(\w+)/.exec(path)?.[1] ?? [])
   assert.deepEqual([...new Set(meshParts)].toSorted(), ['api', 'server'])
+  const runtimeParts = loaded.flatMap((path) => /\/runtime\/src\/([\w.]+)/.exec(path)?.[1] ?? [])
+  assert.deepEqual([...new Set(runtimeParts)].toSorted(), ['api.ts', 'server'])
 })

@@ -37,6 +37,7 @@ export class HostedFunction {
   #isStopped = false
   #version: { readonly hash: string; readonly loadedAtMs: number } | undefined
   #loadError: string | undefined
+  #loadFailedAtMs = 0
   #lastError: FunctionStatus['lastError']
   #callCount = 0
   #failureCount = 0
@@ -95,7 +96,10 @@ export class HostedFunction {
       callCount: this.#callCount,
       failureCount: this.#failureCount,
       ...(this.#lastError && { lastError: this.#lastError }),
-      ...(this.#loadError !== undefined && { loadError: this.#loadError }),
+      ...(this.#loadError !== undefined && {
+        loadError: this.#loadError,
+        loadFailedAtMs: this.#loadFailedAtMs,
+      }),
     }
   }
 
@@ -125,6 +129,7 @@ export class HostedFunction {
       this.#loadError = undefined
     } catch (error) {
       if (this.#isStopped) return
+      if (this.#loadError === undefined) this.#loadFailedAtMs = clock.now()
       this.#loadError = printableLine(messageOf(error))
       const effect = this.#version ? 'keeps its previous version' : 'fails until the file is fixed'
       log.error(

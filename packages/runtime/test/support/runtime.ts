@@ -22,8 +22,18 @@ import { tx } from '@settee/tx/module'
 import { defaultComponents } from '../../src/config/components.ts'
 import { defaultLimits, type Component, type RuntimeConfig } from '../../src/config/model.ts'
 import { Runtime } from '../../src/runtime.ts'
+import { runtimeServer } from '../../src/server/module.ts'
 
-const services: readonly Module[] = [config, registry, tx, scheduler, saga, state, mq]
+const services: readonly Module[] = [
+  config,
+  runtimeServer,
+  registry,
+  tx,
+  scheduler,
+  saga,
+  state,
+  mq,
+]
 
 const defaultArgv = [
   '--tx.port=0',

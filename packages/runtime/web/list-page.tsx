@@ -1,0 +1,41 @@
+/** The page that lists the runtimes of each application. */
+import { CodeSnippet, EmptyState, follow, linkTo, Loaded, PageHead } from '@settee/console/web'
+import { SearchField, useAnswer, useMessages, type PageProps } from '@settee/console/web'
+import type { ReactNode } from 'react'
+import { groupByApplication } from '../src/api.ts'
+import { runtime } from './api.ts'
+import { ApplicationPanel } from './application-panel.tsx'
+import { pageMessages } from './page-messages.ts'
+
+export function ListPage({ fields: { name = '' } }: PageProps): ReactNode {
+  const { t } = useMessages(pageMessages)
+  const query = useAnswer(runtime, 'list', { name })
+  const search = (next: string) => follow(linkTo('/runtime', { name: next }), { replace: true })
+  const command = `settee runtime run --url ${location.origin} --app-id orders --app-port 8000 -- python app.py`
+  return (
+    <>
+      <PageHead title={t('nav')} hint={t('hint')} />
+      <div className="toolbar">
+        <SearchField label={t('search')} value={name} onChange={search} />
+      </div>
+      <Loaded query={query}>
+        {({ runtimes, omittedCount }) =>
+          runtimes.length > 0 ? (
+            <div className="stack">
+              {groupByApplication(runtimes).map((application) => (
+                <ApplicationPanel key={application.title} application={application} />
+              ))}
+              {omittedCount > 0 && <p className="quiet">{t('more', { count: omittedCount })}</p>}
+            </div>
+          ) : name === '' ? (
+            <EmptyState title={t('emptyTitle')} hint={t('emptyHint')}>
+              <CodeSnippet code={command} />
+            </EmptyState>
+          ) : (
+            <EmptyState title={t('noMatch', { name })} />
+          )
+        }
+      </Loaded>
+    </>
+  )
+}
