@@ -103,3 +103,13 @@ for (const [text, message] of refusals) {
 test('a folder without YAML files is refused', () => {
   assert.throws(() => read({}), /has no .yaml file/)
 })
+
+test('an empty file never causes the default components to be used', () => {
+  const subscription = document('Subscription', 'orders', 'topic: a')
+  assert.throws(
+    () => read({ 'a.yaml': subscription, 'store.yaml': '' }),
+    /store.yaml has no resource/,
+  )
+  const { warnings } = read({ 'a.yaml': component('a', 'state.settee'), 'b.yaml': '# Unused' })
+  assert.match(warnings.join(), /b.yaml has no resource/)
+})

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { isFields, messageOf, readYamlDocuments, resolveLiterals } from '@settee/kit'
 import type { DataFile } from '@settee/kit'
 import { badOption } from '../errors.ts'
+import { defaultComponents } from './components.ts'
 import { readComponents } from './read-components.ts'
 import { Document } from './document.ts'
 import type { Resource, RuntimeConfig } from './model.ts'
@@ -34,7 +35,8 @@ export function readResources(
   paths: readonly string[],
   options: ResourceOptions,
 ): Pick<RuntimeConfig, 'components' | 'resources'> {
-  const documents = [...new Set(paths.flatMap(listFiles))].flatMap((path) =>
+  const files = [...new Set(paths.flatMap(listFiles))]
+  const documents = files.flatMap((path) =>
     readYamlDocuments(path).map((file: DataFile) => new Document(path, file)),
   )
   const own = documents.filter((one) => one.appliesTo(options.appId, options.env['NAMESPACE']))
@@ -46,8 +48,17 @@ export function readResources(
     seen.set(key, document)
   }
   const isComponent = ({ kind }: Document): boolean => kind === 'Component'
+  const components = readComponents(own.filter(isComponent), documents.filter(isComponent), options)
+  for (const path of files.filter((file) => !documents.some((one) => one.path === file))) {
+    // A failed write may have emptied the file that named the application's real store.
+    if (components.some((one) => defaultComponents.includes(one)))
+      throw badOption(
+        `${path} has no resource; restore it, or remove it to use the default components`,
+      )
+    options.warn(`${path} has no resource`)
+  }
   return {
-    components: readComponents(own.filter(isComponent), documents.filter(isComponent), options),
+    components,
     resources: own.filter((one) => !isComponent(one)).map((one) => readResource(one, options)),
   }
 }
