@@ -1,7 +1,7 @@
 /** One application's runtime: its two ports, its building blocks, and their lifecycle. */
 import type { AppContext } from '@settee/boot'
 import type { GrpcServer } from '@settee/grpc/server'
-import { messageOf } from '@settee/kit'
+import { isSetteeError, messageOf, SetteeError } from '@settee/kit'
 import { assertMayBind } from '@settee/wire'
 import { createGrpcApi, type RequestCounts } from './api/grpc-api.ts'
 import { HttpApi } from './api/http-api.ts'
@@ -65,8 +65,8 @@ export class Runtime {
       assertMayBind('runtime', host, this.ctx.allowRemote)
       for (const block of this.#list) await block.start?.()
       // SDKs wait for the HTTP port, and then use the gRPC port.
-      this.grpcPort = await this.#grpc.start(grpcPort, host)
-      await this.#http.listener.start(httpPort)
+      this.grpcPort = await this.#grpc.start(grpcPort, host).catch(nameFlags('--grpc-port'))
+      await this.#http.listener.start(httpPort).catch(nameFlags('--http-port'))
     } catch (error) {
       await this.stop()
       throw error
@@ -108,5 +108,15 @@ export class Runtime {
     } catch (error) {
       this.ctx.log.error(`a building block could not be stopped: ${messageOf(error)}`)
     }
+  }
+}
+
+/** Without this, the error would name `--runtime.port` and `--runtime.host`, which do not exist. */
+function nameFlags(portFlag: string): (error: unknown) => never {
+  return (error) => {
+    if (!isSetteeError(error, 'SETTEE_WIRE_LISTEN_FAILED')) throw error
+    const { code, retryable, details } = error
+    const message = error.message.replace('`port`', portFlag).replace('`host`', '--api-host')
+    throw new SetteeError(code, retryable, message, { cause: error, details })
   }
 }

@@ -32,7 +32,7 @@ export class ChildApplication {
     this.exited = new Promise((resolve) => {
       child.on('exit', (code, signal) => resolve(code ?? 128 + constants.signals[signal!]))
       child.on('error', (error) => {
-        log.error(`the command "${file}" cannot be started: ${messageOf(error)}`)
+        log.error(`the command "${file}" cannot be started: ${explainSpawnError(error, file!)}`)
         resolve(notStartedExitCode)
       })
     })
@@ -75,4 +75,13 @@ export class ChildApplication {
       return false
     }
   }
+}
+
+function explainSpawnError(error: NodeJS.ErrnoException, file: string): string {
+  if (error.code === 'EACCES')
+    return 'it is not executable; put its interpreter before it, as in "python app.py"'
+  if (error.code !== 'ENOENT') return messageOf(error)
+  return file.includes(' ')
+    ? 'no program has this name; remove the quotes around the command and its arguments'
+    : 'no program has this name; check the spelling and PATH'
 }

@@ -43,10 +43,8 @@ export class Supervisor {
   async launch(): Promise<void> {
     const { ctx, config } = this.#runtime
     const { command } = this.#options
+    if (config.app !== undefined) await this.#checkAppPort(config.app)
     if (command.length > 0) {
-      // The runtime would otherwise deliver to whatever listens there.
-      if (config.app !== undefined && (await isListening(config.app)))
-        throw badOption(`--app-port ${config.app.port} is in use by another program; stop it first`)
       if (this.#runtime.phase === 'stopping') return
       this.#child = new ChildApplication(command, createAppEnvironment(this.#runtime, ctx.env), ctx)
       void this.#child.exited.then((code) => this.#onExit(code))
@@ -67,6 +65,20 @@ export class Supervisor {
     const endMs = ctx.clock.monotonic() + exitTimeoutMs
     while (!this.#hasEnded && ctx.clock.monotonic() < endMs && (await isListening(config.app)))
       await sleep(pollIntervalMs, ctx.clock)
+  }
+
+  /** The runtime would otherwise deliver to whatever listens there. */
+  async #checkAppPort(app: AppAddress): Promise<void> {
+    const { config, httpPort, grpcPort } = this.#runtime
+    const isOwn = app.host === config.host && [httpPort, grpcPort].includes(app.port)
+    if (!isOwn && !(this.#options.command.length > 0 && (await isListening(app)))) return
+    // The stop must not wait for that port to close.
+    this.#finish()
+    throw badOption(
+      isOwn
+        ? `--app-port ${app.port} is a port of the runtime's own API; give the port on which the application listens`
+        : `--app-port ${app.port} is in use by another program; stop it first`,
+    )
   }
 
   #onExit(code: number): void {
