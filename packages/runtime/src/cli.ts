@@ -14,10 +14,10 @@ exit code of COMMAND.
 
   settee runtime run --app-id orders --app-port 8000 -- python app.py
 
-A flag may omit "runtime.". Dapr's names work too: --dapr-http-port,
---dapr-grpc-port, --components-path, --app-channel-address, and the variables
-APP_ID, APP_PORT, APP_PROTOCOL, APP_API_TOKEN, DAPR_HTTP_PORT, DAPR_GRPC_PORT and
-DAPR_API_TOKEN.
+A flag may omit "runtime.". Dapr's names work too: -a, -p, -P, -H, -G, -d,
+--dapr-http-port, --dapr-grpc-port, --components-path, --app-channel-address,
+--log-level, and the variables APP_ID, APP_PORT, APP_PROTOCOL, APP_API_TOKEN,
+DAPR_HTTP_PORT, DAPR_GRPC_PORT and DAPR_API_TOKEN.
 
 With --mesh.file FILE, the same process also runs a sidecar; see settee mesh run.`,
   loadOptions: async () => (await import('./run/command.ts')).listRunOptions(),

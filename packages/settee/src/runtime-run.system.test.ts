@@ -97,6 +97,12 @@ test("the runtime exits with its application's code", async (t) => {
   assert.equal(await run(t, ['--app-id=a', '--', 'sh', '-c', 'exit 7']).exitCode, 7)
 })
 
+test('a command that does not exist is reported with advice', async (t) => {
+  const runtime = run(t, ['-a', 'a', '--', 'python app.py'])
+  assert.equal(await runtime.exitCode, 127)
+  assert.match(runtime.output(), /no program has this name; remove the quotes/)
+})
+
 test('an application that ignores SIGTERM is killed', async (t) => {
   const command = ['sh', '-c', 'trap "" TERM; echo trapped; sleep 60']
   const runtime = run(t, ['--app-id=a', '--exit-timeout=50ms', '--', ...command])

@@ -12,7 +12,8 @@ import { observe } from '@settee/observe/module'
 import { rpcSettings } from '@settee/rpc'
 import { jobSettings } from '@settee/scheduler'
 import { RuntimeInstance, runtimeModule } from '../module.ts'
-import { daprFlags, daprVariables, runtimeSettings } from './settings.ts'
+import { translateFlags } from './flags.ts'
+import { daprVariables } from './settings.ts'
 
 const { version } = createRequire(import.meta.url)('../../package.json') as { version: string }
 
@@ -34,18 +35,21 @@ async function createRuntimeApp(
 }
 
 export async function listRunOptions(): Promise<ConfigSchema> {
-  return (await createRuntimeApp('runtime', [], false)).settings
+  const { settings } = await createRuntimeApp('runtime', [], false)
+  const own = Object.entries(settings).filter(([key]) => key.startsWith('runtime.'))
+  // The help lists the groups in the order of their keys.
+  return { ...Object.fromEntries(own), ...settings }
 }
 
 /** Runs until the application exits or the process is stopped, and then exits. */
 export async function runRuntime(args: readonly string[]): Promise<void> {
   handleOutputErrors()
   const commandAt = args.includes('--') ? args.indexOf('--') : args.length
-  const argv = args.slice(0, commandAt).map(expandFlag)
   for (const [name, key] of Object.entries(daprVariables)) {
     if (process.env[name]) process.env[environmentName(`runtime.${key}`)] ||= process.env[name]
   }
   try {
+    const argv = translateFlags(args.slice(0, commandAt))
     const app = await planRun(argv, args.slice(commandAt + 1))
     await runUntilStopped(app, argv, (running) => void supervise(running))
   } catch (error) {
@@ -53,13 +57,6 @@ export async function runRuntime(args: readonly string[]): Promise<void> {
     printError(error.message)
     process.exitCode = 2
   }
-}
-
-/** Expands `--app-id` to `--runtime.app-id`, and translates Dapr's flags. */
-function expandFlag(argument: string): string {
-  const [, flag = '', rest = ''] = /^--([\w-]+)(=.*|)$/s.exec(argument) ?? []
-  const key = Object.hasOwn(daprFlags, flag) ? daprFlags[flag]! : flag
-  return Object.hasOwn(runtimeSettings, key) ? `--runtime.${key}${rest}` : argument
 }
 
 /** Reads the settings that decide the name and the modules of the process. */

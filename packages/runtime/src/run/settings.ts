@@ -88,14 +88,6 @@ export type RuntimeSettings = Config<typeof runtimeSettings>
 
 type Key = keyof typeof runtimeSettings
 
-/** The flags of `dapr run` whose names differ. */
-export const daprFlags: Readonly<Record<string, Key>> = {
-  'dapr-http-port': 'http-port',
-  'dapr-grpc-port': 'grpc-port',
-  'components-path': 'resources-path',
-  'app-channel-address': 'app-host',
-}
-
 /** Dapr's environment variables. A variable of Settee takes precedence. */
 export const daprVariables: Readonly<Record<string, Key>> = {
   APP_ID: 'app-id',
