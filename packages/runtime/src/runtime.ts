@@ -32,6 +32,7 @@ export class Runtime {
   readonly #http: HttpApi
   readonly #grpc: GrpcServer
   #opening: Promise<unknown> = Promise.resolve()
+  #closing: Promise<void> = Promise.resolve()
 
   /** Call it in the `create` of a module. @throws SETTEE_RUNTIME_BAD_OPTION. */
   constructor(ctx: AppContext, config: RuntimeConfig) {
@@ -86,9 +87,16 @@ export class Runtime {
     if (this.phase === 'starting') this.phase = 'ready'
   }
 
-  /** Stops the deliveries. The application can still make calls. */
-  async close(): Promise<void> {
-    if (this.phase === 'stopping') return
+  /**
+   * Stops the deliveries, and waits for the running ones, also if it is called again. The
+   * application can still make calls.
+   */
+  close(): Promise<void> {
+    if (this.phase !== 'stopping') this.#closing = this.#closeBlocks()
+    return this.#closing
+  }
+
+  async #closeBlocks(): Promise<void> {
     this.phase = 'stopping'
     await this.#opening
     await Promise.all(this.#list.map((block) => this.#report(block.close?.())))

@@ -1,4 +1,4 @@
-/** Health, metadata and shutdown. */
+/** Health, metadata, draining and shutdown. */
 import { unary } from '../api/grpc-method.ts'
 import { jsonResponse, noContent, type ApiResponse, type HttpRoute } from '../api/http-route.ts'
 import type { BuildingBlock } from '../block.ts'
@@ -62,7 +62,11 @@ export function createLifecycleBlock(runtime: Runtime): BuildingBlock {
     return response
   }
   return {
-    httpRoutes: [...healthRoutes(runtime), ...metadataRoutes(runtime, metadata)],
+    httpRoutes: [
+      ...healthRoutes(runtime),
+      ...metadataRoutes(runtime, metadata),
+      drainRoute(runtime),
+    ],
     grpcMethods: {
       [`${daprService}/GetMetadata`]: unary(empty, metadataResponse, () => ({
         ...metadata.read(),
@@ -103,6 +107,20 @@ function healthRoutes(runtime: Runtime): readonly HttpRoute[] {
       handle: () => reportToActuator(runtime.phase === 'ready'),
     },
   ]
+}
+
+/** For a platform that stops the application before the runtime, as Kubernetes does. */
+function drainRoute(runtime: Runtime): HttpRoute {
+  return {
+    methods: 'POST',
+    path: '/drain',
+    errorCode: 'ERR_DRAIN',
+    async handle() {
+      runtime.ctx.log.info('the runtime drains on request, and delivers nothing until it restarts')
+      await runtime.close()
+      return noContent
+    },
+  }
 }
 
 function metadataRoutes(runtime: Runtime, metadata: Metadata): readonly HttpRoute[] {
