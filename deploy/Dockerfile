@@ -1,4 +1,5 @@
 # Run in the repository root: docker build -f deploy/Dockerfile -t settee:0.2.0 .
+# The image of the runtime: docker build -f deploy/Dockerfile --target runtime -t settee-runtime:0.2.0 .
 ARG BASE=node:26-slim
 
 FROM $BASE AS build
@@ -7,16 +8,23 @@ COPY . .
 RUN npm ci --ignore-scripts
 RUN sh deploy/build.sh /opt/settee
 
-FROM $BASE
+FROM $BASE AS installed
 COPY --from=build /opt/settee /opt/settee
 RUN echo settee:x:10001:10001::/var/lib/settee:/usr/sbin/nologin >> /etc/passwd \
  && echo settee:x:10001: >> /etc/group \
  && install -d -o 10001 -g 10001 -m 700 /var/lib/settee
 USER 10001:10001
+ENV PATH=/opt/settee/node_modules/.bin:$PATH
+
+# The runtime has its own image, because it refuses the server's variables as unknown.
+FROM installed AS runtime
+HEALTHCHECK --interval=10s --timeout=10s --start-period=60s CMD ["node", "/opt/settee/runtime-hook.js", "alive"]
+ENTRYPOINT ["settee", "runtime", "run"]
+
+FROM installed AS server
 # With SETTEE_HOST=0.0.0.0, the server starts only with TLS and a token. The data folder is a
 # subfolder of the volume, because the root of a volume is often not empty.
-ENV PATH=/opt/settee/node_modules/.bin:$PATH \
-    SETTEE_HOST=0.0.0.0 \
+ENV SETTEE_HOST=0.0.0.0 \
     SETTEE_DATA=/var/lib/settee/data \
     SETTEE_CONFIG_PORT=7093 \
     SETTEE_JOB_PORT=7094 \

@@ -37,6 +37,12 @@ const checks: Readonly<Record<string, (code: string) => unknown>> = {
     const { status, stderr, error } = spawnSync('python3', parse, { input: code, encoding: 'utf8' })
     if (status !== 0) throw error ?? new Error(stderr.trim())
   },
+  go(code) {
+    const { status, stderr, error } = spawnSync('gofmt', { input: code, encoding: 'utf8' })
+    // Nothing else in the repository's checks needs Go, so a contributor may not have it.
+    if ((error as NodeJS.ErrnoException | undefined)?.code === 'ENOENT') return
+    if (status !== 0) throw error ?? new Error(stderr.trim())
+  },
   // Output and diagrams.
   text() {},
 }
