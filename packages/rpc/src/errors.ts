@@ -129,7 +129,8 @@ const errorsOfUnexecutedCalls = new WeakSet<object>()
 /**
  * For transports: marks an error with which the provider's framework has declined a call before any
  * handler ran, because it is busy or stopping. Such a call may go to another provider even if it is
- * not idempotent. Never mark an error that a handler could have produced.
+ * not idempotent. Never mark an error that a handler could have produced, unless the provider has
+ * applied {@link markDeclined} to it.
  */
 export function markNotExecuted(error: SetteeError): SetteeError {
   errorsOfUnexecutedCalls.add(error)
@@ -138,6 +139,22 @@ export function markNotExecuted(error: SetteeError): SetteeError {
 
 export function isNotExecuted(error: unknown): boolean {
   return errorsOfUnexecutedCalls.has(error as object)
+}
+
+const declinedErrors = new WeakSet<object>()
+
+/**
+ * For a handler that only forwards calls: marks an error which proves that the call has had no
+ * effect. If the handler throws it, the caller may send the call to another provider even if it is
+ * not idempotent. The caller's copy of the error is not marked, so it is safe to throw it again.
+ */
+export function markDeclined(error: SetteeError): SetteeError {
+  declinedErrors.add(error)
+  return error
+}
+
+export function isDeclined(error: unknown): boolean {
+  return declinedErrors.has(error as object)
 }
 
 /** The requests whose handlers made a call that failed in spite of retries. */

@@ -30,6 +30,8 @@ import {
 } from './server/rpc-server.ts'
 import { readRpcConfig, registrySettings, rpcSettings, settings } from './settings.ts'
 
+export { markDeclined } from './errors.ts'
+
 /**
  * Serves a contract in an application. All contracts of the application share one port. The service
  * is registered after all modules have started, and unregistered before any module stops.

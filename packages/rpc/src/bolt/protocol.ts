@@ -7,9 +7,9 @@
  *     new_rpc_trace_context  position in the trace, as SOFATracer writes it
  *     rpc_req_baggage.NAME   baggage, as SOFARPC sends it
  *     settee_error           on a failure: {"code", "retryable", "details"} of the typed error, its
- *                            HTTP "status" if it declares one, and "isPassedOn" if the failure came
- *                            from a call that the handler made. The content has the message, as in
- *                            SOFARPC.
+ *                            HTTP "status" if it declares one, "isPassedOn" if the failure came from
+ *                            a call that the handler made, and "isDeclined" if the call has had no
+ *                            effect. The content has the message, as in SOFARPC.
  *
  * To cancel a call, the client sends a oneway request of class `settee.rpc.Cancel` whose content is
  * the request id. A stopping server sends Settee clients a oneway request of class

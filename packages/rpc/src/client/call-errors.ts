@@ -1,17 +1,18 @@
 /** Converts the failures of a call into rpc errors, for all protocols. */
 import { readValue } from '@settee/bolt'
 import { isSetteeError, SetteeError } from '@settee/kit'
-import { describeUnsendable, markFailureOfCall, rpcError } from '../errors.ts'
+import { describeUnsendable, markFailureOfCall, markNotExecuted, rpcError } from '../errors.ts'
 import { rpcCatalog } from '../message-catalog.ts'
 
 /** Restores the typed error of a Settee provider from its message and the header `settee_error`. */
 export function decodeFailure(message: string, header: string): SetteeError {
   const fields = readValue(header) as Record<string, unknown>
-  const { code, retryable, details, status, isPassedOn } = fields
+  const { code, retryable, details, status, isPassedOn, isDeclined } = fields
   const error = new SetteeError(String(code), retryable === true, message, {
     details: (details ?? {}) as Record<string, unknown>,
     status: status as number | undefined,
   })
+  if (isDeclined === true) markNotExecuted(error)
   return markFailureOfCall(error, isPassedOn === true)
 }
 

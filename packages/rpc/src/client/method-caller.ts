@@ -392,6 +392,7 @@ export class MethodCaller implements CalledMethod {
     // A retry adds no load to an unreachable provider, so only retries to a busy provider use the
     // budget.
     if (unreachableCodes.has(error.code)) return true
+    if (isResent && error.code !== 'SETTEE_RPC_OVERLOADED') return true
     return error.retryable && retryBudget.take()
   }
 

@@ -39,7 +39,9 @@ export function recordOutcome(
     },
     (error: unknown) => {
       if (startMs !== undefined) choice.needsTiming = choice.isTimed
-      if (call.wasSent) choice.recordCall(isSetteeError(error) && providerFaults.has(error.code))
+      const isFault =
+        isSetteeError(error) && (providerFaults.has(error.code) || isNotExecuted(error))
+      if (call.wasSent) choice.recordCall(isFault)
       return onFailure(error)
     },
   )

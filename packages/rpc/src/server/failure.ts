@@ -15,7 +15,14 @@ import {
   type RequestContext,
   type SetteeError,
 } from '@settee/kit'
-import { describeUnsendable, hasRetries, isFailureOfCall, rpcError, rpcErrors } from '../errors.ts'
+import {
+  describeUnsendable,
+  hasRetries,
+  isDeclined,
+  isFailureOfCall,
+  rpcError,
+  rpcErrors,
+} from '../errors.ts'
 import { rpcCatalog } from '../message-catalog.ts'
 
 /** What the caller learns of a failure. `decodeFailure` of the client reads message and header. */
@@ -81,6 +88,7 @@ export function explainFailure(
   return encodeFailure(error, report, {
     retryable: error.retryable && !appliesOnlyToNestedCall,
     ...(isPassedOn && { isPassedOn }),
+    ...(isDeclined(thrown) && { isDeclined: true }),
   })
 }
 
