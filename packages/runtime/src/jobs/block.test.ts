@@ -114,6 +114,12 @@ test('jobs', async (t) => {
       { schedule: '@daily', repeats: 0 },
     ])
       assert.equal(await put('bad', job), 400, JSON.stringify(job))
+    assert.equal(await put('..%2Fpay', { dueTime: '1h' }), 400)
+    const time = '2099-02-10T08:34:15.0470990+00:00'
+    const refusal = await request('POST', '/v1.0/jobs/bad', { schedule: time })
+    assert.match((await refusal.json()).message, /use dueTime/)
+    assert.equal(await put('precise', { dueTime: time }), 204)
+    assert.deepEqual((await show('precise')).times, [Date.UTC(2099, 1, 10, 8, 34, 15, 47)])
     assert.equal(await put('bad', { dueTime: '1h' }, { 'tx-xid': 'host:1:2' }), 400)
     assert.equal(await put('bad', { dueTime: '1h', data: 'x'.repeat(40_000) }), 413)
   })

@@ -43,6 +43,12 @@ export function translateJob(
   job: JobDefinition,
 ): Pick<PutRequest, 'options' | 'start' | 'end' | 'count'> {
   const { schedule, dueTime, ttl, repeats, failurePolicy = {} } = job
+  // The application's framework could route `/job/../pay` to `/pay`.
+  if (job.name.split('/').some((part) => part === '.' || part === '..'))
+    throw badRequest(
+      `the job's name ${JSON.stringify(job.name.slice(0, 100))} becomes a path, so it cannot have the segment "." or ".."; choose another name`,
+      'DAPR_SCHEDULER_JOB_NAME',
+    )
   if (!schedule && !dueTime)
     throw badRequest('a job needs a schedule or a dueTime', 'DAPR_SCHEDULER_SCHEDULE_EMPTY')
   if (repeats === 0) throw badRequest('repeats must be at least 1; omit it for no limit')
@@ -78,7 +84,7 @@ function readSchedule(schedule: string): JobOptions {
   const [second, minute, hour, date, month, weekday, extra] = text.split(/\s+/)
   if (weekday === undefined || extra !== undefined) {
     throw badRequest(
-      `the schedule ${JSON.stringify(text.slice(0, 100))} needs six fields, beginning with the second, or a period such as "@every 5m"`,
+      `the schedule ${JSON.stringify(text.slice(0, 100))} needs six fields, beginning with the second, or a period such as "@every 5m"; for a single time, use dueTime`,
     )
   }
   // With five fields, the scheduler reads days as Dapr does. With six, it follows Quartz.

@@ -92,6 +92,15 @@ test('the APIs of Dapr, Layotto and TypeScript', async (t) => {
     assert.deepEqual(await client.lock('l', 'ada'), { success: false })
   })
 
+  await t.test(
+    'a key may have plain slashes in the path, and an empty ETag means none',
+    async () => {
+      for (const value of [1, 2])
+        assert.equal(await client.save({ key: 'user/1/settings', value, etag: '' }), 204)
+      assert.equal(await (await request('GET', '/v1.0/state/store/user/1/settings')).text(), '2')
+    },
+  )
+
   await t.test('GetNextId keeps all 64 bits', async () => {
     const key = messages.keyRequest.encode({ storeName, key: 'order' })
     assert.equal(
