@@ -122,7 +122,12 @@ test('messages and jobs', { concurrency: true }, async (t) => {
       const { address, stop } = await startGrpcApp(t, handlers)
       await stop()
       const resources = [resource({ topic: 'down', metadata: { maxAttempts: '1' } })]
-      const { request } = await startRuntime('down', { app: address, resources })
+      const { request, runtime } = await startRuntime(
+        'down',
+        { app: address, resources },
+        { opens: false },
+      )
+      const opened = runtime.open()
       await publish('down', 'x')
       await request('POST', '/v1.0/jobs/one', { dueTime: '0s', failurePolicy: { drop: {} } })
       await until(async () => (await readGroup(url, 'down', 'down'))?.leasedCount === 1)
@@ -133,6 +138,45 @@ test('messages and jobs', { concurrency: true }, async (t) => {
       await startGrpcApp(t, handlers, address.port)
       await until(() => attempts.length === 2)
       assert.deepEqual(attempts, ['1', '1'])
+      await opened
+    },
+
+    async 'over gRPC, a number that a double would round stays exact in an extension'() {
+      const events: Buffer[] = []
+      const { address } = await startGrpcApp(t, {
+        [`${daprCallbackService}/ListTopicSubscriptions`]: () => listOf('exact', {}),
+        [`${daprCallbackService}/OnTopicEvent`]: (bytes) => void events.push(bytes),
+      })
+      await startRuntime('exact', { app: address })
+      const id = '590518626939830271'
+      const event = `{"order":${id},"ids":[${id}],"sum":0.12345678901234567891,"n":5,"rate":1.10,"data":${id}}`
+      const headers = { 'content-type': 'application/cloudevents+json' }
+      await sender.request('POST', '/v1.0/publish/pubsub/exact', event, headers)
+      const { data, extensions } = messages.daprEvent.decode(await until(() => events[0]))
+      const { order, ids, sum, n, rate } = extensions.fields
+      assert.deepEqual(
+        [String(data), order, ids, sum, n, rate],
+        [id, id, [id], '0.12345678901234567891', 5, 1.1],
+      )
+    },
+
+    async 'a stop lets the running delivery finish, and leaves the other events in the queue'() {
+      const held = Promise.withResolvers<void>()
+      const attempts: string[] = []
+      const { address: app } = await startHttpApp(async ({ body, headers }) => {
+        attempts.push(`${JSON.parse(String(body)).data} ${String(headers['settee-attempt'])}`)
+        return held.promise.then(() => ({}))
+      })
+      const resources = [resource({ topic: 'drained', route: '/drained' })]
+      const { runtime } = await startRuntime('drained', { app, resources })
+      for (const data of 'abc') await publish('drained', data, { partitionKey: 'k' })
+      await until(() => attempts.length === 1)
+      const closed = runtime.close()
+      held.resolve()
+      await closed
+      await startRuntime('drained', { app, resources })
+      await until(() => attempts.length >= 3)
+      assert.deepEqual(attempts, ['a 1', 'b 1', 'c 1'])
     },
 
     async 'an unreadable list is asked for again, and a file replaces an entry'() {

@@ -38,6 +38,7 @@ export class AppChannel {
   readonly #clock: Clock
   readonly #agent = new Agent({ keepAlive: true, timeout: idleConnectionMs })
   readonly #unsentCalls = new WeakSet<Error>()
+  readonly #clientsOfStreams = new WeakMap<GrpcClientStream, GrpcClient>()
   #client: GrpcClient | undefined
 
   constructor(address: AppAddress, limits: Limits, clock: Clock) {
@@ -55,7 +56,10 @@ export class AppChannel {
     const { appTimeoutMs, maxBodyBytes } = this.#limits
     const { timeoutMs = appTimeoutMs } = rest
     const options = { host, port, method, path, agent: this.#agent }
-    const request = sendRequest({ ...options, headers: this.#complete(headers, 'http') })
+    const complete = this.#complete(headers, 'http')
+    // Node would send the body of a GET or DELETE without a length, as if it were another request.
+    if (body?.length) complete['content-length'] = Buffer.byteLength(body)
+    const request = sendRequest({ ...options, headers: complete })
     const what = `${method} ${path.split('?', 1)[0]!.slice(0, 200)}`
     let failure: SetteeError | undefined
     const timer = this.#clock.after(timeoutMs, () =>
@@ -109,7 +113,15 @@ export class AppChannel {
 
   /** Opens a gRPC call of any kind. Its messages must be read, or it must be aborted. */
   stream(path: string, metadata?: OutgoingHttpHeaders, timeoutMs = Infinity): GrpcClientStream {
-    return this.#connect().stream(path, this.#complete(metadata, 'grpc'), timeoutMs)
+    const client = this.#connect()
+    const call = client.stream(path, this.#complete(metadata, 'grpc'), timeoutMs)
+    this.#clientsOfStreams.set(call, client)
+    return call
+  }
+
+  /** @throws SETTEE_RUNTIME_APP_UNREACHABLE if the application has not received the failed `call`. */
+  assertSent(call: GrpcClientStream, failure: unknown): void {
+    if (this.#clientsOfStreams.get(call)?.hasConnected === false) throw this.#unreachable(failure)
   }
 
   close(): void {

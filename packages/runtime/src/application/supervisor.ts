@@ -50,7 +50,7 @@ export class Supervisor {
       void this.#child.exited.then((code) => this.#onExit(code))
     }
     if (config.app !== undefined) await this.#waitUntilReady(config.app)
-    if (!this.#hasEnded) await this.#runtime.open()
+    if (!this.#hasEnded) await Promise.race([this.#runtime.open(), this.ended])
   }
 
   /** Drains the deliveries, and then waits until the application has stopped. */

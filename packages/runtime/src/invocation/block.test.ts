@@ -54,6 +54,27 @@ test('invocation of an HTTP application', async (t) => {
     }
   })
 
+  await t.test('every request of the runtime states the length of its body in bytes', async () => {
+    for (const method of ['GET', 'DELETE']) {
+      const { body } = await orders.runtime.app!.request({ method, path: '/', body: 'é' })
+      assert.deepEqual([String(body), received.at(-1)!.headers['content-length']], ['é', '2'])
+    }
+  })
+
+  await t.test('encoded characters, a final slash and a long header arrive unchanged', async () => {
+    const authorization = 'x'.repeat(12_000)
+    for (const path of ['/x%3Fy/z', '/x%23y', '/a%1Fb', '/100%2525', '/items/']) {
+      for (const prefix of [base, '']) {
+        const { status } = await send('GET', prefix + path, {
+          authorization,
+          'dapr-app-id': 'orders',
+        })
+        const { path: seen, headers } = received.at(-1)!
+        assert.deepEqual([status, seen, headers.authorization], [200, path, authorization])
+      }
+    }
+  })
+
   await t.test('the runtime sets the ids and the token, and drops hop-by-hop headers', async () => {
     await send('POST', '/by/header', {
       'dapr-app-id': 'orders',

@@ -27,8 +27,7 @@ export async function deliver(
   const response = await app.request({
     method,
     path: query === '' ? path : `${path}?${encodeTarget(query)}`,
-    // Node would send the body of a GET or DELETE without a length, as if it were another request.
-    headers: body.length === 0 ? headers : { ...headers, 'content-length': body.length },
+    headers,
     body,
     timeoutMs,
   })
@@ -69,6 +68,7 @@ async function callOnInvoke(
   try {
     bytes = await call.readOne()
   } catch (error) {
+    app.assertSent(call, error)
     const grpc = readOutcome(call, path, error)
     const text = JSON.stringify({ code: statuses.indexOf(grpc.status), message: grpc.message })
     return {

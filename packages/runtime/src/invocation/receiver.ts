@@ -1,7 +1,7 @@
 /** Receives the invocations of other applications, on an RPC port that is in the registry. */
-import { currentContext } from '@settee/kit'
+import { currentContext, isSetteeError } from '@settee/kit'
 import { createRpcServer, type RpcServer } from '@settee/rpc'
-import { serverOptionsOf } from '@settee/rpc/application'
+import { markDeclined, serverOptionsOf } from '@settee/rpc/application'
 import type { AppChannel } from '../application/channel.ts'
 import { badOption, badRequest, runtimeError } from '../errors.ts'
 import type { Runtime } from '../runtime.ts'
@@ -92,7 +92,7 @@ export class Receiver {
     if (interceptor !== undefined)
       return interceptor(invocation, (passed) => this.#intercept(passed, index + 1))
     const timeoutMs = Math.min(this.#runtime.config.limits.appTimeoutMs, this.#remainingMs())
-    return deliver(this.#applicationOf(invocation.calleeId), invocation, timeoutMs)
+    return deliver(this.#applicationOf(invocation.calleeId), invocation, timeoutMs).catch(decline)
   }
 
   async *#proxy(
@@ -130,4 +130,9 @@ export class Receiver {
       `no application serves this call of "${calleeId}"`,
     )
   }
+}
+
+/** Lets the caller try another replica if the application has received nothing. */
+function decline(error: unknown): never {
+  throw isSetteeError(error, 'SETTEE_RUNTIME_APP_UNREACHABLE') ? markDeclined(error) : error
 }

@@ -41,3 +41,17 @@ function unwrap(kind: typeof kinds.blank): unknown {
 export function decodeJsonValue(bytes: Buffer): unknown {
   return unwrap(kinds.decode(bytes))
 }
+
+/** A `Struct` has only doubles, so a number that a double would round becomes its text. */
+export function parseForStruct(json: string): unknown {
+  return JSON.parse(json, (_key, value: unknown, { source = '' }: { source?: string } = {}) => {
+    if (typeof value !== 'number') return value
+    const isExact = Math.abs(value) < 2 ** 53 && digitsOf(source) === digitsOf(String(value))
+    return isExact ? value : source
+  })
+}
+
+/** Returns the significant digits of a number in JSON. */
+function digitsOf(number: string): string {
+  return /[1-9](?:\d*[1-9])?/.exec(number.replace(/e.*/i, '').replace('.', ''))?.[0] ?? ''
+}

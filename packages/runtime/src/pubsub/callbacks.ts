@@ -3,7 +3,8 @@ import { statusOf } from '@settee/grpc'
 import { messageOf } from '@settee/kit'
 import type { AppChannel } from '../application/channel.ts'
 import { daprCallbackService, layottoCallbackService } from '../protocol/fields.ts'
-import { asJsonText } from '../protocol/json.ts'
+import { asJsonText, checkJson } from '../protocol/json.ts'
+import { parseForStruct } from '../protocol/json-value.ts'
 import { cloudEventType, formatEvent, textOf } from './cloud-event.ts'
 import { daprEvent, eventResponse, layottoEvent, subscriptionList } from './messages.ts'
 import type { Delivery, Verdict } from './subscriber.ts'
@@ -27,7 +28,7 @@ export class Callbacks {
   }
 
   /** Rejects unless the application lists its subscriptions or does not know the request. */
-  async listSubscriptions(): Promise<readonly unknown[]> {
+  async listSubscriptions(warn: (message: string) => void): Promise<readonly unknown[]> {
     if (this.#app.address.protocol === 'grpc') {
       const response = await this.#call('ListTopicSubscriptions', () => Buffer.alloc(0))
       return response === undefined ? [] : subscriptionList.decode(response).subscriptions
@@ -35,9 +36,14 @@ export class Callbacks {
     const { status, body } = await this.#app.request({ method: 'GET', path: '/dapr/subscribe' })
     if ([204, 404, 405, 501].includes(status)) return []
     if (status !== 200) throw new Error(`GET /dapr/subscribe has the status ${status}`)
-    const list: unknown = body.length === 0 ? null : JSON.parse(asJsonText(body) ?? '0')
-    if (list === null || Array.isArray(list)) return list ?? []
-    throw new Error('the response to GET /dapr/subscribe is not a JSON array')
+    const text = body.toString().trim()
+    if (text.startsWith('[')) return JSON.parse(checkJson(Buffer.from(text))) as unknown[]
+    // Many applications respond to every unknown path with the same page, and Dapr runs them.
+    if (text !== '' && text !== 'null')
+      warn(
+        'the response to GET /dapr/subscribe is not a JSON array, so the application has no subscriptions of its own; respond with [] or 404 if that is intended',
+      )
+    return []
   }
 
   readonly deliver = async (delivery: Delivery): Promise<Verdict> => {
@@ -106,7 +112,7 @@ export function encodeEvent(dialect: Dialect, { event, path, metadata }: Deliver
   if (dialect === 'layotto') return layottoEvent.encode({ ...shared, metadata })
   const extensions = Array.from(event.attributes)
     .filter(([name]) => !ownFields.includes(name))
-    .map(([name, json]) => [name, JSON.parse(json) as unknown])
+    .map(([name, json]) => [name, parseForStruct(json)])
   // A stream has no headers for each event.
   const fields = {
     ...Object.fromEntries(extensions),

@@ -13,7 +13,7 @@ import type { Publisher } from './publisher.ts'
 import { Subscriber, type Deliver } from './subscriber.ts'
 import { readSubscription, type SubscriptionSource } from './subscription.ts'
 
-const listBackoff = { minMs: 200, maxMs: 30_000 }
+const listBackoff = { minMs: 200, maxMs: 5000 }
 
 export class Subscriptions {
   readonly #runtime: Runtime
@@ -52,26 +52,27 @@ export class Subscriptions {
   }
 
   /**
-   * If the application's list cannot be read, the runtime starts anyway and keeps asking.
+   * Keeps asking until the application's list can be read. Until then the runtime is not ready and
+   * accepts no invocations, because it does not know which routes to reserve.
    * @throws SETTEE_RUNTIME_BAD_OPTION for a subscription in the list.
    */
   async open(): Promise<void> {
     const callbacks = this.#callbacks
     if (callbacks === undefined || this.#components.values.length === 0) return
     const { log, clock, random } = this.#runtime.ctx
-    const { signal } = this.#closing
-    const report = (error: unknown): true => {
-      const problem = `the application's subscriptions are not started, and the runtime will ask again: ${messageOf(error)}`
+    const signal = AbortSignal.any([this.#closing.signal, this.#runtime.closing])
+    const shouldRetry = (error: unknown): true => {
+      const problem = `the runtime is not ready until the application lists its subscriptions, or responds with 404 or UNIMPLEMENTED; it will ask again: ${messageOf(error)}`
       if (!signal.aborted) log.error(problem)
+      this.#startDeclared()
       return true
     }
-    const list = await callbacks.listSubscriptions().catch(() => undefined)
-    if (list !== undefined) this.#startListed(list)
-    else {
-      const ask = async (): Promise<void> => this.#startListed(await callbacks.listSubscriptions())
-      retry(ask, { backoff: listBackoff, shouldRetry: report, signal, clock, random }).catch(report)
-    }
-    for (const subscriber of this.#declared) this.#start(subscriber)
+    const options = { backoff: listBackoff, shouldRetry, signal, clock, random }
+    // Only the stop ends the attempts.
+    const list = await retry(() => callbacks.listSubscriptions(log.warn), options).catch(() => [])
+    if (signal.aborted) return
+    this.#startListed(list)
+    this.#startDeclared()
   }
 
   async close(): Promise<void> {
@@ -103,6 +104,11 @@ export class Subscriptions {
     }
     if (!this.#closing.signal.aborted) return
     throw runtimeError('SETTEE_RUNTIME_NOT_READY', 'the runtime is stopping', { status: 503 })
+  }
+
+  /** They do not wait for a list that cannot be read. */
+  #startDeclared(): void {
+    for (const one of this.#declared) if (!this.#running.has(one)) this.#start(one)
   }
 
   #startListed(list: readonly unknown[]): void {

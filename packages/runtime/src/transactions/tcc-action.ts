@@ -4,7 +4,7 @@
  *     invocation with an xid ─► register the branch, with the request ─► try ─► 2xx: allow the commit
  *     decision ─► any runtime of the application ─► confirm or cancel, with the stored request
  */
-import { currentContext, headerText, messageOf } from '@settee/kit'
+import { currentContext, headerText, isSetteeError, messageOf } from '@settee/kit'
 import { runWithXid, transactions, type Tx } from '@settee/tx'
 import { defineBranch, runInNewBranch, type BranchKey } from '@settee/tx/resource'
 import { badRequest, runtimeError } from '../errors.ts'
@@ -85,6 +85,9 @@ export class TccAction {
       // Without a branch, nothing else would prevent the commit.
       const reason = `the try of "${this.#name}" has failed: ${messageOf(error)}`
       if (!isRegistered) await this.#tx.rollback(xid, reason).catch(this.#runtime.ctx.log.debug)
+      // A new error keeps RPC from sending the try to another replica, as a second branch.
+      if (isSetteeError(error, 'SETTEE_RUNTIME_APP_UNREACHABLE'))
+        throw runtimeError('SETTEE_RUNTIME_APP_UNREACHABLE', reason, { cause: error })
       throw error
     }
   }

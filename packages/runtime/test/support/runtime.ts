@@ -70,13 +70,19 @@ export async function startEnvironment(
     controlPlane,
     url,
     startApp,
-    /** Starts and opens a runtime on free ports. */
-    async startRuntime(this: void, name: string, options: Partial<RuntimeConfig> = {}) {
+    /** Starts and opens a runtime on free ports. With `opens: false`, the test opens it. */
+    async startRuntime(
+      this: void,
+      name: string,
+      options: Partial<RuntimeConfig> = {},
+      { opens = true } = {},
+    ) {
       let runtime!: Runtime
       const module = defineModule({
         name: 'runtime',
         summary: 'A runtime under test.',
-        create: (ctx) => hooksOf((runtime = new Runtime(ctx, { ...defaultConfig, ...options }))),
+        create: (ctx) =>
+          hooksOf((runtime = new Runtime(ctx, { ...defaultConfig, ...options })), opens),
       })
       const running = await startApp(
         createApp({ name }).use([log, queueSettings, jobSettings, dynamicSettings, module]),
@@ -112,10 +118,10 @@ export async function startEnvironment(
   }
 }
 
-function hooksOf(runtime: Runtime) {
+function hooksOf(runtime: Runtime, opens: boolean) {
   return {
     start: () => runtime.start(),
-    open: () => runtime.open(),
+    open: async () => (opens ? runtime.open() : undefined),
     close: () => runtime.close(),
     stop: () => runtime.stop(),
   }
