@@ -80,6 +80,14 @@ export const runtimeApi = defineContract('settee.Runtime', {
     }),
     response: RuntimeList,
   }),
+  show: method({
+    http: 'GET /runtimes/:name',
+    summary: 'Show the runtimes of one application.',
+    request: v.object({
+      name: v.pipe(v.string(), v.description('The app id, or the id of one runtime.')),
+    }),
+    response: RuntimeList,
+  }),
 })
 
 export interface ApplicationView {

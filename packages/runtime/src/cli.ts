@@ -25,7 +25,7 @@ With --mesh.file FILE, the same process also runs a sidecar; see settee mesh run
 }
 
 export const cli: ModuleCli<typeof runtimeApi.methods> = {
-  summary: 'Runtimes: the APIs of Dapr and Layotto for applications in any language.',
-  methods: { list: { render: renderList } },
+  summary: 'Runtimes: the APIs of Dapr and Layotto for any language.',
+  methods: { list: { render: renderList }, show: { render: renderList } },
   commands: [run],
 }

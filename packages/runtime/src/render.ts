@@ -1,4 +1,4 @@
-/** The output of `settee runtime list`. */
+/** The output of `settee runtime list` and `settee runtime show`. */
 import { formatInstant, paragraphs, renderTable, section } from '@settee/boot/cli'
 import { printableLine } from '@settee/kit'
 import { groupByApplication, type ApplicationView, type RuntimeList } from './api.ts'
@@ -8,7 +8,9 @@ export function renderList({ runtimes, omittedCount }: RuntimeList): string {
     return 'No runtime was found. Start one with settee runtime run --app-id NAME -- COMMAND.'
   return paragraphs(
     ...groupByApplication(runtimes).map(renderApplication),
-    omittedCount > 0 ? `${omittedCount} more runtimes are not listed; filter with --name.` : '',
+    omittedCount > 0
+      ? `${omittedCount} more runtimes are not listed; show one by its app id or id.`
+      : '',
   )
 }
 

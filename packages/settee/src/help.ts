@@ -32,7 +32,6 @@ export async function shortHelp(): Promise<string> {
   )
   return `${title}
 ${usage}
-
 ${lines.join('\n')}
 
 Nouns, each with the verbs list and show:

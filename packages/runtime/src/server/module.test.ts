@@ -61,6 +61,8 @@ test('the control plane shows what a runtime reports, and raises its incidents',
   assert.doesNotMatch(JSON.stringify(runtime.report()), /hunter2/)
   assert.match(renderList(list), /price\.wasm .*\n.* the file was refused/)
   assert.deepEqual((await fetchList('?name=bank')).runtimes, [])
+  assert.equal((await fetchList('/shop')).runtimes.length, 1)
+  assert.equal((await fetch(`${url}/api/v1/runtime/runtimes/sho`)).status, 404)
 
   // These reports are checked in the same turn, before the runtime can send its next one.
   const { instance } = connectedInstancesOf(controlPlane.context).find(

@@ -1,5 +1,5 @@
 /** The runtime module of the control plane. It shows what runtimes report, and loads no block. */
-import { defineModule, type Instance, type Module } from '@settee/boot'
+import { bootError, defineModule, type Instance, type Module } from '@settee/boot'
 import { connectedInstancesOf, LatestReports, type LatestReport } from '@settee/config/module'
 import { runtimeApi, RuntimeReport, type RuntimeList, type RuntimeView } from '../api.ts'
 import { findIncidents, problemsOf } from './incidents.ts'
@@ -25,7 +25,16 @@ export const runtimeServer: Module = defineModule({
       leaderPorts: [],
       onReport: (report, from) => reports.record(report, from),
       incidents: () => findIncidents(all(), ctx.clock.now()),
-      handlers: { list: ({ name = '' }) => select(all(), name) },
+      handlers: {
+        list: ({ name: text = '' }) =>
+          limit(all().filter(({ name }) => name.toLowerCase().includes(text.trim().toLowerCase()))),
+        show({ name: key }) {
+          const found = all().filter(({ name, id }) => name === key || id === key)
+          if (found.length > 0) return limit(found)
+          const message = `no connected runtime has the app id or id "${key}"; see settee runtime list`
+          throw bootError('SETTEE_HTTP_NOT_FOUND', message)
+        },
+      },
     }
   },
 })
@@ -38,11 +47,10 @@ function describe(instance: Instance, latest: LatestReport<RuntimeReport>): Runt
   return { name, namespace, id, ip, version, state, reportedAt, report }
 }
 
-function select(all: readonly RuntimeView[], text: string): RuntimeList {
+function limit(found: readonly RuntimeView[]): RuntimeList {
   const keyOf = ({ name, namespace, id }: RuntimeView): string => [name, namespace, id].join(' ')
   const byName = (a: RuntimeView, b: RuntimeView): number => (keyOf(a) < keyOf(b) ? -1 : 1)
   const isFine = (one: RuntimeView) => Number(one.state === 'ready' && problemsOf(one).length === 0)
-  const found = all.filter(({ name }) => name.toLowerCase().includes(text.trim().toLowerCase()))
   const listed = found.toSorted((a, b) => isFine(a) - isFine(b) || byName(a, b)).slice(0, maxListed)
   return { runtimes: listed.toSorted(byName), omittedCount: found.length - listed.length }
 }
