@@ -26,9 +26,9 @@ export class Runtime {
   readonly #stopRequest = Promise.withResolvers<void>()
   /** Resolves when the application has called the shutdown API. */
   readonly stopRequested: Promise<void> = this.#stopRequest.promise
-  readonly #closing = new AbortController()
+  readonly #closeSignal = new AbortController()
   /** Aborted when the stop begins. A block that waits in its `open` must then return. */
-  readonly closing: AbortSignal = this.#closing.signal
+  readonly closing: AbortSignal = this.#closeSignal.signal
   phase: Phase = 'starting'
   grpcPort = 0
   readonly #list: readonly BuildingBlock[]
@@ -101,7 +101,7 @@ export class Runtime {
 
   async #closeBlocks(): Promise<void> {
     this.phase = 'stopping'
-    this.#closing.abort()
+    this.#closeSignal.abort()
     await this.#opening
     await Promise.all(this.#list.map((block) => this.#report(block.close?.())))
   }
