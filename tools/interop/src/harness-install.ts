@@ -65,7 +65,7 @@ async function install(
   command: string,
   words: readonly string[],
 ): Promise<string> {
-  const dir = join(target, what[0]!.replace(/[@=]+/, '-'))
+  const dir = join(target, what[0]!.replace(/^@(.*)\//, '$1-').replace(/[@=]+/, '-'))
   const stamp = join(dir, 'stamp')
   if (existsSync(stamp) && readFileSync(stamp, 'utf8') === what.join(' ')) return dir
   // An interrupted installation may have left files.
