@@ -18,5 +18,5 @@ tar -xof built.tar
 rm built.tar
 npm ci --workspace settee --omit=dev --omit=optional --omit=peer --ignore-scripts --no-audit --no-fund
 # The drivers of the state stores are optional peer dependencies, so check that npm has installed them.
-(cd packages/state && node --input-type=module --eval "import 'pg'; import 'ioredis'")
+(cd packages/state && node -e "import('pg'); import('ioredis')")
 chmod -R a+rX .
