@@ -47,6 +47,7 @@ export function headerText(headers: TraceHeaders, name: string): string {
  * an entry with the same name.
  */
 export function readBaggage(headers: TraceHeaders, spanEntries: readonly Entry[]): Entry[] {
+  if (spanEntries.length === 0 && !mayHaveBaggage(headers)) return []
   const members = split(headerText(headers, 'baggage'), ',')
     // Properties after a semicolon have no meaning yet, and are dropped.
     .map(([name, value]): Entry => [name.trim(), decode(value.split(';', 1)[0]!.trim())])
@@ -79,6 +80,7 @@ export function formatSpanBaggage(entries: readonly Entry[]): string {
 
 /** Reads SOFATracer's baggage in all its formats. Entries of `priorEntries` take precedence. */
 export function readSpanBaggage(headers: TraceHeaders, priorEntries: readonly Entry[]): Entry[] {
+  if (priorEntries.length === 0 && !mayHaveBaggage(headers)) return []
   const systemEntries = parseSpanBaggage(headerText(headers, 'tri-trace-sys-baggage'))
   const entries = merge(
     priorEntries,
@@ -130,9 +132,15 @@ export function writePluginBaggage(entries: readonly Entry[]): Entry[] {
  */
 export function merge(...lists: readonly (readonly Entry[])[]): Entry[] {
   return lists.reduce<Entry[]>((priorEntries, list) => {
+    if (list.length === 0) return priorEntries
     const names = new Set(priorEntries.map(([name]) => name.toLowerCase()))
     return priorEntries.concat(list.filter(([name]) => !names.has(name.toLowerCase())))
   }, [])
+}
+
+/** Most requests have no baggage. Each header that this file reads has the word in its name. */
+function mayHaveBaggage(headers: TraceHeaders): boolean {
+  return Object.keys(headers).some((name) => name.includes('baggage'))
 }
 
 function asHeaders(entries: readonly Entry[]): Entry[] {

@@ -73,11 +73,11 @@ export function writeTrace(
   // The business key has priority when space is short. It also goes into the span's baggage,
   // because SOFATracer forwards nothing else.
   const key = entries.filter(isBusinessKey)
-  const headers = [
-    ...(span === undefined ? [] : writeSpan(span, key, carrier)),
-    ...writeBaggage(merge(key, entries)),
-  ]
-  return Object.fromEntries(headers.filter(([, value]) => value !== ''))
+  const pairs = span === undefined ? [] : writeSpan(span, key, carrier)
+  if (entries.length > 0) pairs.push(...writeBaggage(merge(key, entries)))
+  const headers: Record<string, string> = {}
+  for (const [name, value] of pairs) if (value !== '') headers[name] = value
+  return headers
 }
 
 function isBusinessKey([name]: Entry): boolean {
@@ -161,8 +161,18 @@ function hasOtherThanW3c(headers: TraceHeaders): boolean {
   return anyTraceId !== undefined
 }
 
+/** The usual case, in which there are no formats to compare. */
+function readW3cSpan(headers: TraceHeaders): Span | undefined {
+  if (headers['traceparent'] === undefined) return undefined
+  const parsedTrace = readW3c(headerText(headers, 'traceparent'), headerText(headers, 'tracestate'))
+  if (parsedTrace === undefined) return undefined
+  const { traceId, id, isSampled = true, entries = [] } = parsedTrace
+  const baggage = formatSpanBaggage(readSpanBaggage(headers, entries))
+  return new Span(traceId, pathBelow(id), { isSampled, baggage })
+}
+
 function readSpan(headers: TraceHeaders): Span | undefined {
-  if (headers['traceparent'] === undefined && !hasOtherThanW3c(headers)) return undefined
+  if (!hasOtherThanW3c(headers)) return readW3cSpan(headers)
   const text = (name: string): string => headerText(headers, name)
   const [traceId = '', spanId = '', sampled = ''] = text('b3').split('-', 3)
   const b3Sampled = text('x-b3-flags') === '1' ? '1' : text('x-b3-sampled')
