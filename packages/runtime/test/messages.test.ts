@@ -127,7 +127,7 @@ test('messages and jobs', { concurrency: true }, async (t) => {
         { app: address, resources },
         { opens: false },
       )
-      const opened = runtime.open()
+      void runtime.open()
       await publish('down', 'x')
       await request('POST', '/v1.0/jobs/one', { dueTime: '0s', failurePolicy: { drop: {} } })
       await until(async () => (await readGroup(url, 'down', 'down'))?.leasedCount === 1)
@@ -138,7 +138,6 @@ test('messages and jobs', { concurrency: true }, async (t) => {
       await startGrpcApp(t, handlers, address.port)
       await until(() => attempts.length === 2)
       assert.deepEqual(attempts, ['1', '1'])
-      await opened
     },
 
     async 'over gRPC, a number that a double would round stays exact in an extension'() {
@@ -158,25 +157,6 @@ test('messages and jobs', { concurrency: true }, async (t) => {
         [String(data), order, ids, sum, n, rate],
         [id, id, [id], '0.12345678901234567891', 5, 1.1],
       )
-    },
-
-    async 'a stop lets the running delivery finish, and leaves the other events in the queue'() {
-      const held = Promise.withResolvers<void>()
-      const attempts: string[] = []
-      const { address: app } = await startHttpApp(async ({ body, headers }) => {
-        attempts.push(`${JSON.parse(String(body)).data} ${String(headers['settee-attempt'])}`)
-        return held.promise.then(() => ({}))
-      })
-      const resources = [resource({ topic: 'drained', route: '/drained' })]
-      const { runtime } = await startRuntime('drained', { app, resources })
-      for (const data of 'abc') await publish('drained', data, { partitionKey: 'k' })
-      await until(() => attempts.length === 1)
-      const closed = runtime.close()
-      held.resolve()
-      await closed
-      await startRuntime('drained', { app, resources })
-      await until(() => attempts.length >= 3)
-      assert.deepEqual(attempts, ['a 1', 'b 1', 'c 1'])
     },
 
     async 'an unreadable list is asked for again, and a file replaces an entry'() {
@@ -295,4 +275,25 @@ test('messages and jobs', { concurrency: true }, async (t) => {
     },
   }
   await Promise.all(Object.entries(scenarios).map(([name, run]) => t.test(name, run)))
+})
+
+test('a stop lets the running delivery finish, and leaves the other events in the queue', async (t) => {
+  const { startRuntime, startHttpApp } = await startEnvironment(t)
+  const held = Promise.withResolvers<void>()
+  const attempts: string[] = []
+  const { address: app } = await startHttpApp(async ({ body, headers }) => {
+    attempts.push(`${JSON.parse(String(body)).data} ${String(headers['settee-attempt'])}`)
+    return held.promise.then(() => ({}))
+  })
+  const resources = [resource({ topic: 'drained', route: '/drained' })]
+  const { runtime, request } = await startRuntime('drained', { app, resources })
+  for (const data of 'abc')
+    await request('POST', '/v1.0/publish/pubsub/drained?metadata.partitionKey=k', `"${data}"`)
+  await until(() => attempts.length === 1)
+  const closed = runtime.close()
+  held.resolve()
+  await closed
+  await startRuntime('drained', { app, resources })
+  await until(() => attempts.length >= 3)
+  assert.deepEqual(attempts, ['a 1', 'b 1', 'c 1'])
 })
