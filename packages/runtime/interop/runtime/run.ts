@@ -28,8 +28,8 @@ async function runScenarios(report: Report, peer: Peer, peers: readonly Peer[]):
   const group = report.group(peer.appId)
   const others = peers.filter((other) => other !== peer)
   for (const scenario of scenarios) {
-    const { name, needs } = scenario
-    if (supports(peer, needs)) await group.check(name, () => scenario.run(peer, others))
-    else report.row(['not run', 'scenario', 'the SDK has no API for'], [peer.appId, name, needs!])
+    const { name, feature } = scenario
+    if (supports(peer, feature)) await group.check(name, () => scenario.run(peer, others))
+    else report.row(['not run', 'scenario', 'the SDK has no API for'], [peer.appId, name, feature!])
   }
 }

@@ -8,7 +8,7 @@ import type { Feature } from './sdks.ts'
 
 export interface Scenario {
   readonly name: string
-  readonly needs?: Feature
+  readonly feature?: Feature
   run(peer: Peer, others: readonly Peer[]): Promise<void>
 }
 
@@ -154,7 +154,7 @@ export const scenarios: readonly Scenario[] = [
   },
   {
     name: 'gets increasing numbers beyond 2^53 from a sequence',
-    needs: 'sequences',
+    feature: 'sequences',
     async run(peer) {
       const next = async (): Promise<bigint> =>
         BigInt(await peer.run<string>('nextId', { store: 'sequencer', key: 'order' }))
@@ -167,7 +167,7 @@ export const scenarios: readonly Scenario[] = [
       for (const subscriber of [peer, ...others]) await publishAndReceive(peer, subscriber)
     },
   },
-  { name: 'invokes itself', needs: 'serving invocations', run: (peer) => invokeEcho(peer, peer) },
+  { name: 'invokes itself', feature: 'serving invocations', run: (peer) => invokeEcho(peer, peer) },
   {
     name: 'invokes the applications of the other SDKs',
     async run(peer, others) {
@@ -176,7 +176,7 @@ export const scenarios: readonly Scenario[] = [
   },
   {
     name: 'subscribes to a setting and reads it',
-    needs: 'configuration',
+    feature: 'configuration',
     async run(peer) {
       const setting = { store: 'configstore', key: 'feeRate' }
       await peer.run('watchConfiguration', setting)
@@ -189,7 +189,7 @@ export const scenarios: readonly Scenario[] = [
   },
   {
     name: 'reads a secret',
-    needs: 'secrets',
+    feature: 'secrets',
     async run(peer) {
       const secret = await peer.run('getSecret', { store: 'vault', key: 'password' })
       assert.deepEqual(secret, { password: 'sésame' })
@@ -197,7 +197,7 @@ export const scenarios: readonly Scenario[] = [
   },
   {
     name: 'schedules, reads, deletes and receives jobs',
-    needs: 'jobs',
+    feature: 'jobs',
     async run(peer) {
       const [key, data] = ['later', createData()]
       const inOneHour = new Date(Date.now() + 3_600_000).toISOString()
@@ -211,7 +211,7 @@ export const scenarios: readonly Scenario[] = [
   },
   {
     name: 'reads the metadata',
-    needs: 'metadata',
+    feature: 'metadata',
     async run(peer) {
       const { id, components } = await peer.run<{ id: string; components: string[] }>('getMetadata')
       assert.equal(id, peer.appId)
@@ -221,14 +221,14 @@ export const scenarios: readonly Scenario[] = [
   },
   {
     name: 'has TCC actions of the other SDKs confirmed and cancelled',
-    needs: 'headers of an invocation',
+    feature: 'headers of an invocation',
     async run(peer, others) {
       for (const other of select(others, 'serving invocations')) await runTcc(peer, other)
     },
   },
   {
     name: 'serves a TCC action that is confirmed and cancelled',
-    needs: 'serving invocations',
+    feature: 'serving invocations',
     run: (peer, others) => runTcc(select(others, 'headers of an invocation')[0]!, peer),
   },
   {
