@@ -78,7 +78,9 @@ export class ComponentMap<Value> {
   get(name: string, daprCode: string, status = 400): Value {
     const value = this.#values.get(name)
     if (value !== undefined) return value
-    const names = [...this.#values.keys()].map((one) => `"${one}"`).join(', ') || 'none'
+    const names =
+      [...this.#values.keys()].map((one) => `"${one}"`).join(', ') ||
+      'none; declare it in --resources-path'
     throw runtimeError(
       'SETTEE_RUNTIME_NO_COMPONENT',
       `${this.#kind} component ${JSON.stringify(name.slice(0, 200))} is not found; this application has ${names}`,

@@ -59,7 +59,7 @@ function checkType(document: Document, { warn }: Options): boolean {
   if (types.includes(type.toLowerCase())) return true
   const advice =
     types.length > 0
-      ? `use ${types.join(', ')}, and remove the metadata of "${type}"`
+      ? `use ${types.join(' or ')}, and remove the metadata of "${type}"`
       : `the kinds of components are ${Object.keys(supportedTypes).join(', ')}`
   const problem = `the type "${type}" is not supported; ${advice}`
   if (document.text(spec, 'ignoreErrors', '').toLowerCase() !== 'true')

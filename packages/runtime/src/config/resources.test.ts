@@ -3,6 +3,7 @@ import { mkdtempDisposableSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { ComponentMap } from './components.ts'
 import { readResources } from './resources.ts'
 
 function read(files: Record<string, string>, env: Record<string, string> = {}) {
@@ -112,4 +113,10 @@ test('an empty file never causes the default components to be used', () => {
   )
   const { warnings } = read({ 'a.yaml': component('a', 'state.settee'), 'b.yaml': '# Unused' })
   assert.match(warnings.join(), /b.yaml has no resource/)
+})
+
+test('if a file has replaced the default components, the error says how to get one back', () => {
+  const { components } = read({ 'a.yaml': component('statestore', 'state.settee') })
+  const locks = new ComponentMap(components, 'lock', () => true)
+  assert.throws(() => locks.get('lockstore', 'ERR'), /has none; declare it in --resources-path/)
 })

@@ -62,7 +62,7 @@ export class Subscriptions {
     const { log, clock, random } = this.#runtime.ctx
     const signal = AbortSignal.any([this.#closing.signal, this.#runtime.closing])
     const shouldRetry = (error: unknown): true => {
-      const problem = `the runtime is not ready until the application lists its subscriptions, or responds with 404 or UNIMPLEMENTED; it will ask again: ${messageOf(error)}`
+      const problem = `the runtime is not ready until the application lists its subscriptions, or responds with 404 or UNIMPLEMENTED; it will ask again: ${messageOf(error)}; check that --app-protocol ${this.#runtime.config.app?.protocol} is correct`
       if (!signal.aborted) log.error(problem)
       this.#startDeclared()
       return true
