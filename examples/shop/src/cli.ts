@@ -211,16 +211,23 @@ function findUsageError(config: Config<typeof schema>): string | undefined {
   }
   if (nodes < 1 || nodes > maxNetworkNodes)
     return `--nodes is ${nodes}, but must be 1 to ${maxNetworkNodes}`
+  const conflict = findServiceConflict(config)
+  if (conflict !== undefined) return conflict
+  if (!['', ...standbyKinds].includes(standby)) return '--standby must be sync or async'
+  if (rolling && standby !== '') return '--rolling and --standby cannot be combined; choose one'
+  const lacksNodes = (rolling || standby !== '') && !(once && nodes > 1)
+  return lacksNodes ? '--rolling and --standby need --once and --nodes 2 or more' : undefined
+}
+
+function findServiceConflict(config: Config<typeof schema>): string | undefined {
+  const { nodes } = config
   if (config.java && (nodes > 1 || /^(mariadb|mysql)/.test(config.db))) {
     return '--java needs one node, and the accounts on PostgreSQL; leave out --nodes and --db'
   }
   if (config.mesh && (config.java || nodes > 1))
     return '--mesh cannot be combined with --java or --nodes'
   if (config.python && nodes > 1) return '--python needs one node; leave out --nodes'
-  if (!['', ...standbyKinds].includes(standby)) return '--standby must be sync or async'
-  if (rolling && standby !== '') return '--rolling and --standby cannot be combined; choose one'
-  const lacksNodes = (rolling || standby !== '') && !(once && nodes > 1)
-  return lacksNodes ? '--rolling and --standby need --once and --nodes 2 or more' : undefined
+  return undefined
 }
 
 async function runShop(

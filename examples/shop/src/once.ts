@@ -39,9 +39,8 @@ export async function runOnce(
   const startedMs = performance.now()
   const sale = new Sale(shop, options.signal)
   const workload = new Workload(shop, sale, options, progress)
-  const { controlPlane } = shop
-  const nodes = controlPlane.nodes.length
-  const faults = nodes > 1 ? new Faults(controlPlane, progress, options.signal) : undefined
+  const nodes = shop.controlPlane.nodes.length
+  const faults = nodes > 1 ? new Faults(shop.controlPlane, progress, options.signal) : undefined
   await faults?.whenHealthy()
   const injectFaults = (): Promise<FaultResult> =>
     faults ? injectNodeFaults(workload, faults, options) : injectSingleNodeFaults(workload)
@@ -49,11 +48,8 @@ export async function runOnce(
     options.isCalm ? Promise.resolve({ checks: [], counts: {} }) : injectFaults(),
     faults?.gaps,
   )
-  const [{ faultResult, ...changed }] = await Promise.all([
-    buying,
-    upgradeMesh(workload, progress),
-    options.isCalm || killPoints(workload),
-  ])
+  const restarts = [upgradeMesh(workload, progress), killPoints(workload, options)]
+  const [{ faultResult, ...changed }] = await Promise.all([buying, Promise.all(restarts)])
   progress.update('rolling out a bad flow rule')
   const rollout = await sale.rollOutBadRule()
   const settings = { ...changed, rollout, appliedCount: await sale.countApplied() }
@@ -118,8 +114,11 @@ async function upgradeMesh(workload: Workload, progress: ProgressLine): Promise<
 }
 
 /** Kills the Python process, and later its runtime. */
-async function killPoints({ shop, whenCompleted, kill }: Workload): Promise<void> {
-  if (shop.points === undefined) return
+async function killPoints(
+  { shop, whenCompleted, kill }: Workload,
+  { isCalm }: OnceOptions,
+): Promise<void> {
+  if (shop.points === undefined || isCalm) return
   await whenCompleted(0.15)
   await kill('points')
   await whenCompleted(0.45)
