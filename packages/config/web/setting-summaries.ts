@@ -30,6 +30,9 @@ const chineseSummaries = {
   'setting.registry.protect-min': '端点少于此数量的列表从不保留。',
   'setting.registry.protect-window': '在此时间窗口内消失的端点算作同一次故障。',
   'setting.registry.protect-for': '列表的最长保留时间。',
+  'setting.state.max-size': '状态存储中所有键和值的总大小上限；它们都保存在内存中。',
+  'setting.state.max-application-size': '单个应用的键和值的总大小上限。',
+  'setting.state.max-locks': '同时持有的锁数量上限，单个应用最多占四分之一。',
   'setting.scrub.rate': '检查日志是否损坏的速度（字节/秒）；0 表示关闭。',
 }
 
