@@ -55,9 +55,10 @@ export function createGrpcApi(
 }
 
 function withContext(method: GrpcMethod, counts: RequestCounts): GrpcMethod {
+  const isContextFree = 'isContextFree' in method
   const run = async <Result>(call: GrpcCall, handle: () => Result): Promise<Awaited<Result>> => {
     try {
-      return await callWithContext(readContext(call.metadata), handle)
+      return await (isContextFree ? handle() : callWithContext(readContext(call.metadata), handle))
     } catch (error) {
       counts.failureCount++
       throw toGrpcFailure(error)

@@ -16,3 +16,8 @@ export function unary<Request, Response>(
       responseType.encode(await handle(requestType.decode(bytes), call)),
   }
 }
+
+/** Marks a frequent method that uses neither the xid nor the trace, so that they are not parsed. */
+export function withoutContext(method: GrpcMethod): GrpcMethod & { readonly isContextFree: true } {
+  return { ...method, isContextFree: true }
+}

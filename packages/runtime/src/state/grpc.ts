@@ -2,7 +2,7 @@
 import type { GrpcMethod } from '@settee/grpc/server'
 import { headerText } from '@settee/kit'
 import type { Decoded } from '@settee/wire/protobuf-schema'
-import { unary } from '../api/grpc-method.ts'
+import { unary, withoutContext } from '../api/grpc-method.ts'
 import { daprService, empty, layottoService } from '../protocol/fields.ts'
 import type { LockService, SequenceService } from './locks.ts'
 import * as messages from './messages.ts'
@@ -40,10 +40,12 @@ function methodsOf(service: string, state: StateService, noEtag: string): Method
       return {}
     })
   const methods: Methods = {
-    GetState: unary(messages.keyRequest, messages.getResponse, async (request) => {
-      checkMetadata(request.metadata)
-      return toFields(await state.get(request.storeName, request.key))
-    }),
+    GetState: withoutContext(
+      unary(messages.keyRequest, messages.getResponse, async (request) => {
+        checkMetadata(request.metadata)
+        return toFields(await state.get(request.storeName, request.key))
+      }),
+    ),
     GetBulkState: unary(messages.getManyRequest, messages.getManyResponse, async (request) => {
       checkMetadata(request.metadata)
       const entries = await state.getMany(request.storeName, request.keys)
