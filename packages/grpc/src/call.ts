@@ -230,6 +230,7 @@ export class ServerCall implements GrpcCall, MessageSource {
   }
 
   #createHeaders(): OutgoingHttpHeaders {
+    if (this.compression === undefined && this.responseHeaders === undefined) return defaultHeaders
     const encoding = this.compression && { 'grpc-encoding': this.compression }
     return { ...defaultHeaders, ...encoding, ...this.responseHeaders }
   }

@@ -130,14 +130,20 @@ export async function readSingleMessage(
   const { stream, hold } = source
   const frame = await new Promise<Buffer | undefined>((resolve, reject) => {
     const frames: Buffer[] = []
-    const splitter = createSplitter(frames, maxBytes)
-    const onEnd = (): void => resolve(splitter.carriedBytes === 0 ? frames[0] : undefined)
+    let splitter: FrameSplitter | undefined
+    const onEnd = (): void => resolve(splitter?.carriedBytes ? undefined : frames[0])
     const onClose = (): void => resolve(undefined)
     const onData = (chunk: Buffer): void => {
       try {
-        splitter.push(chunk)
+        // Most requests arrive as one chunk, which needs no splitter.
+        if (
+          !splitter &&
+          frameLength(chunk, 0, chunk.length, prefixBytes + maxBytes) === chunk.length
+        )
+          frames.push(Buffer.from(chunk))
+        else (splitter ??= createSplitter(frames, maxBytes)).push(chunk)
         // Count a complete message too, because it stays in memory until its stream ends.
-        hold?.(splitter.carriedBytes + (frames[0]?.length ?? 0))
+        hold?.((splitter?.carriedBytes ?? 0) + (frames[0]?.length ?? 0))
         if (frames.length > 1)
           throw grpcError('INTERNAL', 'a unary call must have exactly one message')
       } catch (error) {
