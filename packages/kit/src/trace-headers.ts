@@ -88,14 +88,16 @@ function writeSpan(span: Span, key: readonly Entry[], carrier: Carrier): Entry[]
   const { traceId, isSampled, kind = 'client' } = span
   // A server adopts the path that it receives. Only a client span may share its path with the
   // server, so any other span sends a derived path.
-  const id = kind === 'client' ? span.id : pathBelow(spanIdOf(span))
+  const spanId = spanIdOf(span)
+  const id = kind === 'client' ? span.id : pathBelow(spanId)
   const entries = merge(key, parseSpanBaggage(span.baggage))
   const spanEntries = new Map(entries)
-  const ids = `${wideTraceId(traceId)}-${spanIdOf(span)}`
+  const ids = `${wideTraceId(traceId)}-${spanId}`
   const w3c: Entry[] = [
     ['traceparent', `00-${ids}-0${Number(isSampled) + (spanEntries.has(randomName) ? 2 : 0)}`],
     ['tracestate', sanitizeTraceState(spanEntries.get(stateName) ?? '')],
   ]
+  if (carrier === 'message') return [...w3c, writeSofaContext(span, id, entries)]
   const sharedHeaders: Entry[] = [
     ...w3c,
     ['b3', `${ids}-${Number(isSampled)}`],
@@ -111,20 +113,23 @@ function writeSpan(span: Span, key: readonly Entry[], carrier: Carrier): Entry[]
       ...writeTripleBaggage(entries),
     ]
   }
-  const baggage = formatSpanBaggage(selectPrintableEntries(entries))
-  const sofa: Entry = [
-    'new_rpc_trace_context',
-    formatSpan(new Span(traceId, id, { isSampled, baggage })),
-  ]
-  if (carrier === 'message') return [...w3c, sofa]
   return [
     ...sharedHeaders,
-    sofa,
+    writeSofaContext(span, id, entries),
     ['x-b3-traceid', traceId],
     ['x-b3-spanid', id],
     ['x-b3-sampled', String(isSampled)],
     ...writePluginBaggage(entries),
   ]
+}
+
+function writeSofaContext(
+  { traceId, isSampled }: Span,
+  id: string,
+  entries: readonly Entry[],
+): Entry {
+  const baggage = formatSpanBaggage(selectPrintableEntries(entries))
+  return ['new_rpc_trace_context', formatSpan(new Span(traceId, id, { isSampled, baggage }))]
 }
 
 /** The trace context that was read from one header format. */
