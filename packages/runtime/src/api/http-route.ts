@@ -1,7 +1,5 @@
 /** The routes of the HTTP API, as the building blocks declare them. */
 import type { IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http'
-import { messageOf } from '@settee/kit'
-import { badRequest } from '../errors.ts'
 
 export interface ApiRequest {
   readonly method: string
@@ -59,17 +57,4 @@ export function readMetadata({ query }: ApiRequest): Readonly<Record<string, str
     if (name.startsWith('metadata.')) metadata[name.slice('metadata.'.length)] = value
   }
   return metadata
-}
-
-/**
- * Parses a body of the runtime's own fields. It rounds long numbers, so use protocol/json.ts for a body
- * that contains users' values.
- * @throws SETTEE_RUNTIME_BAD_REQUEST.
- */
-export function readJson({ body }: Pick<ApiRequest, 'body'>): unknown {
-  try {
-    return JSON.parse(body.toString())
-  } catch (error) {
-    throw badRequest(`the body is not valid JSON: ${messageOf(error)}`)
-  }
 }

@@ -1,8 +1,9 @@
 /** Global transactions over HTTP. */
 import * as v from 'valibot'
-import { jsonResponse, readJson } from '../api/http-route.ts'
+import { jsonResponse } from '../api/http-route.ts'
 import type { ApiRequest, ApiResponse, HttpRoute } from '../api/http-route.ts'
 import { badRequest } from '../errors.ts'
+import { checkJson } from '../protocol/json.ts'
 import type { Outcome, TransactionService } from './service.ts'
 
 const beginBody = v.strictObject({
@@ -61,7 +62,10 @@ function readBody<Schema extends v.GenericSchema>(
   schema: Schema,
   request: ApiRequest,
 ): v.InferOutput<Schema> {
-  const result = v.safeParse(schema, request.body.length === 0 ? {} : (readJson(request) ?? {}))
+  const result = v.safeParse(
+    schema,
+    request.body.length === 0 ? {} : (JSON.parse(checkJson(request.body)) ?? {}),
+  )
   if (result.success) return result.output
   const [issue] = result.issues
   const path = v.getDotPath(issue)
