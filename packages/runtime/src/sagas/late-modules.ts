@@ -1,4 +1,4 @@
-/** Runs modules that are known only after the application has started, such as its consumers. */
+/** Runs the modules of the sagas, which may start only when the application is ready. */
 import type { AppContext, Module, ModuleInstance } from '@settee/boot'
 import { callWithContext, parseConfig } from '@settee/kit'
 
@@ -10,7 +10,7 @@ export class LateModules {
     this.#ctx = ctx
   }
 
-  /** Creates, starts and opens a module, such as the result of `consume`, with default settings. */
+  /** Creates, starts and opens a module with default settings. */
   async open(module: Module): Promise<ModuleInstance> {
     // The module's timers and sockets must not inherit the xid of a request.
     return callWithContext({}, async () => {
