@@ -1,0 +1,2 @@
+export type * from './node/types.ts'
+export { raftErrors } from './errors.ts'
