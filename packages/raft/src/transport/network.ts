@@ -1,0 +1,34 @@
+/** The connections that a transport runs on: TCP, or the memory network. */
+import type { SetteeError, Timer } from '@settee/kit'
+import type { Connection, ConnectionHandler } from '@settee/wire'
+
+/** The part of a `Connection` that the transport uses. */
+export type Channel = Pick<
+  Connection,
+  | 'remoteAddress'
+  | 'isKnown'
+  | 'isOpen'
+  | 'send'
+  | 'flushNow'
+  | 'takeSignOfLife'
+  | 'takeHasWritten'
+  | 'close'
+  | 'destroy'
+>
+
+export type OpenChannel = (channel: Channel) => ConnectionHandler
+
+/** Makes one attempt to connect. Cancelling it after `open` was called has no effect. */
+export type Dial = (
+  address: string,
+  open: OpenChannel,
+  onFailure: (error: SetteeError) => void,
+) => Timer
+
+export interface Network {
+  readonly dial: Dial
+  /** Resolves with the port. `onRefused` receives failed TLS handshakes. */
+  listen(accept: OpenChannel, onRefused: (ip: string, error: SetteeError) => void): Promise<number>
+  /** Stops listening, and closes all connections. */
+  close(): Promise<void>
+}
