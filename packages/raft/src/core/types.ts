@@ -132,7 +132,10 @@ export interface Output {
   /** Send these at once. The core itself holds back a message that must wait for a write. */
   readonly messages: readonly Message[]
   readonly write: Write | undefined
-  /** Replace the state machine's state with this snapshot, before applying `committed`. */
+  /**
+   * Replace the state machine's state with this snapshot before applying `committed`, and then call
+   * `onSnapshotLoaded`.
+   */
   readonly loadSnapshot: SnapshotMeta | undefined
   /** The next entries to apply. They are committed, and durable on this member. */
   readonly committed: readonly Entry[]
@@ -241,6 +244,8 @@ export interface RaftCore {
   /** Returns the id for `confirmedRead`. The core retries the read until a leader confirms it. */
   requestRead(mode: ReadMode): number
   onWritten(writeId: number, nowMs: number): void
+  /** Ends a `loadSnapshot`. Until then the member starts no election, so it cannot become leader. */
+  onSnapshotLoaded(index: number): void
   /** Reports that a node is silent or disconnected. An idle group depends on this call. */
   onPeerDown(id: MemberId, lastHeardMs: number, nowMs: number): void
   /** Reports each new connection to a node, and the end of its silence. */
