@@ -1,1 +1,2 @@
+export { createRaftCore } from './raft-core.ts'
 export type * from './types.ts'
