@@ -12,6 +12,7 @@
 import type { ChildProcess } from 'node:child_process'
 import { messageOf } from '@settee/kit'
 import pg from 'pg'
+import { watchSockets } from './closing-sockets.ts'
 import { startMariadb } from './mariadb.ts'
 import { mysqlFlavour } from './mysql-flavour.ts'
 import { startMysql } from './mysql.ts'
@@ -58,6 +59,7 @@ export function uniqueDatabaseName(prefix: string): string {
 export async function sharePostgres(): Promise<SharedPostgres> {
   clearPostgresVariables()
   const server = await share('postgres')
+  const sockets = watchSockets(server.port)
   const names: string[] = []
   async function createDatabase(name: string): Promise<void> {
     await administer(server, [`CREATE DATABASE ${pg.Client.prototype.escapeIdentifier(name)}`])
@@ -74,6 +76,8 @@ export async function sharePostgres(): Promise<SharedPostgres> {
         .splice(0)
         .map((name) => `DROP DATABASE ${pg.Client.prototype.escapeIdentifier(name)} WITH (FORCE)`)
       try {
+        // FORCE would send an error to a connection that `pool.end()` has not yet closed.
+        await sockets.finish()
         if (drops.length > 0) await administer(server, drops)
       } finally {
         await server.stop()

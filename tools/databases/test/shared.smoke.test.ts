@@ -1,6 +1,7 @@
 // CI repeats this file without a locale and in a time zone far from UTC.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
+import { once } from 'node:events'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
 import pg from 'pg'
@@ -25,6 +26,25 @@ test('users of the shared PostgreSQL have a database each, which stop drops', as
   await first.stop()
   await assert.rejects(query(first.url, 'TABLE note'), { code: '3D000' })
   assert.deepEqual(await query(second.url, 'TABLE note'), [{ n: 2 }])
+})
+
+test('stop lets a connection that is closing end by itself, and cuts an open one', async () => {
+  const shared = await sharePostgres()
+  const [closing, open] = [new pg.Client(shared.url), new pg.Client(shared.url)]
+  await Promise.all([closing.connect(), open.connect()])
+  const cut = once(
+    open.on('error', () => {}),
+    'error',
+  )
+  const notice = once(closing, 'notice')
+  // The server reads the client's last message only after this, like a server that is short of CPU.
+  const sql = "DO $$ BEGIN RAISE NOTICE 'begun'; PERFORM pg_sleep(0.2); END $$"
+  const query = closing.query(sql)
+  await notice
+  closing.connection.end()
+  closing.on('error', () => {})
+  await Promise.all([shared.stop(), query])
+  assert.equal((await cut)[0].code, '57P01')
 })
 
 test('a process that the runner did not start gets a private server', async (t) => {
