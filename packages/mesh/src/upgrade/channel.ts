@@ -2,8 +2,10 @@
  * The message connection of an upgrade. A message is two 32-bit lengths, JSON, and a binary body.
  * Both sides send `alive` regularly, so that a slow process can be told from a stopped one.
  */
+import { readSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import type { Clock, Timer } from '@settee/kit'
+import { probeDescriptors } from '@settee/wire/descriptors'
 import type { Message, Messages } from './messages.ts'
 
 export type Received<Type extends keyof Messages = keyof Messages> = Message<Type> & {
@@ -13,6 +15,7 @@ export type Received<Type extends keyof Messages = keyof Messages> = Message<Typ
 const headBytes = 8
 const maxJsonBytes = 64 * 2 ** 20
 const tickMs = 100
+const readBytes = 64 * 1024
 
 export function encodeMessage(message: Message, parts: readonly Uint8Array[] = []): Buffer {
   const json = Buffer.from(JSON.stringify(message))
@@ -53,7 +56,9 @@ export class Channel {
   }
 
   send(message: Message, parts?: readonly Uint8Array[]): void {
-    if (this.socket.writable) this.socket.write(encodeMessage(message, parts))
+    if (!this.socket.writable) return
+    this.socket.write(encodeMessage(message, parts))
+    if (this.socket.errored !== null) this.#readLastBytes()
   }
 
   /** Adds a message as if it had arrived. */
@@ -107,6 +112,25 @@ export class Channel {
     if (this.socket.bytesWritten > 0 && this.socket.writableLength === 0)
       this.send({ type: 'alive' })
     this.#wake?.()
+  }
+
+  /**
+   * Node closes a socket whose write has failed, and discards what is unread. If the peer has just
+   * exited, that may be the responses of its last calls.
+   */
+  #readLastBytes(): void {
+    const fd = probeDescriptors().descriptors?.descriptorOf(this.socket) ?? -1
+    if (fd < 0) return
+    try {
+      while (this.#endReason === undefined) {
+        const bytes = Buffer.allocUnsafe(readBytes)
+        const size = readSync(fd, bytes)
+        if (size === 0) return
+        this.#onData(bytes.subarray(0, size))
+      }
+    } catch {
+      // The kernel reports a reset only after the last byte.
+    }
   }
 
   #onData(chunk: Buffer): void {

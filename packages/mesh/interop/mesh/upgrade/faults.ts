@@ -3,9 +3,11 @@ import assert from 'node:assert/strict'
 import { chownSync, mkdirSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { eventually, type CheckGroup, type Report } from '@settee/interop/report'
+import { sleep } from '@settee/kit'
 import { Fixture, type SidecarProcess, type StartOptions } from './fixture.ts'
 import { beginCalls, inWaves } from './traffic.ts'
 
+const aliveIntervalMs = 100
 const withoutFfi = { nodeFlags: ['--no-experimental-ffi'] }
 const killedAt = (step: string): StartOptions => ({ fault: { step, signal: 'SIGKILL' } })
 const stoppedAt = (step: string): StartOptions => ({ fault: { step, signal: 'SIGSTOP' } })
@@ -15,6 +17,7 @@ export async function runTestSet(report: Report): Promise<void> {
   await checkBeforeCommit(group)
   await checkAfterCommit(group)
   await group.check('the successor goes on if the old process dies after the commit', checkOldDeath)
+  await group.check('a paused successor gets the responses of an old process', checkPausedSuccessor)
   await group.check('a client that half-closes still gets the forwarded response', checkHalfClose)
   await group.check('moves connections between pid and mount namespaces', checkNamespaces)
   await group.check('of two simultaneous successors, exactly one remains', checkRace)
@@ -135,6 +138,20 @@ async function checkOldDeath(): Promise<void> {
   await Promise.all([next.read(), finishHalves()])
   assert.equal((await fixture.start())[1].upgrade.generation, 3)
   await inWaves(clients, (client) => client.call())
+}
+
+/** When it continues, its timer writes to the closed upgrade connection before it reads. */
+async function checkPausedSuccessor(): Promise<void> {
+  await using fixture = await Fixture.create()
+  const [old] = await fixture.start()
+  const finishCalls = await fixture.traffic.hold(await fixture.traffic.open(2))
+  const [next] = await fixture.start()
+  next.child.kill('SIGSTOP')
+  const finished = finishCalls()
+  assert.equal(await old.exited, 0)
+  await sleep(aliveIntervalMs)
+  next.child.kill('SIGCONT')
+  await finished
 }
 
 async function checkHalfClose(): Promise<void> {
