@@ -27,11 +27,12 @@ class Traffic {
   #begunCount = 0
   #isRunning = true
 
-  constructor(peers: Peers, client: Client, port: number, security: Security) {
+  /** @param name tells these calls from the client's calls in other checks. */
+  constructor(peers: Peers, client: Client, port: number, name: string) {
     this.#peers = peers
     this.client = client
     this.port = port
-    this.#mark = `/${security}/${client.name}/`
+    this.#mark = `/${name}/${client.name}/`
   }
 
   /** Every second transaction rolls back. */
@@ -91,10 +92,12 @@ class Traffic {
       executions.map(({ id, xid }) => `${id} ${xid}`).sort(),
       this.#executions.sort(),
     )
+    // A failed transaction of another check keeps its undo log until it times out.
+    const xids = new Set<unknown>(executions.map(({ xid }) => xid))
     await eventually(
       'phase two has deleted the undo logs',
       async () => {
-        return (await database.query('SELECT 1 FROM undo_log')).length === 0
+        return !(await database.query('SELECT xid FROM undo_log')).some(({ xid }) => xids.has(xid))
       },
       patienceMs,
     )
@@ -203,10 +206,11 @@ async function waitForReconnection(peers: Peers, { client, port }: Traffic): Pro
 export async function checkTriple(group: CheckGroup, peers: Peers, client: Client): Promise<void> {
   await using stack = new AsyncDisposableStack()
   const [outbound, inbound] = await startPair(stack, peers, 'plaintext')
-  const traffic = new Traffic(peers, client, outbound.portOf(client.name), 'plaintext')
+  const port = outbound.portOf(client.name)
   await group.check(
     `no sent call fails in ${upgradeCount} upgrades of the caller's sidecar`,
     async () => {
+      const traffic = new Traffic(peers, client, port, 'outbound')
       for (let round = 0; round < upgradeCount && traffic.failures.length === 0; round++) {
         const release = await traffic.hold(round)
         await outbound.start()
@@ -224,8 +228,9 @@ export async function checkTriple(group: CheckGroup, peers: Peers, client: Clien
   await group.check(
     `no call fails in ${upgradeCount} upgrades of the provider's sidecar`,
     async () => {
+      const traffic = new Traffic(peers, client, port, 'inbound')
       const stop = traffic.keepCalling()
-      for (let round = upgradeCount; round < 2 * upgradeCount; round++) {
+      for (let round = 0; round < upgradeCount; round++) {
         const release = await traffic.hold(round)
         await inbound.start()
         await traffic.expectProgress()
