@@ -47,7 +47,7 @@ class Handshake implements ConnectionHandler {
   readonly #channel: Channel
   readonly #settings: Settings
   readonly #onFailure: (reason: SetteeError) => void
-  #handler: ConnectionHandler | undefined
+  #handler: (ConnectionHandler & { onHeartbeat?(): void }) | undefined
 
   constructor(channel: Channel, settings: Settings, onFailure: (reason: SetteeError) => void) {
     this.#channel = channel
@@ -57,7 +57,8 @@ class Handshake implements ConnectionHandler {
 
   onFrame(reader: ByteReader): void {
     reader.skip(prefixBytes)
-    if (reader.remaining === 0 || !this.#channel.isOpen) return
+    if (!this.#channel.isOpen) return
+    if (reader.remaining === 0) return this.#handler?.onHeartbeat?.()
     if (this.#handler !== undefined) return this.#handler.onFrame(reader)
     if (reader.remaining > messageRange.min) throw badFrame('the greeting is too long')
     this.step(JSON.parse(reader.utf8(reader.remaining)) as Fields)
@@ -116,7 +117,7 @@ export interface DialRequest {
   /** Called at the moment when the purpose is sent. */
   readonly getPurpose: () => Purpose
   readonly open: (channel: Channel, peer: Hello) => ConnectionHandler
-  /** Receives a refusal or SETTEE_RAFT_UNREACHABLE, unless `open` has returned. */
+  /** Receives a refusal or SETTEE_RAFT_UNREACHABLE, unless `open` has been called. */
   readonly onFailure: (error: SetteeError) => void
 }
 
@@ -163,9 +164,9 @@ export function dialAndGreet(dial: Dial, settings: Settings, request: DialReques
         if (typeof answer.error === 'string') return fail(parseError(answer.error))
         const peer = parseHello(answer.body)
         sendLimits.set(opened, peer.maxMessageBytes)
-        handshake.complete(request.open(opened, peer), peer, settings.silenceMs)
         isSettled = true
         timer.cancel()
+        handshake.complete(request.open(opened, peer), peer, settings.silenceMs)
       }
     }
     return handshake

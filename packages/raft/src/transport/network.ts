@@ -29,6 +29,8 @@ export interface Network {
   readonly dial: Dial
   /** Resolves with the port. `onRefused` receives failed TLS handshakes. */
   listen(accept: OpenChannel, onRefused: (ip: string, error: SetteeError) => void): Promise<number>
+  /** Counts a wrong token for the admission control. */
+  countFailure?(ip: string): void
   /** Stops listening, and closes all connections. */
   close(): Promise<void>
 }

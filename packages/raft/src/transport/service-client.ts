@@ -64,9 +64,14 @@ export function dialService(
       timeoutMs: numberOption('timeoutMs', options.timeoutMs, 5000, durationRange, badOption),
       getPurpose: () => ({ service }),
       open(channel) {
-        const handler = accept(channel as Connection)
-        resolve(channel as Connection)
-        return handler
+        try {
+          const handler = accept(channel as Connection)
+          resolve(channel as Connection)
+          return handler
+        } catch (error) {
+          reject(error)
+          throw error
+        }
       },
       onFailure: reject,
     })

@@ -3,7 +3,7 @@ import { isIP, type Socket, type TcpNetConnectOpts } from 'node:net'
 import { checkServerIdentity, connect, createSecureContext, createServer } from 'node:tls'
 import type { SecureContext } from 'node:tls'
 import { causesOf, messageOf, runWithContext, systemRandom, type SetteeError } from '@settee/kit'
-import { Admission, Dialer, isLoopback, Listener, parseAddress } from '@settee/wire'
+import { Admission, Dialer, isLoopback, Listener, parseAddress, wireError } from '@settee/wire'
 import type { ConnectionLimits } from '@settee/wire'
 import { raftError } from '../errors.ts'
 import { frameLength } from './frames.ts'
@@ -11,7 +11,7 @@ import { acceptTimeoutMs, refused } from './handshake.ts'
 import type { Channel, Dial, Network, OpenChannel } from './network.ts'
 import { badOption, type NetworkOptions, type Settings, type TlsOptions } from './options.ts'
 
-export const listenerName = 'raft'
+const listenerName = 'raft'
 /** The time that peers have to read the last messages of a node that stops, in ms. */
 const closeTimeoutMs = 500
 const tlsAdvice =
@@ -125,8 +125,9 @@ export function createTcpNetwork(
       await runWithContext({}, () => listener!.start())
       return listener.port
     },
+    countFailure: (ip) => admission?.countFailure(listenerName, ip),
     async close() {
-      const reason = raftError('SETTEE_RAFT_CLOSED', 'the node has stopped')
+      const reason = wireError('SETTEE_WIRE_CLOSED', 'the node has stopped')
       const stopping = listener?.stop()
       for (const channel of channels) channel.close(reason)
       const deadlineMs = performance.now() + closeTimeoutMs

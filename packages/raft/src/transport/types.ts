@@ -28,11 +28,16 @@ export interface TransportOwner {
     request: Uint8Array,
     respond: (response: Uint8Array | SetteeError) => void,
   ): void
-  /** Called for each new connection with a member, and when a silent member is heard again. */
+  /** Called for each new connection with a member, after `onPeerDown` for the previous one. */
   onPeerUp(peer: Greeting): void
-  /** Called when the connection has closed, or the member has been silent for `silenceMs`. */
+  /** Called when the connection has closed, which it does after `silenceMs` of silence. */
   onPeerDown(id: MemberId, lastHeardMs: number): void
-  /** A connection was refused for its cluster, member id, token or version. Reported once. */
+  /**
+   * A connection was refused for its cluster, member id, token, TLS or version, or closed for an
+   * oversized or invalid message. It is called on both sides, once a minute per address and code.
+   * After SETTEE_RAFT_STATE_LOST, `details.actualId` is the node that was found instead of
+   * `details.expectedId`. A member that has not yet learned of a replacement also causes it.
+   */
   onRefused(address: string, error: SetteeError): void
 }
 
@@ -50,7 +55,8 @@ export interface Transport {
   /**
    * Calls a connected member. `done` is called once, synchronously with the response's arrival, so
    * that it precedes later messages. SETTEE_RAFT_UNREACHABLE means that nothing was sent;
-   * SETTEE_RAFT_OUTCOME_UNKNOWN means that the response is missing.
+   * SETTEE_RAFT_OUTCOME_UNKNOWN means that the response is missing. A request above the member's
+   * `maxMessageBytes` gets SETTEE_RAFT_TOO_LARGE. `done` is never called from within this call.
    */
   request(
     to: MemberId,
