@@ -5,7 +5,14 @@ export { refuseUnreadable } from './file-format.ts'
 export { createFileJournal } from './file-journal.ts'
 export { createFileJournalGroup, type FileJournalGroupOptions } from './file-journal-group.ts'
 export type { FileJournalOptions } from './file-journal-options.ts'
-export { nodeFiles, readFully, writeFully, type JournalFile, type JournalFiles } from './files.ts'
+export {
+  isNoSpace,
+  nodeFiles,
+  readFully,
+  writeFully,
+  type JournalFile,
+  type JournalFiles,
+} from './files.ts'
 export { checkStreamName, type JournalGroup } from './journal-group.ts'
 export type {
   AppendOptions,
