@@ -1,5 +1,5 @@
 /** The built-in codecs for commands. */
-import { badOption } from './options.ts'
+import { badOption } from '../transport/options.ts'
 import type { Codec } from './types.ts'
 
 const decoder = new TextDecoder('utf-8', { fatal: true })

@@ -1,11 +1,11 @@
 /** The options of a node, their defaults and their validation. */
-import type { ConnectionOptions, TlsOptions } from 'node:tls'
 import { nodeFiles, type JournalFiles } from '@settee/journal'
 import {
   checkOptionNames,
   countOrZeroRange,
   countRange,
   durationRange,
+  numberOption,
   numberOptions,
   processLogger,
   silentMeter,
@@ -16,20 +16,11 @@ import {
   type Logger,
   type Meter,
   type Random,
-  type Secret,
-  type SetteeError,
 } from '@settee/kit'
 import { parseAddress } from '@settee/wire'
-import { raftError } from '../errors.ts'
+import { badOption, defaultMaxMessageBytes, messageRange } from '../transport/options.ts'
+import type { NetworkOptions } from '../transport/options.ts'
 import type { Transport } from '../transport/types.ts'
-
-interface NetworkOptions {
-  readonly token?: string | Secret
-  readonly tls?: TlsOptions & ConnectionOptions
-  readonly allowPlaintext?: boolean
-  readonly maxMessageBytes?: number
-  readonly keepaliveMs?: number
-}
 
 export interface RaftNodeOptions extends NetworkOptions {
   /** The node's name, which is unique in the cluster. */
@@ -91,7 +82,6 @@ type Defaulted =
   | 'heartbeatMs'
   | 'requestTimeoutMs'
   | 'maxEntryBytes'
-  | 'maxMessageBytes'
   | 'maxWaitingCalls'
   | 'maxRetainedBytes'
   | 'log'
@@ -102,24 +92,21 @@ type Defaulted =
   | 'defer'
 
 /** Validated options with their defaults. */
-export type NodeSettings = RaftNodeOptions & Required<Pick<RaftNodeOptions, Defaulted>>
+export type NodeSettings = RaftNodeOptions & Required<Pick<RaftNodeOptions, Defaulted>> & { readonly maxMessageBytes: number }
 
 /** The room that a message needs besides its entries. */
 export const messageOverheadBytes: number = 64 * 1024
 
 const mebibyte = 1024 * 1024
+const priorityRange = { ...countOrZeroRange, max: 1_000_000 }
 const optionNames = Object.fromEntries(
   `name dir members cluster address host priority join replace recoverCluster electionTimeoutMs
   heartbeatMs requestTimeoutMs maxEntryBytes maxWaitingCalls maxRetainedBytes maxSnapshotBytes
-  segmentBytes token tls allowPlaintext maxMessageBytes keepaliveMs log meter signal clock random
+  segmentBytes token tls allowPlaintext admission maxMessageBytes keepaliveMs log meter signal clock random
   files transport defer`
     .split(/\s+/)
     .map((name) => [name, true]),
 ) as Record<keyof RaftNodeOptions, boolean>
-
-export function badOption(message: string): SetteeError {
-  return raftError('SETTEE_RAFT_BAD_OPTION', message)
-}
 
 /** Checks the name of a node, cluster or group. */
 export function checkName(what: string, name: unknown): void {
@@ -134,6 +121,10 @@ export function checkAddress(what: string, address: unknown): { host: string; po
   const parsed = typeof address === 'string' ? parseAddress(address) : undefined
   if (parsed !== undefined) return parsed
   throw badOption(`${what} must have the form host:port, not ${JSON.stringify(address)}`)
+}
+
+export function checkPriority(priority: number | undefined): void {
+  numberOption('priority', priority, 0, priorityRange, badOption)
 }
 
 export function readOptions(options: RaftNodeOptions): NodeSettings {
@@ -188,9 +179,9 @@ function readNumbers(options: RaftNodeOptions) {
     '',
     options,
     {
-      priority: [0, { ...countOrZeroRange, max: 1_000_000 }],
+      priority: [0, priorityRange],
       electionTimeoutMs: [1000, { min: 10, max: 600_000, unit: 'ms' }],
-      maxEntryBytes: [mebibyte, { ...sizeRange, max: 256 * mebibyte }],
+      maxEntryBytes: [mebibyte, { ...sizeRange, max: 128 * mebibyte }],
       maxWaitingCalls: [65_536, countRange],
       maxRetainedBytes: [64 * mebibyte, { ...sizeRange, min: 0 }],
     },
@@ -204,7 +195,7 @@ function readNumbers(options: RaftNodeOptions) {
     {
       heartbeatMs: [electionTimeoutMs / 10, durationRange],
       requestTimeoutMs: [Math.max(5000, electionTimeoutMs * 10), durationRange],
-      maxMessageBytes: [Math.max(4 * mebibyte, minMessageBytes), sizeRange],
+      maxMessageBytes: [Math.max(defaultMaxMessageBytes, minMessageBytes), messageRange],
     },
     badOption,
   )

@@ -67,6 +67,7 @@ export interface GroupStatus {
 export interface MemberChange {
   readonly name: string
   readonly address?: string
+  /** Default: `voter` if `address` is given, otherwise the current role. */
   readonly role?: 'voter' | 'learner'
   readonly priority?: number
 }
@@ -110,6 +111,8 @@ export interface RaftGroup<Command, Result> {
 export interface RaftNode {
   readonly name: string
   readonly address: string
+  /** Drawn when the cluster was founded. Nodes with different ids refuse each other. */
+  readonly clusterId: string
   /** The limit of an encoded command. */
   readonly maxEntryBytes: number
   /** Opens a group, and resolves when the stored state has been restored. */

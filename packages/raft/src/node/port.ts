@@ -1,0 +1,127 @@
+/** Receives what arrives on a node's port, from before the founding until the node stops. */
+import { isSetteeError, messageOf, type SetteeError } from '@settee/kit'
+import type { Member, MemberId, Message } from '../core/types.ts'
+import { raftError } from '../errors.ts'
+import type { RaftStorage } from '../storage/types.ts'
+import type { Greeting, Transport, TransportOwner } from '../transport/types.ts'
+import { isIndispensable, nameOf } from './configurations.ts'
+import { listFounderNames, type Hello } from './founding.ts'
+import type { GroupDriver } from './group-driver.ts'
+import { takeStep } from './leader-steps.ts'
+import type { NodeSettings } from './options.ts'
+import { Peers } from './peers.ts'
+import { decodeJson, decodeRequest, encodeJson, type NodeRequest } from './requests.ts'
+import type { ChunkRequest } from './snapshots.ts'
+
+export class Port implements TransportOwner {
+  settings: NodeSettings
+  readonly transport: Transport
+  readonly peers: Peers
+  readonly groups: Map<string, GroupDriver> = new Map()
+  /** Undefined while the folder is damaged. */
+  storage: RaftStorage | undefined
+  onNewPeer: (() => void) | undefined
+
+  constructor(settings: NodeSettings, transport: Transport) {
+    this.settings = settings
+    this.transport = transport
+    this.peers = new Peers(settings, transport)
+  }
+
+  get greeting(): Greeting {
+    const { name, cluster, address, electionTimeoutMs } = this.settings
+    const { id = `${name}#damaged`, clusterId = '' } = this.storage?.identity ?? {}
+    return { cluster, clusterId, id, address, electionTimeoutMs }
+  }
+
+  /** The members of all groups; the founders if there is no group yet. */
+  listMembers(): readonly Member[] {
+    const members = [...this.peers.configurations.values()].flatMap((each) => each.members)
+    if (members.length === 0) return this.storage?.identity.founders ?? []
+    return [...new Map(members.map((member) => [member.id, member])).values()]
+  }
+
+  onMessage(group: string, message: Message): void {
+    this.groups.get(group)?.step(message)
+  }
+
+  onRequest(
+    from: Greeting,
+    request: Uint8Array,
+    respond: (response: Uint8Array | SetteeError) => void,
+  ): void {
+    const refuse = (error: unknown): void =>
+      respond(isSetteeError(error) ? error : raftError('SETTEE_RAFT_REFUSED', messageOf(error)))
+    let response: Uint8Array | Promise<Uint8Array>
+    try {
+      response = this.#handle(from, decodeRequest(request))
+    } catch (error) {
+      return refuse(error)
+    }
+    if (response instanceof Uint8Array) respond(response)
+    else response.then(respond, refuse)
+  }
+
+  onPeerUp(peer: Greeting): void {
+    const nowMs = this.settings.clock.monotonic()
+    this.peers.onUp(peer)
+    for (const group of this.groups.values()) {
+      group.core.onPeerUp(peer.id, nowMs)
+      group.wake()
+    }
+    this.onNewPeer?.()
+  }
+
+  onPeerDown(id: MemberId, lastHeardMs: number): void {
+    const nowMs = this.settings.clock.monotonic()
+    this.peers.connected.delete(id)
+    for (const group of this.groups.values()) {
+      group.core.onPeerDown(id, lastHeardMs, nowMs)
+      group.wake()
+    }
+  }
+
+  onRefused(address: string, error: SetteeError): void {
+    this.settings.log.warn(error, { address })
+  }
+
+  #handle(from: Greeting, request: NodeRequest): Uint8Array | Promise<Uint8Array> {
+    const { kind, body } = request
+    if (kind === 'hello') return encodeJson(this.#describe())
+    if (from.clusterId === '' || from.clusterId !== this.storage?.identity.clusterId) {
+      throw raftError('SETTEE_RAFT_WRONG_CLUSTER', `"${nameOf(from.id)}" has another cluster id`)
+    }
+    const group = this.groups.get(request.group)
+    if (group === undefined || group.isStopped) {
+      const message = `group "${request.group}" is not running on "${this.settings.name}"`
+      throw raftError('SETTEE_RAFT_NOT_LEADER', message)
+    }
+    group.wake()
+    if (kind === 'forward') return group.commands.acceptForwarded(from.id, body)
+    if (kind === 'chunk') return group.snapshots.serve(decodeJson(body) as ChunkRequest)
+    return encodeJson(takeStep(group, from.id, kind, decodeJson(body)))
+  }
+
+  #describe(): Hello {
+    const { id, clusterId, address } = this.greeting
+    const identity = this.storage?.identity
+    const indispensable = [...this.peers.configurations.values()]
+      // The view of a node that has been removed is outdated.
+      .filter(({ members }) => members.some((member) => member.id === id))
+      .flatMap((each) => each.voters.map(nameOf).filter((name) => isIndispensable(each, name)))
+    const leaders = [...this.groups.values()].flatMap(({ core, isStopped }) =>
+      core.leader === undefined || isStopped ? [] : [nameOf(core.leader)],
+    )
+    return {
+      id,
+      clusterId,
+      address,
+      priority: this.settings.priority,
+      foundsWith: identity?.isReplacement === false ? listFounderNames(this.settings) : [],
+      founders: identity?.founders ?? [],
+      members: this.listMembers(),
+      indispensable: [...new Set(indispensable)],
+      leaders: [...new Set(leaders)],
+    }
+  }
+}

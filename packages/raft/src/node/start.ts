@@ -1,0 +1,113 @@
+/** Starts a node: it opens the folder and the port, and repairs, founds or joins as needed. */
+import { isSetteeError, type SetteeError } from '@settee/kit'
+import { formatAddress } from '@settee/wire'
+import { discardDamagedState, openRaftStorage } from '../storage/raft-storage.ts'
+import type { RaftStorage } from '../storage/types.ts'
+import { createTcpTransport } from '../transport/tcp-transport.ts'
+import type { Transport } from '../transport/types.ts'
+import { configurationOf, nameOf, newestConfiguration } from './configurations.ts'
+import { runDetached } from './context.ts'
+import { enterCluster, waitUntilReplaceable } from './founding.ts'
+import { checkAddress, readOptions, type NodeSettings, type RaftNodeOptions } from './options.ts'
+import { Port } from './port.ts'
+import { RunningNode } from './raft-node.ts'
+import { recoverIfAsked } from './recovery.ts'
+import type { RaftNode } from './types.ts'
+
+/**
+ * Starts a node. With an empty or damaged folder it waits for other nodes, until `signal` aborts;
+ * otherwise it waits for nobody.
+ */
+export function startRaftNode(options: RaftNodeOptions): Promise<RaftNode> {
+  return runDetached(async () => {
+    const settings = readOptions(options)
+    settings.signal?.throwIfAborted()
+    const port = new Port(settings, settings.transport ?? createTransport(settings))
+    try {
+      return await start(port)
+    } catch (error) {
+      await Promise.allSettled([port.transport.close(), port.storage?.close()])
+      throw error
+    }
+  })
+}
+
+async function start(port: Port): Promise<RaftNode> {
+  const damage = await openFolder(port)
+  const { host, port: wanted } = checkAddress('address', port.settings.address)
+  const bound = await port.transport.start(port)
+  if (wanted === 0) port.settings = { ...port.settings, address: formatAddress(host, bound) }
+  const { settings, transport } = port
+  const discard = (): Promise<unknown> => discardDamagedState(storageOptions(settings))
+  if (damage !== undefined) {
+    await waitUntilReplaceable(settings, transport, damage)
+    await discard()
+    settings.log.warn(`moved the damaged files aside, and copies the state: ${damage.message}`)
+    const nextDamage = await openFolder(port)
+    if (nextDamage !== undefined) throw nextDamage
+  }
+  const storage = port.storage!
+  if (storage.identity.clusterId === '') {
+    await storage.saveIdentity(await enterCluster(settings, transport, storage.identity))
+  } else warnOfChangedMembers(port, storage)
+  const { id, clusterId } = storage.identity
+  settings.log.info(`node ${id} of the cluster ${clusterId} listens on ${settings.address}`)
+  return new RunningNode(port, storage, discard)
+}
+
+/** Opens the storage, and reads the members of each group. Returns the damage, if there is any. */
+async function openFolder(port: Port): Promise<SetteeError | undefined> {
+  let storage: RaftStorage
+  try {
+    storage = await openRaftStorage(storageOptions(port.settings))
+  } catch (error) {
+    const mayRepair = port.settings.recoverCluster === undefined
+    if (mayRepair && isSetteeError(error, 'SETTEE_RAFT_DAMAGED')) return error
+    throw error
+  }
+  port.storage = storage
+  await recoverIfAsked(port.settings, storage)
+  const unused = { index: 0, term: 0, configuration: configurationOf([]) }
+  for (const name of storage.groups) {
+    const group = storage.openGroup(name, unused, () => {})
+    port.peers.configurations.set(name, newestConfiguration(group.stored))
+    await group.close()
+  }
+  return undefined
+}
+
+function warnOfChangedMembers(port: Port, { identity }: RaftStorage): void {
+  const { members, join, log } = port.settings
+  if (join === true || identity.founders.length === 0) return
+  const names = Object.keys(members).toSorted().join(', ')
+  const isKnown = [identity.founders, port.listMembers()].some(
+    (list) => [...new Set(list.map(({ id }) => nameOf(id)))].toSorted().join(', ') === names,
+  )
+  if (isKnown) return
+  log.warn(`the option members (${names}) has no effect on a founded cluster; use changeMembers`)
+}
+
+function storageOptions(settings: NodeSettings): Parameters<typeof openRaftStorage>[0] {
+  const { dir, cluster, name, maxEntryBytes, maxSnapshotBytes, segmentBytes } = settings
+  const { files, clock, random, log } = settings
+  return {
+    dir,
+    cluster,
+    name,
+    maxEntryBytes,
+    ...(maxSnapshotBytes !== undefined && { maxSnapshotBytes }),
+    ...(segmentBytes !== undefined && { segmentBytes }),
+    files,
+    clock,
+    random,
+    onWarning: log.warn,
+  }
+}
+
+function createTransport(settings: NodeSettings): Transport {
+  const { host, clock, token, tls, allowPlaintext, admission, maxMessageBytes, keepaliveMs } =
+    settings
+  const { port } = checkAddress('address', settings.address)
+  const network = { token, tls, allowPlaintext, admission, maxMessageBytes, keepaliveMs }
+  return createTcpTransport({ ...network, host, port, clock, silenceMs: settings.electionTimeoutMs })
+}
