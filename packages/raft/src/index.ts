@@ -11,3 +11,4 @@ export {
   type ServiceOptions,
 } from './transport/service-client.ts'
 export { parseRaftUrl, type RaftUrl } from './transport/url.ts'
+export { startRaftNode } from './node/start.ts'

@@ -89,13 +89,19 @@ export class Commands {
       throw raftError('SETTEE_RAFT_TOO_LARGE', message)
     }
     if (this.count >= maxWaitingCalls || this.#sizeBytes + sizeBytes > maxWaitingBytes) {
-      throw this.#error('SETTEE_RAFT_BUSY', `has ${this.count} waiting commands of ${this.#sizeBytes} bytes`)
+      throw this.#error(
+        'SETTEE_RAFT_BUSY',
+        `has ${this.count} waiting commands of ${this.#sizeBytes} bytes`,
+      )
     }
-    if (node.storage.isFull) throw this.#error('SETTEE_RAFT_DISK_FULL', 'cannot write, as the disk is full')
+    if (node.storage.isFull)
+      throw this.#error('SETTEE_RAFT_DISK_FULL', 'cannot write, as the disk is full')
     if (call.resolve === undefined) {
       const index = core.role.kind === 'leader' ? core.role.propose(call.data) : undefined
-      if (index === 'busy') throw this.#error('SETTEE_RAFT_BUSY', 'has too many uncommitted entries')
-      if (typeof index !== 'number') throw this.#error('SETTEE_RAFT_NOT_LEADER', 'is not led by this node')
+      if (index === 'busy')
+        throw this.#error('SETTEE_RAFT_BUSY', 'has too many uncommitted entries')
+      if (typeof index !== 'number')
+        throw this.#error('SETTEE_RAFT_NOT_LEADER', 'is not led by this node')
       this.#place(call, index, core.term)
     } else this.#unsent.push(call)
     this.count++
@@ -203,7 +209,10 @@ export class Commands {
     this.#lastRefusal = refusal
     if (count === calls.length) return
     if (refusal === 'too-large') {
-      this.#fail(calls[count]!, this.#error('SETTEE_RAFT_TOO_LARGE', 'has a lower maxEntryBytes on its leader'))
+      this.#fail(
+        calls[count]!,
+        this.#error('SETTEE_RAFT_TOO_LARGE', 'has a lower maxEntryBytes on its leader'),
+      )
     }
     this.#unsent = [...calls.slice(count).filter((call) => !call.isSettled), ...this.#unsent]
     const { core, node } = this.#group
@@ -216,7 +225,10 @@ export class Commands {
   #place(call: Call, index: number, term: number): void {
     if (call.isSettled) return
     if (index <= this.#group.appliedIndex) {
-      this.#fail(call, this.#error('SETTEE_RAFT_OUTCOME_UNKNOWN', "has passed the command's index without it"))
+      this.#fail(
+        call,
+        this.#error('SETTEE_RAFT_OUTCOME_UNKNOWN', "has passed the command's index without it"),
+      )
     } else if (term < this.#group.appliedTerm) this.#retry(call)
     else {
       call.term = term
@@ -228,7 +240,11 @@ export class Commands {
   #retry(call: Call): void {
     if (call.isSettled) return
     if (call.resolve !== undefined) this.#unsent.push(call)
-    else this.#fail(call, this.#error('SETTEE_RAFT_NOT_LEADER', 'has a new leader, which lacks the command'))
+    else
+      this.#fail(
+        call,
+        this.#error('SETTEE_RAFT_NOT_LEADER', 'has a new leader, which lacks the command'),
+      )
     this.#group.wake()
   }
 
@@ -252,12 +268,16 @@ export class Commands {
     }
     expire(this.#unsent, () => {
       if (this.#lastRefusal === 'busy') return this.#error('SETTEE_RAFT_BUSY', 'has a busy leader')
-      if (this.#lastRefusal === 'disk-full') return this.#error('SETTEE_RAFT_DISK_FULL', "cannot write, as its leader's disk is full")
+      if (this.#lastRefusal === 'disk-full')
+        return this.#error('SETTEE_RAFT_DISK_FULL', "cannot write, as its leader's disk is full")
       return this.#error('SETTEE_RAFT_NO_LEADER', this.#group.explainDelay())
     })
     const placed = this.#takePlaced()
     expire([...[...this.#forwarded].flat(), ...placed.map(([call]) => call)], () =>
-      this.#error('SETTEE_RAFT_OUTCOME_UNKNOWN', 'has not applied the command in time, but may still do so'),
+      this.#error(
+        'SETTEE_RAFT_OUTCOME_UNKNOWN',
+        'has not applied the command in time, but may still do so',
+      ),
     )
     this.#unsent = this.#unsent.filter((call) => !call.isSettled)
     for (const [call, index] of placed) this.#place(call, index, call.term)

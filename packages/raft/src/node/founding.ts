@@ -111,7 +111,8 @@ export function enterCluster(
     // A refusal by everybody will not heal, unlike one by a single misconfigured node.
     const answers = [...round.values()]
     if (answers.length > 0 && answers.every(isRefusal)) throw answers[0]!
-    if (names.length === 0) return `a member of the cluster: ${describeRound(round, () => 'is empty')}`
+    if (names.length === 0)
+      return `a member of the cluster: ${describeRound(round, () => 'is empty')}`
     const missing = describeRound(round, (hello, name) => {
       if (nameOf(hello.id) !== name) return `has the name "${nameOf(hello.id)}"`
       if (hello.foundsWith.length === 0) return 'waits for a running cluster'
@@ -128,7 +129,8 @@ export function enterCluster(
 
 function isRefusal(answer: Hello | Error): answer is SetteeError {
   return (
-    isSetteeError(answer, 'SETTEE_RAFT_WRONG_CLUSTER') || isSetteeError(answer, 'SETTEE_RAFT_REFUSED')
+    isSetteeError(answer, 'SETTEE_RAFT_WRONG_CLUSTER') ||
+    isSetteeError(answer, 'SETTEE_RAFT_REFUSED')
   )
 }
 
@@ -143,7 +145,11 @@ function describeRound(
   return lines.join('; ')
 }
 
-function joinCluster(settings: NodeSettings, identity: Identity, hellos: readonly Hello[]): Identity {
+function joinCluster(
+  settings: NodeSettings,
+  identity: Identity,
+  hellos: readonly Hello[],
+): Identity {
   const { name, join, replace } = settings
   const own = hellos.find(({ founders }) => founders.some(({ id }) => id === identity.id))
   if (own !== undefined) return { ...identity, clusterId: own.clusterId, founders: own.founders }
@@ -190,6 +196,6 @@ export async function waitUntilReplaceable(
 export function cannotRepair(damage: SetteeError): SetteeError {
   const message =
     `${damage.message}. The other members have no majority without this node, so they cannot ` +
-    'repair it. Nothing was moved; restore the folder, or use recoverCluster on another member'
+    'repair it. Nothing was moved; restore the folder from a backup'
   return raftError(damage.code as 'SETTEE_RAFT_DAMAGED', message, { cause: damage })
 }

@@ -2,7 +2,14 @@
 import { isDeepStrictEqual } from 'node:util'
 import { isSetteeError, messageOf, Queue, type SetteeError } from '@settee/kit'
 import { createRaftCore } from '../core/raft-core.ts'
-import type { Configuration, Entry, Message, Output, RaftCore, SnapshotMeta } from '../core/types.ts'
+import type {
+  Configuration,
+  Entry,
+  Message,
+  Output,
+  RaftCore,
+  SnapshotMeta,
+} from '../core/types.ts'
 import { raftError } from '../errors.ts'
 import type { GroupStorage } from '../storage/types.ts'
 import { Commands } from './commands.ts'
@@ -115,7 +122,7 @@ export class GroupDriver implements Task {
     if (findMember(configuration, id) === undefined) return 'does not have this node as a member'
     const absent = configuration.voters.filter((one) => one !== id && !peers.connected.has(one))
     const hint = absent.length > 0 ? `; not connected: ${quoteNames(absent)}` : ''
-    return `found no working leader in time${hint}`
+    return `found no working leader in time${hint}${peers.refusal && `; ${peers.refusal}`}`
   }
 
   wake(): void {
@@ -126,7 +133,9 @@ export class GroupDriver implements Task {
     if (!this.#isRunning) return
     const { body } = message
     const needsQuorum = body.type === 'read' && this.node.peers.hasShorterTimeout
-    const checked = needsQuorum ? { ...message, body: { ...body, mode: 'quorum' as const } } : message
+    const checked = needsQuorum
+      ? { ...message, body: { ...body, mode: 'quorum' as const } }
+      : message
     try {
       this.core.step(checked, this.node.settings.clock.monotonic())
     } catch (error) {
@@ -142,7 +151,7 @@ export class GroupDriver implements Task {
       core.tick(nowMs)
       commands.run(nowMs)
       const diskMs = this.#watchDisk(nowMs)
-      for (let output; !this.isStopped && (output = core.takeOutput(nowMs)); ) {
+      for (let output; !this.isStopped && (output = core.takeOutput(nowMs));) {
         this.#handle(output, nowMs)
       }
       this.#applySlice()

@@ -27,7 +27,9 @@ export async function callLeader<Kind extends keyof Requests>(
   for (const id of new Set([core.leader, ...node.peers.connected])) {
     if (id === undefined || !node.peers.connected.has(id)) continue
     try {
-      return decodeJson(await callPeer(node, id, bytes, node.settings.electionTimeoutMs)) as Progress
+      return decodeJson(
+        await callPeer(node, id, bytes, node.settings.electionTimeoutMs),
+      ) as Progress
     } catch (error) {
       if (!isSetteeError(error)) throw error
       if (!error.retryable && error.code !== 'SETTEE_RAFT_OUTCOME_UNKNOWN') throw error
@@ -125,6 +127,9 @@ export async function transferLeadership(
   let formerLeader = group.core.leader
   await repeatUntilDone(group, deadlineMs, (previous) => {
     formerLeader ??= previous?.leader
-    return callLeader(group, 'transfer', { ...(name && { name }), ...(formerLeader && { formerLeader }) })
+    return callLeader(group, 'transfer', {
+      ...(name && { name }),
+      ...(formerLeader && { formerLeader }),
+    })
   })
 }

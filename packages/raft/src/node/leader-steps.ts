@@ -167,9 +167,14 @@ function transfer(group: GroupDriver, role: LeaderRole, request: Requests['trans
   if (name === undefined ? formerLeader !== node.id : name === node.settings.name) return undefined
   const { members, voters } = core.configuration
   const candidates = members.filter(({ id }) => id !== node.id && voters.includes(id))
-  const target = candidates.find(({ id }) => (name ?? nameOf(id)) === nameOf(id) && isReachable(group, id))
+  const target = candidates.find(
+    ({ id }) => (name ?? nameOf(id)) === nameOf(id) && isReachable(group, id),
+  )
   if (target === undefined) {
-    throw refuse(group, `cannot reach ${name === undefined ? 'another voter' : `a voter "${name}"`}`)
+    throw refuse(
+      group,
+      `cannot reach ${name === undefined ? 'another voter' : `a voter "${name}"`}`,
+    )
   }
   if (role.transferTarget === undefined) role.transferTo(name === undefined ? undefined : target.id)
   return 'the new leader to be elected'

@@ -41,11 +41,6 @@ export interface RaftNodeOptions extends NetworkOptions {
   readonly join?: boolean
   /** With an empty folder, take the place of the member with this name. Otherwise no effect. */
   readonly replace?: boolean
-  /**
-   * After the permanent loss of a majority: the id of the lost cluster. This node becomes the only
-   * member of a new cluster with its data. It has no effect on a folder with another cluster id.
-   */
-  readonly recoverCluster?: string
   /** How long a follower waits for its leader. Default 1,000. */
   readonly electionTimeoutMs?: number
   /** Default: a tenth of `electionTimeoutMs`. */
@@ -92,7 +87,8 @@ type Defaulted =
   | 'defer'
 
 /** Validated options with their defaults. */
-export type NodeSettings = RaftNodeOptions & Required<Pick<RaftNodeOptions, Defaulted>> & { readonly maxMessageBytes: number }
+export type NodeSettings = RaftNodeOptions &
+  Required<Pick<RaftNodeOptions, Defaulted>> & { readonly maxMessageBytes: number }
 
 /** The room that a message needs besides its entries. */
 export const messageOverheadBytes: number = 64 * 1024
@@ -100,7 +96,7 @@ export const messageOverheadBytes: number = 64 * 1024
 const mebibyte = 1024 * 1024
 const priorityRange = { ...countOrZeroRange, max: 1_000_000 }
 const optionNames = Object.fromEntries(
-  `name dir members cluster address host priority join replace recoverCluster electionTimeoutMs
+  `name dir members cluster address host priority join replace electionTimeoutMs
   heartbeatMs requestTimeoutMs maxEntryBytes maxWaitingCalls maxRetainedBytes maxSnapshotBytes
   segmentBytes token tls allowPlaintext admission maxMessageBytes keepaliveMs log meter signal clock random
   files transport defer`

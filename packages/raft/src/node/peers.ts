@@ -15,6 +15,8 @@ export class Peers implements Task {
   readonly connected: Set<MemberId> = new Set()
   /** Whether a peer may vote for another leader before this node's lease ends. */
   hasShorterTimeout = false
+  /** Why a connection was last refused; empty once another has succeeded. */
+  refusal = ''
   readonly #greetings = new Map<MemberId, Greeting>()
   readonly #settings: NodeSettings
   readonly #transport: Transport
@@ -34,6 +36,7 @@ export class Peers implements Task {
       )
     }
     this.hasShorterTimeout ||= peer.electionTimeoutMs < electionTimeoutMs
+    this.refusal = ''
     this.connected.add(peer.id)
     this.#greetings.set(peer.id, peer)
   }

@@ -82,6 +82,7 @@ export class Port implements TransportOwner {
   }
 
   onRefused(address: string, error: SetteeError): void {
+    this.peers.refusal = error.message
     this.settings.log.warn(error, { address })
   }
 

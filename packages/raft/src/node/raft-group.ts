@@ -23,7 +23,9 @@ export function createRaftGroup(
       return core.term
     },
     get leader() {
-      const member = driver.isStopped ? undefined : findMember(core.configuration, core.leader ?? '')
+      const member = driver.isStopped
+        ? undefined
+        : findMember(core.configuration, core.leader ?? '')
       return member && { name: nameOf(member.id), address: member.address }
     },
     submit: (command, options) =>
@@ -71,7 +73,9 @@ function startCall(driver: GroupDriver, options: CallOptions | undefined): numbe
   }
   const { clock, requestTimeoutMs } = node.settings
   const given = options?.timeoutMs
-  return clock.monotonic() + numberOption('timeoutMs', given, requestTimeoutMs, durationRange, badOption)
+  return (
+    clock.monotonic() + numberOption('timeoutMs', given, requestTimeoutMs, durationRange, badOption)
+  )
 }
 
 function addCommand(driver: GroupDriver, call: Call, command: unknown): void {
@@ -91,7 +95,8 @@ function describeGroup(driver: GroupDriver): GroupStatus {
   const members = configuration.members.map((member) => ({
     name: nameOf(member.id),
     ...member,
-    isVoter: configuration.voters.includes(member.id) || configuration.oldVoters.includes(member.id),
+    isVoter:
+      configuration.voters.includes(member.id) || configuration.oldVoters.includes(member.id),
     isReachable: member.id === node.id || node.peers.connected.has(member.id),
     matchIndex: matchIndexes.get(member.id),
   }))

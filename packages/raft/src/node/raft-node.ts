@@ -2,6 +2,7 @@
 import { messageOf, numberOption, sizeRange, sleep, type SetteeError } from '@settee/kit'
 import { raftError } from '../errors.ts'
 import { metrics } from '../metrics.ts'
+import { checkGroupName } from '../storage/raft-storage.ts'
 import type { RaftStorage } from '../storage/types.ts'
 import { badOption } from '../transport/options.ts'
 import { Claims } from './claims.ts'
@@ -10,7 +11,6 @@ import { isIndispensable } from './configurations.ts'
 import { runDetached, type NodeContext } from './context.ts'
 import { cannotRepair } from './founding.ts'
 import { GroupDriver } from './group-driver.ts'
-import { checkName } from './options.ts'
 import type { Port } from './port.ts'
 import { createRaftGroup } from './raft-group.ts'
 import { Scheduler } from './scheduler.ts'
@@ -117,11 +117,17 @@ export class RunningNode implements RaftNode {
     { codec = jsonCodec, snapshotAfterBytes: given }: GroupOptions<unknown>,
   ): Promise<RaftGroup<unknown, unknown>> {
     const { groups } = this.#port
-    checkName("a group's name", name)
+    checkGroupName(name)
     for (const method of ['apply', 'snapshot', 'restore'] as const) {
       if (typeof machine?.[method] !== 'function') throw badOption(`the machine lacks ${method}()`)
     }
-    const snapshotAfterBytes = numberOption('snapshotAfterBytes', given, defaultSnapshotBytes, sizeRange, badOption)
+    const snapshotAfterBytes = numberOption(
+      'snapshotAfterBytes',
+      given,
+      defaultSnapshotBytes,
+      sizeRange,
+      badOption,
+    )
     if (this.#isClosing) throw raftError('SETTEE_RAFT_CLOSED', `node "${this.name}" has stopped`)
     if (groups.has(name)) throw badOption(`group "${name}" is already open on this node`)
     const driver = new GroupDriver(this.#context, name, machine, { codec, snapshotAfterBytes })
@@ -187,7 +193,6 @@ export class RunningNode implements RaftNode {
     scheduler.close()
     const steps = [
       () => transport.close(),
-      () => Promise.all(drivers.map((driver) => driver.snapshots.close())),
       () => storage.close(),
       () => shouldDiscard && this.#discard(),
     ]

@@ -54,7 +54,7 @@ export function encodeForward(
 
 export function decodeForward(body: Buffer): Uint8Array[] {
   const commands: Uint8Array[] = []
-  for (let offset = 0; offset < body.length; ) {
+  for (let offset = 0; offset < body.length;) {
     const end = offset + 4 + body.readUInt32BE(offset)
     if (end > body.length) throw raftError('SETTEE_RAFT_REFUSED', 'a command is incomplete')
     commands.push(body.subarray(offset + 4, end))

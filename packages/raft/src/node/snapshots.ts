@@ -50,7 +50,8 @@ export class Snapshots {
 
   /** Returns the time of the next run. */
   run(nowMs: number): number {
-    const isDue = this.#isDamaged || this.appliedBytes >= Math.max(this.#afterBytes, this.#sizeBytes)
+    const isDue =
+      this.#isDamaged || this.appliedBytes >= Math.max(this.#afterBytes, this.#sizeBytes)
     if (isDue && this.#saving === undefined && this.#group.appliedIndex > this.index) {
       // `take` logs the failure, and the next attempt follows after as many bytes again.
       this.take().catch(() => {})
@@ -83,7 +84,7 @@ export class Snapshots {
     const reader = await this.#open(index)
     try {
       const content = Buffer.allocUnsafeSlow(reader.sizeBytes)
-      for (let offset = 0; offset < content.length; ) {
+      for (let offset = 0; offset < content.length;) {
         const chunk = await reader.read(offset, 4 * maxChunkBytes)
         if (chunk.length === 0) throw raftError('SETTEE_RAFT_DAMAGED', 'a snapshot is incomplete')
         content.set(chunk, offset)
@@ -108,11 +109,12 @@ export class Snapshots {
       const header = Buffer.alloc(chunkHeaderBytes)
       header.writeUIntBE(reader.sizeBytes, 0, 6)
       header.writeUInt32BE(reader.checksum >>> 0, 6)
-      header.writeUInt32BE(crc32c(chunk) >>> 0, 10)
+      header.writeUInt32BE(crc32c(chunk, 0, chunk.length) >>> 0, 10)
       return Buffer.concat([header, chunk])
     } catch (error) {
       void this.#release(index)
-      if (isSetteeError(error, 'SETTEE_RAFT_DAMAGED') && index === this.index) this.#replaceDamaged(error)
+      if (isSetteeError(error, 'SETTEE_RAFT_DAMAGED') && index === this.index)
+        this.#replaceDamaged(error)
       throw error
     }
   }
@@ -214,7 +216,10 @@ export class Snapshots {
         if (this.#group.isStopped || core.commitIndex >= index) return
         const response = await readChunk(download.receivedBytes, this.#chunkBytes)
         const chunk = response.subarray(chunkHeaderBytes)
-        if (chunk.length === 0 || crc32c(chunk) >>> 0 !== response.readUInt32BE(10)) {
+        if (
+          chunk.length === 0 ||
+          crc32c(chunk, 0, chunk.length) >>> 0 !== response.readUInt32BE(10)
+        ) {
           throw raftError('SETTEE_RAFT_DAMAGED', 'a chunk fails its checksum')
         }
         await download.append(chunk)

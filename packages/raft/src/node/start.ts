@@ -11,7 +11,6 @@ import { enterCluster, waitUntilReplaceable } from './founding.ts'
 import { checkAddress, readOptions, type NodeSettings, type RaftNodeOptions } from './options.ts'
 import { Port } from './port.ts'
 import { RunningNode } from './raft-node.ts'
-import { recoverIfAsked } from './recovery.ts'
 import type { RaftNode } from './types.ts'
 
 /**
@@ -61,12 +60,10 @@ async function openFolder(port: Port): Promise<SetteeError | undefined> {
   try {
     storage = await openRaftStorage(storageOptions(port.settings))
   } catch (error) {
-    const mayRepair = port.settings.recoverCluster === undefined
-    if (mayRepair && isSetteeError(error, 'SETTEE_RAFT_DAMAGED')) return error
+    if (isSetteeError(error, 'SETTEE_RAFT_DAMAGED')) return error
     throw error
   }
   port.storage = storage
-  await recoverIfAsked(port.settings, storage)
   const unused = { index: 0, term: 0, configuration: configurationOf([]) }
   for (const name of storage.groups) {
     const group = storage.openGroup(name, unused, () => {})
@@ -109,5 +106,11 @@ function createTransport(settings: NodeSettings): Transport {
     settings
   const { port } = checkAddress('address', settings.address)
   const network = { token, tls, allowPlaintext, admission, maxMessageBytes, keepaliveMs }
-  return createTcpTransport({ ...network, host, port, clock, silenceMs: settings.electionTimeoutMs })
+  return createTcpTransport({
+    ...network,
+    host,
+    port,
+    clock,
+    silenceMs: settings.electionTimeoutMs,
+  })
 }
