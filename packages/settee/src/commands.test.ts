@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { createControlPlane } from '@settee/server'
 import { listCommands } from './commands.ts'
-import { fullHelp, shortHelp } from './help.ts'
+import { fullHelp, helpFor, shortHelp } from './help.ts'
 
 const commands = await listCommands()
 const byWords = new Map(commands.map((command) => [command.words, command]))
@@ -15,12 +15,13 @@ test('no two commands have the same name, and settee help lists each', async () 
   for (const { usage } of commands) assert.ok(help.includes(`\n  ${usage}`), usage)
 })
 
-test('every noun has list and show, and a line in the short help', async () => {
+test('every noun has list and show, a place in the short help, and a summary in its own help', async () => {
   const help = await shortHelp()
   for (const { name } of createControlPlane().modules) {
     if (!commands.some(({ words }) => words.startsWith(`${name} `))) continue
     assert.ok(byWords.has(`${name} list`) && byWords.has(`${name} show`), name)
-    assert.match(help, new RegExp(`^ {2}${name} +\\S`, 'm'))
+    assert.match(help, new RegExp(`^ {2}[A-Z].* {2}(\\w+, )*${name}(,|$)`, 'm'))
+    assert.match(await helpFor(name), /^Usage: .*\n\n[A-Z]/, name)
   }
   assert.ok(help.split('\n').length <= 30)
   assert.doesNotMatch(help, /.{81}/)

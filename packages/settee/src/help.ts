@@ -10,6 +10,17 @@ const title = `Settee ${version}: the financial-grade distributed application st
 const usage = 'Usage: settee COMMAND [OPTIONS], or settee NOUN VERB [OPTIONS]'
 const groups = ['Run', 'Inspect', 'Maintain'] as const
 
+/** The nouns by topic, for the short help. A noun that is missing here is listed under `Other`. */
+const topics: Readonly<Record<string, readonly string[]>> = {
+  Transactions: ['tx', 'saga'],
+  'Messages and jobs': ['mq', 'job'],
+  'Stored data': ['state', 'kv', 'sharding'],
+  'Your services': ['application', 'registry', 'config', 'guard'],
+  'Sidecars and proxies': ['mesh', 'runtime', 'gateway'],
+  Monitoring: ['observe', 'alerts'],
+  'The control plane': ['cluster', 'login'],
+}
+
 /** A command with more options than this lists them by module. */
 const maxUngroupedOptions = 40
 
@@ -25,22 +36,30 @@ export async function shortHelp(): Promise<string> {
     )
     return label + wrappedNames.join('\n'.padEnd(label.length + 1))
   })
-  const nouns = (await loadModuleClis()).flatMap(({ module, cli }) =>
-    module === undefined || verbsOf(commands, module.name).length === 0
-      ? []
-      : [[module.name, cli.summary ?? module.summary] as const],
-  )
+  const nouns = (await loadModuleClis())
+    .flatMap(({ module }) => (module === undefined ? [] : [module.name]))
+    .filter((noun) => verbsOf(commands, noun).length > 0)
   return `${title}
 ${usage}
+
 ${lines.join('\n')}
 
 Nouns, each with the verbs list and show:
-${describeEntries(nouns)}
+${describeEntries(groupNouns(nouns))}
+
 Nouns that need no control plane:
 ${describeEntries([...standaloneNouns])}
 
 settee demo runs an example shop; settee dev runs a control plane for your code.
 See settee COMMAND --help or settee NOUN --help; settee help lists everything.`
+}
+
+function groupNouns(nouns: readonly string[]): (readonly [string, string])[] {
+  const listedNouns = Object.values(topics).flat()
+  return Object.entries({ ...topics, Other: nouns.filter((noun) => !listedNouns.includes(noun)) })
+    .map(([topic, names]) => [topic, names.filter((name) => nouns.includes(name))] as const)
+    .filter(([, names]) => names.length > 0)
+    .map(([topic, names]) => [topic, names.join(', ')])
 }
 
 /** `settee help`: every command and every setting. Scripts read the lines that start with two spaces. */
@@ -66,8 +85,11 @@ export async function helpFor(noun = ''): Promise<string> {
   const commands = verbsOf(await loadAllCommands(), noun)
   if (commands.length === 0) return shortHelp()
   const deprecatedCommands = commands.filter(({ replacedBy }) => replacedBy !== undefined)
+  const owner = (await loadModuleClis()).find(({ module }) => module?.name === noun)
+  const summary = owner?.cli.summary ?? owner?.module?.summary ?? standaloneNouns.get(noun)
   return paragraphs(
     `Usage: settee ${noun} COMMAND [OPTIONS]`,
+    summary !== undefined && wrapText(summary, helpWidth).join('\n'),
     listCommands(commands.filter((command) => !deprecatedCommands.includes(command))),
     section('Deprecated', listCommands(deprecatedCommands)),
     '--help after a command lists its options.',

@@ -150,7 +150,8 @@ test('it has settings, an API, events, commands, and state that survives a resta
     /^ {2}user +greetings\n.*\n {2}Ada +1\n$/,
     'the columns of its cli.ts',
   )
-  assert.match((await runScript(settee, '--help')).stdout, /^ {2}mailer +Greets /m)
+  assert.match((await runScript(settee, '--help')).stdout, /^ {2}Other +mailer$/m)
+  assert.match((await runScript(settee, 'mailer', '--help')).stdout, /^Greets /m)
   await events.until<readonly object[]>('/mailer/greetings', ([greeting]) => greeting !== undefined)
   first.dev.child.kill('SIGTERM')
   await first.dev.ended

@@ -26,7 +26,7 @@ export type LoadCli<ApiMethods extends Methods = Methods> = () => Promise<{
 
 /** What a module's `cli.ts` exports as `cli`. */
 export interface ModuleCli<ApiMethods extends Methods = Methods> {
-  /** Describes the noun in `settee --help`, in at most 66 columns. Default: the module's summary. */
+  /** Describes the noun in `settee NOUN --help`. Default: the module's summary. */
   readonly summary?: string
   /** Customises the commands of API methods. `false` means that the method has no command. */
   readonly methods?: {
