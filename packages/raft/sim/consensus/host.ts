@@ -30,6 +30,7 @@ export class Host {
   #timerMs = Infinity
   #isFlushDue = false
   #isFetching = false
+  #loadingIndex = 0
 
   constructor(world: World, options: CoreOptions, disk: StoredState) {
     this.id = options.id
@@ -162,7 +163,9 @@ export class Host {
     check(this.#disk.snapshot.index >= index, 'a loaded snapshot is durable', () => this.id)
     this.#world.count('snapshots loaded')
     this.appliedIndex = index
+    this.#loadingIndex = index
     this.#after(this.#world.chance.between(0, 200), (core) => {
+      if (index !== this.#loadingIndex) return
       check(core.role.kind === 'follower', 'only a follower loads a snapshot', () => this.id)
       core.onSnapshotLoaded(index)
     })
