@@ -55,6 +55,8 @@ export interface RaftNodeOptions extends NetworkOptions {
   readonly maxRetainedBytes?: number
   readonly maxSnapshotBytes?: number
   readonly segmentBytes?: number
+  /** The obsolete part of the log is reclaimed when it exceeds this size. Default 32 MiB. */
+  readonly checkpointAfterBytes?: number
   readonly log?: Logger
   readonly meter?: Meter
   /** Ends the wait for other nodes at the start. It has no effect on a started node. */
@@ -98,7 +100,7 @@ const priorityRange = { ...countOrZeroRange, max: 1_000_000 }
 const optionNames = Object.fromEntries(
   `name dir members cluster address host priority join replace electionTimeoutMs
   heartbeatMs requestTimeoutMs maxEntryBytes maxWaitingCalls maxRetainedBytes maxSnapshotBytes
-  segmentBytes token tls allowPlaintext admission maxMessageBytes keepaliveMs log meter signal clock random
+  segmentBytes checkpointAfterBytes token tls allowPlaintext admission maxMessageBytes keepaliveMs log meter signal clock random
   files transport defer`
     .split(/\s+/)
     .map((name) => [name, true]),

@@ -94,6 +94,7 @@ function storageOptions(settings: NodeSettings): Parameters<typeof openRaftStora
     maxEntryBytes,
     ...(maxSnapshotBytes !== undefined && { maxSnapshotBytes }),
     ...(segmentBytes !== undefined && { segmentBytes }),
+    checkpointAfterBytes: settings.checkpointAfterBytes,
     files,
     clock,
     random,

@@ -65,7 +65,7 @@ export function resolveFolder(options: RaftStorageOptions): Folder {
     {
       maxEntryBytes: [mib, { min: 1, max: 2 ** 30 - 1, unit: 'bytes' }],
       maxSnapshotBytes: [2 ** 40, { min: 1, max: 2 ** 50, unit: 'bytes' }],
-      segmentBytes: [defaultSegmentBytes, { min: 4096, max: 2 ** 30, unit: 'bytes' }],
+      segmentBytes: [defaultSegmentBytes, { min: 8192, max: 2 ** 30, unit: 'bytes' }],
       checkpointAfterBytes: [32 * mib, { min: 1, max: 2 ** 40, unit: 'bytes' }],
     },
     badOption,
