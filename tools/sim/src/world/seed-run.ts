@@ -16,6 +16,8 @@ export interface SeedRunOptions extends SimulationOptions {
   readonly worker: URL
   /** Prints what has happened in a seed that failed. */
   readonly explain: (seed: number) => Promise<void>
+  /** The run fails if no seed has increased one of these counters. */
+  readonly requiredCounts?: readonly string[]
 }
 
 /** Failures that are shown in full. */
@@ -26,12 +28,16 @@ const progressPeriodMs = isTerminal ? 500 : 10_000
 
 /** Whether all seeds passed. */
 export async function runSeeds(options: SeedRunOptions): Promise<boolean> {
-  const failed = await new SeedRun(options).finish()
+  const run = new SeedRun(options)
+  const failed = await run.finish()
   for (const seed of failed.slice(0, maxShown)) await options.explain(seed)
   if (failed.length > maxShown)
     console.log(`\nfailed as well: ${failed.slice(maxShown).join(', ')}`)
-  console.log(`\n${options.seedCount - failed.length} passed, ${failed.length} failed`)
-  return failed.length === 0
+  const missing = options.requiredCounts?.filter((name) => !run.hasCounted(name)) ?? []
+  if (missing.length > 0) console.log(`\nFAIL no seed has had: ${missing.join(', ')}`)
+  const failureCount = failed.length + missing.length
+  console.log(`\n${options.seedCount - failed.length} passed, ${failureCount} failed`)
+  return failureCount === 0
 }
 
 /** Runs a simulation that explains its failed seeds and has no named mutants. */
@@ -81,6 +87,10 @@ class SeedRun {
   constructor(options: SeedRunOptions) {
     this.#options = options
     this.#nextSeed = options.firstSeed
+  }
+
+  hasCounted(name: string): boolean {
+    return (this.#totals.get(name) ?? 0) > 0
   }
 
   /** @returns the seeds that failed, in order. */

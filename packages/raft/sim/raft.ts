@@ -1,0 +1,31 @@
+/** `npm run sim -- raft`: real nodes under faults of networks, disks, clocks and processes. */
+import { runExplainedSeedsWithMutants } from '@settee/sim/seed-run'
+import type { SeedCounts, SimulationOptions } from '@settee/sim/simulation'
+import { testChecker } from '@settee/test-support/linearizability/self-test'
+import { loadSimulation } from './raft/mutants.ts'
+import { faults } from './raft/world.ts'
+
+export const seedCounts: SeedCounts = { short: 50, long: 2000 }
+
+/** A run of this many seeds fails unless it has had each fault and each of the situations below. */
+const minSeedsForCoverage = 500
+// prettier-ignore
+const situations = [
+  'torn writes', 'segments reclaimed', 'writes without space', 'flushes that failed', 'emptied folders refused', 'repairs from peers',
+  'snapshots loaded first', 'snapshots loaded later', 'membership changes completed', 'transfers completed',
+  'lease reads on leaders', 'lease reads on other members', 'quorum reads on other members', 'writes on other members',
+  'calls refused', 'unanswered commands that took effect', 'calls while two nodes think they lead', 'groups that became idle',
+]
+
+/** Whether all seeds passed. */
+export async function run(options: SimulationOptions): Promise<boolean> {
+  const { goodCount, badCount } = testChecker(500)
+  console.log(`the checker accepts ${goodCount} good histories and rejects ${badCount} bad ones`)
+  const worker = new URL('./raft/seed-worker.ts', import.meta.url)
+  const simulateSeed = await loadSimulation(options.mutant)
+  const requiredCounts = options.seedCount < minSeedsForCoverage ? [] : [...faults, ...situations]
+  return runExplainedSeedsWithMutants(
+    { ...options, name: 'raft', worker, requiredCounts },
+    simulateSeed,
+  )
+}
