@@ -42,7 +42,7 @@ describe('help is printed on stdout, with exit code 0', () => {
       ['help'],
       /Usage: settee COMMAND[^]*init FOLDER[^]*\n {2}needs +Deprecated[^]*--tx\.port PORT/,
     ],
-    [['--help'], /^(?=[^]*\n {2}tx +\w)(.*\n){20,30}$/],
+    [['--help'], /^(?=[^]*\n {2}Transactions +tx, )(.*\n){20,30}$/],
     [['-h'], /Usage: settee COMMAND/],
     [['server', '--help'], /^(?![^]*tx list)[^]*Usage: settee server [^]*of tx:\n[^]*--tx\.port /],
     [['dev', '--help'], /--no-services [^]*of tx:\n[^]*--tx\.port /],
