@@ -45,7 +45,7 @@ export const raftErrors = {
   SETTEE_RAFT_REFUSED: {
     retryable: false,
     status: 403,
-    summary: 'The node has refused the token, the protocol version or the service.',
+    summary: 'The node has refused the token or the protocol version, or TLS has failed.',
   },
   SETTEE_RAFT_WRONG_CLUSTER: {
     retryable: false,

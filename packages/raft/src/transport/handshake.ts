@@ -142,11 +142,11 @@ export function dialAndGreet(dial: Dial, settings: Settings, request: DialReques
     fail(raftError('SETTEE_RAFT_UNREACHABLE', `${address} cannot be reached: ${problem}`))
   const open = (opened: Channel): ConnectionHandler => {
     channel = opened
-    const handshake = new Handshake(opened, settings, ({ message }) =>
-      failWith(
-        `${message}; check that it is a Raft node, and that the TLS options of both sides agree`,
-      ),
-    )
+    const handshake = new Handshake(opened, settings, ({ code, message }) => {
+      const advice = 'check that it is a Raft node, and that the TLS options of both sides agree'
+      if (code === 'SETTEE_WIRE_CLOSED') failWith(`${message}; ${advice}`)
+      else fail(refused(`${address} has sent no valid greeting; ${advice}`))
+    })
     const nonce = randomUUID()
     const failUnproven = ({ refusal }: Fields): void => {
       const problem = typeof refusal === 'string' ? refusal : 'it has not proved the token'

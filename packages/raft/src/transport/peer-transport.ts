@@ -2,11 +2,18 @@
  * Keeps one session with each member, on any network. A node dials a member only while it has no
  * session with it. If both dial at once, the connection from the lower id is kept.
  */
-import { backoffMs, runWithContext, type Random, type SetteeError, type Timer } from '@settee/kit'
+import {
+  backoffMs,
+  messageOf,
+  runWithContext,
+  type Random,
+  type SetteeError,
+  type Timer,
+} from '@settee/kit'
 import { TimerWheel, wireError, type Connection, type ConnectionHandler } from '@settee/wire'
 import type { MemberId, Message } from '../core/types.ts'
 import { raftError } from '../errors.ts'
-import { isConnectionLoss } from './frames.ts'
+import { badFrame, isConnectionLoss } from './frames.ts'
 import { acceptAndGreet, dialAndGreet, refused, sendHeartbeat } from './handshake.ts'
 import type { Acceptor, Hello, Purpose } from './handshake.ts'
 import { findRefusal } from './identity.ts'
@@ -229,7 +236,13 @@ export class PeerTransport implements Transport {
     this.#sessions.set(id, session)
     const target = this.#targets.get(id)
     if (target !== undefined) this.#schedule(target, 0)
-    if (this.#closing === undefined) this.#host!.owner.onPeerUp(session.peer)
+    try {
+      if (this.#closing === undefined) this.#host!.owner.onPeerUp(session.peer)
+    } catch (error) {
+      // The session is not the channel's handler yet, so nothing else would end it.
+      session.onClose(badFrame(`a new connection could not be handled: ${messageOf(error)}`))
+      throw error
+    }
     return session
   }
 

@@ -41,8 +41,9 @@ export interface ServiceOptions extends NetworkOptions {
 }
 
 /**
- * Connects once to a service. It rejects with SETTEE_RAFT_REFUSED for the token, TLS or the version,
- * and with SETTEE_RAFT_UNREACHABLE if the node is away or does not offer the service yet.
+ * Connects once to a service. It rejects with SETTEE_RAFT_REFUSED for the token, the version or the
+ * node's certificate, and with SETTEE_RAFT_UNREACHABLE if the node is away, closes the connection
+ * or does not offer the service yet.
  */
 export function dialService(
   address: string,
