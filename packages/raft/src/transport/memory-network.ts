@@ -101,8 +101,8 @@ class End implements Channel {
     }
   }
 
+  /** The frames in flight still arrive, as those do that an operating system has accepted. */
   destroy(reason: SetteeError): void {
-    if (this.isOpen) this.#inFlight.clear()
     this.close(reason)
   }
 
@@ -118,7 +118,7 @@ class End implements Channel {
     if (this.#timer !== undefined || next === undefined || this.#isBlocked) return
     this.#timer = clock.after(Math.max(0, next.dueMs - clock.monotonic()), () => {
       this.#timer = undefined
-      if (!this.#isBlocked && this.#inFlight.peek() === next) this.#inFlight.shift()!.arrive()
+      if (!this.#isBlocked) this.#inFlight.shift()!.arrive()
       this.resume()
     })
   }
