@@ -3,7 +3,7 @@
  * it, or to record its new address. The need follows from each group's log, so it survives a crash.
  */
 import { backoffMs, isSetteeError, messageOf } from '@settee/kit'
-import { findMember, nameOf } from './configurations.ts'
+import { findMember, nameOf, ownsName } from './configurations.ts'
 import type { NodeContext } from './context.ts'
 import { askNodes } from './founding.ts'
 import type { GroupDriver } from './group-driver.ts'
@@ -55,10 +55,10 @@ export class Claims implements Task {
   }
 
   /** A node that has been a member never asks again, so two nodes cannot keep swapping. */
-  #needsClaim({ core, isStopped, hasBeenMember }: GroupDriver): boolean {
+  #needsClaim({ core, isOpen, hasBeenMember }: GroupDriver): boolean {
     const { id, settings } = this.#node
     const { address = settings.address } = findMember(core.configuration, id) ?? {}
-    return !isStopped && (!hasBeenMember || address !== settings.address)
+    return isOpen && (!hasBeenMember || address !== settings.address)
   }
 
   async #claimAll(): Promise<void> {
@@ -71,11 +71,13 @@ export class Claims implements Task {
   }
 
   async #claim(group: GroupDriver): Promise<void> {
-    const { id, settings, storage } = this.#node
+    const { id, settings, storage, peers } = this.#node
     const { address, replace = false, log } = settings
     const { hasBeenMember } = group
     if (hasBeenMember && findMember(group.core.configuration, id) === undefined) return
-    const mayReplace = !hasBeenMember && (replace || storage.identity.isReplacement)
+    // A node that has its name in one group also succeeds a founder in a group that starts later.
+    const hasName = peers.configurations.values().some((each) => ownsName(each, id))
+    const mayReplace = !hasBeenMember && (replace || storage.identity.isReplacement || hasName)
     let problem: string | undefined
     try {
       await callLeader(group, 'claim', { address, mayReplace })

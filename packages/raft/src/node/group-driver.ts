@@ -93,6 +93,11 @@ export class GroupDriver implements Task {
     return this.stopReason !== undefined
   }
 
+  /** Whether the entries that were committed at the start have been applied. */
+  get isOpen(): boolean {
+    return this.#openIndex === Infinity && this.stopReason === undefined
+  }
+
   get isRestoring(): boolean {
     return this.#restoring !== undefined
   }

@@ -106,17 +106,18 @@ async function identify(
   checkAddress(`the address of "${name}"`, address)
   const refuse = (reason: string): Error =>
     raftError('SETTEE_RAFT_CHANGE_FAILED', `cannot add "${name}" at ${address}: ${reason}`)
-  const { id, clusterId } =
+  const found =
     address === settings.address
-      ? storage.identity
+      ? { ...storage.identity, address }
       : await askNode(settings, transport, address).catch((error: unknown) => {
           throw refuse(messageOf(error))
         })
+  const { id, clusterId } = found
   if (nameOf(id) !== name) throw refuse(`the node there is "${nameOf(id)}"`)
   if (clusterId !== storage.identity.clusterId) {
     throw refuse('it has not joined this cluster; start it with an empty folder and join: true')
   }
-  return { ...member, id, role: role ?? 'voter' }
+  return { ...member, id, address: found.address, role: role ?? 'voter' }
 }
 
 export async function transferLeadership(

@@ -182,7 +182,9 @@ export class Snapshots {
       else low = middle + 1
     }
     const followers = core.role.kind === 'leader' ? core.role.listFollowers() : []
-    const matches = followers.filter(({ isActive }) => isActive).map(({ matchIndex }) => matchIndex)
+    const matches = followers
+      .filter(({ id, isActive }) => isActive && node.peers.connected.has(id))
+      .map(({ matchIndex }) => matchIndex)
     const needed = [...this.#served.keys(), ...matches].filter((index) => index < high)
     return Math.min(high, ...needed.filter((index) => fits(index, Infinity)))
   }
