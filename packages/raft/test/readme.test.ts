@@ -36,7 +36,9 @@ test("the README's counter runs as three processes, and survives a kill of all",
     } finally {
       for (const { child } of children) child.kill(signal)
     }
-    const counts = children.map(({ output }) => /added one: (\d+)/.exec(output)?.[1]).toSorted()
+    const counts = children
+      .map(({ output }) => /added one: (\d+)/.exec(output)?.[1] ?? output)
+      .toSorted()
     return [counts, await Promise.all(children.map(async ({ exit }) => (await exit)[0]))]
   }
 
