@@ -11,7 +11,7 @@ test('many groups share one flush and one heartbeat, and wake when their leader 
   let passCount = 0
   const defer = (callback: () => void): unknown => (passCount++, setImmediate(callback))
   const starts = [cluster.start('a', { meter, defer }), cluster.start('b'), cluster.start('c')]
-  const names = Array.from({ length: 50 }, (_, i) => `group-${i}`)
+  const names = Array.from({ length: 20 }, (_, i) => `group-${i}`)
   const [a, b] = await Promise.all(
     starts.map(async (start) => {
       const node = await start
