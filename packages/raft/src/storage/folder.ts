@@ -29,7 +29,7 @@ export interface RaftStorageOptions {
   readonly maxEntryBytes: number
   /** The limit for the content of a new snapshot. Default 1 TiB. */
   readonly maxSnapshotBytes?: number | undefined
-  /** The size of a log file. Default: twice `maxEntryBytes`, but from 8 to 64 MiB. */
+  /** The size of a log file, raised to 16 KiB. Default: twice `maxEntryBytes`, from 8 to 64 MiB. */
   readonly segmentBytes?: number | undefined
   /**
    * A checkpoint reclaims the obsolete part of the log when that exceeds both this size and the
@@ -72,6 +72,7 @@ export function resolveFolder(options: RaftStorageOptions): Folder {
   )
   return {
     ...sizes,
+    segmentBytes: Math.max(sizes.segmentBytes, 16 * 1024),
     dir,
     cluster,
     name,

@@ -89,11 +89,14 @@ export class SharedLog implements LogContent {
     this.#folder = folder
     this.#events = events
     const { logDir: dir, segmentBytes, files, clock, random, onWarning } = folder
-    this.#fragmentBytes = Math.min(maxFragmentBytes, Math.floor(segmentBytes / 4))
+    // The journal creates a segment when the previous one is half used. This limit keeps it from
+    // creating two at once, which could give the last free space to the later one.
+    const maxQueuedBytes = Math.floor(segmentBytes / 5)
+    this.#fragmentBytes = Math.min(maxFragmentBytes, maxQueuedBytes)
     const limits = {
       segmentBytes,
       maxRecordBytes: this.#fragmentBytes + 1,
-      maxQueuedBytes: segmentBytes,
+      maxQueuedBytes,
       maxSnapshotBytes: sizeRange.max,
     }
     this.#journal = createFileJournal({ dir, files, clock, random, onWarning, ...limits })
@@ -149,7 +152,9 @@ export class SharedLog implements LogContent {
    */
   applyEarly(state: GroupState, change: Change): void {
     this.#apply(state, change)
-    if (this.isFull) this.#checkpointIfDue()
+    if (!this.isFull) return
+    this.#nextCheckpointMs = -Infinity
+    this.#checkpointIfDue()
   }
 
   /** Resolves when the changes so far are durable, the disk is full, or the log has stopped. */
@@ -291,7 +296,7 @@ export class SharedLog implements LogContent {
     const { checkpointAfterBytes, segmentBytes, clock } = this.#folder
     const obsoleteBytes = this.#loggedBytes - this.#retainedBytes
     const usualBytes = Math.max(checkpointAfterBytes, this.#retainedBytes)
-    if (obsoleteBytes < (this.isFull ? Math.min(usualBytes, segmentBytes / 8) : usualBytes)) return
+    if (obsoleteBytes < (this.isFull ? Math.min(usualBytes, segmentBytes / 2) : usualBytes)) return
     if (this.#isStopped || clock.monotonic() < this.#nextCheckpointMs) return
     this.#checkpoint ??= this.#saveCheckpoint(obsoleteBytes).finally(() => {
       this.#checkpoint = undefined
