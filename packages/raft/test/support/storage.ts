@@ -50,7 +50,7 @@ export function simulatedOptions(seed = 1): SimulatedOptions {
     cluster: 'bank',
     name: 'a',
     maxEntryBytes: 1024,
-    segmentBytes: 8192,
+    segmentBytes: 16_384,
     checkpointAfterBytes: 4096,
     files: createSimulatedFiles(random),
     clock: createManualClock(),
@@ -99,4 +99,33 @@ export async function advanceUntil(clock: ManualClock, condition: () => boolean)
     clock.advance(20)
     await new Promise(setImmediate)
   }
+}
+
+/** Makes new files fail with ENOSPC when all files together would exceed `maxBytes`. */
+export function limitDisk(files: SimulatedFiles): { maxBytes: number; usedBytes(): number } {
+  const usedBytes = (): number =>
+    files.names.reduce((sum, name) => sum + files.content(name).length, 0)
+  const disk = { maxBytes: Infinity, usedBytes }
+  const create = files.create.bind(files)
+  files.create = async (name) => {
+    const handle = await create(name)
+    const write = handle.write.bind(handle)
+    handle.write = (bytes, at) =>
+      usedBytes() + bytes.length > disk.maxBytes
+        ? Promise.reject(diskError('ENOSPC'))
+        : write(bytes, at)
+    return handle
+  }
+  return disk
+}
+
+/** Stops all users of the disk, including those with a scheduled flush, and restarts it. */
+export async function crash(files: SimulatedFiles, kill?: 'kill'): Promise<void> {
+  files.cutPowerAfter(0)
+  for (let turn = 0; turn < 3; turn++) await new Promise(setImmediate)
+  files.restart(kill)
+}
+
+export function findFiles(files: SimulatedFiles, pattern: RegExp): string[] {
+  return files.names.filter((name) => pattern.test(name)).toSorted()
 }
