@@ -1,4 +1,5 @@
 /** The API of the key-value client. */
+import type { StandardSchema } from '@settee/kit'
 import type { CallOptions, Codec, GroupStatus, MemberChange } from '../node/types.ts'
 
 /** The limits of one range. They are replicated, so all members apply the same ones. */
@@ -199,14 +200,6 @@ export interface KvStatus {
   readonly nodes: readonly KvNodeStatus[]
 }
 
-/** The part of Standard Schema that a view uses. */
-export interface KvSchema<Value> {
-  readonly '~standard': {
-    readonly validate: (value: unknown) => unknown
-    readonly types?: { readonly output: Value } | undefined
-  }
-}
-
 /** The operations on keys. `Input` is what can be written, and `Value` is what is read. */
 export interface KvView<Value, Input = Value> {
   get(key: string, options?: ReadOptions): Promise<KvEntry<Value> | undefined>
@@ -234,7 +227,7 @@ export interface KvClient extends KvView<Uint8Array, Uint8Array | string>, Async
   /** The number of the range that holds a key, a lock or a sequence. */
   rangeOf(key: string): number
   /** Typed keys under a prefix, which the view adds and removes. The default format is JSON. */
-  view<Value>(prefix: string, format?: Codec<Value> | KvSchema<Value>): KvView<Value>
+  view<Value>(prefix: string, format?: Codec<Value> | StandardSchema<Value>): KvView<Value>
   grantLease(options: { readonly ttlMs: number }): Promise<KvLease>
   /** Waits for the lock, in the order of arrival, and keeps renewing it. It is not reentrant. */
   lock(

@@ -1,0 +1,328 @@
+/** Sends each call to its range's leader, and repeats it after a lost connection or leader. */
+import { randomInt } from 'node:crypto'
+import {
+  backoffMs,
+  durationRange,
+  isSetteeError,
+  messageOf,
+  numberOption,
+  runWithContext,
+  systemRandom,
+  type Clock,
+  type SetteeError,
+  type Timer,
+} from '@settee/kit'
+import type { ByteReader, ByteWriter, Connection } from '@settee/wire'
+import { dialService, sendLimitOf, type ServiceOptions } from '../transport/service-client.ts'
+import { errorOf, Session, writeCall, type Answer, type Call, type CallSettings } from './call.ts'
+import { badRequest, kvError } from './errors.ts'
+import { encode, uint } from './fields.ts'
+import {
+  commandField,
+  replyField,
+  requestField,
+  serviceName,
+  type AdminRequest,
+  type Command,
+  type Reply,
+  type Request,
+} from './protocol.ts'
+
+export interface RouterOptions {
+  readonly network: ServiceOptions
+  readonly clock: Clock
+  readonly timeoutMs: number
+  readonly attemptTimeoutMs: number
+  readonly maxPendingCalls: number
+}
+
+interface Link {
+  readonly address: string
+  connection: Connection | undefined
+  encode: (writer: ByteWriter, call: Call) => void
+  lastReplyMs: number
+}
+
+const sweepIntervalMs = 50
+const backoff = { minMs: 5, maxMs: 200 }
+const maxAttemptMs = 60_000
+const noSettings: CallSettings = {}
+
+export class Router {
+  readonly options: RouterOptions
+  /** The nodes that this client knows. */
+  readonly addresses: string[]
+  splitKeys: readonly string[] = []
+  readonly #calls = new Map<number, Call>()
+  readonly #links = new Map<string, Link>()
+  /** By range, the node that is tried first. */
+  readonly #leaders: string[] = []
+  readonly #sessions = new Map<number, Session | Promise<void>>()
+  /** The nodes whose last handshake has refused this client. */
+  readonly #refusing = new Set<string>()
+  #nextId = 0
+  #sweepTimer: Timer | undefined
+  #isClosed = false
+
+  constructor(addresses: readonly string[], options: RouterOptions) {
+    this.addresses = [...addresses]
+    this.options = options
+  }
+
+  learn(address: string): void {
+    if (!this.addresses.includes(address)) this.addresses.push(address)
+  }
+
+  /** Starts a timer that does not keep the caller's request context. */
+  after(delayMs: number, callback: () => void): Timer {
+    return runWithContext({}, () => this.options.clock.after(delayMs, callback))
+  }
+
+  write<Type extends Reply['type']>(
+    range: number,
+    command: Command,
+    settings: CallSettings = noSettings,
+  ): Promise<Answer<Type>> {
+    return this.#start(range, encode(commandField, command), true, settings)
+  }
+
+  async request<Type extends Reply['type']>(
+    range: number,
+    request: Request,
+    settings: CallSettings = noSettings,
+  ): Promise<Answer<Type>> {
+    return this.#start(range, encode(requestField, request), false, settings)
+  }
+
+  async admin<Result>(range: number, call: AdminRequest, settings: CallSettings): Promise<Result> {
+    const request = { type: 'admin', json: JSON.stringify(call) } as const
+    return JSON.parse((await this.request<'json'>(range, request, settings)).json) as Result
+  }
+
+  /** Frees the sessions on the server, if it answers soon. Pending calls fail. */
+  async close(): Promise<void> {
+    const failAll = (): void => {
+      const closed = kvError('SETTEE_KV_CLOSED', 'the client was closed')
+      for (const call of this.#calls.values()) this.#fail(call, closed)
+    }
+    failAll()
+    const closing = [...this.#sessions]
+      .filter(([, session]) => session instanceof Session)
+      .map(([range]) => {
+        const settings = { timeoutMs: 500, address: this.#leaders[range] }
+        return this.write(range, { type: 'closeSession' }, settings)
+      })
+    this.#isClosed = true
+    await Promise.allSettled(closing)
+    this.#sweepTimer?.cancel()
+    for (const { connection } of this.#links.values()) connection?.destroy(connection.closeReason)
+    this.#links.clear()
+  }
+
+  #start<Result>(range: number, body: Uint8Array, isWrite: boolean, settings: CallSettings) {
+    const { clock, timeoutMs: defaultMs, attemptTimeoutMs, maxPendingCalls } = this.options
+    const { signal, address, attemptMs = attemptTimeoutMs } = settings
+    const { promise, resolve, reject } = Promise.withResolvers<Result>()
+    const timeoutMs =
+      settings.timeoutMs === Infinity
+        ? Infinity
+        : numberOption('timeoutMs', settings.timeoutMs, defaultMs, durationRange, badRequest)
+    signal?.throwIfAborted()
+    if (this.#isClosed) throw kvError('SETTEE_KV_CLOSED', 'the client is closed')
+    // The calls of watches and leases have a signal. An overload must not end them.
+    if (this.#calls.size >= maxPendingCalls && signal === undefined) {
+      throw kvError('SETTEE_KV_BUSY', `${maxPendingCalls} calls are pending (maxPendingCalls)`)
+    }
+    const call: Call = {
+      id: this.#nextId++,
+      range,
+      body,
+      isWrite,
+      address,
+      deadlineMs: clock.monotonic() + timeoutMs,
+      resolve,
+      reject,
+      session: undefined,
+      serial: 0,
+      target: undefined,
+      sentMs: Infinity,
+      attemptMs,
+      mayTakeEffect: false,
+      failures: 0,
+      problem: 'no node has answered',
+    }
+    this.#calls.set(call.id, call)
+    this.#sweepTimer ??= this.after(sweepIntervalMs, this.#sweep)
+    this.#attempt(call)
+    if (signal === undefined) return promise
+    const abort = (): void => this.#fail(call, signal.reason)
+    signal.addEventListener('abort', abort)
+    return promise.finally(() => signal.removeEventListener('abort', abort))
+  }
+
+  #attempt(call: Call): void {
+    if (!this.#calls.has(call.id)) return
+    if (call.isWrite && call.session === undefined) {
+      const session = this.#sessions.get(call.range) ?? this.#openSession(call.range)
+      if (!(session instanceof Session)) {
+        return void session.then(
+          () => this.#attempt(call),
+          (error: SetteeError) =>
+            error.retryable ? this.#retry(call, error.message) : this.#fail(call, error),
+        )
+      }
+      call.session = session
+      call.serial = session.begin()
+    }
+    call.target = call.address ?? (this.#leaders[call.range] ??= this.addresses[0]!)
+    const link = this.#links.get(call.target) ?? this.#connect(call.target)
+    if (link.connection !== undefined) this.#send(link, call)
+  }
+
+  #openSession(range: number): Promise<void> {
+    const nonce = randomInt(2 ** 28)
+    const opening = this.request<'number'>(range, { type: 'openSession', nonce }).then(
+      ({ value }) => void this.#sessions.set(range, new Session(value, nonce)),
+      (error: unknown) => {
+        this.#sessions.delete(range)
+        throw error
+      },
+    )
+    this.#sessions.set(range, opening)
+    return opening
+  }
+
+  #send(link: Link, call: Call): void {
+    try {
+      link.connection!.send(link.encode, call, true)
+      call.sentMs = this.options.clock.monotonic()
+    } catch (error) {
+      if (isSetteeError(error, 'SETTEE_KV_TOO_LARGE')) this.#fail(call, error)
+      else this.#retry(call, messageOf(error))
+    }
+  }
+
+  #connect(address: string): Link {
+    const link: Link = { address, connection: undefined, encode: () => {}, lastReplyMs: 0 }
+    this.#links.set(address, link)
+    const handler = {
+      onFrame: (reader: ByteReader) => this.#onReply(link, reader),
+      onClose: (reason: SetteeError) => this.#onLost(link, reason),
+    }
+    const onOpen = (connection: Connection): void => {
+      if (this.#links.get(address) !== link) return connection.destroy(connection.closeReason)
+      const limitBytes = sendLimitOf(connection)
+      link.connection = connection
+      link.encode = (writer, call) => writeCall(writer, call, limitBytes)
+      this.#refusing.delete(address)
+      for (const call of this.#calls.values()) if (call.target === address) this.#send(link, call)
+    }
+    runWithContext({}, () => {
+      dialService(address, serviceName, this.options.network, () => handler).then(
+        onOpen,
+        handler.onClose,
+      )
+    })
+    return link
+  }
+
+  #onLost(link: Link, reason: SetteeError): void {
+    const { address } = link
+    if (this.#links.get(address) !== link) return
+    this.#links.delete(address)
+    if (link.connection === undefined && !reason.retryable) this.#refusing.add(address)
+    const isRefused = this.addresses.every((known) => this.#refusing.has(known))
+    for (const call of this.#calls.values()) {
+      if (call.target !== address) continue
+      call.mayTakeEffect ||= call.sentMs !== Infinity
+      if (isRefused) this.#fail(call, reason)
+      else this.#retry(call, reason.message)
+    }
+  }
+
+  #onReply(link: Link, { chunk: bytes, offset, remaining }: ByteReader): void {
+    const input = { bytes, offset, end: offset + remaining }
+    const call = this.#calls.get(uint.read(input))
+    link.lastReplyMs = this.options.clock.monotonic()
+    if (call?.target !== link.address) return
+    const clockMs = uint.read(input)
+    const reply = replyField.read(input)
+    call.sentMs = Infinity
+    if (reply.type === 'retry') {
+      call.mayTakeEffect ||= reply.mayTakeEffect
+      return this.#retry(call, `${link.address}: ${reply.message}`, reply.leader)
+    }
+    if (reply.type === 'failed') return this.#fail(call, errorOf(reply))
+    if (reply.type === 'unknownSession') return this.#onSessionLost(call)
+    this.#end(call)
+    if (reply.type === 'refused') call.reject(errorOf(reply))
+    else call.resolve(Object.assign(reply, { clockMs }) as never)
+  }
+
+  #onSessionLost(call: Call): void {
+    if (this.#sessions.get(call.range) === call.session) this.#sessions.delete(call.range)
+    if (call.mayTakeEffect || this.#isClosed) {
+      const message = "the server has dropped this client's session, which had the result"
+      return this.#fail(call, kvError('SETTEE_KV_UNAVAILABLE', message))
+    }
+    call.session = undefined
+    call.target = undefined
+    this.#attempt(call)
+  }
+
+  #retry(call: Call, problem: string, leader = ''): void {
+    const { range, target } = call
+    if (call.address !== undefined) {
+      return this.#fail(call, kvError('SETTEE_KV_UNAVAILABLE', problem))
+    }
+    if (leader !== '') {
+      this.learn(leader)
+      this.#leaders[range] = leader
+    } else if (target !== undefined && this.#leaders[range] === target) {
+      const next = (this.addresses.indexOf(target) + 1) % this.addresses.length
+      this.#leaders[range] = this.addresses[next]!
+    }
+    call.target = undefined
+    call.sentMs = Infinity
+    call.problem = problem
+    this.after(backoffMs(++call.failures, backoff, systemRandom), () => this.#attempt(call))
+  }
+
+  readonly #sweep = (): void => {
+    const nowMs = this.options.clock.monotonic()
+    for (const call of this.#calls.values()) {
+      if (nowMs >= call.deadlineMs) {
+        const message = `range ${call.range} has not answered in time (${call.problem})`
+        this.#fail(call, kvError('SETTEE_KV_UNAVAILABLE', message))
+      } else if (nowMs - call.sentMs >= call.attemptMs) this.#abandonAttempt(call)
+    }
+    this.#sweepTimer = this.#calls.size === 0 ? undefined : this.after(sweepIntervalMs, this.#sweep)
+  }
+
+  #abandonAttempt(call: Call): void {
+    const link = this.#links.get(call.target!)!
+    const message = `${link.address} has not answered within ${call.attemptMs} ms`
+    call.mayTakeEffect = true
+    call.attemptMs = Math.max(call.attemptMs, Math.min(call.attemptMs * 2, maxAttemptMs))
+    if (link.lastReplyMs > call.sentMs) return this.#retry(call, message)
+    // The node has answered nothing since, so the other calls need not wait for it either.
+    const reason = kvError('SETTEE_KV_UNAVAILABLE', message)
+    this.#onLost(link, reason)
+    link.connection!.destroy(reason)
+  }
+
+  /** Ends a call without the state machine's decision. */
+  #fail(call: Call, cause: unknown): void {
+    if (!this.#end(call)) return
+    if (!call.isWrite || (!call.mayTakeEffect && call.sentMs === Infinity))
+      return call.reject(cause)
+    const message = `the write may or may not take effect: ${messageOf(cause)}`
+    call.reject(kvError('SETTEE_KV_OUTCOME_UNKNOWN', message, { cause }))
+  }
+
+  #end(call: Call): boolean {
+    if (!this.#calls.delete(call.id)) return false
+    call.session?.end(call.serial)
+    return true
+  }
+}

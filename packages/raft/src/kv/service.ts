@@ -1,0 +1,124 @@
+/** Handles the requests of one client connection. */
+import type { ByteReader, ByteWriter, Connection, ConnectionHandler } from '@settee/wire'
+import type { RaftNode } from '../node/types.ts'
+import { beginFrame, endFrame } from '../transport/service-client.ts'
+import { badFormat, badRequest } from './errors.ts'
+import { Output, uint } from './fields.ts'
+import { encodeServerCommand } from './machine.ts'
+import {
+  formatVersion,
+  origins,
+  replyField,
+  requestField,
+  type AdminRequest,
+  type Reply,
+  type StoreDescription,
+} from './protocol.ts'
+import type { RangeServer } from './range-server.ts'
+
+const output = new Output()
+
+function writeFrame(writer: ByteWriter, content: Output): void {
+  const start = beginFrame(writer)
+  content.moveTo(writer)
+  endFrame(writer, start)
+}
+
+const starting: Reply = {
+  type: 'retry',
+  leader: '',
+  mayTakeEffect: false,
+  message: 'the node has not opened this range',
+}
+
+export class KvService implements ConnectionHandler {
+  readonly #connection: Connection
+  readonly #node: RaftNode
+  readonly #ranges: readonly RangeServer[]
+
+  constructor(connection: Connection, node: RaftNode, ranges: readonly RangeServer[]) {
+    this.#connection = connection
+    this.#node = node
+    this.#ranges = ranges
+  }
+
+  onFrame(reader: ByteReader): void {
+    const { chunk: bytes, offset, remaining } = reader
+    const input = { bytes, offset, end: offset + remaining }
+    const version = uint.read(input)
+    const id = uint.read(input)
+    if (version > formatVersion) {
+      const message = `the client uses protocol version ${version}, and this node ${formatVersion}; upgrade the nodes first`
+      return this.#respond(id, undefined, { type: 'failed', code: 'SETTEE_KV_FORMAT', message })
+    }
+    const range = this.#ranges[uint.read(input)]
+    const request = requestField.read(input)
+    if (range === undefined) return this.#respond(id, range, starting)
+    if (request.type === 'write') {
+      // A command that some replica cannot read would stop that replica.
+      if (input.end - input.offset < 2 || bytes[input.offset] !== formatVersion) {
+        throw badFormat("the command does not have the request's version")
+      }
+      if (bytes[input.offset + 1] !== origins.client) throw badFormat('not a command of a client')
+      return this.#propose(id, range, Buffer.from(bytes.subarray(input.offset, input.end)))
+    }
+    if (request.type === 'openSession')
+      return this.#propose(id, range, encodeServerCommand(request))
+    const respond = (reply: Reply): void => this.#respond(id, range, reply)
+    if (request.type === 'read') return range.read(request, respond)
+    if (request.type !== 'admin') return range.wait(request, respond)
+    this.#administer(range, request.json).then(respond, (error) =>
+      respond(range.describeError(error)),
+    )
+  }
+
+  /** Waiting requests end at their next answer, at most `pollMs` later. */
+  onClose(): void {}
+
+  #propose(id: number, range: RangeServer, command: Uint8Array): void {
+    if (!range.isServing) return this.#respond(id, range, range.redirect())
+    range.group.propose(command, (error, reply) =>
+      this.#respond(id, range, error === undefined ? reply! : range.describeError(error)),
+    )
+  }
+
+  async #administer(range: RangeServer, json: string): Promise<Reply> {
+    const request = JSON.parse(json) as AdminRequest
+    const { group, machine } = range
+    if (request.call === 'status') {
+      return jsonReply({ name: this.#node.name, ranges: this.#ranges.map((one) => one.status()) })
+    }
+    if (request.call === 'takeSnapshot') return jsonReply(await group.takeSnapshot())
+    if (machine.commands === undefined) return range.redirect()
+    if (request.call === 'describe') {
+      const addresses = group.status().members.map(({ address }) => address)
+      const { splitKeys } = machine.commands.config
+      return jsonReply({ splitKeys, addresses } satisfies StoreDescription)
+    }
+    if (!range.isServing) return range.redirect()
+    if (request.call === 'changeMembers') {
+      await group.changeMembers(request.change, { timeoutMs: request.timeoutMs })
+    } else if (request.call === 'transfer') {
+      await group.transferLeadership(request.to, { timeoutMs: request.timeoutMs })
+    } else throw badRequest('this node does not know the admin call; upgrade it')
+    return jsonReply(null)
+  }
+
+  #respond(id: number, range: RangeServer | undefined, reply: Reply): void {
+    if (!this.#connection.isOpen) return
+    output.length = 0
+    uint.write(output, id)
+    uint.write(output, range === undefined || reply.type === 'number' ? 0 : range.clockMs)
+    replyField.write(output, reply)
+    try {
+      this.#connection.respond(writeFrame, output)
+    } catch {
+      // The client does not read. It repeats its requests on a new connection.
+      this.#connection.destroy(this.#connection.closeReason)
+    }
+  }
+}
+
+function jsonReply(value: unknown): Reply {
+  return { type: 'json', json: JSON.stringify(value) }
+}

@@ -1,0 +1,113 @@
+/** The snapshot of a range: the version, a header, and six sections of counted records. */
+import { refuseNewerVersion } from '@settee/kit'
+import { badFormat } from './errors.ts'
+import { inputOf, list, long, optional, Output, struct, text, uint, type Field } from './fields.ts'
+import {
+  configField,
+  formatVersion,
+  itemField,
+  replyField,
+  type RangeConfig,
+  type Reply,
+} from './protocol.ts'
+import { Sessions, type Session } from './sessions.ts'
+import { sizeOfSequence, Store, type Lease, type Lock, type Sequence } from './store.ts'
+
+export interface RangeState {
+  readonly config: RangeConfig | undefined
+  readonly store: Store
+  readonly sessions: Sessions
+}
+
+const chunkBytes = 256 * 1024
+
+const headerField = struct({
+  config: optional(configField),
+  revision: uint,
+  oldestRevision: uint,
+  lastToken: uint,
+  clockMs: uint,
+})
+const leaseField = struct<Lease>({
+  key: text,
+  ttlMs: uint,
+  deadlineMs: uint,
+  lock: text,
+  owner: text,
+})
+const lockField = struct<Lock>({ key: text, token: uint, leases: list(text) })
+const sequenceField = struct<Sequence>({ key: text, last: long })
+const sessionField = struct<
+  Omit<Session, 'results'> & { serials: readonly number[]; replies: readonly Reply[] }
+>({
+  id: uint,
+  nonce: uint,
+  lastIndex: uint,
+  firstPending: uint,
+  serials: list(uint),
+  replies: list(replyField),
+})
+
+/** Copies the references now, and encodes the records as the chunks are read. */
+export function captureSnapshot({ config, store, sessions }: RangeState): Iterable<Uint8Array> {
+  const output = new Output()
+  uint.write(output, formatVersion)
+  const { revision, lastToken, clockMs, history } = store
+  const { oldestRevision } = history
+  headerField.write(output, { config, revision, oldestRevision, lastToken, clockMs })
+  const sessionRecords = [...sessions.all.values()].map((session) => {
+    const { id, nonce, lastIndex, firstPending, results } = session
+    const [serials, replies] = [[...results.keys()], [...results.values()]]
+    return { id, nonce, lastIndex, firstPending, serials, replies }
+  })
+  return encodeSections(output, [
+    [itemField, store.items.capture()],
+    [leaseField, store.leases.capture()],
+    [lockField, store.locks.capture()],
+    [sequenceField, store.sequences.capture()],
+    [itemField, [history.listAfter(0)]],
+    [sessionField, [sessionRecords]],
+  ])
+}
+
+function* encodeSections(
+  output: Output,
+  sections: readonly [Field<unknown>, readonly (readonly unknown[])[]][],
+): Generator<Uint8Array> {
+  for (const [field, blocks] of sections) {
+    const count = blocks.reduce((sum, block) => sum + block.length, 0)
+    uint.write(output, count)
+    for (const block of blocks) {
+      for (const record of block) {
+        field.write(output, record)
+        if (output.length >= chunkBytes) yield output.take()
+      }
+    }
+  }
+  yield output.take()
+}
+
+export function decodeSnapshot(bytes: Uint8Array): RangeState {
+  const input = inputOf(bytes)
+  refuseNewerVersion('the snapshot of a key range', uint.read(input), formatVersion, badFormat)
+  const { config, revision, oldestRevision, lastToken, clockMs } = headerField.read(input)
+  const store = Object.assign(new Store(), { revision, lastToken, clockMs })
+  const sessions = new Sessions()
+  store.history.oldestRevision = oldestRevision
+  function readSection<Value>(field: Field<Value>, add: (value: Value) => void): void {
+    for (let left = uint.read(input); left > 0; left--) add(field.read(input))
+  }
+  readSection(itemField, (item) => store.addItem(item))
+  readSection(leaseField, (lease) => store.addLease(lease))
+  readSection(lockField, (lock) => store.locks.set(lock))
+  readSection(sequenceField, (sequence) => {
+    store.sequences.set(sequence)
+    store.sizeBytes += sizeOfSequence(sequence.key)
+  })
+  readSection(itemField, (event) => store.history.add(event))
+  readSection(sessionField, ({ serials, replies, ...session }) => {
+    sessions.add({ ...session, results: new Map(serials.map((id, at) => [id, replies[at]!])) })
+  })
+  if (input.offset < input.end) throw badFormat('the snapshot of a key range has trailing bytes')
+  return { config, store, sessions }
+}

@@ -1,0 +1,123 @@
+/** Key-value servers in this process, on loopback and on real folders. */
+import { mkdtemp, rm } from 'node:fs/promises'
+import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { TestContext } from 'node:test'
+import { freePort } from '@settee/databases/free-port'
+import { until } from '@settee/test-support/until'
+import {
+  connectKv,
+  startKvServer,
+  type KvClient,
+  type KvClientOptions,
+  type KvServer,
+  type KvServerOptions,
+} from '../../src/kv/index.ts'
+
+export class KvCluster {
+  readonly members: Record<string, string> = {}
+  readonly servers: Map<string, KvServer> = new Map()
+  readonly #clients: KvClient[] = []
+  #options: Partial<KvServerOptions> = {}
+  #dir = ''
+
+  static async start(
+    t: TestContext,
+    names: string,
+    options: Partial<KvServerOptions> = {},
+  ): Promise<KvCluster> {
+    const cluster = new KvCluster()
+    cluster.#options = options
+    cluster.#dir = await mkdtemp(join(tmpdir(), 'settee-kv-'))
+    t.after(() => cluster.#close())
+    for (const name of names) cluster.members[name] = `127.0.0.1:${await freePort()}`
+    const started = Object.keys(cluster.members).map((name) => cluster.startNode(name))
+    await Promise.all(started.map(async (server) => (await server).ready))
+    return cluster
+  }
+
+  get url(): string {
+    return `raft://${Object.values(this.members).join()}`
+  }
+
+  async startNode(name: string, options: Partial<KvServerOptions> = {}): Promise<KvServer> {
+    const server = await startKvServer({
+      name,
+      dir: join(this.#dir, name),
+      members: this.members,
+      electionTimeoutMs: 300,
+      ...this.#options,
+      ...options,
+    })
+    this.servers.set(name, server)
+    return server
+  }
+
+  async stopNode(name: string): Promise<void> {
+    const server = this.servers.get(name)!
+    this.servers.delete(name)
+    await server.close()
+  }
+
+  findLeader(range = 0): Promise<string> {
+    const leads = (server: KvServer) => server.status()[range]?.group.role === 'leader'
+    return until(() => [...this.servers.values()].find(leads)?.node.name)
+  }
+
+  async restartLeader(range = 0): Promise<void> {
+    const name = await this.findLeader(range)
+    await this.stopNode(name)
+    await this.findLeader(range)
+    await (
+      await this.startNode(name)
+    ).ready
+  }
+
+  async connect(options: KvClientOptions = {}, url: string = this.url): Promise<KvClient> {
+    this.#clients.push(await connectKv(url, { timeoutMs: 60_000, ...options }))
+    return this.#clients.at(-1)!
+  }
+
+  async #close(): Promise<void> {
+    await Promise.all(this.#clients.map((client) => client.close()))
+    await Promise.all([...this.servers.values()].map((server) => server.close()))
+    await rm(this.#dir, { recursive: true })
+  }
+}
+
+export interface Relay {
+  readonly address: string
+  /** While this is set, the server's bytes are discarded. */
+  dropsReplies: boolean
+  cut(): void
+}
+
+/** A TCP relay in front of one node. */
+export async function startRelay(t: TestContext, target: string): Promise<Relay> {
+  const sockets = new Set<Socket>()
+  const server = createServer((client) => {
+    const node = connect(Number(target.split(':')[1]), '127.0.0.1')
+    for (const socket of [client, node]) {
+      sockets.add(socket.setNoDelay().on('error', () => {}))
+      socket.on('close', () => void [client.destroy(), node.destroy()])
+    }
+    client.pipe(node)
+    node.on('data', (chunk) => relay.dropsReplies || client.write(chunk))
+  })
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
+  const relay = {
+    address: `127.0.0.1:${(server.address() as AddressInfo).port}`,
+    dropsReplies: false,
+    cut: () => sockets.forEach((socket) => socket.destroy()),
+  }
+  t.after(() => {
+    relay.cut()
+    server.close()
+  })
+  return relay
+}
+
+export function textOf(entry: { readonly value: Uint8Array } | undefined): string | undefined {
+  return entry && Buffer.from(entry.value).toString()
+}
