@@ -12,3 +12,4 @@ export {
 } from './transport/service-client.ts'
 export { parseRaftUrl, type RaftUrl } from './transport/url.ts'
 export { startRaftNode } from './node/start.ts'
+export { readStoredGroup, type StoredGroupData } from './storage/read-group.ts'

@@ -74,7 +74,7 @@ export async function writeIdentity({ dir, files }: Folder, stored: IdentityFile
   await files.syncDir(dir)
 }
 
-function decodeIdentity(file: string, bytes: Uint8Array): IdentityFile {
+export function decodeIdentity(file: string, bytes: Uint8Array): IdentityFile {
   let cause: unknown
   let verified: Record<string, unknown> | undefined
   try {
