@@ -200,7 +200,7 @@ const journal = {
   type: 'secret',
   default: '',
   summary:
-    'URL of the database in which the nodes of a cluster share their journal: postgres://… or mysql://….',
+    'URL of the journal that the nodes of a cluster share: postgres://…, mysql://…, or raft://NAME=HOST:PORT,… without a database.',
 } as const
 
 /**
@@ -304,7 +304,7 @@ async function start(
   const onMigrated = (message: string): void =>
     running.context.log.component('system').warn(message)
   const journals = isClusterNode
-    ? await modules.find((one) => one.loadMembership)!.loadMembership!()
+    ? await modules.find((one) => one.loadMembership)!.loadMembership!(config['journal'] as Secret)
     : await openJournals(config['data'], modules, { clock, random, onMigrated })
   const running = new (isClusterNode ? RejoiningApp : RunningProcess)({
     identity: identityOf(options, config),

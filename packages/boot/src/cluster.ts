@@ -135,4 +135,9 @@ export interface MembershipOptions {
   readonly onLeft: (reason: SetteeError) => void
 }
 
-export type CreateMembership = (options: MembershipOptions) => Membership
+/** Called at the start, and each time the process creates its modules again. */
+export interface CreateMembership {
+  (options: MembershipOptions): Membership
+  /** Releases what the memberships share. Called when the last one has stopped. */
+  readonly close?: () => Promise<void>
+}

@@ -107,6 +107,7 @@ export type {
   ClusterNode,
   ClusterPeer,
   LeaderPort,
+  CreateMembership,
   Membership,
   MembershipOptions,
   LeaderProxy,

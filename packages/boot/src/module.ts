@@ -63,7 +63,7 @@ export interface Module {
   readonly dependsOn?: readonly string[]
   readonly startTimeoutMs?: number
   readonly cli?: LoadCli
-  readonly loadMembership?: () => Promise<CreateMembership>
+  readonly loadMembership?: (url: Secret) => Promise<CreateMembership>
   /** Settings without the module's name as a prefix. They are in `ctx.settings.values`. */
   readonly topLevelSettings?: ConfigSchema
   readonly convertLegacyLog?: ConvertLegacyLog
@@ -106,9 +106,9 @@ export interface ModuleDefinition<Schema extends ConfigSchema, Offered extends M
   readonly cli?: LoadCli<NoInfer<Offered>>
   /**
    * Loads the code that makes the process a cluster node. Only one module may have it. It is called
-   * only if `--journal` is set.
+   * only if `--journal` is set, with that value.
    */
-  readonly loadMembership?: () => Promise<CreateMembership>
+  readonly loadMembership?: (url: Secret) => Promise<CreateMembership>
   /** Settings without the module's name as a prefix. They are in `ctx.settings.values`. */
   readonly topLevelSettings?: ConfigSchema
   /**

@@ -52,7 +52,10 @@ export class RejoiningApp implements RunningApp {
   }
 
   start(options: StartOptions): Promise<void> {
-    const started = this.#startFirst(1, options)
+    const started = this.#startFirst(1, options).catch(async (error: unknown) => {
+      await this.#closeMembership()
+      throw error
+    })
     this.#transition = started.catch(() => void (this.#isStopped = true))
     return started
   }
@@ -71,6 +74,12 @@ export class RejoiningApp implements RunningApp {
   async stop(): Promise<void> {
     await this.close()
     await this.#process.stop()
+    await this.#closeMembership()
+  }
+
+  async #closeMembership(): Promise<void> {
+    const { journals } = this.#options
+    if (typeof journals === 'function') await journals.close?.()
   }
 
   #create(recorder = new StartupRecorder()): RunningProcess {

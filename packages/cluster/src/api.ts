@@ -36,14 +36,36 @@ const NodeRow = v.object({
 })
 export type NodeRow = ShownBy<typeof NodeRow>
 
+const RaftView = v.object({
+  /** The member name of the reporting node. */
+  name: v.string(),
+  term: v.number(),
+  /** Why the reporting node cannot use the journal; empty if it can. */
+  problem: v.string(),
+  members: v.array(
+    v.object({
+      name: v.string(),
+      address: v.string(),
+      /** A `learner` is still receiving the journal, and does not vote. */
+      role: v.picklist(['leader', 'follower', 'learner']),
+      isReachable: v.boolean(),
+      /** The number of committed entries that it lacks. Only the Raft leader reports it. */
+      lag: v.nullable(v.number()),
+    }),
+  ),
+})
+export type RaftView = ShownBy<typeof RaftView>
+
 const Nodes = v.object({
-  /** The database address without user and password; null for a standalone control plane. */
+  /** The journal's address without user and password; null for a standalone control plane. */
   journal: v.nullable(v.string()),
   /** Increases with each takeover; 0 while there is no leader. */
   epoch: v.number(),
   /** The address of the reporting node. */
   seenBy: v.string(),
   nodes: v.array(NodeRow),
+  /** Present if the journal is replicated with Raft. */
+  raft: v.optional(RaftView),
 })
 export type Nodes = ShownBy<typeof Nodes>
 
@@ -73,6 +95,21 @@ export const clusterApi = defineContract('settee.Cluster', {
     request: v.object({
       address: requestFields.text('Address of the node, as in the list of nodes.'),
     }),
+    response: Outcome,
+  }),
+  addMember: method({
+    http: 'POST /add-member',
+    summary: 'Add a node that was started with --cluster.join to the Raft members.',
+    request: v.object({
+      name: requestFields.text('Name of the node, as in its --journal.'),
+      address: requestFields.text('Its Raft address, as HOST:PORT.'),
+    }),
+    response: Outcome,
+  }),
+  removeMember: method({
+    http: 'POST /remove-member',
+    summary: 'Remove a node from the Raft members.',
+    request: v.object({ name: requestFields.text('Name of the member.') }),
     response: Outcome,
   }),
 })

@@ -1,49 +1,15 @@
 /**
  * Backup and restore of a shared journal: reads a consistent copy, or writes one in a single
- * transaction.
+ * transaction. With Raft, both work on the folder of a stopped node.
  */
-import { JournalCut, unpack } from '@settee/journal'
-import {
-  decodeCheckpoint,
-  encodeCheckpoint,
-  readSnapshot,
-  writeSnapshot,
-} from './core/checkpoint.ts'
-import type { Engine, Position } from './core/engine.ts'
-import { nextBatch, readBatches, verify, type DurablePosition } from './core/reading.ts'
+import type { JournalCut } from '@settee/journal'
 import type { SqlEngine } from './server/engine/sql-engine.ts'
-import { toCurrentEngine, type FormerEngine } from './deprecated.ts'
-import { clusterError } from './errors.ts'
-import { beginBatch, decodeRecords, encodeRecord } from './protocol/batch.ts'
+import { assertNoOtherJournal, writeRows } from './server/journal/cut.ts'
 
 export { openEngine } from './server/engine/sql-engine.ts'
-
-const startPosition: Position = { number: 0, sum: 0 }
-
-/**
- * Reads the whole journal, including the last batch: a leader may have acknowledged that batch to
- * its clients just before it was killed.
- *
- * @throws SETTEE_CLUSTER_OUTDATED if a checkpoint has deleted rows before they were read, and any
- *   error that a node can throw when it starts.
- */
-export async function readCut(
-  source: Engine | FormerEngine,
-  watermark?: DurablePosition,
-): Promise<JournalCut> {
-  const engine = toCurrentEngine(source)
-  const { checkpoint, last } = await verify(engine, watermark ?? { ...startPosition, history: -1 })
-  const { snapshots, ...from } = decodeCheckpoint(checkpoint)
-  const cut = new JournalCut()
-  for (const storedSnapshot of snapshots)
-    cut
-      .of(storedSnapshot.stream)
-      .onSnapshot(storedSnapshot.index, await readSnapshot(engine, storedSnapshot))
-  await readBatches(engine, from, last, ({ bytes }) =>
-    decodeRecords(bytes, (stream, record) => cut.of(stream).add(record)),
-  )
-  return cut
-}
+export { readCut } from './server/journal/cut.ts'
+export { isRaftUrl } from './server/raft/address.ts'
+export { readRaftCut, writeRaftCut } from './server/raft/offline.ts'
 
 /**
  * Writes a backup into existing tables.
@@ -54,27 +20,6 @@ export function writeCut(engine: SqlEngine, secret: string, cut: JournalCut): Pr
     assertNoOtherJournal((await engine.prepare(secret)) === secret)
     const fence = await engine.readLease(0)
     assertNoOtherJournal(fence.last === 0)
-    const snapshots = []
-    let position = startPosition
-    for (const [stream, { index, snapshot, packs }] of cut) {
-      const key = { stream, index, number: 0, epoch: 0 }
-      if (index > 0) snapshots.push(await writeSnapshot(engine, key, snapshot))
-      for (const pack of packs) {
-        const writer = beginBatch()
-        for (const record of unpack(pack)) encodeRecord(writer, stream, record)
-        const batch = nextBatch(position, writer.bytes())
-        assertNoOtherJournal(await engine.append(fence, batch))
-        position = batch
-      }
-    }
-    assertNoOtherJournal(
-      await engine.beat(fence, position.number, encodeCheckpoint({ ...startPosition, snapshots })),
-    )
+    await writeRows(engine, cut, fence)
   })
-}
-
-function assertNoOtherJournal(isOnlyJournal: boolean): void {
-  if (isOnlyJournal) return
-  const message = 'the database of --journal has rows of another journal; restore into an empty one'
-  throw clusterError('SETTEE_CLUSTER_OTHER_JOURNAL', message)
 }

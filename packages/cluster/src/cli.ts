@@ -1,7 +1,7 @@
 /** `settee cluster`. */
 import { defineShowCommand, formatBytes, formatInstant, paragraphs } from '@settee/boot/cli'
 import { renderFields, renderTable, type ModuleCli } from '@settee/boot/cli'
-import { clusterApi } from './api.ts'
+import { clusterApi, type RaftView } from './api.ts'
 
 const show = defineShowCommand({
   noun: 'cluster',
@@ -27,13 +27,25 @@ const show = defineShowCommand({
     }),
 })
 
+function renderRaft({ members, problem }: RaftView): string {
+  const table = renderTable(members, {
+    columns: {
+      'raft member': (one) => one.name,
+      address: (one) => one.address,
+      role: (one) => (one.isReachable ? one.role : 'unreachable'),
+      lag: (one) => one.lag,
+    },
+  })
+  return paragraphs(table, problem && `This node cannot use the journal: ${problem}`)
+}
+
 export const cli: ModuleCli<typeof clusterApi.methods> = {
   summary: 'The nodes of the control plane and their leader.',
   methods: {
     nodes: {
       name: 'list',
       deprecatedNames: ['nodes'],
-      render: ({ journal, epoch, seenBy, nodes }) =>
+      render: ({ journal, epoch, seenBy, nodes, raft }) =>
         paragraphs(
           renderTable(nodes, {
             columns: {
@@ -46,6 +58,7 @@ export const cli: ModuleCli<typeof clusterApi.methods> = {
             },
             footnote: ({ address, problem }) => problem && `${address}: ${problem}`,
           }),
+          raft === undefined ? '' : renderRaft(raft),
           journal === null
             ? 'This control plane is a single node. To run a cluster, start it with --journal URL.'
             : renderFields({ journal, epoch, 'seen by': seenBy }),
@@ -53,6 +66,8 @@ export const cli: ModuleCli<typeof clusterApi.methods> = {
     },
     stepDown: { render: ({ outcome }) => outcome },
     forget: { render: ({ outcome }) => outcome },
+    addMember: { render: ({ outcome }) => outcome },
+    removeMember: { render: ({ outcome }) => outcome },
   },
   commands: [show],
 }

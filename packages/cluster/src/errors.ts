@@ -9,7 +9,7 @@ export const clusterErrors = {
   SETTEE_CLUSTER_ENGINE_AWAY: {
     retryable: true,
     summary:
-      "The journal's database did not confirm a statement, which may still have taken effect.",
+      "The journal's database or Raft group did not confirm a write, which may still have taken effect.",
   },
   SETTEE_CLUSTER_NODE_AWAY: {
     retryable: true,

@@ -22,11 +22,22 @@ export const metrics = defineMetrics({
     type: 'gauge',
     summary: 'Journal batches by which this node is behind the leader.',
   },
+  settee_cluster_raft_spare_voters: {
+    type: 'gauge',
+    summary:
+      'Raft members that may still fail before the majority is lost; negative once it is lost, and 0 with a database.',
+  },
   settee_cluster_nodes_heard: {
     type: 'gauge',
     summary: 'Deprecated: use settee_cluster_nodes_reachable.',
   },
 })
+
+function countSpareVoters({ raft }: Node): number {
+  if (raft === undefined) return 0
+  const voters = raft.describe().members.filter(({ role }) => role !== 'learner')
+  return voters.filter(({ isReachable }) => isReachable).length - Math.floor(voters.length / 2) - 1
+}
 
 export function measureNode({ meter }: AppContext, node: Node): void {
   const count = (isReachable: boolean) =>
@@ -36,6 +47,7 @@ export function measureNode({ meter }: AppContext, node: Node): void {
     settee_cluster_epoch: () => node.leader?.epoch ?? 0,
     settee_cluster_nodes_heard: () => 1 + count(true),
     settee_cluster_nodes_reachable: () => 1 + count(true),
+    settee_cluster_raft_spare_voters: () => countSpareVoters(node),
     settee_cluster_fit: () => +!node.fitness.problem,
     settee_cluster_nodes_lost: () => count(false),
     settee_cluster_lag_batches: () => node.status().lag,

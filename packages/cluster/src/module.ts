@@ -14,19 +14,18 @@ import { settings } from './settings.ts'
  */
 export const cluster: Module = defineModule({
   name: 'cluster',
-  summary: 'Runs the control plane as one of several nodes that share a journal in a database.',
+  summary:
+    'Runs the control plane as one of several nodes that share a journal, in a database or with Raft.',
   settings,
   api: clusterApi,
   cli: () => import('./cli.ts'),
-  async loadMembership() {
-    const { Node } = await import('./server/node.ts')
-    return (options) => new Node(options)
+  async loadMembership(url) {
+    return (await import('./server/membership.ts')).loadMembership(url.reveal())
   },
   create(ctx) {
     const node = ctx.cluster as Node | undefined
     if (node === undefined) {
-      const nodes = () => ({ journal: null, epoch: 0, seenBy: '', nodes: [] })
-      return { handlers: { nodes, stepDown: refuseStandalone, forget: refuseStandalone } }
+      return { handlers: standaloneHandlers }
     }
     return {
       ...node.createNodeAdmin(),
@@ -40,6 +39,14 @@ export const cluster: Module = defineModule({
     }
   },
 })
+
+const standaloneHandlers = {
+  nodes: () => ({ journal: null, epoch: 0, seenBy: '', nodes: [] }),
+  stepDown: refuseStandalone,
+  forget: refuseStandalone,
+  addMember: refuseStandalone,
+  removeMember: refuseStandalone,
+}
 
 function refuseStandalone(): never {
   throw refused('this control plane runs alone; start nodes with --journal to form a cluster')

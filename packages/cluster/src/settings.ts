@@ -16,6 +16,24 @@ export const settings = {
     summary:
       'Name or host:port at which other nodes reach this node; empty uses the bound address or the host name.',
   },
+  name: {
+    type: 'string',
+    default: '',
+    summary:
+      "This node's name in --journal raft://…; empty uses the entry that matches --cluster.advertise, the host name or --cluster.host.",
+  },
+  replace: {
+    type: 'boolean',
+    default: false,
+    summary:
+      'With Raft and an empty data folder, take the place of the member with this name, whose disk is lost.',
+  },
+  join: {
+    type: 'boolean',
+    default: false,
+    summary:
+      'With Raft and an empty data folder, wait until settee cluster add-member adds this node to a running cluster.',
+  },
   lease: {
     type: 'durationMs',
     default: 1500,

@@ -15,6 +15,10 @@ export const clusterMessages = defineMessages(
     'incident.takeover': '新的主节点尚未启动 {part}；请查看其日志',
     'incident.unflushed': '数据库断电时可能丢失决定；请修改 {setting}',
     'incident.asynchronous': '备库提升时可能丢失决定；请修改 {setting}',
+    'incident.member':
+      'Raft 成员 {name}（{address}）未参与投票；请启动它（磁盘丢失时加上 --cluster.replace）或将其移除',
+    'change.addMember': '添加了 Raft 成员 {name}',
+    'change.removeMember': '移除了 Raft 成员 {name}',
     'change.stepDown': '要求主节点让位',
     'change.forget': '移除了节点 {address}',
   },

@@ -3,11 +3,17 @@ import { Breakable, EmptyState, Facts, Label, Loaded, IncidentNotices } from '@s
 import { PageHead, Panel, ReasonDialog, RecordTable } from '@settee/console/web'
 import { useAnswer, useServerNow, useMessages, type Column } from '@settee/console/web'
 import { useEffect, type ReactNode } from 'react'
-import type { NodeRow, Nodes } from '../src/api.ts'
+import type { NodeRow, Nodes, RaftView } from '../src/api.ts'
 import { cluster } from './api.ts'
 import { pageMessages } from './page-messages.ts'
 
-const tones = { leader: 'good', follower: 'calm', lost: 'bad', unreachable: 'bad' } as const
+const tones = {
+  leader: 'good',
+  follower: 'calm',
+  learner: 'waiting',
+  lost: 'bad',
+  unreachable: 'bad',
+} as const
 /**
  * Live events need a leader. After this long without an event, the page polls the node directly, in
  * ms.
@@ -43,7 +49,7 @@ export function NodesPage(): ReactNode {
   )
 }
 
-function NodeList({ nodes, journal, epoch, seenBy }: Nodes): ReactNode {
+function NodeList({ nodes, journal, epoch, seenBy, raft }: Nodes): ReactNode {
   const { t } = useMessages(pageMessages)
   const hasLeader = nodes.some(({ role }) => role === 'leader')
   const hasFitFollower = nodes.some(({ role, problem }) => role === 'follower' && problem === '')
@@ -57,16 +63,55 @@ function NodeList({ nodes, journal, epoch, seenBy }: Nodes): ReactNode {
         </p>
       )}
       <RecordTable label={t('nav')} columns={columns} rows={nodes} rowKey={(one) => one.address} />
+      {raft === undefined ? null : <RaftMembers {...raft} />}
       <Panel title={t('journal')}>
         <Facts
           facts={[
-            [t('database'), <Breakable key="journal" text={journal!} />],
+            [t(raft ? 'address' : 'database'), <Breakable key="journal" text={journal!} />],
             [t('epoch'), epoch || null],
             [t('seenBy'), seenBy],
           ]}
         />
       </Panel>
     </>
+  )
+}
+
+function RaftMembers({ members, problem }: RaftView): ReactNode {
+  const { t } = useMessages(pageMessages)
+  const columns: readonly Column<RaftView['members'][number]>[] = [
+    {
+      key: 'name',
+      title: t('member'),
+      place: 'lead',
+      render: ({ name }) => <strong>{name}</strong>,
+    },
+    {
+      key: 'role',
+      title: t('role'),
+      place: 'mark',
+      render({ role, isReachable }) {
+        const shown = isReachable ? role : 'unreachable'
+        return <Label tone={tones[shown]}>{t(shown)}</Label>
+      },
+    },
+    { key: 'address', title: t('address'), render: ({ address }) => <Breakable text={address} /> },
+    { key: 'lag', title: t('entriesBehind'), align: 'end', render: ({ lag }) => lag },
+  ]
+  return (
+    <Panel title={t('members')}>
+      {problem === '' ? null : (
+        <p className="toned-notice" data-tone="bad">
+          {t.text(problem)}
+        </p>
+      )}
+      <RecordTable
+        label={t('members')}
+        columns={columns}
+        rows={members}
+        rowKey={({ name, address, role }) => `${name} ${address} ${role}`}
+      />
+    </Panel>
   )
 }
 

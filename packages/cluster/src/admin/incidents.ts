@@ -1,6 +1,6 @@
 /** Finds the nodes that need an operator. */
 import type { Incident } from '@settee/boot'
-import type { NodeRow, Nodes } from '../api.ts'
+import type { NodeRow, Nodes, RaftView } from '../api.ts'
 
 /**
  * A node that is absent for less than this many ms counts as restarting, and raises no incident.
@@ -27,6 +27,34 @@ export function findIncidents({ nodes, seenBy }: Nodes, now: number): Omit<Incid
       { address, version, own: leaderVersion, problem },
     ]
     return [{ id: `cluster/${kind}/${address}`, kind, message, values, since, page: '/nodes' }]
+  })
+}
+
+/**
+ * Finds the Raft members that cannot vote. Unlike a lost node, such a member cannot be forgotten,
+ * because it still counts towards the majority.
+ *
+ * @param absentSince when each member was first found absent; this function maintains it.
+ */
+export function findAbsentMembers(
+  raft: RaftView | undefined,
+  absentSince: Map<string, number>,
+  now: number,
+): Omit<Incident, 'module'>[] {
+  const absent = raft?.members.filter((one) => !one.isReachable || one.role === 'learner') ?? []
+  for (const name of absentSince.keys()) {
+    if (!absent.some((one) => one.name === name)) absentSince.delete(name)
+  }
+  return absent.flatMap(({ name, address }) => {
+    const since = absentSince.get(name) ?? now
+    absentSince.set(name, since)
+    if (now - since < restartMs) return []
+    const message =
+      `The Raft member "${name}" at ${address} does not vote, so the cluster survives fewer ` +
+      'failures; start it, with --cluster.replace if its disk is lost, or run: ' +
+      `settee cluster remove-member ${name}`
+    const [id, values] = [`cluster/member/${name}`, { name, address }]
+    return [{ id, kind: 'member', message, values, since, page: '/nodes' }]
   })
 }
 

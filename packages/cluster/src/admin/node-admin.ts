@@ -4,7 +4,7 @@ import type { clusterApi, NodeRow, Nodes } from '../api.ts'
 import { refused } from '../errors.ts'
 import { measureNode } from '../metrics.ts'
 import type { Node } from '../server/node.ts'
-import { findIncidents, restartMs } from './incidents.ts'
+import { findAbsentMembers, findIncidents, restartMs } from './incidents.ts'
 
 type ClusterMethods = typeof clusterApi.methods
 
@@ -14,6 +14,7 @@ export function createNodeAdmin(ctx: AppContext, node: Node): ModuleInstance<Clu
   const nodes = () => listNodes(node, startedAt)
   let checkpointsFailingSince: number | undefined
   let leaderSince = Infinity
+  const absentSince = new Map<string, number>()
   node.onChange(() => {
     if (node.epoch > 0) leaderSince = Math.min(leaderSince, clock.now())
   })
@@ -27,6 +28,7 @@ export function createNodeAdmin(ctx: AppContext, node: Node): ModuleInstance<Clu
         ...node.risks.incidents,
         ...findIncidents(nodes(), clock.now()),
         ...findUnfitLeader(node),
+        ...findAbsentMembers(node.raft?.describe(), absentSince, clock.now()),
       ]
       const problem = node.journals.checkpoints.failure
       if (problem === undefined) checkpointsFailingSince = undefined
@@ -89,7 +91,22 @@ function createActionHandlers(node: Node): Omit<ApiHandlers<ClusterMethods>, 'no
       describe({ message: `removed the lost node at ${address} from the list` })
       return { outcome: `${address} is forgotten; it may join again` }
     },
+    async addMember({ name, address }, { describe }) {
+      await raftOf(node).addMember(name, address)
+      describe({ message: `added the Raft member "${name}" at ${address}` })
+      return { outcome: `"${name}" is a voting member; add it to --journal on all nodes` }
+    },
+    async removeMember({ name }, { describe }) {
+      await raftOf(node).removeMember(name)
+      describe({ message: `removed the Raft member "${name}"` })
+      return { outcome: `"${name}" is no longer a member; stop it, and remove it from --journal` }
+    },
   }
+}
+
+function raftOf({ raft }: Node): NonNullable<Node['raft']> {
+  if (raft !== undefined) return raft
+  throw refused('the journal is in a database, so nodes join by starting with its --journal')
 }
 
 function listNodes(node: Node, startedAt: number): Nodes {
@@ -125,5 +142,6 @@ function listNodes(node: Node, startedAt: number): Nodes {
     epoch: leader?.epoch ?? 0,
     seenBy: self.address,
     nodes: [...rows.values()].toSorted((a, b) => (a.address < b.address ? -1 : 1)),
+    ...(node.raft && { raft: node.raft.describe() }),
   }
 }

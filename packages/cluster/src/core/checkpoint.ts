@@ -44,7 +44,7 @@ export function decodeCheckpoint(text: string): Checkpoint {
     format: number
   }
   refuseNewerVersion(
-    'the checkpoint in the table settee_lease',
+    'the checkpoint of the journal (table settee_lease or Raft log)',
     storedFormat,
     format,
     newerFormatError,

@@ -85,7 +85,7 @@ export function corrupt(subject: string): Error {
   return clusterError(
     'SETTEE_CLUSTER_CORRUPT',
     `${subject} of the journal is missing or was altered; do not stop the nodes that are still running, ` +
-      'and restore a backup into an empty database',
+      'and restore a backup into an empty database or new folders',
   )
 }
 

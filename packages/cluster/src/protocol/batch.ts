@@ -37,7 +37,12 @@ export function decodeRecords(
 ): boolean {
   const reader = new ByteReader(bytes)
   const storedFormat = reader.u8()
-  refuseNewerVersion('a batch in the table settee_batch', storedFormat, format, newerFormatError)
+  refuseNewerVersion(
+    'a batch of the journal (table settee_batch or Raft log)',
+    storedFormat,
+    format,
+    newerFormatError,
+  )
   if (storedFormat !== format) throw newerRelease(`a batch has the format ${storedFormat}`)
   let opensTerm = false
   while (reader.remaining > 0) {

@@ -14,13 +14,15 @@ import type {
 import { lockDir, runBeside } from '@settee/journal'
 import { isSetteeError, Secret, sleep } from '@settee/kit'
 import { adviseOnTls, formatAddress, parseAddress, type Origin } from '@settee/wire'
-import { outdated } from '../core/reading.ts'
+import { isEngineUnavailable, outdated } from '../core/reading.ts'
 import { parseEngineAddress, type EngineAddress } from './engine/address.ts'
 import { RiskWatch } from './engine/risk-watch.ts'
 import { openEngine } from './engine/sql-engine.ts'
 import { clusterError } from '../errors.ts'
 import { SharedJournal } from './journal/shared-journal.ts'
 import { createFileWatermark } from './journal/commit-watermark.ts'
+import { lendEngine } from './journal/thread-engine.ts'
+import type { RaftMember } from './raft/raft-member.ts'
 import { createNodeAdmin } from '../admin/node-admin.ts'
 import type { LeaseHolder, Status } from '../protocol/node-messages.ts'
 import type { ClusterSettings } from '../settings.ts'
@@ -45,7 +47,9 @@ const leaderlessLeases = 3
 
 export class Node implements Membership, PeersOwner {
   readonly self = { id: randomBytes(8).toString('hex'), address: '' }
-  readonly engineAddress: EngineAddress
+  readonly engineAddress: Pick<EngineAddress, 'shown' | 'ignored'>
+  /** Undefined if the journal is in a database. */
+  readonly raft: RaftMember | undefined
   readonly risks: RiskWatch
   readonly fitness: FitnessWatch
   readonly journals: SharedJournal
@@ -60,14 +64,16 @@ export class Node implements Membership, PeersOwner {
   #isSteppingDown = false
   #unlock: (() => Promise<void>) | undefined
 
-  constructor(options: MembershipOptions) {
+  constructor(options: MembershipOptions, raft?: RaftMember) {
     const { ctx, url, onLeft } = options
     const settings = options.settings as ClusterSettings
     const { clock, dataDir } = ctx
     this.#options = options
     this.#settings = settings
     this.risks = new RiskWatch(ctx, url, settings['accept-risks'])
-    this.engineAddress = parseEngineAddress(url.reveal())
+    this.raft = raft
+    this.engineAddress = raft ? { ...raft.address, ignored: [] } : parseEngineAddress(url.reveal())
+    const open = () => raft?.openEngine(ctx.startup.signal) ?? openEngine(url.reveal())
     this.fitness = new FitnessWatch(ctx, this)
     this.channels = new Channels(ctx, this, settings)
     this.#peers = new Peers(ctx, this, settings.lease)
@@ -85,8 +91,13 @@ export class Node implements Membership, PeersOwner {
         ? createFileWatermark(dataDir, (problem) => ctx.log.warn(problem))
         : undefined,
       defer: setImmediate,
-      openEngine: () => openEngine(url.reveal()),
-      buildInWorker: (job, signal) => runBeside(workerUrl, { ...job, url: url.reveal() }, signal),
+      openEngine: open,
+      buildInWorker: async (job, signal) =>
+        raft === undefined
+          ? runBeside(workerUrl, { ...job, url: url.reveal() }, signal)
+          : lendEngine(await open(), (channel) =>
+              runBeside(workerUrl, { ...job, channel }, signal),
+            ),
       isBehind: () => this.fitness.checks.isBehind || this.fitness.shouldYield,
       onLeaseView: ({ leader: id, address, epoch }) => this.#onLease({ id, address, epoch }),
       onLead: () => this.#onLead(),
@@ -124,6 +135,9 @@ export class Node implements Membership, PeersOwner {
   get notReadyReason(): string | undefined {
     const { leader, self, journals } = this
     if (journals.databaseProblem !== undefined) return journals.databaseProblem
+    // A rolling restart must not stop the next node before this one can vote.
+    const raftProblem = this.raft?.describe().problem
+    if (raftProblem) return raftProblem
     // A lagging node is not ready, so that a rolling restart waits until this node could take over.
     const laggingModule =
       this.#leadingPeer && this.#options.ctx.modules.find(({ instance }) => instance.isBehind?.())
@@ -131,7 +145,8 @@ export class Node implements Membership, PeersOwner {
       return laggingModule && `${laggingModule.module.name} is still catching up with the leader`
     }
     if (leader === undefined) return 'no node leads'
-    if (leader.id === self.id) return "the journal's database does not confirm the lead in time"
+    if (leader.id === self.id)
+      return `${this.raft ? 'Raft' : "the journal's database"} does not confirm the lead in time`
     const problemText = this.#leadingPeer?.problem ?? 'that is the address of this node too'
     const loadAdvice = problemText.includes('no answer within')
       ? 'the load of both machines, and '
@@ -177,7 +192,10 @@ export class Node implements Membership, PeersOwner {
   }
 
   join(): Promise<void> {
-    return this.journals.join(this.self.address)
+    return this.journals.join(this.self.address).catch((error: unknown) => {
+      // Nodes that start together cause elections, which must not end their first start.
+      throw this.raft && isEngineUnavailable(error) ? outdated(error.message) : error
+    })
   }
 
   async stop(): Promise<void> {
@@ -308,7 +326,7 @@ export class Node implements Membership, PeersOwner {
   #onLead(): void {
     this.#options.ctx.log.info(`this node leads, in epoch ${this.epoch}`)
     this.#options.onLead()
-    void this.risks.watch()
+    if (this.raft === undefined) void this.risks.watch()
     this.#peers.announce()
     this.notifyChange()
   }

@@ -10,10 +10,11 @@ import { createReplica, runBeside } from '@settee/journal'
 import { isSetteeError, processLogger, sleep, systemClock, type Logger } from '@settee/kit'
 import mysql from 'mysql2/promise'
 import pg from 'pg'
-import type { Position } from '../../src/core/engine.ts'
+import type { Engine, Position } from '../../src/core/engine.ts'
 import { nextBatch } from '../../src/core/reading.ts'
 import type { Row } from '../../src/server/engine/connection.ts'
-import { openEngine } from '../../src/server/engine/sql-engine.ts'
+import type { SnapshotJob } from '../../src/server/journal/checkpoints.ts'
+import { openEngine, type SqlEngine } from '../../src/server/engine/sql-engine.ts'
 import {
   SharedJournal,
   type SharedJournalOptions,
@@ -22,9 +23,9 @@ import { createFileWatermark } from '../../src/server/journal/commit-watermark.t
 import { beginBatch, encodeRecord } from '../../src/protocol/batch.ts'
 import { createList } from './list.ts'
 
-const worker = new URL('../../src/server/journal/snapshot-worker.ts', import.meta.url)
+export const worker = new URL('../../src/server/journal/snapshot-worker.ts', import.meta.url)
 const ignore = { value() {} }
-const quiet = Object.create(processLogger, { info: ignore, warn: ignore }) as Logger
+export const quiet = Object.create(processLogger, { info: ignore, warn: ignore }) as Logger
 export const origin: Position = { number: 0, sum: 0 }
 export const away = { code: 'SETTEE_CLUSTER_ENGINE_AWAY', retryable: true }
 
@@ -49,7 +50,7 @@ export function batchOf(behind: Position, word: string, stream = 'a') {
 type NodeOptions = Partial<SharedJournalOptions> & { url?: string; folder?: string }
 
 /** One journal, and everything that a test opens for it. */
-export class JournalFixture extends AsyncDisposableStack {
+export class JournalFixture<Opened extends Engine = SqlEngine> extends AsyncDisposableStack {
   readonly name = randomUUID()
   /** The SQL condition that selects this journal's rows. */
   readonly own = `cluster = '${this.name}'`
@@ -80,8 +81,17 @@ export class JournalFixture extends AsyncDisposableStack {
     return { ...relay, url: this.url.replace(`:${port}/`, `:${relay.port}/`) }
   }
 
+  /** A subclass for another engine replaces this and `buildInWorker`. */
+  open(url: string): Promise<Opened> {
+    return openEngine(url) as Promise<Engine> as Promise<Opened>
+  }
+
+  buildInWorker(url: string, job: SnapshotJob, signal: AbortSignal): Promise<[]> {
+    return runBeside(worker, { ...job, url }, signal)
+  }
+
   async engine(url = this.url) {
-    const engine = this.adopt(await openEngine(url), (one) => one.close())
+    const engine = this.adopt(await this.open(url), (one) => one.close())
     await engine.prepare(randomUUID())
     return engine
   }
@@ -114,9 +124,9 @@ export class JournalFixture extends AsyncDisposableStack {
       log: quiet,
       watermark: createFileWatermark(join(this.#dir.path, folder), () => {}),
       defer: setImmediate,
-      openEngine: () => openEngine(url),
-      async buildInWorker(order, signal) {
-        const snapshots = await runBeside<[]>(worker, { ...order, url }, signal)
+      openEngine: () => this.open(url),
+      buildInWorker: async (job, signal) => {
+        const snapshots = await this.buildInWorker(url, job, signal)
         counts.threads++
         return snapshots
       },

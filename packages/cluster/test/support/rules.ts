@@ -5,11 +5,10 @@ import { inspect } from 'node:util'
 import { createApp, incidentsOf } from '@settee/boot'
 import { until } from '@settee/test-support/until'
 import { writeCut } from '../../src/backup.ts'
-import { decodeCheckpoint } from '../../src/core/checkpoint.ts'
-import { nextBatch } from '../../src/core/reading.ts'
 import { openEngine } from '../../src/server/engine/sql-engine.ts'
 import { cluster } from '../../src/module.ts'
 import { TestCluster } from '../../src/testing.ts'
+import { checkEngineRules, takeCheckpointsUnderLoad } from './engine-rules.ts'
 import { away, batchOf, JournalFixture, insist, origin } from './fixture.ts'
 
 export interface Subject {
@@ -24,6 +23,7 @@ export interface Subject {
 }
 
 export function checkRules(subject: Subject): void {
+  describe('as every engine', () => checkEngineRules(async () => new JournalFixture(subject.url)))
   describe('the fence', () => checkFence(subject))
   describe('commits', () => checkCommits(subject))
   describe('checkpoints', () => checkCheckpoints(subject))
@@ -60,13 +60,6 @@ function checkFence({ url, waiting }: Subject): void {
       await until(async () => (await sql(waiting)).length > 0)
     })
     assert.equal(await appended, false)
-  })
-
-  test('a beat invalidates the claim of a node that has not seen it', async () => {
-    await using fixture = new JournalFixture(url)
-    const { engine, fence } = await fixture.writer()
-    assert.ok(await engine.beat(fence, 0, ''))
-    assert.equal(await engine.claim(fence, 'next', ''), false)
   })
 
   test('a deletion does not block appends, and a paused leader cannot write into the deleted range', async () => {
@@ -121,27 +114,6 @@ function checkCommits({ url }: Subject): void {
     })
   }
 
-  test('a follower applies no batch before it is acknowledged', async () => {
-    await using fixture = new JournalFixture(url)
-    const [{ engine, fence }, follower] = [await fixture.writer(), await fixture.node()]
-    await engine.append(fence, batchOf(origin, 'x'))
-    await follower.lookAgain()
-    assert.equal(follower.a.words.length, 0)
-    await engine.beat(fence, 1, '')
-    await until(() => follower.a.words.includes('x'))
-  })
-
-  test('streams share a batch, and the largest record has its own', async () => {
-    await using fixture = new JournalFixture(url)
-    const [{ a, b, journal }, follower] = [await fixture.leader(), await fixture.node()]
-    const largest = "\\'\0é".padEnd(8 * 2 ** 20 - 1)
-    await Promise.all([a.add('x'), b.add('y'), a.add('z'), b.add(largest)])
-    assert.equal(journal.batch, 2)
-    await assert.rejects(a.add(`${largest}.`), { code: 'SETTEE_JOURNAL_RECORD_TOO_LARGE' })
-    await until(() => follower.b.words[1] === largest)
-    assert.deepEqual([follower.a.words, follower.b.words[0]], [['x', 'z'], 'y'])
-  })
-
   test('while the database is unavailable, work is refused as retryable, and then continues', async () => {
     await using fixture = new JournalFixture(url)
     const relay = await fixture.relay()
@@ -164,32 +136,7 @@ function checkCommits({ url }: Subject): void {
 function checkCheckpoints({ url }: Subject): void {
   test('a thread takes them in parts under load; old rows go, a slow follower ends, a backup has all', async () => {
     await using fixture = new JournalFixture(url)
-    const { a, b, counts } = await fixture.leader({ checkpointBytes: 2 ** 20 })
-    const pause = Promise.withResolvers<void>()
-    const slow = await fixture.node({ defer: (work) => void pause.promise.then(work) })
-    fixture.defer(pause.resolve)
-    const engine = await fixture.engine()
-    const loadUntil = (isSo: (view: { checkpoint: string; first: number }) => boolean) =>
-      until(async () => (await a.add(String(a.words.length))) && isSo(await engine.readLease(0)))
-    await Promise.all([b.add('quiet'), a.add('')])
-    await a.add('x'.repeat(2 ** 20))
-    await loadUntil(({ checkpoint }) => checkpoint !== '')
-    await a.add('y'.repeat(2 ** 21))
-    await loadUntil(({ first }) => first > 1)
-    assert.ok(counts.threads >= 2)
-    const { snapshots } = decodeCheckpoint((await engine.readLease(0)).checkpoint)
-    assert.ok(
-      await engine.readPart(
-        snapshots.find(({ stream }) => stream === 'a')!,
-        3,
-      ),
-    )
-
-    pause.resolve()
-    assert.match((await slow.ended).message, /dropped before this node had read it/)
-    const fresh = await fixture.node()
-    await until(() => fresh.a.words.join() === a.words.join())
-    assert.deepEqual(fresh.b.words, ['quiet'])
+    const { a, fresh } = await takeCheckpointsUnderLoad(fixture)
 
     await using restored = new JournalFixture(url)
     const target = restored.adopt(await openEngine(restored.url), (one) => one.close())
@@ -208,28 +155,6 @@ function checkCheckpoints({ url }: Subject): void {
 }
 
 function checkDamage({ url }: Subject): void {
-  const newer = /a newer release of Settee has written it; upgrade this node/
-  const changed = { ...batchOf(origin, 'x'), bytes: batchOf(origin, 'y').bytes }
-  for (const [what, batch, message] of [
-    ['a changed byte', changed, /batch 1 of the journal is missing or was altered/],
-    [
-      'a newer batch',
-      nextBatch(origin, Uint8Array.of(200)),
-      /settee_batch .* newer release .* version 200, .* up to version 1/,
-    ],
-    ['a newer stream', batchOf(origin, 'x', 'c'), newer],
-    ['a newer record', batchOf(origin, 'of the future'), newer],
-  ] as const) {
-    test(`${what} ends a follower, and refuses a start`, async () => {
-      await using fixture = new JournalFixture(url)
-      const [{ engine, fence }, follower] = [await fixture.writer(), await fixture.node()]
-      await engine.append(fence, batch)
-      await engine.beat(fence, 1, '')
-      assert.match((await follower.ended).message, message)
-      await assert.rejects(fixture.node(), message)
-    })
-  }
-
   test('an emptied database is not taken for a new one', async () => {
     await using fixture = new JournalFixture(url)
     const [{ a, ended }, sql] = [await fixture.leader({ folder: 'kept' }), await fixture.sql()]

@@ -20,7 +20,8 @@ export function refuseHalfRestored(dir: string): void {
  */
 export function refuseJournalMismatch(dir: string, isNode: boolean): void {
   const remedy = 'to move its state, use settee backup --offline and settee restore'
-  if (existsSync(join(dir, isNode ? 'journal' : 'witness'))) {
+  const otherNames = isNode ? ['journal'] : ['witness', 'raft']
+  if (otherNames.some((name) => existsSync(join(dir, name)))) {
     const problem = isNode
       ? 'has a journal of its own'
       : 'belongs to a cluster node, and needs the --journal of that cluster'

@@ -5,7 +5,8 @@
  *
  * A control plane refuses to start on a marked folder, and the journal is written to a database in
  * one transaction. That journal's secret is derived from the mark, so a second run can detect that
- * the first has committed.
+ * the first has committed. For Raft, the journal is written to the folder, and the node replicates
+ * it at the cluster's first start.
  */
 import { hash, randomUUID } from 'node:crypto'
 import {
@@ -19,7 +20,7 @@ import {
   type FileHandle,
 } from 'node:fs/promises'
 import { join } from 'node:path'
-import { openEngine, writeCut } from '@settee/cluster/backup'
+import { isRaftUrl, openEngine, writeCut, writeRaftCut } from '@settee/cluster/backup'
 import { JournalCut, nodeFiles, unpack } from '@settee/journal'
 import { writeFileJournalGroup } from '@settee/journal/backup'
 import { serverError } from '../errors.ts'
@@ -31,7 +32,7 @@ import { markName } from './folder.ts'
  * counts as empty.
  */
 const ignoredNames = ['lost+found', 'config.key', 'owner', 'owner.json', 'registry.json']
-const restoredNames = ['mq', 'journal', 'witness']
+const restoredNames = ['mq', 'journal', 'witness', 'raft-import']
 
 /**
  * Restores a backup. If it fails, no control plane can start on the partial result.
@@ -70,6 +71,7 @@ export async function restoreBackup(
     const cut = await unpackFile(file, join(dir, 'mq'))
     await nodeFiles.syncDir(dir)
     if (url === '') await writeFileJournalGroup(join(dir, 'journal'), cut)
+    else if (isRaftUrl(url)) await writeRaftCut(dir, url, secret, cut)
     else await useDatabase(url, (engine) => writeCut(engine, secret, cut))
   } else if (existingSecret !== secret) {
     const message =
@@ -89,7 +91,7 @@ async function useDatabase<Result>(
   url: string,
   work: (engine: Awaited<ReturnType<typeof openEngine>>) => Promise<Result>,
 ): Promise<Result | undefined> {
-  if (url === '') return undefined
+  if (url === '' || isRaftUrl(url)) return undefined
   const engine = await openEngine(url)
   return work(engine).finally(() => engine.close())
 }

@@ -7,7 +7,7 @@ import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { AppContext } from '@settee/boot'
-import { openEngine, readCut } from '@settee/cluster/backup'
+import { isRaftUrl, openEngine, readCut, readRaftCut } from '@settee/cluster/backup'
 import { createFileJournalGroup, JournalCut, nodeFiles } from '@settee/journal'
 import { holdLogFiles, readLegacyState, type HeldFile } from '@settee/journal/backup'
 import { processLogger } from '@settee/kit'
@@ -50,7 +50,7 @@ export async function* takeOnline(ctx: AppContext): AsyncGenerator<Uint8Array> {
 export async function* takeOffline(dir: string, url: string): AsyncGenerator<Uint8Array> {
   await using resources = new AsyncDisposableStack()
   if (dir !== '') refuseHalfRestored(dir)
-  const cut = await (url === '' ? cutFolder(dir, resources) : cutDatabase(url, resources))
+  const cut = await (url === '' ? cutFolder(dir, resources) : cutCluster(dir, url, resources))
   // Release 0157875 had no queue.
   const isLegacy = url === '' && existsSync(join(dir, 'tx')) && !existsSync(join(dir, 'mq'))
   // A control plane that runs only the registry has none either.
@@ -85,7 +85,12 @@ async function cutFolder(dir: string, resources: AsyncDisposableStack): Promise<
   return group.cut()
 }
 
-async function cutDatabase(url: string, resources: AsyncDisposableStack): Promise<JournalCut> {
+async function cutCluster(
+  dir: string,
+  url: string,
+  resources: AsyncDisposableStack,
+): Promise<JournalCut> {
+  if (isRaftUrl(url)) return readRaftCut(dir, processLogger.warn)
   const engine = resources.adopt(await openEngine(url), (one) => one.close())
   if (await engine.findSecret()) return withRetries(() => readCut(engine))
   throw serverError(

@@ -34,7 +34,7 @@ export class Outbox {
     let queuedBytes = 0
     for (const { writer } of this.batches) queuedBytes += writer.length
     if (queuedBytes > maxQueuedBytes) {
-      const message = `${queuedBytes} bytes are queued for the journal's database; try again in a moment`
+      const message = `${queuedBytes} bytes are queued for the journal; try again in a moment`
       throw journalError('SETTEE_JOURNAL_BUSY', message)
     }
     const { writer, counts } = this.next(record.length)

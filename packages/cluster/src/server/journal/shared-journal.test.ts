@@ -48,7 +48,7 @@ it('a database that grants the lease but refuses batches is logged once, and cal
   assert.throws(() => stream.append(Uint8Array.of(3)), { code: 'SETTEE_JOURNAL_BUSY' })
   failing.clear()
   await pass(clock, 40)
-  assert.deepEqual(exchanged, ['no space; retrying', "the journal's database is available again"])
+  assert.deepEqual(exchanged, ['no space; retrying', 'the journal is available again'])
   assert.equal(stream.durableIndex, 2)
 })
 

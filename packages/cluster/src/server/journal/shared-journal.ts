@@ -92,7 +92,7 @@ export class SharedJournal implements JournalGroup, StreamLog {
   }
 
   async cut(): Promise<JournalCut> {
-    const { readCut } = await import('../../backup.ts')
+    const { readCut } = await import('./cut.ts')
     const engine = await this.#options.openEngine()
     return readCut(engine, this.#durablePosition).finally(() => engine.close())
   }
@@ -301,7 +301,7 @@ export class SharedJournal implements JournalGroup, StreamLog {
     if (failure === undefined && this.#outbox.batches[0]?.sentAtMs !== undefined) return
     const { log } = this.#options
     if (failure && !this.databaseProblem) log.warn(`${failure.message}; retrying`)
-    if (this.databaseProblem && !failure) log.info("the journal's database is available again")
+    if (this.databaseProblem && !failure) log.info('the journal is available again')
     this.databaseProblem = failure?.message
     if (this.state === 'open') this.checkpoints.note(this.#member!.checkpoint, true)
   }

@@ -1,15 +1,20 @@
-/** The worker thread that runs a `SnapshotJob`, with its own connection and state machines. */
+/** The worker thread that runs a `SnapshotJob`, with its own state machines. */
 import { parentPort, workerData } from 'node:worker_threads'
 import { loadMachine, type StateMachine } from '@settee/journal'
 import { ByteReader } from '@settee/wire'
 import { readSnapshot, writeSnapshot, type Snapshot } from '../../core/checkpoint.ts'
+import type { Engine } from '../../core/engine.ts'
 import { readBatches } from '../../core/reading.ts'
 import { openEngine } from '../engine/sql-engine.ts'
 import { decodeRecords } from '../../protocol/batch.ts'
 import type { SnapshotJob } from './checkpoints.ts'
+import { borrowEngine } from './thread-engine.ts'
 
-const { url, from, number, epoch, sources } = workerData as SnapshotJob & { url: string }
-const engine = await openEngine(url)
+const { url, channel, from, number, epoch, sources } = workerData as SnapshotJob & {
+  url: string
+  channel?: string
+}
+const engine = channel === undefined ? await openEngine(url) : (borrowEngine(channel) as Engine)
 const states = new Map<string, { machine: StateMachine<unknown, unknown>; index: number }>()
 for (const [stream, source] of sources) {
   const machine = await loadMachine(source)

@@ -12,7 +12,7 @@ import type { Summary } from '../index.ts'
 
 const stateOptions = {
   data: { type: 'string', default: '', summary: 'The data folder, as for settee server.' },
-  journal: { type: 'secret', default: '', summary: 'The database URL, as for settee server.' },
+  journal: { type: 'secret', default: '', summary: 'The journal URL, as for settee server.' },
   'accept-damage': booleanOption('Continue even if queue files in the backup are damaged.'),
 } as const
 
