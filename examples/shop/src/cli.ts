@@ -13,6 +13,7 @@
  *     npm start -- --once --java             the account service is a Java one, on SOFARPC
  *     npm start -- --once --python           a Python service awards points, through its runtime
  *     npm start -- --once --nodes 3          three control plane nodes: killed, paused, partitioned
+ *     npm start -- --once --nodes 3 --journal raft    the same without a database for the journal
  */
 import { describeConfig, isSetteeError, parseConfig, printable, type Config } from '@settee/kit'
 import type { ConfigSchema } from '@settee/kit'
@@ -64,7 +65,12 @@ const schema = {
   nodes: {
     type: 'integer',
     default: 1,
-    summary: 'Number of control plane nodes. Several nodes share one PostgreSQL.',
+    summary: 'Number of control plane nodes. Several nodes share the journal of --journal.',
+  },
+  journal: {
+    type: 'string',
+    default: 'postgres',
+    summary: 'Where several nodes keep their journal: postgres, or raft for no database.',
   },
   rolling: {
     type: 'boolean',
@@ -149,8 +155,8 @@ async function main(command: ShopCommand, argv: readonly string[]): Promise<numb
   }
   const { config, positional } = parseConfig(schema, {
     argv,
-    env: process.env,
     // The environment may contain settings for the user's own control plane.
+    env: { ...process.env, SETTEE_JOURNAL: undefined },
     otherKeys: Object.keys(createControlPlane().settings),
   })
   if (positional.length > 0)
@@ -170,6 +176,7 @@ async function main(command: ShopCommand, argv: readonly string[]): Promise<numb
     usesPython: config.python,
     isCalm,
     nodeCount: nodes,
+    usesRaft: config.journal === 'raft',
     standby,
     wantsNetwork: isOnce && nodes > 1 && !rolling && !isCalm && standby === undefined,
     // --once uses free ports, so it does not conflict with anything that is already running.
@@ -211,12 +218,23 @@ function findUsageError(config: Config<typeof schema>): string | undefined {
   }
   if (nodes < 1 || nodes > maxNetworkNodes)
     return `--nodes is ${nodes}, but must be 1 to ${maxNetworkNodes}`
-  const conflict = findServiceConflict(config)
+  const conflict = findServiceConflict(config) ?? findJournalConflict(config)
   if (conflict !== undefined) return conflict
   if (!['', ...standbyKinds].includes(standby)) return '--standby must be sync or async'
   if (rolling && standby !== '') return '--rolling and --standby cannot be combined; choose one'
   const lacksNodes = (rolling || standby !== '') && !(once && nodes > 1)
   return lacksNodes ? '--rolling and --standby need --once and --nodes 2 or more' : undefined
+}
+
+function findJournalConflict({
+  journal,
+  nodes,
+  standby,
+}: Config<typeof schema>): string | undefined {
+  if (journal === 'postgres') return undefined
+  if (journal !== 'raft') return '--journal must be postgres or raft'
+  if (standby !== '') return '--standby needs PostgreSQL; leave out --journal raft'
+  return nodes < 3 ? '--journal raft needs --nodes 3 or more, to survive a failure' : undefined
 }
 
 function findServiceConflict(config: Config<typeof schema>): string | undefined {

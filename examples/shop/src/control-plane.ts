@@ -1,5 +1,6 @@
 /**
- * Runs the shop's control plane: one process with local files, or several nodes on one PostgreSQL.
+ * Runs the shop's control plane: one process with local files, or several nodes that share a journal
+ * in PostgreSQL or with Raft.
  */
 import { extname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -17,6 +18,8 @@ export interface ControlPlaneOptions {
   readonly usesJava?: boolean
   /** Default 1, which needs no PostgreSQL. */
   readonly nodeCount?: number
+  /** Whether several nodes replicate their journal with Raft. Default false. */
+  readonly usesRaft?: boolean
   /**
    * Whether to run each node in its own network namespace, if the machine allows it. Default false.
    */
@@ -43,6 +46,7 @@ export class ControlPlane {
   readonly #options: ControlPlaneOptions
   readonly #folder: string
   readonly #resources = new AsyncDisposableStack()
+  readonly #startController = new AbortController()
   #journal: string | undefined
   #pendingStart = Promise.resolve()
   #isStopped = false
@@ -72,11 +76,29 @@ export class ControlPlane {
     } catch (error) {
       this.networkError = messageOf(error).trim().split('\n').at(-1)!
     }
+    if (this.#options.usesRaft) return this.#startRaftNodes(nodeCount)
     if (nodeCount > 1) this.#journal = await this.#startJournal()
     for (let index = 0; index < nodeCount; index++) {
       signal?.throwIfAborted()
       await this.startNode(index)
     }
+  }
+
+  /** Starts all nodes at once, because each waits for the others at its first start. */
+  async #startRaftNodes(nodeCount: number): Promise<void> {
+    const members: string[] = []
+    for (let index = 0; index < nodeCount; index++) {
+      const host = this.network?.networkNodes[index]!.host ?? '127.0.0.1'
+      members.push(`node-${index + 1}=${host}:${await freePort()}`)
+    }
+    this.#journal = `raft://${members.join(',')}`
+    const starts = members.map((_, index) => this.#startNode(index))
+    this.#pendingStart = Promise.allSettled(starts).then(() => {})
+    // If one node fails, the others would wait for it.
+    await Promise.all(starts).catch((error: unknown) => {
+      this.#startController.abort()
+      throw error
+    })
   }
 
   /** Starts a node. A restarted node keeps its ports and its data. */
@@ -99,6 +121,7 @@ export class ControlPlane {
       '--job.worker-timeout=5s',
     ]
     const { ports, usesJava = false } = this.#options
+    if (this.#options.usesRaft) args.push(`--cluster.name=node-${index + 1}`)
     if (usesJava) args.push('--sofa-registry.enabled')
     const basePorts = { ...ports, cluster: 0, ...(usesJava && { 'sofa-registry': 0 }) }
     for (const [listenerName, basePort] of Object.entries(basePorts)) {
@@ -118,11 +141,14 @@ export class ControlPlane {
         ...(networkNode && { SETTEE_TOKEN: token }),
       },
       enter: networkNode?.enter ?? [],
+      signal: this.#startController.signal,
     })
   }
 
   async stop(): Promise<void> {
     this.#isStopped = true
+    // A Raft node does not finish its start without a majority.
+    if (this.#options.usesRaft) this.#startController.abort()
     await this.#pendingStart.catch(() => {})
     await Promise.all(this.nodes.map((node) => node.stop()))
     await this.#resources.disposeAsync()

@@ -11,6 +11,8 @@ export interface ProcessOptions {
   readonly env?: Readonly<Record<string, string>>
   /** A command prefix that runs Node elsewhere, such as in a network namespace. */
   readonly enter?: readonly string[]
+  /** Stops the process if it is not ready yet. */
+  readonly signal?: AbortSignal
   /** Receives each warning and error that the process logs. */
   readonly onProblem: (message: string) => void
 }
@@ -76,7 +78,12 @@ export async function startProcess(options: ProcessOptions): Promise<RunningProc
     if (level === undefined) lastPlainLine = message
     if (level !== 'info') errorOutput = `${errorOutput}${message}\n`.slice(-2000)
   })
-  const listeners = await whenReady(child, name, () => errorOutput)
+  const abort = (): void => void child.kill('SIGTERM')
+  if (options.signal?.aborted) abort()
+  options.signal?.addEventListener('abort', abort)
+  const listeners = await whenReady(child, name, () => errorOutput).finally(() =>
+    options.signal?.removeEventListener('abort', abort),
+  )
   const exited = once(child, 'exit')
   let lastLine: string | undefined
   let expectedCode: number | undefined

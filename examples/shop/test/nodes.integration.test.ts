@@ -11,3 +11,9 @@ test('three nodes are killed, paused and cut off', async () => {
   assert.match(output, /gap: SIGKILL to node \d, the leader +\d+ ms/)
   assert.match(output, /"cutOff":1|No node was cut off in a network namespace/)
 })
+
+test('three nodes with Raft pass the same audit', async () => {
+  const expected = { nodes: 3, nodesKilled: 3, paused: 1 }
+  const output = await assertHolds('--nodes 3 --journal raft', expected)
+  assert.match(output, /"cutOff":1|No node was cut off in a network namespace/)
+})

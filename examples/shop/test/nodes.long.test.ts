@@ -1,4 +1,4 @@
-/** Runs the shop on two nodes, through a rolling restart and the failover of their database. */
+/** Runs the shop on several nodes, through a rolling restart and the failover of their database. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { assertHolds } from './support/assert-holds.ts'
@@ -7,6 +7,11 @@ import { runOnce } from './support/run-once.ts'
 test('in a rolling restart nothing fails twice, and no endpoint vanishes', async () => {
   const expected = { restarted: 2, failedTwice: 0, lost: 0, endpointsVanished: 0 }
   await assertHolds('--nodes 2 --rolling', expected)
+})
+
+test('a rolling restart of three nodes with Raft keeps their majority', async () => {
+  const expected = { restarted: 3, failedTwice: 0, lost: 0, endpointsVanished: 0 }
+  await assertHolds('--nodes 3 --journal raft --rolling', expected)
 })
 
 test('nothing is lost when a synchronous standby is promoted', async () => {
