@@ -48,7 +48,7 @@ test('keys, scans and transactions work over three ranges', async (t) => {
       { key: 'b', exists: false },
       { key: 'a', modifyRevision },
     ],
-    then: [{ put: 'a', value: Uint8Array.of(0, 255) }, { delete: 'g' }],
+    do: [{ put: 'a', value: Uint8Array.of(0, 255) }, { delete: 'g' }],
     else: [{ get: 'a' }, { get: 'g' }],
   }
   const first = await kv.transaction(swap)
@@ -57,7 +57,7 @@ test('keys, scans and transactions work over three ranges', async (t) => {
   assert.deepEqual([failedCondition, entries[1]], [1, undefined])
   assert.deepEqual([[...entries[0]!.value], entries[0]!.modifyRevision], [[0, 255], first.revision])
   await assert.rejects(kv.getMany(['a', 'h']), code('CROSS_RANGE'))
-  await assert.rejects(kv.transaction({ then: [{ delete: {} }] }), code('CROSS_RANGE'))
+  await assert.rejects(kv.transaction({ do: [{ delete: {} }] }), code('CROSS_RANGE'))
   assert.equal(await kv.delete({ start: 'a\0', end: '😀' }), 5)
   assert.deepEqual(await listPages(kv, 10, false), ['a', '😀'])
 })
@@ -89,7 +89,7 @@ test('invalid arguments and exceeded limits are refused, and deletes work in a f
   await assert.rejects(kv.put('f', ''), code('FULL'))
   await kv.put('e', Buffer.alloc(199))
   assert.deepEqual(await listPages(kv, 10, false), ['a', 'b', 'c', 'd', 'e'])
-  await assert.rejects(kv.transaction({ then: [{ delete: {} }] }), code('TOO_LARGE'))
+  await assert.rejects(kv.transaction({ do: [{ delete: {} }] }), code('TOO_LARGE'))
   assert.equal(await kv.delete({}), 5)
   await kv.put('f', '')
   await kv.close()
@@ -109,8 +109,8 @@ test('a view adds its prefix and checks values in both directions', async (t) =>
   const counts = kv.view('count/', schema)
   const watch = await counts.watch({})
   await kv.put('d', 'outside')
-  await counts.transaction({ then: [{ put: 'x', value: 1 }] })
-  await counts.transaction({ if: [{ key: 'x', value: 1 }], then: [{ put: 'x', value: 2 }] })
+  await counts.transaction({ do: [{ put: 'x', value: 1 }] })
+  await counts.transaction({ if: [{ key: 'x', value: 1 }], do: [{ put: 'x', value: 2 }] })
   assert.equal(textOf(await kv.get('count/x')), '2')
   const { entries } = await counts.scan({})
   assert.deepEqual(
@@ -129,7 +129,7 @@ test('a watch continues a scan, and fails when its history is gone', async (t) =
   const kv = await (await KvCluster.start(t, 'a', options)).connect()
   await kv.put('a', '')
   const { position } = await kv.scan({})
-  await kv.transaction({ then: [{ put: 'b', value: '' }, { delete: 'a' }] })
+  await kv.transaction({ do: [{ put: 'b', value: '' }, { delete: 'a' }] })
   await kv.put('z', '')
   const changes = await take(await kv.watch({}, { after: position }), 2)
   const summary = changes.map(({ events }) =>
@@ -167,7 +167,7 @@ test('locks pass in the order of arrival, and a stale token fails the transactio
     order.push([owner, lock.token - first.token])
   })
   await until(async () => (await kv.listLocks())[0]!.waiting === 3)
-  const write = { if: [first.condition], then: [{ put: 'result', value: '' }] }
+  const write = { if: [first.condition], do: [{ put: 'result', value: '' }] }
   assert.equal((await kv.transaction(write)).succeeded, true)
   await first.release()
   await Promise.all(waiting)
@@ -218,7 +218,7 @@ test('a write whose reply is lost is applied once, and returns its first result'
   relay.dropsReplies = true
   const created = kv.transaction({
     if: [{ key: 'a', exists: false }],
-    then: [{ put: 'a', value: '' }],
+    do: [{ put: 'a', value: '' }],
   })
   const reserved = kv.reserve('ids', 10)
   await assert.rejects(kv.put('b', '', { timeoutMs: 1 }), code('OUTCOME_UNKNOWN'))

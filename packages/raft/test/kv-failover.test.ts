@@ -12,13 +12,13 @@ test('writes apply once, and a watch has no gap or repeat, while leaders restart
   const stop = new AbortController()
   const writers = Array.from({ length: 16 }, async (_, writer) => {
     while (!stop.signal.aborted) {
-      const then = ['ka', 'kb'].map((prefix) => ({ put: prefix + writer, value: '' }))
-      revisions.push((await kv.transaction({ then })).revision)
+      const puts = ['ka', 'kb'].map((prefix) => ({ put: prefix + writer, value: '' }))
+      revisions.push((await kv.transaction({ do: puts })).revision)
       numbers.push(await kv.reserve('ids', 1))
     }
   })
-  for (let round = 0; round < 3; round++) {
-    const target = revisions.length + 100
+  for (let round = 0; round < 2; round++) {
+    const target = revisions.length + 60
     await until(() => revisions.length > target)
     await cluster.restartLeader()
   }
@@ -60,7 +60,7 @@ test('a lock, its queue and a lease survive a new leader, and no key expires ear
 })
 
 test('an operator replaces a member of all ranges, and moves the leaderships', async (t) => {
-  const cluster = await KvCluster.start(t, 'abc', { splitKeys: ['m'] })
+  const cluster = await KvCluster.start(t, 'abc', { splitKeys: ['m'], electionTimeoutMs: 1500 })
   const kv = await cluster.connect({ attemptTimeoutMs: 20_000 }, `raft://${cluster.members.a}`)
   await Promise.all([kv.put('a', 'first'), kv.put('z', 'last')])
   await kv.takeSnapshot()

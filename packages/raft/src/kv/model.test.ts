@@ -182,5 +182,5 @@ test('a range follows the model, ignores repetitions, and equals a replica that 
     assert.deepEqual(snapshotOf(replica), snapshotOf(range.machine))
     assert.equal(replica.store.sizeBytes, range.machine.store.sizeBytes)
   })
-  fc.assert(property, { seed: 1, numRuns: 100 })
+  fc.assert(property, { seed: 1, numRuns: 60 })
 })

@@ -80,7 +80,8 @@ export type KvOperation<Value = Uint8Array | string> =
 /** All keys and lock names must be in one range. Operations run in order, at one revision. */
 export interface KvTransaction<Value = Uint8Array | string> {
   readonly if?: readonly KvCondition<Value>[]
-  readonly then?: readonly KvOperation<Value>[]
+  /** Runs if all conditions hold. The name `then` would make the object look like a promise. */
+  readonly do?: readonly KvOperation<Value>[]
   readonly else?: readonly KvOperation<Value>[]
 }
 

@@ -80,7 +80,7 @@ const checkReadOptions = allowFields('a read', 'consistency timeoutMs')
 const checkPutOptions = allowFields('put()', 'ttlMs lease timeoutMs')
 const checkWriteOptions = allowFields('a write', 'timeoutMs')
 const checkScanOptions = allowFields('scan()', 'limit reverse cursor consistency timeoutMs')
-const checkTransaction = allowFields('a transaction', 'if then else')
+const checkTransaction = allowFields('a transaction', 'if do else')
 
 interface Cursor extends Interval {
   readonly position: Record<number, number>
@@ -188,7 +188,7 @@ export class View<Value, Input> implements api.KvView<Value, Input> {
       Promise.all(operations.map((operation) => readOperation(this.#prefix, operation, encode)))
     const [conditions, success, failure] = await Promise.all([
       Promise.all((transaction.if ?? []).map((one) => readCondition(this.#prefix, one, encode))),
-      readBranch(transaction.then),
+      readBranch(transaction.do),
       readBranch(transaction.else),
     ])
     const range = this.#findOneRange([...conditions, ...success, ...failure])
