@@ -1,6 +1,12 @@
 /** The binary fields from which requests, commands and snapshots are composed. */
 import { badFormat } from './errors.ts'
 
+/** These methods skip the argument handling of `write` and `toString`. */
+type FastBuffer = Buffer & {
+  latin1Write(text: string, offset: number): number
+  latin1Slice(start: number, end: number): string
+}
+
 export class Output {
   bytes: Buffer = Buffer.allocUnsafeSlow(4096)
   length = 0
@@ -56,9 +62,8 @@ export function encode<Value>(field: Field<Value>, value: Value): Buffer {
 }
 
 export function inputOf(data: Uint8Array): Input {
-  const bytes = Buffer.isBuffer(data)
-    ? data
-    : Buffer.from(data.buffer, data.byteOffset, data.length)
+  const bytes =
+    data instanceof Buffer ? data : Buffer.from(data.buffer, data.byteOffset, data.length)
   return { bytes, offset: 0, end: bytes.length }
 }
 
@@ -99,13 +104,13 @@ export const text: Field<string> = {
     uint.write(output, value.length)
     if (value === '') return
     output.reserve(value.length)
-    output.length += output.bytes.write(value, output.length, 'latin1')
+    output.length += (output.bytes as FastBuffer).latin1Write(value, output.length)
   },
   read(input) {
     const length = readLength(input)
     const start = input.offset
     input.offset += length
-    return length === 0 ? '' : input.bytes.toString('latin1', start, input.offset)
+    return length === 0 ? '' : (input.bytes as FastBuffer).latin1Slice(start, input.offset)
   },
 }
 

@@ -246,7 +246,7 @@ const conditions = list(
   }),
 )
 
-export const commandField: Field<Command> = union<Command>({
+const anyCommand = union<Command>({
   put,
   transaction: { conditions, success: operations, failure: operations },
   deleteSome: interval,
@@ -257,6 +257,25 @@ export const commandField: Field<Command> = union<Command>({
   reserve: { name: text, count: uint, above: long },
   closeSession: {},
 })
+
+/** A put has the tag 0. Its own code is faster than a struct, which looks up fields by name. */
+export const commandField: Field<Command> = {
+  write(output, command) {
+    if (command.type !== 'put') return anyCommand.write(output, command)
+    uint.write(output, 0)
+    text.write(output, command.key)
+    text.write(output, command.value)
+    uint.write(output, command.ttlMs)
+    text.write(output, command.lease)
+  },
+  read(input) {
+    if (input.offset === input.end || input.bytes[input.offset] !== 0) return anyCommand.read(input)
+    input.offset++
+    const key = text.read(input)
+    const value = text.read(input)
+    return { type: 'put', key, value, ttlMs: uint.read(input), lease: text.read(input) }
+  },
+}
 
 export const requestField: Field<Request> = union<Request>({
   write: {},

@@ -20,40 +20,41 @@ export class SortedMap<Value extends { readonly key: string }> {
   size = 0
   /** Only a single block can be empty. */
   readonly #blocks: Value[][] = [[]]
+  /** The result of the last search, because a write first reads its key. */
+  #soughtKey: string | undefined
+  #at = 0
+  #slot = 0
 
   get first(): Value | undefined {
     return this.#blocks[0]![0]
   }
 
   get(key: string): Value | undefined {
-    const block = this.#blocks[this.#findBlock(key)]!
-    const found = block[findSlot(block, key)]
+    const found = this.#seek(key)[this.#slot]
     return found?.key === key ? found : undefined
   }
 
   set(value: Value): void {
-    const at = this.#findBlock(value.key)
-    const block = this.#blocks[at]!
-    const slot = findSlot(block, value.key)
-    if (block[slot]?.key === value.key) {
-      block[slot] = value
+    const block = this.#seek(value.key)
+    if (block[this.#slot]?.key === value.key) {
+      block[this.#slot] = value
       return
     }
-    block.splice(slot, 0, value)
+    block.splice(this.#slot, 0, value)
     this.size++
+    this.#soughtKey = undefined
     if (block.length > maxBlockLength) {
-      this.#blocks.splice(at + 1, 0, block.splice(maxBlockLength / 2))
+      this.#blocks.splice(this.#at + 1, 0, block.splice(maxBlockLength / 2))
     }
   }
 
   delete(key: string): void {
-    const at = this.#findBlock(key)
-    const block = this.#blocks[at]!
-    const slot = findSlot(block, key)
-    if (block[slot]?.key !== key) return
-    block.splice(slot, 1)
+    const block = this.#seek(key)
+    if (block[this.#slot]?.key !== key) return
+    block.splice(this.#slot, 1)
     this.size--
-    if (block.length === 0 && this.#blocks.length > 1) this.#blocks.splice(at, 1)
+    this.#soughtKey = undefined
+    if (block.length === 0 && this.#blocks.length > 1) this.#blocks.splice(this.#at, 1)
   }
 
   /** The records from `start` to before `end`. Do not change the map meanwhile. */
@@ -78,6 +79,15 @@ export class SortedMap<Value extends { readonly key: string }> {
   /** All records in order, unaffected by later changes. It copies only references. */
   capture(): readonly (readonly Value[])[] {
     return this.#blocks.map((block) => block.slice())
+  }
+
+  #seek(key: string): Value[] {
+    if (key !== this.#soughtKey) {
+      this.#soughtKey = key
+      this.#at = this.#findBlock(key)
+      this.#slot = findSlot(this.#blocks[this.#at]!, key)
+    }
+    return this.#blocks[this.#at]!
   }
 
   /** The last block that starts at or before `key`, or the first. */
