@@ -1,5 +1,6 @@
 /** Help texts, and the one-line message with a remedy that each wrong use of the command gets. */
 import assert from 'node:assert/strict'
+import { fork, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { chmod, mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises'
 import {
@@ -15,10 +16,30 @@ import { after, before, describe, test, type TestContext } from 'node:test'
 import { anyPorts, runSettee, startSettee, type Ended } from './process.ts'
 
 let folder: string
+let commands: ChildProcess
 before(async () => {
   folder = await mkdtemp(join(tmpdir(), 'settee-usage-'))
+  const execArgv = ['--conditions=@settee/source']
+  commands = fork(new URL('commands-process.ts', import.meta.url), { cwd: folder, execArgv })
+  await once(commands, 'message')
 })
-after(() => rm(folder, { recursive: true }))
+after(async () => {
+  if (commands.kill()) await once(commands, 'exit')
+  await rm(folder, { recursive: true })
+})
+
+/**
+ * The cases of the tables share a process, because loading the commands takes most of their time.
+ * `dev` and `server` end their process, and the shortest lines also test the launcher.
+ */
+async function runCase(args: readonly string[]): Promise<Ended> {
+  if (['', '--help', '--version', 'sever', 'dev', 'server'].includes(args[0] ?? '')) {
+    return runSettee(args, { cwd: folder })
+  }
+  commands.send(args)
+  const [ended] = await once(commands, 'message', { signal: AbortSignal.timeout(120_000) })
+  return ended as Ended
+}
 
 function assertMessage(ended: Ended, code: number, message: RegExp): void {
   assert.match(ended.stderr, message)
@@ -60,7 +81,7 @@ describe('help is printed on stdout, with exit code 0', () => {
   ]
   for (const [args, expected] of cases) {
     test(['settee', ...args].join(' '), async () => {
-      const { code, stdout, stderr } = await runSettee(args)
+      const { code, stdout, stderr } = await runCase(args)
       assert.match(stdout, expected)
       assert.doesNotMatch(stdout, /.{81}/)
       assert.deepEqual({ code, stderr }, { code: 0, stderr: '' })
@@ -130,7 +151,7 @@ describe('wrong usage prints one message with a remedy, and exits with code 2', 
   ]
   for (const [args, message] of cases) {
     test(['settee', ...args].join(' ').slice(0, 60), async () => {
-      assertMessage(await runSettee(args, { cwd: folder }), 2, message)
+      assertMessage(await runCase(args), 2, message)
       assert.deepEqual(await readdir(folder), [], 'nothing is written')
     })
   }
