@@ -7,13 +7,12 @@
  */
 import { suite } from 'node:test'
 import { pathToFileURL } from 'node:url'
+import { importSources } from './import-sources.ts'
 
 // The runner has ended, so this process and its children are no longer needed.
 process.once('disconnect', () => process.exit(1))
 process.channel?.unref()
 
 for (const file of process.argv.slice(2)) {
-  suite(file, async () => {
-    await import(pathToFileURL(file).href)
-  })
+  suite(file, () => importSources(pathToFileURL(file).href))
 }
