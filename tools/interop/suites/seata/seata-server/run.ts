@@ -2,6 +2,7 @@
 import type { TestDatabases } from '@settee/interop/databases'
 import { startDatabases } from '@settee/interop/databases'
 import type { Report } from '@settee/interop/report'
+import type { TestSetOptions } from '@settee/interop/suite'
 import { checkAtClient, checkWrongOrder } from './at-checks.ts'
 import { checkFunctionBranches } from './branch-checks.ts'
 import { checkHeartbeats, checkKills } from './connection-checks.ts'
@@ -14,7 +15,7 @@ import { checkWire } from './wire-checks.ts'
 
 export const build = buildSeataServer
 
-export async function runTestSet(report: Report): Promise<void> {
+export async function runTestSet(report: Report, { short }: TestSetOptions): Promise<void> {
   const servers: TestDatabases = await startDatabases()
   try {
     const cluster = await openServerCluster(servers)
@@ -24,7 +25,8 @@ export async function runTestSet(report: Report): Promise<void> {
       for (const { at, otherAt } of cluster.databases) {
         const group = report.group(`${name} ${at.database.kind}`)
         await checkAtClient(group, cluster, at, otherAt)
-        await checkKills(group, cluster, at)
+        // Each kill costs a start of the server, and recovery does not depend on the database.
+        if (!short || at === cluster.databases[0]!.at) await checkKills(group, cluster, at)
         await checkWrongOrder(group, cluster, at)
       }
       await checkHeartbeats(report.group(name), cluster, cluster.databases[0]!.at)
