@@ -18,7 +18,8 @@ export interface Suite {
 export interface TestSet {
   /**
    * Runs the Maven builds before any test set starts. A build blocks the process, so a later one
-   * would make the connections of other test sets time out.
+   * would make the connections of other test sets time out. `.ci/run` calls it ahead of the run,
+   * with `--build`, so it should also install the other peers.
    */
   build?(options: TestSetOptions): unknown
   /** Cleans up what it started, also when it throws. A throw fails the run. */

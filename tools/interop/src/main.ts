@@ -6,7 +6,8 @@
  * `--only TEXT` runs the checks whose `group: name` contains TEXT. `--capture` saves what the
  * originals send and store as fixtures, which the tests replay. `--short` is the form of `.ci/run`,
  * with fewer repetitions; tools/interop/README.md lists what it omits. `--all` adds the checks that
- * take minutes. `--jaeger FILE` names a Jaeger 2 binary to test against.
+ * take minutes. `--jaeger FILE` names a Jaeger 2 binary to test against. `--build` only downloads
+ * and builds the peers, and runs no check.
  */
 import '../../../scripts/answer-help.ts'
 import { parseArgs } from 'node:util'
@@ -34,6 +35,7 @@ async function main(): Promise<number> {
       only: { type: 'string', default: '' },
       all: { type: 'boolean', default: false },
       short: { type: 'boolean', default: false },
+      build: { type: 'boolean', default: false },
       capture: { type: 'boolean', default: false },
       jaeger: { type: 'string', default: '' },
       suites: { type: 'string', default: '' },
@@ -47,6 +49,7 @@ async function main(): Promise<number> {
   const names = testSetName === undefined ? defaultNames : [testSetName]
   const testSets = await Promise.all(names.map((name) => choose(all, name)()))
   for (const testSet of testSets) await testSet.build?.(values)
+  if (values.build) return 0
   const report = new Report(values.only)
   const deadline = setTimeout(() => {
     report.fail('the run ends', new Error(`not within ${timeoutMinutes} minutes`))

@@ -19,11 +19,21 @@ const password = 'night-shift'
 const key = { namespace: 'default', group: 'DEFAULT_GROUP', dataId: 'pay.properties' }
 const text = 'limit=5\nmotto=余额 + 100% & more'
 
+/**
+ * The Node client uses HTTP, and the newest Java client uses gRPC. Installing the Python client
+ * builds packages from source, which takes longer than all checks together.
+ */
+function choosePeers(short: boolean): typeof peers {
+  return short ? [peers[0]!, peers.at(-1)!] : peers
+}
+
+export async function build({ short }: TestSetOptions): Promise<void> {
+  // The run tries again, and reports a failure under the client's name.
+  await Promise.allSettled(choosePeers(short).map((peer) => peer.prepare()))
+}
+
 export async function runTestSet(report: Report, { short }: TestSetOptions): Promise<void> {
-  // The Node client uses HTTP, and the newest Java client uses gRPC. Installing the Python client
-  // builds packages from source, which takes longer than all checks together.
-  const chosen = short ? [peers[0]!, peers.at(-1)!] : peers
-  const scenarios = chosen.map(async (peer) => {
+  const scenarios = choosePeers(short).map(async (peer) => {
     const name = `${peer.name} ${peer.version}`
     // The checks depend on each other, so `--only` selects clients instead of single checks.
     if (!report.isWanted(name)) return

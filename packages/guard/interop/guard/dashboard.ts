@@ -4,7 +4,7 @@ import { mkdtempDisposable } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { freePort } from '@settee/databases/free-port'
-import { buildJava } from '@settee/interop/java'
+import { type JavaBuild, buildJava } from '@settee/interop/java'
 import { eventually, type Report } from '@settee/interop/report'
 import { startServer } from '@settee/interop/server'
 import { createControlPlane } from '@settee/server'
@@ -16,6 +16,10 @@ const resource = 'sale 50%+tax'
 const timeoutMs = 60_000
 
 type Rows = readonly Readonly<Record<string, unknown>>[]
+
+export function build(): JavaBuild {
+  return buildJava(join(import.meta.dirname, '../java/sentinel-dashboard'), version)
+}
 
 export async function runTestSet(report: Report): Promise<void> {
   await using stack = new AsyncDisposableStack()
@@ -97,7 +101,7 @@ async function startStock(stack: AsyncDisposableStack, url: string) {
 }
 
 async function startDashboard(stack: AsyncDisposableStack): Promise<string> {
-  const { target } = buildJava(join(import.meta.dirname, '../java/sentinel-dashboard'), version)
+  const { target } = build()
   const home = stack.use(await mkdtempDisposable(join(tmpdir(), 'settee-sentinel-')))
   const port = await freePort()
   const url = `http://127.0.0.1:${port}`

@@ -25,14 +25,18 @@ interface Peer {
 
 const here = import.meta.dirname
 const scenarioLimitMs = 180_000
+const versions = { node: '1.0.8', python: '5.1.2', java: '5.2.2' }
 
-/** Java comes last: its build blocks, while the others download. */
+const installNodeClient = () => installNpm(target, `rocketmq-client-nodejs@${versions.node}`)
+const installPythonClient = () => installPip(target, `rocketmq-python-client==${versions.python}`)
+const buildJavaClient = () => buildJava(join(here, '..', 'java', 'rocketmq-client'), versions.java)
+
 const peers: readonly Peer[] = [
   {
     name: 'Node',
-    version: '1.0.8',
+    version: versions.node,
     async start(home, logFile) {
-      const dir = await installNpm(target, `rocketmq-client-nodejs@${this.version}`)
+      const dir = await installNodeClient()
       return startProgram(
         'env',
         [`HOME=${home}`, process.execPath, join(here, 'rocketmq-process.ts'), dir],
@@ -42,9 +46,9 @@ const peers: readonly Peer[] = [
   },
   {
     name: 'Python',
-    version: '5.1.2',
+    version: versions.python,
     async start(home, logFile) {
-      const dir = await installPip(target, `rocketmq-python-client==${this.version}`)
+      const dir = await installPythonClient()
       return startProgram(
         'env',
         [`HOME=${home}`, 'python3', '-X', 'utf8', join(here, 'rocketmq-peer.py'), dir],
@@ -54,13 +58,12 @@ const peers: readonly Peer[] = [
   },
   {
     name: 'Java',
-    version: '5.2.2',
+    version: versions.java,
     moreScenarios: javaScenarios,
     flags: ['--rocketmq.tls-only'],
     async start(home, logFile) {
-      const build = buildJava(join(here, '..', 'java', 'rocketmq-client'), this.version)
       return startJava({
-        build,
+        build: buildJavaClient(),
         mainClass: 'settee.interop.RocketMqPeer',
         properties: { 'user.home': home },
         logFile,
@@ -68,6 +71,13 @@ const peers: readonly Peer[] = [
     },
   },
 ]
+
+export async function build(): Promise<void> {
+  const installing = Promise.all([installNodeClient(), installPythonClient()])
+  // It blocks, while the others download.
+  buildJavaClient()
+  await installing
+}
 
 export async function runTestSet(report: Report): Promise<void> {
   await using dir = await mkdtempDisposable(join(tmpdir(), 'settee-rocketmq-'))

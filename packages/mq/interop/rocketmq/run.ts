@@ -11,6 +11,8 @@ import { startCoordinator } from './coordinator.ts'
 import { connectionScenarios, refusalScenarios, setupScenarios } from './rocketmq-scenarios.ts'
 import { rocketMqVersion, startRocketMq } from './server.ts'
 
+export { buildRocketMq as build } from './server.ts'
+
 const staggerMs = 400
 
 export async function runTestSet(report: Report): Promise<void> {

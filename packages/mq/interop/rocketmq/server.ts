@@ -7,7 +7,7 @@ import { mkdtempDisposable, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { freePort } from '@settee/databases/free-port'
-import { buildJava, startJava } from '@settee/interop/java'
+import { type JavaBuild, buildJava, startJava } from '@settee/interop/java'
 
 export const rocketMqVersion = '5.5.0'
 
@@ -41,13 +41,17 @@ const startTimeoutMs = 240_000
 const cluster = 'DefaultCluster'
 const host = '127.0.0.1'
 
+export function buildRocketMq(): JavaBuild {
+  return buildJava(join(import.meta.dirname, '../java/rocketmq-server'), rocketMqVersion)
+}
+
 /** Fetches the jars when that is needed; the JVM and its files end with `stack`. */
 export async function startRocketMq(
   stack: AsyncDisposableStack,
   options: RocketMqOptions,
 ): Promise<RocketMq> {
   const { mode, user, jvmArguments = quickStart } = options
-  const build = buildJava(join(import.meta.dirname, '../java/rocketmq-server'), rocketMqVersion)
+  const build = buildRocketMq()
   const home = stack.use(await mkdtempDisposable(join(tmpdir(), 'settee-rocketmq-'))).path
   const listenPort = await freePort()
   const namesrvAddr = `${host}:${listenPort}`

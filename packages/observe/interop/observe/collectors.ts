@@ -13,6 +13,8 @@ import type { RecordedSpan } from '../../src/trace/recorder.ts'
 import { assertSameSpans, startFixture, waitForJson } from './fixture.ts'
 import { startJaeger, startZipkin, zipkinVersion } from './servers.ts'
 
+export { buildZipkin as build } from './servers.ts'
+
 const orderContract = defineContract('interop.Order', { place: method<string, string>() })
 const stockContract = defineContract('interop.Stock', {
   find: method<string, string>(),

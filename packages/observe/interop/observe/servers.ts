@@ -1,16 +1,20 @@
 /** Runs the real Zipkin and Jaeger servers as child processes, with in-memory storage. */
 import { join } from 'node:path'
 import { freePort } from '@settee/databases/free-port'
-import { buildJava } from '@settee/interop/java'
+import { type JavaBuild, buildJava } from '@settee/interop/java'
 import { startServer } from '@settee/interop/server'
 
 export const zipkinVersion = '3.6.1'
 
 const project = join(import.meta.dirname, '../java/zipkin-server')
 
+export function buildZipkin(): JavaBuild {
+  return buildJava(project, zipkinVersion)
+}
+
 /** Downloads Zipkin if necessary, starts it on a free port, and returns its URL. */
 export async function startZipkin(stack: AsyncDisposableStack): Promise<string> {
-  const { target } = buildJava(project, zipkinVersion)
+  const { target } = buildZipkin()
   const port = await freePort()
   const url = `http://127.0.0.1:${port}`
   await startServer(stack, `${url}/health`, 'java', [

@@ -2,11 +2,9 @@
 import type { Report } from '@settee/interop/report'
 import { startControlPlane, startPeer, type Peer } from './processes.ts'
 import { scenarios, supports } from './scenarios.ts'
-import { buildJavaPeer, installSdks } from './sdks.ts'
+import { installSdks } from './sdks.ts'
 
-export function build(): void {
-  buildJavaPeer()
-}
+export const build = installSdks
 
 export async function runTestSet(report: Report): Promise<void> {
   await using stack = new AsyncDisposableStack()

@@ -28,7 +28,7 @@ const versions = { node: '3.18.0', python: '1.19.0', java: '1.16.0', layotto: '1
 const node = [process.execPath, '--conditions=@settee/source']
 const java = ['java', '-Xmx256m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1']
 
-export function buildJavaPeer(): JavaBuild {
+function buildJavaPeer(): JavaBuild {
   return buildJava(join(here, '../java/dapr-sdk'), versions.java)
 }
 

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { buildJava, startJava, type JavaProgram } from '@settee/interop/java'
+import { type JavaBuild, buildJava, startJava, type JavaProgram } from '@settee/interop/java'
 import type { TestSetOptions } from '@settee/interop/suite'
 import type { Report } from '@settee/interop/report'
 import { answers, root } from '../../test/support/seata/expressions.ts'
@@ -23,8 +23,14 @@ import { explain } from './differences.ts'
 
 const version = '2.6.0'
 
+function buildPeer(): JavaBuild {
+  return buildJava(join(import.meta.dirname, '../java/seata-saga'), version)
+}
+
+export { buildPeer as build }
+
 export async function runTestSet(report: Report, { capture }: TestSetOptions): Promise<void> {
-  const build = buildJava(join(import.meta.dirname, '../java/seata-saga'), version)
+  const build = buildPeer()
   const logFile = join(build.target, 'saga.log')
   const properties = { 'config.type': 'file', 'config.file.name': 'file.conf' }
   const java = await startJava({ build, mainClass: 'settee.interop.SagaPeer', logFile, properties })

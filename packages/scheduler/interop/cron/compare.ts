@@ -13,6 +13,14 @@ import { askAroundChanges, drawQuestions } from './questions.ts'
 
 /** Quartz rewrote L and W between these two versions. */
 const quartzVersions = ['2.3.2', '2.5.2']
+const project = join(import.meta.dirname, '../java/quartz')
+const versionsOf = (short: boolean) => (short ? quartzVersions.slice(-1) : quartzVersions)
+
+function buildQuartz({ short }: TestSetOptions): void {
+  for (const version of versionsOf(short)) buildJava(project, version)
+}
+
+export { buildQuartz as build }
 
 export async function runTestSet(report: Report, { short }: TestSetOptions): Promise<void> {
   for (const name of ['croner', 'cron-parser'] as const) {
@@ -20,12 +28,11 @@ export async function runTestSet(report: Report, { short }: TestSetOptions): Pro
     report.peer(name, peerVersions[name])
     await compare(report, name, async (question) => answerOf(engine, question))
   }
-  for (const version of short ? quartzVersions.slice(-1) : quartzVersions)
-    await compareQuartz(report, version)
+  for (const version of versionsOf(short)) await compareQuartz(report, version)
 }
 
 async function compareQuartz(report: Report, version: string): Promise<void> {
-  const build = buildJava(join(import.meta.dirname, '../java/quartz'), version)
+  const build = buildJava(project, version)
   const logFile = join(build.target, 'quartz.log')
   const java = await startJava({ build, mainClass: 'settee.interop.QuartzPeer', logFile })
   report.peer('Quartz', version)

@@ -16,12 +16,19 @@ import { Fixture, target, type Peer } from './fixture.ts'
 const javaVersions = ['2.3.1', '2.4.2', '3.3.2']
 const pyxxlVersion = '0.4.8'
 
-export async function runTestSet(report: Report, { short }: TestSetOptions): Promise<void> {
+async function preparePeers({ short }: TestSetOptions) {
   const installing = installPip(target, `pyxxl==${pyxxlVersion}`)
   const project = join(import.meta.dirname, '..', 'java', 'xxl-job-core')
   const versions = short ? javaVersions.slice(-2) : javaVersions
   const builds = versions.map((version) => ({ version, build: buildJava(project, version) }))
-  const python = ['-X', 'utf8', join(import.meta.dirname, 'pyxxl-peer.py'), await installing]
+  return { builds, packages: await installing }
+}
+
+export { preparePeers as build }
+
+export async function runTestSet(report: Report, options: TestSetOptions): Promise<void> {
+  const { builds, packages } = await preparePeers(options)
+  const python = ['-X', 'utf8', join(import.meta.dirname, 'pyxxl-peer.py'), packages]
   const peers = builds.map(({ version, build }): Peer => ({
     name: 'xxl-job-core',
     version,

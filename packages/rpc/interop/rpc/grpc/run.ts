@@ -17,9 +17,13 @@ const target = join(import.meta.dirname, '..', '..', 'target')
 const grpcioVersion = '1.86.0'
 const methods = ['Unary', 'Split', 'Join', 'Each'] as const
 
-export async function runTestSet(report: Report, { all }: TestSetOptions): Promise<void> {
+export function build(): Promise<string> {
   const packages = ['grpcio', 'grpcio-health-checking'].map((name) => `${name}==${grpcioVersion}`)
-  const words = [join(import.meta.dirname, 'python-peer.py'), await installPip(target, ...packages)]
+  return installPip(target, ...packages)
+}
+
+export async function runTestSet(report: Report, { all }: TestSetOptions): Promise<void> {
+  const words = [join(import.meta.dirname, 'python-peer.py'), await build()]
   const python = await startProgram('python3', ['-X', 'utf8', ...words], join(target, 'grpcio.log'))
   const peers = { 'grpc-js': createGrpcJsPeer(), grpcio: controlPython(python) }
   const settee = createSetteePeer()
