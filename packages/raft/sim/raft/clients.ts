@@ -25,6 +25,7 @@ export class Clients {
     this.#world = world
     this.#hosts = hosts
     this.#meanPauseMs = world.chance.pick([25, 60, 150])
+    for (const host of hosts) host.onLeading = (replica) => void this.#compareLeaders(replica)
     this.#callSome()
   }
 
@@ -86,8 +87,6 @@ export class Clients {
       .filter((host) => host.isServing)
       .map((host) => host.replicas.get(name)!)
     const leaders = replicas.filter(({ group }) => group.isLeader)
-    // Two nodes that think they lead are the likeliest cause of a stale read.
-    if (leaders.length > 1) this.#compareLeaders(leaders)
     if (replicas.length === 0) return
     const replica = chance.pick(leaders.length > 0 && chance.happens(0.3) ? leaders : replicas)
     do {
@@ -97,14 +96,19 @@ export class Clients {
     } while (chance.happens(0.3))
   }
 
-  #compareLeaders(leaders: readonly Replica[]): void {
+  /** A write on a new leader, and then a read on its predecessor, is the likeliest stale read. */
+  async #compareLeaders(newer: Replica): Promise<void> {
+    const findOlder = (): Replica | undefined =>
+      this.#hosts
+        .filter((host) => host.isServing && host !== newer.host)
+        .map(({ replicas }) => replicas.get(newer.group.name)!)
+        .find(({ group }) => group.isLeader)
+    if (findOlder() === undefined) return
+    await this.write(newer, 'x')
+    const older = findOlder()
+    if (older === undefined) return
     this.#world.count('calls while two nodes think they lead')
-    const [older, newer] = leaders.toSorted((left, right) => left.group.term - right.group.term)
-    const { replicas, freezer } = older!.host
-    void this.write(newer!, 'x').then(() => {
-      if (older!.host.replicas !== replicas || freezer.isFrozen) return
-      void this.read(older!, 'x', this.#drawMode())
-    })
+    await this.read(older, 'x', this.#drawMode())
   }
 
   async #record(

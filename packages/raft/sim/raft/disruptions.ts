@@ -4,6 +4,9 @@ import type { Host } from './host.ts'
 import type { Network } from './network.ts'
 import { electionTimeoutMs, type World } from './world.ts'
 
+/** Lease reads assume that each clock runs at most 10 % slow or fast. */
+const [slowRate, fastRate] = [0.9, 1.1]
+
 export class Disruptions {
   /** Before this, no node may lose its data, because the cluster may not have been founded. */
   mayLoseData = false
@@ -78,8 +81,7 @@ export class Disruptions {
   #disruptClock({ name, time }: Host): void {
     const world = this.#world
     if (world.strikes('clock drifts', 0.3)) {
-      // Lease reads assume that no clock is more than 10 % faster than another.
-      const rate = world.chance.pick(world.hasLeaseReads ? [0.955, 1, 1.05] : [0.4, 0.8, 1, 1.3, 3])
+      const rate = world.chance.pick(world.hasLeaseReads ? [slowRate, 1, fastRate] : [0.4, 0.8, 1, 1.3, 3])
       world.note(`${name} has a clock at the rate ${rate}`)
       time.change(rate)
     } else if (!world.hasLeaseReads && world.strikes('clock jumps', 0.08)) {
@@ -89,7 +91,7 @@ export class Disruptions {
     }
   }
 
-  #disruptNetwork({ name }: Host): void {
+  #disruptNetwork({ name, time }: Host): void {
     const [world, network] = [this.#world, this.#network]
     const forMs = world.drawDurationMs()
     const others = world.names.filter((one) => one !== name)
@@ -101,6 +103,8 @@ export class Disruptions {
       const cutOff = world.chance.happens(0.25) ? [peer] : rest
       network.cut(side, cutOff, forMs)
       network.cut(cutOff, side, forMs)
+      // A leader with a slow clock notices the partition late.
+      if (world.strikes('clock drifts', 0.5)) time.change(world.hasLeaseReads ? slowRate : 0.2)
     } else if (world.strikes('one-way cuts', 0.06)) {
       const peers = world.chance.happens(0.5) ? others : [peer]
       if (world.chance.happens(0.5)) network.cut([name], peers, forMs)

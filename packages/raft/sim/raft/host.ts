@@ -27,6 +27,7 @@ export class Host {
   disk: Disk
   time: DriftingClock
   freezer: Freezer
+  onLeading: ((replica: Replica) => void) | undefined
   /** Whether the folder was emptied, and the node has not been started with `replace` since. */
   #isEmptied = false
   #replaces = false
@@ -174,7 +175,11 @@ export class Host {
       const machine = new Machine(name, auditor, world.snapshotBytes)
       const { snapshotAfterBytes } = world
       const group = await node.openGroup(groupName, machine, { snapshotAfterBytes })
-      replicas.set(groupName, { host: this, group, machine, auditor })
+      const replica = { host: this, group, machine, auditor }
+      replicas.set(groupName, replica)
+      group.onChange(() => {
+        if (group.isLeader) this.after(0, () => this.onLeading?.(replica))
+      })
     }
     const cause = await node.stopped
     if (cause !== undefined) throw cause

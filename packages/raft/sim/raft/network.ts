@@ -77,6 +77,7 @@ export class Network {
     const inner = this.#memory.createTransport({
       address: addressOf(name),
       silenceMs: electionTimeoutMs,
+      keepaliveMs: electionTimeoutMs / 3,
       clock: time.clock,
     })
     this.#transports.set(name, inner)
@@ -117,11 +118,16 @@ export class Network {
 
   #onSent(host: Host, group: string, message: Message): void {
     const { body } = message
+    const world = this.#world
     this.#auditors.get(group)!.onSent(message)
+    // The old leader does not learn that its transfer has succeeded.
+    if (body.type === 'timeoutNow' && world.strikes('one-way cuts', 0.2)) {
+      this.cut(world.names, [host.name], world.drawDurationMs())
+    }
     if (body.type === 'vote' && body.isGranted && !body.isPreVote) host.mayCrash(0.2)
     else if (body.type === 'timeoutNow' || body.type === 'snapshotOffer') host.mayCrash(0.05)
     else if (body.type === 'appended' || body.type === 'commit') host.mayCrash(0.003)
-    else if (body.type === 'heartbeat' && body.isLast) this.#world.count('groups that became idle')
+    else if (body.type === 'heartbeat' && body.isLast) world.count('groups that became idle')
   }
 
   #addFault(fault: LinkFault, forMs: number): void {
