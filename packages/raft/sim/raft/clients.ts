@@ -108,7 +108,7 @@ export class Clients {
     const older = findOlder()
     if (older === undefined) return
     this.#world.count('calls while two nodes think they lead')
-    await this.read(older, 'x', this.#drawMode())
+    await this.read(older, 'x', this.#world.hasLeaseReads ? 'lease' : 'quorum')
   }
 
   async #record(

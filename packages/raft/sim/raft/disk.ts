@@ -32,6 +32,7 @@ export class Disk {
       const maxMs = world.nowMs < this.slowUntilMs ? chance.pick([20, 100, 700]) : usualMs
       return new Promise<void>((resolve) => user.after(chance.between(0, maxMs), resolve))
     }
+    const isCopyOnWrite = chance.happens(0.3)
     this.files.fault = (operation, file) => {
       if (operation === 'read' || operation === 'open') return undefined
       user.onDiskChange()
@@ -45,6 +46,7 @@ export class Disk {
       }
       if (world.nowMs >= this.fullUntilMs) return undefined
       if (operation !== 'write' && operation !== 'create') return undefined
+      if (operation === 'write' && !isCopyOnWrite && this.#isPreallocated(file)) return undefined
       this.hasFailed = true
       world.count('writes without space')
       return Object.assign(new Error('ENOSPC: no space left on device'), {
@@ -82,5 +84,10 @@ export class Disk {
     this.files.flipBit(name, at, chance.integer(0, 7))
     this.damaged.add(name)
     return `${name} at ${at}`
+  }
+
+  #isPreallocated(file: string): boolean {
+    if (!file.endsWith('.log') || !this.files.names.includes(file)) return false
+    return this.files.content(file).length >= this.#world.segmentBytes
   }
 }

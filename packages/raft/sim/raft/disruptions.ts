@@ -54,6 +54,8 @@ export class Disruptions {
       host.freezer.freeze(forMs)
       this.#network.holdFramesFor(host.name, forMs)
       this.#clients.readOnWaking(host)
+    } else if (host.isServing && world.strikes('reopened groups', 0.05)) {
+      host.reopen(world.chance.pick(world.groups), forMs)
     } else if (world.strikes('crashes of all nodes', 0.02)) {
       for (const one of this.#hosts) one.crash('power loss', world.chance.between(1, 300))
     }
@@ -81,7 +83,9 @@ export class Disruptions {
   #disruptClock({ name, time }: Host): void {
     const world = this.#world
     if (world.strikes('clock drifts', 0.3)) {
-      const rate = world.chance.pick(world.hasLeaseReads ? [slowRate, 1, fastRate] : [0.4, 0.8, 1, 1.3, 3])
+      const rate = world.chance.pick(
+        world.hasLeaseReads ? [slowRate, 1, fastRate] : [0.4, 0.8, 1, 1.3, 3],
+      )
       world.note(`${name} has a clock at the rate ${rate}`)
       time.change(rate)
     } else if (!world.hasLeaseReads && world.strikes('clock jumps', 0.08)) {

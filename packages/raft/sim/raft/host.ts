@@ -1,5 +1,5 @@
 /** A machine with one node: it starts the real node on simulated ports, and restarts it. */
-import { isSetteeError, messageOf, type Logger } from '@settee/kit'
+import { isSetteeError, messageOf, sleep, type Logger } from '@settee/kit'
 import { Freezer } from '@settee/sim/freezer'
 import { SimulatedProcess } from '@settee/sim/simulated-process'
 import type { RegisterOutput } from '@settee/test-support/linearizability/registers'
@@ -104,6 +104,22 @@ export class Host {
     )
   }
 
+  /** Closes one group for a while. The node and its connections continue. */
+  reopen(name: string, closedMs: number): void {
+    const [node, { group }] = [this.#node!, this.replicas.get(name)!]
+    this.#world.note(`${this.name} closes ${name} for ${Math.round(closedMs)} ms`)
+    this.replicas.delete(name)
+    group
+      .close()
+      .then(() => sleep(closedMs, this.freezer.clock))
+      .then(() => (this.#node === node ? this.#openGroup(node, name) : undefined))
+      .catch((error: unknown) => {
+        // A node that is stopping reports its own cause.
+        if (this.#node === node && !isSetteeError(error, 'SETTEE_RAFT_CLOSED'))
+          this.#onFailure(error)
+      })
+  }
+
   /** Without `replaces`, the node must be refused; the operator then sets the option. */
   emptyFolder(replaces: boolean): void {
     this.crash('kill', this.#world.drawDurationMs())
@@ -155,6 +171,7 @@ export class Host {
       heartbeatMs: electionTimeoutMs / 4,
       requestTimeoutMs: 5 * electionTimeoutMs,
       maxEntryBytes: 1000,
+      maxMessageBytes: 70_000,
       maxRetainedBytes: world.maxRetainedBytes,
       segmentBytes: world.segmentBytes,
       checkpointAfterBytes: world.checkpointAfterBytes,
@@ -170,19 +187,21 @@ export class Host {
     world.check(!this.#isEmptied, 'a node with an emptied folder is refused', name)
     this.#node = node
     this.disk.countRepairs()
-    const { replicas } = this
-    for (const [groupName, auditor] of this.#auditors) {
-      const machine = new Machine(name, auditor, world.snapshotBytes)
-      const { snapshotAfterBytes } = world
-      const group = await node.openGroup(groupName, machine, { snapshotAfterBytes })
-      const replica = { host: this, group, machine, auditor }
-      replicas.set(groupName, replica)
-      group.onChange(() => {
-        if (group.isLeader) this.after(0, () => this.onLeading?.(replica))
-      })
-    }
+    for (const groupName of this.#auditors.keys()) await this.#openGroup(node, groupName)
     const cause = await node.stopped
     if (cause !== undefined) throw cause
+  }
+
+  async #openGroup(node: RaftNode, name: string): Promise<void> {
+    const [{ replicas }, auditor] = [this, this.#auditors.get(name)!]
+    const { snapshotBytes, snapshotAfterBytes } = this.#world
+    const machine = new Machine(this.name, auditor, snapshotBytes)
+    const group = await node.openGroup(name, machine, { snapshotAfterBytes })
+    const replica = { host: this, group, machine, auditor }
+    replicas.set(name, replica)
+    group.onChange(() => {
+      if (group.isLeader) this.after(0, () => this.onLeading?.(replica))
+    })
   }
 
   /** Acts as the operator when the node does not start, or stops by itself. */

@@ -121,7 +121,7 @@ export class Network {
     const world = this.#world
     this.#auditors.get(group)!.onSent(message)
     // The old leader does not learn that its transfer has succeeded.
-    if (body.type === 'timeoutNow' && world.strikes('one-way cuts', 0.2)) {
+    if (body.type === 'timeoutNow' && world.strikes('one-way cuts', 0.4)) {
       this.cut(world.names, [host.name], world.drawDurationMs())
     }
     if (body.type === 'vote' && body.isGranted && !body.isPreVote) host.mayCrash(0.2)

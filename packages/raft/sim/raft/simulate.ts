@@ -12,6 +12,7 @@ import { operate } from './operator.ts'
 import { electionTimeoutMs, World } from './world.ts'
 
 const maxWaitMs = 100 * electionTimeoutMs
+const idleLeaderDownMs = 8 * electionTimeoutMs
 
 export function simulateSeed(seed: number): Promise<SeedResult> {
   return new Scenario(new World(seed)).run()
@@ -87,9 +88,18 @@ class Scenario {
   async #loseIdleLeader(): Promise<void> {
     const world = this.#world
     await world.sleep(6 * electionTimeoutMs)
-    const how = world.chance.pick(['kill', 'power loss'] as const)
-    this.#findLeader(world.groups[0]!)?.host.crash(how, world.drawDurationMs())
-    world.count('idle leaders lost')
+    const leader = this.#findLeader(world.groups[0]!)
+    if (leader === undefined) return
+    const { name, members } = leader.group.status()
+    const backMs = world.nowMs + idleLeaderDownMs
+    leader.host.crash(world.chance.pick(['kill', 'power loss']), idleLeaderDownMs)
+    if (members.filter(({ isVoter }) => isVoter).length >= 3) {
+      while (this.#findLeader(name) === undefined) {
+        world.check(world.nowMs < backMs, 'an idle group replaces its leader', name)
+        await world.sleep(electionTimeoutMs / 4)
+      }
+      world.count('idle leaders replaced')
+    }
     await this.#recover()
   }
 

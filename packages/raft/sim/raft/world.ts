@@ -7,6 +7,7 @@ export const faults = [
   'kills', 'power losses', 'stops', 'pauses', 'crashes of all nodes', 'crashes at critical moments',
   'full disks', 'slow disks', 'failed flushes', 'flipped bits', 'emptied folders',
   'clock drifts', 'clock jumps', 'membership changes', 'transfers', 'requested snapshots', 'idle periods',
+  'reopened groups',
 ] as const
 
 export type Fault = (typeof faults)[number]
@@ -43,10 +44,19 @@ export class World extends SeededWorld<Fault> {
   readonly maxRetainedBytes: number = this.chance.pick([0, 1000, 1_000_000])
   readonly segmentBytes: number = this.chance.pick([8192, 8192, 32_768])
   readonly checkpointAfterBytes: number = this.chance.pick([500, 5000, 1_000_000])
-  readonly snapshotBytes: number = this.chance.pick([0, 0, 1500])
+  /** The largest snapshots need several chunks. */
+  readonly snapshotBytes: number = this.chance.happens(0.06)
+    ? 140_000
+    : this.chance.pick([0, 0, 1500])
+  /** These faults occur several times as often, if they are enabled. */
+  readonly #frequent: readonly Fault[] = [this.chance.pick(faults), this.chance.pick(faults)]
 
   constructor(seed: number) {
     super(seed, 'raft', faults, stormMs)
+  }
+
+  override strikes(fault: Fault, share: number): boolean {
+    return super.strikes(fault, this.#frequent.includes(fault) ? 4 * share : share)
   }
 
   note(text: string): void {
