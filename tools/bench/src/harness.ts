@@ -49,6 +49,8 @@ const metrics = {
   addedP99Ms: { unit: 'ms', higherIsBetter: false },
   maxPauseMs: { unit: 'ms', higherIsBetter: false },
   maxMs: { unit: 'ms', higherIsBetter: false },
+  electionTimeouts: { unit: 'election timeouts', higherIsBetter: false },
+  corePercent: { unit: '% of a core', higherIsBetter: false },
   peakMiB: { unit: 'MiB', higherIsBetter: false },
   residentMiB: { unit: 'MiB', higherIsBetter: false },
   bytesPerItem: { unit: 'B', higherIsBetter: false },
