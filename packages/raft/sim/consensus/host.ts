@@ -11,15 +11,15 @@ import type {
   Write,
 } from '../../src/core/index.ts'
 import { applyWrite, applySnapshot } from '../../test/support/memory-disk.ts'
-import { check } from './auditor.ts'
+import { check, hasMajorities, isStored } from '../../test/support/core-auditor.ts'
 import type { World } from './world.ts'
 
 export class Host {
   readonly id: string
   core: RaftCore | undefined
   appliedIndex = 0
-  /** The reads in progress, each with the newest index that was applied anywhere at its start. */
-  reads: { readonly id: number; readonly leastIndex: number }[] = []
+  /** The reads in progress, each with the newest applied index and leader's term at its start. */
+  reads: { readonly id: number; readonly leastIndex: number; readonly leastTerm: number }[] = []
   pausedUntilMs = 0
   stalledUntilMs = 0
   readonly #world: World
@@ -85,7 +85,8 @@ export class Host {
 
   read(mode: ReadMode): void {
     const leastIndex = this.#world.auditor.applied.length
-    this.call((core) => this.reads.push({ id: core.requestRead(mode), leastIndex }))
+    const leastTerm = this.#world.auditor.leaderTerm
+    this.call((core) => this.reads.push({ id: core.requestRead(mode), leastIndex, leastTerm }))
   }
 
   takeSnapshot(): void {
@@ -107,8 +108,10 @@ export class Host {
   #flush(core: RaftCore): void {
     if (this.core !== core) return
     this.#isFlushDue = false
-    for (let output; (output = core.takeOutput(this.nowMs));) this.#handle(core, output)
+    const { leaderTerm } = this.#world.auditor
+    for (let output; (output = this.#takeOutput(core));) this.#handle(core, output)
     this.#world.auditor.onRole(this.id, core)
+    if (this.#world.auditor.leaderTerm > leaderTerm) this.#world.onElected(this)
     const { deadlineMs } = core
     if (deadlineMs === Infinity) this.#world.count('idle states')
     if (deadlineMs >= this.#timerMs) return
@@ -117,6 +120,24 @@ export class Host {
       if (this.#timerMs === deadlineMs) this.#timerMs = Infinity
       core.tick(this.nowMs)
     })
+  }
+
+  /** A leader commits only in this call, so each commit can be compared with the disks. */
+  #takeOutput(core: RaftCore): Output | undefined {
+    const { role, term, commitIndex, configuration } = core
+    const output = core.takeOutput(this.nowMs)
+    if (role.kind !== 'leader' || core.commitIndex === commitIndex) return output
+    const first = core.describeSnapshot(commitIndex + 1)
+    const last = core.describeSnapshot(core.commitIndex)
+    const text = (): string => `${this.id} commits ${first.index} to ${last.index} in term ${term}`
+    const diskOf = (id: string): StoredState => this.#world.hosts.get(id)!.#disk
+    // The call may have ended a joint change, after which the old voters no longer count.
+    const isDurable =
+      hasMajorities(configuration, (id) => isStored(diskOf(id), first)) &&
+      hasMajorities(core.configuration, (id) => isStored(diskOf(id), last))
+    check(last.term === term, 'a leader commits by an entry of its own term', text)
+    check(isDurable, 'a commit is durable on each majority', text)
+    return output
   }
 
   #handle(core: RaftCore, output: Output): void {
@@ -131,9 +152,10 @@ export class Host {
     if (output.loadSnapshot) this.#load(output.loadSnapshot)
     for (const entry of output.committed) {
       check(entry.index === ++this.appliedIndex, 'entries are applied in order', () => this.id)
+      check(isStored(this.#disk, entry), 'an applied entry is durable', () => this.id)
       auditor.onApplied(this.id, entry)
     }
-    if (output.confirmedRead) this.#confirm(output.confirmedRead.id, output.confirmedRead.index)
+    if (output.confirmedRead) this.#confirm(output.confirmedRead, core.term)
     if (output.fetchSnapshot && !this.#isFetching) this.#fetch(output.fetchSnapshot.snapshot)
   }
 
@@ -171,10 +193,11 @@ export class Host {
     })
   }
 
-  #confirm(id: number, index: number): void {
-    for (const { leastIndex } of this.reads.filter((read) => read.id <= id)) {
+  #confirm({ id, index }: NonNullable<Output['confirmedRead']>, term: number): void {
+    for (const { leastIndex, leastTerm } of this.reads.filter((read) => read.id <= id)) {
       const text = (): string => `${this.id} reads at ${index} after ${leastIndex} was applied`
       check(index >= leastIndex, 'reads are linearizable', text)
+      check(term >= leastTerm, 'a replaced leader confirms no read', () => this.id)
       this.#world.count('reads')
     }
     this.reads = this.reads.filter((read) => read.id > id)

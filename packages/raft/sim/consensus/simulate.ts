@@ -3,7 +3,7 @@ import { messageOf } from '@settee/kit'
 import type { SeedOutcome } from '@settee/sim/seed-run'
 import type { LeaderRole, Member } from '../../src/core/index.ts'
 import { createEmptyDisk } from '../../test/support/memory-disk.ts'
-import { check, Violation } from './auditor.ts'
+import { check, Violation } from '../../test/support/core-auditor.ts'
 import { Host } from './host.ts'
 import { World } from './world.ts'
 
@@ -32,6 +32,27 @@ function isolate(world: World, host: Host): void {
   if (chance.happens(0.7)) world.reportAll()
 }
 
+/** Cuts one link, so that both ends still reach the others. */
+function cutLink(world: World, host: Host): Host {
+  const other = world.chance.pick([...world.hosts.values()].filter((one) => one !== host))
+  world.cuts.add(`${host.id} ${other.id}`).add(`${other.id} ${host.id}`)
+  return other
+}
+
+/** A stale read is most likely, and a log most often left half replicated, after an election. */
+function watchElections(world: World): void {
+  const { chance } = world
+  const isolationShare = chance.pick([0, 0, 0.5])
+  world.onElected = (leader) => {
+    for (const host of world.hosts.values()) {
+      const isReplaced = host !== leader && host.core?.role.kind === 'leader'
+      if (isReplaced) host.read(chance.pick(['lease', 'lease', 'quorum']))
+    }
+    if (!chance.happens(isolationShare)) return
+    world.after(chance.between(0, 2 * world.maxFlushMs), () => isolate(world, leader))
+  }
+}
+
 function restart(world: World, host: Host): void {
   if (host.core === undefined) return
   host.crash()
@@ -48,6 +69,21 @@ const actions: Readonly<Record<string, Action>> = {
   'lease reads': (world) => world.hosts.forEach((host) => host.read('lease')),
   snapshot: (_world, host) => host.takeSnapshot(),
   isolate,
+  'cut link': cutLink,
+  'cut link and restart the others'(world, host) {
+    const other = cutLink(world, host)
+    world.runFor(2 * electionTimeoutMs)
+    for (const each of world.hosts.values())
+      if (each !== host && each !== other) restart(world, each)
+    world.runFor(electionTimeoutMs / 2)
+  },
+  'transfer and stop receiving'(world, host) {
+    asLeader(world, (leader) => leader.transferTo())
+    for (const { id } of world.hosts.values()) world.cuts.add(`${id} ${host.id}`)
+    world.runFor(electionTimeoutMs / 2)
+    world.cuts.clear()
+    world.reportAll()
+  },
   heal(world) {
     world.cuts.clear()
     world.reportAll()
@@ -104,8 +140,9 @@ function runFaults(world: World, members: readonly Member[]): void {
     return Array.from({ length: weight }, () => actions[name]!)
   })
   const hosts = [...world.hosts.values()]
+  watchElections(world)
   for (let step = 0; step < stepCount; step++) {
-    const leader = chance.happens(0.3) && hosts.find(({ core }) => core?.role.kind === 'leader')
+    const leader = chance.happens(0.5) && hosts.find(({ core }) => core?.role.kind === 'leader')
     chance.pick(mix)(world, leader || chance.pick(hosts), members)
     world.runFor(chance.between(0, chance.pick([1, 10, 60])))
   }
@@ -139,6 +176,9 @@ function expectProgress(world: World): Host {
 }
 
 function runRecovery(world: World): void {
+  world.onElected = () => {}
+  // The faults that an election has scheduled must come first.
+  world.runFor(2 * world.maxFlushMs)
   world.endNetworkFaults()
   world.runFor(700)
   world.reportAll()

@@ -2,7 +2,7 @@
 import { MinHeap } from '@settee/kit'
 import { createChance, type Chance } from '@settee/sim/chance'
 import type { Message } from '../../src/core/index.ts'
-import { Auditor } from './auditor.ts'
+import { Auditor } from '../../test/support/core-auditor.ts'
 import type { Host } from './host.ts'
 
 export class World {
@@ -14,6 +14,7 @@ export class World {
   readonly counts: Record<string, number> = {}
   /** The directions that lose every message, as `FROM TO`. */
   readonly cuts: Set<string> = new Set()
+  onElected: (leader: Host) => void = () => {}
   #shares: { readonly lost: number; readonly repeated: number; readonly late: number }
   readonly #events = new MinHeap<() => void>()
 

@@ -1,5 +1,12 @@
 /** Raft's safety properties, checked against what the members output and what their disks hold. */
-import type { Entry, MemberId, Message, RaftCore, StoredState } from '../../src/core/index.ts'
+import type {
+  Configuration,
+  Entry,
+  MemberId,
+  Message,
+  RaftCore,
+  StoredState,
+} from '../../src/core/index.ts'
 
 export class Violation extends Error {
   readonly invariant: string
@@ -14,9 +21,31 @@ export function check(holds: boolean, invariant: string, text: () => string): vo
   if (!holds) throw new Violation(invariant, text())
 }
 
+/** Whether the disk has this entry, or a snapshot that covers it. */
+export function isStored(
+  disk: StoredState,
+  { index, term }: Pick<Entry, 'index' | 'term'>,
+): boolean {
+  return (
+    index <= disk.snapshot.index || disk.entries[index - disk.snapshot.index - 1]?.term === term
+  )
+}
+
+/** Counts independently of the core. */
+export function hasMajorities(
+  { voters, oldVoters }: Configuration,
+  agrees: (id: MemberId) => boolean,
+): boolean {
+  const isMajority = (ids: readonly MemberId[]): boolean =>
+    2 * ids.filter(agrees).length > ids.length
+  return isMajority(voters) && (oldVoters.length === 0 || isMajority(oldVoters))
+}
+
 export class Auditor {
   /** The applied entries, from index 1. */
   readonly applied: Entry[] = []
+  /** The highest term that has had a leader. */
+  leaderTerm = 0
   readonly #leaders = new Map<number, MemberId>()
   readonly #votes = new Map<string, MemberId>()
   /** The highest commit index that a member has had in each term. */
@@ -28,6 +57,7 @@ export class Auditor {
     if (core.role.kind !== 'leader' || this.#leaders.get(term) === id) return
     check(!this.#leaders.has(term), 'one leader per term', () => `${id} also leads term ${term}`)
     this.#leaders.set(term, id)
+    this.leaderTerm = Math.max(this.leaderTerm, term)
     for (const [earlierTerm, index] of this.#commits) {
       const entry = this.applied[Math.min(index, this.applied.length) - 1]
       if (earlierTerm >= term || entry === undefined || entry.index < core.firstIndex) continue
