@@ -46,7 +46,7 @@ export class Follower implements FollowerRole {
     // Every leader has the committed entries, so they match even after they have been compacted.
     if (previousIndex > log.commitIndex && log.termAt(previousIndex) !== previousTerm) {
       const hintIndex = log.findLastUpToTerm(previousIndex, previousTerm)
-      const hintTerm = log.termAt(hintIndex) ?? 0
+      const hintTerm = log.termAt(hintIndex)!
       return this.#state.send(from, {
         type: 'appendRefused',
         index: previousIndex,
@@ -62,8 +62,8 @@ export class Follower implements FollowerRole {
 
   /** Commits entries that this member has acknowledged. Returns false if it no longer has them. */
   commit(matchIndex: number, commitIndex: number): boolean {
-    const { log } = this.#state
-    if (matchIndex > log.lastIndex) return false
+    const { log, acknowledgedIndex } = this.#state
+    if (matchIndex > Math.min(acknowledgedIndex, log.lastIndex)) return false
     log.commitTo(Math.min(commitIndex, matchIndex))
     return true
   }

@@ -38,8 +38,8 @@ export class Leader implements LeaderRole {
   /** The first entry of this term. Older entries are committed only together with it. */
   readonly #firstIndex: number
   #nowMs: number
-  /** When the members last changed. New members get one election timeout to respond. */
-  #changedMs = 0
+  /** The first `flush` after the last change. New members get one election timeout to respond. */
+  #changedMs: number | undefined
   #workedMs = 0
   #hasWork = true
   #hasEnded = false
@@ -125,8 +125,9 @@ export class Leader implements LeaderRole {
     if (isJoint(log.configuration) && log.configurationIndex <= log.commitIndex) {
       this.#appendConfiguration(finishChange(log.configuration))
     }
+    this.#changedMs ??= nowMs
     const isHeartbeatDue = nowMs >= this.deadlineMs
-    if (isHeartbeatDue && !this.#hasActiveQuorum()) return this.resign()
+    if (isHeartbeatDue && !this.#hasActiveQuorum(this.#changedMs)) return this.resign()
     if (isHeartbeatDue && !this.#isChanging) this.#transfer.considerBetterLeader(nowMs)
     for (const follower of this.#followers.values()) follower.flush(nowMs)
     if (isHeartbeatDue || this.#reads.isRoundDue) this.#sendHeartbeats(isHeartbeatDue)
@@ -166,7 +167,7 @@ export class Leader implements LeaderRole {
       const isKnown = id === this.#state.options.id || this.#followers.has(id)
       if (!isKnown) this.#followers.set(id, new Progress(this.#state, id))
     }
-    this.#changedMs = this.#nowMs
+    this.#changedMs = undefined
     return this.#append(noData, configuration)
   }
 
@@ -204,9 +205,9 @@ export class Leader implements LeaderRole {
     return this.#nowMs - heardMs < this.#state.options.electionTimeoutMs
   }
 
-  #hasActiveQuorum(): boolean {
+  #hasActiveQuorum(changedMs: number): boolean {
     const { log, options } = this.#state
-    if (this.#nowMs - this.#changedMs < options.electionTimeoutMs) return true
+    if (this.#nowMs - changedMs < options.electionTimeoutMs) return true
     return hasQuorum(
       log.configuration,
       (id) => id === options.id || this.#isActive(this.#followers.get(id)!),

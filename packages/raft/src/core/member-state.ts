@@ -26,6 +26,8 @@ export class MemberState {
   votedFor: MemberId
   /** The log in memory equals the log on disk up to this index. */
   durableIndex: number
+  /** No acknowledgement of the current term goes beyond this index, unless the disk has lost data. */
+  acknowledgedIndex: number
   /** The messages that may leave. */
   outbox: Message[] = []
   #held: { readonly writeId: number; readonly message: Message }[] = []
@@ -45,6 +47,7 @@ export class MemberState {
     this.term = stored.vote.term
     this.votedFor = stored.vote.votedFor
     this.durableIndex = this.log.lastIndex
+    this.acknowledgedIndex = this.log.lastIndex
     this.#writtenIndex = this.log.lastIndex
   }
 
@@ -53,6 +56,7 @@ export class MemberState {
   }
 
   setVote(term: number, votedFor: MemberId): void {
+    if (term > this.term) this.acknowledgedIndex = 0
     this.term = term
     this.votedFor = votedFor
     this.#voteWriteId = this.#nextWriteId
@@ -93,6 +97,7 @@ export class MemberState {
   /** Acknowledges the log up to `index` as soon as that is durable. */
   acknowledge(to: MemberId, index: number): void {
     const body: MessageBody = { type: 'appended', index }
+    this.acknowledgedIndex = Math.max(this.acknowledgedIndex, index)
     if (index <= this.durableIndex) return this.send(to, body)
     const writeId = this.#hasChanges ? this.#nextWriteId : this.#nextWriteId - 1
     this.#sendAfter(writeId, { from: this.options.id, to, term: this.term, body })

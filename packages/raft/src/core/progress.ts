@@ -39,6 +39,10 @@ export class Progress {
     return this.#isProbing ? 'probing' : 'replicating'
   }
 
+  get #acknowledgedIndex(): number {
+    return Math.max(this.matchIndex, this.#assumedIndex)
+  }
+
   onAppended(index: number, nowMs: number): void {
     if (index > this.matchIndex) {
       this.matchIndex = index
@@ -69,7 +73,6 @@ export class Progress {
     this.#isProbing = true
     this.#isProbeDue = true
     this.#assumedIndex = 0
-    this.#sentCommitIndex = 0
   }
 
   /** Sends what is due: a probe, new entries, or a new commit index. */
@@ -94,7 +97,7 @@ export class Progress {
 
   #sendEntries(nowMs: number): void {
     const { log, options } = this.#state
-    if (this.matchIndex === this.#sentIndex) this.#advancedMs = nowMs
+    if (this.#acknowledgedIndex === this.#sentIndex) this.#advancedMs = nowMs
     while (this.#sentIndex < log.lastIndex && this.#hasRoom()) {
       this.#sendAppend(log.slice(this.#sentIndex, log.lastIndex, options.maxAppendBytes))
       this.#sentCommitIndex = Math.min(log.commitIndex, this.#sentIndex)
@@ -103,8 +106,7 @@ export class Progress {
 
   #hasRoom(): boolean {
     const { log, options } = this.#state
-    const acknowledgedIndex = Math.max(this.matchIndex, this.#assumedIndex)
-    const inflightBytes = log.sizeAfter(acknowledgedIndex) - log.sizeAfter(this.#sentIndex)
+    const inflightBytes = log.sizeAfter(this.#acknowledgedIndex) - log.sizeAfter(this.#sentIndex)
     return inflightBytes < options.maxInflightBytes
   }
 

@@ -53,6 +53,8 @@ class Core implements RaftCore {
   #installedIndex = 0
   #fetchSnapshot: Output['fetchSnapshot']
   #loss: 'none' | 'found' | 'reported' = 'none'
+  /** `resign` has no time, so the next call that has one starts the election timer. */
+  #hasResigned = false
   #nowMs: number
 
   constructor(options: CoreOptions, stored: StoredState, nowMs: number) {
@@ -113,10 +115,11 @@ class Core implements RaftCore {
 
   /** A leader's deadline is handled in `takeOutput`. */
   tick(nowMs: number): void {
+    this.#setTime(nowMs)
     if (this.role.kind === 'leader' || nowMs < this.deadlineMs) return
-    this.#nowMs = nowMs
     if (this.#mayCampaign()) return this.#startElection('pre-vote')
-    this.#becomeFollower(this.term)
+    // A candidate that waits for its own write stays one, or a slow disk could prevent any election.
+    if (this.role.kind === 'follower') this.role.leader = undefined
     this.#timer.restart(nowMs)
     // A learner sends no pre-vote, so the leader of an idle group would not notice it.
     if (this.configuration.learners.includes(this.#state.options.id)) {
@@ -126,7 +129,7 @@ class Core implements RaftCore {
 
   campaign(nowMs: number): void {
     if (this.role.kind === 'leader' || this.#timer.isLeaseRunning(nowMs)) return
-    this.#nowMs = nowMs
+    this.#setTime(nowMs)
     if (this.#mayCampaign()) this.#startElection('pre-vote')
   }
 
@@ -145,7 +148,7 @@ class Core implements RaftCore {
 
   step(message: Message, nowMs: number): void {
     if (this.#loss !== 'none') return
-    this.#nowMs = nowMs
+    this.#setTime(nowMs)
     const { from, term, body } = message
     if (body.type === 'wake') return this.role.kind === 'leader' ? this.role.wake() : undefined
     if (body.type === 'requestVote') return this.#onVoteRequest(from, term, body)
@@ -162,7 +165,7 @@ class Core implements RaftCore {
   takeOutput(nowMs: number): Output | undefined {
     if (this.#loss === 'reported') return undefined
     if (this.#loss === 'found') return this.#reportLoss()
-    this.#nowMs = nowMs
+    this.#setTime(nowMs)
     const messages = this.#takeMessages()
     const write = this.#state.takeWrite()
     if (write?.snapshot !== undefined) this.#installedIndex = write.snapshot.index
@@ -184,6 +187,12 @@ class Core implements RaftCore {
       fetchSnapshot,
       hasLostEntries,
     }
+  }
+
+  #setTime(nowMs: number): void {
+    this.#nowMs = nowMs
+    if (this.#hasResigned) this.#timer.restart(nowMs)
+    this.#hasResigned = false
   }
 
   // ---- output ---------------------------------------------------------------------------------
@@ -329,7 +338,12 @@ class Core implements RaftCore {
     role.votes.add(from)
     if (!hasQuorum(this.configuration, (id) => role.votes.has(id))) return
     if (isPreVote) this.#startElection('vote')
-    else this.role = new Leader(this.#state, this.#nowMs, () => this.#becomeFollower(this.term))
+    else this.role = new Leader(this.#state, this.#nowMs, () => this.#onResigned())
+  }
+
+  #onResigned(): void {
+    this.#becomeFollower(this.term)
+    this.#hasResigned = true
   }
 
   /** Any member responds, because its own configuration may not yet show that it is a voter. */
