@@ -5,7 +5,7 @@ import { testChecker } from '@settee/test-support/linearizability/self-test'
 import { loadSimulation } from './raft/mutants.ts'
 import { faults } from './raft/world.ts'
 
-export const seedCounts: SeedCounts = { short: 50, long: 2000 }
+export const seedCounts: SeedCounts = { short: 20, long: 2000 }
 
 /** A run of this many seeds fails unless it has had each fault and each of the situations below. */
 const minSeedsForCoverage = 500

@@ -126,7 +126,8 @@ class Scenario {
     // The report of a failed snapshot stays until the next one, which may not be due.
     for (const { group } of members) {
       if (group.status().problem?.includes('cannot save a snapshot') !== true) continue
-      this.#world.spawn(group.takeSnapshot())
+      // If the disk is still full, the report stays and the next round tries again.
+      group.takeSnapshot().catch(() => {})
     }
     const voterCount = status.members.filter(({ isVoter }) => isVoter).length
     return (
