@@ -1,1 +1,7 @@
-export {}
+export { createJRaftAdmin } from './client/admin.ts'
+export type { JRaftAdmin, JRaftAdminOptions, JRaftGroupStatus } from './client/admin.ts'
+export type { JRaftEntry } from './core/learner-log.ts'
+export { jraftErrors } from './errors.ts'
+export { readJRaftBackup, type JRaftBackup } from './server/backup.ts'
+export type { JRaftLearnerOptions, JRaftSnapshot } from './server/learner-options.ts'
+export { startJRaftLearner, type JRaftLearner, type JRaftLearnerStatus } from './server/learner.ts'

@@ -99,6 +99,7 @@ export const registryServices: readonly Module[] = [
 export const standaloneClis: readonly LoadCli[] = [
   () => import('@settee/xa/cli'),
   () => import('@settee/contract/cli'),
+  () => import('@settee/jraft/cli'),
 ]
 
 /** The options of {@link createControlPlane}. */

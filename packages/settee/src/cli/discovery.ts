@@ -49,6 +49,7 @@ export async function loadModuleClis(): Promise<readonly LoadedCli[]> {
 /** The nouns of the commands that need no control plane, each with its line in the short help. */
 export const standaloneNouns: ReadonlyMap<string, string> = new Map([
   ['contract', 'Import contracts from Java or .proto files, or export them to Java.'],
+  ['jraft', 'Administer a SOFAJRaft group, or follow its log as a learner.'],
   ['rpc', 'Call a method of a Settee, SOFARPC, Dubbo or gRPC service.'],
 ])
 
