@@ -14,6 +14,6 @@ test('three nodes are killed, paused and cut off', async () => {
 
 test('three nodes with Raft pass the same audit', async () => {
   const expected = { nodes: 3, nodesKilled: 3, paused: 1 }
-  const output = await assertHolds('--nodes 3 --journal raft', expected)
+  const output = await assertHolds('--nodes 3 --journal raft --purchases 100', expected)
   assert.match(output, /"cutOff":1|No node was cut off in a network namespace/)
 })

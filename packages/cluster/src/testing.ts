@@ -30,10 +30,6 @@ export class TestCluster {
   readonly #dir = mkdtempSync(join(tmpdir(), 'settee-nodes-'))
   readonly #nodes = new Map<number, RunningApp>()
 
-  /**
-   * @param databaseUrl also a `raft://` URL. Node `index` is then its entry at that position, and
-   *   the first starts must be concurrent.
-   */
   constructor(databaseUrl: string, app: App) {
     this.url = `${databaseUrl}${databaseUrl.includes('?') ? '&' : '?'}cluster=${this.name}`
     this.#app = app
@@ -50,7 +46,6 @@ export class TestCluster {
       ...Object.fromEntries(ports.map((key) => [key, '0'])),
       journal: this.url,
       data: join(this.#dir, String(index)),
-      'cluster.name': [...this.url.matchAll(/([\w.-]+)=[^,?]+:\d/g)][index]?.[1] ?? '',
       'cluster.lease': '10s',
       'cluster.accept-risks': 'unflushed,asynchronous',
       ...settings,

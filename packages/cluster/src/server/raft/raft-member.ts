@@ -45,7 +45,7 @@ export class RaftMember implements CommandLog {
   #node: RaftNode | undefined
   #group: RaftGroup<Uint8Array, boolean> | undefined
   #started: Promise<void> | undefined
-  /** Why the member has stopped. Only a restart of the process can help. */
+  /** What the state machine has thrown. */
   #failure: Error | undefined
   #nextTransferMs = -Infinity
 
@@ -93,7 +93,6 @@ export class RaftMember implements CommandLog {
       log: forwardLog(() => this.ctx.log),
       signal,
     })
-    void this.#node.stopped.then((error) => (this.#failure ??= error && nameFlags(error)))
     this.#group = await this.#node.openGroup(groupName, this.#createMachine(), {
       codec: bytesCodec,
     })
@@ -191,8 +190,8 @@ export class RaftMember implements CommandLog {
   /** Every error that can pass counts as in doubt, even if Raft knows that nothing was written. */
   readonly #translate = (error: unknown): never => {
     if (this.#failure !== undefined) throw this.#failure
-    const hasStopped = this.#group!.status().role === 'stopped'
-    if (hasStopped || isSetteeError(error, 'SETTEE_RAFT_TOO_LARGE')) throw error
+    // This ends the process. Its next start repairs the member, or reports why it cannot.
+    if (this.#group!.status().role === 'stopped') throw nameFlags(error)
     throw this.#away(this.describe().problem || messageOf(error), error)
   }
 
