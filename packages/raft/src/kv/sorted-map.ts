@@ -1,6 +1,6 @@
 /** An ordered map of immutable records: a list of sorted blocks. */
 
-const maxBlockLength = 512
+const maxBlockLength = 256
 
 /** The number of leading items for which `isBefore` holds. */
 export function countBefore<Value>(
@@ -20,6 +20,10 @@ export class SortedMap<Value extends { readonly key: string }> {
   size = 0
   /** Only a single block can be empty. */
   readonly #blocks: Value[][] = [[]]
+  /** The keys of each block. A search spends its time on cache misses, so it avoids the records. */
+  readonly #keys: string[][] = [[]]
+  /** For each block but the first, a key after the previous block and not after its own keys. */
+  readonly #bounds: string[] = []
   /** The result of the last search, because a write first reads its key. */
   #soughtKey: string | undefined
   #at = 0
@@ -30,31 +34,39 @@ export class SortedMap<Value extends { readonly key: string }> {
   }
 
   get(key: string): Value | undefined {
-    const found = this.#seek(key)[this.#slot]
-    return found?.key === key ? found : undefined
+    return this.#seek(key) ? this.#blocks[this.#at]![this.#slot] : undefined
   }
 
   set(value: Value): void {
-    const block = this.#seek(value.key)
-    if (block[this.#slot]?.key === value.key) {
+    const exists = this.#seek(value.key)
+    const block = this.#blocks[this.#at]!
+    if (exists) {
       block[this.#slot] = value
       return
     }
+    const keys = this.#keys[this.#at]!
     block.splice(this.#slot, 0, value)
+    keys.splice(this.#slot, 0, value.key)
     this.size++
     this.#soughtKey = undefined
-    if (block.length > maxBlockLength) {
-      this.#blocks.splice(this.#at + 1, 0, block.splice(maxBlockLength / 2))
-    }
+    if (block.length <= maxBlockLength) return
+    const half = maxBlockLength / 2
+    this.#bounds.splice(this.#at, 0, keys[half]!)
+    this.#blocks.splice(this.#at + 1, 0, block.splice(half))
+    this.#keys.splice(this.#at + 1, 0, keys.splice(half))
   }
 
   delete(key: string): void {
-    const block = this.#seek(key)
-    if (block[this.#slot]?.key !== key) return
-    block.splice(this.#slot, 1)
+    if (!this.#seek(key)) return
+    const at = this.#at
+    this.#blocks[at]!.splice(this.#slot, 1)
+    this.#keys[at]!.splice(this.#slot, 1)
     this.size--
     this.#soughtKey = undefined
-    if (block.length === 0 && this.#blocks.length > 1) this.#blocks.splice(this.#at, 1)
+    if (this.#blocks[at]!.length > 0 || this.#blocks.length === 1) return
+    this.#blocks.splice(at, 1)
+    this.#keys.splice(at, 1)
+    this.#bounds.splice(Math.max(at - 1, 0), 1)
   }
 
   /** The records from `start` to before `end`. Do not change the map meanwhile. */
@@ -63,7 +75,7 @@ export class SortedMap<Value extends { readonly key: string }> {
     const step = reverse ? -1 : 1
     let at = this.#findBlock(from)
     let block = this.#blocks[at]
-    let slot = findSlot(block!, from) - (reverse ? 1 : 0)
+    let slot = findSlot(this.#keys[at]!, from) - (reverse ? 1 : 0)
     while (block !== undefined) {
       for (; slot >= 0 && slot < block.length; slot += step) {
         const value = block[slot]!
@@ -81,33 +93,28 @@ export class SortedMap<Value extends { readonly key: string }> {
     return this.#blocks.map((block) => block.slice())
   }
 
-  #seek(key: string): Value[] {
+  /** Sets `#at` and `#slot` to the place of `key`, and returns whether it exists. */
+  #seek(key: string): boolean {
     if (key !== this.#soughtKey) {
       this.#soughtKey = key
       this.#at = this.#findBlock(key)
-      this.#slot = findSlot(this.#blocks[this.#at]!, key)
+      this.#slot = findSlot(this.#keys[this.#at]!, key)
     }
-    return this.#blocks[this.#at]!
+    return this.#keys[this.#at]![this.#slot] === key
   }
 
-  /** The last block that starts at or before `key`, or the first. */
   #findBlock(key: string): number {
-    let low = 0
-    for (let high = this.#blocks.length - 1; low < high;) {
-      const middle = (low + high + 1) >>> 1
-      if (this.#blocks[middle]![0]!.key <= key) low = middle
-      else high = middle - 1
-    }
-    return low
+    const at = findSlot(this.#bounds, key)
+    return this.#bounds[at] === key ? at + 1 : at
   }
 }
 
 /** Like `countBefore`, without a closure for each write. */
-function findSlot(block: readonly { readonly key: string }[], key: string): number {
+function findSlot(keys: readonly string[], key: string): number {
   let low = 0
-  for (let high = block.length; low < high;) {
+  for (let high = keys.length; low < high;) {
     const middle = (low + high) >>> 1
-    if (block[middle]!.key < key) low = middle + 1
+    if (keys[middle]! < key) low = middle + 1
     else high = middle
   }
   return low

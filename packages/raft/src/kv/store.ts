@@ -68,7 +68,8 @@ export class Store {
   put({ key, value, ttlMs, lease }: Put, revision: number, previous: Item | undefined): void {
     if (previous !== undefined) this.#detach(previous)
     const item = {
-      key,
+      // All versions of a key share one string with the map's index.
+      key: previous?.key ?? key,
       value,
       createRevision: previous?.createRevision ?? revision,
       modifyRevision: revision,
