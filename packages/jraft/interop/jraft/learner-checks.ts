@@ -92,8 +92,8 @@ export async function checkLearner(
     assert.equal(mirror.snapshotCount, 0)
   })
   await checks.check('after compaction it receives a throttled snapshot', async () => {
+    await group.write(3, 400_000)
     await mirror.learner!.close()
-    await group.write(5, 4120_000)
     await group.compact()
     await mirror.start({ maxPendingBytes: 50_000 })
     await group.write(10)
