@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict'
+import { readdirSync } from 'node:fs'
+import { join } from 'node:path'
 import { test } from 'node:test'
+import { unpack } from '@settee/journal'
 import { until } from '@settee/test-support/until'
+import { readRaftCut } from '../src/backup.ts'
 import { checkEngineRules, takeCheckpointsUnderLoad } from './support/engine-rules.ts'
 import { RaftFixture } from './support/raft-fixture.ts'
 
@@ -38,4 +42,24 @@ test('a batch that is sent without a majority is written once when the majority 
   const follower = await fixture.node({ url: 'c' })
   await until(() => follower.a.words.includes('y'))
   for (const { words } of [a, follower.a]) assert.deepEqual(words, ['x', 'doubt', 'y'])
+})
+
+test("a stopped member's snapshot and log give a backup, and the state at its next start", async () => {
+  await using fixture = await RaftFixture.create()
+  const { a, journal } = await fixture.leader({ url: 'a' })
+  const member = fixture.members.get('a')!
+  const dataDir = member.ctx.dataDir!
+  for (const letter of 'xyz') await a.add(letter.repeat(6 * 2 ** 20))
+  await until(() =>
+    readdirSync(join(dataDir, 'raft/snapshots')).some((name) => name.endsWith('.bin')),
+  )
+  await a.add('last')
+  await journal.stop()
+  await member.close()
+  const { packs } = (await readRaftCut(dataDir, () => {})).of('a')
+  const sizes = packs.flatMap((pack) => [...unpack(pack)]).map(({ length }) => length >> 20)
+  assert.deepEqual(sizes, [6, 6, 6, 0])
+  await fixture.startMember('a')
+  const restarted = await fixture.node({ url: 'a' })
+  assert.ok(restarted.a.words.join() === a.words.join())
 })
