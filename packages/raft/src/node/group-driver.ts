@@ -27,6 +27,10 @@ const sliceBytes = 2 * mebibyte
 const sliceEntries = 4096
 /** What an entry costs besides its data. */
 const entryOverheadBytes = 32
+const newGroupAdvice =
+  ". A new group starts only when a majority of the cluster's founders open it with their " +
+  'original folders. If those folders are lost, it can never start: use an existing group, or ' +
+  'found the cluster again from one node with recoverCluster'
 
 export class GroupDriver implements Task {
   isQueued = false
@@ -121,13 +125,17 @@ export class GroupDriver implements Task {
 
   /** Continues a message that starts with the group's name. */
   explainDelay(): string {
-    const { configuration } = this.core
+    const { configuration, lastIndex } = this.core
     const { id, peers } = this.node
     if (this.problem !== undefined) return this.problem
-    if (findMember(configuration, id) === undefined) return 'does not have this node as a member'
     const absent = configuration.voters.filter((one) => one !== id && !peers.connected.has(one))
+    const mayLackFounders = lastIndex === 0 && absent.length * 2 >= configuration.voters.length
+    const advice = mayLackFounders ? newGroupAdvice : ''
+    if (findMember(configuration, id) === undefined) {
+      return `does not have this node as a member${advice}`
+    }
     const hint = absent.length > 0 ? `; not connected: ${quoteNames(absent)}` : ''
-    return `found no working leader in time${hint}${peers.refusal && `; ${peers.refusal}`}`
+    return `found no working leader in time${hint}${peers.refusal && `; ${peers.refusal}`}${advice}`
   }
 
   wake(): void {

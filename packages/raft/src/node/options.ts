@@ -41,6 +41,11 @@ export interface RaftNodeOptions extends NetworkOptions {
   readonly join?: boolean
   /** With an empty folder, take the place of the member with this name. Otherwise no effect. */
   readonly replace?: boolean
+  /**
+   * After a majority is lost for good: the id of the old cluster. This node becomes the only member
+   * of a new one, and commands that it lacks are lost. It has no effect on a folder with another id.
+   */
+  readonly recoverCluster?: string
   /** How long a follower waits for its leader. Default 1,000. */
   readonly electionTimeoutMs?: number
   /** Default: a tenth of `electionTimeoutMs`. */
@@ -98,7 +103,7 @@ export const messageOverheadBytes: number = 64 * 1024
 const mebibyte = 1024 * 1024
 const priorityRange = { ...countOrZeroRange, max: 1_000_000 }
 const optionNames = Object.fromEntries(
-  `name dir members cluster address host priority join replace electionTimeoutMs
+  `name dir members cluster address host priority join replace recoverCluster electionTimeoutMs
   heartbeatMs requestTimeoutMs maxEntryBytes maxWaitingCalls maxRetainedBytes maxSnapshotBytes
   segmentBytes checkpointAfterBytes token tls allowPlaintext admission maxMessageBytes keepaliveMs log meter signal clock random
   files transport defer`
@@ -131,6 +136,7 @@ export function readOptions(options: RaftNodeOptions): NodeSettings {
   checkName('name', name)
   checkName('cluster', cluster)
   if (typeof dir !== 'string' || dir === '') throw badOption('dir must be the path of a folder')
+  if (options.recoverCluster !== undefined) checkClusterId(options.recoverCluster)
   const address = readOwnAddress(options)
   return {
     ...options,
@@ -145,6 +151,14 @@ export function readOptions(options: RaftNodeOptions): NodeSettings {
     files: options.files ?? nodeFiles,
     defer: options.defer ?? setImmediate,
   }
+}
+
+function checkClusterId(id: unknown): void {
+  if (typeof id === 'string' && /^[\da-f]{16}$/.test(id)) return
+  throw badOption(
+    'recoverCluster must be the cluster id of 16 hexadecimal digits that the node logs at each ' +
+      `start, not ${JSON.stringify(id)}`,
+  )
 }
 
 function readOwnAddress({ name, members, address, join, replace }: RaftNodeOptions): string {

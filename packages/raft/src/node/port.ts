@@ -20,6 +20,8 @@ export class Port implements TransportOwner {
   readonly groups: Map<string, GroupDriver> = new Map()
   /** Undefined while the folder is damaged. */
   storage: RaftStorage | undefined
+  /** Until the recovery has ended, the node states no cluster id, so no old member can connect. */
+  isRecovering = false
   onNewPeer: (() => void) | undefined
 
   constructor(settings: NodeSettings, transport: Transport) {
@@ -31,7 +33,13 @@ export class Port implements TransportOwner {
   get greeting(): Greeting {
     const { name, cluster, address, electionTimeoutMs } = this.settings
     const { id = `${name}#damaged`, clusterId = '' } = this.storage?.identity ?? {}
-    return { cluster, clusterId, id, address, electionTimeoutMs }
+    return {
+      cluster,
+      clusterId: this.isRecovering ? '' : clusterId,
+      id,
+      address,
+      electionTimeoutMs,
+    }
   }
 
   /** The members of all groups; the founders if there is no group yet. */
@@ -89,7 +97,7 @@ export class Port implements TransportOwner {
   #handle(from: Greeting, request: NodeRequest): Uint8Array | Promise<Uint8Array> {
     const { kind, body } = request
     if (kind === 'hello') return encodeJson(this.#describe())
-    if (from.clusterId === '' || from.clusterId !== this.storage?.identity.clusterId) {
+    if (from.clusterId === '' || from.clusterId !== this.greeting.clusterId) {
       throw raftError('SETTEE_RAFT_WRONG_CLUSTER', `"${nameOf(from.id)}" has another cluster id`)
     }
     const group = this.groups.get(request.group)
@@ -106,6 +114,7 @@ export class Port implements TransportOwner {
   #describe(): Hello {
     const { id, clusterId, address } = this.greeting
     const identity = this.storage?.identity
+    const mayFound = identity?.isReplacement === false && !this.isRecovering
     const indispensable = [...this.peers.configurations.values()]
       // The view of a node that has been removed is outdated.
       .filter(({ members }) => members.some((member) => member.id === id))
@@ -118,7 +127,7 @@ export class Port implements TransportOwner {
       clusterId,
       address,
       priority: this.settings.priority,
-      foundsWith: identity?.isReplacement === false ? listFounderNames(this.settings) : [],
+      foundsWith: mayFound ? listFounderNames(this.settings) : [],
       founders: identity?.founders ?? [],
       members: this.listMembers(),
       indispensable: [...new Set(indispensable)],

@@ -233,7 +233,11 @@ export class Snapshots {
     }
     this.problem = undefined
     if (this.#group.isStopped || core.role.kind !== 'follower') return
-    if (core.role.installSnapshot(snapshot)) this.index = index
+    if (!core.role.installSnapshot(snapshot)) return
+    this.index = index
+    node.settings.log.info(
+      `group "${name}" has downloaded snapshot ${index} from "${nameOf(from)}"`,
+    )
   }
 
   async #open(index: number): Promise<SnapshotReader> {

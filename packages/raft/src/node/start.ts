@@ -11,6 +11,7 @@ import { enterCluster, waitUntilReplaceable } from './founding.ts'
 import { checkAddress, readOptions, type NodeSettings, type RaftNodeOptions } from './options.ts'
 import { Port } from './port.ts'
 import { RunningNode } from './raft-node.ts'
+import { needsRecovery, recoverCluster } from './recovery.ts'
 import type { RaftNode } from './types.ts'
 
 /**
@@ -46,7 +47,8 @@ async function start(port: Port): Promise<RaftNode> {
     if (nextDamage !== undefined) throw nextDamage
   }
   const storage = port.storage!
-  if (storage.identity.clusterId === '') {
+  if (port.isRecovering) await recoverCluster(port, storage)
+  else if (storage.identity.clusterId === '') {
     await storage.saveIdentity(await enterCluster(settings, transport, storage.identity))
   } else warnOfChangedMembers(port, storage)
   const { id, clusterId } = storage.identity
@@ -64,6 +66,7 @@ async function openFolder(port: Port): Promise<SetteeError | undefined> {
     throw error
   }
   port.storage = storage
+  port.isRecovering = needsRecovery(port.settings, storage)
   const unused = { index: 0, term: 0, configuration: configurationOf([]) }
   for (const name of storage.groups) {
     const group = storage.openGroup(name, unused, () => {})

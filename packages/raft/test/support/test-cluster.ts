@@ -133,7 +133,7 @@ export class TestCluster {
       address: await this.addressOf(key),
       electionTimeoutMs: isReal ? 500 : 200,
       requestTimeoutMs: 30_000,
-      log: this.#createLogger(key),
+      log: this.createLogger(key),
       signal: this.#abort.signal,
       ...(!isReal && { segmentBytes: 64 * 1024, maxEntryBytes: 16 * 1024 }),
       ...this.#options.node,
@@ -151,7 +151,7 @@ export class TestCluster {
     return node
   }
 
-  #createLogger(key: string): Logger {
+  createLogger(key: string): Logger {
     const at = (level: string) => (logged: unknown) =>
       void this.logs.push(`${key} ${level}: ${messageOf(logged)}`)
     const levels = { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') }

@@ -1,0 +1,85 @@
+/** Turns one survivor into a new cluster, after a majority of the old one is lost for good. */
+import type { Configuration } from '../core/types.ts'
+import { raftError } from '../errors.ts'
+import type { RaftStorage } from '../storage/types.ts'
+import { badOption } from '../transport/options.ts'
+import { configurationOf, quoteNames } from './configurations.ts'
+import { askNodes, hashIds } from './founding.ts'
+import type { NodeSettings } from './options.ts'
+import type { Port } from './port.ts'
+
+/** @format The cluster id while the groups are rewritten. A start that finds it continues. */
+const recovering = 'recovering'
+
+export function needsRecovery(settings: NodeSettings, storage: RaftStorage): boolean {
+  const { recoverCluster: oldId, dir, log } = settings
+  const { clusterId } = storage.identity
+  if (clusterId === recovering) return true
+  if (oldId === undefined) return false
+  if (clusterId !== '' && clusterId !== oldId) {
+    log.warn(`recoverCluster has no effect, as the cluster id is ${clusterId}; remove the option`)
+    return false
+  }
+  if (storage.groups.length > 0) return true
+  throw badOption(
+    `recoverCluster needs a member's data, but ${dir} has no group; correct dir, or remove the option`,
+  )
+}
+
+/** The new cluster id makes this node and the old members refuse each other. */
+export async function recoverCluster(port: Port, storage: RaftStorage): Promise<void> {
+  const { address, priority, random, clock, log } = port.settings
+  const { identity } = storage
+  if (identity.clusterId !== recovering) await checkOthersAreStopped(port)
+  const founders = [{ id: identity.id, address, priority }]
+  const configuration = configurationOf(founders)
+  await storage.saveIdentity({ ...identity, clusterId: recovering })
+  for (const name of storage.groups) {
+    await appendConfiguration(storage, name, configuration)
+    port.peers.configurations.set(name, configuration)
+  }
+  const clusterId = hashIds([identity.id, String(random.u32()), String(clock.now())])
+  await storage.saveIdentity({ ...identity, clusterId, founders, isReplacement: false })
+  port.isRecovering = false
+  log.warn(
+    `this node is now the only member of the new cluster ${clusterId}; remove recoverCluster, ` +
+      'and add the other nodes with empty folders, join: true and changeMembers',
+  )
+}
+
+/** This also stops the option from splitting a cluster when every node is given it. */
+async function checkOthersAreStopped({ settings, transport }: Port): Promise<void> {
+  const running = [...(await askNodes(settings, transport))].flatMap(([name, answer]) =>
+    answer instanceof Error || answer.members.length === 0 ? [] : [name],
+  )
+  settings.signal?.throwIfAborted()
+  if (running.length === 0) return
+  throw raftError(
+    'SETTEE_RAFT_CHANGE_FAILED',
+    `recoverCluster has changed nothing, because other nodes with data are running: ` +
+      `${quoteNames(running)}. Stop them, and set the option on one node only`,
+  )
+}
+
+/** The entry has a new term, and commits the whole log before it once this node leads. */
+async function appendConfiguration(
+  storage: RaftStorage,
+  name: string,
+  configuration: Configuration,
+): Promise<void> {
+  const written = Promise.withResolvers<unknown>()
+  storage.onFailed = written.reject
+  const group = storage.openGroup(name, { index: 0, term: 0, configuration }, written.resolve)
+  const { vote, snapshot, entries, commitIndex } = group.stored
+  const last = entries.at(-1) ?? snapshot
+  const term = Math.max(vote.term, last.term) + 1
+  group.write({
+    id: 1,
+    vote: { term, votedFor: storage.identity.id },
+    snapshot: undefined,
+    entries: [{ index: last.index + 1, term, data: new Uint8Array(0), configuration }],
+    commitIndex,
+  })
+  await written.promise
+  await group.close()
+}
