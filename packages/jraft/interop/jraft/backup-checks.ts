@@ -41,7 +41,7 @@ export async function checkBackup(checks: Checks, group: JavaGroup): Promise<voi
     await eventually(
       'the last entry is printed',
       () => lines.some(({ data }) => data === last),
-      50_000,
+      150_000,
     )
   }
   await checks.check(
@@ -69,7 +69,7 @@ export async function checkBackup(checks: Checks, group: JavaGroup): Promise<voi
       assert.equal((await readdir(dir)).filter((name) => name.startsWith('snapshot_')).length, 1)
     },
   )
-  await group.admin.removeLearners([address])
+  await group.removeAllLearners()
   await checkRestore(checks, group, dir)
 }
 

@@ -128,6 +128,11 @@ export class JavaGroup {
     return (await this.admin.status()).leader
   }
 
+  async removeAllLearners(): Promise<void> {
+    const { learners } = await this.admin.status()
+    if (learners.length > 0) await this.admin.removeLearners(learners)
+  }
+
   async writeTo(peer: string, entries: readonly Uint8Array[]): Promise<void> {
     const encoded = entries.map((data) => Buffer.from(data).toString('base64'))
     await this.#java!.request('write', { peer, entries: encoded })

@@ -125,7 +125,7 @@ export async function checkLearner(
       await group.expectState(leader)
     })
   }
-  await group.admin.removeLearners([mirror.address])
+  await group.removeAllLearners()
   if (isFull) {
     await checks.check('it cannot be added as a voter', async () => {
       await assert.rejects(group.admin.addPeer(mirror.address), /ECATCHUP/)

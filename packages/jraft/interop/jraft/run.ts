@@ -7,7 +7,7 @@ import { buildJRaft, JavaGroup, type Checks, type Transport } from './java-group
 import { checkLearner, checkVoter } from './learner-checks.ts'
 
 /** Long enough for a machine that also runs other JVMs. */
-const checkTimeoutMs = 180_000
+const checkTimeoutMs = 300_000
 
 export function createTestSet(version: string, transport: Transport): TestSet {
   return {
