@@ -13,7 +13,7 @@ export const faults = [
 export type Fault = (typeof faults)[number]
 
 export const electionTimeoutMs = 300
-const stormMs = 25 * electionTimeoutMs
+const stormMs = 20 * electionTimeoutMs
 
 export class World extends SeededWorld<Fault> {
   readonly names: readonly string[] = ['a', 'b', 'c', 'd', 'e'].slice(
