@@ -4,7 +4,7 @@
  */
 import { once } from 'node:events'
 import { setTimeout } from 'node:timers/promises'
-import { createSeededRandom, isSetteeError } from '@settee/kit'
+import { createSeededRandom, isSetteeError, messageOf } from '@settee/kit'
 import { connectKv, type KvClient, type ReadOptions } from '../../../src/kv/index.ts'
 import { endKeys, keys, now, type Call, type Change } from './history.ts'
 
@@ -58,9 +58,11 @@ async function work(kv: KvClient, options: Options): Promise<void> {
       ? ({ type: 'read', key: keys[0]! } as const)
       : drawInput(timeoutMs === longMs)
     const start = now()
+    let problem: string | undefined
     const result = await perform(kv, input, options).then(
       (done) => ({ outcome: 'done', ...done }) as const,
       (error: unknown) => {
+        problem = messageOf(error)
         if (isSetteeError(error, 'SETTEE_KV_OUTCOME_UNKNOWN'))
           return { outcome: 'unknown' } as const
         if (isSetteeError(error, 'SETTEE_KV_UNAVAILABLE')) return { outcome: 'failed' } as const
@@ -68,7 +70,9 @@ async function work(kv: KvClient, options: Options): Promise<void> {
       },
     )
     const client = `${host} ${consistency} ${timeoutMs}`
-    process.send!({ call: { client, input, isStale, start, end: now(), ...result } satisfies Call })
+    process.send!({
+      call: { client, input, isStale, start, end: now(), problem, ...result } satisfies Call,
+    })
   }
 }
 
@@ -84,8 +88,10 @@ async function report(watch: Awaited<ReturnType<KvClient['watch']>>): Promise<vo
 }
 
 async function main(): Promise<void> {
-  const connect = () => connectKv(url, { timeoutMs: longMs, attemptTimeoutMs: 200 })
-  const [watcher, hasty, local] = await Promise.all([connect(), connect(), connect()])
+  // An attempt includes the handshake, so the patient client must allow for a loaded machine.
+  const connect = (attemptTimeoutMs: number) =>
+    connectKv(url, { timeoutMs: longMs, attemptTimeoutMs })
+  const [watcher, hasty, local] = await Promise.all([connect(1000), connect(250), connect(1000)])
   void report(await watcher.watch({}, { after: { 0: 0, 1: 0 } }))
   const workers = [
     work(hasty, { consistency: 'quorum', timeoutMs: shortMs }),

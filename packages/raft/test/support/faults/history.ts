@@ -26,6 +26,7 @@ export interface Call {
   readonly end: number
   /** `failed` promises that the call has had no effect. */
   readonly outcome: 'done' | 'unknown' | 'failed'
+  readonly problem: string | undefined
   readonly output?: string | number | boolean | null
   /** Set if the call has written a key. */
   readonly revision?: number

@@ -111,13 +111,14 @@ export class ProcessCluster {
     )
   }
 
-  /** Fails with the end of the servers' logs, at once if a process has exited by itself. */
+  /** Fails with the last logs and calls, at once if a process has exited by itself. */
   waitFor<Value>(what: string, check: () => Value): Promise<NonNullable<Awaited<Value>>> {
     const onPoll = (): void => {
       if (this.#crash !== undefined) throw this.#crash
     }
     return until(check, { what, intervalMs: 20, onPoll }).catch((error: Error) => {
-      throw new Error([error.message, ...this.logs.slice(-40)].join('\n'))
+      const lastCalls = new Map(this.calls.map((call) => [call.client, JSON.stringify(call)]))
+      throw new Error([error.message, ...this.logs.slice(-40), ...lastCalls.values()].join('\n'))
     })
   }
 
