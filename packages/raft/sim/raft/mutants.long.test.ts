@@ -4,7 +4,7 @@ import { loadSimulation, mutants } from './mutants.ts'
 import { simulateSeed } from './simulate.ts'
 
 /** Seeds that have shown the rare bugs run first, which only saves time. */
-const seeds = new Set([3, 6, 25, ...Array.from({ length: 1000 }, (_, i) => i + 1)])
+const seeds = new Set([3, 15, 25, ...Array.from({ length: 1000 }, (_, i) => i + 1)])
 
 for (const [name, [, , , invariant]] of Object.entries(mutants)) {
   it(`the deliberate bug ${name} breaks "${invariant}"`, async () => {

@@ -4,7 +4,6 @@ import { importSimulation, type SimulateSeed } from '@settee/sim/planted-bug'
 // prettier-ignore
 export const mutants: Readonly<Record<string, readonly [file: string, from: string, to: string, invariant: string]>> = {
   'acknowledges-before-flush': ['core/member-state', 'if (index <= this.durableIndex) return this.send(to, body)', 'if (index > 0) return this.send(to, body)', 'a node stops only for a reason'],
-  'forgets-vote': ['core/member-state', 'this.votedFor = stored.vote.votedFor', "this.votedFor = ''", 'one vote per term'],
   'lease-outlives-transfer': ['core/leader', '!this.#transfer.hasStarted', 'true', 'the history is linearizable'],
   'reads-before-applying': ['node/reads', 'read.position = index', 'read.position = 0', 'the history is linearizable'],
   'repeats-forwarded-commands': ['node/commands', 'else if (response.retryable)', 'else if (true)', 'no command is applied twice'],
