@@ -205,6 +205,7 @@ export class GroupDriver implements Task {
     this.#committed.clear()
     this.commands.stop(closed, unknown)
     this.reads.stop(closed)
+    this.snapshots.abort()
     this.opened.reject(reason)
     this.#reportChanges()
   }

@@ -56,7 +56,13 @@ export class Reads {
       }
     }
     if (nowMs < this.deadlineMs) return
-    const message = `group "${this.#group.name}" ${this.#group.explainDelay()}`
+    const { name, appliedIndex } = this.#group
+    const late = this.#confirmed.peek()
+    const cause =
+      late === undefined
+        ? this.#group.explainDelay()
+        : `lags behind on this node: a read needs entry ${late.position}, and ${appliedIndex} is applied`
+    const message = `group "${name}" ${cause}`
     this.#rejectUntil(nowMs, raftError('SETTEE_RAFT_NO_LEADER', message))
   }
 

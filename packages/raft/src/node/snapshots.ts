@@ -39,6 +39,9 @@ export class Snapshots {
   #sizeBytes = 0
   #isDamaged = false
   #saving: Promise<number> | undefined
+  /** The part of `#saving` that follows the wait for the node's other groups. */
+  #writing: Promise<number> | undefined
+  #abortChunk: ((error: Error) => void) | undefined
   #download: Promise<void> | undefined
   #nextDownloadMs = 0
 
@@ -65,7 +68,7 @@ export class Snapshots {
   take(): Promise<number> {
     const { node } = this.#group
     const saving = node.snapshotsSaved
-      .then(() => this.#save())
+      .then(() => (this.#writing = this.#save()))
       .finally(() => {
         if (this.#saving === saving) this.#saving = undefined
         this.#group.wake()
@@ -138,10 +141,15 @@ export class Snapshots {
       })
   }
 
+  /** Ends the wait for the state machine's next chunk. Call when the group stops. */
+  abort(): void {
+    this.#abortChunk?.(this.#closedError())
+  }
+
   /** Call after the group has stopped. */
   async close(): Promise<void> {
     const releases = [...this.#served.keys()].map((index) => this.#release(index))
-    await Promise.allSettled([this.#saving, this.#download, ...releases])
+    await Promise.allSettled([this.#writing, this.#download, ...releases])
   }
 
   get #chunkBytes(): number {
@@ -149,9 +157,32 @@ export class Snapshots {
     return Math.min(maxChunkBytes, maxMessageBytes - messageOverheadBytes / 2)
   }
 
+  #closedError(): Error {
+    return raftError('SETTEE_RAFT_CLOSED', `group "${this.#group.name}" has stopped`)
+  }
+
+  /** The source of the chunks may have shut down before the group, and never answer. */
+  async *#readUntilStop(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    const iterator = chunks[Symbol.asyncIterator]()
+    try {
+      while (!this.#group.isStopped) {
+        const next = await new Promise<IteratorResult<Uint8Array>>((resolve, reject) => {
+          this.#abortChunk = reject
+          iterator.next().then(resolve, reject)
+        })
+        if (next.done === true) return
+        yield next.value
+      }
+      throw this.#closedError()
+    } finally {
+      this.#abortChunk = undefined
+      iterator.return?.().catch(() => {})
+    }
+  }
+
   async #save(): Promise<number> {
-    const { name, core, machine, storage, appliedIndex, isRestoring } = this.#group
-    if (this.#group.isStopped) throw raftError('SETTEE_RAFT_CLOSED', `group "${name}" has stopped`)
+    const { core, machine, storage, appliedIndex, isRestoring } = this.#group
+    if (this.#group.isStopped) throw this.#closedError()
     if (isRestoring || appliedIndex <= this.index) return this.index
     this.appliedBytes = 0
     this.#isDamaged = false
@@ -159,7 +190,10 @@ export class Snapshots {
     const content = machine.snapshot()
     // A single array may be the machine's own memory, which the next command changes.
     const chunks = content instanceof Uint8Array ? [Buffer.from(content)] : content
-    const { sizeBytes } = await storage.saveSnapshot(snapshot, chunks)
+    const { sizeBytes } = await storage.saveSnapshot(
+      snapshot,
+      Symbol.asyncIterator in chunks ? this.#readUntilStop(chunks) : chunks,
+    )
     this.problem = undefined
     if (snapshot.index <= this.index || this.#group.isStopped) return snapshot.index
     this.index = snapshot.index
