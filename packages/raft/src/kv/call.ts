@@ -12,6 +12,8 @@ export interface CallSettings {
   /** How long the first attempt waits for its reply. Each further one waits twice as long. */
   readonly attemptMs?: number
   readonly signal?: AbortSignal
+  /** `maxPendingCalls` does not apply, because other calls or clients wait for this one. */
+  readonly isEssential?: boolean
   /** Makes one attempt, on this node. */
   readonly address?: string | undefined
 }
@@ -59,6 +61,8 @@ export interface Call {
   serial: number
   /** The node of the current attempt; undefined between attempts. */
   target: string | undefined
+  /** When the current attempt began to wait for a connection. */
+  dialMs: number
   /** When the current attempt was sent; Infinity before that. */
   sentMs: number
   attemptMs: number

@@ -67,8 +67,15 @@ export class Lease implements KvLease {
   revoke(timeoutMs?: number): Promise<void> {
     this.#stop(kvError('SETTEE_KV_LEASE_LOST', 'the lease was revoked'))
     const command = { type: 'revoke', lease: this.id } as const
-    const write = async (range: number) => this.#router.write(range, command, { timeoutMs })
-    return (this.#revoking ??= Promise.all(this.#ranges.map(write)).then(() => {}))
+    const settings = { timeoutMs, isEssential: true }
+    const write = async (range: number) => this.#router.write(range, command, settings)
+    return (this.#revoking ??= Promise.all(this.#ranges.map(write)).then(
+      () => {},
+      (error: unknown) => {
+        this.#revoking = undefined
+        throw error
+      },
+    ))
   }
 
   /** Revokes in the background. If that fails, the lease expires. */

@@ -48,6 +48,8 @@ export class RangeServer {
   #offsetMs = 0
   #isUpdateScheduled = false
   #isProposing = false
+  /** The range has stopped on this node or does not have it as a member, so its state is frozen. */
+  #isDetached = false
   #checkedConfig: RangeConfig | undefined
   #updateTimer: (Timer & { readonly dueMs: number }) | undefined
   #pollTimer: Timer | undefined
@@ -77,8 +79,13 @@ export class RangeServer {
       ...(snapshotAfterBytes === undefined ? {} : { snapshotAfterBytes }),
     })
     if (this.#state === 'opening') this.#state = 'open'
-    this.group.onChange(() => this.#scheduleUpdate())
-    this.#scheduleUpdate()
+    const onChange = (): void => {
+      const { role } = this.group.status()
+      this.#isDetached = role === 'outside' || role === 'stopped'
+      this.#scheduleUpdate()
+    }
+    this.group.onChange(onChange)
+    onChange()
   }
 
   get clockMs(): number {
@@ -119,7 +126,8 @@ export class RangeServer {
   read({ consistency, query }: Extract<Request, { type: 'read' }>, respond: Respond): void {
     const mode = consistencies[consistency] ?? 'quorum'
     const run = (): Reply => this.machine.commands!.query(query)
-    if (mode === 'stale' && this.machine.commands !== undefined) return respond(run())
+    const hasState = this.machine.commands !== undefined && !this.#isDetached
+    if (mode === 'stale' && hasState) return respond(run())
     if (mode === 'stale' || !this.isServing) return respond(this.redirect())
     this.group.read(run, { mode }).then(respond, (error) => respond(this.describeError(error)))
   }

@@ -109,7 +109,7 @@ export class Router {
     const closing = [...this.#sessions]
       .filter(([, session]) => session instanceof Session)
       .map(([range]) => {
-        const settings = { timeoutMs: 500, address: this.#leaders[range] }
+        const settings = { timeoutMs: 500, address: this.#leaders[range], isEssential: true }
         return this.write(range, { type: 'closeSession' }, settings)
       })
     this.#isClosed = true
@@ -121,7 +121,7 @@ export class Router {
 
   #start<Result>(range: number, body: Uint8Array, isWrite: boolean, settings: CallSettings) {
     const { clock, timeoutMs: defaultMs, attemptTimeoutMs, maxPendingCalls } = this.options
-    const { signal, address, attemptMs = attemptTimeoutMs } = settings
+    const { signal, address, isEssential = false, attemptMs = attemptTimeoutMs } = settings
     const { promise, resolve, reject } = Promise.withResolvers<Result>()
     const timeoutMs =
       settings.timeoutMs === Infinity
@@ -130,7 +130,7 @@ export class Router {
     signal?.throwIfAborted()
     if (this.#isClosed) throw kvError('SETTEE_KV_CLOSED', 'the client is closed')
     // The calls of watches and leases have a signal. An overload must not end them.
-    if (this.#calls.size >= maxPendingCalls && signal === undefined) {
+    if (this.#calls.size >= maxPendingCalls && signal === undefined && !isEssential) {
       throw kvError('SETTEE_KV_BUSY', `${maxPendingCalls} calls are pending (maxPendingCalls)`)
     }
     const call: Call = {
@@ -145,6 +145,7 @@ export class Router {
       session: undefined,
       serial: 0,
       target: undefined,
+      dialMs: 0,
       sentMs: Infinity,
       attemptMs,
       mayTakeEffect: false,
@@ -177,11 +178,13 @@ export class Router {
     call.target = call.address ?? (this.#leaders[call.range] ??= this.addresses[0]!)
     const link = this.#links.get(call.target) ?? this.#connect(call.target)
     if (link.connection !== undefined) this.#send(link, call)
+    else call.dialMs = this.options.clock.monotonic()
   }
 
   #openSession(range: number): Promise<void> {
     const nonce = randomInt(2 ** 28)
-    const opening = this.request<'number'>(range, { type: 'openSession', nonce }).then(
+    const request = { type: 'openSession', nonce } as const
+    const opening = this.request<'number'>(range, request, { isEssential: true }).then(
       ({ value }) => void this.#sessions.set(range, new Session(value, nonce)),
       (error: unknown) => {
         this.#sessions.delete(range)
@@ -295,8 +298,17 @@ export class Router {
         const message = `range ${call.range} has not answered in time (${call.problem})`
         this.#fail(call, kvError('SETTEE_KV_UNAVAILABLE', message))
       } else if (nowMs - call.sentMs >= call.attemptMs) this.#abandonAttempt(call)
+      else if (call.sentMs === Infinity) this.#checkDial(call, nowMs)
     }
     this.#sweepTimer = this.#calls.size === 0 ? undefined : this.after(sweepIntervalMs, this.#sweep)
+  }
+
+  /** A renewal's attempt is shorter than a handshake's time limit, which a paused node uses up. */
+  #checkDial(call: Call, nowMs: number): void {
+    const { target, attemptMs } = call
+    if (target === undefined || attemptMs >= this.options.attemptTimeoutMs) return
+    if (nowMs - call.dialMs < attemptMs) return
+    this.#retry(call, `${target} has not accepted a connection within ${attemptMs} ms`)
   }
 
   #abandonAttempt(call: Call): void {

@@ -132,7 +132,7 @@ export interface KvLease extends AsyncDisposable {
   readonly id: string
   /** Aborts before the lease can have ended on the server, and on `revoke`. */
   readonly signal: AbortSignal
-  /** Deletes the lease's keys. */
+  /** Deletes the lease's keys. After a failure, you can call it again. */
   revoke(): Promise<void>
 }
 

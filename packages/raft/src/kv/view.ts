@@ -166,7 +166,8 @@ export class View<Value, Input> implements api.KvView<Value, Input> {
       if (entries.length < limit) {
         const query = { type: 'scan', start, end, limit: limit - entries.length, reverse } as const
         const reply = await this.#read(range, query, options)
-        position[range] ??= reply.revision
+        // With stale reads, a later page can be older than the first.
+        position[range] = Math.min(position[range] ?? Infinity, reply.revision)
         entries = entries.concat((await this.#decode(reply)) as api.KvEntry<Value>[])
         if (!reply.hasMore) continue
         edge = reply.items.at(-1)!.key + (reverse ? '' : '\0')
