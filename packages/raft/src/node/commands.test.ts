@@ -130,6 +130,18 @@ test('a leader with a full disk refuses commands, hands over, and heals', async 
   assert.equal(leader.status().problem, undefined)
 })
 
+test('a failed snapshot is tried again without new commands', async (t) => {
+  const { cluster, leader } = await startLists(t, { names: ['a'] })
+  await leader.submit('one')
+  const disk = cluster.diskOf('a')
+  disk.fault = (operation) => (operation === 'create' ? new Error('EIO') : undefined)
+  await assert.rejects(leader.takeSnapshot())
+  await eventually(() => /cannot save a snapshot/.test(leader.status().problem ?? ''))
+  disk.fault = undefined
+  await eventually(() => leader.status().snapshotIndex > 0)
+  assert.equal(leader.status().problem, undefined)
+})
+
 test('a failed flush stops the node', async (t) => {
   const { cluster, leader } = await startLists(t, { names: ['a'] })
   cluster.diskOf('a').fault = (operation) => (operation === 'sync' ? new Error('EIO') : undefined)

@@ -25,6 +25,8 @@ export interface ChunkRequest {
 /** A response starts with the snapshot's size (6 bytes), its checksum, and the chunk's checksum. */
 const chunkHeaderBytes = 14
 const maxChunkBytes = 512 * 1024
+/** A snapshot that has failed is tried again after this many election timeouts. */
+const retryTimeouts = 10
 
 export class Snapshots {
   /** The index of the newest snapshot. */
@@ -44,6 +46,7 @@ export class Snapshots {
   #abortChunk: ((error: Error) => void) | undefined
   #download: Promise<void> | undefined
   #nextDownloadMs = 0
+  #retryAtMs = Infinity
 
   constructor(group: SnapshotHost, afterBytes: number) {
     this.#group = group
@@ -53,15 +56,17 @@ export class Snapshots {
 
   /** Returns the time of the next run. */
   run(nowMs: number): number {
+    const isRetry = nowMs >= this.#retryAtMs
+    if (isRetry) this.#retryAtMs = Infinity
     const isDue =
-      this.#isDamaged || this.appliedBytes >= Math.max(this.#afterBytes, this.#sizeBytes)
+      isRetry || this.#isDamaged || this.appliedBytes >= Math.max(this.#afterBytes, this.#sizeBytes)
     if (isDue && this.#saving === undefined && this.#group.appliedIndex > this.index) {
-      // `take` logs the failure, and the next attempt follows after as many bytes again.
+      // `take` logs the failure, and schedules the next attempt.
       this.take().catch(() => {})
     }
-    if (this.#served.size === 0) return Infinity
+    if (this.#served.size === 0) return this.#retryAtMs
     for (const [index, { untilMs }] of this.#served) if (untilMs <= nowMs) void this.#release(index)
-    return Math.min(...Array.from(this.#served.values(), ({ untilMs }) => untilMs))
+    return Math.min(this.#retryAtMs, ...Array.from(this.#served.values(), ({ untilMs }) => untilMs))
   }
 
   /** Takes a snapshot after the node's earlier ones, so that only one copy is in memory. */
@@ -77,7 +82,10 @@ export class Snapshots {
     node.snapshotsSaved = saving.catch((error: unknown) => {
       if (this.#group.isStopped) return
       this.problem = `cannot save a snapshot, so its log grows: ${messageOf(error)}`
-      node.settings.log.warn(`group "${this.#group.name}" ${this.problem}`)
+      const { log, clock, electionTimeoutMs } = node.settings
+      log.warn(`group "${this.#group.name}" ${this.problem}`)
+      this.#retryAtMs = clock.monotonic() + retryTimeouts * electionTimeoutMs
+      this.#group.wake()
     })
     return saving
   }
