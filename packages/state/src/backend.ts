@@ -1,6 +1,6 @@
 /**
- * What a store must implement. The control plane, PostgreSQL and Redis each have one backend, and
- * one list of tests runs against all of them.
+ * What a store must implement. The control plane, PostgreSQL, Redis and the key-value store each
+ * have one backend, and one list of tests runs against all of them.
  *
  * Keys and names arrive complete, with the application's prefix, and within the limits. State, locks
  * and sequences have separate key spaces. Only the store's own clock decides on expiry.

@@ -10,7 +10,7 @@ import type { RedisOptions } from './redis/backend.ts'
 
 /** Where state, locks and sequences are stored. */
 export interface StoreOptions {
-  /** `postgres://…`, `redis://…` or `rediss://…`. Default: the control plane. */
+  /** `postgres://…`, `redis://…`, `rediss://…` or `raft://…`. Default: the control plane. */
   readonly url?: string | undefined
   /**
    * Precedes each key and name as `PREFIX||KEY`. Applications with the same prefix share their data;
@@ -89,13 +89,15 @@ function chooseBackend(
   }
   if (postgres || redis)
     throw badOption(`the option ${postgres ? 'postgres' : 'redis'} needs a url of that database`)
+  if (url?.startsWith('raft://'))
+    return async () => (await import('./raft/backend.ts')).createRaftBackend(ctx, url, timeoutMs)
   if (url === undefined) {
     return async () =>
       (await import('./client/backend.ts')).createControlPlaneBackend(ctx, timeoutMs)
   }
   // The message omits the URL, which may contain a password.
   throw badOption(
-    'url must begin with postgres://, redis:// or rediss://; omit it to use the control plane',
+    'url must begin with postgres://, redis://, rediss:// or raft://; omit it to use the control plane',
   )
 }
 

@@ -3,7 +3,7 @@ import { badOption, runtimeError } from '../errors.ts'
 import type { Component, ComponentKind } from './model.ts'
 
 /** `settee` means the control plane. It also serves `in-memory`, so that data survives a restart. */
-const storeTypes = ['settee', 'in-memory', 'postgresql', 'postgres', 'redis']
+const storeTypes = ['settee', 'in-memory', 'postgresql', 'postgres', 'redis', 'raft']
 
 export const supportedTypes: Readonly<Record<ComponentKind, readonly string[]>> = {
   state: storeTypes,

@@ -64,7 +64,9 @@ export function readStoreOptions(component: Component, appId: string): StoreOpti
     ? [postgresNames, readPostgres]
     : component.type === 'redis'
       ? [redisNames, readRedis]
-      : ['', () => ({})]
+      : component.type === 'raft'
+        ? ['url token timeout', readRaft]
+        : ['', () => ({})]
   checkMetadataNames(component, `${namesByKind[component.kind]} ${names}`.trim().split(/\s+/))
   return { ...read(metadata), keyPrefix: readKeyPrefix(metadata, appId) }
 }
@@ -93,6 +95,16 @@ function readPostgres(metadata: Metadata): StoreOptions {
       maxConnections: metadata.integer('maxConns', 0) || undefined,
       cleanupIntervalMs: readSeconds('cleanupInterval'),
     },
+  }
+}
+
+function readRaft(metadata: Metadata): StoreOptions {
+  const [url = '', token] = [metadata.text('url'), metadata.text('token')]
+  if (!/^raft:\/\/[^?]+$/.test(url))
+    throw metadata.refuse('url', 'raft://HOST:PORT,… without options')
+  return {
+    url: token === undefined ? url : `${url}?token=${encodeURIComponent(token)}`,
+    timeoutMs: metadata.durationMs('timeout', 1000),
   }
 }
 

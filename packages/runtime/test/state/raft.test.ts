@@ -1,0 +1,90 @@
+import assert from 'node:assert/strict'
+import { mkdtemp, rm } from 'node:fs/promises'
+import type { TcpNetConnectOpts } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { createApp } from '@settee/boot'
+import { freePort } from '@settee/databases/free-port'
+import { startKvServer } from '@settee/raft/kv'
+import { stateStore } from '@settee/state'
+import { until } from '@settee/test-support/until'
+import { Admission } from '@settee/wire'
+import { startEnvironment } from '../support/runtime.ts'
+import { testConformance } from '../support/state-conformance.ts'
+
+/** A client learns the node's own address from the store, so a URL cannot keep it on a relay. */
+function admitThrough(port: number): Admission {
+  return new (class extends Admission {
+    override connect(options: TcpNetConnectOpts) {
+      return super.connect({ ...options, port })
+    }
+  })()
+}
+
+test('the key-value store', async (t) => {
+  const environment = await startEnvironment(t)
+  const [dir, port] = [await mkdtemp(join(tmpdir(), 'settee-state-')), await freePort()]
+  const [address, token] = [`127.0.0.1:${port}`, 'a+b&c=d/0123456789']
+  const url = `raft://${address}?token=${encodeURIComponent(token)}`
+  const options = { name: 'a', dir, members: { a: address }, token, splitKeys: ['c', 'split||m'] }
+  let server = await startKvServer(options)
+  t.after(async () => {
+    await server.close()
+    await rm(dir, { recursive: true })
+  })
+  await server.ready
+  const { context: ctx } = await environment.startApp(createApp({ name: 'shop' }))
+
+  await t.test('conforms', (child) =>
+    testConformance(child, environment, {
+      type: 'raft',
+      metadata: { url: `raft://${address}`, token },
+      port,
+      // Stores with equal options share a connection.
+      reach: (context, otherPort) => [
+        { ...context, admission: admitThrough(otherPort) },
+        { url, timeoutMs: 60_000 + otherPort },
+      ],
+    }),
+  )
+
+  await t.test('the ETag "0" does not match a missing key', async () => {
+    await assert.rejects(stateStore(ctx, { url }).set('missing', 1, { etag: '0' }), {
+      code: 'SETTEE_STATE_ETAG_MISMATCH',
+    })
+  })
+
+  await t.test('keys of two ranges are refused, with the remedy', async () => {
+    await assert.rejects(stateStore(ctx, { url, keyPrefix: 'split' }).getMany(['a', 'z']), {
+      code: 'SETTEE_STATE_BAD_OPTION',
+      message: /key prefix/,
+    })
+  })
+
+  await t.test('a wrong token is refused, and is not in the message', async () => {
+    const store = stateStore(ctx, { url: `raft://${address}?token=hunter2` })
+    await assert.rejects(store.get('k'), {
+      code: 'SETTEE_STATE_UNAVAILABLE',
+      message: /^(?!.*hunter2)/,
+    })
+  })
+
+  await t.test(
+    'a store that was down at first use works once it runs; a full one refuses',
+    async () => {
+      await server.close()
+      const store = stateStore(ctx, { url, timeoutMs: 500 })
+      await assert.rejects(store.set('late', 1), { code: 'SETTEE_STATE_UNAVAILABLE' })
+      server = await startKvServer({ ...options, limits: { maxRangeBytes: 1 } })
+      await until(() => server.status()[1]?.limits?.maxRangeBytes === 1)
+      await until(() =>
+        store.get('late').then(
+          () => true,
+          () => false,
+        ),
+      )
+      await assert.rejects(stateStore(ctx, { url }).set('late', 1), { code: 'SETTEE_STATE_FULL' })
+    },
+  )
+})
