@@ -15,6 +15,7 @@ import { rocketmq } from '@settee/mq/rocketmq'
 import { alerts } from '@settee/observe/alerts'
 import { log } from '@settee/observe/log'
 import { observeAll } from '@settee/observe/store'
+import { kv } from '@settee/raft/kv/module'
 import { discovery } from '@settee/registry/http'
 import { sofaRegistry } from '@settee/registry/sofa'
 import { xds } from '@settee/registry/xds'
@@ -61,6 +62,7 @@ export const services: readonly Module[] = [
   saga,
   sharding,
   state,
+  kv,
   alerts,
   backup,
   scrub,
@@ -82,6 +84,7 @@ const otherServices = new Set([
   saga,
   sharding,
   state,
+  kv,
   alerts,
   mq,
   rocketmq,

@@ -8,12 +8,15 @@ export interface ParsedOptions {
   readonly positional: readonly string[]
 }
 
+/** Settings of `settee kv serve`, whose variables a shell in the node's container also has. */
+const kvNodeKeys = ['kv.name', 'kv.split-keys', 'kv.join', 'kv.replace']
+
 export function parseOptions(schema: ConfigSchema, argv: readonly string[]): ParsedOptions {
   // List the settings of the control plane, so that the variables of a server on the same machine
   // are not reported as misspelt options of this command.
   const { settings, modules } = createControlPlane()
   const deprecatedKeys = modules.flatMap(({ compat }) => Object.keys(compat?.settings ?? {}))
-  const otherKeys = [...Object.keys(settings), ...deprecatedKeys]
+  const otherKeys = [...Object.keys(settings), ...deprecatedKeys, ...kvNodeKeys]
   // These two variables describe this machine, and must not fill the fields `zone` and `labels` of
   // a request.
   const { SETTEE_ZONE: _zone, SETTEE_LABELS: _labels, ...env } = process.env
