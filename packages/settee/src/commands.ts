@@ -1,7 +1,9 @@
-/** `settee/commands`: all commands of the command line as data, for generating a reference. */
+/** `settee/commands`: the commands of the command line as data, and a way to run one in-process. */
 import '@settee/kit/node-version'
 import type { ConfigSchema } from '@settee/kit'
 import { loadAllCommands } from './cli/discovery.ts'
+
+export { runCli } from './cli.ts'
 
 export interface CommandInfo {
   /** Such as `tx show`. */

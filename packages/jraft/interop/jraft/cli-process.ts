@@ -1,6 +1,6 @@
 /** Runs `settee` commands one after the other. A process for each would take most of the run's time. */
 import { answerLines } from '@settee/interop/lines'
-import { runCli } from '../../../settee/src/cli.ts'
+import { runCli } from 'settee/commands'
 
 const { stdout, stderr } = process
 
