@@ -12,13 +12,13 @@ export class ElectionTimer {
   readonly #state: MemberState
   #startMs: number
   #extraMs = 0
-  #leaderHeardMs: number
+  #leaderContactMs: number
 
   constructor(state: MemberState, nowMs: number) {
     this.#state = state
     this.#startMs = nowMs
     // Before a restart, this member may just have extended a leader's lease.
-    this.#leaderHeardMs = state.term === 0 ? -Infinity : nowMs
+    this.#leaderContactMs = state.term === 0 ? -Infinity : nowMs
     this.draw()
     this.hurry(nowMs)
   }
@@ -30,17 +30,17 @@ export class ElectionTimer {
 
   /** Whether a leader may rely on this member not to vote. */
   isLeaseRunning(nowMs: number): boolean {
-    return nowMs - this.#leaderHeardMs < this.#state.options.electionTimeoutMs
+    return nowMs - this.#leaderContactMs < this.#state.options.electionTimeoutMs
   }
 
-  onLeaderHeard(atMs: number): void {
-    this.#leaderHeardMs = Math.max(this.#leaderHeardMs, atMs)
-    this.#startMs = this.#leaderHeardMs
+  onLeaderContact(atMs: number): void {
+    this.#leaderContactMs = Math.max(this.#leaderContactMs, atMs)
+    this.#startMs = this.#leaderContactMs
     this.isIdle = false
   }
 
   onLeaderResigned(nowMs: number): void {
-    this.#leaderHeardMs = -Infinity
+    this.#leaderContactMs = -Infinity
     this.hurry(nowMs)
   }
 
@@ -52,7 +52,10 @@ export class ElectionTimer {
 
   /** Shortens the wait to its random part, as far as the lease allows. */
   hurry(nowMs: number): void {
-    const earliestMs = Math.max(nowMs - this.#state.options.electionTimeoutMs, this.#leaderHeardMs)
+    const earliestMs = Math.max(
+      nowMs - this.#state.options.electionTimeoutMs,
+      this.#leaderContactMs,
+    )
     this.#startMs = Math.min(this.#startMs, earliestMs)
   }
 

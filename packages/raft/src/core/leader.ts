@@ -113,7 +113,7 @@ export class Leader implements LeaderRole {
     else if (body.type === 'appendRefused') follower.onRefused(body)
     else if (body.type === 'heartbeatAck') follower.onHeartbeatAck(body.round, nowMs)
     else return
-    follower.heardMs = nowMs
+    follower.contactMs = nowMs
   }
 
   /** Runs what the calls since the last `flush` have made due. The leader may resign in it. */
@@ -200,9 +200,9 @@ export class Leader implements LeaderRole {
     if (this.#hasCommittedInTerm) this.#reads.confirmUpTo(round)
   }
 
-  #isActive({ id, heardMs }: Progress): boolean {
+  #isActive({ id, contactMs }: Progress): boolean {
     if (this.deadlineMs === Infinity) return !this.#state.downPeers.has(id)
-    return this.#nowMs - heardMs < this.#state.options.electionTimeoutMs
+    return this.#nowMs - contactMs < this.#state.options.electionTimeoutMs
   }
 
   #hasActiveQuorum(changedMs: number): boolean {
@@ -228,7 +228,7 @@ export class Leader implements LeaderRole {
     this.#workedMs = this.#nowMs
     if (this.deadlineMs !== Infinity) return
     for (const follower of this.#followers.values()) {
-      if (this.#isActive(follower)) follower.heardMs = this.#nowMs
+      if (this.#isActive(follower)) follower.contactMs = this.#nowMs
     }
     this.deadlineMs = this.#nowMs
   }

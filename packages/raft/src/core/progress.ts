@@ -14,7 +14,7 @@ export class Progress {
   matchIndex = 0
   /** The newest heartbeat that the member has acknowledged. */
   round = 0
-  heardMs = -Infinity
+  contactMs = -Infinity
   readonly #state: MemberState
   /** The next append or probe follows this entry. */
   #sentIndex: number

@@ -133,11 +133,11 @@ class Core implements RaftCore {
     if (this.#mayCampaign()) this.#startElection('pre-vote')
   }
 
-  onPeerDown(id: MemberId, lastHeardMs: number): void {
+  onPeerDown(id: MemberId, lastContactMs: number): void {
     this.#state.downPeers.add(id)
     this.#timer.draw()
     if (this.role.kind === 'leader') this.role.wake()
-    else if (id === this.leader && this.#timer.isIdle) this.#timer.onLeaderHeard(lastHeardMs)
+    else if (id === this.leader && this.#timer.isIdle) this.#timer.onLeaderContact(lastContactMs)
   }
 
   onPeerUp(id: MemberId, nowMs: number): void {
@@ -265,7 +265,7 @@ class Core implements RaftCore {
   #follow(leader: MemberId): Follower {
     const follower = this.role.kind === 'follower' ? this.role : this.#becomeFollower(this.term)
     follower.leader = leader
-    this.#timer.onLeaderHeard(this.#nowMs)
+    this.#timer.onLeaderContact(this.#nowMs)
     return follower
   }
 
@@ -296,7 +296,7 @@ class Core implements RaftCore {
   #wake(nowMs: number): void {
     if (this.role.kind === 'leader') return this.role.wake()
     if (!this.#timer.isIdle) return
-    this.#timer.onLeaderHeard(nowMs)
+    this.#timer.onLeaderContact(nowMs)
     this.#state.send(this.leader!, { type: 'wake' })
   }
 

@@ -247,7 +247,7 @@ export interface RaftCore {
   /** Ends a `loadSnapshot`. Until then the member starts no election, so it cannot become leader. */
   onSnapshotLoaded(index: number): void
   /** Reports that a node is silent or disconnected. An idle group depends on this call. */
-  onPeerDown(id: MemberId, lastHeardMs: number, nowMs: number): void
+  onPeerDown(id: MemberId, lastContactMs: number, nowMs: number): void
   /** Reports each new connection to a node, and the end of its silence. */
   onPeerUp(id: MemberId, nowMs: number): void
   /** Describes the state after an applied entry that is still in memory. */

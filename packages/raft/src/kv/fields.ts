@@ -51,7 +51,7 @@ export interface Field<Value> {
   read(input: Input): Value
 }
 
-export type ValueOf<Type> = Type extends Field<infer Value> ? Value : never
+type ValueOf<Type> = Type extends Field<infer Value> ? Value : never
 
 const scratch = new Output()
 

@@ -39,7 +39,7 @@ export async function callLeader<Kind extends keyof Requests>(
 }
 
 /** Resolves at the group's next change, or after `maxMs`. */
-export function waitForChange(group: GroupDriver, maxMs: number): Promise<void> {
+function waitForChange(group: GroupDriver, maxMs: number): Promise<void> {
   return new Promise((resolve) => {
     const timer = group.node.settings.clock.after(maxMs, finish)
     group.listeners.add(finish)

@@ -80,11 +80,11 @@ export class Port implements TransportOwner {
     this.onNewPeer?.()
   }
 
-  onPeerDown(id: MemberId, lastHeardMs: number): void {
+  onPeerDown(id: MemberId, lastContactMs: number): void {
     const nowMs = this.settings.clock.monotonic()
     this.peers.connected.delete(id)
     for (const group of this.groups.values()) {
-      group.core.onPeerDown(id, lastHeardMs, nowMs)
+      group.core.onPeerDown(id, lastContactMs, nowMs)
       group.wake()
     }
   }

@@ -37,7 +37,7 @@ export function readIndex(reader: ByteReader): number {
   return value
 }
 
-export function writeMembers(writer: ByteWriter, members: readonly Member[]): void {
+function writeMembers(writer: ByteWriter, members: readonly Member[]): void {
   writer.u16(members.length)
   for (const member of members) {
     writeText(writer, member.id)
@@ -46,7 +46,7 @@ export function writeMembers(writer: ByteWriter, members: readonly Member[]): vo
   }
 }
 
-export function readMembers(reader: ByteReader): Member[] {
+function readMembers(reader: ByteReader): Member[] {
   const members: Member[] = []
   for (let left = reader.u16(); left > 0; left--) {
     members.push({
@@ -58,7 +58,7 @@ export function readMembers(reader: ByteReader): Member[] {
   return members
 }
 
-export function writeConfiguration(writer: ByteWriter, configuration: Configuration): void {
+function writeConfiguration(writer: ByteWriter, configuration: Configuration): void {
   writeMembers(writer, configuration.members)
   for (const ids of [configuration.voters, configuration.oldVoters, configuration.learners]) {
     writer.u16(ids.length)
@@ -66,7 +66,7 @@ export function writeConfiguration(writer: ByteWriter, configuration: Configurat
   }
 }
 
-export function readConfiguration(reader: ByteReader): Configuration {
+function readConfiguration(reader: ByteReader): Configuration {
   return {
     members: readMembers(reader),
     voters: readIds(reader),

@@ -20,7 +20,7 @@ test('keepaliveMs is the interval of heartbeats, and messages replace them', asy
   let cutMs = net.clock.monotonic()
   net.network.disconnect(first)
   net.clock.advance(0)
-  assert.ok(cutMs - b.lastHeardMs <= 10)
+  assert.ok(cutMs - b.lastContactMs <= 10)
   await net.until(() => a.isUp && b.isUp)
   for (let i = 0; i < 14; i++) {
     cutMs = net.clock.monotonic()
@@ -29,7 +29,7 @@ test('keepaliveMs is the interval of heartbeats, and messages replace them', asy
   }
   net.network.disconnect(first)
   net.clock.advance(0)
-  assert.equal(b.lastHeardMs, cutMs + 1)
+  assert.equal(b.lastContactMs, cutMs + 1)
 })
 
 test('a short cut delays messages, and a long one closes the connection', async (t) => {
@@ -48,7 +48,7 @@ test('a short cut delays messages, and a long one closes the connection', async 
   net.clock.advance(99)
   assert.ok(b.isUp)
   net.clock.advance(21)
-  assert.deepEqual([a.isUp, b.isUp, b.lastHeardMs], [false, false, cutMs])
+  assert.deepEqual([a.isUp, b.isUp, b.lastContactMs], [false, false, cutMs])
   net.clock.advance(10_000)
   net.network.heal()
   net.clock.advance(60)

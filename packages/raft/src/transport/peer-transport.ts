@@ -255,10 +255,11 @@ export class PeerTransport implements Transport {
     const target = this.#targets.get(id)
     if (target !== undefined) {
       // A connection that closes at once, as for an oversized message, does not reset the backoff.
-      if (session.lastHeardMs - session.openedMs > this.#settings.silenceMs) target.failureCount = 0
+      if (session.lastContactMs - session.openedMs > this.#settings.silenceMs)
+        target.failureCount = 0
       this.#retry(target)
     }
-    this.#host!.owner.onPeerDown(id, session.lastHeardMs)
+    this.#host!.owner.onPeerDown(id, session.lastContactMs)
   }
 
   #report(address: string, error: SetteeError): void {

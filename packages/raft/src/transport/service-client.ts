@@ -27,7 +27,7 @@ import { dialAndGreet, sendLimits } from './handshake.ts'
 import { badOption, readSettings, type NetworkOptions } from './options.ts'
 import { createTcpDial } from './tcp-network.ts'
 
-export { beginFrame, endFrame, formatError, parseError } from './frames.ts'
+export { beginFrame, endFrame } from './frames.ts'
 
 export interface ServiceOptions extends NetworkOptions {
   /** The time to connect and authenticate, in ms. Default 5000. */

@@ -61,7 +61,7 @@ export class Session implements ConnectionHandler {
   /** False for the connection of an `ask`, which carries no messages. */
   readonly isMember: boolean
   readonly openedMs: number
-  lastHeardMs: number
+  lastContactMs: number
   readonly #host: SessionHost
   readonly #ownId: string
   readonly #limitBytes: number
@@ -76,7 +76,7 @@ export class Session implements ConnectionHandler {
     this.channel = channel
     this.peer = hello.greeting!
     this.isMember = isMember
-    this.openedMs = this.lastHeardMs = host.settings.clock.monotonic()
+    this.openedMs = this.lastContactMs = host.settings.clock.monotonic()
     this.#host = host
     this.#ownId = host.owner.greeting.id
     this.#limitBytes = hello.maxMessageBytes
@@ -122,7 +122,7 @@ export class Session implements ConnectionHandler {
   }
 
   onHeartbeat(): void {
-    this.lastHeardMs = this.#host.settings.clock.monotonic()
+    this.lastContactMs = this.#host.settings.clock.monotonic()
   }
 
   onFrame(reader: ByteReader): void {

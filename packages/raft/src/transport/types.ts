@@ -31,7 +31,7 @@ export interface TransportOwner {
   /** Called for each new connection with a member, after `onPeerDown` for the previous one. */
   onPeerUp(peer: Greeting): void
   /** Called when the connection has closed, which it does after `silenceMs` of silence. */
-  onPeerDown(id: MemberId, lastHeardMs: number): void
+  onPeerDown(id: MemberId, lastContactMs: number): void
   /**
    * A connection was refused for its cluster, member id, token, TLS or version, or closed for an
    * oversized or invalid message. It is called on both sides, once a minute per address and code.

@@ -18,7 +18,7 @@ export class TestNode implements TransportOwner {
   readonly messages: (readonly [string, Message])[] = []
   readonly events: string[] = []
   readonly refusals: SetteeError[] = []
-  lastHeardMs = NaN
+  lastContactMs = NaN
   answer: TransportOwner['onRequest'] = (_from, request, respond) => respond(request)
 
   constructor(transport: Transport, greeting: Greeting) {
@@ -46,9 +46,9 @@ export class TestNode implements TransportOwner {
     this.events.push(`up ${id}`)
   }
 
-  onPeerDown(id: string, lastHeardMs: number): void {
+  onPeerDown(id: string, lastContactMs: number): void {
     this.events.push(`down ${id}`)
-    this.lastHeardMs = lastHeardMs
+    this.lastContactMs = lastContactMs
   }
 
   onRefused(_address: string, error: SetteeError): void {
