@@ -40,6 +40,8 @@ test('a node serves the commands, stops on SIGTERM, and refuses other split keys
     'delete flags/ --prefix --yes': /^Deleted 1 key\./,
     locks: new RegExp(`close-day +ada +${fencingToken} +0`),
     status: /1 +m +a +1 [^]* a +127\S+ +voter +yes +0\n$/,
+    'serve --kv.name=x': /no entry "x"; add it, or set --kv\.name to one of a\n/,
+    [`serve --data=${dir}/second`]: /is in use by .* port in this node's Raft address\n/,
     snapshot: /^Took 2 snapshots/,
     'list --token=wrong': /same --token/,
   }

@@ -34,7 +34,7 @@ export function throwWithFlagNames(error: unknown): never {
     .replaceAll(/\b(join|replace): true/g, '--kv.$1')
     .replaceAll('splitKeys', '--kv.split-keys')
     .replace(/^name must/, '--kv.name must')
-    .replace(/(?<=names? in )members|members(?= must name)|the URL of a cluster|`port`/, '--kv.url')
+    .replace(/(?<=names? in )members|members(?= must name)|the URL of a cluster/, '--kv.url')
     .replace('`token`', '--token')
     .replace('`host`', '--host')
     .replace('`tls`', '--tls.cert, --tls.key and --tls.ca')

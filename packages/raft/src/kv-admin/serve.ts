@@ -23,8 +23,12 @@ export async function serve(options: Config<typeof serveOptions>): Promise<void>
     throw usageError('usage: settee kv serve --kv.name NAME --data DIR --kv.url raft://…')
   const { entries, options: query } = parseRaftUrl(url.reveal())
   const members = Object.fromEntries(entries.map((one) => [one.name ?? '', one.address]))
-  if (!Object.hasOwn(members, name) || '' in members || query.size > 0)
+  if ('' in members || query.size > 0)
     throw usageError(`--kv.url must have the form raft://${name}=HOST:PORT,NAME=HOST:PORT,…`)
+  if (!Object.hasOwn(members, name)) {
+    const names = Object.keys(members).join(', ')
+    throw usageError(`--kv.url has no entry "${name}"; add it, or set --kv.name to one of ${names}`)
+  }
   const { admission, modules } = await openAdmission({ ...options, host: '' }, systemClock)
   const stopRequest = new AbortController()
   const { signal } = stopRequest
@@ -47,6 +51,8 @@ export async function serve(options: Config<typeof serveOptions>): Promise<void>
     })
     if (signal.aborted) return
     signal.addEventListener('abort', () => void server.close())
+    if (options['kv.join'] && server.status()[0]?.group.role === 'outside')
+      log.info(`waits for: settee kv add-member ${name} ${server.node.address}`)
     await server.ready
     print(`The node "${name}" is ready at ${server.node.address}; Ctrl-C stops it.`)
     const cause = await server.stopped

@@ -35,7 +35,8 @@ export function findRefusal(
   if (expectedId !== own.id) {
     const message =
       `${from} knows the member as "${expectedId}", but has reached ${found}, which has another ` +
-      'folder; start that node with its original folder, or as a replacement of the old member'
+      'folder. This is expected while that node replaces the old member. Otherwise start it ' +
+      'with its original folder, or as a replacement'
     return raftError('SETTEE_RAFT_STATE_LOST', message, { details })
   }
   if (own.clusterId !== '') return undefined

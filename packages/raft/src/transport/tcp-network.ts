@@ -122,7 +122,7 @@ export function createTcpNetwork(
         frameLength,
         accept: track(accept),
       })
-      await runWithContext({}, () => listener!.start())
+      await runWithContext({}, () => listener!.start()).catch(throwWithAddressAdvice)
       return listener.port
     },
     countFailure: (ip) => admission?.countFailure(listenerName, ip),
@@ -140,6 +140,12 @@ export function createTcpNetwork(
       await stopping
     },
   }
+}
+
+/** A node has no option `port`, and cannot take any free port, because its peers must know it. */
+function throwWithAddressAdvice(error: Error): never {
+  error.message = error.message.replace(/with `port`.*/, "in this node's Raft address")
+  throw error
 }
 
 function checkExposure(host: string, options: NetworkOptions, { token }: Settings): void {

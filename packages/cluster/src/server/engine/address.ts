@@ -43,8 +43,9 @@ export function parseEngineAddress(text: string): EngineAddress {
   if (!scheme || !urls.every((url) => url !== null) || !/^[a-z0-9-]{1,40}$/.test(cluster)) {
     throw clusterError(
       'SETTEE_CLUSTER_BAD_OPTION',
-      '--journal has the form postgres://USER:PASSWORD@HOST:PORT/DATABASE, or mysql://…; write ' +
-        '/ ? # in a password as %2F %3F %23, and ?cluster=NAME with a-z, 0-9 and hyphens',
+      '--journal has the form postgres://USER:PASSWORD@HOST:PORT/DATABASE, mysql://… or ' +
+        'raft://NAME=HOST:PORT,…; write / ? # in a password as %2F %3F %23, and ?cluster=NAME ' +
+        'with a-z, 0-9 and hyphens',
     )
   }
   const kind = scheme.startsWith('postgres') ? 'postgres' : 'mysql'
