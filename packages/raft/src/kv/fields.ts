@@ -51,8 +51,6 @@ export interface Field<Value> {
   read(input: Input): Value
 }
 
-type ValueOf<Type> = Type extends Field<infer Value> ? Value : never
-
 const scratch = new Output()
 
 export function encode<Value>(field: Field<Value>, value: Value): Buffer {
