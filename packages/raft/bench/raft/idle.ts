@@ -18,7 +18,7 @@ export async function measureIdle(setup: Setup): Promise<void> {
   const rounds: Figures[] = []
   for (let round = 0; round < roundCountOf(options); round++) {
     const [beforeUs, startMs] = [await readCpuUs(), performance.now()]
-    await sleep(options.quick ? 1000 : 8000)
+    await sleep(options.quick ? 1000 : 5000)
     const spentUs = (await readCpuUs()).map((cpuUs, at) => cpuUs - beforeUs[at]!)
     rounds.push({ corePercent: Math.max(...spentUs) / (performance.now() - startMs) / 10 })
   }

@@ -18,7 +18,7 @@ export async function startSetteeStore({ stack, dir, version }: Setup): Promise<
     system: 'settee',
     version,
     pids: servers.map(({ ready }) => ready as number),
-    warmUpMs: 10_000,
+    warmUpMs: 20_000,
     put: (key, value) => kv.put(key, value),
     get: async (key) => (await kv.get(key))?.value,
     countWrites: () => Promise.all(servers.map((server) => server.ask<number>('countWrites'))),

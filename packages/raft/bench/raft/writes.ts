@@ -73,8 +73,10 @@ export async function measureWrites(setup: Setup): Promise<void> {
     writers.map((writer) => ({ clients, writer, rounds: [] as Figures[] })),
   )
   for (let round = 0; round < roundCountOf(options); round++) {
-    for (const { clients, writer, rounds } of turns)
-      rounds.push(await writer.run(clients, options.quick ? 100 : 500, options.quick ? 500 : 4000))
+    for (const { clients, writer, rounds } of turns) {
+      const durationMs = options.quick ? 500 : clients === 1 ? 2000 : 4000
+      rounds.push(await writer.run(clients, options.quick ? 100 : 500, durationMs))
+    }
   }
   for (const writer of writers) await writer.verify()
   for (const { clients, writer, rounds } of turns) {
