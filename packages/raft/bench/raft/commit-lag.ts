@@ -6,7 +6,7 @@ import { startGroupNodes } from './group-nodes.ts'
 import { startJRaftStore } from './jraft-store.ts'
 import { valueBytes, type Setup } from './setup.ts'
 
-const warmUpWrites = 2000
+const warmUpWrites = 500
 
 export async function measureCommitLag(setup: Setup): Promise<void> {
   const { report, version, options } = setup

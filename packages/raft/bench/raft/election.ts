@@ -11,8 +11,8 @@ const electionTimeoutMs = 1000
 export async function measureElection(setup: Setup): Promise<void> {
   const { report, version, options } = setup
   const nodes = await startGroupNodes(setup, 1)
-  const count = options.quick ? 2 : 30
   for (const signal of ['SIGKILL', 'SIGSTOP'] as const) {
+    const count = options.quick ? 2 : signal === 'SIGKILL' ? 30 : 10
     const timesMs = new Float64Array(count)
     // The pauses spread the signals over the phases of the heartbeat.
     for (let at = 0; at < count; at++)
