@@ -49,10 +49,11 @@ test('every call settles: idempotent calls succeed, and interrupted other calls 
   const lanes = Promise.all(
     [client.read, client.write].flatMap((call) => Array.from({ length: 16 }, () => runLane(call))),
   )
-  // If a caller loop fails, the wait below ends.
+  // If a caller loop fails, the wait below ends. With fewer answers between the kills, the lost calls
+  // would get the provider ejected for 10 s and more.
   const untilMortalAnswers = async (): Promise<void> => {
     const before = answered['mortal']!
-    while (answered['mortal']! < before + 50) {
+    while (answered['mortal']! < before + 500) {
       await Promise.race([lanes, new Promise((resolve) => setTimeout(resolve, 5))])
     }
   }
