@@ -26,7 +26,7 @@ function valueOf(serial: number): Buffer {
 }
 
 /** Numbers the writes to one store. */
-export class Writer {
+class Writer {
   readonly store: Store
   #count = 0
 

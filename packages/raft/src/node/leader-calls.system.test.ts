@@ -65,6 +65,7 @@ test('a new voter stays a learner until it has caught up, and the call can be re
 
 test('any member transfers the leadership', async (t) => {
   const { leader, follower, other } = await startLists(t)
+  await assert.rejects(other.transferLeadership('typo'), { message: /no voter "typo"/ })
   await other.transferLeadership(follower.at)
   assert.deepEqual([leader.isLeader, follower.isLeader], [false, true])
   assert.equal(other.leader?.name, follower.at)

@@ -167,6 +167,9 @@ function transfer(group: GroupDriver, role: LeaderRole, request: Requests['trans
   if (name === undefined ? formerLeader !== node.id : name === node.settings.name) return undefined
   const { members, voters } = core.configuration
   const candidates = members.filter(({ id }) => id !== node.id && voters.includes(id))
+  if (name !== undefined && !candidates.some(({ id }) => nameOf(id) === name)) {
+    throw refuse(group, `has no voter "${name}"; its voters are ${quoteNames(voters)}`)
+  }
   const target = candidates.find(
     ({ id }) => (name ?? nameOf(id)) === nameOf(id) && isReachable(group, id),
   )
