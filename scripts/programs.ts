@@ -22,7 +22,10 @@ export async function loadProgram<Program>(
     return (await import(pathToFileURL(join(root, found[0]!)).href)) as Program
   }
   if (found.length > 1) throw new Error(`rename one of ${found.join(' and ')}`)
-  const names = paths.map((path) => basename(path, '.ts')).join(', ')
+  const names = paths
+    .map((path) => basename(path, '.ts'))
+    .toSorted()
+    .join(', ')
   const what = name === '' ? 'needs a name' : `does not know "${name}"`
   throw new Error(`npm run ${kind} ${what}; choose one of: ${names}`)
 }
