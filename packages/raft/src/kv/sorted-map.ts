@@ -1,6 +1,10 @@
 /** An ordered map of immutable records: a list of sorted blocks. */
+import { hash32 } from '@settee/kit'
 
 const maxBlockLength = 256
+/** The table of places has at least this many entries for each key, up to 16 MiB. */
+const placesPerKey = 4
+const maxPlaces = 2 ** 22
 
 /** The number of leading items for which `isBefore` holds. */
 export function countBefore<Value>(
@@ -24,6 +28,11 @@ export class SortedMap<Value extends { readonly key: string }> {
   readonly #keys: string[][] = [[]]
   /** For each block but the first, a key after the previous block and not after its own keys. */
   readonly #bounds: string[] = []
+  /**
+   * Where the last key with each hash was found, as block and slot. An entry is only a guess that
+   * saves the search, so changes need not update it.
+   */
+  #places = new Int32Array(16)
   /** The result of the last search, because a write first reads its key. */
   #soughtKey: string | undefined
   #at = 0
@@ -48,6 +57,10 @@ export class SortedMap<Value extends { readonly key: string }> {
     block.splice(this.#slot, 0, value)
     keys.splice(this.#slot, 0, value.key)
     this.size++
+    const { length } = this.#places
+    if (length < Math.min(this.size * placesPerKey, maxPlaces)) {
+      this.#places = new Int32Array(2 * length)
+    }
     this.#soughtKey = undefined
     if (block.length <= maxBlockLength) return
     const half = maxBlockLength / 2
@@ -97,8 +110,14 @@ export class SortedMap<Value extends { readonly key: string }> {
   #seek(key: string): boolean {
     if (key !== this.#soughtKey) {
       this.#soughtKey = key
+      const hash = hash32(key, 0) & (this.#places.length - 1)
+      const place = this.#places[hash]!
+      this.#at = Math.floor(place / maxBlockLength)
+      this.#slot = place % maxBlockLength
+      if (this.#keys[this.#at]?.[this.#slot] === key) return true
       this.#at = this.#findBlock(key)
       this.#slot = findSlot(this.#keys[this.#at]!, key)
+      this.#places[hash] = this.#at * maxBlockLength + this.#slot
     }
     return this.#keys[this.#at]![this.#slot] === key
   }
