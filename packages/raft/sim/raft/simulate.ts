@@ -123,12 +123,6 @@ class Scenario {
     const members = this.#findMembers(name)
     // A replaced member must have left, and its successor must have taken its role.
     if (status === undefined || members.length !== status.members.length) return false
-    // The report of a failed snapshot stays until the next one, which may not be due.
-    for (const { group } of members) {
-      if (group.status().problem?.includes('cannot save a snapshot') !== true) continue
-      // If the disk is still full, the report stays and the next round tries again.
-      group.takeSnapshot().catch(() => {})
-    }
     const voterCount = status.members.filter(({ isVoter }) => isVoter).length
     return (
       (this.#world.unreliable === undefined || voterCount >= 3) &&

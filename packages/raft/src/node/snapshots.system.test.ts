@@ -88,3 +88,19 @@ test('a snapshot that fails is reported, and the group continues', async (t) => 
   assert.equal(await leader.takeSnapshot(), leader.status().appliedIndex)
   assert.equal(leader.status().problem, undefined)
 })
+
+test('a failed download is no problem once another leader has sent the entries', async (t) => {
+  const { cluster, leader, follower, other } = await startLists(t, {
+    node: { maxRetainedBytes: 0 },
+  })
+  await cluster.stop(follower.at)
+  await fill(leader, 2)
+  await leader.takeSnapshot()
+  cluster.diskOf(follower.at).fault = (operation, file) =>
+    operation === 'create' && file.includes('list') ? new Error('EIO') : undefined
+  const list = await openList(await cluster.start(follower.at))
+  await eventually(() => /cannot download/.test(list.status().problem ?? ''))
+  await leader.transferLeadership(other.at)
+  assert.deepEqual(await list.items(), leader.machine.items)
+  await eventually(() => list.status().problem === undefined)
+})

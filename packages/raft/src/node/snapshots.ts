@@ -47,6 +47,8 @@ export class Snapshots {
   #download: Promise<void> | undefined
   #nextDownloadMs = 0
   #retryAtMs = Infinity
+  /** The snapshot whose download has failed last. Another leader may send its entries instead. */
+  #missedIndex = Infinity
 
   constructor(group: SnapshotHost, afterBytes: number) {
     this.#group = group
@@ -56,6 +58,10 @@ export class Snapshots {
 
   /** Returns the time of the next run. */
   run(nowMs: number): number {
+    if (this.#group.appliedIndex >= this.#missedIndex) {
+      this.#missedIndex = Infinity
+      this.problem = undefined
+    }
     const isRetry = nowMs >= this.#retryAtMs
     if (isRetry) this.#retryAtMs = Infinity
     const isDue =
@@ -142,6 +148,7 @@ export class Snapshots {
         const problem = `cannot download a snapshot from "${nameOf(from)}": ${messageOf(error)}`
         if (problem !== this.problem) log.warn(`group "${name}" ${problem}`)
         this.problem = problem
+        this.#missedIndex = snapshot.index
       })
       .finally(() => {
         this.#download = undefined
