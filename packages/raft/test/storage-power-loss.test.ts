@@ -99,6 +99,9 @@ test('an interrupted discard leaves the old id with all its state, or a new id w
       const workload = new Workload(seed * 100 + count)
       const { options } = workload
       await runAndClose(workload, 4)
+      const founded = await openRaftStorage(options)
+      await founded.saveIdentity({ ...founded.identity, clusterId: 'c1' })
+      await founded.close()
       const names = findFiles(options.files, /\/(log|snapshots)\//)
       isDone = await cutPower(workload, count, () => discardDamagedState(options))
       const storage = await openRaftStorage(options)

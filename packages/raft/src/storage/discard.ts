@@ -24,7 +24,9 @@ export async function discardDamagedState(options: RaftStorageOptions): Promise<
       let id = drawId(folder)
       // A seeded generator may repeat the draw of the first start.
       while (id === stored.identity.id) id = drawId(folder)
-      const identity = { ...stored.identity, id, founders: [], isReplacement: true }
+      // A folder that has never been in the cluster must not take a member's place by being damaged.
+      const isReplacement = stored.identity.clusterId !== ''
+      const identity = { ...stored.identity, id, founders: [], isReplacement }
       stored = { identity, hasLog: false, discardTo: await findUnusedName(folder) }
       await writeIdentity(folder, stored)
     }

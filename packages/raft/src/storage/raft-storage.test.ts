@@ -255,3 +255,12 @@ test('a discard keeps the files, and makes the folder a replacement with a new i
   for (const [at, name] of moved.entries()) await files.rename(name, names[at]!)
   await assert.rejects(openRaftStorage(options), { code: 'SETTEE_RAFT_DAMAGED' })
 })
+
+test('a damaged folder that has never been in a cluster does not become a replacement', async () => {
+  const options = simulatedOptions()
+  await (await openRaftStorage(options)).close()
+  await discardDamagedState(options)
+  const storage = await openRaftStorage(options)
+  assert.equal(storage.identity.isReplacement, false)
+  await storage.close()
+})
