@@ -1,7 +1,7 @@
 /** AT mode's own connections, and the internal queries that it sends. */
 import assert from 'node:assert/strict'
-import { after, before, test } from 'node:test'
 import { once } from 'node:events'
+import { after, before, test } from 'node:test'
 import {
   createPhaseTwoPool,
   createSpareConnection,
@@ -94,6 +94,19 @@ for (const [name, open] of Object.entries(singles)) {
     await Promise.all([spare.end(), last.then(ended)])
   })
 }
+
+test('a spare connection is replaced after an error, even before its socket has closed', async () => {
+  const spare = createSpareConnection(singles['pg']!, {})
+  const first = await spare.connect()
+  const pid = await pidOf(first)
+  first.release()
+  const failed = once(first as unknown as pg.Client, 'error')
+  const killed = fixture.plain.query(`SELECT pg_terminate_backend(${pid}, 60000)`)
+  await failed
+  assert.notEqual(await pidOf(limitPool(spare, limit)), pid)
+  await killed
+  await Promise.all([spare.end(), ended(pid)])
+})
 
 test('a spare connection of postgres does not affect the listening connection, and tries each host', async () => {
   const { host, port } = fixture.address

@@ -32,10 +32,12 @@ export function createSpareConnection(
     await client.connect()
     const thisClient = currentClient
     // Forget the connection when it ends, because a connection that breaks while idle would still
-    // report its status as idle.
-    client.once('end', () => {
+    // report its status as idle. The server's error arrives before the socket closes.
+    const forget = (): void => {
       if (currentClient === thisClient) currentClient = undefined
-    })
+    }
+    client.once('end', forget)
+    client.on('error', forget)
     return client
   }
 
