@@ -7,7 +7,7 @@ import { assert } from '@settee/kit'
 import type { Configuration, Entry, SnapshotMeta, StoredState } from './types.ts'
 
 /** Counted for each entry besides its data, so that limits in bytes also limit empty entries. */
-const entryOverheadBytes = 32
+export const entryOverheadBytes = 32
 
 export class RaftLog {
   /** The newest snapshot, which a leader offers to a follower that is behind `baseIndex`. */

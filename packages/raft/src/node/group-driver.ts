@@ -1,6 +1,7 @@
 /** Connects the core of one group to the disk, the network and the state machine. */
 import { isDeepStrictEqual } from 'node:util'
 import { isSetteeError, messageOf, Queue, type SetteeError } from '@settee/kit'
+import { entryOverheadBytes } from '../core/log.ts'
 import { createRaftCore } from '../core/raft-core.ts'
 import type {
   Configuration,
@@ -25,8 +26,6 @@ const mebibyte = 1024 * 1024
 /** One pass applies about this much, so that heartbeats and other groups are not delayed. */
 const sliceBytes = 2 * mebibyte
 const sliceEntries = 4096
-/** What an entry costs besides its data. */
-const entryOverheadBytes = 32
 const newGroupAdvice =
   ". A new group starts only when a majority of the cluster's founders open it with their " +
   'original folders. If those folders are lost, it can never start: use an existing group, or ' +
