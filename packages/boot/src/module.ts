@@ -15,6 +15,7 @@ import type {
   StateMachine,
 } from '@settee/journal'
 import type {
+  Access,
   Clock,
   Config,
   ConfigSchema,
@@ -259,6 +260,8 @@ export interface ModuleInstance<Offered extends Methods = Methods>
    * added after this one.
    */
   readonly guard?: Guard
+  /** Provides `ctx.access` to the modules that are added after this one. */
+  readonly access?: Access
   /** Authenticates users at the HTTP port. While it is set, each API method requires its role. */
   readonly login?: Login | undefined
   /** Provides `ctx.log` to the modules that are added after this one. */
@@ -404,6 +407,8 @@ export interface AppContext extends DeprecatedContextMembers {
   readonly tracer: Tracer
   /** Runs code behind limits and circuit breakers: `guard('stock.deduct', () => …)`. */
   readonly guard: Guard
+  /** Identifies calling services, and checks their rights. */
+  readonly access: Access
   /** The logger. Its lines carry the name of this module. */
   readonly log: Logger
   /**

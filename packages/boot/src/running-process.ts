@@ -4,6 +4,7 @@ import { createReplica } from '@settee/journal/in-memory'
 import {
   isSetteeError,
   messageOf,
+  openAccess,
   openGuard,
   processLogger,
   silentMeter,
@@ -322,6 +323,9 @@ export class RunningProcess implements RunningApp {
       },
       get guard() {
         return modules.find(({ instance }) => instance.guard)?.instance.guard ?? openGuard
+      },
+      get access() {
+        return modules.find(({ instance }) => instance.access)?.instance.access ?? openAccess
       },
       get log() {
         return log()

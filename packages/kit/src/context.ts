@@ -6,6 +6,7 @@
  * `rpc` propagates it between processes; `tx` reads and binds the xid.
  */
 import { AsyncLocalStorage } from 'node:async_hooks'
+import type { Caller } from './caller.ts'
 import type { DeprecatedContextFields } from './compat.ts'
 import type { Span } from './tracer.ts'
 
@@ -38,6 +39,8 @@ export const maxXidLength = 128
 export interface RequestContext extends DeprecatedContextFields {
   readonly [servedRequest]?: object
   readonly [currentWork]?: WorkAttempt
+  /** The verified service that has sent the request. It is not propagated to other processes. */
+  readonly caller?: Caller
   /** The current span. Its `traceId` appears in logs. */
   readonly span?: Span
   /** Global transaction id, in the form `ip:port:transactionId`. */
@@ -73,6 +76,11 @@ const emptyContext: RequestContext = Object.freeze({})
 /** The context of the current request; an empty context outside a request. */
 export function currentContext(): RequestContext {
   return storage.getStore() ?? emptyContext
+}
+
+/** The verified caller of the current request; undefined if it has no identity, or outside a request. */
+export function currentCaller(): Caller | undefined {
+  return currentContext().caller
 }
 
 /**

@@ -1,9 +1,18 @@
 import './node-version.ts'
 
+export {
+  callerProofHeader,
+  forwardedCallerHeader,
+  openAccess,
+  type Access,
+  type AccessAction,
+  type Permission,
+} from './access.ts'
 export { assert, AssertionError, unreachable } from './assert.ts'
 export { backoffMs, backoffOption, type BackoffOptions } from './backoff.ts'
 export { headerText, type TraceHeaders } from './baggage-headers.ts'
 export { businessKeyName, currentBusinessKey, withBusinessKey } from './business-key.ts'
+export type { Caller, PeerCertificate } from './caller.ts'
 export {
   createManualClock,
   sleep,
@@ -67,6 +76,7 @@ export {
 } from './stream-methods.ts'
 export {
   callWithContext,
+  currentCaller,
   currentContext,
   maxXidLength,
   runRequest,

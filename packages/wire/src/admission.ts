@@ -4,7 +4,7 @@
  */
 import type { Agent } from 'node:https'
 import { connect, type Server, type Socket, type TcpNetConnectOpts } from 'node:net'
-import { skipsPropagation } from '@settee/kit'
+import { skipsPropagation, type PeerCertificate } from '@settee/kit'
 import { formatAddress, type AddressFinder } from './address.ts'
 
 /** Where a connection comes from, even if another process has forwarded it. */
@@ -17,6 +17,8 @@ export interface Origin {
   readonly isSecure?: boolean
   /** The common name in the client's certificate, if an authority of `--tls.ca` has signed it. */
   readonly subject?: string
+  /** Set together with `subject`. */
+  readonly certificate?: PeerCertificate
 }
 
 const origins = new WeakMap<Socket, Origin>()

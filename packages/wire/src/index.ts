@@ -34,3 +34,12 @@ export { readBody } from './read-body.ts'
 export { HttpListener, type HttpListenerOptions } from './http-listener.ts'
 export { admissionOf } from './compat.ts'
 export { Gate, type GateRequest } from './deprecated.ts'
+export {
+  authenticate,
+  callerOfCertificate,
+  callerOfSocket,
+  closeWhenRevoked,
+  describeCertificate,
+  type Authentication,
+  type AuthenticationContext,
+} from './caller.ts'

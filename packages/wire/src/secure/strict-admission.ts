@@ -18,6 +18,7 @@ import {
   type Origin,
   type Trust,
 } from '../admission.ts'
+import { describeCertificate } from '../caller.ts'
 import { assertMayBind, isLoopback } from '../listener.ts'
 import { Accounts, isFull, type AddressLimits } from './accounts.ts'
 import type { Credentials } from './credentials.ts'
@@ -383,12 +384,14 @@ export class StrictAdmission extends Admission {
   }
 }
 
-function identityOf(socket: TLSSocket): Pick<Origin, 'isSecure' | 'subject'> {
+function identityOf(socket: TLSSocket): Pick<Origin, 'isSecure' | 'subject' | 'certificate'> {
   // Read the certificate instead of relying on `authorized`, because a resumed session may count as
   // authorized even if the client has never presented a certificate.
   const peerCertificate = socket.authorized ? socket.getPeerCertificate() : undefined
   const subject = peerCertificate?.subject?.CN ?? peerCertificate?.subjectaltname
-  return { isSecure: true, ...(subject !== undefined && { subject: String(subject) }) }
+  if (subject === undefined) return { isSecure: true }
+  const certificate = describeCertificate(peerCertificate!)
+  return { isSecure: true, subject: String(subject), certificate }
 }
 
 function connectionKeyOf({ remoteAddress, remotePort, localAddress, localPort }: Socket): string {

@@ -1,0 +1,82 @@
+/**
+ * The interface to service identity and access rules. Servers identify their callers and name their
+ * resources, and the module that holds the rules provides the implementation.
+ */
+import type { Caller } from './caller.ts'
+import type { SetteeError } from './errors.ts'
+
+/**
+ * What a caller may do. The resource of `provide` and `call` is a contract; of `send` and `consume`
+ * a topic; of `enqueue` and `run` a job; of `read` and `readSecrets` the application that owns the
+ * settings. @format
+ */
+export type AccessAction =
+  | 'provide'
+  | 'call'
+  | 'send'
+  | 'consume'
+  | 'enqueue'
+  | 'run'
+  | 'read'
+  | 'readSecrets'
+
+/** The right to do one action on one resource. It follows changes of the rules, so keep it. */
+export interface Permission {
+  /**
+   * Returns the error SETTEE_ACCESS_DENIED, or undefined if the caller may proceed, and counts the
+   * attempt as observed traffic. For a caller that was allowed before, it allocates nothing.
+   *
+   * @param caller undefined for a client without a verified identity.
+   */
+  check(caller: Caller | undefined): SetteeError | undefined
+}
+
+export interface Access {
+  /**
+   * @param resource for a contract, its interface name without version and group.
+   * @param member the method of a contract, or the key of a setting.
+   */
+  permission(action: AccessAction, resource: string, member?: string): Permission
+  /** In the control plane: the service that owns this token, unless it is unknown or revoked. */
+  callerOfToken(token: string): Caller | undefined
+  /**
+   * The value of {@link callerProofHeader} for calls to `contract`, if this process has its own
+   * token. It does not reveal the token, and is valid for that contract only.
+   */
+  proofFor(contract: string): string | undefined
+  /**
+   * The service that has made `proof`, unless it is wrong, or its token is unknown or revoked. The
+   * result is cached, so it can be called for each request.
+   */
+  callerOfProof(proof: string, contract: string): Caller | undefined
+  /** The caller that `proxy` names in {@link forwardedCallerHeader}, if the rules trust it; else `proxy`. */
+  callerBehind(proxy: Caller, forwardedName: string): Caller
+  /** Whether a rule names this caller. Its certificate is then accepted in place of a token. */
+  isNamed(caller: Caller): boolean
+  /** Whether this token id or certificate fingerprint has been revoked. */
+  isRevoked(credential: string): boolean
+  /**
+   * Calls `listener` after the rules, tokens or revocations have changed. Whatever lasts, such as a
+   * connection, subscription or registration, is then checked again. Returns a function that ends this.
+   */
+  onChange(listener: () => void): () => void
+}
+
+/** The header or attachment of an rpc call that carries {@link Access.proofFor}. @format */
+export const callerProofHeader = 'settee-caller'
+/** The header or attachment in which a gateway names the caller as `NAME@SITE`. @format */
+export const forwardedCallerHeader = 'settee-forwarded-caller'
+
+const openPermission: Permission = { check: () => undefined }
+
+/** Knows no tokens and allows everything. The default when no module provides rules. */
+export const openAccess: Access = {
+  permission: () => openPermission,
+  callerOfToken: () => undefined,
+  proofFor: () => undefined,
+  callerOfProof: () => undefined,
+  callerBehind: (proxy) => proxy,
+  isNamed: () => false,
+  isRevoked: () => false,
+  onChange: () => () => {},
+}

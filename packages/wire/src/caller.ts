@@ -1,0 +1,98 @@
+/** Identifies the service at the other end of an accepted connection. */
+import type { Socket } from 'node:net'
+import type { PeerCertificate as TlsCertificate } from 'node:tls'
+import {
+  openAccess,
+  type Access,
+  type Caller,
+  type PeerCertificate,
+  type Secret,
+} from '@settee/kit'
+import { originOf } from './admission.ts'
+
+/** The members of the application context that authentication uses. */
+export interface AuthenticationContext {
+  /** The shared token. If it is empty, a client needs no token. */
+  readonly token: Secret
+  readonly access?: Access | undefined
+}
+
+/** The result of a successful authentication. */
+export interface Authentication {
+  /** Undefined if the client has neither a certificate nor a token of its own. */
+  readonly caller: Caller | undefined
+  /** Whether the client knows the shared token, or none is set. It may then use the admin API. */
+  readonly hasSharedToken: boolean
+}
+
+/**
+ * Matches one entry of Node's `subjectaltname`. Node writes a value that contains a comma or a
+ * quote as a JSON string, so a value cannot pose as a further entry.
+ */
+const altNamePattern = /([^:,]+):("(?:[^"\\]|\\.)*"|[^,]*)(?:, |$)/g
+
+const callers = new WeakMap<PeerCertificate, Caller>()
+const watchedCredentials = new WeakMap<Socket, Set<string>>()
+
+/** Reads the name and fingerprint of a certificate that has been verified. */
+export function describeCertificate(certificate: TlsCertificate): PeerCertificate {
+  const { subject, subjectaltname = '', fingerprint256 } = certificate
+  const spiffeIds = [...subjectaltname.matchAll(altNamePattern)]
+    .filter(([, type, value]) => type === 'URI' && value!.startsWith('spiffe://'))
+    .map(([, , value]) => value!)
+  // SPIFFE allows exactly one ID in a certificate.
+  const name = spiffeIds.length === 1 ? spiffeIds[0]! : String(subject?.CN ?? subjectaltname)
+  return { name, fingerprint: fingerprint256.replaceAll(':', '').toLowerCase() }
+}
+
+/** Returns the same object for the same `certificate` object. */
+export function callerOfCertificate(certificate: PeerCertificate): Caller {
+  let caller = callers.get(certificate)
+  if (caller === undefined) {
+    const { name, fingerprint: credential } = certificate
+    callers.set(certificate, (caller = { name, verifiedBy: 'certificate', credential }))
+  }
+  return caller
+}
+
+/** The caller that the client certificate of an accepted connection names. */
+export function callerOfSocket(socket: Socket): Caller | undefined {
+  const { certificate } = originOf(socket)
+  return certificate && callerOfCertificate(certificate)
+}
+
+/**
+ * Checks the token that a client has sent. It accepts a service's own token, the shared token, and
+ * without a token a certificate that a rule names. A service's own token determines the caller even
+ * if there is a certificate, and its revocation closes the socket.
+ *
+ * @returns undefined if the client must be refused.
+ */
+export function authenticate(
+  { token: sharedToken, access = openAccess }: AuthenticationContext,
+  socket: Socket,
+  token: string,
+): Authentication | undefined {
+  const owner = token === '' ? undefined : access.callerOfToken(token)
+  if (owner !== undefined) {
+    closeWhenRevoked(access, socket, owner)
+    return { caller: owner, hasSharedToken: false }
+  }
+  const caller = callerOfSocket(socket)
+  if (sharedToken.isEmpty || sharedToken.matches(token)) return { caller, hasSharedToken: true }
+  const isAccepted = token === '' && caller !== undefined && access.isNamed(caller)
+  return isAccepted ? { caller, hasSharedToken: false } : undefined
+}
+
+/** Destroys `socket` when the credential of `caller` is revoked. A repeated call has no effect. */
+export function closeWhenRevoked(access: Access, socket: Socket, { credential }: Caller): void {
+  const watched = watchedCredentials.get(socket)
+  if (watched !== undefined) return void watched.add(credential)
+  if (socket.destroyed) return
+  const credentials = new Set([credential])
+  watchedCredentials.set(socket, credentials)
+  const stop = access.onChange(() => {
+    if (credentials.values().some((one) => access.isRevoked(one))) socket.destroy()
+  })
+  socket.once('close', stop)
+}
