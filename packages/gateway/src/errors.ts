@@ -1,0 +1,32 @@
+/** The error codes of the gateway. */
+import { defineErrors, type ErrorFactory } from '@settee/kit'
+
+export const gatewayErrors = {
+  SETTEE_GATEWAY_BAD_CONFIG: {
+    retryable: false,
+    summary: 'The configuration is invalid. A running gateway keeps its previous configuration.',
+  },
+  SETTEE_GATEWAY_LINK_DOWN: {
+    retryable: true,
+    summary:
+      'There is no link to the other site, or it gave no response. A request that was sent may have run.',
+  },
+  SETTEE_GATEWAY_LINK_REFUSED: {
+    retryable: false,
+    summary: "One gateway does not accept the other's certificate, site name or protocol version.",
+  },
+  SETTEE_GATEWAY_BAD_MESSAGE: {
+    retryable: false,
+    summary: 'A gateway has sent a message that is malformed, unknown or too large.',
+  },
+  SETTEE_GATEWAY_OVERLOADED: {
+    retryable: true,
+    summary: 'A link has too many connections or requests in progress. The request has not run.',
+  },
+  SETTEE_GATEWAY_REMOTE_FAILED: {
+    retryable: true,
+    summary: "The other gateway has failed to handle a request. That gateway's log has the cause.",
+  },
+} as const
+
+export const gatewayError: ErrorFactory<keyof typeof gatewayErrors> = defineErrors(gatewayErrors)
