@@ -19,6 +19,11 @@ export interface HttpModuleOptions {
   readonly siteDir?: string
   /** For the control plane: the flags and routes of its earlier releases. Default none. */
   readonly compat?: Compat
+  /**
+   * For the control plane: applications may call the methods that have the role `service` with
+   * their own token or certificate. Default false.
+   */
+  readonly acceptsApplications?: boolean
 }
 
 /**
@@ -26,7 +31,8 @@ export interface HttpModuleOptions {
  * Add it last, so that it starts after all other modules.
  */
 export function http(options: HttpModuleOptions): Module {
-  checkOptionNames('http()', options, { port: true, siteDir: true, compat: true }, badOption)
+  const names = { port: true, siteDir: true, compat: true, acceptsApplications: true } as const
+  checkOptionNames('http()', options, names, badOption)
   const { port, siteDir, compat } = options
   const definition = defineModule({
     name: 'http',
@@ -43,6 +49,7 @@ export function http(options: HttpModuleOptions): Module {
         allowRemote: ctx.allowRemote,
         admission: ctx.admission,
         token: ctx.token,
+        access: options.acceptsApplications ? () => ctx.access : undefined,
         clock,
         // The routes are created at the first request, when all modules are known. A process that
         // gets no requests never loads the router.

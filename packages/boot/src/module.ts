@@ -16,6 +16,7 @@ import type {
 } from '@settee/journal'
 import type {
   Access,
+  Caller,
   Clock,
   Config,
   ConfigSchema,
@@ -225,6 +226,8 @@ export interface Instance extends Identity {
   readonly ip: string
   /** See {@link Lineage}. */
   readonly lineageId?: string | undefined
+  /** The verified identity of the process. The other members are what it reports about itself. */
+  readonly caller?: Caller | undefined
 }
 
 /**
@@ -367,6 +370,8 @@ export interface ApiCall {
   readonly why: string
   /** The caller's IP address. Set only if the module has `isClientApi`. */
   readonly address?: string
+  /** The verified identity of an application. Set only if the module has `isClientApi`. */
+  readonly caller?: Caller | undefined
   /** Records in the change log what the call has changed. */
   readonly describe: (difference: Difference) => void
 }

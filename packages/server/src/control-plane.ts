@@ -132,6 +132,7 @@ export function createControlPlane(allOptions: ControlPlaneOptions = {}): App | 
     )
   const app = createApp({ name: 'settee', version, ...options })
   app.use(only === undefined ? services : registryServices)
-  app.use(http({ port: 7091, siteDir: consoleDir, compat: createCompat(allOptions) }))
+  const compat = createCompat(allOptions)
+  app.use(http({ port: 7091, siteDir: consoleDir, compat, acceptsApplications: true }))
   return createDeprecatedControlPlane(app, allOptions) ?? app
 }

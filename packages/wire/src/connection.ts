@@ -177,6 +177,11 @@ export class Connection extends DeprecatedConnection {
     return originOf(this.#socket)
   }
 
+  /** For `authenticate`. Do not read from it or write to it. */
+  get socket(): Socket {
+    return this.#socket
+  }
+
   get isOpen(): boolean {
     return this.#state === 'open'
   }

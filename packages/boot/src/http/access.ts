@@ -7,8 +7,14 @@
  */
 import type { IncomingMessage } from 'node:http'
 import { isIPv4 } from 'node:net'
-import type { Secret } from '@settee/kit'
-import { assertMayBind, isLoopback, originOf } from '@settee/wire'
+import { printable, type Access, type Caller, type Secret } from '@settee/kit'
+import {
+  assertMayBind,
+  authenticate,
+  isLoopback,
+  originOf,
+  type Authentication,
+} from '@settee/wire'
 import { bootError } from '../errors.ts'
 
 export interface AccessOptions {
@@ -93,18 +99,49 @@ export function checkJson(request: IncomingMessage): void {
 }
 
 /**
+ * Identifies a client by the shared token, or an application by its own token or its certificate.
+ * The revocation of an application's token closes the connection.
+ *
+ * @param access undefined if the port is not open to applications.
+ * @returns undefined if the client has none of them.
+ */
+export function authenticateRequest(
+  request: IncomingMessage,
+  url: URL,
+  token: Secret,
+  access: Access | undefined,
+): Authentication | undefined {
+  const candidates = readTokens(request, url)
+  const sentToken = candidates.find((one) => token.matches(one)) ?? candidates[0] ?? ''
+  return authenticate({ token, access }, request.socket, sentToken)
+}
+
+/** Throws SETTEE_HTTP_FORBIDDEN if there is an `application`, because the request is for operators. */
+export function refuseApplication(application: Caller | undefined): void {
+  if (application === undefined) return
+  throw bootError(
+    'SETTEE_HTTP_FORBIDDEN',
+    `the ${application.verifiedBy} of the service "${printable(application.name)}" is not valid ` +
+      'for the admin API; use the shared token, or log in if the login is enabled',
+  )
+}
+
+function readTokens(request: IncomingMessage, url: URL): string[] {
+  const { authorization, cookie } = request.headers
+  return [
+    url.searchParams.get('token'),
+    authorization?.replace(/^Bearer /i, ''),
+    readCookie(cookie, cookieName(request)),
+  ].flatMap((one) => one || [])
+}
+
+/**
  * Throws SETTEE_HTTP_UNAUTHORIZED unless the token is in the header, the cookie or the query.
  * @returns the token that was sent, which during a rotation may be the old one.
  */
 export function checkToken(request: IncomingMessage, url: URL, token: Secret): string {
   if (token.isEmpty) return ''
-  const { authorization, cookie } = request.headers
-  const candidates = [
-    url.searchParams.get('token'),
-    authorization?.replace(/^Bearer /i, ''),
-    readCookie(cookie, cookieName(request)),
-  ]
-  const acceptedToken = candidates.find((candidate) => candidate && token.matches(candidate))
+  const acceptedToken = readTokens(request, url).find((candidate) => token.matches(candidate))
   if (acceptedToken) return acceptedToken
   throw bootError(
     'SETTEE_HTTP_UNAUTHORIZED',

@@ -13,6 +13,7 @@ import {
   type Histogram,
 } from '@settee/kit'
 import { leastRoleOf, type Role } from '@settee/kit/contract'
+import type { Authentication } from '@settee/wire'
 import { Hono, type Context } from 'hono'
 import type { ChangeStart } from '../changes.ts'
 import { bootError } from '../errors.ts'
@@ -21,6 +22,7 @@ import { checkRole, type Caller } from '../login.ts'
 import type { ApiCall, Difference, AppContext, RunningModule } from '../module.ts'
 import { describeApi } from '../open-api.ts'
 import { measureRoute } from '../metrics.ts'
+import { refuseApplication } from './access.ts'
 import { bytesType, explainError } from './responses.ts'
 import { badRequest, readJsonBody } from './json-body.ts'
 
@@ -33,6 +35,8 @@ type Serve = (request: unknown, call: Call) => unknown
  */
 interface Client {
   readonly address: string
+  /** Undefined for a user who has logged in. */
+  readonly authentication?: Authentication | undefined
   hasLeft(): boolean
   /** Replaces the response with a stream of server-sent events. */
   sendEvents(values: ReadableStream<object>): void
@@ -96,6 +100,9 @@ export function createApiRoutes(ctx: AppContext, version: string): Hono {
   const requireRole =
     (minRole: Role, handle: (context: Context) => Response | Promise<Response>) =>
     (context: Context) => {
+      const authentication = clientOf(context.env)?.authentication
+      if (minRole !== 'service' && authentication?.hasSharedToken === false)
+        refuseApplication(authentication.caller)
       // Checked for each request, because a node may learn from the journal that the login is
       // enabled.
       if (ctx.modules.some(({ instance }) => instance.login))
@@ -273,7 +280,10 @@ function createServe(
         `${module.name} is starting on a new leader; try again`,
       )
     }
-    if (module.isClientApi) return handler(request, { ...readOnlyCall, address: client!.address })
+    if (module.isClientApi) {
+      const { address, authentication } = client!
+      return handler(request, { ...readOnlyCall, address, caller: authentication?.caller })
+    }
     if (record === undefined) return handler(request, readOnlyCall)
     const change = {
       ...record,

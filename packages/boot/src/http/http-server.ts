@@ -17,10 +17,11 @@ import {
   portRange,
   readTrace,
   runWithContext,
+  type Access,
   type Clock,
   type Secret,
 } from '@settee/kit'
-import { listen, originOf, type Admission } from '@settee/wire'
+import { listen, originOf, type Admission, type Authentication } from '@settee/wire'
 import type { Hono } from 'hono'
 import type { ActuatorAnswer } from '../actuator.ts'
 import type { Compat } from '../compat.ts'
@@ -29,11 +30,13 @@ import { checkRole, type Caller, type Login } from '../login.ts'
 import type { PlainText } from '../module.ts'
 import {
   assertMayServe,
+  authenticateRequest,
   checkHost,
   checkJson,
   checkPage,
   checkToken,
   readHost,
+  refuseApplication,
   tokenCookie,
 } from './access.ts'
 import {
@@ -62,6 +65,8 @@ export interface HttpServerOptions {
   readonly admission?: Admission
   /** The bearer token that every API request must carry. If it is empty, none is required. */
   readonly token: Secret
+  /** Set if applications may use their own token or certificate for the routes that they need. */
+  readonly access?: (() => Access) | undefined
   readonly clock: Clock
   /** Creates the routes of the API. Called at the first request that passes the access checks. */
   readonly routes: () => Promise<Hono>
@@ -234,7 +239,7 @@ class NodeHttpServer implements HttpServer {
     if (url.pathname.startsWith('/actuator/')) return this.#actuate(request, response, url)
     const readText = textAt?.(url.pathname)
     if (readText !== undefined) {
-      checkToken(request, url, token)
+      this.#checkOperator(request, url)
       return sendText(response, await readText(request.headers.accept ?? ''))
     }
     if (!token.isEmpty && url.searchParams.has('token')) {
@@ -254,7 +259,7 @@ class NodeHttpServer implements HttpServer {
   /** Probes have no token, so they get the status, but no names or error messages. */
   async #actuate(request: IncomingMessage, response: ServerResponse, url: URL): Promise<void> {
     const { token, actuate } = this.#options
-    if (url.pathname === '/actuator/startup') checkToken(request, url, token)
+    if (url.pathname === '/actuator/startup') this.#checkOperator(request, url)
     const answer = await actuate?.(url.pathname + url.search, hasToken(request, url, token))
     if (answer === undefined)
       throw bootError('SETTEE_HTTP_NOT_FOUND', `there is nothing at ${url.pathname}`)
@@ -271,7 +276,7 @@ class NodeHttpServer implements HttpServer {
     const login = this.#options.login?.()
     // If the login is enabled, the node that serves the request authenticates it, and not a
     // follower that forwards it. A follower may not know a new session yet.
-    if (login === undefined) checkToken(request, url, token)
+    if (login === undefined && !this.#authenticate(request, url)) checkToken(request, url, token)
     if (hasBody(request)) checkJson(request)
     if (await this.#options.passOn?.(request, response, url)) return
     if (url.pathname === '/api/v1/events') return this.#openStream(request, response, url)
@@ -279,13 +284,27 @@ class NodeHttpServer implements HttpServer {
     return this.#callRoutes(request, response, url)
   }
 
-  /** Returns undefined if there is no login, or the caller is not authenticated. */
-  #identify(request: IncomingMessage, url: URL): Caller | undefined {
-    const { token } = this.#options
+  #authenticate(request: IncomingMessage, url: URL): Authentication | undefined {
+    return authenticateRequest(request, url, this.#options.token, this.#options.access?.())
+  }
+
+  #checkOperator(request: IncomingMessage, url: URL): void {
+    const authentication = this.#authenticate(request, url)
+    if (authentication?.hasSharedToken === false) refuseApplication(authentication.caller)
+    checkToken(request, url, this.#options.token)
+  }
+
+  /** `caller` is undefined if there is no login; `authentication` is undefined for a user. */
+  #identify(
+    request: IncomingMessage,
+    url: URL,
+  ): { caller: Caller | undefined; authentication?: Authentication | undefined } {
     const login = this.#options.login?.()
     const user = login?.identify(request)
-    if (login === undefined || user !== undefined) return user
-    return hasToken(request, url, token) ? { name: 'a service', role: 'service' } : undefined
+    if (user !== undefined) return { caller: user }
+    const authentication = this.#authenticate(request, url)
+    const caller = login && authentication && ({ name: 'a service', role: 'service' } as const)
+    return { caller, authentication }
   }
 
   /**
@@ -303,10 +322,13 @@ class NodeHttpServer implements HttpServer {
         duplex: 'half' as const,
       }),
     }
-    const caller = this.#identify(request, url)
+    const { caller, authentication } = this.#identify(request, url)
+    // The token may have been revoked while the request was waiting.
+    if (!authentication && !this.#options.login?.()) checkToken(request, url, this.#options.token)
     let events: ReadableStream<object> | undefined
     const client = {
       address: originOf(socket).remoteAddress,
+      authentication,
       hasLeft: () => socket.destroyed,
       sendEvents: (values: ReadableStream<object>) => void (events = values),
     }
@@ -316,7 +338,10 @@ class NodeHttpServer implements HttpServer {
       routes.request(url.href, init, { caller, client }),
     )
     if (events !== undefined) {
-      const isStillAllowed = () => this.#identify(request, url)?.role === caller?.role
+      const isStillAllowed = (): boolean => {
+        const now = this.#identify(request, url)
+        return now.caller?.role === caller?.role && !now.authentication === !authentication
+      }
       return this.#pushedStreams.send(response, events, isStillAllowed)
     }
     if (apiResponse.headers.get('content-type') === bytesType)
@@ -331,6 +356,9 @@ class NodeHttpServer implements HttpServer {
   async #openStream(request: IncomingMessage, response: ServerResponse, url: URL): Promise<void> {
     const login = this.#options.login?.()
     const caller = login?.identify(request)
+    if (login === undefined) this.#checkOperator(request, url)
+    const { authentication } = this.#identify(request, url)
+    if (authentication?.hasSharedToken === false) refuseApplication(authentication.caller)
     if (login !== undefined) checkRole(caller, 'viewer')
     const deprecatedTopics = this.#options.compat?.readTopics(url.searchParams)
     const topics = new Set(deprecatedTopics ?? url.searchParams.getAll('follow'))

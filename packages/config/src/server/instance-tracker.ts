@@ -5,7 +5,7 @@
  */
 import { isDeepStrictEqual } from 'node:util'
 import type { AppContext, Instance, Traffic } from '@settee/boot'
-import { messageOf } from '@settee/kit'
+import { messageOf, type Caller } from '@settee/kit'
 import * as v from 'valibot'
 import { settingsGroup, type InstanceRow } from '../api.ts'
 import { isInRollout, noTraffic } from '../core/rollout.ts'
@@ -143,13 +143,14 @@ export class InstanceTracker {
     { identity, declared: text, has, traffic, usesUndeclared = false }: Request<'hello'>,
     ip: string,
     link: Link,
+    caller?: Caller,
   ): Session {
     const key = keyOf({ namespace: identity.namespace, application: identity.name })
     const sessions = this.#applications.get(idOf(key)) ?? new Map<string, Session>()
     const program = findOrCreateProgram(sessions.values(), key, text)
     program.newestAt = Math.max(program.newestAt, has.at)
     const session: Session = {
-      instance: { ip, ...identity },
+      instance: { ip, ...identity, ...(caller && { caller }) },
       program,
       link,
       usesUndeclared,

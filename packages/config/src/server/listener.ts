@@ -4,7 +4,7 @@
  */
 import { frameLength } from '@settee/bolt'
 import type { Timer } from '@settee/kit'
-import { isLoopback, Listener, TimerWheel, type Connection } from '@settee/wire'
+import { authenticate, isLoopback, Listener, TimerWheel, type Connection } from '@settee/wire'
 import { refused } from '../errors.ts'
 import { BoltLink } from '../protocol/link.ts'
 import type { MessageHandlers, Request, Response } from '../protocol/messages.ts'
@@ -53,13 +53,14 @@ class ClientConnection implements MessageHandlers {
   async hello(hello: Request<'hello'>): Promise<Response<'hello'>> {
     const { ctx, tracker } = this.#components
     const ip = this.link.peer.connection.remoteAddress.replace(/:\d+$/, '')
-    if (!ctx.token.isEmpty && !ctx.token.matches(hello.token)) {
+    const authentication = authenticate(ctx, this.link.peer.connection.socket, hello.token)
+    if (authentication === undefined) {
       ctx.admission.countFailure('config', ip)
       throw refused('the token is wrong; set SETTEE_TOKEN to that of the control plane')
     }
     if (this.#session !== undefined) throw refused('"hello" may be sent only once per connection')
     this.link.peer.connection.isKnown = true
-    this.#session = tracker.register(hello, ip, this.link)
+    this.#session = tracker.register(hello, ip, this.link, authentication.caller)
     this.#helloTimer?.cancel()
     this.#helloTimer = undefined
     return { refusal: await tracker.sendInitialState(this.#session) }
