@@ -5,6 +5,7 @@ export { frameCrc } from './crc.ts'
 export { createExchangeDoor, type DoorHouse } from './deprecated.ts'
 export { boltV1, boltV2, boltV2Crc, boltV2Revision1, type BoltDialect } from './dialect.ts'
 export { boltErrors } from './errors.ts'
+export { accessDeniedCode, createPrecheck, isSameService, sessionIdOf } from './exchange/access.ts'
 export { Caller, type CallerOptions } from './exchange/caller.ts'
 export {
   createExchangeListener,

@@ -13,6 +13,7 @@ import { frameLength, type BoltFrame } from '../frame.ts'
 import { BoltCall, BoltPeer } from '../peer.ts'
 import { responseStatus } from '../status.ts'
 import type { RequestTemplate } from '../template.ts'
+import { accessDeniedCode } from './access.ts'
 import { hello, refusal, type Exchange, type Protocol, type Refusal } from './protocol.ts'
 
 export interface CallerOptions {
@@ -352,6 +353,10 @@ class Attempt extends BoltCall {
     const error = this.#protocol.errorOf(
       refusal.codec.decode(bytes, contentStart, contentEnd) as Refusal,
     )
+    if (state.isInDoubt && error.code === accessDeniedCode) {
+      const message = `an earlier attempt may have taken effect, and its retry was refused: ${error.message}`
+      return this.#reject(this.#protocol.error('UNCONFIRMED', message))
+    }
     const kind = error.code.slice(this.#protocol.codePrefix.length)
     state.isInDoubt ||= kind === 'UNCONFIRMED'
     if (transientRefusals.has(kind)) this.#onEnd(state, error)

@@ -10,13 +10,14 @@
  */
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
-import { defineErrors, type ErrorSpec, type SetteeError } from '@settee/kit'
+import { defineErrors, SetteeError, type ErrorSpec } from '@settee/kit'
 import { struct, text, type Field } from '@settee/kit/fields'
 import { ByteReader } from '@settee/wire'
 import { codecId } from '../codec-id.ts'
 import type { ContentCodec } from '../content-codec.ts'
 import { createRequestTemplate, createResponseTemplate } from '../template.ts'
 import type { RequestTemplate, ResponseTemplate } from '../template.ts'
+import { accessDeniedCode } from './access.ts'
 
 /** One kind of request, with its response. */
 export interface Exchange<Request = never, Response = unknown> {
@@ -60,7 +61,7 @@ export interface Protocol<ExchangeMap extends Exchanges = Exchanges> extends Omi
   error(kind: ErrorKind, message: string): SetteeError
   /**
    * Converts a refusal from the server to an error. A code that is not in the error table becomes
-   * REFUSED.
+   * REFUSED, except for SETTEE_ACCESS_DENIED.
    */
   errorOf(refusal: Refusal): SetteeError
 }
@@ -91,8 +92,10 @@ export function defineProtocol<ExchangeMap extends Exchanges, Prefix extends str
   return {
     ...rest,
     error,
-    errorOf: ({ code, message }) =>
-      Object.hasOwn(errors, code) ? create(code, message) : error('REFUSED', message),
+    errorOf({ code, message }) {
+      if (code === accessDeniedCode) return new SetteeError(code, false, message, { status: 403 })
+      return Object.hasOwn(errors, code) ? create(code, message) : error('REFUSED', message)
+    },
   }
 }
 

@@ -3,9 +3,10 @@
  * token.
  */
 import { isSetteeError, messageOf } from '@settee/kit'
-import type { Clock, Logger, Secret, SetteeError, Timer } from '@settee/kit'
+import type { Access, Caller, Clock, Logger, Secret, SetteeError, Timer } from '@settee/kit'
 import {
   admissionOf,
+  authenticate,
   isLoopback,
   Listener,
   TimerWheel,
@@ -16,6 +17,7 @@ import { frameLength, type BoltFrame } from '../frame.ts'
 import { BoltPeer } from '../peer.ts'
 import { responseStatus } from '../status.ts'
 import type { ResponseTemplate } from '../template.ts'
+import { sessionIdOf } from './access.ts'
 import { hello, refusal, type Exchange, type Exchanges, type Protocol } from './protocol.ts'
 
 /**
@@ -50,6 +52,7 @@ export interface ExchangeServerContext {
   readonly gate?: Admission
   /** If empty, every client is accepted. */
   readonly token: Secret
+  readonly access?: Access
 }
 
 export interface ExchangeListenerOptions<ExchangeMap extends Exchanges = Exchanges> {
@@ -64,7 +67,12 @@ export interface ExchangeListenerOptions<ExchangeMap extends Exchanges = Exchang
    * `read and send all messages`.
    */
   readonly danger: string
-  readonly welcome: (client: string, connection: Connection) => Visit<ExchangeMap>
+  /** @param client the result of {@link sessionIdOf}. */
+  readonly welcome: (
+    client: string,
+    connection: Connection,
+    caller: Caller | undefined,
+  ) => Visit<ExchangeMap>
 }
 
 interface ServerState extends ExchangeListenerOptions {
@@ -107,6 +115,7 @@ class ClientConnection {
   readonly #server: ServerState
   readonly #helloTimer: Timer
   #client = ''
+  #caller: Caller | undefined
   #session: Visit | undefined
   #callCount = 0
 
@@ -160,15 +169,20 @@ class ClientConnection {
     throw this.#createRefusal(`the request ${name} is unknown to this server`)
   }
 
-  #handleHello({ token, client }: { readonly token: string; readonly client: string }): void {
+  #handleHello(request: { readonly token: string; readonly client: string }): void {
     const { ctx, clients, welcome } = this.#server
-    if (!ctx.token.isEmpty && !ctx.token.matches(token)) {
+    const authentication = authenticate(ctx, this.peer.connection.socket, request.token)
+    if (authentication === undefined) {
       admissionOf(ctx)?.countFailure(
         this.#server.name,
         this.peer.connection.remoteAddress.replace(/:\d+$/, ''),
       )
-      throw this.#createRefusal('the token is wrong; set SETTEE_TOKEN to that of the control plane')
+      throw this.#createRefusal(
+        'the token is wrong; set SETTEE_TOKEN to that of the control plane, or to a token of this service that is not revoked',
+      )
     }
+    const { caller } = authentication
+    const client = sessionIdOf(request.client, authentication)
     if (!clientIdPattern.test(client)) {
       throw this.#createRefusal('a client id must have at most 300 printable characters')
     }
@@ -176,12 +190,15 @@ class ClientConnection {
     // and would then affect the leases of the new connection.
     const previousConnection = clients.get(client)
     if (previousConnection !== undefined) {
+      if (previousConnection.#caller?.name !== caller?.name)
+        throw this.#createRefusal('another service is connected with this client id')
       previousConnection.peer.connection.destroy(
         this.#createRefusal('the client has connected again'),
       )
       previousConnection.#endSession()
     }
-    this.#session = welcome(client, this.peer.connection)
+    this.#session = welcome(client, this.peer.connection, caller)
+    this.#caller = caller
     this.#client = client
     this.peer.connection.isKnown = true
     clients.set(client, this)
