@@ -3,11 +3,12 @@
  *
  *     home   a call with an xid to a method in `tccMethods` ─► onOutgoingTry ─► key in the request
  *     far    a call to the `try` of an export ─► onIncomingTry ─► the provider gets the mapped key
- *     far    confirm or cancel ─► `repeatTry` sends the try's arguments to that method
+ *     home   a successful response ─► reportSuccess ─► the caller gets the response
  *
- * A `SetteeError` that a hook throws reaches the caller with its code and message, and the call is
- * not forwarded.
+ * A `SetteeError` that a hook throws reaches the caller with its code and message. Confirm and
+ * cancel carry only the key, so they reach the providers through an ordinary rpc client.
  */
+import type { Span } from '@settee/kit'
 import type { ServiceProtocol } from '../config/model.ts'
 
 interface Try {
@@ -24,8 +25,8 @@ interface Try {
 
 export interface OutgoingTry extends Try {
   readonly xid: string
-  /** The request as it crosses, but without the key. It is a copy that may be stored. @format */
-  readonly request: Buffer
+  /** The gateway's span of the call, if its trace is sampled. */
+  readonly span: Span | undefined
 }
 
 export interface IncomingTry extends Try {
@@ -33,31 +34,22 @@ export interface IncomingTry extends Try {
   readonly key: string | undefined
 }
 
+export interface RegisteredTry {
+  /** The value of `actionKeyHeader`. */
+  readonly key: string
+  /** Called if the try has returned without an error. If it rejects, the caller gets its error. */
+  reportSuccess(): Promise<void>
+}
+
 export interface TccHooks {
-  /** Resolves to the value of `actionKeyHeader`. The call may end meanwhile, and is then not sent. */
-  onOutgoingTry(call: OutgoingTry): Promise<string>
+  /** The try is sent after this has resolved, unless its call has ended meanwhile. */
+  onOutgoingTry(call: OutgoingTry): Promise<RegisteredTry>
   /** Returns the value of `actionKeyHeader` for the provider, or undefined to send none. */
   onIncomingTry(call: IncomingTry): string | undefined
 }
 
-export interface RepeatedTry extends Try {
-  /** `OutgoingTry.request`. It is inspected again, and must be a call of `service` and `method`. */
-  readonly request: Uint8Array
-  /** The confirm or cancel method. It must have the parameters of the try. */
-  readonly targetMethod: string
-  /** The value of `actionKeyHeader` for the provider. */
-  readonly key: string
-  readonly timeoutMs: number
-}
-
 /** What the component for calls offers to the one for TCC. */
 export interface TccCalls {
-  /** Until this is called, a try with an xid or a key is refused. */
+  /** Until this is called, every try is refused, except one without an xid at its home. */
   useTcc(hooks: TccHooks): void
-  /**
-   * Calls a local provider on behalf of `caller@site`. It checks neither the exports nor the quotas,
-   * and writes no audit entry.
-   * @throws unless the provider has reported success. The error reveals no address.
-   */
-  repeatTry(call: RepeatedTry): Promise<void>
 }
