@@ -67,6 +67,14 @@ export const callerProofHeader = 'settee-caller'
 /** The header or attachment in which a gateway names the caller as `NAME@SITE`. @format */
 export const forwardedCallerHeader = 'settee-forwarded-caller'
 
+/** The beginning of every token that belongs to one service. @format */
+export const serviceTokenPrefix = 'settee_svc1_'
+
+/** Whether `token` has the form of a service's own token. It may still be unknown or revoked. */
+export function isServiceToken(token: string): boolean {
+  return token.startsWith(serviceTokenPrefix)
+}
+
 const openPermission: Permission = { check: () => undefined }
 
 /** Knows no tokens and allows everything. The default when no module provides rules. */

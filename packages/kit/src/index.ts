@@ -3,7 +3,9 @@ import './node-version.ts'
 export {
   callerProofHeader,
   forwardedCallerHeader,
+  isServiceToken,
   openAccess,
+  serviceTokenPrefix,
   type Access,
   type AccessAction,
   type Permission,

@@ -4,7 +4,7 @@
  */
 import type { Agent } from 'node:https'
 import { connect, type Server, type Socket, type TcpNetConnectOpts } from 'node:net'
-import { skipsPropagation, type PeerCertificate } from '@settee/kit'
+import { skipsPropagation, type Access, type PeerCertificate } from '@settee/kit'
 import { formatAddress, type AddressFinder } from './address.ts'
 
 /** Where a connection comes from, even if another process has forwarded it. */
@@ -94,6 +94,14 @@ export class Admission {
    * Records that a client sent a wrong token or password. HTTP status 401 is counted automatically.
    */
   countFailure(_listenerName: string, _ip: string): void {}
+
+  /** From now on, refuses and closes the connections of peers whose certificate is revoked. */
+  followRevocations(_access: Pick<Access, 'isRevoked' | 'onChange'>): void {}
+
+  /** Whether this process, or a node of its cluster that it is connected to, uses the certificate. */
+  isOwnCertificate(_fingerprint: string): boolean {
+    return false
+  }
 
   /**
    * Opens a connection to another process. With TLS it is ready at `secureConnect`, and nothing is

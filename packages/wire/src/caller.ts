@@ -2,6 +2,7 @@
 import type { Socket } from 'node:net'
 import type { PeerCertificate as TlsCertificate } from 'node:tls'
 import {
+  isServiceToken,
   openAccess,
   type Access,
   type Caller,
@@ -36,13 +37,17 @@ const watchedCredentials = new WeakMap<Socket, Set<string>>()
 
 /** Reads the name and fingerprint of a certificate that has been verified. */
 export function describeCertificate(certificate: TlsCertificate): PeerCertificate {
-  const { subject, subjectaltname = '', fingerprint256 } = certificate
+  const { subject, subjectaltname = '' } = certificate
   const spiffeIds = [...subjectaltname.matchAll(altNamePattern)]
     .filter(([, type, value]) => type === 'URI' && value!.startsWith('spiffe://'))
     .map(([, , value]) => value!)
   // SPIFFE allows exactly one ID in a certificate.
   const name = spiffeIds.length === 1 ? spiffeIds[0]! : String(subject?.CN ?? subjectaltname)
-  return { name, fingerprint: fingerprint256.replaceAll(':', '').toLowerCase() }
+  return { name, fingerprint: fingerprintOf(certificate) }
+}
+
+export function fingerprintOf({ fingerprint256 }: Pick<TlsCertificate, 'fingerprint256'>): string {
+  return fingerprint256.replaceAll(':', '').toLowerCase()
 }
 
 /** Returns the same object for the same `certificate` object. */
@@ -78,6 +83,8 @@ export function authenticate(
     closeWhenRevoked(access, socket, owner)
     return { caller: owner, hasSharedToken: false }
   }
+  // Otherwise a service would get all rights by the revocation of its token.
+  if (sharedToken.isEmpty && isServiceToken(token)) return undefined
   const caller = callerOfSocket(socket)
   if (sharedToken.isEmpty || sharedToken.matches(token)) return { caller, hasSharedToken: true }
   const isAccepted = token === '' && caller !== undefined && access.isNamed(caller)

@@ -9,7 +9,7 @@
 import type { ServerResponse } from 'node:http'
 import { isIP, type Server, type Socket, type TcpNetConnectOpts } from 'node:net'
 import { checkServerIdentity, connect, createServer, type TLSSocket } from 'node:tls'
-import type { Clock } from '@settee/kit'
+import type { Access, Clock } from '@settee/kit'
 import {
   Admission,
   originOf,
@@ -18,9 +18,10 @@ import {
   type Origin,
   type Trust,
 } from '../admission.ts'
-import { describeCertificate } from '../caller.ts'
+import { describeCertificate, fingerprintOf } from '../caller.ts'
 import { assertMayBind, isLoopback } from '../listener.ts'
 import { Accounts, isFull, type AddressLimits } from './accounts.ts'
+import { CertifiedSockets } from './certified-sockets.ts'
 import type { Credentials } from './credentials.ts'
 import { createAgent, fetchOver } from './fetch-over.ts'
 import { Networks } from './networks.ts'
@@ -38,6 +39,7 @@ export const refusals = {
     'it disconnected during the handshake; see its own log for the cause, such as a timeout on an overloaded machine',
   plaintext: 'it does not use TLS, and is not listed in --allow-plaintext',
   certificate: 'it has no valid certificate issued by --tls.ca',
+  revoked: 'its certificate has been revoked',
   remote: 'another node forwarded it to a port that listens only on loopback here; see --host',
 } as const
 
@@ -111,6 +113,7 @@ export class StrictAdmission extends Admission {
   readonly #options: StrictAdmissionOptions
   readonly #networks: Networks
   readonly #accounts: Accounts
+  readonly #certified = new CertifiedSockets()
   readonly #guardedServers = new Map<string, GuardedServer>()
   readonly #pendingResponses = new WeakMap<Socket, Set<ServerResponse>>()
   /**
@@ -203,6 +206,17 @@ export class StrictAdmission extends Admission {
 
   override enter(listenerName: string, socket: Socket, origin: Origin): void {
     this.#admit(this.#guardedServers.get(listenerName)!, socket, origin)
+  }
+
+  override followRevocations(access: Pick<Access, 'isRevoked' | 'onChange'>): void {
+    this.#certified.isRevoked = (fingerprint) => access.isRevoked(fingerprint)
+    access.onChange(() => this.#certified.closeRevoked())
+    this.#certified.closeRevoked()
+  }
+
+  override isOwnCertificate(fingerprint: string): boolean {
+    const own = this.#credentials?.own
+    return (own && fingerprintOf(own)) === fingerprint || this.#certified.hasNode(fingerprint)
   }
 
   override countFailure(listenerName: string, address: string): void {
@@ -314,6 +328,10 @@ export class StrictAdmission extends Admission {
       const { anonymous } = this.#accounts.of(guardedServer.listenerName, ip)
       anonymous.add(socket.once('close', () => anonymous.delete(socket)))
     }
+    if (origin.certificate !== undefined) {
+      const onRevoked = (): void => this.#refuse('revoked', guardedServer.listenerName, socket, ip)
+      this.#certified.add(socket, { fingerprint: origin.certificate.fingerprint, onRevoked })
+    }
     setOrigin(socket, origin)
     guardedServer.serve(socket)
     return true
@@ -321,13 +339,14 @@ export class StrictAdmission extends Admission {
 
   #findRefusal(
     { listenerName, host }: GuardedServer,
-    { isSecure, subject }: Origin,
+    { isSecure, subject, certificate }: Origin,
     ip: string,
   ): Refusal | undefined {
     const { listenersWithSecret, maxFailuresPerMinute } = this.#options
     // Refuse remote clients that were forwarded to a server on loopback, because that server may
     // have been started without a secret.
     if (isLoopback(host) && !isLoopback(ip)) return 'remote'
+    if (certificate && this.#certified.isRevoked(certificate.fingerprint)) return 'revoked'
     if (subject !== undefined) return undefined
     if (isFull(this.#accounts.of(listenerName, ip).failureCount, maxFailuresPerMinute))
       return 'failures'
@@ -363,19 +382,25 @@ export class StrictAdmission extends Admission {
       return super.connect(options)
     }
     const isLocalHost = isLoopback(host) || host === '0.0.0.0' || host === '::'
-    return connect({
+    const socket = connect({
       ...options,
       ...this.trustFor(host),
       secureContext: credentials.context,
-      // Skip the host name check if a local server presents this process's own certificate. A
-      // process calls its own ports by addresses that no certificate contains.
-      checkServerIdentity: (name, peerCertificate) =>
-        isLocalHost && credentials.own?.raw.equals(peerCertificate.raw)
+      // Node calls this only after a full handshake, so no session may be passed to `connect`.
+      checkServerIdentity: (name, peerCertificate) => {
+        const fingerprint = fingerprintOf(peerCertificate)
+        const createError = () => new Error(`the certificate of ${host} has been revoked`)
+        if (this.#certified.isRevoked(fingerprint)) return createError()
+        const onRevoked = (): void => void socket.destroy(createError())
+        this.#certified.add(socket, { fingerprint, isNode: kind === clusterListener, onRevoked })
+        // Skip the host name check if a local server presents this process's own certificate. A
+        // process calls its own ports by addresses that no certificate contains.
+        return isLocalHost && credentials.own?.raw.equals(peerCertificate.raw)
           ? undefined
-          : checkServerIdentity(name, peerCertificate),
+          : checkServerIdentity(name, peerCertificate)
+      },
     })
-      .setNoDelay(true)
-      .setMaxListeners(maxListeners)
+    return socket.setNoDelay(true).setMaxListeners(maxListeners)
   }
 
   /** With TLS, it rejects an `http:` URL. */
