@@ -1,1 +1,2 @@
-export {}
+export type { RuleFile } from './core/rule-file.ts'
+export { accessError } from './errors.ts'

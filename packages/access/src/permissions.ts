@@ -1,0 +1,140 @@
+/** Caches decisions for the hot path, and counts the attempts until they are collected. */
+import type { AccessAction, Caller, Permission, SetteeError } from '@settee/kit'
+import { anonymous, maxNameLength } from './core/rule-file.ts'
+import { describeDecision, RuleSet, type Attempt, type Decision } from './core/rule-set.ts'
+import type { Counts, TrafficBatch } from './core/traffic.ts'
+import { accessError } from './errors.ts'
+
+/** At this number of permissions or of decisions, the cache is emptied. */
+const maxCachedCount = 20_000
+/** The decisions whose counts wait to be collected. Further attempts count as overflow. */
+const maxPendingCount = 20_000
+
+interface CountedDecision extends Decision {
+  readonly attempt: Attempt
+  count: number
+}
+
+export class Permissions {
+  rules = new RuleSet([])
+  /** While it is set, every check fails with a retryable error that gives this reason. */
+  unknownReason: string | undefined
+  /** Grows when the cached decisions become invalid. */
+  generation = 0
+  /** By action, resource and member. */
+  readonly #cache = new Map<AccessAction, Map<string, Map<string, Permission>>>()
+  readonly #collected: Counts = { allowed: 0, wouldRefuse: 0, refused: 0 }
+  #permissionCount = 0
+  #decisionCount = 0
+  #pending: CountedDecision[] = []
+  #overflowCount = 0
+
+  setRules(rules: RuleSet): void {
+    this.rules = rules
+    this.#clear()
+  }
+
+  get(action: AccessAction, resource: string, member = ''): Permission {
+    const cached = this.#cache.get(action)?.get(resource)?.get(member)
+    if (cached !== undefined) return cached
+    const permission = new CachingPermission(this, { action, resource, member })
+    if (resource.length > maxNameLength || member.length > maxNameLength) return permission
+    if (this.#permissionCount >= maxCachedCount) this.#clear()
+    this.#permissionCount++
+    const byResource = this.#cache.get(action) ?? new Map<string, Map<string, Permission>>()
+    const byMember = byResource.get(resource) ?? new Map<string, Permission>()
+    this.#cache.set(action, byResource.set(resource, byMember.set(member, permission)))
+    return permission
+  }
+
+  /** A permission that its user has kept drops its decisions at its next check. */
+  #clear(): void {
+    this.generation++
+    this.#cache.clear()
+    this.#permissionCount = this.#decisionCount = 0
+  }
+
+  decide(attempt: Attempt): CountedDecision {
+    if (++this.#decisionCount > maxCachedCount) this.#clear()
+    const { outcome, rule } = this.rules.decide(attempt)
+    return { outcome, rule, attempt, count: 0 }
+  }
+
+  /** Counts an attempt of a decision that has no pending count. */
+  countFirst(decision: CountedDecision): void {
+    const { caller, resource, member } = decision.attempt
+    const length = Math.max(caller.length, resource.length, member.length)
+    if (this.#pending.length < maxPendingCount && length <= maxNameLength) {
+      decision.count = 1
+      this.#pending.push(decision)
+    } else {
+      this.#overflowCount++
+      this.#collected[decision.outcome]++
+    }
+  }
+
+  /** Returns up to `maxRows` rows of what has been counted, and resets these counts. */
+  collect(maxRows = Infinity): TrafficBatch {
+    const rows = this.#pending.splice(0, maxRows).map((decision) => {
+      const { attempt, outcome, count } = decision
+      decision.count = 0
+      this.#collected[outcome] += count
+      return { ...attempt, allowed: 0, wouldRefuse: 0, refused: 0, [outcome]: count }
+    })
+    const overflowCount = this.#overflowCount
+    this.#overflowCount = 0
+    return { rows, overflowCount }
+  }
+
+  /** The number of checks with this outcome since the start. */
+  totalOf(outcome: keyof Counts): number {
+    const pending = this.#pending.filter((one) => one.outcome === outcome)
+    return pending.reduce((sum, { count }) => sum + count, this.#collected[outcome])
+  }
+}
+
+class CachingPermission implements Permission {
+  readonly #owner: Permissions
+  readonly #target: Omit<Attempt, 'caller'>
+  readonly #decisions = new Map<string, CountedDecision>()
+  #generation: number
+
+  constructor(owner: Permissions, target: Omit<Attempt, 'caller'>) {
+    this.#owner = owner
+    this.#target = target
+    this.#generation = owner.generation
+  }
+
+  check(caller: Caller | undefined): SetteeError | undefined {
+    const owner = this.#owner
+    if (owner.unknownReason !== undefined)
+      return createError('SETTEE_ACCESS_RULES_UNKNOWN', owner.unknownReason, {})
+    if (this.#generation !== owner.generation) {
+      this.#generation = owner.generation
+      this.#decisions.clear()
+    }
+    const name = caller === undefined ? anonymous : caller.name
+    let decision = this.#decisions.get(name)
+    if (decision === undefined)
+      this.#decisions.set(name, (decision = owner.decide({ caller: name, ...this.#target })))
+    if (decision.count === 0) owner.countFirst(decision)
+    else decision.count++
+    if (decision.outcome !== 'refused') return undefined
+    const { attempt, rule } = decision
+    const details = { ...attempt, rule: rule!.path, files: [...rule!.files] }
+    return createError('SETTEE_ACCESS_DENIED', describeDecision(attempt, decision), details)
+  }
+}
+
+/** Omits the stack trace, because refusing a call must be cheaper than serving it. */
+function createError(
+  code: 'SETTEE_ACCESS_DENIED' | 'SETTEE_ACCESS_RULES_UNKNOWN',
+  message: string,
+  details: Readonly<Record<string, unknown>>,
+): SetteeError {
+  const { stackTraceLimit } = Error
+  Reflect.set(Error, 'stackTraceLimit', 0)
+  const error = accessError(code, message, { details })
+  Reflect.set(Error, 'stackTraceLimit', stackTraceLimit)
+  return error
+}

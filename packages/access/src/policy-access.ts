@@ -1,0 +1,85 @@
+/** The implementation of `ctx.access`, in the control plane and in every other process. */
+import { callWithContext, isServiceToken } from '@settee/kit'
+import type { Access, Caller, Clock } from '@settee/kit'
+import { emptyPolicy, type Policy } from './core/policy.ts'
+import { maxNameLength } from './core/rule-file.ts'
+import { RuleSet } from './core/rule-set.ts'
+import { Permissions } from './permissions.ts'
+import { createProver, hashToken, ProofVerifier } from './tokens.ts'
+
+export interface PolicyAccessOptions {
+  readonly clock: Clock
+  /** The token of this process. */
+  readonly token: string
+  /** Only the control plane knows the hashes of the tokens. */
+  readonly idOfTokenHash?: (tokenHash: string) => string | undefined
+  /** Receives what a listener of `onChange` throws. */
+  readonly onError: (error: unknown) => void
+}
+
+const forwardedNamePattern = /^[^*@\p{Cc}]+@[^*@\p{Cc}]+$/u
+
+/** Its methods do not depend on `this`, so they may be passed as functions. */
+export class PolicyAccess implements Access {
+  policy: Policy = emptyPolicy
+  readonly permissions = new Permissions()
+  readonly verifier: ProofVerifier
+  readonly proofFor: Access['proofFor']
+  readonly #options: PolicyAccessOptions
+  readonly #listeners = new Set<{ readonly listener: () => void }>()
+  #revoked = new Set<string>()
+
+  constructor(options: PolicyAccessOptions) {
+    this.#options = options
+    this.verifier = new ProofVerifier(options.clock)
+    this.proofFor = createProver(options.token)
+  }
+
+  /** Applies the parts that are not the same objects as before, and notifies the listeners. */
+  setPolicy(policy: Policy): void {
+    const { rules, credentials } = policy
+    if (rules !== this.policy.rules) this.permissions.setRules(new RuleSet(rules.files))
+    if (credentials !== this.policy.credentials) {
+      this.verifier.setKeys(credentials.keys)
+      this.#revoked = new Set(credentials.revoked)
+    }
+    this.policy = policy
+    // A copy, because a listener may add another.
+    for (const entry of Array.from(this.#listeners)) {
+      try {
+        if (this.#listeners.has(entry)) callWithContext({}, entry.listener)
+      } catch (error) {
+        this.#options.onError(error)
+      }
+    }
+  }
+
+  readonly permission: Access['permission'] = (action, resource, member) =>
+    this.permissions.get(action, resource, member)
+
+  readonly callerOfToken = (token: string): Caller | undefined => {
+    const id = isServiceToken(token) ? this.#options.idOfTokenHash?.(hashToken(token)) : undefined
+    return id === undefined ? undefined : this.verifier.callerOfId(id)
+  }
+
+  readonly callerOfProof = (proof: string, contract: string): Caller | undefined =>
+    this.verifier.callerOfProof(proof, contract)
+
+  readonly callerBehind = (proxy: Caller, name: string): Caller => {
+    const isTrusted =
+      this.permissions.rules.isProxy(proxy.name) &&
+      name.length <= maxNameLength &&
+      forwardedNamePattern.test(name)
+    return isTrusted ? { name, verifiedBy: 'proxy', credential: proxy.credential } : proxy
+  }
+
+  readonly isNamed = ({ name }: Caller): boolean => this.permissions.rules.isNamed(name)
+
+  readonly isRevoked = (credential: string): boolean => this.#revoked.has(credential)
+
+  readonly onChange = (listener: () => void): (() => void) => {
+    const entry = { listener }
+    this.#listeners.add(entry)
+    return () => void this.#listeners.delete(entry)
+  }
+}
