@@ -27,6 +27,19 @@ export const gatewayErrors = {
     retryable: true,
     summary: "The other gateway has failed to handle a request. That gateway's log has the cause.",
   },
+  SETTEE_GATEWAY_ACTION_REFUSED: {
+    retryable: false,
+    summary:
+      'A call of a TCC action lacks a global transaction, a valid key or the right to use it.',
+  },
+  SETTEE_GATEWAY_ACTION_NOT_EXPORTED: {
+    retryable: false,
+    summary: 'A pending TCC action is no longer exported, so it cannot be confirmed or cancelled.',
+  },
+  SETTEE_GATEWAY_ACTION_FAILED: {
+    retryable: false,
+    summary: 'A step of a TCC action has failed. The coordinator repeats a confirm or cancel.',
+  },
 } as const
 
 export const gatewayError: ErrorFactory<keyof typeof gatewayErrors> = defineErrors(gatewayErrors)

@@ -1,1 +1,8 @@
 export type * from './types.ts'
+export { pendingActionDdl } from './tcc/pending-table.ts'
+export {
+  gatewayTcc,
+  type GatewayTccDefinition,
+  type GatewayTccHandlers,
+  type GatewayTccStep,
+} from './tcc/provider.ts'

@@ -5,7 +5,16 @@ export type { ChangedRow, ChangedRows, DirtyRow, DirtyRows, RepairChoice } from 
 export { interceptBarrier, type BarrierInterceptor } from './barrier/barrier.ts'
 export { BarrierCallTracker } from './barrier/call-tracker.ts'
 export { oversee, Passages, type Overseer } from './barrier/deprecated.ts'
-export { idOf as barrierIdOf, sanitizeName as barrierLabelOf } from './barrier/table.ts'
+export {
+  databaseOf as barrierDatabaseOf,
+  type ConnectionOf as BarrierConnection,
+  type Driver as BarrierDriver,
+} from './barrier/drivers.ts'
+export {
+  idOf as barrierIdOf,
+  isTableMissing,
+  sanitizeName as barrierLabelOf,
+} from './barrier/table.ts'
 export { branchXid, lockOnlyXid } from '@settee/kit'
 export {
   defineBranch,

@@ -1,0 +1,119 @@
+/**
+ * The exporting side of TCC actions: passes a site's confirm or cancel to a local provider, as
+ * `method(String key)`. It is not subject to the site's quota, so new calls cannot delay it.
+ */
+import {
+  defineContract,
+  forwardedCallerHeader,
+  isSetteeError,
+  messageOf,
+  runWithContext,
+  type Method,
+} from '@settee/kit'
+import { client, type ClientOf } from '@settee/rpc'
+import { java, javaMethod } from '@settee/rpc/java'
+import type { TccExport } from '../config/model.ts'
+import { gatewayError } from '../errors.ts'
+import { actionKeyHeader, type AuditEntry, type GatewayContext } from '../types.ts'
+import { FailingActions } from './failing-actions.ts'
+import { scopeKey } from './keys.ts'
+import { decodePhaseTwo, toAuditEntry, type PhaseTwoRequest } from './phase-two.ts'
+
+type EndMethod = ClientOf<{ end: Method<string, unknown> }>['end']
+
+const providerTimeoutMs = 10_000
+const maxRunningPerSite = 256
+
+export class FarActions {
+  readonly failing: FailingActions
+  readonly #gateway: GatewayContext
+  /** By service and method. Only the gateway's own file adds entries. */
+  readonly #methods = new Map<string, EndMethod>()
+  readonly #runningBySite = new Map<string, Set<Promise<unknown>>>()
+
+  constructor(gateway: GatewayContext) {
+    this.#gateway = gateway
+    this.failing = new FailingActions('in', gateway.ctx.clock)
+  }
+
+  /** Resolves when the provider has confirmed or cancelled. The home coordinator does the retries. */
+  async end(body: Buffer, site: string): Promise<Uint8Array> {
+    const { ctx, audit } = this.#gateway
+    const request = decodePhaseTwo(body)
+    const startMs = ctx.clock.monotonic()
+    const running = this.#runningBySite.get(site) ?? new Set()
+    this.#runningBySite.set(site, running)
+    let outcome: AuditEntry['outcome'] = 'refused'
+    let code = ''
+    try {
+      const action = this.#findAction(site, request)
+      if (running.size >= maxRunningPerSite) {
+        const message = `${maxRunningPerSite} confirms and cancels of "${site}" are already running`
+        throw gatewayError('SETTEE_GATEWAY_OVERLOADED', message)
+      }
+      outcome = 'failed'
+      const call = this.#callProvider(site, request, action[request.phase])
+      running.add(call)
+      await call.finally(() => running.delete(call))
+      outcome = 'ok'
+      return new Uint8Array()
+    } catch (error) {
+      code = isSetteeError(error) ? error.code : 'SETTEE_GATEWAY_ACTION_FAILED'
+      if (outcome === 'refused') throw error
+      // The provider's message may name local addresses and data, so it stays in this site's log.
+      ctx.log.warn(`the ${request.phase} of ${request.key} for "${site}": ${messageOf(error)}`)
+      throw gatewayError('SETTEE_GATEWAY_ACTION_FAILED', `its provider has failed with ${code}`)
+    } finally {
+      this.failing.record(site, request, code)
+      const durationMs = ctx.clock.monotonic() - startMs
+      audit.record(toAuditEntry(request, { direction: 'in', site, outcome, code, durationMs }))
+    }
+  }
+
+  async close(): Promise<void> {
+    await Promise.allSettled([...this.#runningBySite.values()].flatMap((running) => [...running]))
+  }
+
+  /** `methods` and the callers in `to` limit only new tries, so pending actions can still end. */
+  #findAction(site: string, { service, method }: PhaseTwoRequest): TccExport {
+    const action = this.#gateway.config.exports.services
+      .filter(
+        ({ name, to }) => name === service && to.some((one) => one.split('@').at(-1) === site),
+      )
+      .flatMap(({ tcc }) => tcc)
+      .find((one) => one.try === method)
+    if (action !== undefined) return action
+    const message = `"${service}.${method}" is not exported to "${site}" as a TCC action`
+    throw gatewayError('SETTEE_GATEWAY_ACTION_NOT_EXPORTED', message)
+  }
+
+  async #callProvider(site: string, request: PhaseTwoRequest, name: string): Promise<void> {
+    const { service, method, caller, span } = request
+    const key = scopeKey({ site, service, method }, request.key)
+    const attachments = {
+      [actionKeyHeader]: key,
+      [forwardedCallerHeader]: `${caller}@${site}`,
+    }
+    // The empty context keeps the client's connections from holding on to this request.
+    const end = runWithContext({}, () => this.#methodOf(service, name))
+    const result = await runWithContext(span ? { span } : {}, () => end(key, { attachments }))
+    // Seata's convention: a confirm or cancel that returns false has failed.
+    if (result === false) throw new Error(`${service}.${name} has returned false`)
+  }
+
+  #methodOf(service: string, name: string): EndMethod {
+    const id = `${service} ${name}`
+    let end = this.#methods.get(id)
+    if (end !== undefined) return end
+    const [interfaceName = '', version, uniqueId] = service.split(':')
+    const signature = { parameters: [java.string], returns: java.object } as const
+    const contract = defineContract(
+      interfaceName,
+      { [name]: javaMethod({ ...signature, timeoutMs: providerTimeoutMs }) },
+      { ...(version && { version }), ...(uniqueId && { uniqueId }) },
+    )
+    end = client(this.#gateway.ctx, contract)[name]!
+    this.#methods.set(id, end)
+    return end
+  }
+}
