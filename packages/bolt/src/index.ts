@@ -31,7 +31,7 @@ export {
   frameType,
   maxSectionBytes,
 } from './frame.ts'
-export { createHeaderKey, decodeHeaders, type HeaderKey } from './header-map.ts'
+export { createHeaderKey, decodeHeaders, findFieldEnd, type HeaderKey } from './header-map.ts'
 export { HeaderReader } from './header-reader.ts'
 export { holdContent } from './held-content.ts'
 export { encodeHeartbeat, encodeHeartbeatAck } from './heartbeat.ts'
@@ -46,4 +46,5 @@ export {
   type ResponseTemplate,
   type ResponseTemplateOptions,
 } from './template.ts'
+export { internedText } from './text.ts'
 export { readValue, writeValue } from './value-text.ts'

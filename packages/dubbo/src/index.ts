@@ -1,4 +1,4 @@
-export type { Attachments } from './body.ts'
+export { readAttachments, type Attachments } from './body.ts'
 export { countParameters, formatDescriptor } from './descriptor.ts'
 export { dubboErrors } from './errors.ts'
 export {

@@ -63,6 +63,8 @@ export class RequestCache {
  */
 export class RequestReader {
   readonly head: RequestHead
+  /** The position of the attachments in the frame's bytes, once they have been read. */
+  attachmentsStart = 0
   readonly #frame: DubboFrame
   readonly #known: KnownRequest
 
@@ -99,7 +101,7 @@ export class RequestReader {
     const reader = this.skipArguments()
     const { bytes, bodyEnd } = this.#frame
     const known = this.#known
-    const start = reader.offset
+    const start = (this.attachmentsStart = reader.offset)
     const isSame =
       bodyEnd - start === known.attachmentBytes.length &&
       hasBytesAt(bytes, start, known.attachmentBytes)

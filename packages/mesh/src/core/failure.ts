@@ -20,7 +20,10 @@ export type Cause = keyof typeof causes
 
 export interface Failure {
   readonly cause: Cause
-  readonly code: `SETTEE_MESH_${Cause}`
+  /** `SETTEE_MESH_` and the cause, unless an interceptor has chosen another. */
+  readonly code: string
+  /** Tells Settee's Bolt clients that they may repeat the request at another provider. */
+  readonly isDeclined?: true
   /** One sentence. It may contain text from the request, so encode it for the protocol. */
   readonly message: string
   readonly httpStatus: number

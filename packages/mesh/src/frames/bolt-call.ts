@@ -121,10 +121,18 @@ export class BoltCall extends FrameCall {
     if (writer.length > maxSectionBytes) {
       throw new Error(`with "${name}", the headers exceed the ${maxSectionBytes} bytes of Bolt`)
     }
-    this.splice(map.headerStart, map.contentStart, writer.bytes())
-    this.bytes.writeInt16BE(writer.length, 16 + 2 * this.#shift)
+    this.replaceHead(writer.bytes(), writer.length, map.contentStart)
+  }
+
+  /** Replaces the header map and the content up to `end`. The new map has `headerBytes` of `part`. */
+  replaceHead(part: Uint8Array, headerBytes: number, end: number): void {
+    const map = this.#ownMap
+    this.splice(map.headerStart, end, part)
     map.bytes = this.bytes
-    map.contentStart = map.headerStart + writer.length
+    map.contentStart = map.headerStart + headerBytes
+    const contentBytes = this.sizeBytes - map.contentStart - (this.#hasCrc ? 4 : 0)
+    this.bytes.writeInt16BE(headerBytes, 16 + 2 * this.#shift)
+    this.bytes.writeInt32BE(contentBytes, 18 + 2 * this.#shift)
     loadedMap = this.#decoded = undefined
     this.#readHeaders()
   }

@@ -65,12 +65,36 @@ export abstract class FrameCall extends Exchange {
     } catch (error) {
       failure ??= createFailure('BAD_REQUEST', `the request cannot be routed: ${messageOf(error)}`)
     }
+    failure ??= this.runtime.interceptor?.onRequest(this)
     if (failure === undefined) this.start(this.isOneway ? 0 : timeoutMs, this.sizeBytes)
     else this.reject(failure)
   }
 
   onFrame(verdict: Verdict, bytes: Buffer, start: number, end: number): void {
     if (!this.onResponse(verdict)) return
+    const { interceptor } = this.runtime
+    if (interceptor === undefined) return this.#forward(verdict, bytes, start, end)
+    let changed: Buffer | undefined
+    try {
+      changed = interceptor.changeFrame(this, bytes, start, end)
+    } catch (error) {
+      return this.failAttempt('BAD_RESPONSE', `sent an invalid response: ${messageOf(error)}`)
+    }
+    const delay = interceptor.delayResponse(this)
+    if (delay !== undefined) {
+      this.#forwardLater(verdict, Buffer.from(changed ?? bytes.subarray(start, end)), delay)
+    } else if (changed === undefined) this.#forward(verdict, bytes, start, end)
+    else this.#forward(verdict, changed, 0, changed.length)
+  }
+
+  #forwardLater(verdict: Verdict, frame: Buffer, delay: Promise<Failure | undefined>): void {
+    void delay.then((failure) => {
+      if (failure !== undefined) this.fail(failure)
+      else if (!this.isDone) this.#forward(verdict, frame, 0, frame.length)
+    })
+  }
+
+  #forward(verdict: Verdict, bytes: Buffer, start: number, end: number): void {
     const failure = this.#caller.admitResponse(end - start)
     if (failure !== undefined) {
       this.endAttempt(verdict !== 'ok')

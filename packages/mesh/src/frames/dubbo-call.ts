@@ -16,7 +16,7 @@ import { changeAttachment, encodeFailure } from './dubbo-encoding.ts'
 import * as fastjson2 from './fastjson2.ts'
 
 const sofaTracerName = 'dubbo.rpc.sofa.tracer'
-const noHead = { interfaceName: '', version: '', methodName: '' }
+const noHead = { interfaceName: '', version: '', methodName: '', descriptor: '' }
 const noAttachments = Object.create(null) as Attachments
 const frame = new DubboFrame()
 /** By the source of a connection. */
@@ -29,6 +29,17 @@ export class DubboCall extends FrameCall {
   #head = noHead
   #attachments: Readonly<Attachments> = noAttachments
   #service: string | undefined
+  /** The position of the attachments in `bytes`. */
+  attachmentsStart = 0
+
+  get head(): fastjson2.Request['head'] {
+    return this.#head
+  }
+
+  /** Consecutive requests of a connection often share this object. */
+  get attachments(): Readonly<Attachments> {
+    return this.#attachments
+  }
 
   /** A group without a version follows two colons. */
   get service(): string {
@@ -68,21 +79,21 @@ export class DubboCall extends FrameCall {
     if (!name.isWellFormed() || value?.isWellFormed() === false) {
       throw new Error(`the attachment "${name}" has an unpaired surrogate`)
     }
-    const { bytes, sizeBytes } = this
-    frame.load(bytes, 0, sizeBytes)
-    if (frame.serialization === fastjson2.serializationId) {
-      const start = fastjson2.readRequest(frame).attachmentsStart
-      const map = fastjson2.changeAttachment(bytes.subarray(start, sizeBytes), name, value)
-      this.splice(start, sizeBytes, map)
-    } else {
-      const reader = new RequestReader(frame).skipArguments()
-      const start = reader.offset
-      this.splice(start, sizeBytes, changeAttachment(reader, bytes, name, value))
-    }
-    this.bytes.writeUInt32BE(this.sizeBytes - headerBytes, headerBytes - 4)
+    const { bytes, sizeBytes, attachmentsStart } = this
+    const map =
+      frame.load(bytes, 0, sizeBytes).serialization === fastjson2.serializationId
+        ? fastjson2.changeAttachment(bytes.subarray(attachmentsStart, sizeBytes), name, value)
+        : changeAttachment(new RequestReader(frame).skipArguments(), bytes, name, value)
     const attachments = Object.assign(Object.create(null) as Attachments, this.#attachments)
     if (value === null) delete attachments[name]
     else attachments[name] = value
+    this.replaceAttachments(attachments, map)
+  }
+
+  /** @param map the attachments in the serialization of the request. */
+  replaceAttachments(attachments: Readonly<Attachments>, map: Uint8Array): void {
+    this.splice(this.attachmentsStart, this.sizeBytes, map)
+    this.bytes.writeUInt32BE(this.sizeBytes - headerBytes, headerBytes - 4)
     this.#attachments = attachments
     this.#service = undefined
   }
@@ -105,12 +116,14 @@ export class DubboCall extends FrameCall {
       const request = fastjson2.readRequest(frame)
       this.#head = request.head
       this.#attachments = request.attachments
+      this.attachmentsStart = request.attachmentsStart
     } else {
       let cache = caches.get(this.source)
       if (cache === undefined) caches.set(this.source, (cache = new RequestCache()))
       const reader = new RequestReader(frame, cache)
       this.#head = reader.head
       this.#attachments = reader.readAttachments()
+      this.attachmentsStart = reader.attachmentsStart
     }
     return this.#readTimeoutMs()
   }

@@ -14,8 +14,8 @@ export interface FailureText {
   readonly isRetryable: boolean
 }
 
-export function describeFailure({ code, message }: Failure): FailureText {
-  const { retryable } = meshErrors[code]
+export function describeFailure({ cause, code, message, isDeclined }: Failure): FailureText {
+  const { retryable } = meshErrors[`SETTEE_MESH_${cause}`]
   const text = `${code}: ${message.slice(0, maxMessageLength).toWellFormed()}`
-  return { text, json: JSON.stringify({ code, retryable }), isRetryable: retryable }
+  return { text, json: JSON.stringify({ code, retryable, isDeclined }), isRetryable: retryable }
 }

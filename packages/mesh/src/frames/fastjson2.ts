@@ -42,7 +42,7 @@ const integerBytes: Partial<Record<number, number>> = {
   [tag.shortInt64]: 4,
 }
 
-class Reader {
+export class Reader {
   offset = 0
   readonly bytes: Buffer
 
@@ -101,6 +101,7 @@ export interface Request {
     readonly interfaceName: string
     readonly version: string
     readonly methodName: string
+    readonly descriptor: string
   }
   readonly attachments: Attachments
   /** The position of the attachments' length in the frame's bytes. */
@@ -112,14 +113,28 @@ export function readRequest({ bytes, bodyStart, bodyEnd }: DubboFrame): Request 
   const body = new Reader(bytes.subarray(bodyStart, bodyEnd))
   const readName = (): string => new Reader(body.takeValue()).readScalar() ?? ''
   body.takeValue()
-  const head = { interfaceName: readName(), version: readName(), methodName: readName() }
-  for (let left = countParameters(readName()); left > 0; left--) body.takeValue()
-  const attachmentsStart = bodyStart + body.offset
-  const attachments = Object.create(null) as Attachments
-  for (const { name, value } of readEntries(body.takeValue())) {
-    if (value !== null) attachments[name] = value
+  const head = {
+    interfaceName: readName(),
+    version: readName(),
+    methodName: readName(),
+    descriptor: readName(),
   }
-  return { head, attachments, attachmentsStart }
+  for (let left = countParameters(head.descriptor); left > 0; left--) body.takeValue()
+  const attachmentsStart = bodyStart + body.offset
+  return { head, attachments: readAttachments(body.takeValue()), attachmentsStart }
+}
+
+/** `map` is without its length. */
+export function readAttachments(map: Buffer): Attachments {
+  const attachments = Object.create(null) as Attachments
+  for (const { name, value } of readEntries(map)) if (value !== null) attachments[name] = value
+  return attachments
+}
+
+/** The result includes the length. */
+export function encodeAttachments(attachments: Readonly<Attachments>): Buffer {
+  const entries = Object.entries(attachments).flat().map(encodeString)
+  return encodeValue(Buffer.of(tag.object), ...entries, Buffer.of(tag.objectEnd))
 }
 
 function* readEntries(

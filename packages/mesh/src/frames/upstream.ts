@@ -59,7 +59,7 @@ export class FrameUpstream implements LinkHandler, FrameHandler {
     link.handler = this
     // A Dubbo provider that is full or stopping, and a TLS server that rejects the certificate,
     // close a connection only after it has opened. A heartbeat finds that out without losing a call.
-    const needsGreeting = codec.protocol === 'dubbo' || endpoint.upstream.tls !== undefined
+    const needsGreeting = codec.protocol === 'dubbo' || endpoint.openEvent !== 'connect'
     if (needsGreeting) codec.sendHeartbeat(link, dialect)
     else link.socket.once('connect', () => this.#becomeReady())
   }

@@ -15,7 +15,8 @@ import { poolOf, type Http2Pool, type StreamUser, type UpstreamConnection } from
 import { Http2Request } from './request.ts'
 import { describeInGrpc, formatTimeout, grpcStatus, headersOf } from './status.ts'
 import { judge, parseTimeout } from './status.ts'
-import { cancelStream, ignore, replaceHeader, toSendable, toTrailers } from './streams.ts'
+import { cancelStream, groupHeaders, ignore, replaceHeader } from './streams.ts'
+import { toSendable, toTrailers } from './streams.ts'
 import type { RawHeaders } from './streams.ts'
 
 /** A request is kept up to this size, so that it can be repeated or mirrored. */
@@ -84,6 +85,8 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     client.on('data', Http2Exchange.#onRequestData).on('end', Http2Exchange.#onRequestEnd)
     const problem = this.checkTarget()
     if (problem !== undefined) return this.reject(createFailure('BAD_REQUEST', problem))
+    const refusal = this.runtime.interceptor?.onRequest(this)
+    if (refusal !== undefined) return this.reject(refusal)
     if (!this.isGrpc) {
       this.addForwarding()
       client.on('trailers', Http2Exchange.#onRequestTrailers)
@@ -274,7 +277,8 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     this.#hasFailed = verdict !== 'ok'
     this.#dropKept()
     try {
-      client.respond(toSendable(raw, head), isLast ? endStream : withTrailers)
+      const sent = this.runtime.interceptor?.changeHeaders(this, raw) ?? raw
+      client.respond(toSendable(sent, head), isLast ? endStream : withTrailers)
     } catch (error) {
       this.abortAttempt()
       return this.failAttempt('BAD_RESPONSE', `sent invalid headers: ${messageOf(error)}`)
@@ -285,6 +289,16 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     if (this.isGrpc && raw[1] === '200' && !('grpc-status' in head)) this.#needsStatus = true
     client.on('wantTrailers', Http2Exchange.#sendResponseTrailers)
     upstream.on('data', Http2Exchange.#onResponseData).on('end', Http2Exchange.#onResponseEnd)
+  }
+
+  #completeResponse(upstream: UpstreamStream): void {
+    const delay = this.runtime.interceptor?.delayResponse(this)
+    if (delay === undefined) return this.#endResponse(upstream)
+    this.abortAttempt()
+    void delay.then((failure) => {
+      if (failure !== undefined) this.fail(failure)
+      else if (!this.isDone) this.#endResponse(upstream)
+    })
   }
 
   #endResponse(upstream: UpstreamStream): void {
@@ -318,6 +332,8 @@ export class Http2Exchange extends Http2Request implements StreamUser {
 
   static #onRequestData(this: ClientStream, chunk: Buffer): void {
     const exchange = this[owner]!
+    const refusal = exchange.runtime.interceptor?.onRequestData(exchange, chunk.length)
+    if (refusal !== undefined) return exchange.fail(refusal)
     const upstream = exchange.#upstream
     if (exchange.#kept !== undefined) exchange.#keep(exchange.#kept, chunk)
     if (upstream === undefined || upstream.writableEnded) return
@@ -421,7 +437,8 @@ export class Http2Exchange extends Http2Request implements StreamUser {
   ) {
     const exchange = this[owner]
     if (exchange === undefined) return
-    exchange.#responseTrailers = toTrailers(raw, all)
+    const changed = exchange.runtime.interceptor?.changeHeaders(exchange, raw)
+    exchange.#responseTrailers = changed ? groupHeaders(changed) : toTrailers(raw, all)
     exchange.#hasFailed ||= judge(all) !== 'ok'
     if ('grpc-status' in all) exchange.#needsStatus = false
   }
@@ -429,7 +446,7 @@ export class Http2Exchange extends Http2Request implements StreamUser {
   static #onResponseEnd(this: UpstreamStream): void {
     const exchange = this[owner]
     if (exchange === undefined || !exchange.#hasResponseEnded) return
-    if (!exchange.#needsStatus) return exchange.#endResponse(this)
+    if (!exchange.#needsStatus) return exchange.#completeResponse(this)
     exchange.abortAttempt()
     exchange.failAttempt('BAD_RESPONSE', 'ended the response without grpc-status')
   }

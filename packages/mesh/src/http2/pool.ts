@@ -109,7 +109,7 @@ export class UpstreamConnection {
   problem: string | undefined
   session: ClientHttp2Session | undefined
   readonly #pool: Http2Pool
-  readonly #socket: Socket
+  #socket: Socket
   #streamCount = 0
   #streamLimit = 0
   #resetCount = 0
@@ -126,12 +126,11 @@ export class UpstreamConnection {
     const { endpoint } = pool
     this.#pool = pool
     this.#lastReadMs = this.#lastUsedMs = endpoint.upstream.runtime.clock.monotonic()
-    this.#socket = endpoint
-      .connectSocket(['h2'])
-      .once(endpoint.openEvent, () => this.#startSession())
-      .on('error', (error) => (this.problem ??= messageOf(error)))
-      .on('end', () => this.#socket.destroy())
-      .once('close', () => this.#onClose())
+    this.#socket = this.#watch(endpoint.connectSocket(['h2']))
+    this.#socket.once(endpoint.openEvent, (dialled?: Socket) => {
+      if (dialled !== undefined) this.#socket = this.#watch(dialled)
+      this.#startSession()
+    })
   }
 
   get hasRoom(): boolean {
@@ -193,6 +192,13 @@ export class UpstreamConnection {
     this.problem ??= problem
     this.isRetired = true
     this.#socket.destroy()
+  }
+
+  #watch(socket: Socket): Socket {
+    return socket
+      .on('error', (error) => (this.problem ??= messageOf(error)))
+      .on('end', () => socket.destroy())
+      .once('close', () => this.#onClose())
   }
 
   #isClosing(): boolean {

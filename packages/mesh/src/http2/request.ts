@@ -20,8 +20,8 @@ export abstract class Http2Request extends Exchange {
   readonly isGrpc: boolean
   /** As the most lenient server reads it. */
   path: string
-  protected readonly headers: IncomingHttpHeaders
-  protected readonly rawHeaders: RawHeaders
+  readonly headers: IncomingHttpHeaders
+  readonly rawHeaders: RawHeaders
 
   constructor(source: Source, headers: IncomingHttpHeaders, rawHeaders: RawHeaders) {
     super(source)
@@ -147,7 +147,8 @@ export abstract class Http2Request extends Exchange {
     return toSendable(raw, headers)
   }
 
-  protected replace(name: string, value: string | null): void {
+  /** Sets or removes any header, without the checks of `setHeader`. */
+  replace(name: string, value: string | null): void {
     replaceHeader(this.rawHeaders, name, value)
     if (value === null) delete this.headers[name]
     else this.headers[name] = value

@@ -52,6 +52,10 @@ export function replaceHeader(raw: RawHeaders, name: string, value: string | nul
 /** Node takes trailers only as an object, and its parsed form joins repeated names. */
 export function toTrailers(raw: RawHeaders, parsed: IncomingHttpHeaders): IncomingHttpHeaders {
   if (raw.length === 2 || 2 * Object.keys(parsed).length === raw.length) return parsed
+  return groupHeaders(raw)
+}
+
+export function groupHeaders(raw: RawHeaders): IncomingHttpHeaders {
   const trailers = Object.create(null) as Record<string, string[]>
   for (let at = 0; at < raw.length; at += 2) (trailers[raw[at]!] ??= []).push(raw[at + 1]!)
   return trailers

@@ -7,6 +7,7 @@
 import { closeSync, readSync } from 'node:fs'
 import { Socket, type OnReadOpts, type SocketConstructorOpts } from 'node:net'
 import { probeDescriptors } from '@settee/wire/descriptors'
+import { dialledEvent } from './dialled.ts'
 import type { OpeningError } from './opening.ts'
 
 export interface LinkHandler {
@@ -111,6 +112,18 @@ export class Link {
     const read = (): void => void socket.on('data', link.#onChunk).resume()
     if (openEvent === undefined) read()
     else link.#awaitOpen(openEvent).once(openEvent, read)
+    return link
+  }
+
+  /** Takes a placeholder, and continues with the socket that replaces it. The link cannot move. */
+  static dialled(placeholder: Socket): Link {
+    const link = new Link()
+    link.#attach(placeholder)
+    link.#awaitOpen(dialledEvent).once(dialledEvent, (socket: Socket) => {
+      link.#detach()
+      link.#attach(socket)
+      socket.on('data', link.#onChunk).resume()
+    })
     return link
   }
 

@@ -9,6 +9,8 @@ export interface Source {
   readonly remoteAddress: string
   /** `host:port` that the client dialled, if the connection was intercepted; otherwise empty. */
   readonly destination: string
+  /** What the interceptor knows of the client. */
+  readonly peer?: object
   /** Undefined without TLS. */
   readonly tls?: {
     /** The common name of a verified client certificate. */

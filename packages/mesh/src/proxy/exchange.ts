@@ -51,6 +51,9 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
   readonly runtime: Runtime
   route: Route | undefined
   isDone = false
+  /** Belongs to the interceptor, which may also replace `filters` before the start. */
+  state: unknown
+  filters: Source['listener']['filters']
   #startMs = 0
   #timeoutMs = 0
   #deadlineMs = Infinity
@@ -71,13 +74,12 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
   #firstEntry: GuardEntry | undefined
   #secondEntry: GuardEntry | undefined
   #heldBytes = 0
-  #filters: Source['listener']['filters']
 
   constructor(source: Source) {
     super()
     this.source = source
     this.runtime = source.listener.runtime
-    this.#filters = source.listener.filters
+    this.filters = source.listener.filters
   }
 
   abstract header(name: string): string | undefined
@@ -114,6 +116,10 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
     return this.source.remoteAddress
   }
 
+  get span(): Span | undefined {
+    return this.#span
+  }
+
   get subject(): string {
     return this.source.tls?.subject ?? ''
   }
@@ -137,11 +143,11 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
       const limit = `${runtime.limits.maxHeldBytes} bytes (limits.maxHeldBytes)`
       return this.fail(createFailure('OVERLOADED', `the pending requests exceed ${limit}`))
     }
-    if (this.#filters.length === 0) return this.#findRoute(nowMs)
+    if (this.filters.length === 0) return this.#findRoute(nowMs)
     this.#deadlineMs =
       nowMs + Math.min(callerTimeoutMs || Infinity, runtime.limits.defaultTimeoutMs)
     this.#arm(nowMs)
-    runFilters(this, this.#filters, () => this.#findRoute(runtime.clock.monotonic()))
+    runFilters(this, this.filters, () => this.#findRoute(runtime.clock.monotonic()))
   }
 
   /** Replaces `start` for a request that is invalid. */
@@ -209,11 +215,12 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
   fail(latest: Failure): void {
     if (this.isDone) return
     const { message, ...rest } = latest.mayHaveRun ? latest : (this.#uncertainFailure ?? latest)
-    const failure = { ...rest, message: `sidecar "${this.runtime.name}": ${message}` }
+    const { role, name, interceptor } = this.runtime
+    const failure = { ...rest, message: `${role} "${name}": ${message}` }
     if (this.#candidate !== undefined) this.abortAttempt()
     // A filter's own answer, such as a redirect, need not be a failure.
     this.#end(failure.httpStatus >= 400, failure.httpStatus >= 400 ? failure : undefined)
-    this.respond(failure)
+    this.respond(interceptor?.explain(this, failure) ?? failure)
   }
 
   /** Ends the request after its response has been forwarded. */
@@ -341,7 +348,7 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
     }
     const cluster = upstream.isClosed
       ? this.#lackOfEndpoints('has been removed')
-      : upstream.clusterFor(this)
+      : upstream.clusterFor(this, this.runtime.interceptor?.clusterNameOf(this))
     if (!(cluster instanceof Cluster)) return this.fail(cluster)
     this.#cluster = cluster
     cluster.lastUsedMs = nowMs
@@ -477,8 +484,9 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
     const statistics = route?.statistics ?? this.source.listener.unrouted
     statistics.record(durationMs, this.#span, hasFailed, failure)
     runtime.countRequest(durationMs, hasFailed)
-    if (this.#filters.length === 0) return
-    reportEnd(this, this.#filters, { durationMs, hasFailed, code: failure?.code })
+    runtime.interceptor?.onEnd(this, durationMs, failure, isCancelled)
+    if (this.filters.length === 0) return
+    reportEnd(this, this.filters, { durationMs, hasFailed, code: failure?.code })
   }
 
   #report(hasFailed: boolean, failure: Failure | undefined): void {

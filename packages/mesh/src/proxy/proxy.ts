@@ -10,7 +10,7 @@ import { Link } from '../net/link.ts'
 import { Endpoint } from '../upstream/endpoint.ts'
 import { Upstream } from '../upstream/upstream.ts'
 import { serveConnection } from './detection.ts'
-import type { Downstream } from './downstream.ts'
+import type { Downstream, Source } from './downstream.ts'
 import { ListenerState } from './listener-state.ts'
 import { prepareConfig, type Prepared } from './preparation.ts'
 import { serverOf } from './protocols.ts'
@@ -19,7 +19,7 @@ import { Runtime, type ProxyOptions } from './runtime.ts'
 import { describeProxy, type ProxyStatus } from './status.ts'
 
 /** An accepted connection, as plain data. */
-export interface Arrival {
+export interface Arrival extends Pick<Source, 'peer' | 'tls'> {
   /** The name of the listener. */
   readonly listener: string
   readonly remoteAddress: string

@@ -7,6 +7,7 @@ import { defaultLimits, type Limits, type MeshConfig } from '../config/model.ts'
 import type { Endpoint } from '../upstream/endpoint.ts'
 import type { Resolver } from '../upstream/resolver.ts'
 import type { Downstream, Source } from './downstream.ts'
+import type { Dial, Interceptor } from './interceptor.ts'
 
 export interface ProxyOptions {
   /** Appears in each failure, so that a caller knows which sidecar has caused it. */
@@ -21,12 +22,19 @@ export interface ProxyOptions {
   readonly log?: Logger
   readonly meter?: Meter
   readonly tracer?: Tracer
+  /** What failures and spans call the proxy. Default `sidecar`. */
+  readonly role?: string
+  readonly interceptor?: Interceptor
+  readonly dial?: Dial | undefined
 }
 
 const minWarningIntervalMs = 10_000
 
 export class Runtime {
   readonly name: string
+  readonly role: string
+  readonly interceptor: Interceptor | undefined
+  readonly dial: Dial | undefined
   readonly zone: string
   readonly resolver: Resolver | undefined
   readonly guard: Guard
@@ -60,6 +68,9 @@ export class Runtime {
 
   constructor(options: ProxyOptions) {
     this.name = options.name
+    this.role = options.role ?? 'sidecar'
+    this.interceptor = options.interceptor
+    this.dial = options.dial
     this.zone = options.zone ?? ''
     this.resolver = options.resolver
     this.guard = options.guard ?? openGuard

@@ -32,7 +32,7 @@ export function isUnsampledParent(header: string): boolean {
 export function openSpan(request: MeshRequest, source: Source, caller?: Span): Span | undefined {
   const { runtime, config } = source.listener
   const parent = caller && new CallerSpan(caller.traceId, caller.id, caller)
-  const span = runtime.tracer.open('client', `sidecar ${config.name}`, parent)
+  const span = runtime.tracer.open('client', `${runtime.role} ${config.name}`, parent)
   if (span === undefined) return undefined
   const { protocol, service, method, path, xid } = request
   span.set('network.protocol.name', protocol)

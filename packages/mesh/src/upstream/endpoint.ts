@@ -5,6 +5,7 @@ import { messageOf, type Timer } from '@settee/kit'
 import type { RoutedEndpoint } from '@settee/rpc/routing'
 import { formatAddress } from '@settee/wire'
 import type { HealthCheckConfig, Protocol } from '../config/model.ts'
+import { createPlaceholder, dialledEvent } from '../net/dialled.ts'
 import { Link } from '../net/link.ts'
 import { keepAlive, tlsOpenEvent, type OpeningError } from '../net/opening.ts'
 import type { Runtime } from '../proxy/runtime.ts'
@@ -74,7 +75,7 @@ export class Endpoint implements RoutedEndpoint {
     this.#onChange = options.onChange
     this.#isJoining = predecessor === undefined ? options.isJoining : predecessor.#isJoining
     this.#runtime.endpoints.add(this)
-    if (isIP(host) === 0) {
+    if (isIP(host) === 0 && !this.isDialled) {
       this.#hostName = new HostName(host, (address) => {
         if (this.isRetired) return
         this.#runtime.log.info(
@@ -91,8 +92,14 @@ export class Endpoint implements RoutedEndpoint {
     return !this.isCongested && this.pendingCount < this.upstream.config.maxPendingRequests
   }
 
+  /** Whether `connectSocket` returns a placeholder. */
+  get isDialled(): boolean {
+    return this.#runtime.dial !== undefined
+  }
+
   /** What a socket to this endpoint emits when it is open. */
   get openEvent(): string {
+    if (this.isDialled) return dialledEvent
     return this.upstream.tls === undefined ? 'connect' : tlsOpenEvent
   }
 
@@ -122,6 +129,7 @@ export class Endpoint implements RoutedEndpoint {
 
   /** @param alpn the protocols to offer if the upstream uses TLS. */
   connect(alpn: readonly string[]): Link {
+    if (this.isDialled) return Link.dialled(this.connectSocket(alpn))
     if (this.upstream.tls !== undefined) return Link.wrap(this.connectSocket(alpn), tlsOpenEvent)
     const link = Link.connect(this.host, this.port)
     this.#watchOpening(link.socket, 'connect')
@@ -131,7 +139,10 @@ export class Endpoint implements RoutedEndpoint {
   /** The socket must not be used before it has emitted {@link openEvent}. */
   connectSocket(alpn: readonly string[]): Socket {
     const { host, port, upstream } = this
-    const socket = upstream.tls?.connect(host, port, alpn) ?? connect({ host, port, noDelay: true })
+    const socket =
+      this.#dial(alpn) ??
+      upstream.tls?.connect(host, port, alpn) ??
+      connect({ host, port, noDelay: true })
     this.#watchOpening(socket, this.openEvent)
     return socket
   }
@@ -160,6 +171,11 @@ export class Endpoint implements RoutedEndpoint {
 
   get #name(): string {
     return `the endpoint ${this.address} of the upstream "${this.upstream.config.name}"`
+  }
+
+  #dial(alpn: readonly string[]): Socket | undefined {
+    const { dial } = this.#runtime
+    return dial && createPlaceholder(dial(this.host, this.port, alpn))
   }
 
   #updateHealth(): void {
@@ -209,10 +225,10 @@ export class Endpoint implements RoutedEndpoint {
       }),
     )
     let hasOpened = false
-    socket.once(openEvent, () => {
+    socket.once(openEvent, (open: Socket = socket) => {
       hasOpened = true
       timer.cancel()
-      keepAlive(socket)
+      keepAlive(open)
       this.#hostName?.onConnected(socket.remoteAddress)
       this.#onConnectResult(undefined)
     })
@@ -236,13 +252,14 @@ export class Endpoint implements RoutedEndpoint {
 
   /** Finds out whether an endpoint that has refused a connection is back, without risking a request. */
   #checkRecovery(): void {
-    const socket = connect({ host: this.host, port: this.port }).unref()
+    const socket = this.#dial([]) ?? connect({ host: this.host, port: this.port }).unref()
+    const openEvent = this.isDialled ? dialledEvent : 'connect'
     // First, so that a failure starts the next timer, and no other failure does until then.
     socket.once('error', () => {
       this.#recoveryTimer?.cancel()
       this.#recoveryTimer = undefined
     })
-    this.#watchOpening(socket, 'connect')
-    socket.once('connect', () => socket.destroy())
+    this.#watchOpening(socket, openEvent)
+    socket.once(openEvent, (open: Socket = socket) => open.destroy())
   }
 }

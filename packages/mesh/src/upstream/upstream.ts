@@ -68,9 +68,9 @@ export class Upstream {
     )
   }
 
-  clusterFor(request: MeshRequest): Cluster | Failure {
+  clusterFor(request: MeshRequest, name?: string): Cluster | Failure {
     if (this.#static !== undefined) return this.#static
-    return this.find(this.#nameOf(request), request.protocol)
+    return this.find(name ?? this.#nameOf(request), request.protocol)
   }
 
   /** Returns the cluster of a service or destination, and creates it if necessary. */

@@ -1,0 +1,19 @@
+/** A placeholder for a socket that another component opens. */
+import { Socket } from 'node:net'
+
+/** A placeholder emits this with the open socket, which replaces it. */
+export const dialledEvent = 'dialled'
+
+/** The placeholder fails if `opening` does. Destroying it before then also closes the socket. */
+export function createPlaceholder(opening: Promise<Socket>): Socket {
+  const placeholder = new Socket()
+  void opening.then(
+    (socket) => {
+      if (placeholder.destroyed) socket.destroy()
+      else if (socket.destroyed) placeholder.destroy(new Error('the connection has closed'))
+      else placeholder.emit(dialledEvent, socket)
+    },
+    (error: Error) => placeholder.destroy(error),
+  )
+  return placeholder
+}
