@@ -1,0 +1,41 @@
+/** Two sites for tests, each with its own control plane and a gateway: `shop` dials `bank`. */
+import type { RunningApp } from '@settee/boot'
+import { startLinkedSites, type LinkedSite, type LinkedSiteOptions } from '@settee/gateway/testing'
+import { createControlPlane } from '../../src/control-plane.ts'
+
+export interface SiteOptions extends Omit<LinkedSiteOptions, 'url'> {
+  /** Further flags of the control plane. */
+  readonly planeArgv?: readonly string[]
+}
+
+export interface Site extends LinkedSite {
+  readonly plane: RunningApp
+  /** The value of `--url` for the site's applications. */
+  readonly url: string
+}
+
+/** Resolves when the link is open. Disposing `stack` stops everything. */
+export async function startSites(
+  stack: AsyncDisposableStack,
+  options: { readonly shop?: SiteOptions; readonly bank?: SiteOptions } = {},
+): Promise<{ shop: Site; bank: Site }> {
+  const shopPlane = await startSitePlane(stack, options.shop?.planeArgv)
+  const bankPlane = await startSitePlane(stack, options.bank?.planeArgv)
+  const { shop, bank } = await startLinkedSites(stack, {
+    shop: { ...options.shop, url: shopPlane.url },
+    bank: { ...options.bank, url: bankPlane.url },
+  })
+  return { shop: { ...shop, ...shopPlane }, bank: { ...bank, ...bankPlane } }
+}
+
+/** Starts a control plane on free ports. */
+export async function startSitePlane(
+  stack: AsyncDisposableStack,
+  flags: readonly string[] = [],
+): Promise<Pick<Site, 'plane' | 'url'>> {
+  const app = createControlPlane()
+  const ports = Object.keys(app.settings).filter((key) => key.endsWith('.port'))
+  const argv = [...ports.map((key) => `--${key}=0`), '--log.level=off', ...flags]
+  const plane = stack.adopt(await app.start({ argv }), (one) => one.stop())
+  return { plane, url: plane.listeners.find(({ name }) => name === 'http')!.address }
+}
