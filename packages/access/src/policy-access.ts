@@ -75,6 +75,9 @@ export class PolicyAccess implements Access {
 
   readonly isNamed = ({ name }: Caller): boolean => this.permissions.rules.isNamed(name)
 
+  readonly isEnforced: NonNullable<Access['isEnforced']> = (action, resource) =>
+    this.permissions.rules.isEnforced(action, resource)
+
   readonly isRevoked = (credential: string): boolean => this.#revoked.has(credential)
 
   readonly onChange = (listener: () => void): (() => void) => {

@@ -1,4 +1,5 @@
 /** The server side of one call: its memory use, its timeouts and its final status. */
+import type { Socket } from 'node:net'
 import type {
   Http2Session,
   IncomingHttpHeaders,
@@ -17,6 +18,8 @@ export interface GrpcConnection {
   /** Whether the connection uses TLS, for handlers that refuse plaintext. */
   readonly isEncrypted: boolean
   readonly closed: Promise<void>
+  /** For identifying the peer. Do not read from it or write to it. */
+  readonly socket?: Socket
 }
 
 /** The information about a call that its handler receives. */

@@ -277,7 +277,7 @@ export class GrpcServer {
     session.setLocalWindowSize(connectionWindowBytes)
     const closed = new Promise<void>((resolve) => session.once('close', resolve))
     this.#sessions.add(session.once('close', () => this.#sessions.delete(session)))
-    const connection = { ip, port, isEncrypted, closed }
+    const connection = { ip, port, isEncrypted, closed, socket }
     keepAlive(session, clock, keepaliveMs, () => socket.destroy())
     // Counts handlers, not streams, because a handler keeps running when the peer resets its
     // stream.

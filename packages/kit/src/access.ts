@@ -55,6 +55,11 @@ export interface Access {
   readonly hasProxies?: boolean
   /** Whether a rule names this caller. Its certificate is then accepted in place of a token. */
   isNamed(caller: Caller): boolean
+  /**
+   * Whether an enforced rule covers the action, on `resource` or else on any resource. It is for
+   * skipping work that only rules need. If the method is absent, assume true.
+   */
+  isEnforced?(action: AccessAction, resource?: string): boolean
   /** Whether this token id or certificate fingerprint has been revoked. */
   isRevoked(credential: string): boolean
   /**

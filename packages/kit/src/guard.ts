@@ -38,8 +38,11 @@ export interface GuardEntry {
 
 /** A resource for callers that cannot afford a promise per call. Times are `clock.monotonic()`. */
 export interface GuardResource {
-  /** Returns the error SETTEE_GUARD_REFUSED, or an entry that must be passed to `end` once. */
-  enter(nowMs: number, request: unknown): GuardEntry | Error
+  /**
+   * Returns the error SETTEE_GUARD_REFUSED, or an entry that must be passed to `end` once.
+   * @param caller the name of the verified caller, for limits per caller.
+   */
+  enter(nowMs: number, request: unknown, caller?: string): GuardEntry | Error
   /** The outcome `void` is for a call that says nothing about the health of the resource. */
   end(nowMs: number, entry: GuardEntry, outcome: 'done' | 'failed' | 'void'): void
 }

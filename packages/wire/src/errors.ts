@@ -18,6 +18,11 @@ export const wireErrors = {
     retryable: true,
     summary: 'Too many bytes or calls are queued on the connection; slow down and try again.',
   },
+  SETTEE_WIRE_BAD_PROOF: {
+    retryable: false,
+    summary:
+      "The caller's token is revoked, or the provider does not know it. Nothing was executed.",
+  },
   SETTEE_WIRE_CLOSED: {
     retryable: true,
     summary: 'The connection closed before the response arrived.',

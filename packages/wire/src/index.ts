@@ -43,3 +43,12 @@ export {
   type Authentication,
   type AuthenticationContext,
 } from './caller.ts'
+export {
+  callerHeaders,
+  callersOfSocket,
+  ConnectionCallers,
+  findCaller,
+  proofContractHeader,
+  ProofWaiter,
+  type RequestHeaders,
+} from './request-caller.ts'

@@ -152,6 +152,11 @@ export class RuleSet {
     return { outcome: isListed ? 'allowed' : 'wouldRefuse', rule }
   }
 
+  isEnforced(action: AccessAction, resource?: string): boolean {
+    const rules = this.#enforced.byAction.get(action)
+    return rules !== undefined && (resource === undefined || rules.match(resource).length > 0)
+  }
+
   /** Whether a rule for a method would decide the attempt if all files were enforced. */
   hasMethodRule(attempt: Attempt): boolean {
     return this.#all.find(attempt)?.isForMethod === true

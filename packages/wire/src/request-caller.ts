@@ -1,0 +1,135 @@
+/** Identifies the caller of one request to a contract, from its headers and its connection. */
+import type { Socket } from 'node:net'
+import { callerProofHeader, forwardedCallerHeader, openAccess } from '@settee/kit'
+import type { Access, Caller, Clock, SetteeError } from '@settee/kit'
+import { callerOfSocket } from './caller.ts'
+import { wireError } from './errors.ts'
+
+/**
+ * Names the contract for which the proof was made. Dubbo copies the attachments of a request into
+ * the calls that its handler makes, and such a proof must not count as a wrong one. @format
+ */
+export const proofContractHeader = 'settee-caller-contract'
+
+/** A handler never sees these headers, so that it cannot log them or pass them on. */
+export const callerHeaders: readonly string[] = [
+  callerProofHeader,
+  forwardedCallerHeader,
+  proofContractHeader,
+]
+
+export interface RequestHeaders {
+  header(name: string): string | undefined
+}
+
+/** The callers that have used one connection. */
+export class ConnectionCallers {
+  readonly certificate: Caller | undefined
+  /** The one token of all requests so far. Null if the connection has carried other callers too. */
+  #token: string | null | undefined
+  readonly #onFirstToken: (() => void) | undefined
+
+  constructor(certificate: Caller | undefined, onFirstToken?: () => void) {
+    this.certificate = certificate
+    this.#onFirstToken = onFirstToken
+  }
+
+  /** @param token the credential of a request's proof; null if it has none. */
+  add(token: string | null): void {
+    if (this.#token === token) return
+    this.#token = this.#token === undefined ? token : null
+    if (this.#token !== null) this.#onFirstToken?.()
+  }
+
+  /** A proxy's connection outlives the token of one of its callers, because the others need it. */
+  isRevoked(access: Access): boolean {
+    if (this.certificate !== undefined && access.isRevoked(this.certificate.credential)) return true
+    return typeof this.#token === 'string' && access.isRevoked(this.#token)
+  }
+}
+
+const callersBySocket = new WeakMap<Socket, ConnectionCallers>()
+
+/** The callers of an accepted socket. It is destroyed if the token of its only caller is revoked. */
+export function callersOfSocket(access: Access, socket: Socket): ConnectionCallers {
+  const known = callersBySocket.get(socket)
+  if (known !== undefined) return known
+  const callers = new ConnectionCallers(callerOfSocket(socket), () => {
+    if (socket.destroyed) return
+    const stop = access.onChange(() => void (callers.isRevoked(access) && socket.destroy()))
+    socket.once('close', stop)
+  })
+  callersBySocket.set(socket, callers)
+  return callers
+}
+
+/**
+ * Returns the caller that the request's proof names, or else the connection's certificate; and if
+ * that is a trusted proxy, the caller behind it. A process without rules cannot verify proofs, and
+ * ignores them.
+ *
+ * @param contract the interface name, without version and group.
+ * @returns the error SETTEE_WIRE_BAD_PROOF if the request must be refused.
+ */
+export function findCaller(
+  access: Access,
+  contract: string,
+  request: RequestHeaders,
+  connection: ConnectionCallers,
+): Caller | SetteeError | undefined {
+  if (access === openAccess) return connection.certificate
+  const proof = request.header(callerProofHeader)
+  const owner = proof === undefined ? undefined : access.callerOfProof(proof, contract)
+  if (owner === undefined && proof !== undefined) {
+    const isPassedOn = (request.header(proofContractHeader) ?? '') !== ''
+    if (!isPassedOn || request.header(proofContractHeader) === encodeURI(contract)) {
+      const message = `the call of "${contract}" is refused, because the caller's token is revoked or unknown here; check SETTEE_TOKEN of the caller, and that the provider reaches the same control plane`
+      return wireError('SETTEE_WIRE_BAD_PROOF', message, { status: 401 })
+    }
+  }
+  connection.add(owner?.credential ?? null)
+  const caller = owner ?? connection.certificate
+  const forwardedName = caller && request.header(forwardedCallerHeader)
+  return forwardedName === undefined ? caller : access.callerBehind(caller!, forwardedName)
+}
+
+/** Processes learn of a new token once a second. This is below the default timeout of a call. */
+const maxWaitMs = 2000
+const maxWaitingRequests = 256
+const maxRememberedProofs = 1024
+
+/** Lets requests with an unknown proof wait, because the token may have been created just now. */
+export class ProofWaiter {
+  readonly #access: Access
+  readonly #clock: Clock
+  /** Waiting has not helped these proofs, so they are refused at once. */
+  readonly #failedProofs = new Set<string>()
+  #waitingCount = 0
+
+  constructor(access: Access, clock: Clock) {
+    this.#access = access
+    this.#clock = clock
+  }
+
+  /** Resolves when `findCaller` should be asked once more. Undefined if the request must not wait. */
+  wait(contract: string, request: RequestHeaders): Promise<void> | undefined {
+    const proof = request.header(callerProofHeader)!
+    const key = JSON.stringify([contract, proof.slice(0, 256)])
+    if (this.#failedProofs.has(key) || this.#waitingCount >= maxWaitingRequests) return undefined
+    const { promise, resolve } = Promise.withResolvers<void>()
+    const timer = this.#clock.after(maxWaitMs, () => {
+      if (this.#failedProofs.size >= maxRememberedProofs) this.#failedProofs.clear()
+      this.#failedProofs.add(key)
+      resolve()
+    })
+    const stop = this.#access.onChange(() => {
+      if (this.#access.callerOfProof(proof, contract) !== undefined) resolve()
+    })
+    this.#waitingCount++
+    return promise.then(() => {
+      this.#waitingCount--
+      timer.cancel()
+      stop()
+    })
+  }
+}
