@@ -23,6 +23,8 @@ export const guardError: ErrorFactory<keyof typeof guardErrors> = defineErrors(g
  * breaker for all callers.
  */
 const callerErrorCodes: ReadonlySet<string> = new Set([
+  'SETTEE_ACCESS_DENIED',
+  'SETTEE_WIRE_BAD_PROOF',
   'SETTEE_RPC_BAD_ARGUMENT',
   'SETTEE_RPC_BAD_OPTION',
   'SETTEE_RPC_CANCELLED',

@@ -4,6 +4,7 @@
  * protection.
  */
 import * as v from 'valibot'
+import { dependsOnCaller } from './core/caller-limit.ts'
 import { maxNameLength } from './core/limit.ts'
 import { unwrapRule } from './dashboard-rules.ts'
 
@@ -19,12 +20,15 @@ const queueingMs = v.pipe(wholeNumber, v.maxValue(60_000))
 const threshold = v.nullish(v.number(), -1)
 const ignoredField = v.optional(v.unknown())
 
+const callerPattern = /^(?:[^*,\s][^*,]*\*?|\*|\*@[^*,]+)$/
+const callerAdvice = 'must be default, other, anonymous, one name, PREFIX*, * or *@SITE'
+
 const sharedFields = {
   /**
    * In monitor mode, the rule refuses nothing and only counts the calls that it would have refused.
    */
   monitor: v.nullish(v.boolean(), false),
-  limitApp: v.nullish(v.literal('default', 'rules for single callers are not supported')),
+  limitApp: v.nullish(v.literal('default', 'only flow rules can apply to single callers')),
   regex: v.nullish(v.literal(false, 'resource patterns are not supported')),
   // Fields that Sentinel's dashboard adds to the rules that it stores.
   id: ignoredField,
@@ -59,7 +63,18 @@ const FlowRule = v.pipe(
       }),
     ),
     ...sharedFields,
+    /**
+     * The verified callers whose calls the rule counts and limits: `default` for all, a name, a
+     * pattern as in access rules, or `other` for each caller that no other rule of the resource names.
+     */
+    limitApp: v.nullish(v.pipe(name, v.regex(callerPattern, callerAdvice))),
+    /** Whether each caller has `count` to itself. It has no default, because release 0.2 refuses it. */
+    perCaller: v.nullish(v.boolean()),
   }),
+  v.check(
+    (rule) => !dependsOnCaller(rule) || (rule.strategy === 0 && !rule.clusterMode),
+    'limitApp and perCaller need strategy 0 and no clusterMode',
+  ),
   v.check(
     (rule) => rule.strategy === 0 || (Boolean(rule.refResource) && rule.controlBehavior === 0),
     'strategy 1 needs a refResource and controlBehavior 0',

@@ -11,6 +11,7 @@ import {
   type Logger,
   type Meter,
 } from '@settee/kit'
+import { dependsOnCaller } from './core/caller-limit.ts'
 import type { Entry, Limit, Outcome } from './core/limit.ts'
 import type { ActiveRule, Resource } from './core/resource.ts'
 import { maxResources, overflowName, Resources, type Ports } from './core/resources.ts'
@@ -84,9 +85,9 @@ export class GuardRuntime {
 
   #expose(resource: Resource): GuardResource {
     return {
-      enter: (nowMs, request) => {
-        const entry = resource.enter(this.#originMs + nowMs, request)
-        return 'rule' in entry ? createRefusalError(resource.name, entry) : entry
+      enter: (nowMs, request, caller) => {
+        const entry = resource.enter(this.#originMs + nowMs, request, caller)
+        return 'rule' in entry ? createRefusalError(resource.name, entry, caller) : entry
       },
       end: (nowMs, entry, outcome) => resource.end(this.#originMs + nowMs, entry as Entry, outcome),
     }
@@ -102,8 +103,9 @@ export class GuardRuntime {
 
   #run(guardedHandler: GuardedHandler, request: unknown, call: unknown) {
     const { resource, handle } = guardedHandler
-    const entry = resource.enter(this.now(), request)
-    if ('rule' in entry) return Promise.reject(createRefusalError(resource.name, entry))
+    const caller = resource.hasCallerRules ? currentContext().caller?.name : undefined
+    const entry = resource.enter(this.now(), request, caller)
+    if ('rule' in entry) return Promise.reject(createRefusalError(resource.name, entry, caller))
     if (entry.waitMs === 0) return this.#invoke(guardedHandler, entry, request, call)
     const queuedCall = this.#waitAndInvoke(guardedHandler, entry, request, call)
     // Registers queued local work, because an enclosing transaction must know about it. RPC clients
@@ -179,15 +181,27 @@ function callWork(_request: unknown, work: unknown): unknown {
   return (work as () => unknown)()
 }
 
-function describeRefusal(resource: string, { kind, index, rule }: ActiveRule): string {
+function describeRefusal(
+  resource: string,
+  { kind, index, rule }: ActiveRule,
+  caller?: string,
+): string {
+  const who = caller === undefined ? 'anonymous callers' : `the caller ${JSON.stringify(caller)}`
+  const origin = dependsOnCaller(rule) ? ` from ${who}` : ''
   const limit = kind !== 'degrade' && 'count' in rule ? ` (count ${rule.count})` : ''
   const verb = rule.monitor ? 'would refuse' : 'refuses'
-  return `the rule guard.${kind}[${index}]${limit} ${verb} "${resource}": ${refusalReasons[kind]}`
+  return `the rule guard.${kind}[${index}]${limit} ${verb} "${resource}": ${refusalReasons[kind]}${origin}`
 }
 
-function createRefusalError(resource: string, activeRule: ActiveRule): Error {
-  const details = { resource, kind: activeRule.kind, index: activeRule.index }
-  const message = `${describeRefusal(resource, activeRule)}; try again later`
+function createRefusalError(resource: string, activeRule: ActiveRule, caller?: string): Error {
+  const { kind, index, rule } = activeRule
+  const details = {
+    resource,
+    kind,
+    index,
+    ...(dependsOnCaller(rule) && { caller: caller ?? 'anonymous' }),
+  }
+  const message = `${describeRefusal(resource, activeRule, caller)}; try again later`
   // Omits the stack trace, which is most of the cost of creating an error, because refusing a call
   // must be cheaper than serving it.
   const { stackTraceLimit } = Error
@@ -216,10 +230,10 @@ function createPorts({ clock, meter, log }: GuardRuntimeOptions): Ports {
         `there are more than ${maxResources} resources, or a name is too long; put ids into \`request\`, not into resource names`,
       )
     },
-    onTrigger(resource, activeRule, nowMs) {
+    onTrigger(resource, activeRule, nowMs, caller) {
       if (nowMs - (loggedAtMs.get(activeRule.limit) ?? -Infinity) < minLogIntervalMs) return
       loggedAtMs.set(activeRule.limit, nowMs)
-      log[activeRule.rule.monitor ? 'info' : 'warn'](describeRefusal(resource, activeRule))
+      log[activeRule.rule.monitor ? 'info' : 'warn'](describeRefusal(resource, activeRule, caller))
     },
     onBreaker({ resource, monitor, timeWindow }, state) {
       const breaker = `the circuit breaker of "${resource}" ${monitor ? 'would be' : 'is'}`

@@ -7,6 +7,8 @@ const describers: { readonly [Kind in RuleKind]: (rule: Rule<Kind>) => Phrases }
   flow: (rule) => [
     rule.grade === 0 ? 'concurrent calls' : 'calls per second',
     rule.strategy === 1 && `related resource: ${rule.refResource}`,
+    (rule.limitApp ?? 'default') !== 'default' && `callers: ${rule.limitApp}`,
+    (rule.perCaller ?? rule.limitApp === 'other') && 'for each caller',
     describeScope(rule),
     rule.clusterMode &&
       rule.clusterConfig?.fallbackToLocalWhenFail === false &&

@@ -1,5 +1,6 @@
 /** Flow rules: rate limits (refuse, warm up, queue, or cluster-wide) and concurrency limits. */
 import type { Rule } from '../rules.ts'
+import { CallerLimit, dependsOnCaller } from './caller-limit.ts'
 import { refusalWaitMs, SlidingWindow, computeWaitMs, type Limit } from './limit.ts'
 import { effectiveRateOf } from './quotas.ts'
 import type { Resource } from './resource.ts'
@@ -9,14 +10,12 @@ import type { Resource } from './resource.ts'
  *   `refResource`.
  */
 export function createFlowLimit(rule: Rule<'flow'>, countedResource: Resource): Limit {
-  if (rule.strategy === 0 && rule.grade === 1) return new RateLimit(rule, countedResource)
-  if (rule.strategy === 0 && rule.monitor) {
-    // A rule in monitor mode keeps its own count, because the resource's count includes the calls
-    // that the rule would have refused.
-    let runningCount = 0
-    const check = (): number => (runningCount + 1 > rule.count ? refusalWaitMs : 0)
-    return { check, admit: () => void runningCount++, end: () => void runningCount-- }
-  }
+  const create = (): Limit =>
+    rule.grade === 1 ? new RateLimit(rule, countedResource) : createConcurrencyLimit(rule)
+  if (dependsOnCaller(rule)) return new CallerLimit(rule, create)
+  // A rule in monitor mode keeps its own count, because the resource's count includes the calls
+  // that the rule would have refused.
+  if (rule.strategy === 0 && (rule.grade === 1 || rule.monitor)) return create()
   return {
     check(nowMs) {
       const usedCount =
@@ -25,6 +24,12 @@ export function createFlowLimit(rule: Rule<'flow'>, countedResource: Resource): 
     },
     admit() {},
   }
+}
+
+function createConcurrencyLimit(rule: Rule<'flow'>): Limit {
+  let runningCount = 0
+  const check = (): number => (runningCount + 1 > rule.count ? refusalWaitMs : 0)
+  return { check, admit: () => void runningCount++, end: () => void runningCount-- }
 }
 
 class RateLimit implements Limit {

@@ -23,7 +23,7 @@ export interface Entry {
 /** The runtime state of a rule. */
 export interface Limit {
   /** Returns how long a call must wait, in ms, or {@link refusalWaitMs} to refuse it. */
-  check(nowMs: number, request: unknown): number
+  check(nowMs: number, request: unknown, caller?: string): number
   /** Admits the call that was last passed to `check`. */
   admit(nowMs: number, entry: Entry): void
   end?(nowMs: number, entry: Entry, outcome: Outcome): void

@@ -1,6 +1,7 @@
 /** A guarded resource: checks all its rules in one pass, and counts its calls. */
 import type { Direction } from '@settee/kit'
 import type { Rule, RuleKind } from '../rules.ts'
+import { CallerLimit } from './caller-limit.ts'
 import { addCounts, emptyCounts, type CallCounts, type SecondCounts } from './figures.ts'
 import { refusalWaitMs, SlidingWindow, type Entry, type Limit, type Outcome } from './limit.ts'
 import type { Lease } from './quotas.ts'
@@ -19,7 +20,7 @@ export interface ResourcePorts {
   /** Returns the time until the caller's deadline, in ms. Called only if a call would be queued. */
   readonly readRemainingMs: () => number
   /** Called when a rule refuses a call, or would in monitor mode. */
-  readonly onTrigger: (resource: string, rule: ActiveRule, nowMs: number) => void
+  readonly onTrigger: (resource: string, rule: ActiveRule, nowMs: number, caller?: string) => void
 }
 
 /**
@@ -40,6 +41,7 @@ export class Resource {
   /** Calls that were admitted here and refused by a downstream limit. */
   refusedDownstreamCount = 0
   lease: Lease | undefined
+  hasCallerRules = false
   readonly #ports: ResourcePorts
   readonly #completedTotal = emptyCounts(0)
   readonly #unreportedSeconds: SecondCounts[] = []
@@ -59,15 +61,21 @@ export class Resource {
   set rules(rules: readonly ActiveRule[]) {
     this.#rules = rules
     this.#limits = rules.map(({ limit }) => limit)
+    const callerLimits = this.#limits.filter((limit) => limit instanceof CallerLimit)
+    // A rule in monitor mode must not exempt its caller from `other`.
+    const named = rules.flatMap(({ rule }) => (rule.monitor ? [] : (rule.limitApp ?? [])))
+    const excluded = named.filter((name) => name !== 'default' && name !== 'other')
+    for (const limit of callerLimits) limit.excluded = excluded
+    this.hasCallerRules = callerLimits.length > 0
   }
 
   /** @returns the entry, which must be ended exactly once, or the rule that refuses the call. */
-  enter(nowMs: number, request?: unknown): Entry | ActiveRule {
+  enter(nowMs: number, request?: unknown, caller?: string): Entry | ActiveRule {
     const second = this.#secondAt(nowMs)
     let limits = this.#limits
     let waitMs = 0
     for (const activeRule of this.#rules) {
-      const ruleWaitMs = activeRule.limit.check(nowMs, request)
+      const ruleWaitMs = activeRule.limit.check(nowMs, request, caller)
       if (ruleWaitMs === 0) continue
       const { kind, index, rule } = activeRule
       if (
@@ -78,7 +86,7 @@ export class Resource {
         if (!rule.monitor) waitMs = Math.max(waitMs, ruleWaitMs)
         continue
       }
-      this.#ports.onTrigger(this.name, activeRule, nowMs)
+      this.#ports.onTrigger(this.name, activeRule, nowMs, caller)
       if (!rule.monitor || second.refusedCount === 0) second.rule = { kind, index }
       if (!rule.monitor) {
         second.refusedCount++

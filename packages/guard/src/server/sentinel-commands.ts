@@ -46,7 +46,7 @@ export async function handleCommand(server: ServerState, command: Command): Prom
       ]
       const visibleRules = rules.filter((rule) => !usesSetteeExtensions(rule))
       return JSON.stringify(
-        visibleRules.map((rule) => Object.assign(rule, { limitApp: 'default' })),
+        visibleRules.map((rule) => Object.assign(rule, { limitApp: rule.limitApp ?? 'default' })),
       )
     }
     case 'setRules':
@@ -78,6 +78,7 @@ function kindOf({ name, fields }: Command): RuleKind {
 function usesSetteeExtensions(rule: Rule): boolean {
   if ('probeNum' in rule && (rule.probeNum > 1 || rule.probeTimeoutMs !== defaultProbeTimeoutMs))
     return true
+  if ('perCaller' in rule && typeof rule.perCaller === 'boolean') return true
   if ('clusterMode' in rule && rule.clusterMode === true) return true
   return rule.monitor || ('paramKey' in rule && Boolean(rule.paramKey))
 }
