@@ -1,4 +1,5 @@
 import type { RequestContext } from '@settee/kit'
+import { callerHeaders } from '@settee/wire'
 import { badOption } from './errors.ts'
 
 /**
@@ -9,7 +10,7 @@ export type Attachments = Readonly<Record<string, string>>
 
 /** The names that the protocols use for routing, transactions, traces and errors. */
 const reservedNames =
-  /^(service|path|interface|version|group|tx_xid|tx_branch_type|new_rpc_trace_context|traceparent|sofa_head_.*|settee_.*)$/i
+  /^(service|path|interface|version|group|tx_xid|tx_branch_type|new_rpc_trace_context|traceparent|sofa_head_.*|settee_.*|settee-(?:forwarded-)?caller.*)$/i
 
 /** Returns a copy. Throws SETTEE_RPC_BAD_OPTION. */
 export function checkAttachments(attachments: Attachments): Attachments {
@@ -25,6 +26,13 @@ export function checkAttachments(attachments: Attachments): Attachments {
     if (reservedNames.test(name)) throw badOption(`${label} is set by Settee; choose another name`)
   }
   return { ...attachments }
+}
+
+/** Returns the attachments that a handler may see, without a prototype. */
+export function omitCallerHeaders(entries: Iterable<readonly [string, string]>): Attachments {
+  const attachments = Object.create(null) as Record<string, string>
+  for (const [name, value] of entries) if (!callerHeaders.includes(name)) attachments[name] = value
+  return attachments
 }
 
 /** Marks a call that is part of a TCC try. Otherwise a Java provider would register AT branches. */

@@ -83,6 +83,11 @@ export const rpcError: ErrorFactory<keyof typeof rpcErrors> = defineErrors(rpcEr
  */
 export const messageRange: NumberRange = { min: 1024, max: 32 * 2 ** 20, unit: 'bytes' }
 
+/** Whether an error code means that the caller is not accepted, at this or any other provider. */
+export function isAccessRefusal(code: string): boolean {
+  return code === 'SETTEE_ACCESS_DENIED' || code === 'SETTEE_WIRE_BAD_PROOF'
+}
+
 export function badOption(message: string): SetteeError {
   return rpcError('SETTEE_RPC_BAD_OPTION', message)
 }

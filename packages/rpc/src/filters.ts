@@ -2,9 +2,9 @@
  * Filters: functions that surround a call, with the same shape on the client and on the server.
  *
  *     client   filters ─► span ─► guard ─► attempts ─► check of the result
- *     server   span ─► guard ─► check of the request ─► filters ─► handler
+ *     server   access rules ─► span ─► guard ─► check of the request ─► filters ─► handler
  */
-import type { Contract, Methods, RequestOf, ResponseOf } from '@settee/kit'
+import type { Caller, Contract, Methods, RequestOf, ResponseOf } from '@settee/kit'
 import { badOption } from './errors.ts'
 
 interface SideFields {
@@ -18,6 +18,8 @@ interface SideFields {
     readonly side: 'server'
     /** `ip:port` of the caller. */
     readonly remoteAddress: string
+    /** The verified service that makes the call. */
+    readonly caller?: Caller | undefined
     /** Aborts when the caller no longer waits. */
     readonly signal: AbortSignal
   }

@@ -159,6 +159,7 @@ export function serverOptionsOf(ctx: AppContext): RpcServerOptions {
     ...(advertise !== '' && { advertise }),
     filters: filtersOf(ctx).server,
     guard: ctx.guard,
+    access: ctx.access,
     clock,
     tracer,
     meter,
@@ -202,6 +203,7 @@ export function clientOptionsOf(ctx: AppContext): RpcClientOptions {
     admission: ctx.admission,
     tracer,
     guard: ctx.guard,
+    access: ctx.access,
     meter,
     log: log.component('rpc'),
   }

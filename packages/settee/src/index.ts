@@ -31,12 +31,14 @@ export {
 export { serveHttp, type HttpCall, type HttpCaller } from '@settee/http'
 export { registry, rpc, tx } from './compat.ts'
 export {
+  currentCaller,
   currentContext,
   currentIdempotencyKey,
   defineErrors,
   isSetteeError,
   withBusinessKey,
   withIdempotencyKey,
+  type Caller,
   type ErrorFactory,
   type RequestContext,
   type SetteeError,

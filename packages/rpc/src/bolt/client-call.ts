@@ -42,10 +42,10 @@ import {
   messageRange,
   rpcError,
 } from '../errors.ts'
-import { cancelTemplate, errorHeader, RemoteFailure, xidHeader } from './protocol.ts'
+import { cancelTemplate, errorHeader, proofHeader, RemoteFailure, xidHeader } from './protocol.ts'
 
 /** What a call needs to know of its method. */
-type MeasuredMethod = Pick<CalledMethod, 'where'> & Partial<Pick<CalledMethod, 'metrics'>>
+type MeasuredMethod = Pick<CalledMethod, 'where'> & Partial<Pick<CalledMethod, 'metrics' | 'proof'>>
 
 export class ClientCall extends BoltCall implements OutgoingCall {
   readonly response: Promise<unknown>
@@ -98,6 +98,8 @@ export class ClientCall extends BoltCall implements OutgoingCall {
     if (attachments !== undefined) {
       for (const [name, value] of Object.entries(attachments)) encoder.header(keyOf(name), value)
     }
+    const { proof } = this.#method
+    if (proof !== undefined) encoder.header(proofHeader, proof)
     if (xid !== undefined) encoder.header(xidHeader, xid)
     if (span !== undefined) encoder.header(sofaHeader.traceContext, formatSpan(span))
     if (traceId !== undefined) writeTraceId(encoder, traceId)

@@ -9,7 +9,7 @@ import {
   sofaHeader,
 } from '@settee/bolt'
 import { messageOf, sleep, type SetteeError } from '@settee/kit'
-import type { Connection, IdleOptions } from '@settee/wire'
+import { callersOfSocket, type Connection, type IdleOptions } from '@settee/wire'
 import { rpcError } from '../errors.ts'
 import { findJavaSignature } from '../java/signature.ts'
 import type { ProtoSignature } from '../proto/method.ts'
@@ -20,7 +20,7 @@ import type { ServedMethod } from '../server/served-methods.ts'
 import { abortCalls } from '../server/server-call.ts'
 import type { HessianRequests } from './hessian-server.ts'
 import type { SofaHessian } from './hessian.ts'
-import { cancelClass, shutdownClass } from './protocol.ts'
+import { cancelClass, forwardedHeader, proofHeader, shutdownClass } from './protocol.ts'
 import { findTextFormat, protobufFormatOf } from './response-format.ts'
 import { BoltServerCall, readContext, requestHeaders, type BoltCaller } from './server-call.ts'
 import { ShutdownNotice } from './shutdown-notice.ts'
@@ -57,7 +57,7 @@ export class BoltDispatcher {
 
   /** @param idle overrides when an idle connection is closed. */
   accept(connection: Connection, idle: IdleOptions = {}): BoltPeer {
-    const { clock, wheel } = this.#options
+    const { access, clock, wheel } = this.#options
     const peer = new BoltPeer({
       connection,
       clock,
@@ -77,6 +77,7 @@ export class BoltDispatcher {
       peer,
       running: new CallRing(),
       clock,
+      callers: callersOfSocket(access, connection.socket),
       hessian: undefined,
       waiting: undefined,
       lastSofaRequestMs: -Infinity,
@@ -147,6 +148,8 @@ export class BoltDispatcher {
       }
       const context = readContext(request, headers, runner.readArrivalTime())
       call = new BoltServerCall(request, context, session, format)
+      call.proof = headers.text(proofHeader)
+      call.forwardedName = headers.name(forwardedHeader)
     } catch (error) {
       const unreadCall = new BoltServerCall(frame, {}, session, format)
       return runner.refuseUnreadable(unreadCall, messageOf(error))
@@ -180,6 +183,7 @@ export class BoltDispatcher {
     }
     const method = service.get(name) ?? service.overloadsOf(name)[0]
     if (method === undefined) return runner.refuseUnknown(call, serviceName, name)
+    if (!runner.authorize(method, call)) return
     const { encoding, streams } = method.method
     if (encoding !== undefined || streams !== undefined || frame.codec === codecId.protobuf) {
       return this.#runTyped(frame, call, method)

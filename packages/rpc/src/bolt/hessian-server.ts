@@ -95,6 +95,7 @@ export class HessianRequests {
       const known = this.#knownRequests.get(overloads)
       if (known !== undefined && reader.skipPrefix(known.prefix)) {
         target = known.target
+        if (!this.#runner.authorize(target.method, call)) return
         request = target.readRequest(reader, known.argumentCount)
       } else {
         const { methodName = name, methodArgSigs } = readSofaRequest(reader, false)
@@ -103,6 +104,7 @@ export class HessianRequests {
           const signature = `${methodName}(${methodArgSigs.join(', ')})`.slice(0, 500)
           return this.#runner.refuseUnknown(call, service.contract.serviceName, signature)
         }
+        if (!this.#runner.authorize(method, call)) return
         target = targetOf(method, this.#dialect)
         const argumentCount = methodArgSigs.length
         const isDue = known === undefined || ++known.missCount % missesPerSave === 0

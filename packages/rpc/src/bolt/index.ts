@@ -1,8 +1,16 @@
 /** The parts of a call on Bolt that a proxy reads and writes. */
-export { cancelClass, errorHeader, shutdownClass, xidHeader } from './protocol.ts'
+export {
+  cancelClass,
+  errorHeader,
+  forwardedHeader,
+  proofHeader,
+  shutdownClass,
+  xidHeader,
+} from './protocol.ts'
 export { findTextFormat } from './response-format.ts'
 export {
   dialectAt,
+  readSofaRequest,
   serverExceptionClass,
   writeErrorResponse,
   writeHeader,

@@ -6,6 +6,7 @@
  *     TX_XID                 xid of the global transaction, as Seata's SOFARPC filter sends it
  *     new_rpc_trace_context  position in the trace, as SOFATracer writes it
  *     rpc_req_baggage.NAME   baggage, as SOFARPC sends it
+ *     settee-caller          proof of the caller's token; settee-forwarded-caller is set by a gateway
  *     settee_error           on a failure: {"code", "retryable", "details"} of the typed error, its
  *                            HTTP "status" if it declares one, "isPassedOn" if the failure came from
  *                            a call that the handler made, and "isDeclined" if the call has had no
@@ -26,10 +27,12 @@ import {
   type HeaderKey,
   type RequestTemplate,
 } from '@settee/bolt'
-import type { SetteeError } from '@settee/kit'
+import { callerProofHeader, forwardedCallerHeader, type SetteeError } from '@settee/kit'
 import type { ProtoMessage } from '../proto/message.ts'
 
 export const xidHeader: HeaderKey = createHeaderKey('TX_XID')
+export const proofHeader: HeaderKey = createHeaderKey(callerProofHeader)
+export const forwardedHeader: HeaderKey = createHeaderKey(forwardedCallerHeader)
 export const errorHeader: HeaderKey = createHeaderKey('settee_error')
 
 export const cancelClass = 'settee.rpc.Cancel'

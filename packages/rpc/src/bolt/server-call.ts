@@ -15,6 +15,8 @@ import {
   type ResponseTemplate,
 } from '@settee/bolt'
 import {
+  callerProofHeader,
+  forwardedCallerHeader,
   messageOf,
   parseSpan,
   receiveIdempotencyKey,
@@ -23,7 +25,7 @@ import {
   type RequestContext,
   type Span,
 } from '@settee/kit'
-import type { Attachments } from '../attachments.ts'
+import { omitCallerHeaders, type Attachments } from '../attachments.ts'
 import { traceIdHeader } from '../compat.ts'
 import type { RpcSystem } from '../metrics.ts'
 import type { Failure } from '../server/failure.ts'
@@ -31,13 +33,13 @@ import {
   joinTransaction,
   ServerCall,
   type ArrivingContext,
-  type Caller,
+  type CallConnection,
   type Refusal,
 } from '../server/server-call.ts'
-import { errorHeader, xidHeader } from './protocol.ts'
+import { errorHeader, forwardedHeader, proofHeader, xidHeader } from './protocol.ts'
 import type { ResponseFormat } from './response-format.ts'
 
-export interface BoltCaller extends Caller {
+export interface BoltCaller extends CallConnection {
   readonly peer: BoltPeer
 }
 
@@ -59,6 +61,8 @@ export const requestHeaders: readonly HeaderKey[] = [
   sofaHeader.olderTraceId,
   sofaHeader.olderSpanId,
   traceIdHeader,
+  proofHeader,
+  forwardedHeader,
 ]
 
 /** The length of a message that fits into the smallest allowed frame, in characters. */
@@ -70,6 +74,8 @@ export class BoltServerCall extends ServerCall implements BoltAnswer {
   content: unknown
   /** Replaced by the format of the method as soon as that is known. */
   format: ResponseFormat
+  proof: string | undefined
+  forwardedName: string | undefined
   readonly #peer: BoltPeer
   readonly #dialect: BoltDialect
   /** The chunk and the position of the header map, which is decoded only if a handler asks. */
@@ -109,10 +115,12 @@ export class BoltServerCall extends ServerCall implements BoltAnswer {
       headerStart: this.#headerStart,
       contentStart: this.#contentStart,
     }
-    return (this.#attachments ??= Object.setPrototypeOf(
-      Object.fromEntries(decodeHeaders(map)),
-      null,
-    ) as Attachments)
+    return (this.#attachments ??= omitCallerHeaders(decodeHeaders(map)))
+  }
+
+  header(name: string): string | undefined {
+    if (name === callerProofHeader) return this.proof
+    return name === forwardedCallerHeader ? this.forwardedName : undefined
   }
 
   get template(): ResponseTemplate {

@@ -15,7 +15,9 @@ import {
   isSetteeError,
   longestTimerMs,
   numberOption,
+  serviceIdOf,
   sleep,
+  type Access,
   type AnyMethod,
   type BackoffOptions,
   type Clock,
@@ -78,6 +80,7 @@ export interface MethodCallerOptions {
   readonly tracer: Tracer
   readonly meter: Meter
   readonly guard: Guard
+  readonly access: Pick<Access, 'proofFor'>
   readonly maxAttempts: number
   readonly backoff: BackoffOptions
   readonly connectWaitMs: number
@@ -109,6 +112,7 @@ export class MethodCaller implements CalledMethod {
   readonly method: AnyMethod
   readonly where: string
   readonly metrics: MethodMetrics
+  readonly proof: string | undefined
   readonly #retries: Counter
   readonly #options: MethodCallerOptions
   readonly #needsSlowPath: boolean
@@ -126,6 +130,7 @@ export class MethodCaller implements CalledMethod {
     this.name = options.name
     this.method = options.method
     this.where = qualifiedName
+    this.proof = options.access.proofFor(serviceIdOf(options.contract).interfaceName)
     this.#guardedCall = options.guard.around(
       `call:${qualifiedName}`,
       'outbound',

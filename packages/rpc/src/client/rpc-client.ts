@@ -9,11 +9,13 @@ import {
   numberOptions,
   processLogger,
   systemClock,
+  openAccess,
   openGuard,
   silentMeter,
   silentTracer,
   systemRandom,
   type AnyMethod,
+  type Access,
   type BackoffOptions,
   type Clock,
   type Contract,
@@ -83,6 +85,8 @@ export interface RpcClientOptions extends RoutingOptions {
    * `call:shop.Stock:1.0.deduct`. Default: none.
    */
   readonly guard?: Guard
+  /** Proves the token of this process to providers. Default: only a certificate identifies it. */
+  readonly access?: Pick<Access, 'proofFor'>
   /** Records the duration, size and failures of each method. Default: none. */
   readonly meter?: Meter
   /** Logs invalid addresses and providers that do not respond. Default: the process logger. */
@@ -149,8 +153,8 @@ export function createRpcClient(options: RpcClientOptions): RpcClient {
 /** Creates a client that prefers the services of `localLink` to those of the registry. */
 export function createLinkedClient(options: RpcClientOptions, localLink?: LocalLink): RpcClient {
   const { application, clock = systemClock, random = systemRandom, tracer = silentTracer } = options
-  const { meter = silentMeter, guard = openGuard } = options
-  const ports = { clock, random, tracer, meter, guard }
+  const { meter = silentMeter, guard = openGuard, access = openAccess } = options
+  const ports = { clock, random, tracer, meter, guard, access }
   const { maxFrameBytes, ...limits } = readLimits(options)
   const defaults = readRouting(options, defaultRouting)
   const wheel = new TimerWheel({ clock })
@@ -296,6 +300,7 @@ const optionNames: OptionNames<RpcClientOptions> = {
   gate: true,
   tracer: true,
   guard: true,
+  access: true,
   meter: true,
   log: true,
 }

@@ -19,6 +19,8 @@ export interface CalledMethod {
   /** The qualified method name (`SERVICE.METHOD`), for messages. */
   readonly where: string
   readonly metrics: MethodMetrics
+  /** Proves to the provider that this process has its own token. */
+  readonly proof?: string | undefined
 }
 
 /** The context of the caller, with the call's own span and attachments. */

@@ -11,8 +11,8 @@ import {
   type RequestTemplate,
 } from '@settee/dubbo'
 import { HessianWriter, java, type JavaException } from '@settee/hessian'
-import { serviceIdOf, type SetteeError } from '@settee/kit'
-import { ByteWriter } from '@settee/wire'
+import { callerProofHeader, serviceIdOf, type SetteeError } from '@settee/kit'
+import { ByteWriter, proofContractHeader } from '@settee/wire'
 import { toTransportError, toUnsentError } from '../client/call-errors.ts'
 import type { ProviderHealth } from '../client/provider-health.ts'
 import type { CallContext, CalledMethod, OutgoingCall } from '../client/transport.ts'
@@ -47,6 +47,10 @@ export function prepareMethod(called: CalledMethod): DubboMethod {
     isOneway: called.method.isOneway,
     attachments: {
       'remote.application': called.application,
+      ...(called.proof !== undefined && {
+        [callerProofHeader]: called.proof,
+        [proofContractHeader]: encodeURI(interfaceName),
+      }),
       ...(isGenericName(methodName) && { generic: 'true' }),
     },
   })

@@ -4,6 +4,7 @@ import { javaValueToPlain } from '@settee/hessian'
 import { isSetteeError, messageOf, type SetteeError } from '@settee/kit'
 import { rpcError } from '../errors.ts'
 import { findJavaSignature } from '../java/signature.ts'
+import type { CallRunner } from '../server/call-runner.ts'
 import type { ProtocolOptions } from '../server/protocols.ts'
 import type { ServedMethod } from '../server/served-methods.ts'
 import type { ServedService } from '../server/served-services.ts'
@@ -26,7 +27,7 @@ export function dispatch(
   { runner, services }: ProtocolOptions,
 ): void {
   let call: DubboServerCall | undefined
-  let invocation: Invocation
+  let invocation: Invocation | undefined
   try {
     const reader = new RequestReader(frame, caller.requestCache)
     const attachments = reader.readAttachments()
@@ -44,17 +45,25 @@ export function dispatch(
     }
     if (methodName === '$echo') return call.echo(reader.readArguments()[0])
     call.isGeneric = isGenericName(methodName) && descriptor === genericDescriptor
-    invocation = call.isGeneric ? readGeneric(reader, service, call) : read(reader, service)
+    invocation = (call.isGeneric ? readGeneric : read)(reader, service, call, runner)
   } catch (error) {
     if (call !== undefined) return runner.refuseWith(call, toRefusal(error))
     return runner.refuseUnreadable(new DubboServerCall(frame, caller), messageOf(error))
   }
+  if (invocation === undefined) return
   call.signature = findJavaSignature(invocation.method.method)
   runner.run(invocation.method, invocation.request, call)
 }
 
-function read(reader: RequestReader, service: ServedService): Invocation {
+/** Returns undefined if the call has been refused. */
+function read(
+  reader: RequestReader,
+  service: ServedService,
+  call: DubboServerCall,
+  runner: CallRunner,
+): Invocation | undefined {
   const method = findMethod(service, reader.head.methodName, reader.head.descriptor)
+  if (!runner.authorize(method, call)) return undefined
   const signature = findJavaSignature(method.method)
   const values = reader.readArguments(signature?.parameterTypes)
   return { method, request: signature ? signature.fromArguments(values) : toPlainRequest(values) }
@@ -63,14 +72,17 @@ function read(reader: RequestReader, service: ServedService): Invocation {
 function readGeneric(
   reader: RequestReader,
   service: ServedService,
-  { attachments: { generic = 'true' } }: DubboServerCall,
-): Invocation {
+  call: DubboServerCall,
+  runner: CallRunner,
+): Invocation | undefined {
+  const generic = call.header('generic') ?? 'true'
   if (!/^(true|raw\.return)$/i.test(generic)) {
     throw new Error(`generic=${generic} is not supported; set generic=true in the caller`)
   }
   type Arguments = [string, string[] | null, unknown[] | null]
   const [name, classNames, passedValues] = reader.readArguments(genericParameters) as Arguments
   const method = findMethod(service, name, classNames ? formatDescriptor(classNames) : undefined)
+  if (!runner.authorize(method, call)) return undefined
   const values = passedValues ?? []
   const signature = findJavaSignature(method.method)
   if (signature === undefined) return { method, request: toPlainRequest(values) }

@@ -8,14 +8,15 @@ import {
 } from '@settee/dubbo'
 import { java, type JavaType } from '@settee/hessian'
 import { isSetteeError, type RequestContext, type SetteeError } from '@settee/kit'
-import type { Attachments } from '../attachments.ts'
+import { omitCallerHeaders, type Attachments } from '../attachments.ts'
+import { isAccessRefusal } from '../errors.ts'
 import type { JavaSignature } from '../java/method.ts'
 import type { Failure } from '../server/failure.ts'
-import { ServerCall, type Caller, type Refusal } from '../server/server-call.ts'
+import { ServerCall, type CallConnection, type Refusal } from '../server/server-call.ts'
 import { toJavaException } from './exceptions.ts'
 import { generalize } from './generic.ts'
 
-export interface DubboCaller extends Caller {
+export interface DubboCaller extends CallConnection {
   readonly peer: DubboPeer
   readonly requestCache: RequestCache
 }
@@ -23,7 +24,6 @@ export interface DubboCaller extends Caller {
 export class DubboServerCall extends ServerCall implements DubboResponse {
   readonly idHigh: number
   readonly idLow: number
-  readonly attachments: Attachments
   /** Undefined for a method without Java types. */
   signature: JavaSignature | undefined
   /** Whether the caller has used `$invoke`, and so cannot read the classes of the service. */
@@ -33,6 +33,8 @@ export class DubboServerCall extends ServerCall implements DubboResponse {
   value: unknown
   type: JavaType = java.void
   readonly #peer: DubboPeer
+  readonly #headers: Attachments
+  #attachments: Attachments | undefined
 
   constructor(
     frame: DubboFrame,
@@ -43,7 +45,7 @@ export class DubboServerCall extends ServerCall implements DubboResponse {
     super(context, frame.isTwoWay, frame.bodyBytes, caller)
     this.idHigh = frame.idHigh
     this.idLow = frame.idLow
-    this.attachments = attachments
+    this.#headers = attachments
     this.#peer = caller.peer
   }
 
@@ -53,6 +55,14 @@ export class DubboServerCall extends ServerCall implements DubboResponse {
 
   get remoteAddress(): string {
     return this.#peer.connection.remoteAddress
+  }
+
+  get attachments(): Attachments {
+    return (this.#attachments ??= omitCallerHeaders(Object.entries(this.#headers)))
+  }
+
+  header(name: string): string | undefined {
+    return this.#headers[name]
   }
 
   closeConnection(reason: SetteeError): void {
@@ -66,18 +76,18 @@ export class DubboServerCall extends ServerCall implements DubboResponse {
 
   protected sendResult(result: unknown): void {
     const type = this.signature?.returnType ?? java.plain
-    const wantsMaps = this.isGeneric && this.attachments['generic'] !== 'raw.return'
+    const wantsMaps = this.isGeneric && this.#headers['generic'] !== 'raw.return'
     if (wantsMaps && type !== java.plain) this.#send(generalize(result, type), java.object)
     else this.#send(result, type)
   }
 
   /**
    * Once the handler has run, the status is always OK, because Dubbo's default cluster runs the
-   * call again after any other status.
+   * call again after any other status. So it is for a caller without the right.
    */
   protected sendFailure(failure: Failure): void {
     const { code } = failure.error
-    if (!failure.hasRun) {
+    if (!failure.hasRun && !isAccessRefusal(code)) {
       const isUnknown = code === 'SETTEE_RPC_UNKNOWN_METHOD'
       this.status = isUnknown ? responseStatus.SERVICE_NOT_FOUND : responseStatus.BAD_REQUEST
       return this.#send(`${code}: ${failure.message}`, java.string)

@@ -1,7 +1,7 @@
 /** The Dubbo connections of a server, and their part in its shutdown. */
 import type { Socket } from 'node:net'
 import { DubboPeer, frameLength, RequestCache } from '@settee/dubbo'
-import { Connection, wireError } from '@settee/wire'
+import { callersOfSocket, Connection, wireError } from '@settee/wire'
 import { CallRing } from '../server/call-ring.ts'
 import type { ProtocolOptions, ServerProtocol } from '../server/protocols.ts'
 import { abortCalls } from '../server/server-call.ts'
@@ -100,6 +100,7 @@ class DubboServer implements ServerProtocol {
       peer,
       running: new CallRing(),
       clock,
+      callers: callersOfSocket(options.access, connection.socket),
       requestCache: new RequestCache(),
     }
     this.#peers.add(peer)

@@ -8,8 +8,16 @@
  *     settee-attachments-bin    all attachments as JSON, for a provider that is known to be Settee
  */
 import type { IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http2'
-import { headerText, readTrace, servedRequest, serviceIdOf, writeTrace } from '@settee/kit'
-import type { Attachments } from '../attachments.ts'
+import {
+  callerProofHeader,
+  headerText,
+  readTrace,
+  servedRequest,
+  serviceIdOf,
+  writeTrace,
+} from '@settee/kit'
+import { proofContractHeader } from '@settee/wire'
+import { omitCallerHeaders, type Attachments } from '../attachments.ts'
 import type { CallContext, CalledMethod } from '../client/transport.ts'
 import { badOption } from '../errors.ts'
 import { readDubboTag, writeDubboTag } from '../routing/tag.ts'
@@ -29,11 +37,11 @@ const maxTimeoutCount = 99_999_999
 
 /** @throws SETTEE_RPC_BAD_OPTION for an attachment that metadata cannot carry. */
 export function writeMetadata(
-  { application, contract }: CalledMethod,
+  { application, contract, proof }: CalledMethod,
   context: CallContext,
   isSettee: boolean,
 ): OutgoingHttpHeaders {
-  const { version, uniqueId } = serviceIdOf(contract)
+  const { interfaceName, version, uniqueId } = serviceIdOf(contract)
   const { xid, tccTryXid, attachments } = context
   return {
     ...(attachments !== undefined && writeAttachments(attachments, isSettee)),
@@ -42,6 +50,10 @@ export function writeMetadata(
     ...(xid !== undefined && { tx_xid: xid, tx_branch_type: tccTryXid === xid ? 'TCC' : 'AT' }),
     ...(version !== undefined && { 'tri-service-version': encodeURI(version) }),
     ...(uniqueId !== undefined && { 'tri-service-group': encodeURI(uniqueId) }),
+    ...(proof !== undefined && {
+      [callerProofHeader]: proof,
+      [proofContractHeader]: encodeURI(interfaceName),
+    }),
     'tri-consumer-appname': encodeURI(application),
     'user-agent': setteeUserAgent,
   }
@@ -124,7 +136,7 @@ export function readAttachments(headers: IncomingHttpHeaders): Attachments {
   }
   const json = Buffer.from(headerText(headers, attachmentsHeader), 'base64').toString()
   for (const [name, value] of parseStrings(json)) attachments[name] = value
-  return attachments
+  return omitCallerHeaders(Object.entries(attachments))
 }
 
 function parseStrings(json: string): ReadonlyMap<string, string> {

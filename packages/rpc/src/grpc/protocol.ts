@@ -150,7 +150,7 @@ export class GrpcProtocol implements ServerProtocol {
   ): Promise<Uint8Array> {
     const { runner } = this.#options
     const call = new GrpcServerCall(arrived, message?.length ?? 0, stream, this.#options)
-    if (!runner.admit(call)) return call.outcome
+    if (!runner.admit(call) || !runner.authorize(arrived.served, call)) return call.outcome
     let request: unknown
     try {
       request = message === undefined ? call.readRequests() : arrived.format.request.decode(message)

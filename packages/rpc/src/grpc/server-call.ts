@@ -1,13 +1,13 @@
 /** One gRPC call on the server: its response, and the items of its streams. */
 import { grpcError, statusOf, type GrpcStream } from '@settee/grpc'
 import type { GrpcCall } from '@settee/grpc/server'
-import { causesOf, hasResponseStream, messageOf, type SetteeError } from '@settee/kit'
-import { formatAddress } from '@settee/wire'
+import { causesOf, hasResponseStream, headerText, messageOf, type SetteeError } from '@settee/kit'
+import { callersOfSocket, formatAddress } from '@settee/wire'
 import type { Attachments } from '../attachments.ts'
 import { checkShape } from '../check-shape.ts'
 import { describeUnsendable, rpcError } from '../errors.ts'
 import { CallRing } from '../server/call-ring.ts'
-import { encodeRefusal, type Failure } from '../server/failure.ts'
+import { encodeFailure, encodeRefusal, type Failure } from '../server/failure.ts'
 import type { ProtocolOptions } from '../server/protocols.ts'
 import type { ServedMethod } from '../server/served-methods.ts'
 import { ServerCall, type Refusal } from '../server/server-call.ts'
@@ -43,8 +43,9 @@ export class GrpcServerCall extends ServerCall {
   ) {
     const { isOneway } = arrived.served.method
     const context = readContext(arrived.grpcCall.metadata, isOneway ? Infinity : arrived.deadlineMs)
+    const callers = callersOfSocket(options.access, arrived.grpcCall.connection.socket!)
     // HTTP/2 reports the end of each stream, so the connection needs no list of its calls.
-    super(context, !isOneway, sizeBytes, { running: new CallRing(), clock: options.clock })
+    super(context, !isOneway, sizeBytes, { running: new CallRing(), clock: options.clock, callers })
     this.#arrived = arrived
     this.#options = options
     this.#stream = stream
@@ -68,6 +69,16 @@ export class GrpcServerCall extends ServerCall {
 
   get attachments(): Attachments {
     return (this.#attachments ??= readAttachments(this.#arrived.grpcCall.metadata))
+  }
+
+  header(name: string): string | undefined {
+    return headerText(this.#arrived.grpcCall.metadata, name) || undefined
+  }
+
+  /** The status is sent at once, because the handler may be waiting for something else. */
+  override withdraw(refusal: SetteeError): void {
+    this.abort(refusal)
+    this.#outcome.reject(prepareFailure(encodeFailure(refusal, ignore), this.#arrived.grpcCall))
   }
 
   closeConnection(reason: SetteeError): void {

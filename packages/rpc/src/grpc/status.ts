@@ -8,9 +8,9 @@
 import type { IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http2'
 import { readValue } from '@settee/bolt'
 import { statusOf, type Status } from '@settee/grpc'
-import { headerText, type SetteeError } from '@settee/kit'
+import { headerText, SetteeError } from '@settee/kit'
 import { decodeFailure } from '../client/call-errors.ts'
-import { markNotExecuted, rpcError } from '../errors.ts'
+import { isAccessRefusal, markNotExecuted, rpcError } from '../errors.ts'
 import { rpcCatalog } from '../message-catalog.ts'
 import type { Failure } from '../server/failure.ts'
 
@@ -25,6 +25,8 @@ const statusByCode: Readonly<Record<string, Status>> = {
   SETTEE_RPC_OVERLOADED: 'RESOURCE_EXHAUSTED',
   SETTEE_RPC_TIMEOUT: 'DEADLINE_EXCEEDED',
   SETTEE_RPC_UNKNOWN_METHOD: 'UNIMPLEMENTED',
+  SETTEE_ACCESS_DENIED: 'PERMISSION_DENIED',
+  SETTEE_WIRE_BAD_PROOF: 'UNAUTHENTICATED',
   SETTEE_GUARD_REFUSED: 'RESOURCE_EXHAUSTED',
 }
 
@@ -92,6 +94,11 @@ export function explainStatus(
   const message = `${qualifiedName}: ${cause.message}`
   // Over `tri://`, the provider cannot tell that the caller is Settee, so it sends no typed error.
   if (isBusy) return markNotExecuted(rpcError('SETTEE_RPC_OVERLOADED', message, { cause }))
+  // A sidecar sends the code as `settee-error`.
+  const code = headerText(metadata, 'settee-error-code') || headerText(metadata, 'settee-error')
+  if (isAccessRefusal(code) && status === statusByCode[code]) {
+    return new SetteeError(code, false, cause.message, { cause })
+  }
   if (status === 'DEADLINE_EXCEEDED') return rpcError('SETTEE_RPC_TIMEOUT', message, { cause })
   // Dubbo reports an unknown method of a known service in this way.
   const isUnknownToDubbo = status === 'UNKNOWN' && cause.message.startsWith('unimplemented method:')

@@ -5,14 +5,17 @@ import {
   messageOf,
   PendingWork,
   runRequest,
+  type Access,
   type Clock,
   type Logger,
   type SetteeError,
+  type Span,
   type Tracer,
 } from '@settee/kit'
 import { describeUnsendable, rpcError } from '../errors.ts'
 import { findJavaSignature } from '../java/signature.ts'
 import { describeCall } from '../metrics.ts'
+import { Authorizer } from './authorizer.ts'
 import { encodeFailure, encodeRefusal, explainFailure, type Failure } from './failure.ts'
 import type { ServedMethod } from './served-methods.ts'
 import type { Refusal, ServerCall } from './server-call.ts'
@@ -22,6 +25,7 @@ export interface CallRunnerOptions {
   readonly maxConcurrentCalls: number
   readonly clock: Clock
   readonly tracer: Tracer
+  readonly access: Access
   readonly log: Logger
   /** Receives the errors that callers do not see in full. */
   readonly report: (error: SetteeError) => void
@@ -33,6 +37,7 @@ export class CallRunner {
   readonly #clock: Clock
   readonly #tracer: Tracer
   readonly #report: CallRunnerOptions['report']
+  readonly #authorizer: Authorizer
   #runningCount = 0
   #onIdle: (() => void) | undefined
   #arrivalMs: number | undefined
@@ -43,6 +48,7 @@ export class CallRunner {
     this.#clock = options.clock
     this.#tracer = options.tracer
     this.#report = options.report
+    this.#authorizer = new Authorizer(options.access, options.clock)
   }
 
   get report(): CallRunnerOptions['report'] {
@@ -88,6 +94,42 @@ export class CallRunner {
     return false
   }
 
+  /**
+   * Returns whether the request may be decoded and passed to `run`. If not, it refuses the call.
+   * Every protocol must call it as soon as it knows the method.
+   */
+  authorize(method: ServedMethod, call: ServerCall): boolean {
+    const refusal = this.#authorizer.check(method, call)
+    if (refusal === undefined) return true
+    call.pendingProof = this.#authorizer.wait(method, call, refusal)
+    if (call.pendingProof === undefined) this.#deny(method, call, refusal)
+    return call.pendingProof !== undefined
+  }
+
+  #deny(method: ServedMethod, call: ServerCall, refusal: SetteeError): void {
+    method.metrics.end(this.#openSpan(method, call), this.readArrivalTime(), refusal)
+    if (!refusal.retryable || !call.expectsAnswer) return this.refuseWith(call, refusal)
+    // This provider has no rules yet, but another may have them.
+    call.fail({ ...encodeFailure(refusal, this.#report, { isDeclined: true }), hasRun: false })
+  }
+
+  async #runAfterProof(method: ServedMethod, request: unknown, call: ServerCall): Promise<void> {
+    this.#runningCount++
+    call.keep()
+    await call.pendingProof
+    call.pendingProof = undefined
+    call.release()
+    this.#runningCount--
+    try {
+      const refusal = this.#authorizer.check(method, call) ?? call.findReason()
+      if (refusal === undefined) this.run(method, request, call)
+      else this.#deny(method, call, refusal)
+    } catch (error) {
+      this.#closeConnection(call, error)
+    }
+    if (this.#runningCount === 0) this.#onIdle?.()
+  }
+
   refuseUnreadable(call: ServerCall, text: string): void {
     this.#refuse(call, 'unreadable', text)
   }
@@ -124,9 +166,7 @@ export class CallRunner {
     this.#report(rpcError('SETTEE_RPC_REFUSED', message, { cause }))
   }
 
-  /** Runs the handler of a call that `admit` has accepted, and responds. */
-  run(method: ServedMethod, request: unknown, call: ServerCall): void {
-    this.#runningCount++
+  #openSpan(method: ServedMethod, call: ServerCall): Span | undefined {
     const { context, sizeBytes } = call
     const span = this.#tracer.open('server', method.where, context.span)
     if (span !== undefined && span !== context.span) {
@@ -134,7 +174,17 @@ export class CallRunner {
       describeCall(span, context, call.system)
       span.set('client.address', call.remoteAddress)
       span.set('rpc.request.size', sizeBytes)
+      if (context.caller !== undefined) span.set('caller', context.caller.name)
     }
+    return context.span
+  }
+
+  /** Runs the handler of a call that `admit` and `authorize` have accepted, and responds. */
+  run(method: ServedMethod, request: unknown, call: ServerCall): void {
+    if (call.pendingProof !== undefined) return void this.#runAfterProof(method, request, call)
+    this.#runningCount++
+    const { context, sizeBytes } = call
+    this.#openSpan(method, call)
     call.arrivalMs = this.readArrivalTime()
     method.metrics.receivedBytes.record(sizeBytes)
     const pendingWork = context.xid === undefined ? undefined : new PendingWork(context)
@@ -152,6 +202,10 @@ export class CallRunner {
       ) ?? result
     if (!(result instanceof Promise)) return this.#settle(method, call, result, false)
     call.keep()
+    if (method.method.streams !== undefined) {
+      const stopWatching = this.#authorizer.watch(method, call)
+      result.then(stopWatching, stopWatching)
+    }
     result.then(
       (value: unknown) => this.#settle(method, call, value, false),
       (error: unknown) => this.#settle(method, call, error, true),
@@ -166,13 +220,19 @@ export class CallRunner {
       if (hasFailed) this.#fail(method, call, outcome)
       else failure = this.#succeed(method, call, outcome)
     } catch (error) {
-      // The response could not be sent, because the caller is not reading from the connection.
-      // Close the connection, so that the caller learns that a response is lost.
-      const message = `a response could not be sent: ${messageOf(error)}`
-      call.closeConnection(rpcError('SETTEE_RPC_CONNECTION_LOST', message, { cause: error }))
+      this.#closeConnection(call, error)
     }
     method.metrics.end(call.context.span, call.arrivalMs, failure)
     if (this.#runningCount === 0) this.#onIdle?.()
+  }
+
+  /**
+   * The response could not be sent, because the caller is not reading from the connection. Closing
+   * it tells the caller that a response is lost.
+   */
+  #closeConnection(call: ServerCall, cause: unknown): void {
+    const message = `a response could not be sent: ${messageOf(cause)}`
+    call.closeConnection(rpcError('SETTEE_RPC_CONNECTION_LOST', message, { cause }))
   }
 
   #fail(method: ServedMethod, call: ServerCall, thrown: unknown): void {

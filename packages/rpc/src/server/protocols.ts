@@ -3,7 +3,7 @@
  * protocol except Bolt is loaded when its first connection arrives.
  */
 import type { Socket } from 'node:net'
-import { messageOf, type Clock, type Logger } from '@settee/kit'
+import { messageOf, type Access, type Clock, type Logger } from '@settee/kit'
 import { peekFirstByte, type TimerWheel } from '@settee/wire'
 import type { CallRunner } from './call-runner.ts'
 import type { ServedServices } from './served-services.ts'
@@ -12,6 +12,7 @@ export interface ProtocolOptions {
   readonly application: string
   readonly services: ServedServices
   readonly runner: CallRunner
+  readonly access: Access
   readonly clock: Clock
   readonly wheel: TimerWheel
   readonly maxFrameBytes: number

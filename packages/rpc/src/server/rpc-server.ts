@@ -6,12 +6,14 @@ import {
   durationOrZeroRange,
   messageOf,
   numberOptions,
+  openAccess,
   openGuard,
   portRange,
   processLogger,
   silentMeter,
   silentTracer,
   systemClock,
+  type Access,
   type Clock,
   type Contract,
   type Guard,
@@ -99,6 +101,8 @@ export interface RpcServerOptions {
    * Default: none.
    */
   readonly guard?: Guard
+  /** Verifies callers' tokens and checks their rights. Default: anyone may call. */
+  readonly access?: Access
 }
 
 export interface ServeOptions<ContractMethods extends Methods> {
@@ -148,6 +152,7 @@ const optionNames: OptionNames<RpcServerOptions> = {
   tracer: true,
   meter: true,
   guard: true,
+  access: true,
 }
 
 /**
@@ -195,6 +200,7 @@ export class LinkedRpcServer implements RpcServer {
   /** @param link gets the services too. It stays open after `stop`, until `stopLocalCalls`. */
   constructor(options: RpcServerOptions, link?: LocalLink) {
     const { application, clock = systemClock, tracer = silentTracer } = options
+    const { access = openAccess } = options
     const { port, maxFrameBytes, ...limits } = numberOptions('', options, numberRules, badOption)
     checkFilters(options.filters)
     this.#options = options
@@ -207,6 +213,7 @@ export class LinkedRpcServer implements RpcServer {
       maxConcurrentCalls: limits.maxConcurrentCalls,
       clock,
       tracer,
+      access,
       log: this.#log,
       report: this.#report,
     })
@@ -214,6 +221,7 @@ export class LinkedRpcServer implements RpcServer {
       application,
       services: this.#services,
       runner: this.#runner,
+      access,
       clock,
       wheel: new TimerWheel({ clock }),
       maxFrameBytes,
@@ -261,12 +269,14 @@ export class LinkedRpcServer implements RpcServer {
     const {
       application,
       guard = openGuard,
+      access = openAccess,
       meter = silentMeter,
       clock = systemClock,
     } = this.#options
     const servedMethods = createServedMethods(contract, handlers, {
       application,
       guard,
+      access,
       meter,
       clock,
       report: this.#report,

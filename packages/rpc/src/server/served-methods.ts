@@ -2,11 +2,14 @@
 import {
   hasRequestStream,
   isSetteeError,
+  serviceIdOf,
+  type Access,
   type AnyMethod,
   type Clock,
   type Contract,
   type Guard,
   type Meter,
+  type Permission,
   type SetteeError,
 } from '@settee/kit'
 import { checkShape } from '../check-shape.ts'
@@ -25,12 +28,16 @@ export interface ServedMethod extends FailedMethod {
   readonly name: string
   readonly method: AnyMethod
   readonly metrics: MethodMetrics
+  readonly interfaceName: string
+  /** Undefined for a built-in service, which anyone may call. */
+  readonly permission: Permission | undefined
   readonly handle: (request: unknown, call: ServerCall) => unknown
 }
 
 export interface ServingOptions {
   readonly application: string
   readonly guard: Guard
+  readonly access?: Access
   readonly filters: FilterChain
   readonly meter: Meter
   readonly clock: Clock
@@ -43,10 +50,12 @@ export interface ServingOptions {
  * @throws SETTEE_RPC_BAD_CONTRACT if a method has no handler.
  */
 export function createServedMethods(
-  { serviceName, methods }: Contract,
+  contract: Contract,
   handlers: object,
-  { application, filters, guard, meter, clock, report }: ServingOptions,
+  { application, filters, guard, access, meter, clock, report }: ServingOptions,
 ): ReadonlyMap<string, ServedMethod> {
+  const { serviceName, methods } = contract
+  const { interfaceName } = serviceIdOf(contract)
   const servedMethods = new Map<string, ServedMethod>()
   for (const [methodName, method] of Object.entries(methods)) {
     const handler = (handlers as Readonly<Record<string, Handler | undefined>>)[methodName]
@@ -74,6 +83,9 @@ export function createServedMethods(
       application,
       handle,
       metrics,
+      interfaceName,
+      // A rule names the method as a sidecar sees it, and so covers all overloads.
+      permission: access?.permission('call', interfaceName, method.encoding?.name ?? methodName),
     })
   }
   return servedMethods
@@ -92,7 +104,7 @@ function withFilters(
   method: string,
 ): ServedMethod['handle'] {
   const runFilters: ServedMethod['handle'] = (request, info) => {
-    const { remoteAddress } = info
+    const { remoteAddress, caller } = info
     const call: FilteredCall<'server'> = {
       side: 'server',
       service,
@@ -100,6 +112,7 @@ function withFilters(
       request,
       attachments: Object.assign(Object.create(null) as {}, info.attachments),
       remoteAddress,
+      caller,
       // The signal is expensive, and is created at first use.
       get signal() {
         return info.signal
@@ -110,6 +123,7 @@ function withFilters(
         filteredRequest,
         {
           remoteAddress,
+          caller,
           attachments,
           get signal() {
             return info.signal

@@ -1,6 +1,7 @@
 /** One call on the server, in any protocol: the information for its handler, and how it ends. */
 import { AsyncLocalStorage } from 'node:async_hooks'
-import type { Clock, RequestContext, SetteeError, Timer } from '@settee/kit'
+import type { Caller, Clock, RequestContext, SetteeError, Timer } from '@settee/kit'
+import type { ConnectionCallers } from '@settee/wire'
 import type { Attachments } from '../attachments.ts'
 import { rpcError } from '../errors.ts'
 import type { RpcSystem } from '../metrics.ts'
@@ -18,13 +19,16 @@ export interface CallInfo {
   readonly remoteAddress: string
   /** The caller's attachments. They include those that its framework has added. */
   readonly attachments: Attachments
+  /** The verified service that makes the call; undefined if it has no token or certificate. */
+  readonly caller?: Caller | undefined
 }
 
 /** The connection on which a call arrived. */
-export interface Caller {
+export interface CallConnection {
   /** The calls whose handlers are running. */
   readonly running: CallRing<ServerCall>
   readonly clock: Clock
+  readonly callers: ConnectionCallers
 }
 
 /** Why a call is refused with a status of the protocol, before its handler runs. */
@@ -54,7 +58,9 @@ export abstract class ServerCall extends RingEntry implements CallInfo {
   readonly expectsAnswer: boolean
   /** The size of the request's content. */
   readonly sizeBytes: number
-  readonly #caller: Caller
+  /** Set while the call waits for the provider to learn of the caller's token. */
+  pendingProof: Promise<void> | undefined
+  readonly #connection: CallConnection
   #cancellation: AbortController | undefined
   /** Runs a function in the async context in which the handler read its signal. */
   #runInHandlerContext: ReturnType<typeof AsyncLocalStorage.snapshot> | undefined
@@ -63,17 +69,24 @@ export abstract class ServerCall extends RingEntry implements CallInfo {
   /** The reason why the caller no longer waits for the response. */
   #abortReason: SetteeError | undefined
 
-  constructor(context: RequestContext, expectsAnswer: boolean, sizeBytes: number, caller: Caller) {
+  constructor(
+    context: RequestContext,
+    expectsAnswer: boolean,
+    sizeBytes: number,
+    connection: CallConnection,
+  ) {
     super()
     this.context = context
     this.expectsAnswer = expectsAnswer
     this.sizeBytes = sizeBytes
-    this.#caller = caller
+    this.#connection = connection
   }
 
   abstract get system(): RpcSystem
   abstract get remoteAddress(): string
   abstract get attachments(): Attachments
+  /** Reads one of `callerHeaders`, which `attachments` omits. */
+  abstract header(name: string): string | undefined
   /** Closes the connection, so that the caller learns that a response is lost. */
   abstract closeConnection(reason: SetteeError): void
   protected abstract sendResult(result: unknown): void
@@ -85,6 +98,19 @@ export abstract class ServerCall extends RingEntry implements CallInfo {
     const message =
       'the method has a stream, but was called without one; check that caller and provider have the same contract'
     return Promise.reject(rpcError('SETTEE_RPC_UNKNOWN_METHOD', message))
+  }
+
+  get caller(): Caller | undefined {
+    return this.context.caller
+  }
+
+  get callers(): ConnectionCallers {
+    return this.#connection.callers
+  }
+
+  /** Ends a stream whose caller has lost the right to it. */
+  withdraw(refusal: SetteeError): void {
+    this.abort(refusal)
   }
 
   get deadlineMs(): number | undefined {
@@ -111,7 +137,7 @@ export abstract class ServerCall extends RingEntry implements CallInfo {
    */
   findReason(): SetteeError | undefined {
     const { deadlineMs } = this.context
-    const isLate = deadlineMs !== undefined && deadlineMs <= this.#caller.clock.monotonic()
+    const isLate = deadlineMs !== undefined && deadlineMs <= this.#connection.clock.monotonic()
     if (isLate && !this.#hasResponded) this.#abortReason ??= deadlineError()
     return this.#abortReason
   }
@@ -122,7 +148,12 @@ export abstract class ServerCall extends RingEntry implements CallInfo {
    */
   keep(): void {
     // A oneway call has no waiting caller, so it cannot be cancelled.
-    if (this.expectsAnswer) this.#caller.running.add(this)
+    if (this.expectsAnswer) this.#connection.running.add(this)
+  }
+
+  /** Undoes `keep`. */
+  release(): void {
+    this.#connection.running.remove(this)
   }
 
   /** Records that the caller no longer waits, and aborts the handler's signal. */
@@ -136,7 +167,7 @@ export abstract class ServerCall extends RingEntry implements CallInfo {
   #watchDeadline(): void {
     const { deadlineMs } = this.context
     if (this.#hasResponded || deadlineMs === undefined) return
-    const { clock } = this.#caller
+    const { clock } = this.#connection
     this.#deadline = clock.after(deadlineMs - clock.monotonic(), () => this.abort(deadlineError()))
   }
 
@@ -159,13 +190,13 @@ export abstract class ServerCall extends RingEntry implements CallInfo {
   #finish(): boolean {
     this.#hasResponded = true
     this.#deadline?.cancel()
-    this.#caller.running.remove(this)
+    this.release()
     return this.expectsAnswer
   }
 }
 
 /** Aborts the running calls of a connection that has closed. */
-export function abortCalls({ running }: Caller, cause: unknown): void {
+export function abortCalls({ running }: CallConnection, cause: unknown): void {
   let reason: SetteeError | undefined
   for (const call of running) {
     reason ??= rpcError('SETTEE_RPC_CONNECTION_LOST', 'the caller has disconnected', { cause })
