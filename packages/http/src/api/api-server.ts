@@ -10,6 +10,7 @@ import {
 import { countRange, durationRange, numberOption, type Logger } from '@settee/kit'
 import { assertMayBind, formatAddress, HttpListener } from '@settee/wire'
 import { routesOf, type Routes } from '../route/index.ts'
+import { Authorizer } from './authorizer.ts'
 import { applyCors } from './cors.ts'
 import { Exchange } from './exchange.ts'
 import { writeJson } from './json-values.ts'
@@ -37,6 +38,7 @@ export class ApiServer {
   readonly #log: Logger
   readonly #routes: Routes
   readonly #operations: readonly Operation[]
+  readonly #authorizer: Authorizer
   readonly #hasActuator: boolean
   readonly #listener: HttpListener
   readonly #exchanges = new Set<Exchange>()
@@ -64,6 +66,7 @@ export class ApiServer {
     this.#settings = settings
     this.#log = ctx.log.component(listenerName)
     this.#routes = routesOf(ctx)
+    this.#authorizer = new Authorizer(ctx)
     this.#operations = createOperations(contracts, this.#log)
     for (const { verb, pattern } of this.#operations) this.#routes.declare(verb, pattern)
     this.#hasActuator = contracts.some(({ options }) => options.actuator === true)
@@ -130,6 +133,7 @@ export class ApiServer {
     const exchange = new Exchange({
       ctx: this.#ctx,
       settings: this.#settings,
+      authorizer: this.#authorizer,
       incoming,
       response,
       request,

@@ -1,7 +1,7 @@
 /**
  * One request to an operation, and its response:
  *
- *     authenticate ─► read and validate ─► limits ─► handler ─► response schema ─► JSON
+ *     access rules ─► authenticate ─► read and validate ─► limits ─► handler ─► response schema ─► JSON
  *
  * The limits come after authentication, so that strangers cannot use up the quota of a route.
  */
@@ -10,6 +10,7 @@ import { bootError, type AppContext } from '@settee/boot'
 import { causesOf, checkQuietly, runWithContext, type SetteeError } from '@settee/kit'
 import { formatAddress } from '@settee/wire'
 import type { ErrorResponse, RouteRequest } from '../route/index.ts'
+import type { Authorizer } from './authorizer.ts'
 import { writeJson } from './json-values.ts'
 import type { Operation } from './operations.ts'
 import { badRequest, issuesByError, readRequest, type Target } from './read-request.ts'
@@ -18,6 +19,7 @@ import type { ApiSettings, HttpCaller } from './serve-http.ts'
 export interface ExchangeOptions {
   readonly ctx: AppContext
   readonly settings: ApiSettings
+  readonly authorizer: Authorizer
   readonly incoming: IncomingMessage
   readonly response: ServerResponse
   readonly request: RouteRequest
@@ -85,12 +87,15 @@ export class Exchange {
     target: Target,
     deadlineMs: number,
   ): Promise<string | undefined> {
-    const { settings, incoming, request, response } = this.#options
+    const { settings, authorizer, incoming, request, response } = this.#options
     const { served, method, name: methodName, handle } = operation
     const { headers, socket } = incoming
     const { signal } = this.#cancellation
     const remoteAddress = formatAddress(socket.remoteAddress ?? 'unknown', socket.remotePort ?? 0)
-    const caller: HttpCaller = { signal, remoteAddress, headers, methodName }
+    const service = await authorizer.identify(operation, incoming)
+    if (service !== undefined) request.context = { ...request.context, caller: service }
+    authorizer.check(operation, service)
+    const caller: HttpCaller = { signal, remoteAddress, headers, methodName, caller: service }
     const { authenticate } = served
     const user = await runWithContext({ ...request.context, deadlineMs }, () =>
       authenticate?.(caller),
@@ -108,10 +113,13 @@ export class Exchange {
     const value = await runWithContext(request.context, () =>
       readRequest(incoming, target, operation, maxBodyBytes),
     )
-    const result = await request.run(value, () => {
-      signal.throwIfAborted()
-      return handle(value, { ...caller, user })
-    })
+    // Limits per caller read the context.
+    const result = await runWithContext(request.context, () =>
+      request.run(value, () => {
+        signal.throwIfAborted()
+        return handle(value, { ...caller, user })
+      }),
+    )
     if (method.isOneway) return undefined
     if (method.responseSchema === undefined) return writeJson(result)
     // The schema's output is sent, so that it can remove fields that callers must not see.

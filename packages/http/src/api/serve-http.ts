@@ -16,6 +16,7 @@ import {
 import {
   checkOptionNames,
   hostSetting,
+  type Caller,
   type Config,
   type ConfigSchema,
   type Contract,
@@ -36,6 +37,8 @@ export interface HttpCaller {
   readonly headers: Readonly<IncomingHttpHeaders>
   /** The name of the contract's method. */
   readonly methodName: string
+  /** The verified service that makes the call. An end user has none. */
+  readonly caller?: Caller | undefined
 }
 
 /** The second argument of a handler. */

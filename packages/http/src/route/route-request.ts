@@ -250,6 +250,7 @@ export class RouteRequest {
     span.set('url.path', queryStart === -1 ? url : url.slice(0, queryStart))
     if (this.#route !== undefined) span.set('http.route', this.#route.pattern)
     span.set('http.response.status_code', status)
+    if (this.context.caller !== undefined) span.set('caller', this.context.caller.name)
     if (this.isAborted) span.set('http.request.aborted', true)
     if (status >= 500) return span.end(this.#error ?? statusError(status))
     // A client error is not a failure of the server, but its code helps to read the trace.
