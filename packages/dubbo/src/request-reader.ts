@@ -89,6 +89,11 @@ export class RequestReader {
     return values
   }
 
+  /** Reads the first argument as a name, such as that of the method in a generic call. */
+  readFirstName(): string {
+    return readName(this.#openArguments())
+  }
+
   /** Returns a reader whose `offset` is that of the attachments. */
   skipArguments(): HessianReader {
     const reader = this.#openArguments()

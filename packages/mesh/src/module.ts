@@ -48,7 +48,7 @@ export class SidecarInstance implements ModuleInstance {
   #hasEnded = false
 
   constructor(ctx: AppContext, settings: MeshSettings, options: SidecarModuleOptions) {
-    const { identity, guard, clock, random, log, meter, tracer } = ctx
+    const { identity, guard, access, clock, random, log, meter, tracer } = ctx
     const address = settings['metrics-address']
     const createMetricsPort = (sidecar: Sidecar): MetricsPort =>
       (this.#metricsPort = new MetricsPort(ctx, sidecar, address, () => this.status()))
@@ -70,6 +70,7 @@ export class SidecarInstance implements ModuleInstance {
       parts: [createLive, createApplication, ...(address === '' ? [] : [createMetricsPort])],
       createProxy: options.useWorkers?.(ctx),
       guard,
+      access,
       clock,
       random,
       log,

@@ -27,8 +27,7 @@ export function readApplication(
   const api = keys.api.optional((one) => one.address(0))
   if (api !== undefined && !isLoopback(api.host))
     keys.api.refuse('must be on loopback, because the sidecar API has no authentication')
-  if (api === undefined) keys.outbound.refuseIfSet('only "api" uses it')
-  else if (inbound === undefined && !keys.outbound.isSet)
+  if (api !== undefined && inbound === undefined && !keys.outbound.isSet)
     keys.api.refuse('needs "inbound" for providers, or "outbound" for consumers')
   if (!keys.address.isSet) keys.healthCheck.refuseIfSet('the application has no "address"')
   if (inbound === undefined) {

@@ -1,6 +1,6 @@
 /** The failures that the proxy itself causes, and what they mean to a caller. */
 
-/** The error code is `SETTEE_MESH_` and the cause. */
+/** The error code is `SETTEE_MESH_` and the cause, except that DENIED has the code of the refusal. */
 const causes = {
   BAD_REQUEST: { httpStatus: 400, mayHaveRun: false },
   NO_ROUTE: { httpStatus: 404, mayHaveRun: false },
@@ -8,6 +8,7 @@ const causes = {
   CONNECT_FAILED: { httpStatus: 503, mayHaveRun: false },
   OVERLOADED: { httpStatus: 503, mayHaveRun: false },
   LIMITED: { httpStatus: 429, mayHaveRun: false },
+  DENIED: { httpStatus: 403, mayHaveRun: false },
   FILTER_REFUSED: { httpStatus: 403, mayHaveRun: false },
   FILTER_FAILED: { httpStatus: 500, mayHaveRun: false },
   FILTER_ABORTED: { httpStatus: 502, mayHaveRun: true },

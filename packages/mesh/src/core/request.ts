@@ -1,4 +1,5 @@
 /** A request as routes and filters see it, in every protocol. */
+import type { Caller } from '@settee/kit'
 import type { Protocol } from '../config/model.ts'
 
 /** A field that the protocol does not have is empty. */
@@ -24,6 +25,11 @@ export interface MeshRequest {
   readonly remoteAddress: string
   /** The common name in the client's verified certificate. */
   readonly subject: string
+  /**
+   * The verified service that has sent the request. On the application's inbound listener, a token
+   * or a certificate names it. On other listeners only a certificate does.
+   */
+  readonly caller?: Caller | undefined
   /** An HTTP header (in any case), a Bolt header, or a Dubbo attachment. */
   header(name: string): string | undefined
 }

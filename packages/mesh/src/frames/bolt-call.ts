@@ -12,7 +12,9 @@ import {
   sofaHeader,
   sofaRequestClass,
 } from '@settee/bolt'
+import { HessianReader } from '@settee/hessian'
 import { formatSpan, parseSpan, type Span } from '@settee/kit'
+import { dialectAt, forwardedHeader, proofHeader, readSofaRequest } from '@settee/rpc/frames'
 import { writeHeader, writeRequestAsHeaders, xidHeader } from '@settee/rpc/frames'
 import { ByteWriter } from '@settee/wire'
 import type { Failure } from '../core/failure.ts'
@@ -37,6 +39,8 @@ const reader = new HeaderReader([
   lowerCaseXidHeader,
   tagHeader,
   strictTagHeader,
+  proofHeader,
+  forwardedHeader,
 ])
 /** The map that `reader` has loaded. */
 let loadedMap: HeaderMap | undefined
@@ -101,7 +105,21 @@ export class BoltCall extends FrameCall {
   }
 
   header(name: string): string | undefined {
+    if (name === proofHeader.name) return this.#headers.text(proofHeader)
+    if (name === forwardedHeader.name) return this.#headers.name(forwardedHeader)
     return (this.#decoded ??= decodeHeaders(this.#map)).get(name)
+  }
+
+  /** In Hessian, SOFARPC takes the names from the content, unless the header `service` is set. */
+  override readCalledMethod(isEnforced: boolean): string {
+    if (!isEnforced || !this.#isHessian || !this.#isFromSofaRpc) return this.method
+    const { bytes, contentStart: start } = this.#ownMap
+    const content = new HessianReader(bytes, start, this.sizeBytes, dialectAt(bytes, start))
+    const request = readSofaRequest(content, false)
+    const isRedirected = Boolean(this.#headers.name(service)?.trim())
+    const isSameService = isRedirected || request.targetServiceUniqueName === this.service
+    if (isSameService && request.methodName === this.method) return this.method
+    throw new Error('its headers and its content name different methods')
   }
 
   override describeHead(): RequestHead {

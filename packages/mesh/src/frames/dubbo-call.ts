@@ -71,6 +71,25 @@ export class DubboCall extends FrameCall {
     return this.#attachments[name]
   }
 
+  override readCalledMethod(isEnforced: boolean): string {
+    const { interfaceName, methodName } = this.#head
+    // Dubbo finds the service by this attachment, which may replace the name in the head.
+    if (isEnforced && (this.#attachments['path'] ?? interfaceName) !== interfaceName)
+      throw new Error('its head and its attachment "path" name different services')
+    if (methodName !== '$invoke' && methodName !== '$invokeAsync') return methodName
+    frame.load(this.bytes, 0, this.sizeBytes)
+    try {
+      const isFastjson2 = frame.serialization === fastjson2.serializationId
+      // Dubbo trims the name.
+      return (
+        isFastjson2 ? fastjson2.readFirstName(frame) : new RequestReader(frame).readFirstName()
+      ).trim()
+    } catch (error) {
+      if (isEnforced) throw error
+      return methodName
+    }
+  }
+
   override describeHead(): RequestHead {
     return { names: Object.keys(this.#attachments), query: '', hasBody: true }
   }

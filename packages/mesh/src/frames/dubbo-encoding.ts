@@ -23,13 +23,14 @@ export function encodeFrame(flags: number, status: number, body: Buffer): Buffer
 /**
  * Java's default cluster repeats a call after any status other than OK. So a request that may have
  * been executed gets the status OK and an exception, in the serialization that its caller expects.
+ * So does a caller without the right.
  */
 export function encodeFailure(request: DubboFrame, failure: Failure): Buffer {
   const { text, json, isRetryable } = describeFailure(failure)
   const isFastjson2 = request.serialization === fastjson2.serializationId
   let status: number = responseStatus.OK
   let body: Buffer
-  if (!failure.mayHaveRun) {
+  if (!failure.mayHaveRun && failure.cause !== 'DENIED') {
     const {
       SERVER_THREADPOOL_EXHAUSTED_ERROR: busy,
       SERVICE_NOT_FOUND,

@@ -15,7 +15,7 @@ export interface FailureText {
 }
 
 export function describeFailure({ cause, code, message, isDeclined }: Failure): FailureText {
-  const { retryable } = meshErrors[`SETTEE_MESH_${cause}`]
+  const retryable = cause !== 'DENIED' && meshErrors[`SETTEE_MESH_${cause}`].retryable
   const text = `${code}: ${message.slice(0, maxMessageLength).toWellFormed()}`
   return { text, json: JSON.stringify({ code, retryable, isDeclined }), isRetryable: retryable }
 }

@@ -42,6 +42,9 @@ const integerBytes: Partial<Record<number, number>> = {
   [tag.shortInt64]: 4,
 }
 
+/** The protocol version, interface, version, method and descriptor precede the arguments. */
+const headValueCount = 5
+
 export class Reader {
   offset = 0
   readonly bytes: Buffer
@@ -135,6 +138,13 @@ export function readAttachments(map: Buffer): Attachments {
 export function encodeAttachments(attachments: Readonly<Attachments>): Buffer {
   const entries = Object.entries(attachments).flat().map(encodeString)
   return encodeValue(Buffer.of(tag.object), ...entries, Buffer.of(tag.objectEnd))
+}
+
+/** Reads the first argument as a name, such as that of the method in a generic call. */
+export function readFirstName({ bytes, bodyStart, bodyEnd }: DubboFrame): string {
+  const body = new Reader(bytes.subarray(bodyStart, bodyEnd))
+  for (let left = headValueCount; left > 0; left--) body.takeValue()
+  return new Reader(body.takeValue()).readScalar() ?? ''
 }
 
 function* readEntries(

@@ -236,6 +236,8 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
 
   /** Enforces the limit for a body that makes no progress. */
   sweep(nowMs: number): void {
+    this.checkAccessAgain()
+    if (this.isDone) return
     const { stallTimeoutMs, idleTimeoutMs } = this.runtime.limits
     const upstream = this.upstream?.link
     // The client's connection has its own limit for a client that does not read.

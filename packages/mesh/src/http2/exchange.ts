@@ -106,6 +106,7 @@ export class Http2Exchange extends Http2Request implements StreamUser {
   sweep(nowMs: number): void {
     const client = this.#client
     const { stallTimeoutMs } = this.runtime.limits
+    this.checkAccessAgain()
     // A paused stream that was reset without an error code does not close by itself.
     if (client.aborted) return void client.destroy()
     if (this.isDone && this.#upstream === undefined && client.state.localClose === 1) client.close()

@@ -23,6 +23,7 @@ const statusByCause: Record<Cause, string> = {
   CONNECT_FAILED: grpcStatus.unavailable,
   OVERLOADED: grpcStatus.resourceExhausted,
   LIMITED: grpcStatus.resourceExhausted,
+  DENIED: grpcStatus.permissionDenied,
   FILTER_REFUSED: grpcStatus.permissionDenied,
   FILTER_FAILED: grpcStatus.internal,
   FILTER_ABORTED: grpcStatus.internal,
@@ -60,7 +61,8 @@ export function formatTimeout(timeoutMs: number): string {
 
 export function describeInGrpc(failure: Failure): Record<string, string> {
   const { cause, code, message, httpStatus, response } = failure
-  const refusal = cause === 'FILTER_REFUSED' ? statusByRefusal[httpStatus] : undefined
+  const refusal =
+    cause === 'FILTER_REFUSED' || cause === 'DENIED' ? statusByRefusal[httpStatus] : undefined
   const chosen = cause === 'FILTER_REFUSED' ? (response?.grpcStatus ?? -1) : -1
   const text = `${code}: ${message.slice(0, maxMessageLength)}`.toWellFormed().trim()
   return {

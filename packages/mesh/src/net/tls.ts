@@ -8,6 +8,8 @@
 import { createPrivateKey } from 'node:crypto'
 import { isIP, type Socket } from 'node:net'
 import { checkServerIdentity, connect, createSecureContext, createServer } from 'node:tls'
+import type { PeerCertificate as VerifiedCertificate } from '@settee/kit'
+import { describeCertificate } from '@settee/wire'
 import type { PeerCertificate, TLSSocket } from 'node:tls'
 import { parseCertificates, readValidityPeriod } from '@settee/wire/secure'
 import type { ClientTls, ServerTls } from '../config/model.ts'
@@ -22,6 +24,7 @@ export interface TlsClient {
   readonly socket: TLSSocket
   /** The name in its verified certificate; otherwise empty. */
   readonly subject: string
+  readonly certificate?: VerifiedCertificate
   /** Why it must be refused. */
   readonly problem: string | undefined
 }
@@ -147,7 +150,12 @@ function identify(socket: TLSSocket): Omit<TlsClient, 'socket'> {
   const peer = socket.getPeerCertificate() as Partial<PeerCertificate> | null
   if (peer?.raw === undefined) return { subject: '', problem: 'the client has sent no certificate' }
   const subject = String(peer.subject?.CN ?? peer.subjectaltname ?? '')
-  if (socket.authorized) return { subject, problem: undefined }
+  if (socket.authorized)
+    return {
+      subject,
+      certificate: describeCertificate(peer as PeerCertificate),
+      problem: undefined,
+    }
   const code = String(socket.authorizationError)
   const problem = certificateProblems[code] ?? 'is invalid'
   const name = JSON.stringify(subject.slice(0, 100))

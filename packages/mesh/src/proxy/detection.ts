@@ -5,6 +5,7 @@ import type { Protocol } from '../config/model.ts'
 import { detectProtocol } from '../core/detect.ts'
 import { Link } from '../net/link.ts'
 import { sidecarAlpn } from '../net/opening.ts'
+import { callersOf } from './access-control.ts'
 import { LinkDownstream, type Downstream, type ServeProtocol, type Source } from './downstream.ts'
 import { encodeRefusal } from './refusal.ts'
 
@@ -123,11 +124,12 @@ class Detection extends LinkDownstream {
     const { listener } = this.source
     const acceptor = listener.tls!
     try {
-      const { socket, subject, problem } = await acceptor.accept(this.#release(firstBytes))
-      const tls = { subject, alpn: socket.alpnProtocol || '', authorities: acceptor.authorities }
+      const { socket, problem, ...client } = await acceptor.accept(this.#release(firstBytes))
+      const tls = { ...client, alpn: socket.alpnProtocol || '', authorities: acceptor.authorities }
       const source = { ...this.source, tls }
       const outdated = listener.stillAccepts(source) ? undefined : 'tls.ca has just changed'
-      const reason = problem ?? outdated
+      const isRevoked = callersOf(source).isRevoked(listener.runtime.access)
+      const reason = problem ?? (isRevoked ? "the client's certificate is revoked" : outdated)
       if (reason !== undefined) return this.#turnAway(socket, tls.alpn, reason)
       if (tls.alpn === sidecarAlpn) socket.write('\n')
       serveConnection(Link.wrap(socket), source)

@@ -1,4 +1,5 @@
 /** A client's connection, in any protocol. */
+import type { PeerCertificate } from '@settee/kit'
 import type { Protocol } from '../config/model.ts'
 import type { Link, LinkHandler } from '../net/link.ts'
 import type { ListenerState } from './listener-state.ts'
@@ -15,6 +16,7 @@ export interface Source {
   readonly tls?: {
     /** The common name of a verified client certificate. */
     readonly subject: string
+    readonly certificate?: PeerCertificate | undefined
     readonly alpn: string
     /** Those of the listener at the handshake, as in `TlsAcceptor`. */
     readonly authorities: readonly string[]

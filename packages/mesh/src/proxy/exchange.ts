@@ -2,14 +2,14 @@
  * One request on its way through the proxy. This class has everything that the protocols share, and
  * a subclass moves the bytes.
  *
- *     start ─► filters ─► route ─► limits ─► cluster ─► endpoint ─► send ─► onResponse ─► finish
- *                                                           ▲         │          │
- *                                                           └─ retry ─┴──────────┘
+ *     start ─► access ─► filters ─► route ─► limits ─► cluster ─► endpoint ─► send ─► onResponse ─► finish
+ *                                                                     ▲         │          │
+ *                                                                     └─ retry ─┴──────────┘
  *
  * Any step can end in `respond` with a failure. A request is repeated only if it provably was not
  * executed, or if its route says that it is idempotent.
  */
-import { messageOf, type GuardEntry, type Span } from '@settee/kit'
+import { messageOf, type Caller, type GuardEntry, type Span } from '@settee/kit'
 import { hashKey, type Candidate, type Route as Pick } from '@settee/rpc/routing'
 import { WheelEntry } from '@settee/wire'
 import type { Protocol } from '../config/model.ts'
@@ -19,6 +19,7 @@ import type { FilterRequest } from '../filters.ts'
 import { Cluster, type Member } from '../upstream/cluster.ts'
 import type { Endpoint } from '../upstream/endpoint.ts'
 import type { Upstream } from '../upstream/upstream.ts'
+import { callersOf } from './access-control.ts'
 import type { Source } from './downstream.ts'
 import { explainNoEndpoint, explainNoRoute } from './explanations.ts'
 import { reportEnd, runFilters } from './filter-chain.ts'
@@ -37,7 +38,9 @@ const maxResolveMs = 3000
 /** The pause before an attempt at an endpoint that has already failed; it doubles. */
 const retryPauseMs = 25
 /** These failures say nothing about the endpoint. */
-const blamelessCauses = new Set<Cause>(['BAD_REQUEST', 'FILTER_ABORTED'])
+const blamelessCauses = new Set<Cause>(['BAD_REQUEST', 'DENIED', 'FILTER_ABORTED'])
+/** These failures say nothing about the route. */
+const voidCauses = new Set<Cause | undefined>(['BAD_REQUEST', 'DENIED', 'LIMITED'])
 
 export abstract class Exchange extends WheelEntry implements FilterRequest {
   abstract readonly protocol: Protocol
@@ -50,10 +53,12 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
   readonly source: Source
   readonly runtime: Runtime
   route: Route | undefined
+  caller: Caller | undefined
   isDone = false
   /** Belongs to the interceptor, which may also replace `filters` before the start. */
   state: unknown
   filters: Source['listener']['filters']
+  #accessVersion = 0
   #startMs = 0
   #timeoutMs = 0
   #deadlineMs = Infinity
@@ -80,6 +85,7 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
     this.source = source
     this.runtime = source.listener.runtime
     this.filters = source.listener.filters
+    this.caller = source.tls && callersOf(source).certificate
   }
 
   abstract header(name: string): string | undefined
@@ -88,6 +94,11 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
   describeHead?(): RequestHead
   setTarget?(pathAndQuery: string): void
   afterFilters?(findRoute: () => void): void
+  /**
+   * For Bolt and Dubbo: the method that the application will run, which the content may name.
+   * @throws if `isEnforced`, and the content cannot be read or contradicts the headers.
+   */
+  readCalledMethod?(isEnforced: boolean): string
   /** Whether the request must fail if no endpoint has its tag. */
   protected abstract readonly isTagStrict: boolean
   /** Whether the whole request is still available for another attempt. */
@@ -143,9 +154,30 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
       const limit = `${runtime.limits.maxHeldBytes} bytes (limits.maxHeldBytes)`
       return this.fail(createFailure('OVERLOADED', `the pending requests exceed ${limit}`))
     }
+    this.#accessVersion = runtime.accessVersion
+    const refusal = this.source.listener.accessControl?.admit(this)
+    if (refusal === undefined) return this.#runFilters(nowMs)
+    if (!(refusal instanceof Promise)) return this.fail(refusal)
+    refusal
+      .then((failure) => {
+        if (failure !== undefined) this.fail(failure)
+        else if (!this.isDone) this.#runFilters(runtime.clock.monotonic())
+      })
+      .catch((error: unknown) => runtime.reportBug(error))
+  }
+
+  /** Ends a stream whose caller has lost the right to it. */
+  protected checkAccessAgain(): void {
+    if (this.isDone || !this.route || this.#accessVersion === this.runtime.accessVersion) return
+    this.#accessVersion = this.runtime.accessVersion
+    this.source.listener.accessControl?.checkAgain?.(this)
+  }
+
+  #runFilters(nowMs: number): void {
+    const { runtime } = this
     if (this.filters.length === 0) return this.#findRoute(nowMs)
     this.#deadlineMs =
-      nowMs + Math.min(callerTimeoutMs || Infinity, runtime.limits.defaultTimeoutMs)
+      nowMs + Math.min(this.#timeoutMs || Infinity, runtime.limits.defaultTimeoutMs)
     this.#arm(nowMs)
     runFilters(this, this.filters, () => this.#findRoute(runtime.clock.monotonic()))
   }
@@ -323,7 +355,7 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
   #enterLimits({ resources }: Route, nowMs: number): number {
     let waitMs = 0
     for (const resource of resources) {
-      const entry = resource.enter(nowMs, this)
+      const entry = resource.enter(nowMs, this, this.caller?.name)
       if (entry instanceof Error) {
         this.fail(createFailure('LIMITED', entry.message))
         return 0
@@ -474,7 +506,7 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
       nowMs,
     )
     if (this.#firstEntry !== undefined) {
-      const isVoid = isCancelled || failure?.cause === 'LIMITED' || failure?.cause === 'BAD_REQUEST'
+      const isVoid = isCancelled || voidCauses.has(failure?.cause)
       const outcome = isVoid ? 'void' : hasFailed ? 'failed' : 'done'
       route!.resources[0]!.end(nowMs, this.#firstEntry, outcome)
       if (this.#secondEntry !== undefined)
@@ -496,6 +528,7 @@ export abstract class Exchange extends WheelEntry implements FilterRequest {
     const span = (this.#span ??= openSpan(this, this.source, this.readSpan()))
     if (span === undefined) return
     if (name !== '') span.set('mesh.route', name)
+    if (this.caller !== undefined) span.set('caller', this.caller.name)
     if (this.#attemptCount > 1) span.set('mesh.attempts', this.#attemptCount)
     endSpan(span, hasFailed, failure)
   }

@@ -4,6 +4,7 @@ import type { MeshFilter } from '../filters.ts'
 import type { Http1Exchange } from '../http1/exchange.ts'
 import { metrics } from '../metrics.ts'
 import type { TlsAcceptor } from '../net/tls.ts'
+import type { AccessControl } from './access-control.ts'
 import type { ServeProtocol, Source } from './downstream.ts'
 import { RouteStatistics, type Route } from './route.ts'
 import type { Runtime } from './runtime.ts'
@@ -13,6 +14,7 @@ export class ListenerState {
   config: ListenerConfig
   routes: readonly Route[] = []
   filters: readonly MeshFilter[] = []
+  accessControl: AccessControl | undefined
   /** Replaces the usual class if a proxy-wasm filter sees bodies and responses. */
   http1Exchange: typeof Http1Exchange | undefined = undefined
   tls: TlsAcceptor | undefined

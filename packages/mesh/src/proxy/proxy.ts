@@ -9,6 +9,7 @@ import { metrics } from '../metrics.ts'
 import { Link } from '../net/link.ts'
 import { Endpoint } from '../upstream/endpoint.ts'
 import { Upstream } from '../upstream/upstream.ts'
+import { callersOf, createAccessControl } from './access-control.ts'
 import { serveConnection } from './detection.ts'
 import type { Downstream, Source } from './downstream.ts'
 import { ListenerState } from './listener-state.ts'
@@ -38,10 +39,12 @@ export class MeshProxy {
   upstreams: ReadonlyMap<string, Upstream> = new Map()
   #prepared: Prepared | undefined
   #sweepTimer: Timer
+  readonly #stopWatchingAccess: () => void
 
   constructor(options: ProxyOptions) {
     const runtime = (this.runtime = new Runtime(options))
     this.#sweepTimer = runtime.clock.after(sweepIntervalMs, this.#sweep)
+    this.#stopWatchingAccess = runtime.access.onChange(() => this.#onAccessChange())
     metrics.register(runtime.meter, {
       settee_mesh_connections: () => runtime.connections.size,
       settee_mesh_pending_requests: () => runtime.pendingCount,
@@ -119,6 +122,7 @@ export class MeshProxy {
   /** Closes all connections at once. */
   close(): void {
     this.#sweepTimer.cancel()
+    this.#stopWatchingAccess()
     for (const filter of this.#prepared?.wasmFilters.keys() ?? []) filter.retire()
     for (const connection of this.runtime.connections) connection.destroy()
     for (const upstream of this.upstreams.values()) upstream.close()
@@ -150,6 +154,7 @@ export class MeshProxy {
         const counts = statistics.get(route.name) ?? new RouteStatistics(runtime.meter, route.name)
         return new Route(route, this.upstreams, counts, prepared.guards)
       })
+      listener.accessControl = createAccessControl(one.name, config.application, runtime)
       return Object.assign(listener, { config: one, routes }, prepared.listeners.get(one.name))
     })
     this.listeners = new Map(listeners.map((listener) => [listener.config.name, listener]))
@@ -159,6 +164,18 @@ export class MeshProxy {
       const { source, protocol } = connection
       const isOutdated = protocol !== undefined && !source.listener.stillAccepts(source)
       if (isOutdated || !listeners.includes(source.listener)) connection.drain()
+    }
+  }
+
+  #onAccessChange(): void {
+    const { runtime } = this
+    runtime.accessVersion++
+    for (const connection of runtime.connections) {
+      const { source, link } = connection
+      // A frozen connection may already belong to a successor, which checks each request itself.
+      if (link?.isFrozen === true || !callersOf(source).isRevoked(runtime.access)) continue
+      source.listener.reportRefusal(source, 'its certificate or token has been revoked')
+      connection.destroy()
     }
   }
 

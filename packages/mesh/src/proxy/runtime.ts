@@ -1,7 +1,7 @@
 /** What all connections and requests of one proxy share. */
-import { openGuard, processLogger, silentMeter, silentTracer } from '@settee/kit'
+import { openAccess, openGuard, processLogger, silentMeter, silentTracer } from '@settee/kit'
 import { systemClock, systemRandom } from '@settee/kit'
-import type { Clock, Guard, Logger, Meter, Random, Tracer } from '@settee/kit'
+import type { Access, Clock, Guard, Logger, Meter, Random, Tracer } from '@settee/kit'
 import { TimerWheel } from '@settee/wire'
 import { defaultLimits, type Limits, type MeshConfig } from '../config/model.ts'
 import type { Endpoint } from '../upstream/endpoint.ts'
@@ -17,6 +17,7 @@ export interface ProxyOptions {
   /** Needed for upstreams that come from a registry. */
   readonly resolver?: Resolver | undefined
   readonly guard?: Guard
+  readonly access?: Access
   readonly clock?: Clock
   readonly random?: Random
   readonly log?: Logger
@@ -38,6 +39,7 @@ export class Runtime {
   readonly zone: string
   readonly resolver: Resolver | undefined
   readonly guard: Guard
+  readonly access: Access
   readonly clock: Clock
   readonly random: Random
   readonly log: Logger
@@ -62,6 +64,8 @@ export class Runtime {
   heldBytes = 0
   /** The Bolt and Dubbo responses that wait for clients who do not read. They have the same limit. */
   unsentBytes = 0
+  /** Grows with each change of access rules, tokens or revocations. */
+  accessVersion = 0
   /** Whether the process is stopping or has been replaced. */
   isDraining = false
   readonly #warnedAtMs = new Map<string, number>()
@@ -74,6 +78,7 @@ export class Runtime {
     this.zone = options.zone ?? ''
     this.resolver = options.resolver
     this.guard = options.guard ?? openGuard
+    this.access = options.access ?? openAccess
     this.clock = options.clock ?? systemClock
     this.random = options.random ?? systemRandom
     this.log = options.log ?? processLogger.component('mesh')

@@ -47,7 +47,12 @@ export type MainCalls = {
   /** `samples` has a series and its value in turn; `traceIds` is by the position of the value. */
   report(samples: Float64Array, traceIds: Map<number, string>, traffic: Runtime['traffic']): void
   /** Returns the time to wait in ms, or why a rule refuses the request. */
-  enter(entryId: number, route: string, request: object): number | string
+  enter(
+    entryId: number,
+    route: string,
+    request: object,
+    caller: string | undefined,
+  ): number | string
   end(entryId: number, outcome: Outcome): void
   watch(watchId: number, service: string, protocol: Protocol): void
   unwatch(watchId: number): void

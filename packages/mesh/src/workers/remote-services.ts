@@ -104,9 +104,9 @@ export class RemoteGuard {
     )
     const seriesIds = { done: done!, failed: failed!, void: voided! }
     return {
-      enter: (startMs, request): Entry =>
+      enter: (startMs, request, caller): Entry =>
         this.limitedRoutes.has(route)
-          ? this.#ask(route, startMs, request as Record<string, unknown>)
+          ? this.#ask(route, startMs, request as Record<string, unknown>, caller)
           : { waitMs: 0, id: 0, startMs },
       end: (nowMs, entry, outcome) => {
         const { id, startMs } = entry as Entry
@@ -116,14 +116,24 @@ export class RemoteGuard {
     }
   }
 
-  #ask(route: string, startMs: number, request: Record<string, unknown>): Entry & PendingEntry {
+  #ask(
+    route: string,
+    startMs: number,
+    request: Record<string, unknown>,
+    caller: string | undefined,
+  ): Entry & PendingEntry {
     const id = ++this.#lastId
     const texts: Record<string, string> = {}
     for (const field of this.fields) {
       const value = request[field]
       if (typeof value === 'string') texts[field] = value
     }
-    return { waitMs: Infinity, id, startMs, decision: this.#main.ask('enter', id, route, texts) }
+    return {
+      waitMs: Infinity,
+      id,
+      startMs,
+      decision: this.#main.ask('enter', id, route, texts, caller),
+    }
   }
 }
 

@@ -35,10 +35,10 @@ export class SharedRules {
   }
 
   /** An admission must be passed to `end`. */
-  enter(route: string, nowMs: number, request: object): Admission | Error {
+  enter(route: string, nowMs: number, request: object, caller?: string): Admission | Error {
     const admission: [GuardResource, GuardEntry][] = []
     for (const resource of this.#resourcesOf(route)) {
-      const entry = resource.enter(nowMs, request)
+      const entry = resource.enter(nowMs, request, caller)
       if (entry instanceof Error) return (this.end(admission, nowMs, 'void'), entry)
       admission.push([resource, entry])
     }

@@ -103,8 +103,8 @@ function createRecorder(
 function serveRules({ runtime: { clock }, rules }: ThreadHost): Pick<MainCalls, 'enter' | 'end'> {
   const admissions = new Map<number, Admission>()
   return {
-    enter(id, route, request) {
-      const admission = rules.enter(route, clock.monotonic(), request)
+    enter(id, route, request, caller) {
+      const admission = rules.enter(route, clock.monotonic(), request, caller)
       if (admission instanceof Error) return admission.message
       admissions.set(id, admission)
       return Math.max(0, ...admission.map(([, { waitMs }]) => waitMs))

@@ -1,0 +1,146 @@
+/**
+ * Identity and rights of the sidecar's application. The inbound listener finds the caller of each
+ * request and checks its right `call`. The outbound listener adds the proof of the sidecar's token.
+ */
+import { callerProofHeader, forwardedCallerHeader, messageOf, openAccess } from '@settee/kit'
+import type { Access, SetteeError } from '@settee/kit'
+import { callerOfCertificate, ConnectionCallers, findCaller } from '@settee/wire'
+import { proofContractHeader, ProofWaiter } from '@settee/wire'
+import type { ApplicationConfig } from '../config/model.ts'
+import { createFailure, quote, type Failure } from '../core/failure.ts'
+import type { Source } from './downstream.ts'
+import type { Exchange } from './exchange.ts'
+import type { Runtime } from './runtime.ts'
+
+/** What a listener does with a request before its filters see it. */
+export interface AccessControl {
+  /** Returns why the request is refused, or a promise of that if it must wait for a new token. */
+  admit(request: Exchange): Failure | Promise<Failure | undefined> | undefined
+  /** Ends a running request whose caller has lost the right to it. */
+  checkAgain?(request: Exchange): void
+}
+
+const callersBySource = new WeakMap<Source, ConnectionCallers>()
+
+/** The argument of `findCaller` for a connection. The proxy closes it when they are revoked. */
+export function callersOf(source: Source): ConnectionCallers {
+  let callers = callersBySource.get(source)
+  if (callers !== undefined) return callers
+  const certificate = source.tls?.certificate
+  callers = new ConnectionCallers(certificate && callerOfCertificate(certificate))
+  callersBySource.set(source, callers)
+  return callers
+}
+
+export function createAccessControl(
+  listenerName: string,
+  application: ApplicationConfig | undefined,
+  runtime: Runtime,
+): AccessControl | undefined {
+  if (runtime.access === openAccess) return undefined
+  if (listenerName === application?.inbound) return new InboundControl(application, runtime)
+  return listenerName === application?.outbound ? { admit: addProof } : undefined
+}
+
+class InboundControl implements AccessControl {
+  readonly #access: Access
+  readonly #waiter: ProofWaiter
+  readonly #interfaceNames: readonly string[]
+  /** The services that a plain HTTP request may reach. Its client chooses the host freely. */
+  readonly #httpServices: readonly string[]
+
+  constructor({ services }: ApplicationConfig, { access, clock, name: ownName }: Runtime) {
+    this.#access = access
+    this.#waiter = new ProofWaiter(access, clock)
+    this.#interfaceNames = services.map(({ name }) => interfaceOf(name))
+    const namesOf = (...protocols: string[]): string[] =>
+      services.filter((one) => protocols.includes(one.protocol)).map((one) => interfaceOf(one.name))
+    // Dubbo can also serve a Triple service at REST paths of the application's choice.
+    const candidates = [namesOf('http'), namesOf('tri', 'grpc'), [ownName]]
+    this.#httpServices = candidates.find((names) => names.length > 0)!
+  }
+
+  admit(request: Exchange): Failure | Promise<Failure | undefined> | undefined {
+    const failure = this.#check(request)
+    if (failure?.code !== 'SETTEE_WIRE_BAD_PROOF') return failure
+    const arrival = this.#waiter.wait(this.#targetOf(request)[0], request)
+    return arrival?.then(() => (request.isDone ? undefined : this.#check(request))) ?? failure
+  }
+
+  checkAgain(request: Exchange): void {
+    const failure = this.#check(request)
+    if (failure !== undefined) request.fail({ ...failure, cause: 'DENIED', mayHaveRun: true })
+  }
+
+  #check(request: Exchange): Failure | undefined {
+    const access = this.#access
+    let contract: string, method: string, others: readonly string[] | undefined
+    try {
+      ;[contract, method, others] = this.#targetOf(request)
+    } catch (error) {
+      return createFailure('BAD_REQUEST', `access rules cannot be applied: ${messageOf(error)}`)
+    }
+    const caller = findCaller(access, contract, request, callersOf(request.source))
+    if (caller instanceof Error) return toFailure(caller)
+    request.caller = caller
+    let refusal = access.permission('call', contract, method).check(caller)
+    for (const other of others ?? [])
+      if (other !== contract) refusal ??= access.permission('call', other, method).check(caller)
+    return refusal && toFailure(refusal)
+  }
+
+  /** @throws if the application could run another method than the one that is returned. */
+  #targetOf(request: Exchange): [contract: string, method: string, others?: readonly string[]] {
+    const { service, path } = request
+    const isFramed = request.readCalledMethod !== undefined
+    if (isFramed) {
+      const isEnforced = this.#access.isEnforced?.('call') ?? true
+      return [interfaceOf(service), request.readCalledMethod!(isEnforced)]
+    }
+    // Triple also accepts plain HTTP at the path of a method.
+    const [, first = '', method = ''] = path.split('/', 3)
+    if (service === '' && !this.#interfaceNames.includes(first)) {
+      const services = this.#httpServices
+      return [
+        services.includes(request.host) ? request.host : services[0]!,
+        request.method,
+        services,
+      ]
+    }
+    const isHidden = method.startsWith('$invoke') || (service !== '' && method !== request.method)
+    if (isHidden && (this.#access.isEnforced?.('call', first) ?? true))
+      throw new Error(`the path ${quote(path)} does not name the method; call the method directly`)
+    return [
+      first,
+      method,
+      service === '' && this.#httpServices.includes(first) ? this.#httpServices : [],
+    ]
+  }
+}
+
+function addProof(request: Exchange): Failure | undefined {
+  const contract = interfaceOf(request.service) || request.host
+  const proof = contract === '' ? undefined : request.runtime.access.proofFor(contract)
+  if (proof === undefined) return undefined
+  try {
+    request.setHeader(callerProofHeader, proof)
+    if (request.protocol !== 'bolt') request.setHeader(proofContractHeader, encodeURI(contract))
+    // Dubbo copies this from the request that the application is serving.
+    if (request.header(forwardedCallerHeader) !== undefined)
+      request.setHeader(forwardedCallerHeader, null)
+    return undefined
+  } catch (error) {
+    return createFailure('BAD_REQUEST', `the caller's proof cannot be added: ${messageOf(error)}`)
+  }
+}
+
+/** The caller gets the same code as from a provider. */
+function toFailure({ code, message, retryable, status }: SetteeError): Failure {
+  if (retryable) return createFailure('OVERLOADED', message)
+  return { ...createFailure('DENIED', message, status), code }
+}
+
+function interfaceOf(service: string): string {
+  const end = service.indexOf(':')
+  return end < 0 ? service : service.slice(0, end)
+}
