@@ -85,7 +85,7 @@ export const observeAll: Module = defineModule({
     )
     const { warn } = ctx.log
     const options = optionsOf(ctx, settings)
-    const thread = new StoreThread(options, ctx.clock, warn)
+    const thread = new StoreThread(options, ctx.clock, warn, () => ctx.access)
     const meter = observeInstance.meter as Metrics
     measureStore(meter, thread)
     const queryStore: StoreThread['query'] = (...queryArguments) => thread.query(...queryArguments)

@@ -7,7 +7,7 @@
  */
 import type { IncomingMessage } from 'node:http'
 import { isIPv4 } from 'node:net'
-import { printable, type Access, type Caller, type Secret } from '@settee/kit'
+import { printable, type Access, type Secret } from '@settee/kit'
 import {
   assertMayBind,
   authenticate,
@@ -116,9 +116,15 @@ export function authenticateRequest(
   return authenticate({ token, access }, request.socket, sentToken)
 }
 
-/** Throws SETTEE_HTTP_FORBIDDEN if there is an `application`, because the request is for operators. */
-export function refuseApplication(application: Caller | undefined): void {
-  if (application === undefined) return
+/** @throws SETTEE_HTTP_UNAUTHORIZED if `authentication` is undefined. */
+export function requireAuthentication(authentication: Authentication | undefined): void {
+  if (authentication === undefined) throw unauthorizedError()
+}
+
+/** Throws SETTEE_HTTP_FORBIDDEN if the client has only the identity of an application. */
+export function refuseApplication(authentication: Authentication | undefined): void {
+  if (authentication?.hasSharedToken !== false) return
+  const application = authentication.caller!
   throw bootError(
     'SETTEE_HTTP_FORBIDDEN',
     `the ${application.verifiedBy} of the service "${printable(application.name)}" is not valid ` +
@@ -126,7 +132,8 @@ export function refuseApplication(application: Caller | undefined): void {
   )
 }
 
-function readTokens(request: IncomingMessage, url: URL): string[] {
+/** Returns the tokens in the query, the header and the cookie. */
+export function readTokens(request: IncomingMessage, url: URL): string[] {
   const { authorization, cookie } = request.headers
   return [
     url.searchParams.get('token'),
@@ -143,7 +150,11 @@ export function checkToken(request: IncomingMessage, url: URL, token: Secret): s
   if (token.isEmpty) return ''
   const acceptedToken = readTokens(request, url).find((candidate) => token.matches(candidate))
   if (acceptedToken) return acceptedToken
-  throw bootError(
+  throw unauthorizedError()
+}
+
+export function unauthorizedError(): Error {
+  return bootError(
     'SETTEE_HTTP_UNAUTHORIZED',
     'the API needs the token of SETTEE_TOKEN: send it as "authorization: Bearer TOKEN", or open ' +
       'the console as /?token=TOKEN',

@@ -100,9 +100,7 @@ export function createApiRoutes(ctx: AppContext, version: string): Hono {
   const requireRole =
     (minRole: Role, handle: (context: Context) => Response | Promise<Response>) =>
     (context: Context) => {
-      const authentication = clientOf(context.env)?.authentication
-      if (minRole !== 'service' && authentication?.hasSharedToken === false)
-        refuseApplication(authentication.caller)
+      if (minRole !== 'service') refuseApplication(clientOf(context.env)?.authentication)
       // Checked for each request, because a node may learn from the journal that the login is
       // enabled.
       if (ctx.modules.some(({ instance }) => instance.login))

@@ -37,6 +37,7 @@ import {
   checkToken,
   readHost,
   refuseApplication,
+  requireAuthentication,
   tokenCookie,
 } from './access.ts'
 import {
@@ -272,11 +273,10 @@ class NodeHttpServer implements HttpServer {
     response: ServerResponse,
     url: URL,
   ): Promise<void> {
-    const { token } = this.#options
     const login = this.#options.login?.()
     // If the login is enabled, the node that serves the request authenticates it, and not a
     // follower that forwards it. A follower may not know a new session yet.
-    if (login === undefined && !this.#authenticate(request, url)) checkToken(request, url, token)
+    if (login === undefined) requireAuthentication(this.#authenticate(request, url))
     if (hasBody(request)) checkJson(request)
     if (await this.#options.passOn?.(request, response, url)) return
     if (url.pathname === '/api/v1/events') return this.#openStream(request, response, url)
@@ -290,8 +290,8 @@ class NodeHttpServer implements HttpServer {
 
   #checkOperator(request: IncomingMessage, url: URL): void {
     const authentication = this.#authenticate(request, url)
-    if (authentication?.hasSharedToken === false) refuseApplication(authentication.caller)
-    checkToken(request, url, this.#options.token)
+    requireAuthentication(authentication)
+    refuseApplication(authentication)
   }
 
   /** `caller` is undefined if there is no login; `authentication` is undefined for a user. */
@@ -324,7 +324,7 @@ class NodeHttpServer implements HttpServer {
     }
     const { caller, authentication } = this.#identify(request, url)
     // The token may have been revoked while the request was waiting.
-    if (!authentication && !this.#options.login?.()) checkToken(request, url, this.#options.token)
+    if (this.#options.login?.() === undefined) requireAuthentication(authentication)
     let events: ReadableStream<object> | undefined
     const client = {
       address: originOf(socket).remoteAddress,
@@ -357,8 +357,7 @@ class NodeHttpServer implements HttpServer {
     const login = this.#options.login?.()
     const caller = login?.identify(request)
     if (login === undefined) this.#checkOperator(request, url)
-    const { authentication } = this.#identify(request, url)
-    if (authentication?.hasSharedToken === false) refuseApplication(authentication.caller)
+    else refuseApplication(this.#identify(request, url).authentication)
     if (login !== undefined) checkRole(caller, 'viewer')
     const deprecatedTopics = this.#options.compat?.readTopics(url.searchParams)
     const topics = new Set(deprecatedTopics ?? url.searchParams.getAll('follow'))

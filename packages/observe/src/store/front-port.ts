@@ -7,33 +7,47 @@
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import { pipeline } from 'node:stream'
 import type { AppContext } from '@settee/boot'
-import { formatAddress, listen, originOf } from '@settee/wire'
+import { authenticate, formatAddress, listen, originOf } from '@settee/wire'
 
 /** The same limit as in the store thread. */
 const maxConnections = 1000
 
 export interface FrontPort {
   readonly address: string
+  /**
+   * Whether the client has a valid token or certificate of its own.
+   * @param sender the address from which the thread sees the client's connection.
+   */
+  isApplication(token: string, sender: string): boolean
   stop(): void
 }
 
 /** @throws SETTEE_WIRE_LISTEN_FAILED. */
 export async function openFrontPort(
-  { admission, cluster, log }: AppContext,
+  ctx: AppContext,
   { host, port }: { readonly host: string; readonly port: number },
-  threadPort: () => number,
+  threadPort: () => Promise<number>,
 ): Promise<FrontPort> {
+  const { admission, cluster, log } = ctx
   const clients = new Set<Socket>()
+  const clientsBySender = new Map<string, Socket>()
   const server = createServer({ noDelay: true }, (client) => {
     clients.add(client.on('error', () => {}).once('close', () => clients.delete(client)))
-    if (cluster?.epoch !== 0) {
-      return pipeBothWays(client, connect({ host: '127.0.0.1', port: threadPort(), noDelay: true }))
-    }
+    if (cluster?.epoch !== 0) return void connectToThread(client)
     cluster.tunnel('observe', originOf(client)).then(
       (leader) => pipeBothWays(client, leader),
       () => client.destroy(),
     )
   })
+  async function connectToThread(client: Socket): Promise<void> {
+    const store = connect({ host: '127.0.0.1', port: await threadPort(), noDelay: true })
+    store.once('connect', () => {
+      const sender = formatAddress(store.localAddress ?? '', store.localPort ?? 0)
+      clientsBySender.set(sender, client)
+      store.once('close', () => clientsBySender.delete(sender))
+    })
+    pipeBothWays(client, store)
+  }
   function pipeBothWays(client: Socket, store: Socket): void {
     if (client.destroyed) return void store.destroy()
     store.on('data', (responseBytes: Buffer) => {
@@ -60,6 +74,10 @@ export async function openFrontPort(
   server.on('error', () => {})
   return {
     address: `${admission.scheme}://${formatAddress(host, (server.address() as AddressInfo).port)}`,
+    isApplication(token, sender) {
+      const client = clientsBySender.get(sender)
+      return client !== undefined && authenticate(ctx, client, token) !== undefined
+    },
     stop() {
       server.close()
       for (const client of clients) client.destroy()

@@ -9,9 +9,9 @@
 import { hash } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { gunzipSync, inflateSync, zstdDecompressSync } from 'node:zlib'
-import { checkHost, checkToken, readHost } from '@settee/boot/access'
-import { messageOf, refuseUnknownKind, SetteeError, type Secret } from '@settee/kit'
-import { encodeMessage, HttpListener } from '@settee/wire'
+import { checkHost, readHost, readTokens, unauthorizedError } from '@settee/boot/access'
+import { isServiceToken, messageOf, refuseUnknownKind, SetteeError, type Secret } from '@settee/kit'
+import { encodeMessage, formatAddress, HttpListener } from '@settee/wire'
 import { observeError } from '../errors.ts'
 import type { LatestMetrics } from './latest-metrics.ts'
 import { LoadLimit } from './load-limit.ts'
@@ -28,6 +28,11 @@ export interface OtlpServerOptions {
   readonly allowRemote: boolean
   /** The token that senders must present. It may be empty only on loopback. */
   readonly token: Secret
+  /**
+   * Whether a sender without that token has a valid token or certificate of its own. Default: no.
+   * @param sender the `host:port` of the connection's other end.
+   */
+  readonly isApplication?: (token: string, sender: string) => Promise<boolean>
   /**
    * Saves request bodies until their spans are in the database. Without it, a crash loses the spans
    * of the last few seconds.
@@ -177,7 +182,7 @@ export class OtlpServer {
     const { token } = this.#options
     checkHost(readHost(request), token)
     const url = new URL(`http://localhost${request.url}`)
-    checkToken(request, url, token)
+    await this.#checkSender(request, response, readTokens(request, url))
     const path = url.pathname as Path
     if (request.method !== 'POST' || !Object.hasOwn(signals, path)) {
       const message = `${request.method} ${path} is not supported; POST spans to /v1/traces, log lines to /v1/logs and metrics to /v1/metrics`
@@ -195,6 +200,21 @@ export class OtlpServer {
     } finally {
       this.#loadLimit.spend(performance.now() - startMs)
     }
+  }
+
+  async #checkSender(
+    { socket }: IncomingMessage,
+    response: ServerResponse,
+    candidates: readonly string[],
+  ): Promise<void> {
+    const { token, isApplication } = this.#options
+    const [ownToken = ''] = candidates
+    if (token.isEmpty ? !isServiceToken(ownToken) : candidates.some((one) => token.matches(one)))
+      return
+    const sender = formatAddress(socket.remoteAddress ?? '', socket.remotePort ?? 0)
+    if (await isApplication?.(ownToken, sender)) return
+    response.setHeader('connection', 'close')
+    throw unauthorizedError()
   }
 
   /** Returns the number of rejected records. */

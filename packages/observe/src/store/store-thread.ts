@@ -6,7 +6,7 @@
 import { extname } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import type { AppContext } from '@settee/boot'
-import type { Clock, Timer } from '@settee/kit'
+import { openAccess, type Access, type Clock, type Timer } from '@settee/kit'
 import { formatAddress } from '@settee/wire'
 import type { Reading } from '../core/readings.ts'
 import { observeError } from '../errors.ts'
@@ -70,12 +70,19 @@ export interface QueryResult {
   readonly problem?: string
 }
 
+/** The response to the worker thread's question about a sender without the shared token. */
+export interface SenderVerdict {
+  readonly verdictId: number
+  readonly isApplication: boolean
+}
+
 /** Any message from the worker thread. */
 export type WorkerMessage =
   | QueryResult
   | 'wantsPort'
   | { readonly address: string }
   | { readonly warning: string }
+  | { readonly verdictId: number; readonly token: string; readonly sender: string }
 
 interface PendingQuery {
   readonly resolve: (result: never) => void
@@ -100,6 +107,7 @@ export class StoreThread {
   readonly #options: Omit<StoreThreadOptions, 'shared' | 'isPortFree'>
   readonly #clock: Clock
   readonly #onWarning: (error: Error) => void
+  readonly #access: () => Access
   readonly #sharedCounters = new Float64Array(new SharedArrayBuffer(6 * 8))
   readonly #pendingQueries = new Map<number, PendingQuery>()
   /** When each warning last occurred. */
@@ -108,6 +116,8 @@ export class StoreThread {
   #reservation: PortReservation | undefined
   #front: FrontPort | undefined
   #isDormant = false
+  /** Resolves when the thread that `wake` has started listens, or has failed. */
+  #awake: Promise<void> | undefined
   #restartTimer: Timer | undefined
   #isStopping = false
   #lastId = 0
@@ -117,7 +127,9 @@ export class StoreThread {
     options: Omit<StoreThreadOptions, 'shared' | 'isPortFree'>,
     clock: Clock,
     onWarning: (error: Error) => void,
+    access: () => Access = () => openAccess,
   ) {
+    this.#access = access
     this.#options = options
     this.#clock = clock
     this.#onWarning = onWarning
@@ -174,9 +186,12 @@ export class StoreThread {
   ): Promise<void> {
     const { openFrontPort } = await import('./front-port.ts')
     try {
-      this.#front = await openFrontPort(ctx, listenAddress, () =>
-        Number(new URL(this.#address).port),
-      )
+      this.#front = await openFrontPort(ctx, listenAddress, async () => {
+        // A connection that the reservation relays could not be matched to its client.
+        this.wake()
+        await this.#awake
+        return Number(new URL(this.#address).port)
+      })
     } catch (error) {
       await this.stop()
       throw error
@@ -187,7 +202,7 @@ export class StoreThread {
     if (!this.#isDormant) return
     this.#isDormant = false
     // The `exit` handler reports a failure.
-    this.start().catch(() => {})
+    this.#awake = this.start().catch(() => {})
   }
 
   /** Resolves when the thread listens. */
@@ -219,6 +234,13 @@ export class StoreThread {
           return void Atomics.notify(isPortFree, 0)
         }
         if ('id' in message) return this.#settleQuery(message)
+        if ('verdictId' in message) {
+          const { verdictId, token, sender } = message
+          const isApplication =
+            this.#front?.isApplication(token, sender) ??
+            this.#access().callerOfToken(token) !== undefined
+          return thread.postMessage({ verdictId, isApplication } satisfies SenderVerdict)
+        }
         if ('warning' in message) return this.#warn(message.warning)
         this.#address = message.address
         this.#reservation?.relayWaiting()

@@ -11,6 +11,7 @@ import { OtlpServer } from './otlp-server.ts'
 import { RecentBodies } from './recent-bodies.ts'
 import type {
   QueryResult,
+  SenderVerdict,
   MetricQueries,
   StoreQuery,
   StoreThreadOptions,
@@ -40,8 +41,10 @@ const metricQueries: MetricQueries = {
   formatMetrics: (localReadings, accept) =>
     formatMetrics(mergeReadings([...localReadings, ...metrics.read(store.map(1))]), accept),
 }
+const pendingVerdicts = new Map<number, (isApplication: boolean) => void>()
+let lastVerdictId = 0
 const server = new OtlpServer(
-  { ...options, token: secret, recent, metrics, onWarning: warn },
+  { ...options, token: secret, isApplication, recent, metrics, onWarning: warn },
   store,
 )
 port.postMessage('wantsPort' satisfies WorkerMessage)
@@ -51,9 +54,20 @@ await server.start()
 // cache, startup uses 30 MB more memory.
 flushCompileCache()
 const tickTimer = setInterval(tick, tickMs)
-port.on('message', (query: StoreQuery) => void handleQuery(query))
+port.on('message', (message: StoreQuery | SenderVerdict) => {
+  if ('name' in message) return void handleQuery(message)
+  pendingVerdicts.get(message.verdictId)?.(message.isApplication)
+  pendingVerdicts.delete(message.verdictId)
+})
 port.postMessage({ address: server.address } satisfies WorkerMessage)
 server.restore()
+
+/** Asks the main thread for each request, because only it knows the tokens and revocations. */
+function isApplication(ownToken: string, sender: string): Promise<boolean> {
+  const verdictId = ++lastVerdictId
+  port.postMessage({ verdictId, token: ownToken, sender } satisfies WorkerMessage)
+  return new Promise((resolve) => pendingVerdicts.set(verdictId, resolve))
+}
 
 function tick(): void {
   store.advance()
