@@ -66,6 +66,8 @@ export interface SettingsHooks {
    * refused. It must not throw.
    */
   onSettingsApplied?(published: PublishedSettings): void
+  /** Reports that access rules forbid the settings, until the next `onSettingsApplied`. */
+  onSettingsDenied?(error: Error): void
 }
 
 export interface SettingsUpdate {

@@ -1,7 +1,14 @@
 /** The client of config. One connection receives settings, and sends traffic counts and reports. */
 import { frameLength } from '@settee/bolt'
 import { defineModule, type AppContext, type Module, type ModuleInstance } from '@settee/boot'
-import { messageOf, runWithContext, type Config, type Secret, type Timer } from '@settee/kit'
+import {
+  messageOf,
+  runWithContext,
+  SetteeError,
+  type Config,
+  type Secret,
+  type Timer,
+} from '@settee/kit'
 import {
   Dialer,
   readTarget,
@@ -48,7 +55,8 @@ const settings = {
  * with the cached values.
  *
  * Startup rejects with SETTEE_CONFIG_UNREACHABLE if the control plane provides no settings and the
- * cache is unreadable, lacks a secret, or is missing while `--config.required` is set.
+ * cache is unreadable, lacks a secret, or is missing while `--config.required` is set. It rejects
+ * with SETTEE_ACCESS_DENIED if access rules forbid the settings or one of their secrets.
  */
 export const dynamicSettings: Module = defineModule({
   name: 'config',
@@ -85,6 +93,7 @@ class ConfigClient implements ModuleInstance<{}> {
    * without them.
    */
   #startupBlocker = ''
+  #denial: SetteeError | undefined
   #cachedSettings: CachedSettings | undefined
   #link: Link | undefined
   #timer: Timer | undefined
@@ -132,6 +141,10 @@ class ConfigClient implements ModuleInstance<{}> {
     await this.#startupWait.promise
     timer.cancel()
     if (this.#problem === '' || inherited !== undefined) return
+    if (this.#denial !== undefined) {
+      await this.stop()
+      throw this.#denial
+    }
     if (this.#receiver.state === undefined) await this.#fallBackToCache()
     if (this.#startupBlocker === '') return this.#warnOnce()
     await this.stop()
@@ -225,11 +238,15 @@ class ConfigClient implements ModuleInstance<{}> {
   }
 
   async #sendHello(link: Link): Promise<void> {
-    const { refusal } = await link.request(
+    const { refusal, isDenied } = await link.request(
       'hello',
       this.#receiver.buildHello(this.#cachedSettings?.state),
     )
     this.#link = link
+    this.#denial = isDenied
+      ? new SetteeError('SETTEE_ACCESS_DENIED', false, refusal, { status: 403 })
+      : undefined
+    if (isDenied) this.#forEachModule((instance) => instance.onSettingsDenied?.(this.#denial!))
     this.#onResponse(refusal)
   }
 

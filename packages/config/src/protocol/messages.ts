@@ -63,7 +63,8 @@ export const messages = {
       /** Set by a runtime, whose application reads the keys that nothing declares. */
       usesUndeclared: v.optional(v.boolean()),
     }),
-    response: v.object({ refusal: v.string() }),
+    /** With `isDenied`, access rules forbid the settings, and the connection carries only reports. */
+    response: v.object({ refusal: v.string(), isDenied: v.optional(v.boolean()) }),
   },
   apply: { request: State, response: v.object({ refusal: v.string(), traffic: Traffic }) },
   check: { request: Texts, response: v.object({ refusal: v.string(), traffic: Traffic }) },

@@ -5,7 +5,7 @@
  */
 import { isDeepStrictEqual } from 'node:util'
 import type { AppContext, Instance, Traffic } from '@settee/boot'
-import { messageOf, type Caller } from '@settee/kit'
+import { messageOf } from '@settee/kit'
 import * as v from 'valibot'
 import { settingsGroup, type InstanceRow } from '../api.ts'
 import { isInRollout, noTraffic } from '../core/rollout.ts'
@@ -36,6 +36,8 @@ export interface Session extends ConnectedInstance {
   readonly program: Program
   readonly link: Link
   readonly usesUndeclared: boolean
+  /** Whether access rules let the instance receive these versions; see `checkRead`. */
+  readonly mayRead: (document: Document, contents?: (string | null)[]) => boolean
   /** The last version that the instance has applied or cached, and its publish time. */
   applied: Pick<State, 'version' | 'at'>
   /**
@@ -55,6 +57,9 @@ export interface Session extends ConnectedInstance {
    */
   trafficByMinute: readonly [Traffic, Traffic]
 }
+
+/** The identity and rights of a connection. The control plane's own session needs none. */
+type Reader = Pick<Instance, 'caller'> & Pick<Session, 'mayRead'>
 
 export function keyOf(target: { namespace: string; application: string }): DocumentKey {
   return { namespace: target.namespace, group: settingsGroup, dataId: target.application }
@@ -143,7 +148,7 @@ export class InstanceTracker {
     { identity, declared: text, has, traffic, usesUndeclared = false }: Request<'hello'>,
     ip: string,
     link: Link,
-    caller?: Caller,
+    { caller, mayRead }: Reader = { mayRead: () => true },
   ): Session {
     const key = keyOf({ namespace: identity.namespace, application: identity.name })
     const sessions = this.#applications.get(idOf(key)) ?? new Map<string, Session>()
@@ -154,6 +159,7 @@ export class InstanceTracker {
       program,
       link,
       usesUndeclared,
+      mayRead,
       applied: has,
       tag: '',
       since: this.#ctx.clock.now(),
@@ -253,6 +259,7 @@ export class InstanceTracker {
 
   #reconcile(document: Document, session: Session): void {
     if (session.pendingSend !== undefined || stateOf(document, session) !== 'pending') return
+    if (!session.mayRead(document)) return session.link.close('its rights have changed')
     const tag = tagOf(document, session.instance)
     let state: State
     try {

@@ -3,14 +3,17 @@
  * else.
  */
 import { frameLength } from '@settee/bolt'
+import type { Instance } from '@settee/boot'
 import type { Timer } from '@settee/kit'
 import { authenticate, isLoopback, Listener, TimerWheel, type Connection } from '@settee/wire'
+import { idOf, type Document } from '../core/store.ts'
 import { refused } from '../errors.ts'
 import { BoltLink } from '../protocol/link.ts'
 import type { MessageHandlers, Request, Response } from '../protocol/messages.ts'
 import { statusReportKey } from '../protocol/status.ts'
 import { recordStatus } from './instance-status.ts'
-import type { Session } from './instance-tracker.ts'
+import { keyOf, type Session } from './instance-tracker.ts'
+import { checkRead } from './rights.ts'
 import type { Components } from './components.ts'
 
 const maxConnections = 20_000
@@ -35,12 +38,16 @@ class ClientConnection implements MessageHandlers {
   readonly link: BoltLink
   readonly #components: Components
   #helloTimer: Timer | undefined
+  #instance: Instance | undefined
+  /** Undefined if access rules forbid the settings. Reports are still exchanged. */
   #session: Session | undefined
+  #stopWatching: (() => void) | undefined
 
   constructor(components: Components, connection: Connection, wheel: TimerWheel) {
     const { clock } = components.ctx
     const onClose = (): void => {
       this.#helloTimer?.cancel()
+      this.#stopWatching?.()
       if (this.#session !== undefined) components.tracker.unregister(this.#session)
     }
     this.#components = components
@@ -51,32 +58,61 @@ class ClientConnection implements MessageHandlers {
   }
 
   async hello(hello: Request<'hello'>): Promise<Response<'hello'>> {
-    const { ctx, tracker } = this.#components
+    const { ctx, tracker, store } = this.#components
     const ip = this.link.peer.connection.remoteAddress.replace(/:\d+$/, '')
     const authentication = authenticate(ctx, this.link.peer.connection.socket, hello.token)
     if (authentication === undefined) {
       ctx.admission.countFailure('config', ip)
       throw refused('the token is wrong; set SETTEE_TOKEN to that of the control plane')
     }
-    if (this.#session !== undefined) throw refused('"hello" may be sent only once per connection')
+    if (this.#instance !== undefined) throw refused('"hello" may be sent only once per connection')
+    const { caller } = authentication
+    const document = store.get(keyOf({ ...hello.identity, application: hello.identity.name }))
+    const denial = checkRead(ctx.access, caller, document)
+    if (denial?.retryable) throw denial
     this.link.peer.connection.isKnown = true
-    this.#session = tracker.register(hello, ip, this.link, authentication.caller)
+    const mayRead: Session['mayRead'] = (...target) => !checkRead(ctx.access, caller, ...target)
+    if (!denial) this.#session = tracker.register(hello, ip, this.link, { caller, mayRead })
+    this.#instance = this.#session?.instance ?? { ip, ...hello.identity, caller }
+    this.#watchRights(hello.token, document)
     this.#helloTimer?.cancel()
     this.#helloTimer = undefined
-    return { refusal: await tracker.sendInitialState(this.#session) }
+    if (denial) return { refusal: denial.message, isDenied: true }
+    return { refusal: await tracker.sendInitialState(this.#session!) }
+  }
+
+  /** Closes the connection when its rights change, so that the next `hello` gets the new result. */
+  #watchRights(token: string, { key }: Document): void {
+    const { ctx, store, rollouts } = this.#components
+    const [session, { socket }] = [this.#session, this.link.peer.connection]
+    const check = (): void => {
+      const isDenied = checkRead(ctx.access, this.#instance!.caller, store.get(key)) !== undefined
+      if (isDenied === (session === undefined) && authenticate(ctx, socket, token)) return
+      if (session !== undefined) rollouts.onLeave(session)
+      this.link.close('its rights have changed')
+    }
+    const onDocument = (changed: Document): void =>
+      void (idOf(changed.key) === idOf(key) && check())
+    // The secret that was forbidden may be removed. The tracker checks the other direction.
+    if (session === undefined) store.listeners.add(onDocument)
+    const stop = ctx.access.onChange(check)
+    this.#stopWatching = () => {
+      stop()
+      store.listeners.delete(onDocument)
+    }
   }
 
   async report({ traffic, reports }: Request<'report'>): Promise<Response<'report'>> {
     const { modules, log, clock } = this.#components.ctx
-    const session = this.#requireSession()
+    const [sender, session] = [this.#requireInstance(), this.#session]
     const responses: Record<string, unknown> = {}
-    session.traffic = traffic
-    if (Object.hasOwn(reports, statusReportKey))
+    if (session !== undefined) session.traffic = traffic
+    if (session !== undefined && Object.hasOwn(reports, statusReportKey))
       recordStatus(session, reports[statusReportKey], clock.now())
     for (const { module, instance } of modules) {
       if (instance.onReport === undefined || !Object.hasOwn(reports, module.name)) continue
       try {
-        const response = await instance.onReport(reports[module.name], session.instance)
+        const response = await instance.onReport(reports[module.name], sender)
         if (response !== undefined) responses[module.name] = response
       } catch (error) {
         log.component(module.name).warn(error)
@@ -86,13 +122,15 @@ class ClientConnection implements MessageHandlers {
   }
 
   leave(): null {
-    this.#components.rollouts.onLeave(this.#requireSession())
-    this.#components.tracker.unregister(this.#requireSession())
+    this.#requireInstance()
+    if (this.#session === undefined) return null
+    this.#components.rollouts.onLeave(this.#session)
+    this.#components.tracker.unregister(this.#session)
     return null
   }
 
-  #requireSession(): Session {
-    if (this.#session === undefined) throw refused('the first message must be "hello"')
-    return this.#session
+  #requireInstance(): Instance {
+    if (this.#instance === undefined) throw refused('the first message must be "hello"')
+    return this.#instance
   }
 }

@@ -193,7 +193,7 @@ async function validate(
   )
   const idleSessions = tracker
     .sessionsOf(document.key)
-    .filter(({ pendingSend }) => pendingSend === undefined)
+    .filter(({ pendingSend, mayRead }) => pendingSend === undefined && mayRead(document, [content]))
   const validators = new Map(idleSessions.map((one) => [one.program, one]))
   await Promise.all(
     [...validators.values()].map(async (session) => {

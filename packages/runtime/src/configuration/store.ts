@@ -42,6 +42,8 @@ export class ConfigurationStore {
   /** Undefined until the control plane or the cache has provided the settings. */
   #values: ReadonlyMap<string, string> | undefined
   #version = ''
+  /** Set while access rules forbid the settings. */
+  #denial: Error | undefined
 
   constructor({ ctx, config }: Runtime) {
     this.#ctx = ctx
@@ -56,8 +58,10 @@ export class ConfigurationStore {
           const entries = Object.entries(texts).filter(([key]) => !(key in ctx.settings.schema))
           this.#values = new Map(entries)
           this.#version = String(version)
+          this.#denial = undefined
           this.#events.emit('change')
         },
+        onSettingsDenied: (error) => void (this.#denial = error),
       },
     }))
   }
@@ -143,5 +147,6 @@ export class ConfigurationStore {
   #check({ storeName, metadata }: Query): void {
     this.#components.get(storeName, 'ERR_CONFIGURATION_STORE_NOT_FOUND')
     refuseMetadata(metadata, 'a configuration store')
+    if (this.#denial !== undefined) throw this.#denial
   }
 }

@@ -1,0 +1,45 @@
+/** Decides whether a caller may receive the settings of an application. */
+import { SetteeError, type Access, type Caller } from '@settee/kit'
+import type { Document } from '../core/store.ts'
+import { contentOf, isSecret, parseValues } from './values.ts'
+
+/** A changed document is a new object, so thousands of instances share one result. */
+const secretKeys = new WeakMap<Document, readonly string[]>()
+
+/**
+ * A caller gets all values or none, so that it never runs with the default of a secret.
+ *
+ * @param contents the versions that the caller would receive. Default: the current version, and
+ *   that of a running rollout.
+ */
+export function checkRead(
+  access: Access,
+  caller: Caller | undefined,
+  document: Document,
+  contents?: readonly (string | null)[],
+): SetteeError | undefined {
+  const application = document.key.dataId
+  const readError = access.permission('read', application).check(caller)
+  if (readError !== undefined) return readError
+  for (const key of contents ? findSecretKeys(document, contents) : secretKeysOf(document)) {
+    const error = access.permission('readSecrets', application, key).check(caller)
+    // The message starts with the bare key, so that clients of earlier releases refuse to start.
+    if (error !== undefined)
+      return new SetteeError(error.code, error.retryable, `${key} is a secret: ${error.message}`)
+  }
+  return undefined
+}
+
+function secretKeysOf(document: Document): readonly string[] {
+  if (!secretKeys.has(document)) {
+    const contents = [contentOf(document), contentOf(document, document.rollout?.version)]
+    secretKeys.set(document, findSecretKeys(document, contents))
+  }
+  return secretKeys.get(document)!
+}
+
+function findSecretKeys(document: Document, contents: readonly (string | null)[]): string[] {
+  const entries = contents.flatMap((content) => Object.entries(parseValues(content)))
+  const secrets = entries.filter(([key, value]) => isSecret(document, key, value))
+  return [...new Set(secrets.map(([key]) => key))]
+}
