@@ -77,6 +77,7 @@ export const tx: Module = defineModule({
       port,
       allowRemote,
       admission,
+      access: () => ctx.access,
       cluster,
       journal,
       archive,

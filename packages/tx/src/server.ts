@@ -6,6 +6,7 @@ import {
   processLogger,
   systemClock,
   systemRandom,
+  type Access,
   type Clock,
   type Logger,
   type Meter,
@@ -75,6 +76,8 @@ export interface TxServerOptions {
   readonly allowRemote?: boolean
   /** The process's admission control for incoming connections. Default: none. */
   readonly admission?: Admission
+  /** Returns the tokens and revocations, for clients that identify themselves. Default: none. */
+  readonly access?: () => Access
   /** @deprecated Use `admission`. */
   readonly gate?: Admission
   /**
@@ -183,6 +186,7 @@ const optionNames: OptionNames<TxServerOptions> = {
   host: true,
   allowRemote: true,
   admission: true,
+  access: true,
   gate: true,
   cluster: true,
   advertisedAddress: true,
@@ -415,6 +419,7 @@ class SeataTxServer implements TxServer {
     const session = new Session(connection, this.#shell, this.#channels, (orphan) =>
       this.#orphans.add(orphan, this.#clock.monotonic()),
     )
+    session.access = this.#options.access?.() ?? session.access
     session.entry = this.#findEntryAddress(connection)
     const client = new SeataPeer({
       connection,

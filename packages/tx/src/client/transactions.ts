@@ -30,6 +30,7 @@ export function transactions(
       ...options,
       applicationId: identity.name,
       address: controlPlane.addressOf('tx'),
+      access: { proofFor: (audience) => ctx.access.proofFor(audience) },
       clock,
       random,
       tracer,

@@ -14,6 +14,7 @@ import {
   systemClock,
   systemRandom,
   traceWork,
+  type Access,
   type Clock,
   type Logger,
   type Meter,
@@ -28,6 +29,7 @@ import { readTarget, TimerWheel, type AddressSource } from '@settee/wire'
 import { DeprecatedTx } from '../compat.ts'
 import { badOption, txError } from '../errors.ts'
 import { MessageType, type GlobalStatus } from '../protocol/index.ts'
+import { encodeProof, proofAudience } from '../protocol/proof.ts'
 import { joinName, maxNameLength } from '../protocol/transaction-name.ts'
 import { parseXid } from '../protocol/xid.ts'
 import {
@@ -59,6 +61,8 @@ export interface TxOptions
   readonly transactionServiceGroup?: string
   /** `host:port` of the coordinator, or a source that looks it up. Default 127.0.0.1:8091. */
   readonly address?: AddressSource
+  /** Identifies the process by its own token, whose revocation then closes the connections. */
+  readonly access?: Pick<Access, 'proofFor'>
   /** Receives background errors, such as a refused registration. Default: `log`. */
   readonly onWarning?: (error: unknown) => void
   /** Default: the process's logger. */
@@ -139,6 +143,7 @@ const optionNames: OptionNames<TxOptions> = {
   applicationId: true,
   transactionServiceGroup: true,
   address: true,
+  access: true,
   requestTimeoutMs: true,
   beginTimeoutMs: true,
   endTimeoutMs: true,
@@ -215,7 +220,9 @@ class SeataTx extends DeprecatedTx implements Tx {
       version: clientVersion,
       applicationId,
       transactionServiceGroup,
-      extraData: '',
+      get extraData() {
+        return encodeProof(options.access?.proofFor(proofAudience))
+      },
     }
     const wheel = new TimerWheel({ clock })
     const linkOptions = {

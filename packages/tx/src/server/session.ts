@@ -3,8 +3,8 @@
  * phase-two calls to the client's resource manager. Based on Seata's DefaultCoordinator,
  * RegTmProcessor, RegRmProcessor and ServerOnRequestProcessor.
  */
-import { isSetteeError, messageOf, type SetteeError } from '@settee/kit'
-import type { Connection } from '@settee/wire'
+import { isSetteeError, messageOf, openAccess, type Access, type SetteeError } from '@settee/kit'
+import { closeWhenRevoked, type Connection } from '@settee/wire'
 import type { BranchOutcome } from '../core/commands.ts'
 import { failedOutcome, type BranchCall } from '../core/phase-two.ts'
 import { refuse, refusalMessage, unknownBranch, type Refusal } from '../core/refusal.ts'
@@ -35,6 +35,7 @@ import {
 } from '../protocol/index.ts'
 import { ownerOnly, type GlobalCommitRequest } from '../protocol/global-end.ts'
 import { readOrphan } from '../protocol/orphan.ts'
+import { decodeProof, proofAudience } from '../protocol/proof.ts'
 import { findBranchOwner } from './branch-owner.ts'
 import type { Channel, ChannelTable } from './channel-table.ts'
 import type { CoordinatorShell } from './coordinator.ts'
@@ -77,6 +78,7 @@ export class Session implements Channel {
    */
   entry: string | undefined
   upstream: Upstream | undefined
+  access: Access = openAccess
   clientId: string
   applicationId = ''
   readonly ip: string
@@ -325,7 +327,7 @@ export class Session implements Channel {
   #register(message: RegisterTMRequest | RegisterRMRequest, respond: Respond): void {
     const isManager = message.type === MessageType.RegisterTM
     const resourceIds = isManager ? [] : splitResources(message.resourceIds)
-    const refusal = this.#checkResources(resourceIds)
+    const refusal = this.#checkProof(message.extraData) || this.#checkResources(resourceIds)
     if (refusal === '') this.#identify(message)
     respond({
       type: isManager ? MessageType.RegisterTMResult : MessageType.RegisterRMResult,
@@ -349,6 +351,16 @@ export class Session implements Channel {
     this.applicationId = message.applicationId
     this.#group = message.transactionServiceGroup
     this.clientId = `${message.applicationId}:${this.#connection.remoteAddress}`
+  }
+
+  /** Returns the reason for refusing the client; '' if it is accepted, also without a proof. */
+  #checkProof(extraData: string): string {
+    const proof = decodeProof(extraData)
+    if (proof === undefined || this.access === openAccess) return ''
+    const caller = this.access.callerOfProof(proof, proofAudience)
+    if (caller === undefined) return 'the token of this process is unknown or revoked'
+    closeWhenRevoked(this.access, this.#connection.socket, caller)
+    return ''
   }
 
   /** Returns the reason for refusing the resources; '' if they are accepted. */
