@@ -22,6 +22,7 @@ import type {
   Publication,
   PublishedData,
   RegistryClient,
+  RegistryClientOptions,
   Subscription,
 } from '@settee/registry'
 import { Admission, type AddressSource } from '@settee/wire'
@@ -57,6 +58,8 @@ export interface RegistriesOptions {
   /** Default: the process logger. */
   readonly log?: Logger
   readonly meter?: Meter
+  /** As in `createRegistryClient`, for a `settee://` URL without addresses. */
+  readonly rights?: RegistryClientOptions['rights']
   readonly clock?: Clock
   readonly random?: Random
 }
@@ -70,6 +73,7 @@ const optionNames: OptionNames<RegistriesOptions> = {
   admission: true,
   keepMs: true,
   copies: true,
+  rights: true,
   log: true,
   meter: true,
   clock: true,
@@ -155,6 +159,8 @@ async function createBackend(
       ...(zone !== '' && { zone }),
       ...(address !== undefined && { address }),
       ...(namespace !== '' && { namespace }),
+      // Another control plane does not know the token of this process.
+      ...(url.addresses.length === 0 && { rights: options.rights }),
     }
     const ownCopies = url.addresses.length === 0 ? copies : copies && copiesOf(url, copies)
     return createOwnBackend(url, { ...shared, ...optional, copies: ownCopies }, admission)

@@ -41,20 +41,21 @@ function createRoutes(configs: Configs, clock: Clock): NacosService['routes'] {
   }
 
   return {
-    'GET /nacos/v1/cs/configs'(fields) {
-      const { content, md5, type } = configs.read(readKey(fields))
+    'GET /nacos/v1/cs/configs'(fields, { caller }) {
+      const { content, md5, type } = configs.read(readKey(fields), caller)
       return {
         text: content,
         headers: { 'Content-MD5': md5, 'Config-Type': encodeURI(type.toWellFormed()) },
       }
     },
-    async 'POST /nacos/v1/cs/configs'(fields, { by, headers }) {
+    async 'POST /nacos/v1/cs/configs'(fields, call) {
+      const { headers } = call
       const entries = { betaIps: headers['betaips'], casMd5: headers['casmd5'], ...fields }
-      await configs.write(entries, textOf(fields['content']), by)
+      await configs.write(entries, textOf(fields['content']), call)
       return { text: 'true' }
     },
-    async 'DELETE /nacos/v1/cs/configs'(fields, { by }) {
-      await configs.write(fields, null, by)
+    async 'DELETE /nacos/v1/cs/configs'(fields, call) {
+      await configs.write(fields, null, call)
       return { text: 'true' }
     },
     async 'POST /nacos/v1/cs/configs/listener'(fields, call) {
@@ -62,7 +63,7 @@ function createRoutes(configs: Configs, clock: Clock): NacosService['routes'] {
       checkListenedCount(lines.length)
       const entries = lines.map((line) => {
         const [dataId, group, md5, tenant] = line.split(fieldSeparator)
-        return readListenedConfig({ dataId, group, md5, tenant })
+        return readListenedConfig({ dataId, group, md5, tenant }, call.caller)
       })
       await waitForChange(entries, call)
       const changedEntries = entries
@@ -82,35 +83,35 @@ function createRequests(configs: Configs, clock: Clock): NacosService['requests'
   return {
     ConfigQueryRequest: {
       response: 'ConfigQueryResponse',
-      handle(body, { session }) {
+      handle(body, { session, caller }) {
         const key = readKey(body)
-        subscribers.get(session)?.note({ key, md5: configs.md5Of(key) })
-        const { content, md5, type, at } = configs.read(key)
+        subscribers.get(session)?.note({ key, md5: configs.md5Of(key), caller })
+        const { content, md5, type, at } = configs.read(key, caller)
         return { content, md5, contentType: type, lastModified: at, encryptedDataKey: '' }
       },
     },
     ConfigPublishRequest: {
       response: 'ConfigPublishResponse',
-      async handle(body, { by }) {
+      async handle(body, call) {
         await configs.write(
           { ...body, ...fieldsOf(body['additionMap']) },
           textOf(body['content']),
-          by,
+          call,
         )
         return {}
       },
     },
     ConfigRemoveRequest: {
       response: 'ConfigRemoveResponse',
-      handle: (body, { by }) => configs.write(body, null, by).then(() => ({})),
+      handle: (body, call) => configs.write(body, null, call).then(() => ({})),
     },
     ConfigBatchListenRequest: {
       response: 'ConfigChangeBatchListenResponse',
-      handle({ listen, configListenContexts }, { session }) {
+      handle({ listen, configListenContexts }, { session, caller }) {
         const subscriber = subscribers.get(session) ?? new Subscriber(configs, session, clock)
         subscribers.set(session, subscriber)
         const entries = Object.values(fieldsOf(configListenContexts)).map((one) =>
-          readListenedConfig(fieldsOf(one)),
+          readListenedConfig(fieldsOf(one), caller),
         )
         for (const listenedConfig of entries) {
           if (listen === false) subscriber.forget(listenedConfig)

@@ -3,8 +3,9 @@
  * protocols, the MD5 of a document identifies its content.
  */
 import { hash } from 'node:crypto'
-import { isSetteeError } from '@settee/kit'
+import { isSetteeError, type Caller } from '@settee/kit'
 import { errorCodes, refusal } from './errors.ts'
+import { requirePassword, type NacosCaller } from './login.ts'
 import { textOf, type ConfigKey, type Fields } from './payload.ts'
 
 export interface StoredConfig {
@@ -23,6 +24,8 @@ export interface ConfigStore {
    */
   idOf(key: ConfigKey): string
   read(key: ConfigKey): StoredConfig | undefined
+  /** Returns the error if access rules forbid `caller` to read the document. Default: allowed. */
+  checkRead?(key: ConfigKey, caller: Caller | undefined): Error | undefined
   /**
    * Resolves when the write is durable; null removes the document. Rejects unless the current
    * version is `ifVersion` (0 means absent). The client receives the message of a SetteeError.
@@ -44,6 +47,7 @@ export interface ListenedConfig {
   readonly key: ConfigKey
   /** Empty if the client has no content. */
   readonly md5: string
+  readonly caller?: Caller | undefined
 }
 
 const namePattern = /^[^\p{C}]{0,256}$/u
@@ -68,11 +72,11 @@ export function readKey(fields: Fields): ConfigKey {
   )
 }
 
-export function readListenedConfig(fields: Fields): ListenedConfig {
+export function readListenedConfig(fields: Fields, caller?: Caller): ListenedConfig {
   const md5 = textOf(fields['md5'])
   if (md5.length > md5Length)
     throw refusal(errorCodes.invalid, `an md5 must have at most ${md5Length} digits`)
-  return { key: readKey(fields), md5 }
+  return { key: readKey(fields), md5, caller }
 }
 
 export class Configs {
@@ -89,14 +93,17 @@ export class Configs {
     })
   }
 
-  read(key: ConfigKey): StoredConfig & { readonly md5: string } {
+  read(key: ConfigKey, caller?: Caller): StoredConfig & { readonly md5: string } {
+    const denial = this.#store.checkRead?.(key, caller)
+    if (denial !== undefined) throw denial
     const storedConfig = this.#store.read(key)
     if (storedConfig === undefined) throw refusal(errorCodes.noConfig, 'config data not exist')
     return { ...storedConfig, md5: this.md5Of(key) }
   }
 
   /** @param content null removes the document. */
-  async write(fields: Fields, content: string | null, by: string): Promise<void> {
+  async write(fields: Fields, content: string | null, client: NacosCaller): Promise<void> {
+    requirePassword(client, 'configs')
     const key = readKey(fields)
     const unsupportedField = unsupportedFields.find((name) => textOf(fields[name]) !== '')
     if (unsupportedField) throw refusal(errorCodes.invalid, `${unsupportedField} is not supported`)
@@ -105,12 +112,12 @@ export class Configs {
     const ifVersion = md5 === '' ? undefined : (this.#store.read(key)?.version ?? 0)
     // A missing document is created regardless of the MD5, because clients have no other way to
     // create a document only if it is absent.
-    if (ifVersion && this.isStale({ key, md5 })) {
+    if (ifVersion && this.md5Of(key) !== md5) {
       throw refusal(errorCodes.conflict, `"${key.dataId}" has changed; read it, and try again`)
     }
     try {
       await this.#store.write(key, content, {
-        by,
+        by: client.by,
         type: textOf(fields['type']) || undefined,
         ifVersion,
       })
@@ -121,8 +128,9 @@ export class Configs {
     }
   }
 
-  isStale({ key, md5 }: ListenedConfig): boolean {
-    return this.md5Of(key) !== md5
+  /** False for a client that may not read the document, so that it learns nothing about it. */
+  isStale({ key, md5, caller }: ListenedConfig): boolean {
+    return this.md5Of(key) !== md5 && this.#store.checkRead?.(key, caller) === undefined
   }
 
   /**

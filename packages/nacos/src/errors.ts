@@ -39,6 +39,7 @@ export function badOption(message: string): SetteeError {
 }
 
 export function errorCodeOf(error: unknown): number {
+  if (isSetteeError(error, 'SETTEE_ACCESS_DENIED')) return errorCodes.forbidden
   return isSetteeError(error, 'SETTEE_NACOS_REFUSED')
     ? Number(error.details['errorCode'])
     : errorCodes.failed

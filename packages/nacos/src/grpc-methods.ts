@@ -24,12 +24,14 @@ class GrpcSession implements Session {
   readonly closed = this.ending.promise
   stream: GrpcStream | undefined
   readonly address: string
+  readonly disconnect: () => void
   readonly #clock: Clock
   /** The pushes that wait for an acknowledgement, by request id. */
   readonly #pending = new Map<unknown, (isAcknowledged: boolean) => void>()
   #pushCount = 0
 
-  constructor({ ip, port = 0 }: GrpcConnection, clock: Clock) {
+  constructor({ ip, port = 0, socket }: GrpcConnection, clock: Clock) {
+    this.disconnect = () => void socket?.destroy()
     this.address = formatAddress(ip, port)
     this.#clock = clock
     void this.closed.then(() => {
@@ -97,8 +99,8 @@ export function createMethods(shared: SharedState): Record<string, GrpcMethod> {
       if (requestType === 'HealthCheckRequest') return reply('HealthCheckResponse', {})
       if (handler === undefined)
         throw refusal(errorCodes.noHandler, `${requestType.slice(0, 100)} is not served`)
-      const by = shared.login.identify(headers, connection.ip)
-      return reply(handler.response, await handler.handle(body, { by, session, headers }))
+      const client = shared.login.authenticate(headers, connection.ip, connection.socket!)
+      return reply(handler.response, await handler.handle(body, { ...client, session, headers }))
     } catch (error) {
       return reply(
         handler?.response ?? 'ErrorResponse',

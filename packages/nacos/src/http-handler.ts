@@ -38,18 +38,19 @@ export async function serveHttp(
       ...(await readForm(shared, request)),
     ])
     if (loginRoute.test(route)) {
-      const text = JSON.stringify(shared.login.logIn(fields, ip))
+      const text = JSON.stringify(shared.login.logIn(fields, ip, request.socket))
       return send({ text, headers: { 'Content-Type': 'application/json' } })
     }
     const { headers } = request
-    const by = shared.login.identify({ accessToken: headers['accesstoken'], ...fields }, ip)
+    const credentials = { accessToken: headers['accesstoken'], ...fields }
+    const client = shared.login.authenticate(credentials, ip, request.socket)
     const handle = shared.routes[route]
     // Do not respond with 404, which clients interpret as "no such document", and some even as
     // success.
     if (handle === undefined)
       throw refusal(errorCodes.unsupported, `${route.slice(0, 100)} is not served`)
     const { isSecure = 'encrypted' in request.socket } = originOf(request.socket)
-    send(await handle(fields, { by, ip, isSecure, headers, closed }))
+    send(await handle(fields, { ...client, ip, isSecure, headers, closed }))
   } catch (error) {
     if (response.destroyed) return
     const { errorCode, message } = shared.explain(error, ip)

@@ -4,9 +4,22 @@
  * for hours, and a new password invalidates them.
  */
 import { createHmac, scryptSync, timingSafeEqual } from 'node:crypto'
-import type { Clock, Secret } from '@settee/kit'
+import type { Socket } from 'node:net'
+import { isServiceToken, SetteeError, type Caller, type Clock, type Secret } from '@settee/kit'
+import { callerOfSocket } from '@settee/wire'
 import { errorCodes, refusal } from './errors.ts'
 import { textOf, type Fields } from './payload.ts'
+import { isServiceAccessToken, ServiceLogin, type ServiceIdentities } from './service-login.ts'
+
+/** An authenticated client. */
+export interface NacosCaller {
+  /** The client's name for the change log. */
+  readonly by: string
+  /** Undefined if the client has neither a certificate nor a token of its own. */
+  readonly caller: Caller | undefined
+  /** Whether the client knows the Nacos password, or none is set. */
+  readonly hasPassword: boolean
+}
 
 /** The lifetime of a token in seconds, the same as in Nacos. */
 const tokenTtlSeconds = 18_000
@@ -19,6 +32,13 @@ const guessPeriodMs = 60_000
 /** Addresses beyond this number share one limit. */
 const maxTrackedAddresses = 1000
 
+/** Throws unless the client may change stored data, which `what` names. */
+export function requirePassword({ caller, hasPassword }: NacosCaller, what: string): void {
+  if (hasPassword) return
+  const message = `the ${caller!.verifiedBy} of the service "${caller!.name}" cannot change ${what}; use the Nacos password`
+  throw new SetteeError('SETTEE_ACCESS_DENIED', false, message)
+}
+
 export class Login {
   /** Whether every client is accepted, because there is no password. */
   readonly isOpen: boolean
@@ -26,11 +46,17 @@ export class Login {
   /** One account and one key for each accepted password. The first key signs new tokens. */
   readonly #accounts: readonly string[]
   readonly #keys: readonly Buffer[]
+  readonly #services: ServiceLogin | undefined
   readonly #clock: Clock
   readonly #guesses = new Map<string, Set<string>>()
   #periodEndMs = 0
 
-  constructor(username: string, password: Secret | undefined, clock: Clock) {
+  constructor(
+    username: string,
+    password: Secret | undefined,
+    clock: Clock,
+    identities?: ServiceIdentities,
+  ) {
     this.isOpen = password?.isEmpty ?? true
     this.#username = username
     const passwords = password?.accepted ?? [undefined]
@@ -38,13 +64,28 @@ export class Login {
     // The keys are derived with scrypt. Java clients write tokens into their logs, so guessing the
     // password from a token must be slow.
     this.#keys = this.#accounts.map((account) => scryptSync(account, 'settee nacos token', 32))
+    this.#services = identities && new ServiceLogin(identities, this.#keys)
     this.#clock = clock
   }
 
-  logIn({ username, password }: Fields, ip: string): Fields {
-    this.identify({ username, password }, ip)
-    const accessToken = this.#createToken(this.#clock.now() + tokenTtlSeconds * 1000)
+  logIn({ username, password }: Fields, ip: string, socket?: Socket): Fields {
+    const expiry = this.#clock.now() + tokenTtlSeconds * 1000
+    const service = socket && this.#services?.findByToken({ password }, socket, this.#clock.now())
+    if (service === undefined) this.identify({ username, password }, ip)
+    const accessToken = service
+      ? this.#services!.createToken(service, expiry)
+      : this.#createToken(expiry)
     return { accessToken, tokenTtl: tokenTtlSeconds, globalAdmin: false, username: this.#username }
+  }
+
+  /** Throws unless the client has the password, or a valid token or certificate of its own. */
+  authenticate(fields: Fields, ip: string, socket: Socket): NacosCaller {
+    const service =
+      fields['accessToken'] || fields['password'] || this.isOpen
+        ? this.#services?.findByToken(fields, socket, this.#clock.now())
+        : this.#services?.findByCertificate(socket)
+    if (service) return { by: `${service.name}@${ip}`, caller: service, hasPassword: false }
+    return { by: this.identify(fields, ip), caller: callerOfSocket(socket), hasPassword: true }
   }
 
   /**
@@ -53,8 +94,10 @@ export class Login {
   identify({ accessToken, username, password }: Fields, ip: string): string {
     const token = textOf(accessToken)
     const expiry = Number.parseInt(token)
+    // A revoked service must not become an anonymous client that may change everything.
+    const isService = isServiceAccessToken(token) || isServiceToken(textOf(password))
     const isAuthenticated =
-      this.isOpen ||
+      (this.isOpen && !isService) ||
       (expiry > this.#clock.now() &&
         this.#keys.some((key) =>
           this.#equalsInConstantTime(token, this.#createToken(expiry, key)),

@@ -8,11 +8,13 @@ import { createMethods } from './grpc-methods.ts'
 import { serveHttp } from './http-handler.ts'
 import { Login } from './login.ts'
 import { grpcPortOffset } from './payload.ts'
+import type { ServiceIdentities } from './service-login.ts'
 import type { SharedState, NacosService } from './service.ts'
 
 export { serveConfigs } from './config-service.ts'
 export type { ConfigStore } from './configs.ts'
 export { errorCodes, refusal } from './errors.ts'
+export { requirePassword, type NacosCaller } from './login.ts'
 export { fieldsOf, textOf, type Fields } from './payload.ts'
 export type { HttpAnswer, HttpCall, NacosService, RequestCall, Session } from './service.ts'
 
@@ -32,6 +34,8 @@ export interface NacosServerOptions {
   readonly username?: string
   /** Without a password, every client is accepted. */
   readonly password?: Secret
+  /** Lets services log in with their own token or certificate. Default: they cannot. */
+  readonly identities?: ServiceIdentities
   readonly log: Pick<Logger, 'warn'>
   readonly clock?: Clock
 }
@@ -124,7 +128,7 @@ function describePort(port: number, server: HttpListener | GrpcServer): NacosSer
 }
 
 function createSharedState(
-  { services, username = 'nacos', password, log, admission }: NacosServerOptions,
+  { services, username = 'nacos', password, log, admission, identities }: NacosServerOptions,
   clock: Clock,
 ): SharedState {
   const nextWarningMs = new Map<number, number>([
@@ -137,12 +141,13 @@ function createSharedState(
     requests: Object.fromEntries(services.flatMap(({ requests }) => Object.entries(requests))),
     abilities: Object.assign({ fuzzyWatch: false }, ...services.map((one) => one.abilities)),
     clock,
-    login: new Login(username, password, clock),
+    login: new Login(username, password, clock, identities),
     freeFormBytes: maxUnfinishedBytes,
     explain(error, ip) {
       const errorCode = errorCodeOf(error)
       // Only the HTTP port accepts the password, so failures count against that listener.
-      if (errorCode === errorCodes.forbidden) admission?.countFailure(name, ip)
+      if (errorCode === errorCodes.forbidden && !isSetteeError(error, 'SETTEE_ACCESS_DENIED'))
+        admission?.countFailure(name, ip)
       if (clock.monotonic() >= (nextWarningMs.get(errorCode) ?? 0)) {
         nextWarningMs.set(errorCode, clock.monotonic() + warnPeriodMs)
         log.warn(`the Nacos client at ${ip} was refused: ${messageOf(error)}`)

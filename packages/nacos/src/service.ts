@@ -3,7 +3,7 @@
  */
 import type { IncomingHttpHeaders } from 'node:http'
 import type { Clock } from '@settee/kit'
-import type { Login } from './login.ts'
+import type { Login, NacosCaller } from './login.ts'
 import type { Fields, Payload } from './payload.ts'
 
 /** A gRPC client, from its handshake to the end of its stream or connection. */
@@ -11,14 +11,15 @@ export interface Session {
   /** `ip:port`. */
   readonly address: string
   readonly closed: Promise<void>
+  /** Closes the connection. The client then repeats its registrations on a new one. */
+  disconnect(): void
   /** A push may be lost, so the service must check the client's state and push again. */
   push(type: string, body: Fields): void
   /** Pushes, and resolves with whether the client has acknowledged it in time. Never rejects. */
   request(type: string, body: Fields): Promise<boolean>
 }
 
-export interface HttpCall {
-  readonly by: string
+export interface HttpCall extends NacosCaller {
   /** The address that the request came from. */
   readonly ip: string
   /** Whether the client uses TLS. */
@@ -34,8 +35,7 @@ export interface HttpAnswer {
   readonly headers?: Readonly<Record<string, string>>
 }
 
-export interface RequestCall {
-  readonly by: string
+export interface RequestCall extends NacosCaller {
   readonly session: Session
   readonly headers: Readonly<Record<string, string>>
 }

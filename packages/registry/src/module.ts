@@ -134,6 +134,7 @@ function createInstance(
     port,
     allowRemote,
     admission,
+    access: () => ctx.access,
     cluster,
     protection: () => ({
       holdMs: settings.hold,

@@ -11,6 +11,8 @@ export function createSharedRegistry(ctx: AppContext): Shared<RpcRegistry> {
   const { identity, clock, random, controlPlane, admission, meter } = ctx
   const { url, namespace, keepMs } = readRegistryConfig(ctx)
   const copies = findListCopies(ctx)
+  const denials = new Map<object, string>()
+  const notReadyReason = (): string | undefined => denials.values().next().value
   const options = {
     application: identity.name,
     ...(identity.zone !== '' && { zone: identity.zone }),
@@ -20,6 +22,7 @@ export function createSharedRegistry(ctx: AppContext): Shared<RpcRegistry> {
     random,
     log: ctx.log.component('registry'),
     copies,
+    rights: { proofFor: (audience: string) => ctx.access.proofFor(audience), denials },
   }
   if (url.isEmpty) {
     const value = createRegistryClient(options)
@@ -27,7 +30,7 @@ export function createSharedRegistry(ctx: AppContext): Shared<RpcRegistry> {
       value.close()
       await copies?.flush()
     }
-    return { value, instance: { stop } }
+    return { value, instance: { stop, notReadyReason } }
   }
   const loading = import('@settee/discovery').then(({ connectRegistries }) =>
     connectRegistries({ ...options, urls: url.reveal(), keepMs, admission, meter }),
@@ -37,7 +40,7 @@ export function createSharedRegistry(ctx: AppContext): Shared<RpcRegistry> {
     await value.close()
     await copies?.flush()
   }
-  return { value, instance: { start: async () => void (await loading), stop } }
+  return { value, instance: { start: async () => void (await loading), stop, notReadyReason } }
 }
 
 /** Lists a sidecar as the only provider of every service. */

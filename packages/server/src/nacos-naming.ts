@@ -18,7 +18,12 @@ export const nacos: Module = createNacosModule(async (ctx, { host, assertWritabl
   return serveNaming({
     directory: directoryOf(ctx),
     host,
-    persistent: { staticInstances: staticInstancesOf(ctx), changes, assertWritable },
+    persistent: {
+      staticInstances: staticInstancesOf(ctx),
+      changes,
+      assertWritable,
+      access: ctx.access,
+    },
     ...(cluster !== undefined && { reconnectMs: watchFollowers(cluster, clock) }),
     clock,
   })

@@ -8,9 +8,10 @@ import type { ConfigKey } from '@settee/nacos'
 import type { ConfigStore, NacosServer, NacosService } from '@settee/nacos/server'
 import { formatAddress } from '@settee/wire'
 import { hostSetting } from '@settee/kit'
+import { settingsGroup } from '../api.ts'
 import { idOf } from '../core/store.ts'
 import { refused } from '../errors.ts'
-import { documentsOf, type DocumentKey, type Documents } from '../module.ts'
+import { documentsOf, type DocumentKey } from '../module.ts'
 
 const schema = {
   enabled: {
@@ -89,7 +90,7 @@ function createInstance(
     ],
     async start() {
       const { serveConfigs, startNacosServer } = await import('@settee/nacos/server')
-      const services = [serveConfigs(createNacosStore(documentsOf(ctx), assertWritable), clock)]
+      const services = [serveConfigs(createNacosStore(ctx, assertWritable), clock)]
       if (loadService) services.push(await loadService(ctx, { host, assertWritable }))
       server = await startNacosServer({
         services,
@@ -99,6 +100,7 @@ function createInstance(
         admission,
         username,
         password,
+        identities: ctx,
         log,
         clock,
       })
@@ -112,16 +114,24 @@ function createInstance(
   }
 }
 
-function createNacosStore(documents: Documents, assertWritable: () => void): ConfigStore {
+function createNacosStore(ctx: AppContext, assertWritable: () => void): ConfigStore {
+  const documents = documentsOf(ctx)
   return {
     idOf: (key) => idOf(keyOf(key)),
     read: (key) => documents.read(keyOf(key)),
+    checkRead: (key, caller) => ctx.access.permission('read', ownerOf(key)).check(caller),
     async write(key, content, options) {
       assertWritable()
       return documents.write(keyOf(key), content, options)
     },
     onChange: (listener) => documents.onChange((key) => listener(idOf(key))),
   }
+}
+
+/** Spring names the document of an application `order.yaml`, and that of a profile `order-dev.yaml`. */
+function ownerOf({ group, dataId }: ConfigKey): string {
+  if (group === settingsGroup) return dataId
+  return dataId.replace(/\.(ya?ml|properties|json|xml|toml|txt)$/, '')
 }
 
 function keyOf({ tenant, group, dataId }: ConfigKey): DocumentKey {

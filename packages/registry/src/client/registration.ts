@@ -5,7 +5,8 @@
  *     unsent ──► sent ──(accepted)──► known
  *       ▲          │
  *       ├──────────┼──(no response)── after 0.2 to 5 s
- *       └─ refused ◄──(refused)────── after 5 s to 1 min, because the registry's limits may change
+ *       └─ refused ◄──(refused)────── after 5 s to 1 min, because the registry's limits may change;
+ *                                     after 0.2 to 5 s if access rules were the reason
  *
  * A withdrawal is also repeated until the registry accepts it. A subscription ends with its
  * connection. The registry may keep a publication beyond its connection, so it is withdrawn on the
@@ -38,6 +39,10 @@ export interface RegistrationOptions {
   ) => void
   /** Returns the message to send, given the local address of the connection. */
   readonly describe: (localHost: string) => PublisherRegister | SubscriberRegister
+  /** Sent with a publication in JSON, to identify the process. */
+  readonly proof?: (() => string | undefined) | undefined
+  /** Called with the reason when access rules refuse it, and with undefined when that ends. */
+  readonly onDenial?: (reason: string | undefined) => void
   readonly clock: Clock
   readonly random: Random
   /**
@@ -105,7 +110,7 @@ export class Registration {
     }
     if (this.#state !== 'unsent') return
     this.#retryTimer?.cancel()
-    const { call = callWithJson, describe } = this.#options
+    const { call = callWithJson, describe, proof } = this.#options
     const register = describe(peer.connection.localAddress.replace(/:\d+$/, ''))
     if (isNewPeer && 'dataList' in register) this.#publishedCount++
     const version = register.version + Math.max(this.#publishedCount - 1, 0)
@@ -114,7 +119,8 @@ export class Registration {
       : { ...register, version }
     this.#state = 'sent'
     const sentRegister = this.#register
-    call(peer, sentRegister, (response) => this.#onResponse(sentRegister, response))
+    const message = proof ? { ...sentRegister, proof: proof() } : sentRegister
+    call(peer, message, (response) => this.#onResponse(sentRegister, response))
   }
 
   /**
@@ -124,6 +130,7 @@ export class Registration {
   withdraw(): Promise<void> {
     if (!this.#isWithdrawn) {
       this.#isWithdrawn = true
+      this.#options.onDenial?.(undefined)
       this.#acknowledged.reject(closedError())
       this.#resetToUnsent()
       const wasSent = this.#register !== undefined && this.#peer?.connection.isOpen === true
@@ -168,9 +175,11 @@ export class Registration {
       this.#state = 'known'
       this.#failureCount = 0
       this.#isRefusalReported = false
+      this.#options.onDenial?.(undefined)
       this.#acknowledged.resolve()
     } else if (response?.refused === true) {
-      this.#scheduleRetry('refused', refusedBackoff)
+      this.#scheduleRetry('refused', response.isDenied ? retryBackoff : refusedBackoff)
+      if (response.isDenied && !this.#isWithdrawn) this.#options.onDenial?.(response.message ?? '')
       this.#reportRefusal(response.message)
     } else {
       this.#scheduleRetry('unsent', retryBackoff)

@@ -8,6 +8,7 @@ import {
   runWithContext,
   systemClock,
   systemRandom,
+  type Access,
   type Clock,
   type Logger,
   type OptionNames,
@@ -30,6 +31,7 @@ import {
   dataInfoIdOf,
   defaultZone,
   parseReceivedData,
+  proofAudience,
   RegistryClass,
   type PublisherRegister,
   type ReceivedData,
@@ -39,7 +41,7 @@ import {
 import { dataInfoOf } from '../protocol/names.ts'
 import type { ListCopies } from './list-cache.ts'
 import { ReceivedList } from './received-list.ts'
-import { closedError, Registration } from './registration.ts'
+import { closedError, Registration, type RegistrationOptions } from './registration.ts'
 import { maxRegistrySilenceMs, RegistryWatch } from './registry-watch.ts'
 import { contentOf, createAnswer } from '../protocol/templates.ts'
 
@@ -66,8 +68,15 @@ export interface RegistryClientOptions extends DeprecatedClientOptions {
    * unreachable. Default: the lists are kept only in memory.
    */
   readonly copies?: ListCopies | undefined
+  /** Identifies the process by its own token. Default: it is anonymous, unless it has a certificate. */
+  readonly rights?: ClientRights | undefined
   readonly clock?: Clock
   readonly random?: Random
+}
+
+export interface ClientRights extends Pick<Access, 'proofFor'> {
+  /** The client keeps in it the reason for each publication that access rules currently refuse. */
+  readonly denials: Map<object, string>
 }
 
 const optionNames: OptionNames<RegistryClientOptions> = {
@@ -80,6 +89,7 @@ const optionNames: OptionNames<RegistryClientOptions> = {
   onRefused: true,
   log: true,
   copies: true,
+  rights: true,
   clock: true,
   random: true,
 }
@@ -228,10 +238,20 @@ class BoltRegistryClient implements RegistryClient {
 
   publish(dataId: string, data: PublishedData): Publication {
     const base = this.#baseRegister(dataId)
-    const registration = this.#addRegistration((localHost) => ({
-      ...base,
-      dataList: [{ data: typeof data === 'string' ? data : data(localHost) }],
-    }))
+    const { rights } = this.#options
+    const registration = this.#addRegistration(
+      (localHost) => ({
+        ...base,
+        dataList: [{ data: typeof data === 'string' ? data : data(localHost) }],
+      }),
+      {
+        proof: rights && (() => rights.proofFor(proofAudience)),
+        onDenial(reason) {
+          if (reason === undefined) rights?.denials.delete(base)
+          else rights?.denials.set(base, `the registry refused "${dataId}": ${reason}`)
+        },
+      },
+    )
     return {
       acknowledged: registration.acknowledged,
       withdraw: () => registration.withdraw(),
@@ -298,8 +318,10 @@ class BoltRegistryClient implements RegistryClient {
 
   #addRegistration(
     describe: (localHost: string) => PublisherRegister | SubscriberRegister,
+    rightsOptions: Pick<RegistrationOptions, 'proof' | 'onDenial'> = {},
   ): Registration {
     const registration = new Registration({
+      ...rightsOptions,
       describe,
       clock: this.#clock,
       random: this.#random,

@@ -102,8 +102,8 @@ function nameOf({ service, group, namespace }: ServiceFields): ServiceName {
   return createServiceName(service, group, namespace)
 }
 
-function clientOf({ address = '' }: ApiCall): ClientInfo {
-  return { address, protocol: 'HTTP' }
+function clientOf({ address = '', caller }: ApiCall): ClientInfo {
+  return { address, protocol: 'HTTP', provider: { caller } }
 }
 
 function readInstance(request: ServiceFields & { readonly address: string }) {

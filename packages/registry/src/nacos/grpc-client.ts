@@ -1,5 +1,5 @@
 /** The registrations and subscriptions of one gRPC connection. */
-import type { Clock, Timer } from '@settee/kit'
+import type { Caller, Clock, Timer } from '@settee/kit'
 import type { NacosInstance, NacosServiceInfo } from '@settee/nacos'
 import type { Session } from '@settee/nacos/server'
 import type { ServiceName } from '../protocol/names.ts'
@@ -28,6 +28,9 @@ export interface GrpcNaming {
 }
 
 export class GrpcClient {
+  /** The identity in the latest request, because Nacos authenticates each request. */
+  caller: Caller | undefined
+  readonly disconnect = (): void => this.#session.disconnect()
   readonly #session: Session
   readonly #directory: Directory
   readonly #registrations: DirectorySession
@@ -42,7 +45,11 @@ export class GrpcClient {
   constructor(session: Session, { directory, catalog, publications, clock }: GrpcNaming) {
     this.#session = session
     this.#directory = directory
-    this.#registrations = directory.connect({ address: session.address, protocol: 'Nacos gRPC' })
+    this.#registrations = directory.connect({
+      address: session.address,
+      protocol: 'Nacos gRPC',
+      provider: this,
+    })
     this.#catalog = catalog
     this.#publications = publications
     this.#clock = clock

@@ -34,7 +34,7 @@ export class GrpcPublications {
       next?.session.publish(next.request)
       return next !== undefined
     } catch (error) {
-      if (isSetteeError(error, 'SETTEE_REGISTRY_LIMIT')) return false
+      if (isSetteeError(error)) return false
       throw error
     }
   }

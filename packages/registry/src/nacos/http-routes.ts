@@ -61,9 +61,9 @@ export function createRoutes(naming: HttpNaming): NacosService['routes'] {
 }
 
 function createWrites({ directory: { leases }, persistent }: HttpNaming) {
-  function readRequest(fields: Fields, { ip }: HttpCall) {
+  function readRequest(fields: Fields, { ip, caller }: HttpCall) {
     const [{ service }, instance] = [readQuery(fields), readInstance(fields)]
-    const client = { address: ip, protocol: 'Nacos HTTP' }
+    const client = { address: ip, protocol: 'Nacos HTTP', provider: { caller } }
     // As in Nacos 2, the cluster is no part of the id. Python's SDK 0.1 registers in the cluster
     // "None", and sends its heartbeats without one.
     const key = { service, id: `nacos-http:${instance.ip}#${instance.port}` }
@@ -82,14 +82,14 @@ function createWrites({ directory: { leases }, persistent }: HttpNaming) {
     register: async (fields: Fields, call: HttpCall): Promise<string> => {
       const { service, instance, grant } = readRequest(fields, call)
       if (instance.ephemeral) grant(instance)
-      else await persistent.change('register', service, instance, call.by)
+      else await persistent.change('register', service, instance, call)
       return 'ok'
     },
     update: async (fields: Fields, call: HttpCall): Promise<string> => {
       const { service, instance, find, grant } = readRequest(fields, call)
       const known = find()
       const updated = known ? applyUpdate(known, instance, fields) : instance
-      if (!instance.ephemeral) await persistent.change('update', service, updated, call.by)
+      if (!instance.ephemeral) await persistent.change('update', service, updated, call)
       else if (known !== undefined) grant(updated)
       else {
         const advice = 'an operator can drain any instance or change its weight with settee'
@@ -100,7 +100,7 @@ function createWrites({ directory: { leases }, persistent }: HttpNaming) {
     deregister: async (fields: Fields, call: HttpCall): Promise<string> => {
       const { service, instance, client, key } = readRequest(fields, call)
       if (instance.ephemeral) leases.revoke(client, key)
-      else await persistent.change('deregister', service, instance, call.by)
+      else await persistent.change('deregister', service, instance, call)
       return 'ok'
     },
     /** A full heartbeat describes its instance, and registers it if needed. A light one does not. */

@@ -1,7 +1,7 @@
 /** The registry as the naming service of the Nacos ports. */
 import { isSetteeError, systemClock, type Clock, type Timer } from '@settee/kit'
 import { errorCodes, fieldsOf, refusal } from '@settee/nacos/server'
-import type { Fields, NacosService, Session } from '@settee/nacos/server'
+import type { Fields, NacosService, RequestCall, Session } from '@settee/nacos/server'
 import type { Directory } from '../server/directory.ts'
 import { Catalog, readQuery } from './catalog.ts'
 import { GrpcClient } from './grpc-client.ts'
@@ -52,9 +52,13 @@ export function serveNaming(options: NamingOptions): NacosService {
     timers.add(timer)
   }
 
-  function clientOf(session: Session): GrpcClient {
-    const known = clients.get(session)
-    if (known !== undefined) return known
+  function clientOf({ session, caller }: RequestCall): GrpcClient {
+    const client = clients.get(session) ?? createClient(session)
+    client.caller = caller
+    return client
+  }
+
+  function createClient(session: Session): GrpcClient {
     const client = new GrpcClient(session, { directory, catalog, publications, clock })
     clients.set(session, client)
     void session.closed.then(() => {
@@ -83,20 +87,20 @@ export function serveNaming(options: NamingOptions): NacosService {
 }
 
 function createRequests(
-  clientOf: (session: Session) => GrpcClient,
+  clientOf: (call: RequestCall) => GrpcClient,
   catalog: Catalog,
   persistent: PersistentInstances,
 ): NacosService['requests'] {
   const instanceRequest: NacosService['requests'][string] = {
     response: 'InstanceResponse',
-    async handle(body, { by, session, headers }) {
+    async handle(body, call) {
       const [{ service }, instance] = [readQuery(body), readInstance(fieldsOf(body['instance']))]
       const type = readType(body, 'registerInstance', 'deregisterInstance')
       const isRegistration = type === 'registerInstance'
       if (!instance.ephemeral)
-        await persistent.change(isRegistration ? 'register' : 'deregister', service, instance, by)
-      else if (isRegistration) clientOf(session).register(service, [instance], headers['app'])
-      else clientOf(session).deregister(service, instance)
+        await persistent.change(isRegistration ? 'register' : 'deregister', service, instance, call)
+      else if (isRegistration) clientOf(call).register(service, [instance], call.headers['app'])
+      else clientOf(call).deregister(service, instance)
       return { type }
     },
   }
@@ -105,30 +109,30 @@ function createRequests(
     PersistentInstanceRequest: instanceRequest,
     BatchInstanceRequest: {
       response: 'BatchInstanceResponse',
-      handle(body, { session, headers }) {
+      handle(body, call) {
         const type = readType(body, 'batchRegisterInstance')
         if (!Array.isArray(body['instances'])) throw invalid('instances must be a list')
         const instances = body['instances'].map((one) => readInstance(fieldsOf(one)))
         if (instances.some(({ ephemeral }) => !ephemeral))
           throw invalid('a batch must not contain a persistent instance')
-        clientOf(session).register(readQuery(body).service, instances, headers['app'])
+        clientOf(call).register(readQuery(body).service, instances, call.headers['app'])
         return { type }
       },
     },
     SubscribeServiceRequest: {
       response: 'SubscribeServiceResponse',
-      async handle(body, { session, headers }) {
-        const [client, query] = [clientOf(session), readQuery(body)]
+      async handle(body, call) {
+        const [client, query] = [clientOf(call), readQuery(body)]
         if (readBoolean(body, 'subscribe', true))
-          return { serviceInfo: await client.subscribe(query, headers['app']) }
+          return { serviceInfo: await client.subscribe(query, call.headers['app']) }
         client.unsubscribe(query)
         return {}
       },
     },
     ServiceQueryRequest: {
       response: 'QueryServiceResponse',
-      handle: async (body, { session }) => ({
-        serviceInfo: await clientOf(session).query(readQuery(body)),
+      handle: async (body, call) => ({
+        serviceInfo: await clientOf(call).query(readQuery(body)),
       }),
     },
     ServiceListRequest: {

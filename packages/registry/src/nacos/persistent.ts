@@ -3,14 +3,15 @@
  * are listed while their health check passes.
  */
 import type { ApiCall, AppContext } from '@settee/boot'
-import { isSetteeError } from '@settee/kit'
+import { isSetteeError, type Access } from '@settee/kit'
 import type { NacosInstance } from '@settee/nacos'
-import { errorCodes, refusal } from '@settee/nacos/server'
+import { errorCodes, refusal, requirePassword, type NacosCaller } from '@settee/nacos/server'
 import { instanceAddressOf } from '../core/drains.ts'
 import { urlOf as staticUrlOf, type StaticInstance } from '../health/instance.ts'
 import type { StaticInstances } from '../health/static-instances.ts'
 import { formatEndpoint, parseEndpoint } from '../protocol/endpoint.ts'
 import type { ServiceName } from '../protocol/names.ts'
+import { resourceOf } from '../server/provider-rights.ts'
 import { applicationOf } from './catalog.ts'
 import { instanceOf, invalid, quote, urlOf } from './instances.ts'
 
@@ -21,6 +22,8 @@ export interface PersistentOptions {
   readonly changes: Pick<AppContext['changes'], 'record'>
   /** Throws if the clients may not change stored data. */
   readonly assertWritable: () => void
+  /** Default: everybody may provide. */
+  readonly access?: Access
 }
 
 type Action = 'register' | 'update' | 'deregister'
@@ -42,9 +45,16 @@ export class PersistentInstances {
   }
 
   /** Resolves when the change is durable. */
-  async change(action: Action, service: ServiceName, instance: NacosInstance, by: string) {
+  async change(action: Action, service: ServiceName, instance: NacosInstance, client: NacosCaller) {
     if (this.#options === undefined)
       throw refusal(errorCodes.unsupported, 'this registry stores no instances; set ephemeral=true')
+    const { by, caller } = client
+    // A stored instance would outlast the revocation of a service's own credential.
+    requirePassword(client, 'persistent instances')
+    const denial = this.#options.access
+      ?.permission('provide', resourceOf(service.name))
+      .check(caller)
+    if (denial !== undefined) throw denial
     this.#options.assertWritable()
     if (this.#waitingCount >= maxWaitingChanges)
       throw refusal(errorCodes.busy, 'too many persistent instances are being changed; try again')

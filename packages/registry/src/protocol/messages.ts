@@ -28,6 +28,9 @@ export const RegistryClass = {
   comparison: 'settee.registry.Comparison',
 } as const
 
+/** The name for which a client with its own token sends its proof, in the field `proof`. @format */
+export const proofAudience = 'settee.registry'
+
 export const defaultInstanceId = 'DEFAULT_INSTANCE_ID'
 export const defaultGroup = 'DEFAULT_GROUP'
 export const defaultZone = 'DEFAULT_ZONE'
@@ -85,6 +88,8 @@ export interface RegisterResponse {
    * True instructs a SOFARegistry client not to retry. Settee's client retries after a long delay.
    */
   readonly refused: boolean
+  /** True if access rules are the reason for the refusal. Settee's addition. */
+  readonly isDenied?: true
   readonly message: string | null
 }
 
@@ -171,6 +176,7 @@ export function parseRegisterResponse(value: unknown): RegisterResponse {
     registId: readText(fields, 'registId', ''),
     version: readNumber(fields, 'version'),
     refused: fields['refused'] === true,
+    ...(fields['isDenied'] === true && { isDenied: true }),
     message: readText(fields, 'message', '') || null,
   }
 }
@@ -212,6 +218,11 @@ export function parseReceivedData(value: unknown): ReceivedData {
       unregistered: fields['unregistered'].map(Number),
     }),
   }
+}
+
+/** Returns the proof in a registration; empty if there is none. */
+export function parseProof(value: unknown): string {
+  return readText(asFields(value, 'the registration'), 'proof', '')
 }
 
 export function parseComparison(value: unknown): Comparison {

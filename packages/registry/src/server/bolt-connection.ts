@@ -1,13 +1,16 @@
 /** Serves one connection to the registry's Bolt port. */
 import { BoltPeer, codecId, type BoltFrame } from '@settee/bolt'
-import { messageOf, type Logger } from '@settee/kit'
+import { isSetteeError, messageOf, type Access, type Logger } from '@settee/kit'
+import { callerOfSocket, closeWhenRevoked } from '@settee/wire'
 import type { ByteReader, Connection, ConnectionHandler, TimerWheel } from '@settee/wire'
 import { quoteService } from '../admin/service-names.ts'
 import { digestOf, type Session } from '../core/registry.ts'
 import {
   parseComparison,
+  parseProof,
   parsePublisherRegister,
   parseSubscriberRegister,
+  proofAudience,
   RegistryClass,
   type BaseRegister,
   type Comparison,
@@ -19,6 +22,7 @@ import { contentOf, createAnswer } from '../protocol/templates.ts'
 import { SofaConnection } from '../sofa/connection.ts'
 import type { Directory } from './directory.ts'
 import type { RegistryNode } from './node.ts'
+import { accessDenied, type Provider } from './provider-rights.ts'
 import { Pushes } from './pushes.ts'
 
 export interface BoltPort {
@@ -26,14 +30,17 @@ export interface BoltPort {
   readonly directory: Directory
   readonly wheel: TimerWheel
   readonly log: Logger
+  readonly access: () => Access
 }
 
 /** Settee's clients send JSON, and SOFARegistry's send Hessian. */
 export function acceptBolt(port: BoltPort, connection: Connection): ConnectionHandler {
   const { node, directory, wheel, log } = port
+  const { socket } = connection
+  const provider = { caller: callerOfSocket(socket), disconnect: () => void socket.destroy() }
   let sofa: SofaConnection | undefined
   const openSofa = (): SofaConnection => {
-    const client = { address: connection.remoteAddress, protocol: 'SOFARegistry' }
+    const client = { address: connection.remoteAddress, protocol: 'SOFARegistry', provider }
     const { clock, tickListeners } = node
     return new SofaConnection({
       peer,
@@ -71,7 +78,7 @@ export function acceptBolt(port: BoltPort, connection: Connection): ConnectionHa
     onPushed: () => node.version++,
     onCaughtUp: (changedMs, subscription) => node.recordDelay(subscription, changedMs),
   })
-  const client: JsonClient = { node, peer, session, pushes }
+  const client: JsonClient = { node, peer, session, pushes, provider, access: port.access }
   node.addPusher(session, pushes)
   return {
     onFrame: (reader: ByteReader) => {
@@ -89,6 +96,21 @@ interface JsonClient {
   readonly peer: BoltPeer
   readonly session: Session
   readonly pushes: Pushes
+  readonly access: () => Access
+  /** As the client's certificate or latest proof identifies it. */
+  provider: Provider
+}
+
+/** @throws SETTEE_ACCESS_DENIED for a wrong proof, so that a revoked client is not anonymous. */
+function identify(client: JsonClient, proof: string): Provider {
+  if (proof === '') return client.provider
+  const access = client.access()
+  const caller = access.callerOfProof(proof, proofAudience)
+  if (caller === undefined)
+    throw accessDenied('the token of this process is unknown or revoked; give it a new one')
+  closeWhenRevoked(access, client.peer.connection.socket, caller)
+  if (client.provider.caller !== caller) client.provider = { ...client.provider, caller }
+  return client.provider
 }
 
 function serveJson(frame: BoltFrame, client: JsonClient): void {
@@ -99,7 +121,8 @@ function serveJson(frame: BoltFrame, client: JsonClient): void {
     if (frame.className === RegistryClass.publisherRegister) {
       const publisher = parsePublisherRegister(content)
       register = publisher
-      node.publish(session, publisher, () => respondToRegister(frame, peer, publisher))
+      const provider = identify(client, parseProof(content))
+      node.publish(session, publisher, provider, () => respondToRegister(frame, peer, publisher))
     } else if (frame.className === RegistryClass.subscriberRegister) {
       const subscriber = parseSubscriberRegister(content)
       register = subscriber
@@ -113,7 +136,7 @@ function serveJson(frame: BoltFrame, client: JsonClient): void {
       throw new Error(`the registry does not support requests of class ${frame.className}`)
     }
   } catch (error) {
-    respondToRegister(frame, peer, register, messageOf(error))
+    respondToRegister(frame, peer, register, error)
   }
 }
 
@@ -143,7 +166,7 @@ function respondToRegister(
   frame: BoltFrame,
   peer: BoltPeer,
   register: BaseRegister | undefined,
-  refusal?: string,
+  refusal?: unknown,
 ): void {
   if (!frame.expectsAnswer) return
   const content: RegisterResponse = {
@@ -151,7 +174,8 @@ function respondToRegister(
     registId: register?.registId ?? '',
     version: register?.version ?? 0,
     refused: refusal !== undefined,
-    message: refusal ?? null,
+    ...(isSetteeError(refusal, 'SETTEE_ACCESS_DENIED') && { isDenied: true }),
+    message: refusal === undefined ? null : messageOf(refusal),
   }
   peer.answer(createAnswer(frame, 'registerResponse', content))
 }

@@ -3,6 +3,7 @@
  * names and lists, so each sees what the others publish.
  */
 import type { ServiceName } from '../protocol/names.ts'
+import type { Provider } from './provider-rights.ts'
 
 export interface ListedEndpoint {
   /** Such as `10.0.0.7:12200?weight=100`, with an operator's weight applied; see `parseEndpoint`. */
@@ -53,6 +54,8 @@ export interface ClientInfo {
   readonly address: string
   /** The name that the console shows, such as `Nacos gRPC`. */
   readonly protocol: string
+  /** If set, changes of publications throw SETTEE_ACCESS_DENIED without the right `provide`. */
+  readonly provider?: Provider
 }
 
 /** The registrations of one connection. Its methods throw SETTEE_REGISTRY_LIMIT. */

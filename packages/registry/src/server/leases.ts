@@ -40,14 +40,18 @@ export class LeaseTable implements Leases {
       known.dataList.every(({ data }, index) => data === urls[index])
     if (isRenewal && this.renew(client, request, ttlMs)) return
     const session = this.#sessionOf(client)
-    this.#node.publish(session, register)
+    this.#node.publish(session, register, client.provider)
     const lease = { key: { service, id }, session, expiresMs: this.#expiryOf(ttlMs) }
     this.#leases.set(nameOf(request), lease)
   }
 
   renew(client: ClientInfo, key: PublicationKey, ttlMs: number): boolean {
+    const denial = this.#node.rights.check(client.provider, key.service.name)
+    if (denial !== undefined) throw denial
     const lease = this.#leases.get(nameOf(key))
-    if (this.#findOwn(lease) !== undefined) {
+    const own = this.#findOwn(lease)
+    if (own !== undefined) {
+      this.#node.rights.setProvider(own, client.provider)
       lease!.expiresMs = this.#expiryOf(ttlMs)
       return true
     }
@@ -68,7 +72,7 @@ export class LeaseTable implements Leases {
 
   revoke(client: ClientInfo, key: PublicationKey): void {
     const session = this.#leases.get(nameOf(key))?.session ?? this.#sessionOf(client)
-    this.#node.publish(session, unregisterOf(this.#node, key))
+    this.#node.publish(session, unregisterOf(this.#node, key), client.provider)
     this.#leases.delete(nameOf(key))
   }
 

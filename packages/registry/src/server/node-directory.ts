@@ -66,20 +66,26 @@ export class NodeDirectory implements Directory {
 class NodeSession implements DirectorySession {
   readonly #node: RegistryNode
   readonly #session: Session
+  readonly #provider: ClientInfo['provider']
   #pushes: ListPushes | undefined
   /** In a cluster: the publications whose versions this node has chosen. */
   readonly #requests = new Map<string, PublishRequest>()
   #subscriptionCount = 0
   #isClosed = false
 
-  constructor(node: RegistryNode, { address, protocol }: ClientInfo) {
+  constructor(node: RegistryNode, { address, protocol, provider }: ClientInfo) {
+    this.#provider = provider
     this.#node = node
     this.#session = node.registry.stepConnect(address, protocol)
   }
 
   publish(request: PublishRequest): void {
     this.#checkOpen()
-    this.#node.publish(this.#session, registerOf(this.#node, request, this.#session.protocol))
+    this.#node.publish(
+      this.#session,
+      registerOf(this.#node, request, this.#session.protocol),
+      this.#provider,
+    )
     if (request.version !== undefined || !this.#node.isClustered) return
     this.#requests.set(nameOf(request), request)
     this.#node.tickListeners.add(this.#restoreLost)
@@ -87,7 +93,7 @@ class NodeSession implements DirectorySession {
 
   withdraw(key: PublicationKey): void {
     this.#requests.delete(nameOf(key))
-    this.#node.publish(this.#session, unregisterOf(this.#node, key))
+    this.#node.publish(this.#session, unregisterOf(this.#node, key), this.#provider)
   }
 
   subscribe(request: SubscribeRequest): { close(): void } {
@@ -129,10 +135,10 @@ class NodeSession implements DirectorySession {
       if (state === 'withdrawn') this.#requests.delete(name)
       if (state === 'withdrawn' || state === 'live') continue
       try {
-        node.publish(session, registerOf(node, request, session.protocol))
+        node.publish(session, registerOf(node, request, session.protocol), this.#provider)
       } catch (error) {
         // The next tick tries again.
-        if (!isSetteeError(error, 'SETTEE_REGISTRY_LIMIT')) throw error
+        if (!isSetteeError(error)) throw error
       }
     }
   }

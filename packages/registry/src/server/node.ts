@@ -2,7 +2,8 @@
  * One node of the registry, without its listener: the timers, the gossip and the pacing of pushes
  * around the pure state machines. Each protocol adds its connections as sessions.
  */
-import type { Clock, Histogram, Logger, Timer } from '@settee/kit'
+import { openAccess } from '@settee/kit'
+import type { Access, Clock, Histogram, Logger, Timer } from '@settee/kit'
 import type { ProtectionSettings } from '../core/losses.ts'
 import { tickMs } from '../core/node-states.ts'
 import type { Overrides } from '../core/overrides.ts'
@@ -16,9 +17,14 @@ import {
   type Session,
   type Subscription,
 } from '../core/registry.ts'
-import type { PublisherRegister, SubscriberRegister } from '../protocol/messages.ts'
+import {
+  dataInfoIdOf,
+  type PublisherRegister,
+  type SubscriberRegister,
+} from '../protocol/messages.ts'
 import { EventLog } from './event-log.ts'
 import type { Gossip, GossipOptions } from './gossip.ts'
+import { ProviderRights, type Provider } from './provider-rights.ts'
 import { createPushPacer, type PushPacer } from './push-pacer.ts'
 
 export interface NodeOptions {
@@ -29,6 +35,8 @@ export interface NodeOptions {
   readonly restartWaitMs: number
   readonly pushPauseMs: number
   readonly holdsPushes: () => boolean
+  /** Default: everybody may provide. */
+  readonly access?: () => Access
   readonly clock: Clock
   readonly log: Logger
   readonly pushSeconds: Histogram
@@ -56,6 +64,7 @@ export class RegistryNode {
   readonly presence: Presence
   readonly clock: Clock
   readonly events: EventLog
+  readonly rights: ProviderRights
   /** Called once a second. */
   readonly tickListeners: Set<() => void> = new Set()
   /** Grows with every change of the registry's data. */
@@ -71,6 +80,7 @@ export class RegistryNode {
   #gossip: Gossip | undefined
   #warmUpTimer: Timer | undefined
   #tickTimer: Timer | undefined
+  #stopWatchingAccess: (() => void) | undefined
   #wasPaused = false
   #checkedAtMs = 0
   #isChecking = false
@@ -81,6 +91,7 @@ export class RegistryNode {
     this.clock = clock
     this.registry = new Registry(limits)
     this.presence = new Presence(this.registry, protection, cluster?.self.id)
+    this.rights = new ProviderRights(options.access ?? (() => openAccess))
     this.events = new EventLog(log)
     this.#pacer = createPushPacer(clock, pushPauseMs)
   }
@@ -122,6 +133,7 @@ export class RegistryNode {
   async start(): Promise<void> {
     const { cluster, clock, log } = this.#options
     this.#beginWarmUp()
+    this.#stopWatchingAccess = this.#options.access?.().onChange(() => this.#removeDenied())
     if (cluster !== undefined) {
       const { Gossip } = await import('./gossip.ts')
       this.#gossip = new Gossip({
@@ -142,6 +154,7 @@ export class RegistryNode {
     this.isShuttingDown = true
     this.#warmUpTimer?.cancel()
     this.#tickTimer?.cancel()
+    this.#stopWatchingAccess?.()
     this.#gossip?.stop()
     this.#pacer.stop()
   }
@@ -151,8 +164,23 @@ export class RegistryNode {
   }
 
   /** @param onAccepted called before any push, so that the response is sent first. */
-  publish(session: Session, register: PublisherRegister, onAccepted?: () => void): void {
+  publish(
+    session: Session,
+    register: PublisherRegister,
+    provider?: Provider,
+    onAccepted?: () => void,
+  ): void {
+    const findListed = () =>
+      this.registry.data.get(dataInfoIdOf(register))?.publishers.get(register.registId)
+    const denial = this.rights.check(provider, register.dataId)
+    if (denial !== undefined) {
+      // A refused provider that stops has nothing to withdraw, and must not keep retrying.
+      if (register.eventType === 'UNREGISTER' && findListed() === undefined) return onAccepted?.()
+      throw denial
+    }
     const changedServices = this.presence.stepPublish(session, register, this.clock.now())
+    const listed = findListed()
+    if (listed?.session === session) this.rights.setProvider(listed, provider)
     onAccepted?.()
     this.version++
     this.onChanged(changedServices)
@@ -202,6 +230,20 @@ export class RegistryNode {
     this.registry.stepRenew(this.clock.now(), completedServices)
     for (const datum of [...changedServices, ...completedServices]) this.#pushToAll(datum)
     this.#gossip?.spread()
+  }
+
+  /**
+   * Releases the endpoints instead of losing them, so that mass-offline protection does not keep
+   * them. Unlike a withdrawal, a release lets the provider register the same version again.
+   */
+  #removeDenied(): void {
+    const publishers = this.registry.data.values().flatMap((datum) => datum.publishers.values())
+    const denied = [...this.rights.findDenied(publishers)]
+    const listings = denied.map(({ publisher }) => publisher)
+    this.onChanged(this.presence.stepRelease(listings, this.clock.now()))
+    for (const message of new Set(denied.map(({ error }) => error.message)))
+      this.#options.log.warn(`endpoints were removed from the registry: ${message}`)
+    for (const { provider } of denied) provider.disconnect?.()
   }
 
   #pushToAll(datum: Datum): void {

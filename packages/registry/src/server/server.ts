@@ -4,10 +4,12 @@ import {
   checkOptionNames,
   durationOrZeroRange,
   numberOptions,
+  openAccess,
   portRange,
   processLogger,
   silentMeter,
   systemClock,
+  type Access,
   type Clock,
   type Logger,
   type Meter,
@@ -47,6 +49,8 @@ export interface RegistryServerOptions extends DeprecatedServerOptions {
   readonly admission?: Admission | undefined
   /** @deprecated Use `admission`. */
   readonly gate?: Admission | undefined
+  /** Returns the access rules; it is first called at the start. Default: everybody may provide. */
+  readonly access?: () => Access
   readonly limits?: Partial<RegistryLimits>
   /** The nodes with which endpoints are shared. Default: none. */
   readonly cluster?: GossipOptions['cluster'] | undefined
@@ -126,6 +130,7 @@ const optionNames: OptionNames<RegistryServerOptions> = {
   allowRemote: true,
   admission: true,
   gate: true,
+  access: true,
   limits: true,
   checkpointFile: true,
   cluster: true,
@@ -162,7 +167,9 @@ class BoltRegistryServer implements RegistryServer {
   constructor(options: RegistryServerOptions) {
     const { port, ...durations } = numberOptions('', options, numberRules, badOption)
     const { clock = systemClock, log = processLogger.component('registry') } = options
+    const { access = () => openAccess } = options
     const node = new RegistryNode({
+      access,
       ...durations,
       limits: options.limits,
       cluster: options.cluster,
@@ -180,7 +187,13 @@ class BoltRegistryServer implements RegistryServer {
         ? undefined
         : new Checkpoint(node, createCheckpointFile(checkpointFile), log)
     this.#restartWaitMs = durations.restartWaitMs
-    const boltPort = { node, directory: this.directory, wheel: new TimerWheel({ clock }), log }
+    const boltPort = {
+      node,
+      directory: this.directory,
+      wheel: new TimerWheel({ clock }),
+      log,
+      access,
+    }
     this.#listener = new Listener({
       name: 'registry',
       host: options.host ?? '127.0.0.1',

@@ -37,7 +37,7 @@ export const xds: Module = defineModule({
       async start() {
         const { XdsServer } = await import('./server.ts')
         const options = { clock, log, token, admission, allowRemote, maxNames, answerTimeoutMs }
-        server = new XdsServer({ ...options, directory: directoryOf(ctx) })
+        server = new XdsServer({ ...options, access: ctx.access, directory: directoryOf(ctx) })
         address = formatAddress(host, await server.grpc.start(port, host))
       },
       stop: async () => server?.stop(),

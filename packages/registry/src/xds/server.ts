@@ -2,8 +2,8 @@
 import type { AppContext, Incident } from '@settee/boot'
 import { grpcError, type GrpcStream } from '@settee/grpc'
 import { GrpcServer, type GrpcCall } from '@settee/grpc/server'
-import { isSetteeError, messageOf, type Timer } from '@settee/kit'
-import { formatAddress } from '@settee/wire'
+import { isSetteeError, messageOf, type Access, type Timer } from '@settee/kit'
+import { authenticate, formatAddress } from '@settee/wire'
 import type { Directory } from '../server/directory.ts'
 import { Catalog } from './catalog.ts'
 import { readClientNode, toLabel, type ClientNode } from './client-node.ts'
@@ -17,6 +17,8 @@ export interface XdsServerOptions extends Pick<
   'clock' | 'log' | 'token' | 'admission' | 'allowRemote'
 > {
   readonly directory: Directory
+  /** Identifies clients by their own token or certificate. Default: only `token` is accepted. */
+  readonly access?: Access
   /** The limit of names in one request. */
   readonly maxNames: number
   /** The time for a client to send its first request, and to accept or reject a response. */
@@ -128,9 +130,9 @@ class AdsCall {
 
   /** Envoy can send a header; gRPC's bootstrap can only put the token into the node metadata. */
   #checkToken(nodeToken: string): void {
-    const { token, admission } = this.#options
+    const { admission } = this.#options
     const candidate = this.#call.metadata.authorization?.replace(/^Bearer /i, '') ?? nodeToken
-    if (token.isEmpty || token.matches(candidate)) return
+    if (authenticate(this.#options, this.#call.connection.socket!, candidate)) return
     admission.countFailure('xds', this.#call.connection.ip)
     throw grpcError(
       'UNAUTHENTICATED',
