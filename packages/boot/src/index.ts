@@ -42,6 +42,7 @@ export {
 export { fromContext, isFromContext, type FromContext } from './from-context.ts'
 export { bootError, bootErrors } from './errors.ts'
 export { openAdmission, tlsSettings } from './admission-settings.ts'
+export { getText } from './get-text.ts'
 export { http, type HttpModuleOptions } from './http-module.ts'
 export { readCookie } from './http/access.ts'
 export { sendJson } from './http/responses.ts'

@@ -329,6 +329,8 @@ export interface ModuleInstance<Offered extends Methods = Methods>
    * is not sent again. It may return a promise.
    */
   report?(): unknown
+  /** Like `report`, but called once when the process stops. It gets no response. */
+  lastReport?(): unknown
   /**
    * In the control plane: receives a report, which has not been validated. The result is passed to
    * the sender's `onAnswer`.

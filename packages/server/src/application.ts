@@ -1,4 +1,5 @@
 /** Wraps `createApp` of boot, and adds the modules that every application gets by default. */
+import { access } from '@settee/access/module'
 import { createApp as createBareApp, type App, type AppOptions } from '@settee/boot'
 import { dynamicSettings } from '@settee/config'
 import { guard } from '@settee/guard/module'
@@ -30,4 +31,5 @@ export function createApp(options: AppOptions): App {
     .use(queueSettings)
     .use(jobSettings)
     .use(dynamicSettings)
+    .use(access)
 }

@@ -1,4 +1,5 @@
 /** The control plane, which is an ordinary application, and the list of its modules. */
+import { accessServer } from '@settee/access/server'
 import { bootError, createApp, http, type App, type Module } from '@settee/boot'
 import type { LoadCli } from '@settee/boot/cli'
 import { config } from '@settee/config/module'
@@ -45,6 +46,7 @@ export const services: readonly Module[] = [
   observeAll,
   cluster,
   login,
+  accessServer,
   application,
   config,
   guard,

@@ -98,6 +98,9 @@ export class Admission {
   /** From now on, refuses and closes the connections of peers whose certificate is revoked. */
   followRevocations(_access: Pick<Access, 'isRevoked' | 'onChange'>): void {}
 
+  /** Declares that a socket of {@link connect} leads to another node of this cluster. */
+  markAsNode(_socket: Socket): void {}
+
   /** Whether this process, or a node of its cluster that it is connected to, uses the certificate. */
   isOwnCertificate(_fingerprint: string): boolean {
     return false

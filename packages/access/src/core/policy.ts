@@ -37,3 +37,35 @@ export const emptyPolicy: Policy = {
   rules: { stamp: 0, version: 0, files: [] },
   credentials: { stamp: 0, keys: [], revoked: [] },
 }
+
+/** The stamps of the parts that a process has. @format */
+export interface Stamps {
+  readonly rulesStamp: number
+  readonly credentialsStamp: number
+}
+
+/** The response to a report: the parts that are newer than those of the process. @format */
+export interface PolicyUpdate extends Partial<Policy>, Stamps {
+  readonly format: number
+  /** The sequence number of the last batch of traffic that has been counted. */
+  readonly sequence?: number | undefined
+}
+
+export function stampsOf({ rules, credentials }: Policy): Stamps {
+  return { rulesStamp: rules.stamp, credentialsStamp: credentials.stamp }
+}
+
+export function updateFor(known: Stamps, policy: Policy): PolicyUpdate {
+  const { rules, credentials } = policy
+  return {
+    format: policyFormat,
+    ...stampsOf(policy),
+    ...(rules.stamp > known.rulesStamp && { rules }),
+    ...(credentials.stamp > known.credentialsStamp && { credentials }),
+  }
+}
+
+/** Whether `one` has a change that `other` lacks. */
+export function isAhead(one: Stamps, other: Stamps): boolean {
+  return one.rulesStamp > other.rulesStamp || one.credentialsStamp > other.credentialsStamp
+}

@@ -50,6 +50,7 @@ export class Channels {
       onSocket?.(socket)
       const call = { from: this.#cluster.self, to: id, ...target, nonce: randomUUID() }
       await this.#awaitHandshake(socket, timeoutMs, this.#authenticate(socket, call))
+      this.#ctx.admission.markAsNode(socket)
       return socket
     } catch (cause) {
       const message = `the node at ${address} cannot be asked for ${target.channel}: ${messageOf(cause)}`

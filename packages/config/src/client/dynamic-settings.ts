@@ -153,6 +153,7 @@ class ConfigClient implements ModuleInstance<{}> {
 
   async stop(): Promise<void> {
     this.#timer?.cancel()
+    this.#sendLastReports()
     // Do not wait for the response, because the message is written before the connection closes
     // anyway.
     if (!this.#receiver.lineage?.hasSuccessor) this.#link?.request('leave', null).catch(() => {})
@@ -295,6 +296,15 @@ class ConfigClient implements ModuleInstance<{}> {
     if (statusReport !== undefined) this.#statusReporter.markDelivered(link, statusReport)
     this.#forEachModule((instance, name) => {
       if (Object.hasOwn(responses, name)) instance.onAnswer?.(responses[name])
+    })
+  }
+
+  #sendLastReports(): void {
+    this.#forEachModule((instance, name) => {
+      const report = this.#link && instance.lastReport?.()
+      if (report === undefined) return
+      const request = { traffic: this.#receiver.traffic, reports: { [name]: report } }
+      this.#link!.request('report', request).catch(() => {})
     })
   }
 

@@ -156,6 +156,7 @@ export class InstanceTracker {
     program.newestAt = Math.max(program.newestAt, has.at)
     const session: Session = {
       instance: { ip, ...identity, ...(caller && { caller }) },
+      connectedAt: this.#ctx.clock.now(),
       program,
       link,
       usesUndeclared,

@@ -1,5 +1,6 @@
 /** `settee runtime run`. The launcher imports this file directly, so that it loads no server code. */
 import { createRequire } from 'node:module'
+import { access } from '@settee/access/module'
 import { createApp, exitCodeOf, runUntilStopped, type App, type RunningApp } from '@settee/boot'
 import { handleOutputErrors, print, printError, usageError } from '@settee/boot/cli'
 import { dynamicSettings } from '@settee/config'
@@ -28,7 +29,7 @@ async function createRuntimeApp(
   hasSidecar: boolean,
 ): Promise<App> {
   const app = createApp({ name, version })
-  app.use([log, observe, guard, rpcSettings, queueSettings, jobSettings])
+  app.use([log, observe, guard, rpcSettings, queueSettings, jobSettings, access])
   if (hasSidecar)
     app.use((await import('@settee/mesh/module')).sidecarModule({ hasControlPlane: true }))
   return app.use([dynamicSettings, runtimeModule(command)])

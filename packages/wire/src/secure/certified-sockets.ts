@@ -3,28 +3,34 @@ import type { Socket } from 'node:net'
 
 export interface CertifiedPeer {
   readonly fingerprint: string
-  /** Whether this process has dialled the peer as another node of its cluster. */
-  readonly isNode?: boolean
   /** Closes the connection. */
   readonly onRevoked: () => void
 }
 
 export class CertifiedSockets {
   isRevoked: (fingerprint: string) => boolean = () => false
-  readonly #peers = new Set<CertifiedPeer>()
+  /** A forwarded connection has two peers: the node, and its client. */
+  readonly #peers = new Map<CertifiedPeer, Socket>()
+  readonly #nodeSockets = new WeakSet<Socket>()
 
   add(socket: Socket, peer: CertifiedPeer): void {
     if (socket.destroyed) return
-    this.#peers.add(peer)
+    this.#peers.set(peer, socket)
     socket.once('close', () => this.#peers.delete(peer))
   }
 
   closeRevoked(): void {
-    for (const peer of this.#peers)
+    for (const peer of this.#peers.keys())
       if (this.isRevoked(peer.fingerprint) && this.#peers.delete(peer)) peer.onRevoked()
   }
 
+  markAsNode(socket: Socket): void {
+    this.#nodeSockets.add(socket)
+  }
+
   hasNode(fingerprint: string): boolean {
-    return this.#peers.values().some((peer) => peer.isNode && peer.fingerprint === fingerprint)
+    return this.#peers
+      .entries()
+      .some(([peer, socket]) => peer.fingerprint === fingerprint && this.#nodeSockets.has(socket))
   }
 }

@@ -214,6 +214,10 @@ export class StrictAdmission extends Admission {
     this.#certified.closeRevoked()
   }
 
+  override markAsNode(socket: Socket): void {
+    this.#certified.markAsNode(socket)
+  }
+
   override isOwnCertificate(fingerprint: string): boolean {
     const own = this.#credentials?.own
     return (own && fingerprintOf(own)) === fingerprint || this.#certified.hasNode(fingerprint)
@@ -392,7 +396,7 @@ export class StrictAdmission extends Admission {
         const createError = () => new Error(`the certificate of ${host} has been revoked`)
         if (this.#certified.isRevoked(fingerprint)) return createError()
         const onRevoked = (): void => void socket.destroy(createError())
-        this.#certified.add(socket, { fingerprint, isNode: kind === clusterListener, onRevoked })
+        this.#certified.add(socket, { fingerprint, onRevoked })
         // Skip the host name check if a local server presents this process's own certificate. A
         // process calls its own ports by addresses that no certificate contains.
         return isLocalHost && credentials.own?.raw.equals(peerCertificate.raw)

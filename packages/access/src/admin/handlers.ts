@@ -1,0 +1,216 @@
+/** The handlers of the admin API. */
+import type { AdminHandlers, ApiCall, AppContext } from '@settee/boot'
+import { differenceOf, type KeyChange } from '@settee/boot/api'
+import type { accessApi, FileRow, TokenRow } from '../api.ts'
+import { draftRules } from '../core/draft.ts'
+import { updateFor } from '../core/policy.ts'
+import { findProblems, listRules, pathOf, type RuleFile } from '../core/rule-file.ts'
+import { describeDecision, RuleSet } from '../core/rule-set.ts'
+import type { AccessState, Change, StoredFile, StoredToken } from '../core/state.ts'
+import { accessError } from '../errors.ts'
+import type { PolicyAccess } from '../policy-access.ts'
+import type { Reports } from '../server/reports.ts'
+import { describeToken, generateToken, hashToken } from '../tokens.ts'
+
+interface Components {
+  readonly ctx: AppContext
+  readonly state: AccessState
+  readonly access: PolicyAccess
+  readonly reports: Reports
+  readonly commit: (change: Change) => Promise<void>
+}
+type Handlers = AdminHandlers<typeof accessApi.methods>
+
+export function createHandlers(components: Components): Handlers {
+  const { ctx, state, access, reports, commit } = components
+  const instances = () => ({
+    version: state.policy.rules.version,
+    instances: reports.listInstances(),
+  })
+  const findFile = (name: string): StoredFile =>
+    state.files.get(name) ?? refuseUnknown(`there is no rule file "${name}"`)
+  return {
+    ...createCredentialHandlers(components),
+    timeline: () => [],
+    list: () => [...state.files.keys()].toSorted().map((name) => toFileRow(findFile(name))),
+    show: ({ name }) => ({ ...toFileRow(findFile(name)), values: findFile(name).rules }),
+    set({ values, ...request }, call) {
+      const problems = findProblems(values)
+      if (problems.length > 0) throw accessError('SETTEE_ACCESS_BAD_RULES', problems.join('; '))
+      return changeFile(components, request, values as RuleFile, call)
+    },
+    delete: (request, call) =>
+      findFile(request.name) && changeFile(components, request, null, call),
+    check(attempt) {
+      const decision = access.permissions.rules.decide(attempt)
+      const { outcome, rule } = decision
+      return {
+        outcome,
+        message: describeDecision(attempt, decision),
+        rule: rule
+          ? { path: rule.path, files: [...rule.files], callers: [...rule.callers.entries] }
+          : null,
+      }
+    },
+    traffic({ search, limit }) {
+      const { since, overflowCount, rows: allRows } = reports.collectTraffic()
+      const matching = allRows
+        .filter(({ caller, resource }) => caller.includes(search) || resource.includes(search))
+        .toSorted(
+          (a, b) => b.refused - a.refused || b.wouldRefuse - a.wouldRefuse || b.allowed - a.allowed,
+        )
+      const rows = matching
+        .slice(0, limit)
+        .map(({ lastRefusedAt: _last, refusedSince: _since, ...row }) => row)
+      return { since, overflowCount, rowCount: matching.length, rows }
+    },
+    draft() {
+      const draft = draftRules(reports.collectTraffic(), access.permissions.rules, ctx.clock.now())
+      const warnings = warnOfUnsupported(reports, 'report their callers')
+      const comments = warnings.map((one) => `# ${one}\n`).join('')
+      return { yaml: comments + draft.yaml, warnings: [...warnings, ...draft.warnings] }
+    },
+    instances,
+    async publish(_request, { describe }) {
+      await commit({ kind: 'publish' })
+      describe({ message: 'published the access rules and revocations again' })
+      return instances()
+    },
+    policy: (stamps) => ({ ...updateFor(stamps, state.policy) }),
+  }
+}
+
+function createCredentialHandlers({ ctx, state, reports, commit }: Components) {
+  const listTokens = (tokens: Iterable<StoredToken>): readonly TokenRow[] => {
+    const users = Map.groupBy(reports.listInstances(), ({ credential }) => credential)
+    return [...tokens].map(({ id, service, createdAt, revokedAt }) => {
+      return { id, service, createdAt, revokedAt, instanceCount: users.get(id)?.length ?? 0 }
+    })
+  }
+  const certificates = () =>
+    [...state.certificates].map(([fingerprint, revokedAt]) => ({ fingerprint, revokedAt }))
+  const normalize = (text: string): string => text.replaceAll(':', '').toLowerCase()
+  return {
+    tokens: () =>
+      listTokens(state.tokens.values()).toSorted(
+        (a, b) => a.service.localeCompare(b.service, 'en') || a.createdAt - b.createdAt,
+      ),
+    async createToken({ service }, { describe }) {
+      const token = generateToken()
+      const { id, publicKey } = describeToken(token)
+      const tokenHash = hashToken(token)
+      await commit({ kind: 'addToken', token: { id, service, publicKey, tokenHash } })
+      const undo = { method: 'revokeToken', request: { id } }
+      describe({ message: `created the token ${id} for the service "${service}"`, undo })
+      return { id, service, token }
+    },
+    async revokeToken({ id }, { describe }) {
+      const { service } = state.tokens.get(id) ?? refuseUnknown(`there is no token ${id}`)
+      await commit({ kind: 'revokeToken', id })
+      describe({ message: `revoked the token ${id} of the service "${service}"` })
+      return listTokens([state.tokens.get(id)!])[0]!
+    },
+    certificates,
+    async revokeCertificate(request, { describe }) {
+      const fingerprint = normalize(request.fingerprint)
+      if (ctx.admission.isOwnCertificate(fingerprint)) {
+        throw accessError(
+          'SETTEE_ACCESS_REFUSED',
+          `the control plane itself uses the certificate ${fingerprint}, so no process could reach it any more; replace the files of --tls.cert first`,
+        )
+      }
+      const undo = { method: 'restoreCertificate', request: { fingerprint } }
+      const isNew = !state.certificates.has(fingerprint)
+      await commit({ kind: 'revokeCertificate', fingerprint })
+      describe({ message: `revoked the certificate ${fingerprint}`, ...(isNew && { undo }) })
+      return certificates()
+    },
+    async restoreCertificate(request, { describe }) {
+      const fingerprint = normalize(request.fingerprint)
+      if (!state.certificates.has(fingerprint))
+        refuseUnknown(`the certificate ${fingerprint} is not revoked`)
+      await commit({ kind: 'restoreCertificate', fingerprint })
+      const undo = { method: 'revokeCertificate', request: { fingerprint } }
+      describe({ message: `restored the certificate ${fingerprint}`, undo })
+      return certificates()
+    },
+  } satisfies Partial<Handlers>
+}
+
+/** @param rules null deletes the file. */
+async function changeFile(
+  components: Components,
+  request: { name: string; dryRun: boolean; ifVersion?: number | undefined },
+  rules: RuleFile | null,
+  { describe }: ApiCall,
+) {
+  const [{ state, commit }, { name }] = [components, request]
+  const { version = 0, rules: before = null } = state.files.get(name) ?? {}
+  const change = { kind: 'setFile', name, rules, ifVersion: request.ifVersion ?? version } as const
+  const refusal = state.findRefusal(change)
+  if (refusal !== undefined) throw accessError('SETTEE_ACCESS_REFUSED', refusal)
+  const changes = compareFiles(before, rules)
+  const warnings = changes.length === 0 ? [] : warnOfChange(components, name, rules)
+  if (request.dryRun || changes.length === 0) return { version, changes, warnings }
+  await commit(change)
+  const ifVersion = state.files.get(name)?.version ?? 0
+  describe({
+    message: `${rules === null ? 'deleted' : 'set'} the access rules "${name}"`,
+    ...differenceOf(changes),
+    undo:
+      before === null
+        ? { method: 'delete', request: { name, ifVersion } }
+        : { method: 'set', request: { name, values: before, ifVersion } },
+  })
+  return { version: ifVersion, changes, warnings }
+}
+
+function compareFiles(before: RuleFile | null, after: RuleFile | null): readonly KeyChange[] {
+  const write = (callers: readonly string[]): string => `[${callers.toSorted().join(', ')}]`
+  const [oldTexts, newTexts] = [before, after].map((file) => {
+    const texts = new Map<string, string>(file && [['mode', file.mode ?? 'enforce']])
+    if (file?.proxies) texts.set('proxies', write(file.proxies))
+    for (const rule of listRules(file ?? {})) texts.set(pathOf(rule), write(rule.callers))
+    return texts
+  }) as [Map<string, string>, Map<string, string>]
+  return [...new Set([...oldTexts.keys(), ...newTexts.keys()])]
+    .map((key) => ({ key, before: oldTexts.get(key) ?? null, after: newTexts.get(key) ?? null }))
+    .filter((one) => one.before !== one.after)
+}
+
+/** Names the observed traffic that the change would newly refuse. */
+function warnOfChange(components: Components, name: string, rules: RuleFile | null): string[] {
+  const { state, access, reports } = components
+  const others = state.policy.rules.files.filter((file) => file.name !== name)
+  const next = new RuleSet(rules === null ? others : [...others, { name, rules }])
+  const refused = reports.collectTraffic().rows.flatMap((row) => {
+    const decision = next.decide(row)
+    const isNew =
+      decision.outcome === 'refused' && access.permissions.rules.decide(row).outcome !== 'refused'
+    return isNew ? `refuses observed traffic: ${describeDecision(row, decision)}` : []
+  })
+  const restrictsCalls = listRules(rules ?? {}).some(({ action }) => action === 'call')
+  return [
+    ...refused.slice(0, 5),
+    ...(refused.length > 5 ? [`refuses ${refused.length - 5} more kinds of observed traffic`] : []),
+    ...(restrictsCalls ? warnOfUnsupported(reports, 'enforce the rules for calls') : []),
+  ]
+}
+
+function warnOfUnsupported(reports: Reports, task: string): string[] {
+  const unsupported = reports.listInstances().filter(({ state }) => state === 'unsupported')
+  const names = [...new Set(unsupported.map(({ application }) => JSON.stringify(application)))]
+  if (names.length === 0) return []
+  return [
+    `Processes of ${names.slice(0, 10).join(', ')} are of an earlier release or lack the module access, so they do not ${task}.`,
+  ]
+}
+
+function toFileRow({ name, rules, version, changedAt }: StoredFile): FileRow {
+  const mode = rules.mode ?? 'enforce'
+  return { name, mode, version, changedAt, ruleCount: listRules(rules).length }
+}
+
+function refuseUnknown(message: string): never {
+  throw accessError('SETTEE_ACCESS_NOT_FOUND', message)
+}

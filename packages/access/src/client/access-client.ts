@@ -1,0 +1,247 @@
+/** Keeps the policy of a process current, and reports the traffic that the process has checked. */
+import { randomUUID } from 'node:crypto'
+import type { AppContext, ModuleInstance } from '@settee/boot'
+import {
+  isServiceToken,
+  messageOf,
+  refuseNewerVersion,
+  runWithContext,
+  sleep,
+  type Secret,
+  type Timer,
+} from '@settee/kit'
+import { emptyPolicy, isAhead, policyFormat, stampsOf } from '../core/policy.ts'
+import type { Policy, PolicyUpdate } from '../core/policy.ts'
+import { findProblems, maxNameLength } from '../core/rule-file.ts'
+import { measureAccess } from '../metrics.ts'
+import { PolicyAccess } from '../policy-access.ts'
+import type { Report } from '../server/reports.ts'
+import { fetchPolicy } from './fetch-policy.ts'
+import { PolicyCache } from './policy-cache.ts'
+
+export interface AccessClientOptions {
+  readonly 'without-rules': string
+  readonly wait: number
+}
+
+/** Even with the longest names, the last report of a process then fits into one frame. */
+const maxBatchRows = 400
+/** For a process without a connection for settings, and for repeating a write of the cache. */
+const pollMs = 2000
+const retryMs = 100
+/** So many reports without a response suggest a control plane of an earlier release. */
+const silentReportCount = 3
+
+export class AccessClient implements ModuleInstance<{}> {
+  readonly access: PolicyAccess
+  readonly #ctx: AppContext
+  readonly #options: AccessClientOptions
+  readonly #cache: PolicyCache
+  readonly #reporterId = randomUUID()
+  readonly #stopController = new AbortController()
+  /** The batches that the control plane has not confirmed. */
+  #batches: Report['batches'] = []
+  #sequence = 0
+  #unansweredCount = 0
+  /** Whether the cache must be written even if there are no rules. */
+  #needsCache: boolean
+  #isKnown = false
+  #isAhead = false
+  /** Why the last update was refused; empty if it was not. */
+  #problem = ''
+  #timer: Timer | undefined
+
+  constructor(ctx: AppContext, options: AccessClientOptions) {
+    const { clock, token } = ctx
+    this.#ctx = ctx
+    this.#options = options
+    this.#cache = new PolicyCache(ctx)
+    this.#needsCache = options['without-rules'] === 'refuse'
+    this.access = new PolicyAccess({
+      clock,
+      token: token.reveal(),
+      onError: (e) => ctx.log.warn(e),
+    })
+    if (options['without-rules'] !== 'allow')
+      this.access.permissions.unknownReason = 'the process is loading its access rules; try again'
+    ctx.admission.followRevocations(this.access)
+    measureAccess(ctx.meter, this.access)
+  }
+
+  async start(): Promise<void> {
+    const cacheProblem = await this.#readCache()
+    const problem = await runWithContext({}, () => this.#fetchAtStart())
+    if (problem !== '') this.#startWithoutControlPlane(problem, cacheProblem)
+    this.#schedulePoll()
+  }
+
+  async stop(): Promise<void> {
+    this.#stopController.abort()
+    this.#timer?.cancel()
+    await this.#cache.save()
+  }
+
+  notReadyReason(): string | undefined {
+    return this.access.permissions.unknownReason
+  }
+
+  /** @returns why the cache cannot be used; empty if it can, or does not exist. */
+  async #readCache(): Promise<string> {
+    try {
+      const policy = await this.#cache.read()
+      if (policy === undefined) return ''
+      checkRules(policy.rules)
+      this.access.setPolicy(policy)
+      this.#isKnown = this.#needsCache = true
+      return ''
+    } catch (error) {
+      this.#needsCache = true
+      return `the cache ${this.#cache.path} cannot be used (${messageOf(error)})`
+    }
+  }
+
+  /** @returns why the control plane has not provided the policy; empty if it has. */
+  async #fetchAtStart(): Promise<string> {
+    const { controlPlane, startup } = this.#ctx
+    // The module `config` has just waited for it.
+    if (controlPlane.isAway) return 'the control plane is unreachable'
+    const signal = AbortSignal.any([startup.signal, AbortSignal.timeout(this.#options.wait)])
+    for (;;) {
+      try {
+        await this.#fetch(signal)
+        return this.#problem
+      } catch (error) {
+        // These mean a control plane that is running, but overloaded or electing a leader.
+        const isBusy = [429, 503].includes((error as { status?: number }).status ?? 0)
+        if (!isBusy) return `the control plane does not provide them (${messageOf(error)})`
+        await sleep(retryMs)
+      }
+    }
+  }
+
+  #startWithoutControlPlane(problem: string, cacheProblem: string): void {
+    const [{ log, token }, { permissions, policy }] = [this.#ctx, this.access]
+    const mode = this.#options['without-rules']
+    const reason = `the access rules are unknown: ${problem}, and ${cacheProblem || 'there is no cache'}`
+    const expectsRules = cacheProblem + this.#problem !== '' || isServiceToken(token.reveal())
+    permissions.unknownReason = undefined
+    if (this.#isKnown) {
+      log.warn(`the access rules stay at the cached version ${policy.rules.version}: ${problem}`)
+    } else if (mode === 'refuse' || (mode === 'auto' && expectsRules)) {
+      // Callers get this text, so it has no path or address.
+      permissions.unknownReason = `"${this.#ctx.identity.name}" refuses calls until it has received the access rules from the control plane; try again`
+      log.warn(`${reason}. Calls are refused until then, unless --access.without-rules=allow`)
+    } else if (expectsRules) log.warn(`${reason}. All calls are allowed until then`)
+  }
+
+  async #fetch(signal: AbortSignal): Promise<void> {
+    const { policy } = this.access
+    const update = await fetchPolicy(this.#ctx, stampsOf(policy), signal)
+    if (update !== null) this.#apply(update)
+    else if (policy === this.access.policy) this.#accept(emptyPolicy)
+  }
+
+  /** Failures are ignored, because the other clients of the process report an outage. */
+  #poll(): Promise<void> {
+    const signal = AbortSignal.any([this.#stopController.signal, AbortSignal.timeout(5 * pollMs)])
+    return this.#fetch(signal).catch(() => {})
+  }
+
+  #schedulePoll(): void {
+    if (this.#stopController.signal.aborted) return
+    const { clock, settings } = this.#ctx
+    // The setting is absent without the module `config`. With Nacos, that module sends no reports.
+    const hasReports = (settings.values['config.nacos'] as Secret | undefined)?.isEmpty === true
+    const poll = (): void => {
+      void this.#cache.save()
+      void this.#poll().then(() => this.#schedulePoll())
+    }
+    if (!hasReports) this.#timer = runWithContext({}, () => clock.after(pollMs, poll))
+  }
+
+  report(): Report {
+    void this.#cache.save()
+    if (this.#unansweredCount++ === silentReportCount) void this.#poll()
+    if (this.#batches.length === 0) this.#addBatch()
+    return this.#buildReport()
+  }
+
+  lastReport(): Report | undefined {
+    this.#addBatch()
+    return this.#batches.length === 0 ? undefined : this.#buildReport(true)
+  }
+
+  #addBatch(): void {
+    const batch = this.access.permissions.collect(maxBatchRows)
+    if (batch.rows.length + batch.overflowCount > 0)
+      this.#batches = [...this.#batches, { ...batch, sequence: ++this.#sequence }]
+  }
+
+  /** @param isLast whether the counts that are in no batch must be declared as overflow. */
+  #buildReport(isLast = false): Report {
+    const { policy, permissions } = this.access
+    const rest = isLast ? permissions.collect().rows : []
+    const overflowCount = rest.reduce((sum, r) => sum + r.allowed + r.wouldRefuse + r.refused, 0)
+    const lost = rest.length === 0 ? [] : [{ sequence: ++this.#sequence, rows: [], overflowCount }]
+    return {
+      reporterId: this.#reporterId,
+      version: policy.rules.version,
+      ...stampsOf(policy),
+      problem: this.#problem.slice(0, maxNameLength),
+      batches: [...this.#batches, ...lost],
+    }
+  }
+
+  onAnswer(answer: unknown): void {
+    const update = answer as PolicyUpdate
+    this.#unansweredCount = 0
+    this.#batches = this.#batches.filter(({ sequence }) => sequence > (update.sequence ?? 0))
+    this.#apply(update)
+  }
+
+  #apply(update: PolicyUpdate): void {
+    const { policy } = this.access
+    const newer = <Part extends { stamp: number }>(own: Part, offered: Part | undefined): Part =>
+      offered !== undefined && offered.stamp > own.stamp ? offered : own
+    try {
+      refuseNewerVersion("the control plane's response", update.format, policyFormat)
+      const rules = newer(policy.rules, update.rules)
+      const credentials = newer(policy.credentials, update.credentials)
+      // Revocations apply even if the rules are refused.
+      if (credentials !== policy.credentials) this.access.setPolicy({ ...policy, credentials })
+      if (rules !== policy.rules) checkRules(rules)
+      this.#accept({ rules, credentials }, policy)
+    } catch (error) {
+      const problem = `${messageOf(error)}; upgrade this process`
+      if (problem !== this.#problem) this.#ctx.log.warn(`the access rules are refused: ${problem}`)
+      this.#problem = problem
+      if (this.#isKnown && policy !== this.access.policy) void this.#cache.save(this.access.policy)
+      return
+    }
+    const wasAhead = this.#isAhead
+    this.#isAhead = isAhead(stampsOf(this.access.policy), update)
+    if (this.#isAhead && !wasAhead) {
+      this.#ctx.log.warn(
+        'the control plane has lost access rules or revocations, so this process keeps its own; see settee incidents',
+      )
+    }
+  }
+
+  #accept(policy: Policy, previous = this.access.policy): void {
+    const isChanged = policy.rules !== previous.rules || policy.credentials !== previous.credentials
+    this.access.permissions.unknownReason = undefined
+    this.#problem = ''
+    if (isChanged) this.access.setPolicy(policy)
+    // A site that uses neither rules nor tokens gets no file.
+    if (isChanged || (!this.#isKnown && this.#needsCache)) void this.#cache.save(policy)
+    this.#isKnown = true
+  }
+}
+
+/** A newer release may have kinds of rules that this one would silently not enforce. */
+function checkRules({ files }: Policy['rules']): void {
+  for (const { name, rules } of files) {
+    const [problem] = findProblems(rules)
+    if (problem !== undefined) throw new Error(`access/${name}: ${problem}`)
+  }
+}

@@ -1,0 +1,163 @@
+/** The state machine of rule files, service tokens and revoked certificates. It has no secrets. */
+import { refuseNewerVersion, refuseUnknownKind } from '@settee/kit'
+import { emptyPolicy, type Policy, type PublicToken } from './policy.ts'
+import type { RuleFile } from './rule-file.ts'
+
+/** @format */
+export interface StoredFile {
+  readonly name: string
+  readonly rules: RuleFile
+  /** The version of all rules that last changed this file, so it is not reused after a deletion. */
+  readonly version: number
+  readonly changedAt: number
+}
+
+/** @format */
+export interface StoredToken extends PublicToken {
+  readonly tokenHash: string
+  readonly createdAt: number
+  readonly revokedAt: number | null
+}
+
+/** `stamp` is the least stamp that the change may get. @format */
+export type Command = { readonly at: number; readonly stamp: number } & Change
+
+export type Change =
+  | {
+      readonly kind: 'setFile'
+      readonly name: string
+      /** Null deletes the file. */
+      readonly rules: RuleFile | null
+      readonly ifVersion: number
+    }
+  | { readonly kind: 'addToken'; readonly token: Omit<StoredToken, 'createdAt' | 'revokedAt'> }
+  | { readonly kind: 'revokeToken'; readonly id: string }
+  | { readonly kind: 'revokeCertificate' | 'restoreCertificate'; readonly fingerprint: string }
+  | { readonly kind: 'publish' }
+
+const kinds: Record<Change['kind'], true> = {
+  setFile: true,
+  addToken: true,
+  revokeToken: true,
+  revokeCertificate: true,
+  restoreCertificate: true,
+  publish: true,
+}
+
+const snapshotFormat = 1
+/** With these limits, the whole policy fits into one frame of the connection for settings. */
+export const limits = {
+  maxFiles: 1000,
+  /** The length of all rule files as JSON, in UTF-16 code units. */
+  maxRulesLength: 500_000,
+  maxTokens: 5000,
+  /** Beyond it the oldest are forgotten. An unknown token is refused like a revoked one. */
+  maxRevokedTokens: 5000,
+  maxRevokedCertificates: 10_000,
+} as const
+
+export class AccessState {
+  files = new Map<string, StoredFile>()
+  /** By id. The revoked ones are in the order of their revocation. */
+  tokens = new Map<string, StoredToken>()
+  /** The time of each revocation, by fingerprint. */
+  certificates = new Map<string, number>()
+  /** A part is replaced by a new object when it changes. */
+  policy: Policy = emptyPolicy
+
+  /** @returns why the change would be refused; undefined if it would be applied. */
+  findRefusal(change: Change): string | undefined {
+    if (change.kind === 'setFile') return this.#findFileRefusal(change)
+    if (change.kind === 'addToken' && this.policy.credentials.keys.length >= limits.maxTokens)
+      return `${limits.maxTokens} service tokens are the limit; revoke those that are not in use`
+    const isFull = this.certificates.size >= limits.maxRevokedCertificates
+    if (change.kind === 'revokeCertificate' && isFull)
+      return `${limits.maxRevokedCertificates} revoked certificates are the limit; restore those that have expired`
+    return undefined
+  }
+
+  #findFileRefusal({ name, rules, ifVersion }: Change & { kind: 'setFile' }): string | undefined {
+    const version = this.files.get(name)?.version ?? 0
+    if (version !== ifVersion)
+      return `the rule file "${name}" is at version ${version}, not ${ifVersion}; check its changes, and try again`
+    if (rules === null) return undefined
+    const others = [...this.files.values()].filter((file) => file.name !== name)
+    if (others.length >= limits.maxFiles) return `${limits.maxFiles} rule files are the limit`
+    const { length } = JSON.stringify([rules, ...others.map((file) => file.rules)])
+    if (length <= limits.maxRulesLength) return undefined
+    return `all rule files would have ${length} characters as JSON, and ${limits.maxRulesLength} are the limit; use prefixes such as order*`
+  }
+
+  /** @returns why the command is refused; undefined if it was applied. */
+  apply(command: Command): string | undefined {
+    refuseUnknownKind('a record of the access rules', command.kind, kinds)
+    const refusal = this.findRefusal(command)
+    if (refusal !== undefined) return refusal
+    const { rules, credentials } = this.policy
+    const nextStamp = ({ stamp }: { stamp: number }): number => Math.max(command.stamp, stamp + 1)
+    if (command.kind === 'setFile') {
+      const [{ name, at: changedAt }, version] = [command, rules.version + 1]
+      if (command.rules === null) this.files.delete(name)
+      else this.files.set(name, { name, rules: command.rules, version, changedAt })
+      this.#publishRules(nextStamp(rules), version)
+      return undefined
+    }
+    if (command.kind === 'publish') this.#publishRules(nextStamp(rules), rules.version)
+    else this.#changeCredentials(command)
+    this.#publishCredentials(nextStamp(credentials))
+    return undefined
+  }
+
+  #changeCredentials(command: Command): void {
+    const { tokens, certificates } = this
+    if (command.kind === 'addToken')
+      tokens.set(command.token.id, { ...command.token, createdAt: command.at, revokedAt: null })
+    if (command.kind === 'revokeCertificate' && !certificates.has(command.fingerprint))
+      certificates.set(command.fingerprint, command.at)
+    if (command.kind === 'restoreCertificate') certificates.delete(command.fingerprint)
+    const token = command.kind === 'revokeToken' ? tokens.get(command.id) : undefined
+    if (token?.revokedAt !== null) return
+    tokens.delete(token.id)
+    tokens.set(token.id, { ...token, revokedAt: command.at })
+    const revoked = [...tokens.values()].filter(({ revokedAt }) => revokedAt !== null)
+    if (revoked.length > limits.maxRevokedTokens) tokens.delete(revoked[0]!.id)
+  }
+
+  #publishRules(stamp: number, version: number): void {
+    const files = [...this.files.keys()]
+      .toSorted()
+      .map((name) => ({ name, rules: this.files.get(name)!.rules }))
+    this.policy = { ...this.policy, rules: { stamp, version, files } }
+  }
+
+  #publishCredentials(stamp: number): void {
+    const keys: PublicToken[] = []
+    const revoked = [...this.certificates.keys()]
+    for (const { id, service, publicKey, revokedAt } of this.tokens.values()) {
+      if (revokedAt === null) keys.push({ id, service, publicKey })
+      else revoked.push(id)
+    }
+    this.policy = { ...this.policy, credentials: { stamp, keys, revoked } }
+  }
+
+  toSnapshot() {
+    return {
+      format: snapshotFormat,
+      version: this.policy.rules.version,
+      rulesStamp: this.policy.rules.stamp,
+      credentialsStamp: this.policy.credentials.stamp,
+      files: [...this.files.values()],
+      tokens: [...this.tokens.values()],
+      certificates: [...this.certificates],
+    }
+  }
+
+  restore(snapshot: ReturnType<AccessState['toSnapshot']>): void {
+    refuseNewerVersion('the snapshot of the access rules', snapshot.format, snapshotFormat)
+    this.files = new Map(snapshot.files.map((file) => [file.name, file]))
+    this.tokens = new Map(snapshot.tokens.map((token) => [token.id, token]))
+    this.certificates = new Map(snapshot.certificates)
+    this.#publishRules(snapshot.rulesStamp, snapshot.version)
+    this.#publishCredentials(snapshot.credentialsStamp)
+  }
+}

@@ -1,0 +1,100 @@
+/** The access module of the control plane. */
+import { defineModule, JsonCommands, lazyHandlers, leaderMeter, type Module } from '@settee/boot'
+import type { Timer } from '@settee/kit'
+import { findIncidents } from '../admin/incidents.ts'
+import { accessApi } from '../api.ts'
+import { AccessState, type Change, type Command } from '../core/state.ts'
+import { accessError } from '../errors.ts'
+import { measureAccess, metrics } from '../metrics.ts'
+import { PolicyAccess } from '../policy-access.ts'
+import { Reports } from './reports.ts'
+
+const collectEveryMs = 1000
+
+/** Provides `ctx.access` on every node. List it before the modules that check rights. */
+export const accessServer: Module = defineModule({
+  name: 'access',
+  summary: 'Stores access rules, service tokens and revoked certificates.',
+  api: accessApi,
+  create(ctx) {
+    const { clock, token, log } = ctx
+    const machine = new AccessMachine(() => access.setPolicy(state.policy))
+    const { state } = machine
+    const access: PolicyAccess = new PolicyAccess({
+      clock,
+      token: token.reveal(),
+      idOfTokenHash: (tokenHash) => machine.idOfTokenHash(tokenHash),
+      onError: (error) => log.warn(error),
+    })
+    const replica = ctx.replicate<Command, string | undefined>(machine)
+    const reports = new Reports(ctx, access)
+    async function commit(change: Change): Promise<void> {
+      const command = { ...change, at: clock.now(), stamp: reports.nextStamp() }
+      // A revocation may use the journal's reserved space, so that it works on a full disk.
+      const reserve = change.kind === 'revokeToken' || change.kind === 'revokeCertificate'
+      const refusal = await replica.proposeAsync(command, { reserve })
+      if (refusal !== undefined) throw accessError('SETTEE_ACCESS_REFUSED', refusal)
+    }
+    let timer: Timer | undefined
+    const tick = (): void => {
+      timer = clock.after(collectEveryMs, tick)
+      reports.collectTraffic()
+    }
+    ctx.admission.followRevocations(access)
+    measureAccess(ctx.meter, access)
+    metrics.register(leaderMeter(ctx), {
+      settee_access_outdated_instances: () =>
+        reports.listInstances().filter((one) => one.state !== 'current').length,
+      settee_access_traffic_overflow_total: () => reports.collectTraffic().overflowCount,
+    })
+    const { handlers } = lazyHandlers(accessApi, 'SETTEE_ACCESS_NOT_FOUND', async () => {
+      const { createHandlers } = await import('../admin/handlers.ts')
+      return createHandlers({ ctx, state, access, reports, commit })
+    })
+    return {
+      access,
+      handlers: handlers!,
+      leaderPorts: [],
+      async start() {
+        reports.beginObserving()
+        tick()
+      },
+      stop: async () => timer?.cancel(),
+      onReport: (report, from) => reports.receive(report, from),
+      // The change log has the difference instead of the file.
+      recordOf: ({ values: _values, ...fields }) => (fields['dryRun'] === true ? null : fields),
+      incidents: () => findIncidents(reports, access.permissions.rules, clock.now()),
+    }
+  },
+})
+
+class AccessMachine extends JsonCommands<Command> {
+  readonly state = new AccessState()
+  readonly #onChange: () => void
+  #idsByTokenHash: Map<string, string> | undefined
+
+  constructor(onChange: () => void) {
+    super()
+    this.#onChange = () => {
+      this.#idsByTokenHash = undefined
+      onChange()
+    }
+  }
+
+  idOfTokenHash(tokenHash: string): string | undefined {
+    this.#idsByTokenHash ??= new Map(this.state.tokens.values().map((t) => [t.tokenHash, t.id]))
+    return this.#idsByTokenHash.get(tokenHash)
+  }
+  apply(command: Command): string | undefined {
+    const refusal = this.state.apply(command)
+    if (refusal === undefined) this.#onChange()
+    return refusal
+  }
+  snapshot(): Uint8Array {
+    return Buffer.from(JSON.stringify(this.state.toSnapshot()))
+  }
+  restore(bytes: Uint8Array): void {
+    this.state.restore(JSON.parse(Buffer.from(bytes).toString()) as never)
+    this.#onChange()
+  }
+}

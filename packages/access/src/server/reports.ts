@@ -1,0 +1,123 @@
+/** What the control plane learns from reports: the traffic, and the policy of each process. */
+import type { AppContext, Instance, ShownBy } from '@settee/boot'
+import { connectedInstancesOf } from '@settee/config/module'
+import * as v from 'valibot'
+import { Action, type InstanceRow } from '../api.ts'
+import { isAhead, stampsOf, updateFor, type PolicyUpdate } from '../core/policy.ts'
+import { maxNameLength } from '../core/rule-file.ts'
+import { TrafficTable } from '../core/traffic.ts'
+import type { PolicyAccess } from '../policy-access.ts'
+
+const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0))
+const name = v.pipe(v.string(), v.maxLength(maxNameLength))
+const attempt = { caller: name, action: Action, resource: name, member: name }
+
+/** @format */
+const Report = v.object({
+  /** Random, and new for each start of a process. */
+  reporterId: name,
+  version: count,
+  rulesStamp: count,
+  credentialsStamp: count,
+  /** Why the process has refused the last update; empty if it has not. */
+  problem: name,
+  /** A batch is repeated until a response confirms its sequence number. */
+  batches: v.array(
+    v.object({
+      sequence: count,
+      overflowCount: count,
+      rows: v.array(v.object({ ...attempt, allowed: count, wouldRefuse: count, refused: count })),
+    }),
+  ),
+})
+export type Report = ShownBy<typeof Report>
+
+const maxTrafficRows = 50_000
+/** Twice the connections of the listener for settings. */
+const maxReporters = 40_000
+/** A process that has not reported in this time after connecting does not have the module. */
+const firstReportMs = 5000
+/** A reported stamp that is further in the future is not believed. */
+const maxStampLeadMs = 10 * 365 * 86_400_000
+
+export class Reports {
+  readonly #ctx: AppContext
+  readonly #access: PolicyAccess
+  readonly #latest = new WeakMap<Instance, Omit<Report, 'batches'>>()
+  /** The last batch of each reporter; the least recent reporter is first. */
+  readonly #sequences = new Map<string, number>()
+  #traffic: TrafficTable
+
+  constructor(ctx: AppContext, access: PolicyAccess) {
+    this.#ctx = ctx
+    this.#access = access
+    this.#traffic = new TrafficTable(ctx.clock.now(), maxTrafficRows)
+  }
+
+  /** Call this when the node becomes the leader, because only the leader receives reports. */
+  beginObserving(): void {
+    this.#traffic = new TrafficTable(this.#ctx.clock.now(), maxTrafficRows)
+  }
+
+  /** Adds the control plane's own checks, and returns all traffic. */
+  collectTraffic(): TrafficTable {
+    this.#traffic.add(this.#access.permissions.collect(), '', this.#ctx.clock.now())
+    return this.#traffic
+  }
+
+  receive(input: unknown, from: Instance): PolicyUpdate {
+    const { batches, ...report } = v.parse(Report, input)
+    const key = `${from.caller?.name} ${report.reporterId}`
+    this.#latest.set(from, report)
+    for (const { sequence, overflowCount, rows } of batches) {
+      if (sequence <= (this.#sequences.get(key) ?? 0)) continue
+      this.#sequences.delete(key)
+      this.#sequences.set(key, sequence)
+      if (this.#sequences.size > maxReporters)
+        this.#sequences.delete(this.#sequences.keys().next().value!)
+      // The control plane sees all other actions itself. A process could otherwise put any right,
+      // such as reading secrets, into a draft.
+      const batch = { overflowCount, rows: rows.filter(({ action }) => action === 'call') }
+      this.#traffic.add(batch, from.caller?.name ?? from.name, this.#ctx.clock.now())
+    }
+    return { ...updateFor(report, this.#access.policy), sequence: this.#sequences.get(key) }
+  }
+
+  /** A stamp that every connected process accepts, even if an earlier leader's clock was fast. */
+  nextStamp(): number {
+    const now = Math.floor(this.#ctx.clock.now())
+    return connectedInstancesOf(this.#ctx).reduce((stamp, { instance }) => {
+      const { rulesStamp = 0, credentialsStamp = 0 } = this.#latest.get(instance) ?? {}
+      const next = Math.max(rulesStamp, credentialsStamp) + 1
+      return next > now + maxStampLeadMs ? stamp : Math.max(stamp, next)
+    }, now)
+  }
+
+  listInstances(): readonly InstanceRow[] {
+    const { identity, clock } = this.#ctx
+    const stamps = stampsOf(this.#access.policy)
+    return connectedInstancesOf(this.#ctx)
+      .filter(({ instance }) => instance.name !== identity.name)
+      .map(({ instance, connectedAt }) => {
+        const { name: application, namespace, id, ip, caller } = instance
+        const report = this.#latest.get(instance)
+        const stateOf = (): InstanceRow['state'] => {
+          if (!report) return clock.now() - connectedAt > firstReportMs ? 'unsupported' : 'pending'
+          if (isAhead(report, stamps)) return 'ahead'
+          if (report.problem !== '') return 'refused'
+          return isAhead(stamps, report) ? 'pending' : 'current'
+        }
+        return {
+          application,
+          namespace,
+          id,
+          ip,
+          caller: caller?.name ?? null,
+          credential: caller?.credential ?? null,
+          state: stateOf(),
+          version: report?.version ?? null,
+          problem: report?.problem ?? '',
+        }
+      })
+  }
+}

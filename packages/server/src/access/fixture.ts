@@ -1,0 +1,108 @@
+/** A control plane with access rules and service tokens, for tests. */
+import type { RuleFile } from '@settee/access'
+import type { InstanceRow } from '@settee/access/api'
+import type { App, RunningApp, StartOptions } from '@settee/boot'
+import { ask, until } from '@settee/boot/testing'
+import { createControlPlane, type ControlPlaneOptions } from '../control-plane.ts'
+
+export interface AccessSiteOptions extends ControlPlaneOptions {
+  /** Flags of the control plane. They replace the fixture's flags of the same name. */
+  readonly argv?: readonly string[]
+  /** Default: {@link sharedToken}. Empty means none. */
+  readonly token?: string
+}
+
+export const sharedToken = 'the-shared-token-of-the-test'
+
+/**
+ * ```ts
+ * const site = await AccessSite.start()
+ * t.after(() => site.stop())
+ * await site.applyRules({ topics: { orders: { send: ['order'] } } })
+ * const { token, id } = await site.createToken('order')
+ * const order = await site.startApp(createApp({ name: 'order' }), token)
+ * await site.post(`/access/tokens/${id}/revoke`)
+ * ```
+ */
+export class AccessSite {
+  readonly controlPlane: RunningApp
+  readonly url: string
+  readonly #token: string
+  readonly #apps: RunningApp[] = []
+
+  private constructor(controlPlane: RunningApp, token: string) {
+    this.controlPlane = controlPlane
+    this.url = controlPlane.listeners.find(({ name }) => name === 'http')!.address
+    this.#token = token
+  }
+
+  static async start(options: AccessSiteOptions = {}): Promise<AccessSite> {
+    const { argv = [], token = sharedToken, ...rest } = options
+    const app = createControlPlane(rest)
+    const flags = ['http.port=0', 'tx.port=0', 'registry.port=0', 'observe.port=0']
+      .concat('registry.push-pause=0', 'registry.warm-up=0', 'log.level=error', `token=${token}`)
+      .filter((flag) => flag.split('=')[0]! in app.settings)
+    return new AccessSite(await app.start({ argv: mergeFlags(flags, argv) }), token)
+  }
+
+  /** Reads `/api/v1` + `path` as the administrator. Rejects unless the status is 200. */
+  get<Body>(path: string): Promise<Body> {
+    return this.#send(path)
+  }
+
+  post<Body>(path: string, fields: object = {}): Promise<Body> {
+    return this.#send(path, JSON.stringify({ by: 'test', ...fields }))
+  }
+
+  /** Resolves when the running applications have the rules. */
+  async applyRules(values: RuleFile, name = 'test'): Promise<void> {
+    await this.post(`/access/rules/${name}`, { values })
+    await this.untilCurrent()
+  }
+
+  /** Resolves when the running applications know the token. Each wait takes up to 2 s. */
+  async createToken(service: string): Promise<{ id: string; token: string }> {
+    const created = await this.post<{ id: string; token: string }>('/access/tokens', { service })
+    await this.untilCurrent()
+    return created
+  }
+
+  /** Waits until every connected process has reported the current rules and revocations. */
+  async untilCurrent(): Promise<void> {
+    await until(async () => {
+      const { instances } = await this.get<{ instances: InstanceRow[] }>('/access/instances')
+      return instances.every(({ state }) => state !== 'pending')
+    })
+  }
+
+  /** @param token default: the shared token, with which the application is anonymous. */
+  async startApp(app: App, token = this.#token, options: StartOptions = {}): Promise<RunningApp> {
+    const flags = [`url=${this.url}`, `token=${token}`, 'log.level=error', 'http-api.port=0']
+    const known = flags.filter((flag) => flag.split('=')[0]! in app.settings)
+    const running = await app.start({ ...options, argv: mergeFlags(known, options.argv ?? []) })
+    this.#apps.unshift(running)
+    return running
+  }
+
+  /** Stops the applications in reverse order, and then the control plane. */
+  async stop(): Promise<void> {
+    for (const app of this.#apps.splice(0)) await app.stop()
+    await this.controlPlane.stop()
+  }
+
+  async #send<Body>(path: string, body?: string): Promise<Body> {
+    const answer = await ask(this.url, `/api/v1${path}`, {
+      headers: { authorization: `Bearer ${this.#token}`, 'content-type': 'application/json' },
+      ...(body !== undefined && { method: 'POST', body }),
+    })
+    if (answer.status === 200) return answer.json()
+    const { error } = answer.json<{ error: { code: string; message: string } }>()
+    throw Object.assign(new Error(error.message), { code: error.code, status: answer.status })
+  }
+}
+
+function mergeFlags(defaults: readonly string[], argv: readonly string[]): string[] {
+  const names = new Set(argv.map((flag) => flag.split('=')[0]))
+  const flags = defaults.map((flag) => `--${flag}`)
+  return [...flags.filter((flag) => !names.has(flag.split('=')[0])), ...argv]
+}
