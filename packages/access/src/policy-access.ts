@@ -73,6 +73,10 @@ export class PolicyAccess implements Access {
     return isTrusted ? { name, verifiedBy: 'proxy', credential: proxy.credential } : proxy
   }
 
+  get hasProxies(): boolean {
+    return this.permissions.rules.hasEnforcedProxies
+  }
+
   readonly isNamed = ({ name }: Caller): boolean => this.permissions.rules.isNamed(name)
 
   readonly isEnforced: NonNullable<Access['isEnforced']> = (action, resource) =>

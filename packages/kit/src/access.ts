@@ -51,7 +51,7 @@ export interface Access {
   callerOfProof(proof: string, contract: string): Caller | undefined
   /** The caller that `proxy` names in {@link forwardedCallerHeader}, if the rules trust it; else `proxy`. */
   callerBehind(proxy: Caller, forwardedName: string): Caller
-  /** True if the rules trust at least one proxy. */
+  /** True if an enforced rule file lists a proxy. */
   readonly hasProxies?: boolean
   /** Whether a rule names this caller. Its certificate is then accepted in place of a token. */
   isNamed(caller: Caller): boolean

@@ -178,6 +178,10 @@ export class RuleSet {
     return (this.#enforced.byAction.has('call') ? this.#enforced : this.#all).proxies.includes(name)
   }
 
+  get hasEnforcedProxies(): boolean {
+    return this.#enforced.proxies.entries.size > 0
+  }
+
   /** The entries of `proxies` in all files. */
   get proxies(): readonly string[] {
     return [...this.#all.proxies.entries]

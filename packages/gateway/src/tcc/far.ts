@@ -74,7 +74,7 @@ export class FarActions {
     await Promise.allSettled([...this.#runningBySite.values()].flatMap((running) => [...running]))
   }
 
-  /** `methods` and the callers in `to` limit only new tries, so pending actions can still end. */
+  /** The callers in `to` limit only new tries, so pending actions can still end. */
   #findAction(site: string, { service, method }: PhaseTwoRequest): TccExport {
     const action = this.#gateway.config.exports.services
       .filter(
