@@ -7,7 +7,7 @@ const { text, whole, dryRun, ifVersion } = requestFields
 const matching = (pattern: RegExp, form: string, summary: string) =>
   v.pipe(v.string(), v.regex(pattern, `must be ${form}`), v.description(summary))
 
-export const Action = v.picklist([
+const Action = v.picklist([
   'provide',
   'call',
   'send',

@@ -18,7 +18,7 @@ export const access: Module = defineModule({
     },
     wait: {
       type: 'durationMs',
-      default: 10_000,
+      default: 5000,
       summary:
         'Maximum time to wait at startup for a control plane that is slow to send the rules.',
     },

@@ -67,6 +67,8 @@ export function createHandlers(components: Components): Handlers {
     draft() {
       const draft = draftRules(reports.collectTraffic(), access.permissions.rules, ctx.clock.now())
       const warnings = warnOfUnsupported(reports, 'report their callers')
+      if (ctx.cluster)
+        warnings.push('HTTP requests that a follower node served itself are missing.')
       const comments = warnings.map((one) => `# ${one}\n`).join('')
       return { yaml: comments + draft.yaml, warnings: [...warnings, ...draft.warnings] }
     },

@@ -26,7 +26,7 @@ export interface AccessClientOptions {
 
 /** Even with the longest names, the last report of a process then fits into one frame. */
 const maxBatchRows = 400
-/** For a process without a connection for settings, and for repeating a write of the cache. */
+/** For a process without a connection for settings. */
 const pollMs = 2000
 const retryMs = 100
 /** So many reports without a response suggest a control plane of an earlier release. */
@@ -161,7 +161,7 @@ export class AccessClient implements ModuleInstance<{}> {
 
   report(): Report {
     void this.#cache.save()
-    if (this.#unansweredCount++ === silentReportCount) void this.#poll()
+    if (this.#unansweredCount++ % 60 === silentReportCount) void this.#poll()
     if (this.#batches.length === 0) this.#addBatch()
     return this.#buildReport()
   }

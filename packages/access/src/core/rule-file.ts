@@ -53,7 +53,7 @@ export function isLiteral(name: string, kind: 'caller' | 'resource'): boolean {
 }
 
 function isPattern(text: string, kind: 'caller' | 'resource'): boolean {
-  // Schema validation drops these keys from a request.
+  // The reader of data files refuses the key `__proto__`.
   if (text.length > maxNameLength || (kind === 'resource' && text === '__proto__')) return false
   return (kind === 'caller' ? callerPattern : resourcePattern).test(text)
 }

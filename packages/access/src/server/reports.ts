@@ -2,15 +2,15 @@
 import type { AppContext, Instance, ShownBy } from '@settee/boot'
 import { connectedInstancesOf } from '@settee/config/module'
 import * as v from 'valibot'
-import { Action, type InstanceRow } from '../api.ts'
+import type { InstanceRow } from '../api.ts'
 import { isAhead, stampsOf, updateFor, type PolicyUpdate } from '../core/policy.ts'
 import { maxNameLength } from '../core/rule-file.ts'
-import { TrafficTable } from '../core/traffic.ts'
+import { TrafficTable, type CountedAttempt } from '../core/traffic.ts'
 import type { PolicyAccess } from '../policy-access.ts'
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0))
 const name = v.pipe(v.string(), v.maxLength(maxNameLength))
-const attempt = { caller: name, action: Action, resource: name, member: name }
+const attempt = { caller: name, action: name, resource: name, member: name }
 
 /** @format */
 const Report = v.object({
@@ -77,7 +77,8 @@ export class Reports {
         this.#sequences.delete(this.#sequences.keys().next().value!)
       // The control plane sees all other actions itself. A process could otherwise put any right,
       // such as reading secrets, into a draft.
-      const batch = { overflowCount, rows: rows.filter(({ action }) => action === 'call') }
+      const calls = rows.filter((row): row is CountedAttempt => row.action === 'call')
+      const batch = { overflowCount, rows: calls }
       this.#traffic.add(batch, from.caller?.name ?? from.name, this.#ctx.clock.now())
     }
     return { ...updateFor(report, this.#access.policy), sequence: this.#sequences.get(key) }
@@ -98,11 +99,13 @@ export class Reports {
     const stamps = stampsOf(this.#access.policy)
     return connectedInstancesOf(this.#ctx)
       .filter(({ instance }) => instance.name !== identity.name)
-      .map(({ instance, connectedAt }) => {
+      .map(({ instance, connectedAt, status }) => {
         const { name: application, namespace, id, ip, caller } = instance
         const report = this.#latest.get(instance)
         const stateOf = (): InstanceRow['state'] => {
-          if (!report) return clock.now() - connectedAt > firstReportMs ? 'unsupported' : 'pending'
+          // The status arrives together with the first report.
+          const isOverdue = status !== undefined || clock.now() - connectedAt > firstReportMs
+          if (!report) return isOverdue ? 'unsupported' : 'pending'
           if (isAhead(report, stamps)) return 'ahead'
           if (report.problem !== '') return 'refused'
           return isAhead(stamps, report) ? 'pending' : 'current'

@@ -18,7 +18,7 @@ export interface CertificateOptions {
   readonly issuer?: Certificate
   /** Whether it may issue other certificates. Default false. */
   readonly isAuthority?: boolean
-  /** Host names and IPv4 addresses. Default: the certificate's name. */
+  /** Host names, IPv4 addresses and URIs. Default: the certificate's name. */
   readonly hosts?: readonly string[]
   /** In ms since 1970. Default: never. */
   readonly expiresAt?: number
@@ -36,6 +36,7 @@ const tags = {
   sequence: 48,
   set: 49,
   dnsName: 130,
+  uri: 134,
   ip: 135,
   version: 160,
   extensions: 163,
@@ -54,7 +55,9 @@ export function createCertificate(name: string, options: CertificateOptions = {}
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
   const end = new Date(expiresAt).toISOString().replaceAll(/[-:T]|[.][0-9]+/g, '')
   const names = hosts.map((host) =>
-    isIPv4(host) ? der('ip', Buffer.from(host.split('.').map(Number))) : der('dnsName', host),
+    isIPv4(host)
+      ? der('ip', Buffer.from(host.split('.').map(Number)))
+      : der(host.includes('://') ? 'uri' : 'dnsName', host),
   )
   const extension = isAuthority
     ? entry('basicConstraints', der('bytes', der('sequence', der('boolean', Buffer.of(255)))))

@@ -1,0 +1,78 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { createManualClock } from '@settee/kit'
+import { Permissions } from './permissions.ts'
+import { TestAccess } from './testing.ts'
+import { createProver, describeToken, generateToken, ProofVerifier } from './tokens.ts'
+
+test('a kept permission follows the rules, and a refusal names caller, resource and file', () => {
+  const site = new TestAccess()
+  const { caller } = site.createToken('mail')
+  const permission = site.access.permission('send', 'orders')
+  assert.equal(permission.check(caller), undefined)
+  site.setRules({ topics: { orders: { send: ['order'] } } }, 'shop')
+  const error = permission.check(caller)!
+  assert.deepEqual([error.code, error.retryable], ['SETTEE_ACCESS_DENIED', false])
+  assert.match(error.message, /"mail" may not send to the topic "orders".* access\/shop/)
+  site.setRules({ mode: 'monitor', topics: { orders: { send: ['order'] } } }, 'shop')
+  assert.equal(permission.check(caller) ?? permission.check(caller), undefined)
+  assert.partialDeepStrictEqual(site.traffic(), [{ allowed: 1, refused: 1, wouldRefuse: 2 }])
+})
+
+test('names that clients choose are bounded, every attempt is counted, and the cache recovers', () => {
+  const permissions = new Permissions()
+  const first = permissions.get('send', 'first')
+  assert.equal(permissions.get('send', 'first'), first)
+  for (let i = 0; i < 21_000; i++) permissions.get('send', `t${i}`).check(undefined)
+  assert.notEqual(permissions.get('send', 'first'), first)
+  const { rows, overflowCount } = permissions.collect()
+  assert.deepEqual([rows.length, overflowCount], [20_000, 1000])
+  first.check(undefined)
+  permissions.get('send', 'x'.repeat(600)).check(undefined)
+  const batch = { rows: [{ resource: 'first', allowed: 1 }], overflowCount: 1 }
+  assert.partialDeepStrictEqual(permissions.collect(), batch)
+  assert.equal(permissions.totalOf('allowed'), 21_002)
+})
+
+test('a proof is valid for its contract until its token is revoked; a second token stays valid', () => {
+  const site = new TestAccess()
+  const [old, next] = [site.createToken('order'), site.createToken('order')]
+  const proof = old.access.proofFor('Payment')!
+  assert.equal(site.access.proofFor('Payment'), undefined)
+  assert.equal(site.access.callerOfProof(proof, 'Stock'), undefined)
+  assert.deepEqual(site.access.callerOfProof(proof, 'Payment'), old.caller)
+  assert.equal(site.access.callerOfProof(proof, 'Stock'), undefined)
+  site.revoke(old.id)
+  assert.equal(site.access.callerOfProof(proof, 'Payment'), undefined)
+  assert.equal(site.access.callerOfToken(old.token), undefined)
+  assert.equal(
+    site.access.callerOfProof(next.access.proofFor('Payment')!, 'Payment')?.name,
+    'order',
+  )
+})
+
+test('wrong proofs cause a bounded number of signature checks, and do not affect cached ones', () => {
+  const [clock, token] = [createManualClock(), generateToken()]
+  const [verifier, prove] = [new ProofVerifier(clock), createProver(token)]
+  verifier.setKeys([{ ...describeToken(token), service: 'order' }])
+  assert.ok(verifier.callerOfProof(prove('A')!, 'A'))
+  for (let i = 0; i < 200; i++) {
+    for (const contract of ['A', 'B'])
+      assert.equal(verifier.callerOfProof(prove('C')!, contract), undefined)
+    assert.equal(verifier.callerOfProof(`1.${i}`, 'B'), undefined)
+  }
+  assert.ok(verifier.callerOfProof(prove('A')!, 'A'))
+  assert.equal(verifier.checkCount, 51)
+  clock.advance(1000)
+  assert.ok(verifier.callerOfProof(prove('B')!, 'B'))
+})
+
+test('only a listed proxy names callers, and only at other sites', () => {
+  const site = new TestAccess({ proxies: ['gateway'] })
+  const [gateway, order] = [site.createToken('gateway').caller, site.createToken('order').caller]
+  const remote = { name: 'teller@bank', verifiedBy: 'proxy', credential: gateway.credential }
+  assert.deepEqual(site.access.callerBehind(gateway, 'teller@bank'), remote)
+  assert.equal(site.access.callerBehind(order, 'teller@bank'), order)
+  for (const name of ['support', '@bank', 'a@b@c', '*@bank'])
+    assert.equal(site.access.callerBehind(gateway, name), gateway)
+})
