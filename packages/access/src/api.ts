@@ -29,6 +29,12 @@ const fingerprint = matching(
   '64 hexadecimal digits, with or without colons',
   'SHA-256 fingerprint of the certificate.',
 )
+/** Passes any value on. `v.record` would turn a list into an empty file, which restricts nothing. */
+const values = v.pipe(
+  v.unknown(),
+  v.metadata({ type: 'object' }),
+  v.description('The content of the file.'),
+)
 const noFields = v.object({})
 
 const FileRow = v.object({
@@ -111,7 +117,7 @@ export const accessApi = defineContract('settee.Access', {
     maxBodyBytes: 2 ** 20,
     request: v.object({
       name,
-      values: v.pipe(v.unknown(), v.description('The content of the file.')),
+      values,
       ifVersion,
       dryRun,
     }),

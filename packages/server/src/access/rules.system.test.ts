@@ -6,9 +6,9 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, test, type TestContext } from 'node:test'
-import type { InstanceRow, TrafficRow } from '@settee/access/api'
+import { accessApi, type InstanceRow, type TrafficRow } from '@settee/access/api'
 import { access } from '@settee/access/module'
-import { createApp as createBareApp, http } from '@settee/boot'
+import { createApp as createBareApp, http, jsonSchemaOf } from '@settee/boot'
 import type { Change, Incident, RunningApp } from '@settee/boot'
 import { ask } from '@settee/boot/testing'
 import { dynamicSettings } from '@settee/config'
@@ -42,6 +42,10 @@ describe('access', { concurrency: true }, () => {
     assert.partialDeepStrictEqual(await set({ dryRun: true }), { version: 0, changes })
     assert.deepEqual(await site.get('/system/changes'), [])
     await assert.rejects(set({ values: { contract: {} } }), { code: 'SETTEE_ACCESS_BAD_RULES' })
+    await assert.rejects(set({ values: [] }), { code: 'SETTEE_ACCESS_BAD_RULES' })
+    // Otherwise `settee apply` takes the field for an argument.
+    const { properties } = jsonSchemaOf(accessApi.methods.set.requestSchema)
+    assert.equal(properties!['values']!.type, 'object')
     assert.partialDeepStrictEqual(await set({ ifVersion: 0 }), { version: 1 })
     await assert.rejects(set({ ifVersion: 0 }), { code: 'SETTEE_ACCESS_REFUSED' })
     assert.deepEqual(await set({}), { version: 1, changes: [], warnings: [] })
