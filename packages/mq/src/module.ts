@@ -116,6 +116,7 @@ export const mq: Module = defineModule({
     const damage = createDamageMonitor(ctx, config, files)
     const broker = createBroker(ctx, limits, files)
     const server = createBoltServer(broker, ctx, config.host, config.port)
+    ctx.access.onChange(() => broker.endReceives())
     const monitor = new QueueMonitor(broker)
     const periodicTasks = createPeriodicTasks(broker, ctx, monitor)
     const listenerGroup = new ListenerGroup(server)

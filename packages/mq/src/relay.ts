@@ -30,6 +30,7 @@ export function createRelay(
   topicName: string,
   options: ConsumeOptions & { readonly group: string },
   handler: Handler<RelayedBody>,
+  onReceiveError?: (error: unknown) => void,
 ): Relay {
   const { group } = options
   checkText('group', group)
@@ -39,5 +40,5 @@ export function createRelay(
     producer: message.producer,
   })
   const plan = { ...planOf(options), group }
-  return new Consumer(ctx, { ...linkOf(ctx), decode }, source, plan, handler)
+  return new Consumer(ctx, { ...linkOf(ctx), decode, onReceiveError }, source, plan, handler)
 }

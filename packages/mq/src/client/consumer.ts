@@ -91,6 +91,7 @@ export interface Source {
    * SETTEE_MQ_BAD_BODY.
    */
   readonly decode?: (message: Envelope) => unknown
+  readonly onReceiveError?: ((error: unknown) => void) | undefined
 }
 
 type ConsumerContext = Pick<AppContext, 'clock' | 'random' | 'log' | 'tracer' | 'guard' | 'meter'>
@@ -256,6 +257,7 @@ export class Consumer<Body> {
     const problem = `group "${this.#plan.group}" cannot receive from topic "${this.#topic.name}": ${messageOf(error)}`
     if (problem !== this.#lastReceiveProblem) log.warn(problem)
     this.#lastReceiveProblem = problem
+    this.#source.onReceiveError?.(error)
     const timer = clock.after(backoffMs(failures, receiveBackoff, random), () => this.#onChange?.())
     await this.#nextChange()
     timer.cancel()

@@ -1,5 +1,5 @@
 /** The client of the embedded queue, over Settee's own protocol. */
-import { Caller, type CallerOptions } from '@settee/bolt'
+import { Caller, createPrecheck, type CallerOptions } from '@settee/bolt'
 import type { Clock } from '@settee/kit'
 import { maxReasonLength } from '../protocol/engine.ts'
 import type { Delivery, Engine, Outcome, ReceiveRequest, Stored } from '../protocol/engine.ts'
@@ -13,10 +13,18 @@ export class FrameEngine implements Engine {
   readonly renewEveryMs = 1000
   readonly #caller: Caller
   readonly #clock: Clock
+  readonly #precheck: (topic: string) => Promise<void>
 
   constructor(options: CallerOptions) {
     this.#caller = new Caller(protocol, options)
     this.#clock = options.clock
+    this.#precheck = createPrecheck(options.clock, (topic) =>
+      this.#caller.call(exchanges.hasId, { topic, id: '' }),
+    )
+  }
+
+  check({ topic }: Envelope): Promise<void> {
+    return this.#precheck(topic)
   }
 
   send(message: Envelope): Promise<Stored> {

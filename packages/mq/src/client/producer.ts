@@ -74,10 +74,10 @@ export interface Producer {
    * `tx.run`, the message is sent if and only if the transaction commits, and is limited to 44 KiB
    * in total.
    *
-   * @throws SETTEE_MQ_BAD_OPTION, _BAD_BODY, _TOO_LARGE, _UNSUPPORTED, _FULL, _BUSY, _UNREACHABLE:
-   *   the message was not sent. SETTEE_MQ_UNCONFIRMED: it may have been stored; send it again with
-   *   `details.id` as its `id`. In a transaction, also the errors of branch registration; let them
-   *   roll the transaction back.
+   * @throws SETTEE_MQ_BAD_OPTION, _BAD_BODY, _TOO_LARGE, _UNSUPPORTED, _FULL, _BUSY, _UNREACHABLE,
+   *   SETTEE_ACCESS_DENIED: the message was not sent. SETTEE_MQ_UNCONFIRMED: it may have been
+   *   stored; send it again with `details.id` as its `id`. In a transaction, also the errors of
+   *   branch registration; let them roll the transaction back.
    */
   readonly send: <Body>(
     topic: Topic<Body>,

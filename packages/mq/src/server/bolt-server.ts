@@ -2,12 +2,14 @@
 import { setMaxListeners } from 'node:events'
 import { createExchangeListener, maxCallsAtOnce } from '@settee/bolt'
 import type { Answerer, ExchangeServerContext, Visit } from '@settee/bolt'
+import { openAccess } from '@settee/kit'
 import type { Connection, Listener } from '@settee/wire'
 import { mqError } from '../errors.ts'
 import { release, type Delivery, type ReceiveRequest, type Stored } from '../protocol/engine.ts'
 import { protocol, type exchanges } from '../protocol/frames.ts'
 import { checkEnvelope, type Envelope } from '../protocol/message.ts'
 import type { Broker } from './broker.ts'
+import { TopicAccess } from './topic-access.ts'
 
 /** How long a disconnected client has to reconnect and renew its leases. */
 const graceMs = 5000
@@ -28,7 +30,13 @@ export function createBoltServer(
     host,
     port,
     danger: 'read and send all messages',
-    welcome: (client, connection) => new ClientSession(broker, client, connection),
+    welcome: (client, connection, caller) =>
+      new ClientSession(
+        broker,
+        client,
+        connection,
+        new TopicAccess(ctx.access ?? openAccess, broker.state, caller),
+      ),
   })
 }
 
@@ -36,12 +44,14 @@ class ClientSession implements Visit<typeof exchanges> {
   readonly #broker: Broker
   readonly #client: string
   readonly #connection: Connection
+  readonly #access: TopicAccess
   #interruption: AbortController | undefined
   /** Resolves when the last message that waits for the disk has been passed to the broker. */
   #lastQueuedSend: Promise<void> = Promise.resolve()
   #waitingBytes = 0
 
-  constructor(broker: Broker, client: string, connection: Connection) {
+  constructor(broker: Broker, client: string, connection: Connection, access: TopicAccess) {
+    this.#access = access
     this.#broker = broker
     this.#client = client
     this.#connection = connection
@@ -49,11 +59,20 @@ class ClientSession implements Visit<typeof exchanges> {
 
   readonly answerer: Answerer<typeof exchanges> = {
     send: (message) => this.#send(message),
-    hasId: ({ topic, id }) => this.#broker.hasId(topic, id),
-    recall: ({ topic, recallHandle }) => this.#broker.recall(topic, recallHandle),
+    hasId: ({ topic, id }) => {
+      this.#access.require('send', topic)
+      return this.#broker.hasId(topic, id)
+    },
+    recall: ({ topic, recallHandle }) => {
+      this.#access.require('send', topic)
+      return this.#broker.recall(topic, recallHandle)
+    },
     receive: (request) => this.#receive(request),
     interrupt: async () => this.#interrupt(),
-    settle: (one) => this.#broker.settle(one.topic, one.group, one.receipt, one),
+    settle: (one) => {
+      this.#access.requireLease(this.#client, one.topic, one.group, one.receipt)
+      return this.#broker.settle(one.topic, one.group, one.receipt, one)
+    },
   }
 
   leave(): void {
@@ -67,6 +86,7 @@ class ClientSession implements Visit<typeof exchanges> {
    */
   #send(message: Envelope): Promise<Stored> {
     const broker = this.#broker
+    this.#access.require('send', message.topic)
     const mustWait = message.orderKey !== '' && (this.#waitingBytes > 0 || broker.isBusy)
     return mustWait ? this.#sendInOrder(message) : broker.send(message)
   }
@@ -96,6 +116,7 @@ class ClientSession implements Visit<typeof exchanges> {
 
   async #receive(request: ReceiveRequest): Promise<readonly Delivery[]> {
     const broker = this.#broker
+    this.#access.require('consume', request.topic)
     if (this.#interruption === undefined) {
       this.#interruption = new AbortController()
       setMaxListeners(maxCallsAtOnce, this.#interruption.signal)

@@ -70,7 +70,7 @@ export class Broker extends DeprecatedBrokerMembers {
   async stop(): Promise<void> {
     this.#loop.stop()
     this.retention.stop()
-    this.#dispatcher.dismiss(() => true)
+    this.endReceives()
     await this.store.close()
   }
 
@@ -189,6 +189,11 @@ export class Broker extends DeprecatedBrokerMembers {
       subscription.leases.shorten(this.store.steadyMs, consumer)
       this.#loop.arm(subscription.leases.nextDueMs)
     }
+  }
+
+  /** Ends the waiting receives without messages, so that their consumers are checked again. */
+  endReceives(): void {
+    this.#dispatcher.dismiss(() => true)
   }
 
   /** The consumers that are waiting for or holding messages of `subscription`. */

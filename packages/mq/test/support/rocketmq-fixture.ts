@@ -68,7 +68,7 @@ export async function startRocketMqFixture(t: TestContext, ...flags: string[]) {
   }
 }
 
-function createCaller(grpc: GrpcClient, metadata: Record<string, string>) {
+export function createCaller(grpc: GrpcClient, metadata: Record<string, string>) {
   const open = <Name extends CallName>(name: Name, request: RequestDraft<Name>) => {
     const stream = grpc.stream(pathOf(name), metadata)
     void stream.send(calls[name].request.encode(request))

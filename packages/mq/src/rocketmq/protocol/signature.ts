@@ -30,6 +30,10 @@ export function sign({ accessKey, secret }: Credentials, dateTime: string): stri
   return `MQv2-HMAC-SHA1 Credential=${accessKey}, SignedHeaders=x-mq-date-time, Signature=${signature}`
 }
 
+export function accessKeyOf(authorization: string): string {
+  return authorizationPattern.exec(authorization)?.[1] ?? ''
+}
+
 export function isSigned(
   { accessKey, secret }: Credentials,
   dateTime: string,

@@ -3,20 +3,24 @@
  * reliably show whether a client is alive: after losing the stream, the Python client runs for
  * minutes without opening a new one.
  */
+import type { AppContext } from '@settee/boot'
+import { sessionIdOf } from '@settee/bolt'
 import type { GrpcStream } from '@settee/grpc'
 import type { GrpcCall, GrpcConnection } from '@settee/grpc/server'
-import { hash53 } from '@settee/kit'
-import type { Admission } from '@settee/wire'
+import { hash53, isServiceToken, type Caller } from '@settee/kit'
+import { authenticate, callerOfSocket, type Authentication } from '@settee/wire'
 import type { Subscription } from '../../core/subscription.ts'
 import { checkText } from '../../protocol/message.ts'
 import type { Broker } from '../../server/broker.ts'
-import { isSigned, type Credentials } from '../protocol/signature.ts'
+import { TopicAccess } from '../../server/topic-access.ts'
+import { accessKeyOf, isSigned, type Credentials } from '../protocol/signature.ts'
 import { refusal } from './status-codes.ts'
 import type { RocketMqConfig } from './settings.ts'
 
 export interface Client {
   readonly id: string
   readonly idHash: number
+  readonly access: TopicAccess
   /** In queue time. */
   seenMs: number
   /** Whether the client has made a consumer call since it last lost a connection. */
@@ -43,6 +47,7 @@ interface ConnectionState {
    * call. The headers change once a second.
    */
   signed: string
+  authentication?: Authentication
 }
 
 /**
@@ -55,7 +60,7 @@ export class Clients {
   readonly all = new Map<string, Client>()
   readonly #connections = new Map<GrpcConnection, ConnectionState>()
   readonly #broker: Broker
-  readonly #admission: Admission
+  readonly #ctx: Pick<AppContext, 'admission' | 'access'>
   readonly #config: RocketMqConfig
   readonly #credentials: Credentials
 
@@ -63,41 +68,65 @@ export class Clients {
     broker: Broker,
     config: RocketMqConfig,
     credentials: Credentials,
-    admission: Admission,
+    ctx: Pick<AppContext, 'admission' | 'access'>,
   ) {
-    this.#admission = admission
+    this.#ctx = ctx
     this.#broker = broker
     this.#config = config
     this.#credentials = credentials
   }
 
   /** Throws unless the caller may use the queue. */
-  authenticate({ metadata, connection }: GrpcCall): void {
+  authenticate({ metadata, connection }: GrpcCall): Authentication {
     if (!connection.isEncrypted && this.#config['tls-only']) {
       throw refusal('FORBIDDEN', 'this port requires TLS (--rocketmq.tls-only)')
     }
-    if (this.#credentials.secret.isEmpty) return
     const { authorization = '' } = metadata
     const dateTime = String(metadata['x-mq-date-time'])
     const signed = `${dateTime}\n${authorization}`
-    if (this.#connections.get(connection)?.signed === signed) return
-    const { accessKey, secret: secrets } = this.#credentials
-    if (
-      !secrets.accepted.some((secret) => isSigned({ accessKey, secret }, dateTime, authorization))
-    ) {
-      this.#admission.countFailure('rocketmq', connection.ip)
+    const state = this.#stateOf(connection)
+    if (state.signed === signed) return state.authentication!
+    const authentication = this.#verify(connection, dateTime, authorization)
+    if (authentication === undefined) {
+      this.#ctx.admission.countFailure('rocketmq', connection.ip)
       throw refusal(
         'UNAUTHORIZED',
-        'access key or secret key is wrong (--rocketmq.access-key, --rocketmq.secret)',
+        "access key or secret key is wrong (--rocketmq.access-key, --rocketmq.secret), or the access key is not a service's valid token",
       )
     }
-    this.#stateOf(connection).signed = signed
+    state.signed = signed
+    return (state.authentication = authentication)
+  }
+
+  /**
+   * A service sends its own token as the access key. As the secret key it could not be verified,
+   * because that needs the token itself, and the control plane has only its hash.
+   */
+  #verify(
+    { socket }: GrpcConnection,
+    dateTime: string,
+    authorization: string,
+  ): Authentication | undefined {
+    const { access } = this.#ctx
+    const { accessKey, secret: token } = this.#credentials
+    const key = accessKeyOf(authorization)
+    if (isServiceToken(key)) return authenticate({ token, access }, socket, key)
+    if (token.isEmpty || authorization === '') return authenticate({ token, access }, socket, '')
+    return token.accepted.some((secret) => isSigned({ accessKey, secret }, dateTime, authorization))
+      ? { caller: callerOfSocket(socket), hasSharedToken: true }
+      : undefined
   }
 
   /** Returns the calling client, and records that it is alive. */
-  identify({ metadata, connection }: GrpcCall): Client {
-    const id = String(metadata['x-mq-client-id'] ?? '')
-    const client = this.all.get(id) ?? this.#add(id)
+  identify(call: GrpcCall): Client {
+    const { metadata, connection } = call
+    const authentication = this.authenticate(call)
+    const ownId = String(metadata['x-mq-client-id'] ?? '')
+    if (ownId === '') throw refusal('CLIENT_ID_REQUIRED', 'the header x-mq-client-id is missing')
+    const id = sessionIdOf(ownId, authentication)
+    const client = this.all.get(id) ?? this.#add(id, authentication.caller)
+    if (client.access.caller?.name !== authentication.caller?.name)
+      throw refusal('FORBIDDEN', 'another service is connected with this client id')
     client.seenMs = this.#broker.store.steadyMs
     this.#stateOf(connection).clients.add(client)
     return client
@@ -121,8 +150,7 @@ export class Clients {
     client.isConsuming = false
   }
 
-  #add(id: string): Client {
-    if (id === '') throw refusal('CLIENT_ID_REQUIRED', 'the header x-mq-client-id is missing')
+  #add(id: string, caller: Caller | undefined): Client {
     checkText('client', id)
     if (this.all.size >= this.#config['max-clients']) {
       throw refusal(
@@ -133,6 +161,7 @@ export class Clients {
     const client: Client = {
       id,
       idHash: hash53(id),
+      access: new TopicAccess(this.#ctx.access, this.#broker.state, caller),
       seenMs: 0,
       isConsuming: false,
       lastResponses: new WeakMap(),

@@ -100,6 +100,7 @@ export class ConsumerApi {
   ): Promise<ResponseDraft<'ReceiveMessage'>[]> {
     const { state, store } = this.#broker
     const request = toReceiveRequest(wireRequest, call.timeoutMs)
+    client.access.require('consume', request.topic)
     const attemptId = wireRequest.attemptId.length > maxNameLength ? '' : wireRequest.attemptId
     this.markConsuming(client, request.group)
     this.#checkBacklogAndReclaim(request, client, attemptId)
@@ -127,7 +128,7 @@ export class ConsumerApi {
     this.markConsuming(client, request.group.name)
     const settle = async (entry: (typeof request.entries)[number]) => {
       try {
-        await this.#settle(request, entry.receiptHandle, ack)
+        await this.#settle(client, request, entry.receiptHandle, ack)
         return { ...entry, status: ok }
       } catch (error) {
         return { ...entry, status: this.#toStatus(error, client.id) }
@@ -152,6 +153,7 @@ export class ConsumerApi {
       const requestedOutcome: Outcome = { kind: suspend ? 'release' : 'renew', afterMs, reason: '' }
       const hasFailed = receiptHandle.startsWith(pushReceiptPrefix) && !suspend
       await this.#settle(
+        client,
         request,
         receiptHandle,
         hasFailed ? this.#failureOutcome(request) : requestedOutcome,
@@ -165,9 +167,10 @@ export class ConsumerApi {
 
   async forwardToDeadLetters(
     request: RequestOf<'ForwardMessageToDeadLetterQueue'>,
+    client: Client,
   ): Promise<ResponseDraft<'ForwardMessageToDeadLetterQueue'>> {
     const reason = mqMessages.format('mq.rejectedByConsumer')
-    await this.#settle(request, request.receiptHandle, { kind: 'dead', afterMs: 0, reason })
+    await this.#settle(client, request, request.receiptHandle, { kind: 'dead', afterMs: 0, reason })
     return { status: ok }
   }
 
@@ -251,9 +254,16 @@ export class ConsumerApi {
     throw leaseLost(topic.name, group.name)
   }
 
-  #settle(names: TopicAndGroup, receiptHandle: string, outcome: Outcome): Promise<void> {
+  #settle(
+    client: Client,
+    names: TopicAndGroup,
+    receiptHandle: string,
+    outcome: Outcome,
+  ): Promise<void> {
     const { topic, group } = this.#subscriptionOf(names)
-    return this.#broker.settle(topic.name, group, receiptOf(receiptHandle), outcome)
+    const receipt = receiptOf(receiptHandle)
+    client.access.requireLease(client.id, topic.name, group, receipt)
+    return this.#broker.settle(topic.name, group, receipt, outcome)
   }
 
   /** Settles all messages that the client holds as a push consumer. */

@@ -68,12 +68,7 @@ export async function startRocketMqServer(
     )
   }
   const toStatus = createErrorToStatus(log, clock)
-  const clients = new Clients(
-    broker,
-    config,
-    { accessKey: config['access-key'], secret },
-    ctx.admission,
-  )
+  const clients = new Clients(broker, config, { accessKey: config['access-key'], secret }, ctx)
   const producerApi = new ProducerApi(broker, clients, config, toStatus)
   const handlers = createHandlers(producerApi, new ConsumerApi(broker, clients, random, toStatus))
   const serverContext = { broker, clients, toStatus }
@@ -136,12 +131,13 @@ function createHandlers(producerApi: ProducerApi, consumerApi: ConsumerApi): Han
       return { status: ok }
     },
     SendMessage: (request, client) => producerApi.send(request, client),
-    RecallMessage: (request) => producerApi.recall(request),
-    EndTransaction: (request) => producerApi.end(request),
+    RecallMessage: (request, client) => producerApi.recall(request, client),
+    EndTransaction: (request, client) => producerApi.end(request, client),
     ReceiveMessage: (request, client, call) => consumerApi.receive(request, client, call),
     AckMessage: (request, client) => consumerApi.ack(request, client),
     ChangeInvisibleDuration: (request, client) => consumerApi.change(request, client),
-    ForwardMessageToDeadLetterQueue: (request) => consumerApi.forwardToDeadLetters(request),
+    ForwardMessageToDeadLetterQueue: (request, client) =>
+      consumerApi.forwardToDeadLetters(request, client),
     SyncLiteSubscription: () => Promise.reject(unsupported('lite topics')),
   }
 }
@@ -183,7 +179,6 @@ async function serveTelemetry(
   const { request, response } = calls.Telemetry
   let client: Client | undefined
   try {
-    clients.authenticate(call)
     client = clients.identify(call)
     client.telemetry = stream
     for await (const bytes of stream) {

@@ -32,8 +32,8 @@ interface CheckProgress {
  * because ids can collide only if they are generated within the same second.
  */
 const maxRememberedSenders = 200_000
-/** Matches `NAME@HOST/RANDOM/`, the producer id that engine/connection.ts creates. */
-const setteeProducerPattern = /\/[\da-f]{8}\/$/
+/** Matches `NAME@HOST/RANDOM/`, the producer id that engine/connection.ts creates, in a session id. */
+const setteeProducerPattern = /\/[\da-f]{8}\/(?:#|$)/
 const noChecksYet: CheckProgress = { sender: '', count: 0, nextMs: 0 }
 
 export class ProducerApi {
@@ -59,29 +59,37 @@ export class ProducerApi {
     const requests = messages.map((message) => this.#toSendRequest(message, client))
     // Validate the whole batch first: a rejected message in the middle would leave a gap in the
     // order.
+    for (const { message } of requests) client.access.require('send', message.topic)
     if (requests.length > 1) for (const { message } of requests) checkEnvelope(message)
     const entries = await Promise.all(requests.map((request) => this.#store(request, client)))
     return { status: summarize(entries), entries }
   }
 
-  async recall({
-    topic,
-    recallHandle,
-  }: RequestOf<'RecallMessage'>): Promise<ResponseDraft<'RecallMessage'>> {
+  async recall(
+    { topic, recallHandle }: RequestOf<'RecallMessage'>,
+    client: Client,
+  ): Promise<ResponseDraft<'RecallMessage'>> {
+    client.access.require('send', topic.name)
     const messageId = parseRecallHandle(recallHandle).id
     if (await this.#broker.recall(topic.name, recallHandle)) return { status: ok, messageId }
     // Do not use MESSAGE_NOT_FOUND here, because the Node client treats that code as success.
     throw refusal('BAD_REQUEST', `it is too late to recall ${messageId}`)
   }
 
-  async end({
-    topic,
-    transactionId,
-    resolution,
-  }: RequestOf<'EndTransaction'>): Promise<ResponseDraft<'EndTransaction'>> {
+  async end(
+    { topic, transactionId, resolution }: RequestOf<'EndTransaction'>,
+    client: Client,
+  ): Promise<ResponseDraft<'EndTransaction'>> {
     checkText('topic', topic.name)
     if (!isValid('id', transactionId))
       throw refusal('INVALID_TRANSACTION_ID', 'the transaction id is invalid')
+    const { topics, halves } = this.#broker.state
+    const half = topics.has(topic.name)
+      ? halves.get(nameOf(topics.get(topic.name)!, transactionId))
+      : undefined
+    // The sender may end its half message even if its right has been withdrawn since.
+    if (half === undefined || this.#checks.get(half)?.sender !== client.id)
+      client.access.require('send', topic.name)
     if (resolution !== 'UNSPECIFIED')
       await this.#broker.endHalf(topic.name, transactionId, resolution === 'COMMIT')
     return { status: ok }
@@ -103,7 +111,7 @@ export class ProducerApi {
     const checks: { client: Client; half: Half }[] = []
     for (const [topic, halves] of Map.groupBy(dueHalves, (half) => half.topic.name)) {
       const producers = [...this.#clients.all.values()].filter(
-        (one) => one.telemetry && one.topics.has(topic),
+        (one) => one.telemetry && one.topics.has(topic) && !one.access.check('send', topic),
       )
       for (const half of halves) {
         const { sender, count } = progressOf(half)

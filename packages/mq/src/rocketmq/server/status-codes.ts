@@ -34,6 +34,7 @@ const codeNamesByError: Readonly<Record<string, CodeName>> = {
   // FULL is not mapped to TOO_MANY_REQUESTS, because consumers would retry within 20 ms, long before
   // a full queue recovers.
   BUSY: 'TOO_MANY_REQUESTS',
+  SETTEE_ACCESS_DENIED: 'FORBIDDEN',
 }
 
 /** The minimum interval between two log lines for the same status code. */

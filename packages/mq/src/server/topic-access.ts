@@ -1,0 +1,52 @@
+/** Applies the access rules to topics, for every protocol that applications use. */
+import { isSameService } from '@settee/bolt'
+import type { Access, Caller, SetteeError } from '@settee/kit'
+import type { QueueState } from '../core/state.ts'
+import { leaseLost } from '../core/subscription.ts'
+import { checkText, deadLetterTopicOf } from '../protocol/message.ts'
+
+const deadLetterPrefix = deadLetterTopicOf('')
+
+/** The rights of one client. */
+export class TopicAccess {
+  readonly caller: Caller | undefined
+  readonly #access: Access
+  readonly #state: QueueState
+
+  constructor(access: Access, state: QueueState, caller: Caller | undefined) {
+    this.caller = caller
+    this.#access = access
+    this.#state = state
+  }
+
+  /** @throws SETTEE_ACCESS_DENIED, SETTEE_MQ_BAD_OPTION. */
+  require(action: 'send' | 'consume', topic: string): void {
+    checkText('topic', topic)
+    const denial = this.check(action, topic)
+    if (denial !== undefined) throw denial
+  }
+
+  /** `%DLQ%GROUP` holds messages of all topics of that group, so it also needs their rights. */
+  check(action: 'send' | 'consume', topic: string): SetteeError | undefined {
+    let denial = this.#access.permission(action, topic).check(this.caller)
+    if (!topic.startsWith(deadLetterPrefix)) return denial
+    const group = topic.slice(deadLetterPrefix.length)
+    for (const one of this.#state.subscriptions.values()) {
+      if (one.group === group)
+        denial ??= this.#access.permission(action, one.topic.name).check(this.caller)
+    }
+    return denial
+  }
+
+  /**
+   * A consumer may always settle its own lease, so that a withdrawn right does not fail a running
+   * handler. For another lease it needs the right, and must belong to the holder's service.
+   * @throws SETTEE_ACCESS_DENIED, SETTEE_MQ_LEASE_LOST.
+   */
+  requireLease(consumer: string, topic: string, group: string, receipt: string): void {
+    const holder = this.#state.subscriptionOf(topic, group)?.holderOf(receipt, true)?.consumer
+    if (holder === undefined || holder === consumer) return
+    this.require('consume', topic)
+    if (!isSameService(holder, consumer)) throw leaseLost(topic, group)
+  }
+}

@@ -1,0 +1,166 @@
+/** Access rules and service identity at the level of the queue's two protocols. */
+import assert from 'node:assert/strict'
+import { mkdtempDisposable, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test, type TestContext } from 'node:test'
+import { TestAccess } from '@settee/access/testing'
+import { Caller } from '@settee/bolt'
+import { createApp, openAdmission } from '@settee/boot'
+import { GrpcClient } from '@settee/grpc'
+import { processLogger, Secret, systemClock, systemRandom } from '@settee/kit'
+import { until } from '@settee/test-support/until'
+import { createCertificate, type Certificate } from '@settee/wire/secure'
+import { brokerOf, mq } from '../src/module.ts'
+import { ack } from '../src/protocol/engine.ts'
+import { exchanges, protocol } from '../src/protocol/frames.ts'
+import { blankEnvelope } from '../src/protocol/message.ts'
+import { rocketmq } from '../src/rocketmq/module.ts'
+import { sign } from '../src/rocketmq/protocol/signature.ts'
+import { createCaller, names, pushReceive } from './support/rocketmq-fixture.ts'
+
+const rules = { topics: { orders: { send: ['order'], consume: ['mail', 'audit'] } } }
+const denied = { code: 'SETTEE_ACCESS_DENIED' }
+const sharedToken = 'the-secret-of-the-administrator'
+const message = { ...blankEnvelope, topic: 'orders', id: '1', body: Buffer.from('a') }
+const subscription = { topic: 'orders', group: 'mail' }
+const receive = {
+  ...subscription,
+  tags: [],
+  maxAttempts: 0,
+  startsAtEnd: false,
+  maxCount: 1,
+  leaseMs: 60_000,
+  waitMs: 0,
+}
+
+/** With TLS, so that a client can be known by its token or by its certificate. */
+async function startQueue(t: TestContext) {
+  const stack = new AsyncDisposableStack()
+  t.after(() => stack.disposeAsync())
+  const dir = stack.use(await mkdtempDisposable(join(tmpdir(), 'settee-access-'))).path
+  const issuer = createCertificate('authority', { isAuthority: true })
+  const issue = (name: string) => createCertificate(name, { issuer, hosts: ['127.0.0.1'] })
+  async function write({ name, cert, key }: Certificate): Promise<Record<string, string>> {
+    const files = Object.entries({ cert, key, ca: issuer.cert })
+    for (const [kind, text] of files) await writeFile(join(dir, name + kind), text)
+    return Object.fromEntries(files.map(([kind]) => [`tls.${kind}`, join(dir, name + kind)]))
+  }
+  const access = new TestAccess(rules)
+  const tls = Object.entries(await write(issue('settee'))).map((pair) => `--${pair.join('=')}`)
+  const app = await createApp({ name: 'settee' })
+    .use([access.module, mq, rocketmq])
+    .start({
+      argv: [...tls, '--rocketmq.enabled', '--rocketmq.port=0', '--mq.min-free=0'],
+      env: { SETTEE_TOKEN: sharedToken },
+    })
+  stack.defer(() => app.stop())
+  const addressOf = (name: string) => app.listeners.find((one) => one.name === name)!.address
+  return {
+    access,
+    broker: brokerOf(app.context),
+    tokenOf: (service: string) => access.createToken(service).token,
+    async bolt(this: void, token: string, client = 'app', certificateName = 'host') {
+      const { admission } = await openAdmission(await write(issue(certificateName)), systemClock)
+      const ports = { clock: systemClock, random: systemRandom, log: processLogger }
+      const address = admission.to(addressOf('mq'))
+      const caller = new Caller(protocol, {
+        ...ports,
+        address,
+        client,
+        token: new Secret(token),
+        timeoutMs: 30_000,
+      })
+      stack.defer(() => caller.close())
+      return caller
+    },
+    rocket(this: void, accessKey: string, certificateName = 'host', secret = 'unused') {
+      const { cert, key } = issue(certificateName)
+      const grpc = new GrpcClient(`https://${addressOf('rocketmq')}`, {
+        tls: { cert, key, ca: issuer.cert },
+      })
+      stack.defer(() => grpc.close())
+      const dateTime = '20270101T000000Z'
+      const authorization = sign({ accessKey, secret: new Secret(secret) }, dateTime)
+      return createCaller(grpc, {
+        'x-mq-client-id': 'same',
+        ...(accessKey && { authorization, 'x-mq-date-time': dateTime }),
+      })
+    },
+  }
+}
+
+test('a service cannot close the session or settle the leases of another service', async (t) => {
+  const { bolt, tokenOf, broker } = await startQueue(t)
+  await (await bolt('', 'app', 'order')).call(exchanges.send, message)
+  const mail = await bolt(tokenOf('mail'))
+  const [delivery] = await mail.call(exchanges.receive, receive)
+  const settle = { ...subscription, ...ack, receipt: delivery!.receipt }
+  const lost = { code: 'SETTEE_MQ_LEASE_LOST' }
+  await assert.rejects((await bolt(tokenOf('audit'))).call(exchanges.settle, settle), lost)
+  await assert.rejects((await bolt(tokenOf('other'))).call(exchanges.settle, settle), denied)
+  await assert.rejects((await bolt(sharedToken, 'app#mail')).call(exchanges.settle, settle), denied)
+  const { leases } = broker.subscriptionOf('orders', 'mail')
+  assert.ok(mail.isOpen && leases.nextDueMs > broker.store.steadyMs + 5000)
+  await mail.call(exchanges.settle, settle)
+  assert.equal(leases.open.size, 0)
+})
+
+test("a group's dead-letter topic needs the rights on the topics of that group", async (t) => {
+  const { bolt, tokenOf } = await startQueue(t)
+  const [mail, other] = [await bolt(tokenOf('mail')), await bolt(tokenOf('other'))]
+  await mail.call(exchanges.receive, receive)
+  const topic = '%DLQ%mail'
+  await assert.rejects(other.call(exchanges.receive, { ...receive, topic }), denied)
+  await assert.rejects(other.call(exchanges.send, { ...message, topic }), denied)
+  assert.deepEqual(await mail.call(exchanges.receive, { ...receive, topic }), [])
+})
+
+test('a RocketMQ client is known by the token in its access key, or by its certificate', async (t) => {
+  const { rocket, tokenOf, broker } = await startQueue(t)
+  const other = rocket(tokenOf('other'))
+  assert.equal((await rocket(tokenOf('order')).send('1')).code, 'OK')
+  assert.equal((await rocket('', 'order').send('2')).code, 'OK')
+  assert.equal((await rocket('', 'unnamed').send('3')).code, 'UNAUTHORIZED')
+  assert.equal((await rocket('rocketmq', 'host', sharedToken).send('3')).code, 'FORBIDDEN')
+  const messages = ['news', 'orders'].map((name) => ({
+    topic: { name },
+    systemProperties: { messageId: '4' },
+    body: message.body,
+  }))
+  const refusal = (await other.open('SendMessage', { messages }).next()).value!.status
+  assert.match(refusal.message, /"other".*"orders"/)
+  assert.equal(broker.state.topics.has('news'), false)
+  assert.equal(await other.code('RecallMessage', { ...names, recallHandle: '0:1' }), 'FORBIDDEN')
+  assert.equal(await other.code('ReceiveMessage', pushReceive), 'FORBIDDEN')
+  const mail = rocket(tokenOf('mail'))
+  const [delivery] = await mail.receive({ batchSize: 1 })
+  const held = { ...names, receiptHandle: delivery!.receipt }
+  assert.equal(await other.ack(held.receiptHandle), 'FORBIDDEN')
+  assert.equal(await other.code('ChangeInvisibleDuration', held), 'FORBIDDEN')
+  assert.equal(await other.code('ForwardMessageToDeadLetterQueue', held), 'FORBIDDEN')
+  assert.equal(await other.code('NotifyClientTermination', names), 'OK')
+  assert.equal(await mail.ack(held.receiptHandle), 'OK')
+})
+
+test('a RocketMQ client finishes accepted work without the right, until its token is revoked', async (t) => {
+  const { rocket, tokenOf, access, broker } = await startQueue(t)
+  const { token, id } = access.createToken('mail')
+  const [order, mail] = [rocket(tokenOf('order')), rocket(token)]
+  const { transactionId = '' } = await order.send('half', { messageType: 'TRANSACTION' })
+  await order.send('1')
+  const [delivery] = await mail.receive()
+  const waiting = mail.receive()
+  await until(() => access.traffic().some((row) => row.action === 'consume' && row.allowed === 2))
+  access.setRules({ topics: { orders: { send: [], consume: [] } } })
+  const commit = { ...names, transactionId, resolution: 'COMMIT' } as const
+  assert.equal(await rocket(tokenOf('other')).code('EndTransaction', commit), 'FORBIDDEN')
+  assert.equal(await order.code('EndTransaction', commit), 'OK')
+  assert.deepEqual(await waiting, [])
+  assert.equal(await mail.ack(delivery!.receipt), 'OK')
+  assert.equal(await mail.code('ReceiveMessage', pushReceive), 'FORBIDDEN')
+  assert.equal(broker.topicOf('orders').end, 2)
+  access.revoke(id)
+  await assert.rejects(mail.code('Heartbeat', names))
+  assert.equal(await rocket(token).code('Heartbeat', names), 'UNAUTHORIZED')
+})
