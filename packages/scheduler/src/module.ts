@@ -70,6 +70,7 @@ export const scheduler: Module = defineModule({
     config.onChange(() => Object.assign(limits, limitsOf(config)))
     const engine = new Scheduler({ ...ctx, meter: leaderMeter(ctx) }, limits)
     const listener = createListener(engine, ctx, config.host, config.port)
+    ctx.access.onChange(() => engine.reviewRights())
     const monitor = new JobMonitor(engine)
     const serve = async () => (await import('./admin/handlers.ts')).createHandlers(engine, monitor)
     return {

@@ -50,6 +50,7 @@ export const reasonTemplates = {
   noWorker: 'no worker of application "{app}" is connected',
   noHandler: 'no worker of application "{app}" has the handler "{handler}"',
   noMatch: 'no worker of application "{app}" has {wanted}',
+  denied: 'the access rules allow no connected worker of application "{app}" to run it',
   busyWorkers: 'all workers of application "{app}" are busy',
   concurrency: 'the job is at its concurrency limit of {limit}',
   isolation: 'a worker died, and its runs are retried one at a time',

@@ -65,6 +65,7 @@ const remedies: Readonly<Record<string, string>> = {
   noWorker: 'start a worker, or pause or remove the job if it is no longer needed',
   noHandler: 'deploy the handler, or remove the job if it was deleted from the code',
   noMatch: 'start a matching worker, or edit the job',
+  denied: 'grant the right "run" in the access rules, or start a worker that has it',
   undeclared: 'deploy its code, create it with "settee job add", or cancel its firings',
   unplanned: 'create the calendar with "settee job set-calendar", or edit the job',
   ahead: 'if the clock is correct now, run "settee job replay NAME now"',
@@ -174,7 +175,7 @@ export class JobMonitor {
     if (catalog.unplanned.has(job)) return 'unplanned'
     if (job.cursor > now + incidentDelayMs) return 'ahead'
     const needsWorker = job.plan === 'due' || (job.backlog?.activeCount ?? 0) > 0
-    if (needsWorker && roster.poolOf(job.policy).members.length === 0) return 'unserved'
+    if (needsWorker && roster.workersOf(job).length === 0) return 'unserved'
     return job.plan === 'crowded' && job.dueAt < now - incidentDelayMs ? 'crowded' : undefined
   }
 
@@ -182,6 +183,7 @@ export class JobMonitor {
     const { roster, catalog } = this.#scheduler
     if (problemKind === 'undeclared') return job.name
     if (problemKind === 'unplanned') return catalog.unplanned.get(job)!
+    if (problemKind === 'unserved' && roster.isRestricted(job)) return job.name
     return problemKind === 'ahead' ? '' : roster.poolOf(job.policy).key
   }
 

@@ -125,8 +125,7 @@ export function delayCauseOf(scheduler: Scheduler, job: Job, firing?: Firing): W
   if (job.isPaused && firing?.cause !== 'person') return 'paused'
   if (job.isPaused && firing?.phase === 'queued' && isQueuedBehindPausedFiring(firing))
     return 'overlapPaused'
-  if (scheduler.roster.poolOf(job.policy).members.length === 0)
-    return findMissingWorkerCause(scheduler, job)
+  if (scheduler.roster.workersOf(job).length === 0) return findMissingWorkerCause(scheduler, job)
   if (firing === undefined) return job.plan === 'crowded' ? 'crowded' : 'behind'
   if (firing.phase === 'queued') return 'overlap'
   const run = firing.runs.find(({ phase }) => phase === 'ready')
@@ -146,7 +145,9 @@ function isQueuedBehindPausedFiring({ id, job }: Firing): boolean {
 }
 
 /** Returns why no worker can run the job. */
-export function findMissingWorkerCause({ roster }: Scheduler, { policy }: Job): WhyKind {
+export function findMissingWorkerCause({ roster }: Scheduler, job: Job): WhyKind {
+  if (roster.isRestricted(job)) return 'denied'
+  const { policy } = job
   let kind: WhyKind = 'noWorker'
   for (const member of roster.members.values()) {
     if (member.profile?.app !== policy.app || !member.isConnected || member.isDraining) continue

@@ -63,7 +63,7 @@ export class Views {
       isPaused: job.isPaused,
       isEdited: job.edits !== '',
       nextAt: dueAt === Infinity ? null : dueAt,
-      workerCount: this.#scheduler.roster.poolOf(job.policy).members.length,
+      workerCount: this.#scheduler.roster.workersOf(job).length,
       openCount: backlog?.firings.size ?? 0,
       deadCount: backlog?.deadCount ?? 0,
       last: history.length === 0 ? null : this.#buildMark(history.at(-1)!),

@@ -3,6 +3,7 @@
  * scheduler when that branch is confirmed.
  */
 import { randomBytes } from 'node:crypto'
+import { accessDeniedCode, createPrecheck } from '@settee/bolt'
 import type { AppContext } from '@settee/boot'
 import {
   checkOptionNames,
@@ -62,6 +63,7 @@ export interface Jobs {
    * is stored, and the result has `isDuplicate`.
    *
    * @throws SETTEE_JOB_BAD_OPTION, _BAD_PAYLOAD, _TOO_LARGE, _FULL, _BUSY, _UNREACHABLE: no firing.
+   *   SETTEE_ACCESS_DENIED: no firing, because this service lacks the right `enqueue`.
    *   SETTEE_JOB_REFUSED: the firing with this id was cancelled, so nothing fires for it.
    *   SETTEE_JOB_UNCONFIRMED: the job may fire; enqueue it again with `details.id` as its `id`.
    */
@@ -180,7 +182,11 @@ function defineEnqueueBranch(
   })
   /** Content hashes of what recent transactions have enqueued, by xid, job and explicit id. */
   const contentHashes = new Map<string, number>()
+  const precheck = createPrecheck(ctx.clock, (job) =>
+    schedulerClient.check({ job, id: '', payload: '', trace: '', at: 0, delayMs: 0, priority: 0 }),
+  )
   return async (call, xid, isIdGiven) => {
+    if (!isIdGiven) await precheck(call.job)
     const verdict = isIdGiven ? await checkWithTimeout(ctx, schedulerClient, call) : 'stored'
     if (verdict !== 'stored' && verdict !== 'unknown') return verdict
     const name = isIdGiven ? `${xid} ${call.job} ${call.id}` : ''
@@ -209,10 +215,14 @@ function checkWithTimeout(
   schedulerClient: Link,
   call: Call,
 ): Promise<EnqueueVerdict> {
-  const { promise, resolve } = Promise.withResolvers<EnqueueVerdict>()
+  const { promise, resolve, reject } = Promise.withResolvers<EnqueueVerdict>()
   const giveUp = (): void => resolve('unknown')
   const timer = clock.after(checkTimeoutMs, giveUp)
-  schedulerClient.check(call).then(resolve, giveUp)
+  schedulerClient
+    .check(call)
+    .then(resolve, (error: unknown) =>
+      isSetteeError(error, accessDeniedCode) ? reject(error) : giveUp(),
+    )
   return promise.finally(() => timer.cancel())
 }
 

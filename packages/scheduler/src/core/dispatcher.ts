@@ -43,6 +43,8 @@ interface JobLimiter {
 interface Lane {
   readonly key: string
   readonly policy: Policy
+  /** Set if the lane holds only this job, because some workers of its pool must not run it. */
+  readonly job: Job | undefined
   readonly priority: number
   readonly home: string
   readonly isUnsplit: boolean
@@ -171,7 +173,7 @@ export class Dispatcher {
     const { policy, isPaused } = run.firing.job
     const isLimited = this.#tickets.get(run)?.phase === 'limited'
     if (isLimited && isPaused) return 'paused'
-    const { members } = this.#ports.roster.poolOf(policy)
+    const members = this.#ports.roster.workersOf(run.firing.job)
     if (members.length === 0) return 'noWorker'
     if (isLimited) return 'concurrency'
     if (this.#isGroupFull(policy)) return 'group'
@@ -185,7 +187,7 @@ export class Dispatcher {
     const pools: (readonly Member[])[] = []
     for (const lane of lanes) {
       if (lane.isolation !== 'alone' || this.#isGroupFull(lane.policy)) continue
-      const members = candidatesOf(this.#ports.roster.poolOf(lane.policy).members, lane)
+      const members = candidatesOf(this.#membersOf(lane), lane)
       if (members.length > 0) pools.push(members)
     }
     this.#suspects.reserve(pools)
@@ -260,36 +262,52 @@ export class Dispatcher {
     const { home } = run
     const priority = priorityOf(run)
     const isUnsplit = run.shardCount === 0
+    const job = this.#ports.roster.isRestricted(run.firing.job) ? run.firing.job : undefined
     const last = this.#lastUsedLane
     const matchesLastLane =
       last?.policy === policy && last.priority === priority && last.home === home
     if (
       matchesLastLane &&
+      last.job === job &&
       last.isUnsplit === isUnsplit &&
       last.isolation === isolation &&
       last.count > 0
     )
       return last
     const keyParts = [policy.group, policy.groupConcurrency, priority, home, isUnsplit, isolation]
-    const key = this.#ports.roster.poolOf(policy).key + JSON.stringify(keyParts)
+    const key = this.#ports.roster.poolOf(policy).key + JSON.stringify([...keyParts, job?.id])
     let lane = this.#lanes.get(key)
     if (lane === undefined) {
       // prettier-ignore
-      lane = { key, policy, priority, home, isUnsplit, isolation, tickets: new MinHeap(), count: 0, lastToken: this.#lastToken }
+      lane = { key, policy, job, priority, home, isUnsplit, isolation, tickets: new MinHeap(), count: 0, lastToken: this.#lastToken }
       this.#lanes.set(key, lane)
       this.#servableLanes.add(lane)
     }
     return lane
   }
 
+  #membersOf({ job, policy }: Lane): readonly Member[] {
+    const { roster } = this.#ports
+    return job === undefined ? roster.poolOf(policy).members : roster.workersOf(job)
+  }
+
+  /** Moves the ticket's job out of a shared lane, if it has been restricted since it entered. */
+  #moveIfRestricted({ run, lane }: Ticket): boolean {
+    const { job } = run.firing
+    if (lane!.job !== undefined || !this.#ports.roster.isRestricted(job)) return false
+    this.review(job)
+    return true
+  }
+
   /** Starts the first run of a lane. Returns false if none can start. */
   #startFirst(lane: Lane): boolean {
-    const { roster, decide } = this.#ports
-    const { members } = roster.poolOf(lane.policy)
+    const { decide } = this.#ports
+    const members = this.#membersOf(lane)
     if (members.length === 0) this.#servableLanes.delete(lane)
     if (members.length === 0 || lane.count === 0) return false
     if (lane.isUnsplit) {
       const ticket = takeFirst(lane.tickets)!
+      if (this.#moveIfRestricted(ticket)) return true
       this.#free(ticket)
       const ids = members.map(({ id }) => id).sort()
       const length = pastShardCount(ticket.run.firing) ?? Math.min(ids.length, maxShards)
@@ -302,6 +320,7 @@ export class Dispatcher {
       : pickWorker(members, lane, this.#suspects)
     if (member === undefined) return false
     const ticket = takeFirst(lane.tickets)!
+    if (this.#moveIfRestricted(ticket)) return true
     const token = (lane.lastToken = member.lastToken = ++this.#lastToken)
     this.#leaveLane(lane)
     this.#assign(ticket, member, token)

@@ -51,6 +51,8 @@ export class Planner {
   /** The queues for which a worker may be available, in round-robin order. */
   readonly #roundRobin = new Queue<DueQueue>()
   #jobsAtLimit: Job[] = []
+  /** Due jobs that no connected worker has the right to run. They wait as if there were none. */
+  readonly #deniedJobs = new Set<Job>()
   #rosterVersion = 0
 
   constructor(ports: Ports) {
@@ -106,8 +108,10 @@ export class Planner {
       const { key, members } = roster.poolOf(queue.policy)
       if (members.length === 0) continue
       const job = queue.jobs.shift()!
-      if (job.plan === 'due' && roster.poolOf(job.policy).key === key)
-        remaining -= this.#fire(job, now)
+      if (job.plan === 'due' && roster.poolOf(job.policy).key === key) {
+        if (roster.workersOf(job).length === 0) this.#deniedJobs.add(job)
+        else remaining -= this.#fire(job, now)
+      }
       if (queue.jobs.length > 0) this.#roundRobin.push(queue)
       else this.#dueQueues.delete(key)
     }
@@ -119,19 +123,25 @@ export class Planner {
       this.#rosterVersion = roster.version
       this.#roundRobin.clear()
       for (const queue of this.#dueQueues.values()) this.#roundRobin.push(queue)
+      for (const job of this.#deniedJobs) this.#enqueue(job)
+      this.#deniedJobs.clear()
     }
     for (let at = this.#scheduledJobs.minKey; at <= now; at = this.#scheduledJobs.minKey) {
       const job = this.#scheduledJobs.pop()!
       if (job.plan !== 'timed' || job.dueAt !== at) continue
       job.plan = 'due'
-      const { key } = roster.poolOf(job.policy)
-      let queue = this.#dueQueues.get(key)
-      if (queue === undefined) {
-        this.#dueQueues.set(key, (queue = { policy: job.policy, jobs: new Queue() }))
-        this.#roundRobin.push(queue)
-      }
-      queue.jobs.push(job)
+      this.#enqueue(job)
     }
+  }
+
+  #enqueue(job: Job): void {
+    const { key } = this.#ports.roster.poolOf(job.policy)
+    let queue = this.#dueQueues.get(key)
+    if (queue === undefined) {
+      this.#dueQueues.set(key, (queue = { policy: job.policy, jobs: new Queue() }))
+      this.#roundRobin.push(queue)
+    }
+    queue.jobs.push(job)
   }
 
   /** Returns how many times were fired or missed. */

@@ -1,7 +1,12 @@
 /** The known workers. They register again after a restart, so the journal does not store them. */
 import { anyHandler, type Offer, type Profile } from '../protocol/worker-api.ts'
 import type { Policy } from './options.ts'
-import type { Run } from './state.ts'
+import type { Job, Run } from './state.ts'
+
+/** Returns the refusal, or undefined if the access rules allow the action. */
+export type JobRights = (action: 'enqueue' | 'run', job: string) => Error | undefined
+
+export const allRights: JobRights = () => undefined
 
 export class Member {
   readonly id: string
@@ -9,6 +14,7 @@ export class Member {
   readonly silenceMs: number
   /** Undefined after a scheduler restart, until the worker joins again. */
   profile: Profile | undefined
+  rights = allRights
   offers = new Map<string, Offer>()
   /** When the worker's process started, in steady ms. */
   startedMs = 0
@@ -61,6 +67,7 @@ export class Roster {
   /** Incremented whenever the members of any pool may have changed. */
   version = 1
   readonly #pools = new WeakMap<Policy, Pool>()
+  readonly #workers = new WeakMap<Job, Record<'all' | 'allowed', readonly Member[]>>()
 
   memberOf(id: string, silenceMs: number): Member {
     if (!this.members.has(id)) this.members.set(id, new Member(id, silenceMs))
@@ -78,6 +85,22 @@ export class Roster {
       pool.members = [...this.members.values()].filter((member) => canRun(member, policy))
     }
     return pool
+  }
+
+  /** The members of the job's pool that have the right to run it. */
+  workersOf(job: Job): readonly Member[] {
+    const all = this.poolOf(job.policy).members
+    let workers = this.#workers.get(job)
+    if (workers?.all !== all) {
+      workers = { all, allowed: all.filter(({ rights }) => rights('run', job.name) === undefined) }
+      this.#workers.set(job, workers)
+    }
+    return workers.allowed
+  }
+
+  /** Whether a member of the job's pool lacks the right to run it. */
+  isRestricted(job: Job): boolean {
+    return this.workersOf(job).length < this.poolOf(job.policy).members.length
   }
 }
 

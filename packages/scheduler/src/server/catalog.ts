@@ -32,6 +32,7 @@ import { messageCatalog } from '../message-catalog.ts'
 import { checkPayload } from '../protocol/call.ts'
 import type { Offer } from '../protocol/worker-api.ts'
 import { checkExclusions, checkTiming, timetableOf } from '../time/timetable.ts'
+import { checkDeclaration } from './job-access.ts'
 import type { SchedulerCore } from './scheduler-core.ts'
 
 type Dependencies = Pick<
@@ -273,7 +274,7 @@ export class Catalog {
 
   #recordShards(job: Job, pendingUntil = 0): PastShards | undefined {
     const { state, roster } = this.#scheduler
-    return recordShards(state, job, roster.poolOf(job.policy).members.length, pendingUntil)
+    return recordShards(state, job, roster.workersOf(job).length, pendingUntil)
   }
 
   /** Returns undefined if the job has already recorded all its shard counts. */
@@ -313,11 +314,20 @@ export class Catalog {
     const newestOptions = new Map<string, string>()
     const disputed = new Set<string>()
     const drafts = new Map<string, Content<'define'>>()
-    const refusals: Refusal[] = []
-    for (const { profile, offers } of members) {
+    const refusals = new Map<string, Refusal>()
+    const refuse = (job: string, app: string, error: unknown): void => {
+      const message = `the declaration of job "${job}" by application "${app}" was refused: ${messageOf(error)}`
+      refusals.set(`${job}/${app}`, { job, app, message, sentence: message })
+    }
+    for (const { profile, offers, rights } of members) {
       for (const [job, offer] of offers) {
         const { app } = profile!
         if (offer.options === '') continue
+        const denial = checkDeclaration(rights, offer)
+        if (denial !== undefined) {
+          refuse(job, app, denial)
+          continue
+        }
         const newest = newestOptions.get(`${job}/${app}`)
         if (newest !== undefined) {
           if (!haveSameTiming(newest, offer.options)) disputed.add(job)
@@ -327,12 +337,11 @@ export class Catalog {
         try {
           this.#declare(app, offer, drafts)
         } catch (error) {
-          const message = `the declaration of job "${job}" by application "${app}" was refused: ${messageOf(error)}`
-          refusals.push({ job, app, message, sentence: message })
+          refuse(job, app, error)
         }
       }
     }
-    this.refusals = refusals
+    this.refusals = [...refusals.values()]
     this.disputed = disputed
     return [...drafts.values()]
   }

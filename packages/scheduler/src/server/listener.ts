@@ -1,16 +1,19 @@
 /** The scheduler's Bolt listener. It validates the frames; the handlers validate their content. */
-import { createExchangeListener, type ExchangeServerContext } from '@settee/bolt'
+import { createExchangeListener, type Answerer, type ExchangeServerContext } from '@settee/bolt'
+import { openAccess } from '@settee/kit'
 import type { Listener } from '@settee/wire'
+import type { JobRights } from '../core/roster.ts'
 import type { WorkerApi } from '../protocol/worker-api.ts'
-import { protocol } from '../protocol/frames.ts'
+import { protocol, type exchanges } from '../protocol/frames.ts'
 import type { Durables } from './durables.ts'
+import { requireEnqueue, rightsOf } from './job-access.ts'
 import type { ManagedJobs } from './managed-jobs.ts'
 import type { Receipts } from './receipts.ts'
 
 /** The handlers behind the listener. `worker` is the id from the client's hello. */
 export interface ListenerHandlers {
   /** Called for each worker request, and never for a client that only enqueues. */
-  workerApiOf(worker: string): WorkerApi
+  workerApiOf(worker: string, silenceMs?: number, rights?: JobRights): WorkerApi
   readonly durables: Pick<Durables, 'save' | 'signal' | 'watch'>
   readonly managedJobs: Pick<ManagedJobs, 'put' | 'get' | 'delete' | 'list'>
   readonly receipts: Pick<Receipts, 'enqueue' | 'check'>
@@ -36,22 +39,37 @@ export function createListener(
     host,
     port,
     danger: 'start and take all jobs',
-    welcome: (worker) => ({
-      answerer: {
-        join: (profile) => scheduler.workerApiOf(worker).join(profile),
-        poll: (heldRuns) => scheduler.workerApiOf(worker).poll(heldRuns),
-        report: (report) => scheduler.workerApiOf(worker).report(report),
-        save: ({ token, checkpoint }) => scheduler.durables.save(worker, token, checkpoint),
-        signal: (signal) => scheduler.durables.signal(signal),
-        watch: ({ job, id }) => scheduler.durables.watch(job, id),
-        enqueue: (call) => scheduler.receipts.enqueue(call),
-        check: async (call) => scheduler.receipts.check(call),
-        put: (request) => scheduler.managedJobs.put(request),
-        get: async (name) => scheduler.managedJobs.get(name),
-        delete: (name) => scheduler.managedJobs.delete(name),
-        list: async ({ app, after }) => scheduler.managedJobs.list(app, after),
-      },
+    welcome: (worker, _connection, caller) => ({
+      answerer: createAnswerer(scheduler, worker, rightsOf(ctx.access ?? openAccess, caller)),
       leave: () => scheduler.leave(worker),
     }),
   })
+}
+
+/** A worker needs no right to report on the runs that it already has. */
+function createAnswerer(
+  scheduler: ListenerHandlers,
+  worker: string,
+  rights: JobRights,
+): Answerer<typeof exchanges> {
+  const { durables, receipts, managedJobs } = scheduler
+  /** Returns the request if the client has the right `enqueue` on its job. */
+  const allow = <Request extends { readonly job: string }>(request: Request): Request => {
+    requireEnqueue(rights, request.job)
+    return request
+  }
+  return {
+    join: (profile) => scheduler.workerApiOf(worker, undefined, rights).join(profile),
+    poll: (heldRuns) => scheduler.workerApiOf(worker).poll(heldRuns),
+    report: (report) => scheduler.workerApiOf(worker).report(report),
+    save: ({ token, checkpoint }) => durables.save(worker, token, checkpoint),
+    signal: (signal) => durables.signal(allow(signal)),
+    watch: (request) => durables.watch(allow(request).job, request.id),
+    enqueue: (call) => receipts.enqueue(allow(call)),
+    check: async (call) => receipts.check(allow(call)),
+    put: (request) => managedJobs.put(request, rights),
+    get: async (name) => managedJobs.get(allow(name)),
+    delete: (name) => managedJobs.delete(allow(name)),
+    list: async ({ app, after }) => managedJobs.list(app, after, rights),
+  }
 }

@@ -1,6 +1,7 @@
 /** The scheduler's side of protocol/managed.ts. */
 import { policy as policies, timing as timings, type Content } from '../core/commands.ts'
 import { hasSchedule, specOf, type JobOptions, type Spec } from '../core/options.ts'
+import { allRights } from '../core/roster.ts'
 import type { Job } from '../core/state.ts'
 import type { TimeWindow, Timing } from '../core/timing.ts'
 import { badOption, jobError } from '../errors.ts'
@@ -10,6 +11,7 @@ import type { ManagedName, ManagedPage, PutRequest } from '../protocol/managed.t
 import { batchLength } from '../protocol/worker-api.ts'
 import { timetableOf } from '../time/timetable.ts'
 import type { Catalog } from './catalog.ts'
+import { namesReachedBy, requireEnqueue } from './job-access.ts'
 import type { SchedulerCore } from './scheduler-core.ts'
 
 type Dependencies = Pick<SchedulerCore, 'state' | 'writer' | 'log' | 'now'> & {
@@ -31,10 +33,11 @@ export class ManagedJobs {
   }
 
   /** Returns false, and changes nothing, if the job exists and must not be overwritten. */
-  put(request: PutRequest): Promise<boolean> {
+  put(request: PutRequest, rights = allRights): Promise<boolean> {
     const { state, catalog } = this.#scheduler
     const { app, job: name, handler, payload } = request
     return this.#inTurn(name, async () => {
+      for (const one of namesReachedBy(state, request)) requireEnqueue(rights, one)
       const job = state.jobs.get(name)
       if (job !== undefined && !isManagedBy(job, app))
         throw jobError('SETTEE_JOB_REFUSED', `the name "${name}" belongs to another job`)
@@ -72,7 +75,7 @@ export class ManagedJobs {
     })
   }
 
-  list(app: string, after: number): ManagedPage {
+  list(app: string, after: number, rights = allRights): ManagedPage {
     const jobs = this.#scheduler.state.jobs
       .values()
       .filter((job) => job.id > after && isManagedBy(job, app))
@@ -80,6 +83,7 @@ export class ManagedJobs {
     let length = 0
     for (const job of [...jobs].sort((one, other) => one.id - other.id)) {
       if (job.payload === '' || this.#hasEnded(job)) continue
+      requireEnqueue(rights, job.name)
       payloads.push(job.payload)
       if ((length += job.payload.length) >= batchLength) return { payloads, next: job.id }
     }

@@ -21,7 +21,7 @@ import { idOfCall } from '../core/memory.ts'
 import { totalShortageOf, shortageOf, type Limits } from '../core/limits.ts'
 import { Planner } from '../core/planner.ts'
 import { isMissedByChange } from '../core/reschedule.ts'
-import { Roster } from '../core/roster.ts'
+import { allRights, Roster } from '../core/roster.ts'
 import { keyOf, type Firing, type Observer, type State } from '../core/state.ts'
 import { jobError } from '../errors.ts'
 import { measureScheduler, type Measures } from '../metrics.ts'
@@ -150,9 +150,9 @@ export class Scheduler {
   }
 
   /** @param worker a unique id that stays the same while the worker's process runs. */
-  workerApiOf(worker: string, silenceMs = this.limits.silenceMs): WorkerApi {
+  workerApiOf(worker: string, silenceMs = this.limits.silenceMs, rights = allRights): WorkerApi {
     return {
-      join: (profile) => this.#workers.join(worker, silenceMs, profile),
+      join: (profile) => this.#workers.join(worker, silenceMs, profile, rights),
       poll: (heldRuns) => this.#workers.poll(worker, heldRuns),
       report: (report) => this.#workers.report(worker, report),
     }
@@ -171,6 +171,12 @@ export class Scheduler {
   /** @deprecated Use {@link attemptLogs}. */
   get notebook(): AttemptLogs {
     return this.attemptLogs
+  }
+
+  /** Call this when the rights of a worker may have changed. Running attempts continue. */
+  reviewRights(): void {
+    this.roster.version++
+    this.wake()
   }
 
   leave(worker: string): void {

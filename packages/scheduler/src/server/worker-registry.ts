@@ -3,7 +3,7 @@ import { backoffMs } from '@settee/kit'
 import { appendLog, maxRunsWithLog, stripLog } from '../core/failure-log.ts'
 import { stopLimitMs } from '../core/firings.ts'
 import { lengthOf } from '../core/memory.ts'
-import type { Member } from '../core/roster.ts'
+import type { JobRights, Member } from '../core/roster.ts'
 import { keyOf, type Ending, type Run } from '../core/state.ts'
 import { badOption, jobError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
@@ -80,7 +80,12 @@ export class WorkerRegistry {
     this.#lastTokenBeforeRestart = this.#scheduler.state.leases.lastToken
   }
 
-  async join(id: string, silenceMs: number, profile: Profile): Promise<readonly string[]> {
+  async join(
+    id: string,
+    silenceMs: number,
+    profile: Profile,
+    rights: JobRights,
+  ): Promise<readonly string[]> {
     const { roster, catalog, steadyMs } = this.#scheduler
     if (profile.app === '' || profile.concurrency > maxConcurrency) {
       throw badOption(
@@ -95,6 +100,7 @@ export class WorkerRegistry {
     }
     const member = roster.memberOf(id, silenceMs)
     member.profile = profile
+    member.rights = rights
     member.offers = new Map(profile.handlers.map((offer) => [offer.name, offer]))
     member.startedMs = steadyMs - profile.ageMs
     member.leftMs = member.silenceMs

@@ -3,8 +3,9 @@ import { once } from 'node:events'
 import { request as requestPlain, type IncomingMessage, type RequestListener } from 'node:http'
 import { request as requestSecure } from 'node:https'
 import type { ListenerInfo } from '@settee/boot'
-import { messageOf, type Logger, type Secret } from '@settee/kit'
-import { formatAddress, HttpListener, readBody, type Admission } from '@settee/wire'
+import { messageOf, Secret, type Access, type Logger } from '@settee/kit'
+import { authenticate, formatAddress, HttpListener, readBody } from '@settee/wire'
+import type { Admission, Authentication } from '@settee/wire'
 import { codes, parse, readResponse, refusal, type XxlResponse } from './messages.ts'
 
 export interface Peer {
@@ -21,9 +22,17 @@ export interface PortOptions {
   readonly admission: Admission
   /** If empty, every caller is accepted. */
   readonly token: Secret
+  /** If set, a service may also use its own token or certificate. */
+  readonly access?: Access
   readonly log: Pick<Logger, 'warn'>
   /** Handlers by the last path segment, so any context path works. A thrown error is a refusal. */
-  readonly routes: Readonly<Record<string, (json: unknown, ip: string) => unknown>>
+  readonly routes: Readonly<Record<string, (json: unknown, ip: string, sender: Sender) => unknown>>
+}
+
+export interface Sender {
+  readonly authentication: Authentication
+  /** The access token of the request. */
+  readonly token: Secret
 }
 
 export interface Port {
@@ -102,6 +111,7 @@ export async function openPort({
   port,
   admission,
   token,
+  access,
   log,
   routes,
 }: PortOptions): Promise<Port> {
@@ -111,7 +121,9 @@ export async function openPort({
     const ip = (socket.remoteAddress ?? '').replace(/^::ffff:/, '')
     if (method !== 'POST' || headers.origin !== undefined)
       throw refusal('this port is for XXL-Job, not for browsers')
-    if (!token.isEmpty && !token.matches(String(headers[tokenHeader] ?? ''))) {
+    const sentToken = String(headers[tokenHeader] ?? '')
+    const authentication = authenticate({ token, access }, socket, sentToken)
+    if (authentication === undefined) {
       admission.countFailure('xxl', ip)
       if (!loggedCallers.has(ip) && loggedCallers.size < maxLoggedCallers) {
         loggedCallers.add(ip)
@@ -121,7 +133,10 @@ export async function openPort({
     }
     const operation = url.slice(url.lastIndexOf('/') + 1)
     if (!Object.hasOwn(routes, operation)) throw refusal('there is no such uri-mapping')
-    return routes[operation]!(await readJson(request), ip)
+    return routes[operation]!(await readJson(request), ip, {
+      authentication,
+      token: new Secret(sentToken),
+    })
   }
   const onRequest: RequestListener = (request, response) => {
     const reply = (json: object) => response.writeHead(200, jsonType).end(JSON.stringify(json))

@@ -4,7 +4,8 @@ import { countRange, numberOption } from '@settee/kit'
 import { assertMayBind, isLoopback } from '@settee/wire'
 import { badOption } from '../../errors.ts'
 import { maxConcurrency } from '../../protocol/worker-api.ts'
-import { toBaseUrl, openPort, type Port } from '../http.ts'
+import { rightsOf } from '../../server/job-access.ts'
+import { toBaseUrl, openPort, type Port, type Sender } from '../http.ts'
 import { readCallbacks, readRegistration, refusal } from '../messages.ts'
 import { createAddressRule } from './addresses.ts'
 import { ExecutorAdapter, workerNameOf, type AdapterOptions } from './executor-adapter.ts'
@@ -12,9 +13,9 @@ import { ExecutorAdapter, workerNameOf, type AdapterOptions } from './executor-a
 /** Throws SETTEE_JOB_BAD_OPTION and SETTEE_WIRE_LISTEN_FAILED. */
 export async function openAdmin(
   ctx: AppContext,
-  options: Omit<AdapterOptions, 'log'>,
+  options: Omit<AdapterOptions, 'log' | 'access'>,
 ): Promise<Port> {
-  const { admission, log } = ctx
+  const { admission, access, log } = ctx
   const { host, token, concurrency } = options.config
   assertMayBind('xxl', host, ctx.allowRemote)
   numberOption(
@@ -33,12 +34,13 @@ export async function openAdmin(
   }
   if (token.matches('default_token') && !isLoopback(host))
     log.warn('--xxl.token is the publicly known default token of XXL-Job; choose another')
-  const admin = new Admin({ ...options, log })
+  const admin = new Admin({ ...options, log, access })
   const port = await openPort({
     host,
     port: options.config.port,
     admission,
     token,
+    access,
     log,
     routes: admin.routes,
   })
@@ -64,8 +66,8 @@ class Admin {
   }
 
   readonly routes = {
-    registry: async (json: unknown, ip: string): Promise<void> => {
-      const { app, address } = this.#parseRegistration(json, ip)
+    registry: async (json: unknown, ip: string, sender: Sender): Promise<void> => {
+      const { app, address } = this.#parseRegistration(json, ip, sender)
       const limit = this.#options.config['max-executors']
       const existingAdapter = this.#adapters.get(workerNameOf(app, address))
       if (existingAdapter === undefined && this.#adapters.size >= limit) {
@@ -80,22 +82,25 @@ class Admin {
         .map((other) => other.withdraw())
       await Promise.all([
         ...withdrawals,
-        (existingAdapter ?? this.#addAdapter(app, address)).register(),
+        (existingAdapter ?? this.#addAdapter(app, address, sender)).register(sender),
       ])
+      this.#requireAnyJob(app, ip, sender)
     },
 
-    registryRemove: async (json: unknown, ip: string): Promise<void> => {
-      const { app, address } = this.#parseRegistration(json, ip)
+    registryRemove: async (json: unknown, ip: string, sender: Sender): Promise<void> => {
+      const { app, address } = this.#parseRegistration(json, ip, sender)
       await this.#adapters.get(workerNameOf(app, address))?.withdraw()
     },
 
-    callback: async (json: unknown, ip: string): Promise<void> => {
+    callback: async (json: unknown, ip: string, sender: Sender): Promise<void> => {
       const pendingCallbacks: Promise<void>[] = []
       const callbacks = new Map(readCallbacks(json).map((one) => [one.logId, one]))
-      for (const { attempts } of this.#adapters.values()) {
-        for (const [token, attempt] of attempts) {
+      let hasForeignRun = false
+      for (const adapter of this.#adapters.values()) {
+        for (const [token, attempt] of adapter.attempts) {
           if (!callbacks.has(token) || attempt.isLost) continue
-          pendingCallbacks.push(attempt.onCallback(callbacks.get(token)!))
+          if (!adapter.belongsTo(sender)) hasForeignRun = true
+          else pendingCallbacks.push(attempt.onCallback(callbacks.get(token)!))
           callbacks.delete(token)
         }
       }
@@ -114,6 +119,8 @@ class Admin {
         )
       }
       await Promise.all(pendingCallbacks)
+      if (hasForeignRun)
+        throw this.#refuse('the run belongs to the executor of another service', ip)
     },
   }
 
@@ -126,20 +133,41 @@ class Admin {
     await Promise.all(Array.from(this.#adapters.values(), (adapter) => adapter.stop()))
   }
 
-  #addAdapter(app: string, address: string): ExecutorAdapter {
+  #addAdapter(app: string, address: string, sender?: Sender): ExecutorAdapter {
     const name = workerNameOf(app, address)
-    const adapter = new ExecutorAdapter(this.#options, app, address, () =>
-      this.#adapters.delete(name),
+    const adapter = new ExecutorAdapter(
+      this.#options,
+      app,
+      address,
+      () => this.#adapters.delete(name),
+      sender,
     )
     this.#adapters.set(name, adapter)
     return adapter
   }
 
-  #parseRegistration(json: unknown, ip: string): { app: string; address: string } {
+  /**
+   * Reports the refusal to an executor that may run none of its application's jobs. It stays
+   * registered, so that it gets runs as soon as it has the right.
+   */
+  #requireAnyJob(app: string, ip: string, { authentication }: Sender): void {
+    const { scheduler, access } = this.#options
+    const rights = rightsOf(access, authentication.caller)
+    let denial: Error | undefined
+    for (const { name, policy } of scheduler.state.jobs.values())
+      if (policy.app === app && (denial = rights('run', name)) === undefined) return
+    if (denial !== undefined) throw this.#refuse(denial.message, ip)
+  }
+
+  #parseRegistration(json: unknown, ip: string, sender: Sender): { app: string; address: string } {
     const { registryKey, registryValue } = readRegistration(json)
     const address = toBaseUrl(registryValue)
     if (address === undefined)
       throw this.#refuse('the address must have the form http://10.0.0.7:9999/', ip)
+    const isTaken = this.#adapters
+      .values()
+      .some((one) => one.peer.address === address && one.isReady && !one.belongsTo(sender))
+    if (isTaken) throw this.#refuse(`the executor of another service responds at ${address}`, ip)
     if (this.#isAddressAllowed(address, ip)) return { app: registryKey.toWellFormed(), address }
     throw this.#refuse(
       `${address} differs from the address of the connection; allow it with --xxl.peers`,

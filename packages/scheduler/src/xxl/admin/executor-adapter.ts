@@ -2,7 +2,8 @@
  * Represents one XXL-Job executor to the scheduler, as a worker that has every handler. The adapter
  * accepts runs while the executor is registered and responds to `/beat`.
  */
-import { messageOf, type Logger } from '@settee/kit'
+import { messageOf, Secret, type Access, type Logger } from '@settee/kit'
+import type { Authentication } from '@settee/wire'
 import { messageCatalog } from '../../message-catalog.ts'
 import {
   anyHandler,
@@ -11,9 +12,10 @@ import {
   type Assignments,
   type Start,
 } from '../../protocol/worker-api.ts'
+import { rightsOf } from '../../server/job-access.ts'
 import { buildStart } from '../../server/worker-registry.ts'
 import type { Scheduler } from '../../server/scheduler.ts'
-import { callTimeoutMs, post, type Peer } from '../http.ts'
+import { callTimeoutMs, post, type Peer, type Sender } from '../http.ts'
 import { codes, registerIntervalMs } from '../messages.ts'
 import { WakeableTimer } from '../wakeable-timer.ts'
 import { RemoteAttempt, type ExecutorState } from './remote-attempt.ts'
@@ -25,6 +27,7 @@ export interface AdapterOptions {
   readonly store: ExecutorStore
   readonly config: AdminConfig
   readonly log: Logger
+  readonly access: Access
 }
 
 const beatIntervalMs = 3000
@@ -46,7 +49,7 @@ export function workerNameOf(app: string, address: string): string {
 }
 
 export class ExecutorAdapter implements ExecutorState {
-  readonly peer: Peer
+  peer: Peer
   readonly api: WorkerApi
   /** By token. */
   readonly attempts: Map<number, RemoteAttempt> = new Map()
@@ -57,11 +60,19 @@ export class ExecutorAdapter implements ExecutorState {
   readonly #onGone: () => void
   readonly #stopController = new AbortController()
   readonly #timers: Record<'beat' | 'join', WakeableTimer>
+  #authentication: Authentication
   #isStopping = false
   #silentMs = 0
   #unregisteredMs = 0
 
-  constructor(options: AdapterOptions, app: string, address: string, onGone: () => void) {
+  /** @param sender undefined for an executor that is restored after a restart. */
+  constructor(
+    options: AdapterOptions,
+    app: string,
+    address: string,
+    onGone: () => void,
+    sender?: Sender,
+  ) {
     const { scheduler, store, config } = (this.#options = options)
     this.#name = workerNameOf(app, address)
     this.#onGone = onGone
@@ -69,12 +80,19 @@ export class ExecutorAdapter implements ExecutorState {
       beat: new WakeableTimer(scheduler.clock),
       join: new WakeableTimer(scheduler.clock),
     }
-    this.peer = { app, address, token: config.token, signal: this.#stopController.signal }
+    const entry = store.entries.get(this.#name)
+    this.#authentication = sender?.authentication ??
+      entry?.authentication ?? { caller: undefined, hasSharedToken: true }
+    // A service's own token is not stored, so it is unknown until the executor registers again.
+    const token = this.#authentication.hasSharedToken
+      ? config.token
+      : (sender?.token ?? new Secret(''))
+    this.peer = { app, address, token, signal: this.#stopController.signal }
     this.api = scheduler.workerApiOf(
       this.#name,
       Math.max(Math.ceil(config['executor-timeout']), beatIntervalMs),
+      (action, job) => rightsOf(options.access, this.#authentication.caller)(action, job),
     )
-    const entry = store.entries.get(this.#name)
     if (entry?.isWithdrawn) this.#unregisteredMs = Infinity
     for (const [token, jobId] of entry?.sent ?? []) {
       const run = scheduler.roster.members.get(this.#name)?.runs.get(token)
@@ -89,7 +107,14 @@ export class ExecutorAdapter implements ExecutorState {
   }
 
   get isReady(): boolean {
-    return this.isAnswering && !this.#isWithdrawn && !this.#isStopping
+    const { caller } = this.#authentication
+    const isRevoked = caller !== undefined && this.#options.access.isRevoked(caller.credential)
+    return this.isAnswering && !this.#isWithdrawn && !this.#isStopping && !isRevoked
+  }
+
+  /** Executors that use `--xxl.token` count as one service. */
+  belongsTo({ authentication }: Sender): boolean {
+    return serviceOf(authentication) === serviceOf(this.#authentication)
   }
 
   get #isWithdrawn(): boolean {
@@ -100,7 +125,12 @@ export class ExecutorAdapter implements ExecutorState {
     return this.#options.scheduler.roster.members.get(this.#name)?.runs.has(token) ?? false
   }
 
-  async register(): Promise<void> {
+  async register({ authentication, token }: Sender): Promise<void> {
+    const { scheduler, config } = this.#options
+    if (authentication.caller?.name !== this.#authentication.caller?.name) scheduler.reviewRights()
+    this.#authentication = authentication
+    // An executor expects its own token from the admin, and must not learn `--xxl.token`.
+    this.peer = { ...this.peer, token: authentication.hasSharedToken ? config.token : token }
     this.#unregisteredMs = 0
     if (!this.isAnswering) this.#timers.beat.wake()
     await this.#reconcile()
@@ -252,7 +282,11 @@ export class ExecutorAdapter implements ExecutorState {
     // After the adapter has stopped, its attempts are gone from memory, but the store must keep the
     // runs that were sent.
     if (this.#stopController.signal.aborted) return
-    if (this.#options.store.entries.get(this.#name)?.isWithdrawn !== this.#isWithdrawn)
+    const entry = this.#options.store.entries.get(this.#name)
+    if (
+      entry?.isWithdrawn !== this.#isWithdrawn ||
+      JSON.stringify(entry.authentication) !== JSON.stringify(this.#authentication)
+    )
       await this.#save()
   }
 
@@ -262,8 +296,13 @@ export class ExecutorAdapter implements ExecutorState {
     return this.#options.store.write(this.#name, {
       app,
       address,
+      authentication: this.#authentication,
       isWithdrawn: this.#isWithdrawn,
       sent,
     })
   }
+}
+
+function serviceOf({ caller, hasSharedToken }: Authentication): string | undefined {
+  return hasSharedToken ? undefined : caller?.name
 }

@@ -1,10 +1,13 @@
 /** Stores which executors are registered and which runs they were sent, for use after a restart. */
 import { JsonCommands, type AppContext } from '@settee/boot'
 import type { Replica } from '@settee/journal'
+import type { Authentication } from '@settee/wire'
 
 export interface Entry {
   readonly app: string
   readonly address: string
+  /** Absent in entries of earlier releases. It holds no secret. */
+  readonly authentication?: Authentication
   /** The executor has left or expired, and is kept only for its runs. Its address may be reused. */
   readonly isWithdrawn: boolean
   /**

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { json } from 'node:stream/consumers'
-import { createApp, type StartOptions } from '@settee/boot'
+import { createApp, type Module, type StartOptions } from '@settee/boot'
 import { ask } from '@settee/boot/testing'
 import type { ManualClock } from '@settee/kit'
 import { until as pollUntil } from '@settee/test-support/until'
@@ -18,8 +18,10 @@ export type Body = Readonly<Record<string, unknown>>
 export type Reply = { code: number; msg?: string; content?: Body; data?: Body }
 export type Seen = { phase: string; endings: string[]; reasons: string; log: string }
 
-export async function startAdmin(options: StartOptions) {
-  const app = await createApp({ name: 'settee' }).use(scheduler).use(xxl).start(options)
+export async function startAdmin(options: StartOptions, modules: readonly Module[] = []) {
+  const app = await createApp({ name: 'settee' })
+    .use([...modules, scheduler, xxl])
+    .start(options)
   const engine = schedulerOf(app.context)
   const define = (job: string, definition: Definition) =>
     engine.catalog.edit(job, {
@@ -74,13 +76,15 @@ export async function startAdmin(options: StartOptions) {
 export class FakePeer {
   answer: (word: string, body: Body) => Reply | undefined = () => ({ code: 200 })
   port = 0
-  readonly calls: { path: string; body: Body; code: number | undefined }[] = []
+  token: string = token
+  readonly calls: { path: string; body: Body; code: number | undefined; tokenMatches: boolean }[] =
+    []
   readonly #server = createServer((request, response) => {
     const serve = (body: unknown): void => {
       const path = request.url!
-      const isKnown = request.headers['xxl-job-access-token'] === token
+      const isKnown = request.headers['xxl-job-access-token'] === this.token
       const reply = isKnown ? this.answer(path.split('/').at(-1)!, body as Body) : { code: 500 }
-      this.calls.push({ path, body: body as Body, code: reply?.code })
+      this.calls.push({ path, body: body as Body, code: reply?.code, tokenMatches: isKnown })
       if (reply === undefined) response.destroy()
       else response.end(JSON.stringify(reply))
     }

@@ -1,0 +1,94 @@
+/** Access rules and service identity for XXL-Job executors. */
+import assert from 'node:assert/strict'
+import { mkdtempDisposable } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test, type TestContext } from 'node:test'
+import { TestAccess } from '@settee/access/testing'
+import { createManualClock } from '@settee/kit'
+import { FakePeer, postJson, startAdmin, token, until } from '../../../test/support/xxl/peers.ts'
+
+async function setUp(t: TestContext) {
+  const stack = new AsyncDisposableStack()
+  t.after(() => stack.disposeAsync())
+  const dir = stack.use(await mkdtempDisposable(join(tmpdir(), 'settee-xxl-'))).path
+  const clock = createManualClock(Date.UTC(2027, 0))
+  const access = new TestAccess({ jobs: { pay: { run: ['billing'] } } })
+  const argv = ['--xxl.enabled', '--xxl.port=0', `--xxl.token=${token}`, '--data', dir]
+  const start = () => startAdmin({ argv, clock }, [access.module])
+  const fixture = {
+    access,
+    admin: await start(),
+    until: (isDone: () => unknown) => until(isDone, clock),
+    async restart() {
+      await fixture.admin.app.stop()
+      fixture.admin = await start()
+    },
+    async startExecutor(this: void, service: string) {
+      const { token: ownToken, id } = access.createToken(service)
+      const peer = stack.use(await new FakePeer().listen())
+      peer.token = ownToken
+      peer.answer = (operation) => ({ code: operation === 'idleBeat' ? 500 : 200 })
+      const post = (operation: string, body: unknown) =>
+        postJson(fixture.admin.url, `/api/${operation}`, body, { 'xxl-job-access-token': ownToken })
+      const registration = { registryKey: 'billing', registryValue: peer.url }
+      return { id, peer, post, registration, runs: () => peer.bodiesOf('/run') }
+    },
+  }
+  stack.defer(() => fixture.admin.app.stop())
+  return fixture
+}
+
+test('an executor gets only the jobs that it may run, also if jobs share a handler', async (t) => {
+  const fixture = await setUp(t)
+  const { admin, access } = fixture
+  const other = await fixture.startExecutor('other')
+  await admin.fire('pay')
+  assert.match((await other.post('registry', other.registration)).msg!, /"other".*"pay"/)
+  await admin.fire('open')
+  await fixture.until(() => other.runs().length > 0)
+  const jobsRun = () => other.runs().map((run) => run['executorParams'])
+  assert.deepEqual(jobsRun(), ['open'])
+  access.setRules({ jobs: { pay: { run: ['other'] } } })
+  await fixture.until(() => other.runs().length > 1)
+  assert.deepEqual(jobsRun(), ['open', 'pay'])
+  assert.ok(other.peer.calls.every(({ tokenMatches }) => tokenMatches))
+  access.revoke(other.id)
+  await fixture.until(() => admin.workers().length === 0)
+  assert.equal((await other.post('registry', other.registration)).code, 500)
+})
+
+test('scheduled times wait while no executor has the right, and fire after the grant', async (t) => {
+  const fixture = await setUp(t)
+  const { admin, access } = fixture
+  const other = await fixture.startExecutor('other')
+  await other.post('registry', other.registration)
+  await admin.define('pay', { fixedRateMs: 1000 })
+  const incidents = () =>
+    admin.app.context.modules.flatMap(({ instance }) => instance.incidents?.() ?? [])
+  await fixture.until(() => incidents().some(({ kind }) => kind === 'denied'))
+  assert.equal(admin.engine.state.lastFiringId, 0)
+  access.setRules({ mode: 'monitor', jobs: { pay: { run: ['billing'] } } })
+  await other.post('registry', other.registration)
+  await fixture.until(() => other.runs().length > 0)
+})
+
+test('a run stays with its service, also across a restart of the scheduler', async (t) => {
+  const fixture = await setUp(t)
+  const [billing, other] = [
+    await fixture.startExecutor('billing'),
+    await fixture.startExecutor('other'),
+  ]
+  await billing.post('registry', billing.registration)
+  await fixture.admin.fire('pay')
+  await fixture.until(() => billing.runs().length > 0)
+  for (const operation of ['registry', 'registryRemove'])
+    assert.match((await other.post(operation, billing.registration)).msg!, /another service/)
+  await fixture.restart()
+  const callback = [{ logId: billing.runs()[0]!['logId'], handleCode: 200 }]
+  assert.match((await other.post('callback', callback)).msg!, /another service/)
+  assert.equal((await billing.post('callback', callback)).code, 200)
+  assert.deepEqual(fixture.admin.see('pay').endings, ['succeeded'])
+  await billing.post('registry', billing.registration)
+  await fixture.until(() => fixture.admin.workers().length === 1)
+})

@@ -1,0 +1,116 @@
+import assert from 'node:assert/strict'
+import { describe, test } from 'node:test'
+import type { AppContext } from '@settee/boot'
+import { defineSaga, orchestrate, sagaEvent, sagas } from '@settee/saga'
+import { job, jobs, schedule } from '@settee/scheduler'
+import { createLink } from '@settee/scheduler/managed'
+import { schedulerOf } from '@settee/scheduler/module'
+import { until } from '@settee/test-support/until'
+import { transactions } from '@settee/tx'
+import { denied, startSite } from '../../test/support/access-work.ts'
+
+const invoice = job<string>('invoice')
+const rules = { jobs: { invoice: { enqueue: ['order'], run: ['billing'] } } }
+const connect = (ctx: AppContext) => ({ ...jobs(ctx), ...sagas(ctx), tx: transactions(ctx) })
+const noClients = (): void => {}
+
+describe('access rules for jobs', { concurrency: true }, () => {
+  test('only a service with the right may enqueue, and only one with the right gets runs', async (t) => {
+    const { startService, ctx, incidents } = await startSite(t, rules)
+    const ran: string[] = []
+    const worker = (name: string) => [schedule(invoice, {}, () => void ran.push(name))]
+    const { clients: other } = await startService('other', connect, worker('other'), 'billing')
+    assert.equal(schedulerOf(ctx).state.jobs.has('invoice'), false)
+    await startService('billing', noClients, worker('billing'))
+    const { clients: order } = await startService('order', connect)
+    await assert.rejects(other.enqueue(invoice, 'a'), { ...denied, message: /"other".*"invoice"/ })
+    for (const options of [{}, { id: 'a' }])
+      await assert.rejects(
+        other.tx.run({ name: 'pay' }, () => other.enqueue(invoice, 'a', options)),
+        denied,
+      )
+    await order.tx.run({ name: 'pay' }, () => order.enqueue(invoice, 'b'))
+    await Promise.all(Array.from({ length: 19 }, () => order.enqueue(invoice, 'c')))
+    await until(() => ran.length === 20)
+    assert.deepEqual(new Set(ran), new Set(['billing']))
+    await until(() => /declaration of job "invoice".*"other"/.test(incidents()))
+  })
+
+  test('a withdrawn right lets the running attempt end, and other runs wait for the grant', async (t) => {
+    const { startService, access, ctx } = await startSite(t, rules)
+    const ran: string[] = []
+    const mayFinish = Promise.withResolvers<void>()
+    const worker = schedule(invoice, { workerConcurrency: 1 }, ({ payload, attempt }) => {
+      ran.push(`${payload} ${attempt}`)
+      return mayFinish.promise
+    })
+    const { tokenId } = await startService('billing', noClients, [worker])
+    const { clients: order } = await startService('order', connect)
+    const { state, roster, dispatcher } = schedulerOf(ctx)
+    for (const payload of ['running', 'queued']) await order.enqueue(invoice, payload)
+    await until(() => ran.length === 1)
+    access.setRules({ jobs: { invoice: { run: [] } } })
+    mayFinish.resolve()
+    await until(() => state.firings.size === 1)
+    await order.enqueue(invoice, 'new')
+    for (const { runs } of state.firings.values())
+      assert.equal(dispatcher.obstacleOf(runs[0]!), 'noWorker')
+    assert.deepEqual(ran, ['running 1'])
+    access.setRules(rules)
+    await until(() => state.firings.size === 0)
+    assert.deepEqual(ran, ['running 1', 'queued 1', 'new 1'])
+    access.revoke(tokenId)
+    await until(() => roster.members.values().every(({ isConnected }) => !isConnected))
+  })
+
+  test('a schedule and a following job need enqueue, and are declared after the grant', async (t) => {
+    const { startService, access, ctx } = await startSite(t, { jobs: { '*': { enqueue: [] } } })
+    const { catalog, state } = schedulerOf(ctx)
+    await startService('billing', noClients, [
+      schedule('nightly', { cron: '0 2 * * *' }, () => {}),
+      schedule('parent', { next: [invoice] }, () => {}),
+    ])
+    await until(() => catalog.refusals.length === 2)
+    assert.equal(state.jobs.size, 0)
+    access.setRules({ mode: 'monitor', jobs: { '*': { enqueue: [] } } })
+    await until(() => state.jobs.has('nightly') && state.jobs.has('parent'))
+    assert.deepEqual(catalog.refusals, [])
+    assert.ok(access.traffic().some((row) => row.resource === 'invoice' && row.wouldRefuse > 0))
+  })
+
+  test('a managed job cannot reach a protected job through its handler or its next', async (t) => {
+    const { startService } = await startSite(t, rules)
+    await startService('billing', noClients, [schedule(invoice, {}, () => {})])
+    const { clients: link } = await startService('other', createLink)
+    try {
+      const never = { at: 0, delayMs: 0 }
+      const own = { app: 'other', job: 'mine', handler: 'work', requestId: '1', options: '{}' }
+      const start = { at: 0, delayMs: 3_600_000 }
+      const request = { ...own, payload: '1', start, end: never, count: 0, overwrites: true }
+      for (const change of [
+        { job: 'invoice' },
+        { app: 'billing', handler: 'invoice' },
+        { options: '{"next":["invoice"]}' },
+      ])
+        await assert.rejects(link.putJob({ ...request, ...change }), denied)
+      assert.equal(await link.putJob(request), true)
+    } finally {
+      await link.close()
+    }
+  })
+
+  test('starting a saga, signalling it and reading its result need enqueue on saga:NAME', async (t) => {
+    const { startService } = await startSite(t, {
+      jobs: { 'saga:deliver': { enqueue: ['order'], run: ['shipping'] } },
+    })
+    const deliver = defineSaga<string>('deliver').step('pack', { kind: 'pivot', run: () => 7 })
+    await startService('shipping', noClients, [orchestrate(deliver)])
+    const { clients: order } = await startService('order', connect)
+    const { clients: other } = await startService('other', connect)
+    await assert.rejects(other.start(deliver, 'a'), denied)
+    await order.start(deliver, 'a', { id: '1' })
+    await assert.rejects(other.signal(deliver, '1', sagaEvent<number>('paid'), 1), denied)
+    await assert.rejects(other.result(deliver, '1'), denied)
+    assert.deepEqual(await order.result(deliver, '1'), { pack: 7 })
+  })
+})
