@@ -74,17 +74,27 @@ export class Publisher {
     )
     // An entry must not overtake an earlier one with the same key, so it also fails with that one.
     const lastSends = new Map<string, Promise<string>>()
+    const earlierFailure = new Error('an earlier entry with this partitionKey has failed')
     const sends = drafts.map((draft) => {
       const { orderKey } = draft.options
       if (orderKey === undefined) return this.#send(draft)
       const send = Promise.resolve(lastSends.get(orderKey)).then(
         () => this.#send(draft),
-        () => Promise.reject(new Error('an earlier entry with this partitionKey has failed')),
+        () => Promise.reject(earlierFailure),
       )
       lastSends.set(orderKey, send)
       return send
     })
-    return (await Promise.allSettled(sends)).flatMap((result, at) =>
+    const results = await Promise.allSettled(sends)
+    // If the access rules have refused the request as a whole, its status says so.
+    const reasons = results.flatMap((one) =>
+      one.status === 'rejected' ? (one.reason as unknown) : [],
+    )
+    const isUnsent = (error: unknown) =>
+      error === earlierFailure || isSetteeError(error, 'SETTEE_ACCESS_DENIED')
+    if (reasons.length > 0 && reasons.length === results.length && reasons.every(isUnsent))
+      throw reasons[0]
+    return results.flatMap((result, at) =>
       result.status === 'rejected'
         ? { entryId: entries[at]!.entryId, error: messageOf(result.reason) }
         : [],

@@ -2,7 +2,7 @@
  * Consumes one subscription: turns each message into a CloudEvent, chooses its route, and turns the
  * application's response into the message's outcome.
  */
-import { messageOf, sleep } from '@settee/kit'
+import { isSetteeError, messageOf, sleep } from '@settee/kit'
 import type { Message } from '@settee/mq'
 import { createRelay, OutcomeError, toPlainJson } from '@settee/mq/relay'
 import type { Relay, RelayedBody } from '@settee/mq/relay'
@@ -41,6 +41,8 @@ const timeoutMarginMs = 15_000
 export class Subscriber {
   readonly subscription: Subscription
   readonly relay: Relay
+  /** Called each time that the access rules refuse the subscription. It keeps trying. */
+  onDenied: ((error: Error) => void) | undefined
   readonly #runtime: Runtime
   readonly #publisher: Publisher
   readonly #deliver: Deliver
@@ -60,7 +62,15 @@ export class Subscriber {
     this.#runtime = runtime
     this.#publisher = publisher
     this.#deliver = deliver
-    this.relay = createRelay(ctx, toQueueName(subscription.topic), options, this.#handle)
+    this.relay = createRelay(
+      ctx,
+      toQueueName(subscription.topic),
+      options,
+      this.#handle,
+      (error) => {
+        if (isSetteeError(error, 'SETTEE_ACCESS_DENIED')) this.onDenied?.(error)
+      },
+    )
   }
 
   readonly #handle = async (body: RelayedBody, message: Message): Promise<void> => {

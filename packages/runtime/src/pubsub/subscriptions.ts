@@ -93,15 +93,21 @@ export class Subscriptions {
     const rival = findRival([...this.#declared, ...this.#running], subscriber)
     if (rival !== undefined && rival.subscription.type !== 'STREAMING') throw duplicate(subscriber)
     const { promise: closed, resolve: end } = Promise.withResolvers<void>()
+    let denial: Error | undefined
     if (!this.#closing.signal.aborted) {
       this.#streamEnds.add(end)
       void stream.send(streamResponse.encode({ initial: {} }))
+      subscriber.onDenied = (error) => {
+        denial = error
+        end()
+      }
       this.#start(subscriber)
       await Promise.race([events.readResponses(requests), closed]).finally(() => {
         this.#streamEnds.delete(end)
         return this.#stop(subscriber)
       })
     }
+    if (denial !== undefined) throw denial
     if (!this.#closing.signal.aborted) return
     throw runtimeError('SETTEE_RUNTIME_NOT_READY', 'the runtime is stopping', { status: 503 })
   }

@@ -46,6 +46,7 @@ const defaultArgv = [
 export async function startEnvironment(
   t: Pick<TestContext, 'after'>,
   controlPlaneArgv: readonly string[] = [],
+  controlPlaneModules: readonly Module[] = [],
 ) {
   const stops: (() => unknown)[] = []
   t.after(async () => {
@@ -57,10 +58,12 @@ export async function startEnvironment(
     return running
   }
   const controlPlane = await start(
-    createApp({ name: 'settee' })
-      .use(log)
-      .use(services)
-      .use(http({ port: 0 })),
+    createApp({ name: 'settee' }).use([
+      log,
+      ...controlPlaneModules,
+      ...services,
+      http({ port: 0 }),
+    ]),
     [...defaultArgv, ...controlPlaneArgv],
   )
   const url = controlPlane.listeners.find(({ name }) => name === 'http')!.address
@@ -75,7 +78,7 @@ export async function startEnvironment(
       this: void,
       name: string,
       options: Partial<RuntimeConfig> = {},
-      { opens = true } = {},
+      { opens = true, argv = [] as readonly string[] } = {},
     ) {
       let runtime!: Runtime
       const module = defineModule({
@@ -86,6 +89,7 @@ export async function startEnvironment(
       })
       const running = await startApp(
         createApp({ name }).use([log, queueSettings, jobSettings, dynamicSettings, module]),
+        argv,
       )
       const grpc = new GrpcClient(`http://127.0.0.1:${runtime.grpcPort}`)
       stops.push(() => grpc.close())

@@ -1,0 +1,75 @@
+/** The refusals of access rules, as the HTTP and gRPC callers of a runtime see them. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { TestAccess } from '@settee/access/testing'
+import { statusOf } from '@settee/grpc'
+import { scheduleRequest } from '../src/jobs/messages.ts'
+import { daprService, layottoService } from '../src/protocol/fields.ts'
+import {
+  bulkRequest,
+  publishRequest,
+  streamRequest,
+  streamResponse,
+} from '../src/pubsub/messages.ts'
+import { startEnvironment } from './support/runtime.ts'
+
+const isDenied = (error: unknown) => statusOf(error) === 'PERMISSION_DENIED'
+const rulesFor = (service: string) => ({
+  topics: { orders: { send: [service], consume: [service] } },
+  jobs: { 'shop:*': { enqueue: [service] } },
+})
+
+test('a runtime reports a refusal as 403 or PERMISSION_DENIED, until it has the right', async (t) => {
+  const access = new TestAccess(rulesFor('order'))
+  const { startRuntime } = await startEnvironment(t, [], [access.module])
+  const argv = ['--token', access.createToken('shop').token]
+  const { request, grpc } = await startRuntime('shop', {}, { argv })
+  const target = { pubsubName: 'pubsub', topic: 'orders' }
+  const entries = ['a', 'b'].map((entryId) => ({
+    entryId,
+    event: entryId,
+    contentType: 'text/plain',
+  }))
+  const httpRequests = [
+    ['POST', '/v1.0/publish/pubsub/orders', {}],
+    ['POST', '/v1.0-alpha1/publish/bulk/pubsub/orders?metadata.partitionKey=k', entries],
+    ['POST', '/v1.0-alpha1/jobs/report', { dueTime: '1h' }],
+    ['GET', '/v1.0-alpha1/jobs/report', undefined],
+    ['DELETE', '/v1.0-alpha1/jobs/report', undefined],
+  ] as const
+  const grpcRequests = [
+    [`${daprService}/PublishEvent`, publishRequest.encode({ ...target, data: Buffer.from('a') })],
+    [
+      `${layottoService}/PublishEvent`,
+      publishRequest.encode({ ...target, data: Buffer.from('a') }),
+    ],
+    [
+      `${daprService}/BulkPublishEvent`,
+      bulkRequest.encode({ ...target, entries: [{ entryId: 'a', data: Buffer.from('a') }] }),
+    ],
+    [
+      `${daprService}/ScheduleJobAlpha1`,
+      scheduleRequest.encode({ job: { name: 'audit', dueTime: '1h' } }),
+    ],
+  ] as const
+  const receiveEvent = async () => {
+    const stream = grpc.stream(`${daprService}/SubscribeTopicEventsAlpha1`)
+    await stream.send(streamRequest.encode({ initial: target }))
+    for await (const bytes of stream) if (streamResponse.decode(bytes).event.length > 0) return true
+    return false
+  }
+
+  for (const [method, path, body] of httpRequests) {
+    const response = await request(method, path, body)
+    assert.equal(response.status, 403, path)
+    assert.match(await response.text(), /SETTEE_ACCESS_DENIED/)
+  }
+  for (const [path, bytes] of grpcRequests) await assert.rejects(grpc.unary(path, bytes), isDenied)
+  await assert.rejects(receiveEvent(), isDenied)
+
+  access.setRules(rulesFor('shop'))
+  for (const [method, path, body] of httpRequests)
+    assert.ok((await request(method, path, body)).ok, path)
+  for (const [path, bytes] of grpcRequests) await grpc.unary(path, bytes)
+  assert.ok(await receiveEvent())
+})
