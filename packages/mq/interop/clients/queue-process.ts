@@ -2,6 +2,7 @@
  * Runs the queue in its own process, so that it can be killed. Accepts the flags of the control
  * plane.
  */
+import { TestAccess } from '@settee/access/testing'
 import { createApp, http } from '@settee/boot'
 import { answerLines } from '@settee/interop/lines'
 import { eventually } from '@settee/interop/report'
@@ -9,7 +10,9 @@ import { tx } from '@settee/tx/module'
 import { brokerOf, mq } from '../../src/module.ts'
 import { rocketmq } from '../../src/rocketmq/module.ts'
 
+const access = new TestAccess()
 const app = await createApp({ name: 'settee' })
+  .use(access.module)
   .use(tx)
   .use(mq)
   .use(rocketmq)
@@ -17,7 +20,10 @@ const app = await createApp({ name: 'settee' })
   .start({ argv: process.argv.slice(2) })
 const broker = brokerOf(app.context)
 
-await answerLines<{ topic: string; group: string; maxAttempts: number }>({
+await answerLines<{ topic: string; group: string; maxAttempts: number; service: string }>({
+  createToken: ({ service }) => access.createToken(service).token,
+  allowOnly: ({ topic, service }) =>
+    access.setRules({ topics: { [topic]: { send: [service], consume: [service] } } }),
   doors: () => Object.fromEntries(app.listeners.map(({ name, address }) => [name, address])),
   subscribe: ({ topic, group, maxAttempts }) =>
     broker.admin.subscribe(topic, group, { maxAttempts, minBackoffMs: 250 }),

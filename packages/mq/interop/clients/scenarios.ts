@@ -175,6 +175,17 @@ export const scenarios: Scenarios = {
 
 /** Each of these scenarios has its own queue. */
 export const restartScenarios: Scenarios = {
+  async "a service's token as the access key"(fixture) {
+    const accessKey = (await fixture.operate('createToken', { service: 'order' })) as string
+    await fixture.operate('allowOnly', { service: 'other' })
+    const producer = await fixture.open('producer', { accessKey, secret: 'unused' })
+    const consumer = await fixture.open('push', { accessKey, secret: 'unused' })
+    const send = () => producer.ask('send', { topic: fixture.topic, body: 'a' })
+    await assert.rejects(send(), /"order".*send/)
+    await fixture.operate('allowOnly', { service: 'order' })
+    await send()
+    assert.deepEqual(attemptsOf(await consumer.received(1)), ['a#1'])
+  },
   async 'kill and restart of the server'(fixture) {
     const other = fixture.next()
     const [push, simple] = await Promise.all([fixture.open('push'), other.open('simple')])

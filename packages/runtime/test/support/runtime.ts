@@ -33,6 +33,7 @@ const services: readonly Module[] = [
   saga,
   state,
   mq,
+  http({ port: 0, acceptsApplications: true }),
 ]
 
 const defaultArgv = [
@@ -46,7 +47,7 @@ const defaultArgv = [
 export async function startEnvironment(
   t: Pick<TestContext, 'after'>,
   controlPlaneArgv: readonly string[] = [],
-  controlPlaneModules: readonly Module[] = [],
+  firstModules: readonly Module[] = [],
 ) {
   const stops: (() => unknown)[] = []
   t.after(async () => {
@@ -58,12 +59,7 @@ export async function startEnvironment(
     return running
   }
   const controlPlane = await start(
-    createApp({ name: 'settee' }).use([
-      log,
-      ...controlPlaneModules,
-      ...services,
-      http({ port: 0 }),
-    ]),
+    createApp({ name: 'settee' }).use([log, ...firstModules, ...services]),
     [...defaultArgv, ...controlPlaneArgv],
   )
   const url = controlPlane.listeners.find(({ name }) => name === 'http')!.address

@@ -1,20 +1,22 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import type { AppContext } from '@settee/boot'
+import { createApp, type AppContext } from '@settee/boot'
+import { consume, producer, queueSettings, topic } from '@settee/mq'
 import { defineSaga, orchestrate, sagaEvent, sagas } from '@settee/saga'
-import { job, jobs, schedule } from '@settee/scheduler'
+import { job, jobs, jobSettings, schedule } from '@settee/scheduler'
 import { createLink } from '@settee/scheduler/managed'
 import { schedulerOf } from '@settee/scheduler/module'
 import { until } from '@settee/test-support/until'
 import { transactions } from '@settee/tx'
 import { denied, startSite } from '../../test/support/access-work.ts'
+import { AccessSite } from './fixture.ts'
 
 const invoice = job<string>('invoice')
 const rules = { jobs: { invoice: { enqueue: ['order'], run: ['billing'] } } }
 const connect = (ctx: AppContext) => ({ ...jobs(ctx), ...sagas(ctx), tx: transactions(ctx) })
 const noClients = (): void => {}
 
-describe('access rules for jobs', { concurrency: true }, () => {
+describe('access rules for jobs', { concurrency: 2 }, () => {
   test('only a service with the right may enqueue, and only one with the right gets runs', async (t) => {
     const { startService, ctx, incidents } = await startSite(t, rules)
     const ran: string[] = []
@@ -97,6 +99,37 @@ describe('access rules for jobs', { concurrency: true }, () => {
     } finally {
       await link.close()
     }
+  })
+
+  test('the whole control plane applies rules and revocations to its scheduler and queue', async (t) => {
+    const site = await AccessSite.start({ argv: ['--mq.min-free=0'] })
+    t.after(() => site.stop())
+    const orders = topic<string>('orders')
+    const rulesFor = (name: string) => ({
+      jobs: { invoice: { enqueue: [name], run: [name] } },
+      topics: { orders: { send: [name], consume: [name] } },
+    })
+    await site.applyRules(rulesFor('other'))
+    const { token, id } = await site.createToken('shop')
+    const done = new Set<string>()
+    const app = createApp({ name: 'shop' }).use([
+      queueSettings,
+      jobSettings,
+      schedule(invoice, {}, ({ payload }) => void done.add(payload)),
+      consume(orders, (body) => done.add(body)),
+    ])
+    const { context } = await site.startApp(app, token)
+    const requests = [
+      () => jobs(context).enqueue(invoice, 'job'),
+      () => producer(context).send(orders, 'message'),
+    ]
+    for (const request of requests) await assert.rejects(request(), denied)
+    await site.applyRules(rulesFor('shop'))
+    for (const request of requests) await request()
+    const { state, roster } = schedulerOf(site.controlPlane.context)
+    await until(() => done.size === 2 && state.firings.size === 0)
+    await site.post(`/access/tokens/${id}/revoke`)
+    await until(() => roster.members.values().every(({ isConnected }) => !isConnected))
   })
 
   test('starting a saga, signalling it and reading its result need enqueue on saga:NAME', async (t) => {

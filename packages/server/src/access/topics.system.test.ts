@@ -12,7 +12,7 @@ const news = topic<string>('news')
 const rules = { topics: { orders: { send: ['order'], consume: ['mail'] } } }
 const connect = (ctx: AppContext) => ({ ...producer(ctx), tx: transactions(ctx) })
 
-describe('access rules for topics', { concurrency: true }, () => {
+describe('access rules for topics', { concurrency: 2 }, () => {
   test('only a service with the right may send, delay, recall, or send in a transaction', async (t) => {
     const { startService, ctx } = await startSite(t, rules)
     const { clients: order } = await startService('order', connect)

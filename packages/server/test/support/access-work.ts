@@ -18,7 +18,15 @@ export async function startSite(t: TestContext, rules: RuleFile) {
   t.after(() => stack.disposeAsync())
   const access = new TestAccess(rules)
   const plane = await createApp({ name: 'settee' })
-    .use([log, access.module, tx, scheduler, saga, mq, http({ port: 0 })])
+    .use([
+      log,
+      access.module,
+      tx,
+      scheduler,
+      saga,
+      mq,
+      http({ port: 0, acceptsApplications: true }),
+    ])
     .start({
       argv: ['--log.level=error', '--tx.port=0', '--tx.stuck-after=1ms', '--mq.min-free=0'],
     })

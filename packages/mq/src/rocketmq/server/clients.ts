@@ -103,11 +103,12 @@ export class Clients {
    * because that needs the token itself, and the control plane has only its hash.
    */
   #verify(
-    { socket }: GrpcConnection,
+    connection: GrpcConnection,
     dateTime: string,
     authorization: string,
   ): Authentication | undefined {
     const { access } = this.#ctx
+    const socket = connection.socket!
     const { accessKey, secret: token } = this.#credentials
     const key = accessKeyOf(authorization)
     if (isServiceToken(key)) return authenticate({ token, access }, socket, key)
