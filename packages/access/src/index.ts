@@ -1,2 +1,3 @@
 export type { RuleFile } from './core/rule-file.ts'
 export { accessError } from './errors.ts'
+export { createProver } from './tokens.ts'

@@ -73,6 +73,15 @@ export class Permissions {
     }
   }
 
+  /** Counts attempts that another thread has checked. */
+  addCount(attempt: Attempt, outcome: Decision['outcome'], count: number): void {
+    if (this.#pending.length < maxPendingCount) {
+      return void this.#pending.push({ attempt, outcome, rule: undefined, count })
+    }
+    this.#overflowCount += count
+    this.#collected[outcome] += count
+  }
+
   /** Returns up to `maxRows` rows of what has been counted, and resets these counts. */
   collect(maxRows = Infinity): TrafficBatch {
     const rows = this.#pending.splice(0, maxRows).map((decision) => {

@@ -36,7 +36,15 @@ async function createSidecarApp(
   const mesh = sidecarModule({ hasControlPlane, useWorkers })
   if (!hasControlPlane) return app.use([observeAlone, guard, mesh])
   // The sidecar comes first, because a successor must take over before it asks for settings.
-  return app.use([observe, uncountedGuard, mesh, (await import('@settee/config')).dynamicSettings])
+  // It has the access rules by then.
+  const { access } = await import('@settee/access/module')
+  return app.use([
+    observe,
+    uncountedGuard,
+    access,
+    mesh,
+    (await import('@settee/config')).dynamicSettings,
+  ])
 }
 
 export async function listRunOptions(hasControlPlane: boolean = true): Promise<ConfigSchema> {

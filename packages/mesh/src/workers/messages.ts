@@ -1,4 +1,5 @@
 /** What the main thread and a worker thread call in each other. Both are of the same release. */
+import type { AccessUpdate, TrafficBatch } from '@settee/access/threads'
 import type { LogFields, MetricOptions } from '@settee/kit'
 import type { ThreadSpan } from '@settee/observe/threads'
 import type { MeshConfig, Protocol } from '../config/model.ts'
@@ -13,6 +14,8 @@ export interface WorkerData {
   readonly zone: string
   readonly hasResolver: boolean
   readonly hasTracer: boolean
+  /** The token of the process. Undefined if the process has no access rules to share. */
+  readonly token: string | undefined
 }
 
 export type Outcome = 'done' | 'failed' | 'void'
@@ -36,6 +39,7 @@ export type WorkerCalls = Omit<MovableConnections, 'abandon'> & {
   close(): void
   /** Names the routes that have rules, and the fields of a request that those rules read. */
   setLimited(routes: ReadonlySet<string>, fields: readonly string[]): void
+  setAccess(update: AccessUpdate): void
   setEndpoints(watchId: number, endpoints: readonly ResolvedEndpoint[]): void
 }
 
@@ -54,6 +58,8 @@ export type MainCalls = {
     caller: string | undefined,
   ): number | string
   end(entryId: number, outcome: Outcome): void
+  /** Passes on the checked attempts, and asks for changes that `onChange` does not announce. */
+  syncAccess(traffic: TrafficBatch): void
   watch(watchId: number, service: string, protocol: Protocol): void
   unwatch(watchId: number): void
   forward(batch: number, id: number, bytes: Uint8Array): void

@@ -1,6 +1,7 @@
 /** The entry point of a worker thread, which runs one proxy. */
 import { parentPort, workerData } from 'node:worker_threads'
-import { silentTracer } from '@settee/kit'
+import { ThreadAccess } from '@settee/access/threads'
+import { openAccess, silentTracer } from '@settee/kit'
 import { createThreadTracer } from '@settee/observe/threads'
 import { probeDescriptors } from '@settee/wire/descriptors'
 import { MeshProxy } from '../proxy/proxy.ts'
@@ -10,7 +11,8 @@ import { Peer } from './peer.ts'
 import { createRemoteLog, RemoteGuard, RemoteMeter, RemoteResolver } from './remote-services.ts'
 
 const reportIntervalMs = 100
-const { name, zone, hasResolver, hasTracer } = workerData as WorkerData
+const accessIntervalMs = 1000
+const { name, zone, hasResolver, hasTracer, token } = workerData as WorkerData
 const { problem } = probeDescriptors()
 if (problem !== undefined) throw new Error(problem)
 
@@ -27,9 +29,11 @@ const handlers: WorkerCalls = {
   },
   hasConnections: (listenerNames) => proxy.hasConnections(listenerNames),
   status: () => (report(), proxy.status()),
-  drain: (listenerNames, timeoutMs) => proxy.drain(listenerNames, timeoutMs).finally(report),
+  drain: (listenerNames, timeoutMs) =>
+    proxy.drain(listenerNames, timeoutMs).finally(report).finally(syncAccess),
   close: () => proxy.close(),
   setLimited: (limitedRoutes, fields) => void Object.assign(rules, { limitedRoutes, fields }),
+  setAccess: (update) => access!.apply(update),
   setEndpoints: (watchId, endpoints) => resolver.listeners.get(watchId)?.(endpoints),
 
   describe: () => connections.describe(),
@@ -51,12 +55,14 @@ const log = createRemoteLog(main)
 const meter = new RemoteMeter(main)
 const rules = new RemoteGuard(main, meter)
 const resolver = new RemoteResolver(main)
+const access = token === undefined ? undefined : new ThreadAccess(token, (error) => log.warn(error))
 const proxy: MeshProxy = new MeshProxy({
   name,
   zone,
   log,
   meter,
   guard: rules.guard,
+  access: access ?? openAccess,
   resolver: hasResolver ? resolver : undefined,
   tracer: hasTracer ? createThreadTracer((span) => main.notify('span', span)) : silentTracer,
 })
@@ -66,5 +72,10 @@ function report(): void {
   meter.report(proxy.runtime.traffic)
 }
 
+function syncAccess(): void {
+  if (access !== undefined) main.notify('syncAccess', access.permissions.collect())
+}
+
 setInterval(report, reportIntervalMs)
+setInterval(syncAccess, accessIntervalMs)
 parentPort!.on('message', main.receive)

@@ -10,7 +10,12 @@ export function useWorkers(count: number, guard: Module) {
     (options: ProxyOptions): ThreadedProxy => {
       const settings = ctx.settings.of(guard)
       const readRules = (): WrittenRules => ({ ...settings }) as WrittenRules
-      const proxy = new ThreadedProxy(options, { count, readRules, onFailure: ctx.fail })
+      const proxy = new ThreadedProxy(options, {
+        count,
+        token: ctx.token.reveal(),
+        readRules,
+        onFailure: ctx.fail,
+      })
       settings.onChange(() => proxy.updateRules())
       return proxy
     }

@@ -1,6 +1,7 @@
 /** In the main thread: starts one worker thread, and serves its calls. */
 import { extname } from 'node:path'
 import { Worker } from 'node:worker_threads'
+import { AccessFeed } from '@settee/access/threads'
 import { messageOf, silentTracer, Span } from '@settee/kit'
 import { recordThreadSpan } from '@settee/observe/threads'
 import type { Runtime } from '../proxy/runtime.ts'
@@ -12,6 +13,7 @@ import type { Admission, SharedRules } from './shared-rules.ts'
 export interface ThreadHost {
   readonly runtime: Runtime
   readonly rules: SharedRules
+  readonly token: string
   /** The sums over all threads, by name and labels. */
   readonly gauges: Map<string, number>
   readonly forward: MainCalls['forward']
@@ -21,15 +23,30 @@ export interface ThreadHost {
 
 export interface Thread {
   readonly peer: Peer<WorkerCalls>
+  /** Sends the access rules if they have changed. */
+  updateAccess(): void
   close(): void
 }
 
 const workerUrl = new URL(`./proxy-worker${extname(import.meta.url)}`, import.meta.url)
 
 export function startThread(host: ThreadHost): Thread {
-  const { name, zone, resolver, tracer } = host.runtime
+  const { name, zone, resolver, tracer, access } = host.runtime
   const hasTracer = tracer !== silentTracer
-  const workerData: WorkerData = { name, zone, hasResolver: resolver !== undefined, hasTracer }
+  const feed = AccessFeed.of(access)
+  const token = feed && host.token
+  const workerData: WorkerData = {
+    name,
+    zone,
+    hasResolver: resolver !== undefined,
+    hasTracer,
+    token,
+  }
+  const updateAccess = (): void => {
+    const update = feed?.takeUpdate()
+    if (update !== undefined) peer.notify('setAccess', update)
+  }
+  const stopUpdates = access.onChange(updateAccess)
   // Descriptors are opened in one thread and closed in another.
   const options = { name: 'settee-proxy', workerData, trackUnmanagedFds: false }
   const worker = new Worker(workerUrl, options)
@@ -38,6 +55,7 @@ export function startThread(host: ThreadHost): Thread {
     ...serveTelemetry(host),
     ...serveRules(host),
     forward: host.forward,
+    syncAccess: (traffic) => (feed!.addTraffic(traffic), updateAccess()),
     watch(id, service, protocol) {
       const stop = resolver!.watch(service, protocol, (list) =>
         peer.notify('setEndpoints', id, list),
@@ -56,8 +74,9 @@ export function startThread(host: ThreadHost): Thread {
     void peer.ask('close').then(() => worker.terminate())
     for (const stop of watches.values()) stop()
     watches.clear()
+    stopUpdates()
   }
-  return { peer, close }
+  return { peer, updateAccess, close }
 }
 
 function serveTelemetry(

@@ -15,6 +15,8 @@ import { startThread, type Thread } from './thread.ts'
 
 export interface WorkerOptions {
   readonly count: number
+  /** The token of the process, with which each thread makes proofs. */
+  readonly token?: string
   /** The current rules of the process's guard. Call `updateRules` after they have changed. */
   readRules(): WrittenRules
   /** Called if a thread has ended. It must end the process. */
@@ -33,7 +35,7 @@ export class ThreadedProxy extends MeshProxy {
 
   /** @throws SETTEE_MESH_BAD_CONFIG if descriptors cannot be passed. */
   constructor(proxyOptions: ProxyOptions, options: WorkerOptions) {
-    const { count, onFailure } = options
+    const { count, token = '', onFailure } = options
     const { problem } = probeDescriptors()
     if (problem !== undefined) {
       throw badConfig(`--workers ${count} needs descriptor passing, so use 1 here: ${problem}`)
@@ -44,6 +46,7 @@ export class ThreadedProxy extends MeshProxy {
     this.#threads = Array.from({ length: count }, (_, index) =>
       startThread({
         ...shared,
+        token,
         forward: (...output) => this.connections.forward(index, ...output),
         onEnd(reason) {
           const message = `worker thread ${index + 1} of ${count} has ended, so the sidecar ends too: ${reason}`
@@ -65,6 +68,7 @@ export class ThreadedProxy extends MeshProxy {
       this.runtime.limits = config.limits
       this.#rules.apply(config, prepared.guards)
       this.updateRules()
+      for (const thread of this.#threads) thread.updateAccess()
       for (const peer of this.#peers) peer.notify('apply')
     }
   }

@@ -1,0 +1,60 @@
+/** Lets worker threads check rights with a copy of the main thread's policy. */
+import { systemClock, type Access } from '@settee/kit'
+import type { Policy } from './core/policy.ts'
+import type { TrafficBatch } from './core/traffic.ts'
+import { PolicyAccess } from './policy-access.ts'
+
+/** Plain data that can be sent to a thread. */
+export interface AccessUpdate {
+  readonly policy: Policy
+  readonly unknownReason: string | undefined
+}
+
+export type { TrafficBatch }
+
+/** The main thread's side for one worker thread. */
+export class AccessFeed {
+  readonly #access: PolicyAccess
+  #sent: AccessUpdate | undefined
+
+  /** Returns undefined if `access` has no policy to share. */
+  static of(access: Access): AccessFeed | undefined {
+    return access instanceof PolicyAccess ? new AccessFeed(access) : undefined
+  }
+
+  private constructor(access: PolicyAccess) {
+    this.#access = access
+  }
+
+  /** Returns what the thread must apply, or undefined if nothing has changed. */
+  takeUpdate(): AccessUpdate | undefined {
+    const {
+      policy,
+      permissions: { unknownReason },
+    } = this.#access
+    if (this.#sent?.policy === policy && this.#sent.unknownReason === unknownReason)
+      return undefined
+    return (this.#sent = { policy, unknownReason })
+  }
+
+  /** Adds the attempts that the thread has checked to those that the process reports. */
+  addTraffic({ rows }: TrafficBatch): void {
+    for (const { allowed, wouldRefuse, refused, ...attempt } of rows) {
+      const outcome = refused > 0 ? 'refused' : wouldRefuse > 0 ? 'wouldRefuse' : 'allowed'
+      this.#access.permissions.addCount(attempt, outcome, allowed + wouldRefuse + refused)
+    }
+  }
+}
+
+/** The worker thread's side. It refuses every call until its first update. */
+export class ThreadAccess extends PolicyAccess {
+  constructor(token: string, onError: (error: unknown) => void) {
+    super({ clock: systemClock, token, onError })
+    this.permissions.unknownReason = 'the process is loading its access rules; try again'
+  }
+
+  apply({ policy, unknownReason }: AccessUpdate): void {
+    this.permissions.unknownReason = unknownReason
+    this.setPolicy(policy)
+  }
+}

@@ -1,0 +1,89 @@
+/** Real sidecars with worker threads, which get their rules from the control plane. */
+import assert from 'node:assert/strict'
+import { execFile, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { promisify } from 'node:util'
+import { createRpcClient, createRpcServer, defineContract, method } from '@settee/rpc'
+import { until } from '@settee/test-support/until'
+import { AccessSite } from './fixture.ts'
+
+const settee = [
+  '--conditions=@settee/source',
+  join(import.meta.dirname, '../../../settee/bin/settee.js'),
+]
+const patience = { timeoutMs: 60_000 }
+const bank = defineContract('shop.Bank', { pay: method<string, string>(patience) })
+
+test('threads add proofs and enforce rules, also after an upgrade and a revocation', async (t) => {
+  const dir = mkdtempSync(join(tmpdir(), 'settee-access-'))
+  const site = await AccessSite.start()
+  const server = createRpcServer({ application: 'bank', drainLimitMs: 0 })
+  const rpc = createRpcClient({ application: 'java', connectWaitMs: patience.timeoutMs })
+  t.after(() =>
+    t.after(async () => {
+      rpc.close()
+      await Promise.all([server.stop(), site.stop()])
+      rmSync(dir, { recursive: true, force: true, maxRetries: 5 })
+    }),
+  )
+  server.serve(bank, { pay: () => 'paid' })
+  await server.start()
+  await site.applyRules({ contracts: { 'shop.Bank': { call: ['order'] } } })
+  const [own, order] = [await site.createToken('bank'), await site.createToken('order')]
+  const envOf = (token: string) => ({ ...process.env, XDG_STATE_HOME: dir, SETTEE_TOKEN: token })
+
+  async function startSidecar(name: string, token: string, to: string, application: object) {
+    const listeners = { main: { address: '127.0.0.1:0', to: 'next' } }
+    const upstreams = { next: { endpoints: [to], connectTimeoutMs: patience.timeoutMs } }
+    writeFileSync(join(dir, `${name}.json`), JSON.stringify({ listeners, upstreams, application }))
+    const flags = [`--name=${name}`, `--url=${site.url}`, '--workers=2', `--upgrade-socket=${name}`]
+    const words = ['mesh', 'run', `${name}.json`, '--upgrade-timeout=60s', ...flags]
+    const child = spawn(process.execPath, [...settee, ...words], { cwd: dir, env: envOf(token) })
+    t.after(() => child.kill('SIGKILL'))
+    let output = ''
+    for (const stream of [child.stdout, child.stderr])
+      stream.on('data', (bytes) => (output += String(bytes)))
+    const [, address] = await until(() => {
+      assert.equal(child.exitCode, null, output)
+      return /main at ([\d.:]+)/.exec(output)
+    }, patience)
+    return { address: address!, closed: once(child, 'close') }
+  }
+
+  const application = { address: server.address, inbound: 'main', services: ['shop.Bank:1.0'] }
+  const inbound = await startSidecar('bank', own.token, server.address, application)
+  const callAs = (token: string) =>
+    promisify(execFile)(
+      process.execPath,
+      [...settee, 'rpc', 'call', inbound.address, 'shop.Bank', 'pay', '""'],
+      { env: envOf(token) },
+    )
+  const [outbound, { stdout }] = await Promise.all([
+    startSidecar('order', order.token, inbound.address, { outbound: 'main' }),
+    callAs(order.token),
+  ])
+  assert.equal(stdout, '"paid"\n')
+  const [known, unknown] = [outbound, inbound].map(({ address }) =>
+    rpc.client(bank, { addresses: [address] }),
+  )
+  const check = async (): Promise<void> => {
+    assert.equal(await known!.pay(''), 'paid')
+    await assert.rejects(unknown!.pay(''), { code: 'SETTEE_ACCESS_DENIED' })
+  }
+  await check()
+  await startSidecar('bank', own.token, server.address, application)
+  await check()
+  await inbound.closed
+
+  await site.post(`/access/tokens/${order.id}/revoke`)
+  await until(async () => {
+    const outcome = await known!.pay('').catch((error: { code: string }) => error.code)
+    return outcome === 'SETTEE_WIRE_BAD_PROOF'
+  }, patience)
+  const traffic = JSON.stringify(await site.get('/access/traffic'))
+  assert.match(traffic, /"caller":"anonymous"[^}]*"shop.Bank"[^}]*"refused":[1-9]/)
+})
