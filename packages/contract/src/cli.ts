@@ -43,6 +43,8 @@ grpc://. SERVICE is INTERFACE[:VERSION[:UNIQUE-ID]]. For a Java method, a JSON
 array lists the arguments, and any other JSON is the only argument. With - as
 JSON, it is read from standard input. Streams are JSON lines, in and out.
 
+If SETTEE_TOKEN is a service's token, the provider sees that service as the caller.
+
 The call is sent once and never retried. Exits with 1 if it fails, and with 2 if
 the arguments are not valid.`,
       options: callOptions,

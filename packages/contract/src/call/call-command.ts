@@ -2,6 +2,7 @@
 import { createInterface } from 'node:readline'
 import { buffer } from 'node:stream/consumers'
 import { inspect } from 'node:util'
+import { createProver } from '@settee/access'
 import { openAdmission } from '@settee/boot'
 import { cliError, print, printError, usageError, write } from '@settee/boot/cli'
 import { JavaException } from '@settee/hessian'
@@ -42,7 +43,8 @@ export async function runCall(words: readonly string[], flags: CallFlags): Promi
   const tls = { 'tls.cert': cert, 'tls.key': key, 'tls.ca': ca, 'tls.name': name }
   // The URL is never called. Its scheme turns on TLS with the system's certificate authorities.
   const { admission } = await openAdmission({ ...tls, url: flags.tls ? 'https:' : '' }, systemClock)
-  const settings = { admission, connectWaitMs, maxAttempts: 1 }
+  const access = { proofFor: createProver(process.env['SETTEE_TOKEN'] ?? '') }
+  const settings = { admission, access, connectWaitMs, maxAttempts: 1 }
   const rpc = createRpcClient({ application: 'settee-cli', ...settings })
   try {
     const client = rpc.client(found.contract, { addresses: [address] })
