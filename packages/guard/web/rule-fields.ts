@@ -48,7 +48,14 @@ export function fieldsOf(kind: RuleKind, rule: Draft): readonly Field[] {
     flow: [
       { name: 'grade', label: 'grade', choices: ['concurrentCalls', 'calls'] },
       'count',
+      Boolean(rule['limitApp']) &&
+        rule['limitApp'] !== 'default' && { name: 'limitApp', label: 'limitApp', isText: true },
       rule['strategy'] === 1 && { name: 'refResource', label: 'refResource', isText: true },
+      typeof rule['perCaller'] === 'boolean' && {
+        name: 'perCaller',
+        label: 'perCaller',
+        choices: ['callersTogether', 'eachCaller'],
+      },
       grade === 1 && {
         name: 'scope',
         label: 'scope',
@@ -104,7 +111,7 @@ export function readField(rule: Draft, { name, choices }: Field): string {
 }
 
 export function writeField(rule: Draft, { name, isText }: Field, text: string): Draft {
-  if (name === 'monitor') return { ...rule, monitor: text === '1' }
+  if (name === 'monitor' || name === 'perCaller') return { ...rule, [name]: text === '1' }
   if (name === 'scope') {
     const clusterConfig = {
       ...(rule['clusterConfig'] as Draft),
