@@ -27,6 +27,28 @@ export const gatewayErrors = {
     retryable: true,
     summary: "The other gateway has failed to handle a request. That gateway's log has the cause.",
   },
+  SETTEE_GATEWAY_NOT_IMPORTED: {
+    retryable: false,
+    summary: "The service is not in the imports of the caller's gateway. The call has not run.",
+  },
+  SETTEE_GATEWAY_NOT_EXPORTED: {
+    retryable: false,
+    summary:
+      'The other site does not export this service, protocol or method to the caller. The call has not run.',
+  },
+  SETTEE_GATEWAY_BAD_CALL: {
+    retryable: false,
+    summary: 'A gateway cannot inspect the call, or the call is too large or contains its xid.',
+  },
+  SETTEE_GATEWAY_QUOTA_EXCEEDED: {
+    retryable: true,
+    summary: "The caller's site has exceeded its quota at the other site. The call has not run.",
+  },
+  SETTEE_GATEWAY_UNAVAILABLE: {
+    retryable: true,
+    summary:
+      'There is no link to the other site, or a gateway cannot write its audit log. The call has not run.',
+  },
   SETTEE_GATEWAY_ACTION_REFUSED: {
     retryable: false,
     summary:

@@ -70,6 +70,11 @@ export class HessianReader {
     this.#run(readMapHeader)
   }
 
+  /** After {@link readMapHeader}: whether a further key follows. If not, it reads the map's end. */
+  hasNextEntry(): boolean {
+    return this.#run(hasNext)
+  }
+
   /** Copies what has been read so far, for {@link skipPrefix} and `writePrefix` of other streams. */
   savePrefix(): HessianPrefix {
     if (this.#failure !== undefined) throw this.#failure
@@ -92,6 +97,7 @@ export class HessianReader {
 }
 
 const skip = (input: Input): void => input.skip()
+const hasNext = (input: Input): boolean => input.hasNext()
 const peekClass = (input: Input): HessianClass | undefined => input.peekClass()
 
 function readObjectHeader(input: Input): HessianClass {

@@ -1,0 +1,104 @@
+/** Decides which headers, attachments and baggage entries cross to and from one site. */
+import type { SiteConfig } from '../config/model.ts'
+import { isReservedHeader } from '../config/names.ts'
+import type { Call } from './call.ts'
+
+/** `true` passes any value. A function returns the value that passes, or undefined. */
+export type Rule = true | ((value: string, call: Call) => string | undefined)
+/** The headers that a protocol needs, by their exact names. */
+export type Rules = ReadonlyMap<string, Rule>
+
+const xidPattern = /^tx[_-]xid$/
+const baggagePattern = /^rpc_re(?:q|sp)_baggage\.(.+)$/s
+/** Routing tags belong to one site, also if its file lists them. */
+const routingPattern = /^routing-tag/
+/** It has no room for an xid, which contains colons. */
+const idPattern = /^[\w.-]{0,320}$/
+const spanPattern = /^tcid=([\w-]{1,64})&spid=[\d.]+&pspid=[\w.]*&sample=\w+&$/
+const spanFieldPattern = /^(?:tcid|p?spid|sample)=[\w.-]*$/
+
+const passId: Rule = (value) => (idPattern.test(value) ? value : undefined)
+
+const passTraceId: Rule = (value, call) => {
+  if (!idPattern.test(value)) return undefined
+  call.traceId = value.slice(0, 64)
+  return value
+}
+
+/** SOFATracer's id takes precedence, as it does in a provider. */
+const passTraceParent: Rule = (value, call) => {
+  if (!idPattern.test(value)) return undefined
+  call.traceId ||= value.slice(3, 35)
+  return value
+}
+
+const removeXid: Rule = (value, call) => void (call.xid ||= value.split(',', 1)[0]!)
+
+export const noRules: Rules = new Map()
+
+export function passAll(names: string): [string, Rule][] {
+  return names.split(' ').map((name) => [name, true])
+}
+
+export class AllowList {
+  /** Both are in lower case, because gRPC does not keep the case of a name. */
+  readonly #headers: ReadonlySet<string>
+  readonly #baggage: ReadonlySet<string>
+  readonly #traceRules: Rules
+
+  constructor({ headers, baggage }: Pick<SiteConfig, 'headers' | 'baggage'>) {
+    this.#headers = toAllowedSet(headers)
+    this.#baggage = toAllowedSet(baggage)
+    const each = (names: string, rule: Rule) =>
+      names.split(' ').map((name) => [name, rule] as const)
+    const sofa = 'rpc_trace_context'
+    this.#traceRules = new Map([
+      ['traceparent', passTraceParent],
+      ['baggage', (value) => this.#filter(value, ',').join(',') || undefined],
+      ...each(`sofa-traceid tri-trace-traceid ${sofa}.sofaTraceId`, passTraceId),
+      ...each(`sofa-rpcid tri-trace-rpcid tri-trace-samp ${sofa}.sofaRpcId ${sofa}.samp`, passId),
+      ...each('b3 x-b3-traceid x-b3-spanid x-b3-parentspanid x-b3-sampled x-b3-flags', passId),
+      ...each('new_rpc_trace_context dubbo.rpc.sofa.tracer', this.#filterSpan),
+      ...each(`tri-trace-biz-baggage ${sofa}.sofaPenAttrs`, this.#filterSpanBaggage),
+      ...each(`tri-trace-sys-baggage ${sofa}.sysPenAttrs`, this.#filterSpanBaggage),
+    ])
+  }
+
+  /** Returns undefined for a header that is removed. */
+  ruleOf(protocolRules: Rules, name: string): Rule | undefined {
+    const rule = protocolRules.get(name) ?? this.#traceRules.get(name)
+    if (rule !== undefined) return rule
+    const lowerName = name.toLowerCase()
+    if (xidPattern.test(lowerName)) return removeXid
+    const key = baggagePattern.exec(lowerName)?.[1]
+    return (key === undefined ? this.#headers.has(lowerName) : this.#baggage.has(key)) || undefined
+  }
+
+  /** Returns the value that passes, or undefined. */
+  pass(protocolRules: Rules, name: string, value: string, call: Call): string | undefined {
+    const rule = this.ruleOf(protocolRules, name)
+    return rule === true ? value : rule?.(value, call)
+  }
+
+  #filter(text: string, separator: string, alsoKept?: RegExp): string[] {
+    return text.split(separator).filter((entry) => {
+      const name = entry.slice(0, Math.max(entry.indexOf('='), 0))
+      return alsoKept?.test(entry) === true || this.#baggage.has(name.trim().toLowerCase())
+    })
+  }
+
+  readonly #filterSpanBaggage = (text: string): string =>
+    text && [...this.#filter(text, '&'), ''].join('&')
+
+  readonly #filterSpan = (text: string, call: Call): string => {
+    const isPlain = spanPattern.test(text)
+    const span = isPlain ? text : [...this.#filter(text, '&', spanFieldPattern), ''].join('&')
+    call.traceId = /(?:^|&)tcid=([\w-]{1,64})/.exec(span)?.[1] ?? call.traceId
+    return span
+  }
+}
+
+function toAllowedSet(names: readonly string[]): Set<string> {
+  const lowerNames = names.map((name) => name.toLowerCase())
+  return new Set(lowerNames.filter((name) => !isReservedHeader(name) && !routingPattern.test(name)))
+}

@@ -1,0 +1,177 @@
+/** The home side of calls: accepts local callers, checks their right, and sends the call over a link. */
+import { createServer, type AddressInfo, type Socket } from 'node:net'
+import { forwardedCallerHeader, type Permission } from '@settee/kit'
+import { keepAlive, quote } from '@settee/mesh/embed'
+import type { Exchange, Failure, FrameCall } from '@settee/mesh/embed'
+import { assertMayBind, callersOfSocket, findCaller, listen, ProofWaiter } from '@settee/wire'
+import type { ConnectionCallers, RequestHeaders } from '@settee/wire'
+import { actionKeyHeader, type GatewayContext } from '../types.ts'
+import type { Call, Inspector } from './call.ts'
+import { refuse, toFailure } from './failures.ts'
+import type { Import, Imports } from './imports.ts'
+import { anonymous, callerPattern, Side } from './side.ts'
+import type { OutgoingTry } from './tcc-hooks.ts'
+
+/** Also its name in `--allow-plaintext`. */
+const listenerName = 'gateway'
+/** Callers choose the names of methods. */
+const maxPermissionsPerService = 1024
+const noHeaders: readonly string[] = []
+
+export class HomeSide extends Side {
+  readonly #imports: Imports
+  readonly #proofWaiter: ProofWaiter
+  readonly #server = createServer({ noDelay: true }, (socket) => this.#accept(socket))
+
+  constructor(gateway: GatewayContext, imports: Imports) {
+    super(gateway, 'imports', imports, (host) => imports.dial(host))
+    this.#imports = imports
+    this.#proofWaiter = new ProofWaiter(gateway.ctx.access, gateway.ctx.clock)
+    // A failure to accept one connection does not affect the others.
+    this.#server.on('error', () => {})
+  }
+
+  /** Undefined until a service is imported. */
+  get port(): number | undefined {
+    return (this.#server.address() as AddressInfo | null)?.port
+  }
+
+  async configure(): Promise<void> {
+    const { config, ctx } = this.gateway
+    const { host, port, advertise } = config.local
+    if (!this.#server.listening) {
+      if (config.imports.services.length === 0) return
+      assertMayBind(listenerName, host, ctx.allowRemote)
+      await listen(this.#server, listenerName, host, port, ctx.admission)
+    }
+    this.#imports.configure({ host, port: this.port!, advertise })
+  }
+
+  override async close(): Promise<void> {
+    await this.#imports.withdraw()
+    this.#server.close()
+    await super.close()
+    this.#imports.close()
+  }
+
+  onRequestData(): undefined {}
+
+  delayResponse(request: Exchange): Promise<Failure | undefined> | undefined {
+    const { branch, errorCode } = this.callOf(request)
+    if (branch === undefined || errorCode !== undefined) return undefined
+    return branch.reportSuccess().then(
+      () => undefined,
+      (error: unknown) => toFailure(error, 'FILTER_ABORTED'),
+    )
+  }
+
+  protected describeEndpoint({ site }: Call): string {
+    return `the gateway of "${site}"`
+  }
+
+  protected admit(
+    request: Exchange,
+    call: Call,
+    inspector: Inspector,
+    headers: RequestHeaders,
+  ): Failure | undefined {
+    const { protocol } = inspector
+    const found = this.#imports.table.get(protocol, call.service)
+    if (found === undefined) {
+      return refuse('SETTEE_GATEWAY_NOT_IMPORTED', `${quote(call.service)} is not imported`)
+    }
+    call.site = found.site
+    call.service = found.name
+    call.clusterName = found.clusterName
+    call.allowList = found.allowList
+    const failure = this.checkCall(call) ?? this.#authorize(request, call, found, headers)
+    if (failure !== undefined || call.step !== undefined) return failure
+    let isOffered = false
+    let tryOf: string | undefined
+    for (const { service } of found.offers) {
+      isOffered ||= service.protocols.includes(protocol)
+      if (service.tccMethods.includes(call.method)) tryOf = service.name
+    }
+    if (!isOffered) return this.#explainAbsence(call, inspector)
+    const added = call.caller === anonymous ? noHeaders : [forwardedCallerHeader, call.caller]
+    inspector.cleanRequest(request, call, added)
+    if (call.xid === '') return undefined
+    if (hasInFrame(request, call.xid)) throw new Error('an argument or a header contains its xid')
+    if (tryOf === undefined) return undefined
+    if (this.tcc === undefined || (request as Partial<FrameCall>).isOneway === true) {
+      return refuse('SETTEE_GATEWAY_ACTION_REFUSED', 'the call cannot be the try of a TCC action')
+    }
+    const { xid, site, caller, method } = call
+    call.step = () =>
+      this.#register(request, { xid, site, caller, service: tryOf, method, protocol })
+    return undefined
+  }
+
+  #accept(socket: Socket): void {
+    const peer = callersOfSocket(this.gateway.ctx.access, socket)
+    const origin = { remoteAddress: socket.remoteAddress ?? '', destination: '' }
+    keepAlive(socket)
+    this.proxy.accept(socket, { listener: this.name, peer, ...origin })
+  }
+
+  #authorize(
+    request: Exchange,
+    call: Call,
+    found: Import,
+    headers: RequestHeaders,
+  ): Failure | undefined {
+    const connection = request.source.peer as ConnectionCallers
+    const caller = findCaller(this.gateway.ctx.access, found.contract, headers, connection)
+    if (caller instanceof Error) {
+      // A request that has started has already waited.
+      const wait = request.filters.length === 0 && this.#proofWaiter.wait(found.contract, headers)
+      if (!wait) return toFailure(caller)
+      call.step = () => wait.then(() => (request.isDone ? undefined : this.inspect(request, call)))
+      return undefined
+    }
+    call.caller = caller?.name ?? anonymous
+    const denial = this.#permissionOf(found, call.method).check(caller)
+    if (denial !== undefined) return toFailure(denial)
+    if (callerPattern.test(call.caller)) return undefined
+    throw new Error('the name of its caller must be printable ASCII without "@"')
+  }
+
+  #permissionOf({ contract, permissions }: Import, method: string): Permission {
+    let permission = permissions.get(method)
+    if (permission !== undefined) return permission
+    permission = this.gateway.ctx.access.permission('call', contract, method)
+    if (permissions.size < maxPermissionsPerService) permissions.set(method, permission)
+    return permission
+  }
+
+  #explainAbsence({ site, service }: Call, { protocol }: Inspector): Failure {
+    if (!this.#imports.isServing(site)) {
+      const message = `the site "${site}" has no link or offers nothing; the call was not executed`
+      return refuse('SETTEE_GATEWAY_UNAVAILABLE', message)
+    }
+    const message = `the site "${site}" does not export "${service}" over ${protocol} to this site`
+    return refuse('SETTEE_GATEWAY_NOT_EXPORTED', message)
+  }
+
+  async #register(
+    request: Exchange,
+    named: Omit<OutgoingTry, 'span'>,
+  ): Promise<Failure | undefined> {
+    const call = this.callOf(request)
+    try {
+      call.branch = await this.tcc!.onOutgoingTry({ ...named, span: request.span })
+    } catch (error) {
+      return toFailure(error)
+    }
+    call.key = call.branch.key
+    if (!request.isDone) request.setHeader(actionKeyHeader, call.key)
+    return undefined
+  }
+}
+
+/** Finds an xid that the application has copied, as Seata does into a `BusinessActionContext`. */
+function hasInFrame(request: Exchange, xid: string): boolean {
+  if (request.protocol === 'http2' || !xid.includes(':')) return false
+  const { bytes, sizeBytes } = request as FrameCall
+  return bytes.subarray(0, sizeBytes).includes(xid)
+}
