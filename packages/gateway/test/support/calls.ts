@@ -1,0 +1,191 @@
+/** The sites `shop` and `bank`, each with a registry, access rules and a gateway that forwards calls. */
+import { join } from 'node:path'
+import type { TestContext } from 'node:test'
+import { TestAccess } from '@settee/access/testing'
+import { createApp, defineModule } from '@settee/boot'
+import { connectRegistries } from '@settee/discovery'
+import { currentCaller, currentContext, silentTracer } from '@settee/kit'
+import type { Logger, RequestContext, Tracer } from '@settee/kit'
+import { log } from '@settee/observe/log'
+import { createRegistryServer } from '@settee/registry/server'
+import { createRpcClient, createRpcServer, defineContract, method } from '@settee/rpc'
+import type { Attachments, RpcClientOptions, RpcServerOptions } from '@settee/rpc'
+import { java, javaMethod } from '@settee/rpc/java'
+import { until } from '@settee/test-support/until'
+import { readAudit } from '../../src/audit/read.ts'
+import { createCalls, type Calls } from '../../src/calls/calls.ts'
+import { gatewayModule, gatewayOf } from '../../src/module.ts'
+import { TestSite, type FileFields } from '../../src/testing/site.ts'
+import type { AuditEntry } from '../../src/types.ts'
+
+export const protocols = ['bolt', 'dubbo', 'tri'] as const
+export type Protocol = (typeof protocols)[number]
+
+const ignore = (): void => {}
+const silentLogger: Logger = { debug: ignore, info: ignore, warn: ignore, error: ignore, component: () => silentLogger }
+const timeoutMs = 30_000
+const text = { parameters: [java.string], returns: java.string, timeoutMs } as const
+
+export const account = defineContract('bank.Account', {
+  pay: javaMethod(text),
+  reserve: javaMethod(text),
+  confirm: javaMethod(text),
+  /** It is JSON over Bolt, and `$invoke` over Dubbo. */
+  plain: method<string, string>({ timeoutMs }),
+})
+
+export interface SeenCall {
+  readonly text: string
+  readonly caller: string | undefined
+  readonly context: RequestContext
+  readonly attachments: Attachments
+}
+
+export class CallSite {
+  readonly site: TestSite
+  readonly access: TestAccess = new TestAccess({ proxies: ['gateway'] })
+  /** The names of the spans that its gateways have opened, each with its trace. */
+  readonly spans: string[] = []
+  /** Further flags of its gateways. */
+  argv: readonly string[] = []
+  readonly #stack: AsyncDisposableStack
+  readonly #registry = createRegistryServer({ port: 0, warmUpMs: 0, pushPauseMs: 0 })
+
+  constructor(stack: AsyncDisposableStack, name: string) {
+    this.site = new TestSite(stack, name)
+    this.#stack = stack
+  }
+
+  async start(): Promise<this> {
+    await this.#registry.start()
+    this.#stack.defer(() => this.#registry.stop())
+    return this
+  }
+
+  async connectRegistry() {
+    const options = { application: 'test', keepMs: 0, log: silentLogger }
+    const registry = await connectRegistries({ urls: this.#url, ...options })
+    this.#stack.defer(() => registry.close())
+    return registry
+  }
+
+  async startGateway(fields: FileFields) {
+    const { site } = this
+    let calls!: Calls
+    const open: Tracer['open'] = (kind, name, parent) => {
+      this.spans.push(`${name} ${parent?.traceId}`)
+      return silentTracer.open(kind, name, parent)
+    }
+    const create = () => ({ tracer: { open } })
+    const tracing = defineModule({ name: 'tracing', summary: 'Lists spans.', create })
+    const dir = join(this.site.dir, `audit-${crypto.randomUUID()}`)
+    const path = this.site.writeFile((fields = { audit: { dir }, ...fields }))
+    const { token } = this.access.createToken('gateway')
+    const flags = [`--gateway.file=${path}`, `--registry.url=${this.#url}`, `--token=${token}`]
+    const app = await createApp({ name: 'gateway' })
+      .use([log, this.access.module, tracing, gatewayModule((one) => [(calls = createCalls(one))])])
+      .start({ argv: [...flags, '--log.level=off', ...this.argv] })
+    this.#stack.defer(() => app.stop())
+    const gateway = gatewayOf(app.context)
+    return {
+      app,
+      gateway,
+      calls,
+      update(changes: FileFields): Promise<string | undefined> {
+        site.writeFile((fields = { ...fields, ...changes }), path)
+        return gateway.reload()
+      },
+      /** Waits for the first entry of a call in the audit log that has these fields. */
+      findEntry: (wanted: Partial<AuditEntry>) =>
+        until(async () => {
+          const entries = (await Array.fromAsync(readAudit(dir))) as unknown as AuditEntry[]
+          const names = Object.keys(wanted) as (keyof AuditEntry)[]
+          return entries.find(
+            (one) => one.kind !== 'link' && names.every((name) => one[name] === wanted[name]),
+          )
+        }),
+    }
+  }
+
+  /** Each method returns `ok`, or what `handle` returns. */
+  async startProvider(options: Partial<RpcServerOptions> = {}) {
+    const registry = await this.connectRegistry()
+    const { access } = this.access
+    const quiet = { drainLimitMs: 0, warmUpMs: 0, log: silentLogger }
+    const server = createRpcServer({ application: 'bank', registry, access, ...quiet, ...options })
+    const provider = {
+      server,
+      seen: [] as SeenCall[],
+      handle: (_text: string): string | Promise<string> => 'ok',
+    }
+    const record = (argument: string, { attachments }: { attachments: Attachments }) => {
+      const caller = currentCaller()?.name
+      provider.seen.push({ text: argument, caller, context: currentContext(), attachments })
+      return provider.handle(argument)
+    }
+    server.serve(account, { pay: record, reserve: record, confirm: record, plain: record })
+    await server.start()
+    this.#stack.defer(() => server.stop())
+    return provider
+  }
+
+  /** @param name the service whose token the client has; it is anonymous without one. */
+  createClient(name?: string, options: Partial<RpcClientOptions> = {}) {
+    const access = name === undefined ? {} : { access: this.access.createToken(name).access }
+    const base = { application: 'caller', connectWaitMs: 20_000, maxAttempts: 1, log: silentLogger }
+    const rpc = createRpcClient({ ...base, ...access, ...options })
+    this.#stack.defer(() => rpc.close())
+    return rpc
+  }
+
+  get #url(): string {
+    return `settee://${this.#registry.address}`
+  }
+}
+
+export interface CallSiteOptions {
+  /** The exports of `bank`, which `shop` imports. Default: `account` in all protocols. */
+  readonly services?: Readonly<Record<string, FileFields>>
+  /** The fields of the other site's entry, at each site. */
+  readonly atShop?: FileFields
+  readonly atBank?: FileFields
+  readonly dialler?: 'shop' | 'bank'
+  /** Runs before the gateways and the provider start, and returns the provider's options. */
+  readonly prepare?: (shop: CallSite, bank: CallSite) => Partial<RpcServerOptions>
+}
+
+export function exportAccount(fields: FileFields = {}): Record<string, FileFields> {
+  return { 'bank.Account': { to: 'shop', protocols, ...fields } }
+}
+
+export async function startCallSites(t: TestContext, options: CallSiteOptions = {}) {
+  const { services = exportAccount(), dialler = 'shop' } = options
+  const stack = new AsyncDisposableStack()
+  t.after(() => stack.disposeAsync())
+  const shop = await new CallSite(stack, 'shop').start()
+  const bank = await new CallSite(stack, 'bank').start()
+  const provider = await bank.startProvider(options.prepare?.(shop, bank))
+  const placeOf = (dial?: unknown) => (dial === undefined ? { listen: 0 } : {})
+  const startHome = (dial?: string) =>
+    shop.startGateway({
+      ...placeOf(dial),
+      local: 0,
+      sites: { bank: bank.site.entry({ dial, ...options.atShop }) },
+      imports: { bank: { services: Object.keys(services) } },
+    })
+  const startFar = (dial?: string) =>
+    bank.startGateway({
+      ...placeOf(dial),
+      sites: { shop: shop.site.entry({ dial, ...options.atBank }) },
+      exports: { services },
+    })
+  const first = await (dialler === 'shop' ? startFar() : startHome())
+  const second = await (dialler === 'shop' ? startHome : startFar)(first.gateway.links.address)
+  const [home, far] = dialler === 'shop' ? [second, first] : [first, second]
+  await until(() => home.gateway.links.of('bank')[0]?.offer.services[0])
+  const address = home.calls.localAddress!
+  /** A client with a fixed address, so that the test chooses the protocol. */
+  const callerFor = (protocol: Protocol, name?: string, contract = account) =>
+    shop.createClient(name).client(contract, { addresses: [`${protocol}://${address}`] })
+  return { shop, bank, home, far, provider, address, callerFor, startFar }
+}
