@@ -1,7 +1,10 @@
 /** The list of a gateway's components. */
+import { createCalls } from './calls/calls.ts'
+import { createTcc } from './tcc/tcc.ts'
 import type { GatewayComponent, GatewayContext } from './types.ts'
 
 /** They are configured and closed in this order. */
-export function createComponents(_gateway: GatewayContext): readonly GatewayComponent[] {
-  return []
+export function createComponents(gateway: GatewayContext): readonly GatewayComponent[] {
+  const calls = createCalls(gateway)
+  return [calls, createTcc(gateway, calls)]
 }

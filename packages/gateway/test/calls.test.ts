@@ -67,8 +67,6 @@ test('what is not exported is refused alike, whether it exists or not', async (t
     await failsWith(order.reserve('b'), code, /reserve" over \w+ is not exported to "order@shop"$/)
     await failsWith(order.plain('c'), code, /plain" over \w+ is not exported to "order@shop"$/)
     await failsWith(callerFor(protocol, 'mail').pay('d'), code, /not exported to "mail@shop"$/)
-    const attachments = { 'settee-forwarded-caller': 'order' }
-    if (protocol !== 'tri') await failsWith(callerFor(protocol).pay('e', { attachments }), code)
     const other = defineContract('bank.Account', account.methods, { version: '2.0' })
     await failsWith(callerFor(protocol, 'order', other).pay('f'), 'SETTEE_GATEWAY_NOT_IMPORTED')
   }

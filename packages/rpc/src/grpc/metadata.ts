@@ -27,9 +27,9 @@ export const setteeUserAgent = 'settee'
 export const sofaServiceHeader = 'sofa_head_target_service'
 const attachmentsHeader = 'settee-attachments-bin'
 export const spellingHeader = 'tri-header-convert'
-/** The names that HTTP/2, gRPC, Triple and Settee use. */
+/** The names that HTTP/2, gRPC, Triple and Settee use. The key of a TCC action is for its handler. */
 const protocolNames =
-  /^(?::|grpc-|settee-|tri-(?:service|header|consumer)-|(?:content-type|content-length|te|host|user-agent|connection|upgrade|keep-alive|transfer-encoding)$)/
+  /^(?::|grpc-|settee-(?!action-key$)|tri-(?:service|header|consumer)-|(?:content-type|content-length|te|host|user-agent|connection|upgrade|keep-alive|transfer-encoding)$)/
 /** Node closes a connection on which a block of headers exceeds 64 KiB. */
 const maxAttachmentsLength = 32 * 1024
 /** The value of `grpc-timeout` has at most eight digits. */
