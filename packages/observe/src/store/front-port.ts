@@ -32,6 +32,8 @@ export async function openFrontPort(
   const clients = new Set<Socket>()
   const clientsBySender = new Map<string, Socket>()
   const server = createServer({ noDelay: true }, (client) => {
+    // The two pipelines alone reach Node's default limit of listeners.
+    client.setMaxListeners(20)
     clients.add(client.on('error', () => {}).once('close', () => clients.delete(client)))
     if (cluster?.epoch !== 0) return void connectToThread(client)
     cluster.tunnel('observe', originOf(client)).then(

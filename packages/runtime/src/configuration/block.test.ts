@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { TestAccess } from '@settee/access/testing'
 import { statusOf } from '@settee/grpc'
 import { until } from '@settee/test-support/until'
 import { message, repeated, text } from '@settee/wire/protobuf-schema'
@@ -123,4 +124,22 @@ test("an application's configuration is its published settings", async (t) => {
       )
     },
   )
+})
+
+test('while access rules forbid the settings, Dapr and Layotto report the refusal', async (t) => {
+  const rules = new TestAccess()
+  const { startRuntime } = await startEnvironment(t, [], [rules.module])
+  const { request, grpc } = await startRuntime('shop')
+  const untilStatus = (status: number) =>
+    until(async () => (await request('GET', base)).status === status)
+  await untilStatus(204)
+  rules.setRules({ settings: { shop: { read: ['shop'] } } })
+  await untilStatus(403)
+  const query = message({ storeName: [1, text] }).encode({ storeName })
+  for (const service of [daprService, layottoService]) {
+    const status = await grpc.unary(`${service}/GetConfiguration`, query).catch(statusOf)
+    assert.equal(status, 'PERMISSION_DENIED')
+  }
+  rules.setRules({})
+  await untilStatus(204)
 })

@@ -1,0 +1,166 @@
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { test, type TestContext } from 'node:test'
+import { ask } from '@settee/boot/testing'
+import { NacosNamingClient } from '@settee/nacos'
+import { createRegistryClient } from '@settee/registry'
+import { directoryOf } from '@settee/registry/module'
+import { createServiceName } from '@settee/registry/server'
+import { defineContract, method, serve } from '@settee/rpc'
+import { until } from '@settee/test-support/until'
+import { addressOf, startTlsSite } from '../../test/support/certificates.ts'
+import { createApp } from '../application.ts'
+import { AccessSite, sharedToken } from './fixture.ts'
+
+const contract = defineContract('shop.Payment', { charge: method<void, void>() })
+const dataId = 'shop.Payment:1.0@DEFAULT'
+const nacosFlags = ['--nacos.enabled=true', '--nacos.port=0']
+const quiet = ['--log.level=off']
+
+const createProvider = () => createApp({ name: 'payment' }).use(serve(contract, { charge() {} }))
+const allow = (site: AccessSite, provide: string[], mode: 'enforce' | 'monitor' = 'enforce') =>
+  site.post('/access/rules/test', { values: { mode, contracts: { 'shop.Payment': { provide } } } })
+
+function countEndpoints(site: AccessSite, name = dataId): number {
+  return directoryOf(site.controlPlane.context).read(createServiceName(name))!.endpoints.length
+}
+
+async function startSite(t: TestContext): Promise<AccessSite> {
+  const site = await AccessSite.start({ argv: nacosFlags })
+  t.after(() => site.stop())
+  return site
+}
+
+test('a provider is listed only while it has the right, and is not ready without it', async (t) => {
+  const site = await startSite(t)
+  const { token, id } = await site.createToken('payment')
+  await allow(site, ['other'])
+  const { context } = await site.startApp(createProvider(), token, { argv: quiet })
+  const findReason = () => context.notReadyReasons()[0]?.message
+  assert.match(await until(findReason), /refused "shop.Payment:1.0@DEFAULT".*payment.*provide/)
+  assert.equal(countEndpoints(site), 0)
+
+  await allow(site, ['other'], 'monitor')
+  await until(() => countEndpoints(site) === 1 && findReason() === undefined)
+  await allow(site, ['other'])
+  assert.equal(countEndpoints(site), 0)
+  await until(findReason)
+  await allow(site, ['payment', 'anonymous'])
+  await until(() => countEndpoints(site) === 1 && findReason() === undefined)
+
+  await site.post(`/access/tokens/${id}/revoke`)
+  assert.equal(countEndpoints(site), 0)
+  // The process can no longer discover the ports, but another one may know the address.
+  const rights = { proofFor: (name: string) => context.access.proofFor(name), denials: new Map() }
+  const address = addressOf(site, 'registry')
+  const client = createRegistryClient({ address, application: 'payment', rights, onWarning() {} })
+  t.after(() => client.close())
+  await assert.rejects(client.publish(dataId, '127.0.0.1:1').acknowledged, /unknown or revoked/)
+  assert.equal(countEndpoints(site), 0)
+})
+
+test('the name that a provider reports gives it no right', async (t) => {
+  const site = await startSite(t)
+  await allow(site, ['payment'])
+  const { context } = await site.startApp(createProvider(), sharedToken, { argv: quiet })
+  assert.match(await until(() => context.notReadyReasons()[0]?.message), /provide/)
+  assert.equal(countEndpoints(site), 0)
+})
+
+test('leases over HTTP need the right to register, renew and unregister', async (t) => {
+  const site = await startSite(t)
+  const [payment, other] = [await site.createToken('payment'), await site.createToken('other')]
+  await allow(site, ['payment'])
+  const protocols = {
+    discovery: (verb: string, token: string, port: number) =>
+      ask(site.url, `/api/v1/discovery/services/shop.Payment/instances/127.0.0.1:${port}`, {
+        method: verb.replace('POST', 'PUT'),
+        headers: { authorization: `Bearer ${token}`, 'content-type': 'application/json' },
+        ...(verb !== 'DELETE' && { body: '{}' }),
+      }),
+    nacos(verb: string, token: string, port: number, more = '') {
+      const query = `serviceName=shop.Payment&ip=127.0.0.1&port=${port}&username=nacos&password=${token}`
+      const path = `/nacos/v1/ns/instance${verb === 'PUT' ? '/beat' : ''}?${query}${more}`
+      return ask(`http://${addressOf(site, 'nacos')}`, path, { method: verb })
+    },
+  }
+  for (const [name, send] of Object.entries(protocols)) {
+    await allow(site, ['payment'])
+    for (const port of [1, 2, 3])
+      assert.equal((await send('POST', payment.token, port)).status, 200)
+    for (const verb of ['POST', 'PUT', 'DELETE']) {
+      for (const token of [other.token, sharedToken]) {
+        const { status, text } = await send(verb, token, 1)
+        assert.equal(status, 403, `${name} ${verb}`)
+        assert.match(text, /provide.*shop.Payment/)
+      }
+    }
+    assert.equal((await send('PUT', payment.token, 1)).status, 200)
+    assert.equal(countEndpoints(site, 'shop.Payment'), 3)
+    // Mass-offline protection would keep three endpoints that are lost together.
+    await allow(site, [])
+    assert.equal(countEndpoints(site, 'shop.Payment'), 0)
+  }
+  await allow(site, ['payment'])
+  for (const token of [payment.token, sharedToken])
+    assert.equal((await protocols.nacos('POST', token, 1, '&ephemeral=false')).status, 403)
+})
+
+test("a Nacos gRPC client with its token as the password provides Dubbo's interface", async (t) => {
+  const site = await startSite(t)
+  const { token, id } = await site.createToken('payment')
+  await allow(site, ['other'])
+  const urls = [`http://payment:${token}@${addressOf(site, 'nacos')}`]
+  const client = new NacosNamingClient({ urls, onRefused() {} })
+  t.after(() => client.close())
+  const serviceName = 'providers:shop.Payment:1.0:'
+  const state = { weight: 1, healthy: true, enabled: true, ephemeral: true, metadata: {} }
+  const instance = { ip: '127.0.0.1', port: 1, clusterName: 'DEFAULT', ...state }
+  const { acknowledged } = client.register({ groupName: 'DEFAULT_GROUP', serviceName }, () => [
+    instance,
+  ])
+  await assert.rejects(acknowledged, /payment.*provide.*shop.Payment/)
+  for (const callers of [['payment'], [], ['payment']]) {
+    await allow(site, callers)
+    await until(() => countEndpoints(site, serviceName) === callers.length)
+  }
+  await site.post(`/access/tokens/${id}/revoke`)
+  assert.equal(countEndpoints(site, serviceName), 0)
+  await until(() => client.failure)
+})
+
+test('a certificate identifies the providers of Settee, SOFARegistry and Nacos', async (t) => {
+  const { site, issue } = await startTlsSite(t, nacosFlags)
+  const payment = issue('payment')
+  const [bolt, nacos] = [await payment.tunnelTo('registry'), await payment.tunnelTo('nacos')]
+  const serverList = createServer((_request, response) => response.end(bolt))
+  await once(serverList.listen(0, '127.0.0.1'), 'listening')
+  t.after(() => serverList.close().closeAllConnections())
+  const sofaFlag = `--registry.url=sofa://127.0.0.1:${(serverList.address() as AddressInfo).port}`
+  const path = `/nacos/v1/ns/instance?serviceName=${dataId}&ip=127.0.0.1&port=1`
+  const registerInNacos = async () =>
+    (await ask(`http://${nacos}`, path, { method: 'POST' })).status
+  await site.applyRules({ topics: { payments: { send: ['payment'] } } }, 'names')
+  await allow(site, ['other'])
+
+  await site.startApp(createProvider(), sharedToken, {
+    argv: [...quiet, sofaFlag, `--url=${site.url.replace('https', 'http')}`],
+  })
+  const { context } = await site.startApp(createProvider(), '', {
+    argv: [...quiet, ...payment.flags],
+  })
+  await until(() => context.notReadyReasons().length > 0)
+  assert.equal(await registerInNacos(), 403)
+  assert.equal(countEndpoints(site), 0)
+  for (let round = 0; round < 2; round++) {
+    await allow(site, [])
+    assert.equal(countEndpoints(site), 0)
+    await allow(site, ['payment'])
+    assert.equal(await registerInNacos(), 200)
+    await until(() => countEndpoints(site) === 3)
+  }
+  await site.post(`/access/certificates/${payment.fingerprint}/revoke`)
+  assert.equal(countEndpoints(site), 0)
+})
