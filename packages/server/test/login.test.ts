@@ -26,6 +26,7 @@ const credentials = { name: 'admin', password: adminPassword }
 
 const serviceRoutes = new Set([
   'GET /system/overview',
+  'GET /access/policy',
   'GET /sharding/rules/x',
   'GET /discovery/services',
   'GET /discovery/services/x',
