@@ -1,8 +1,10 @@
 /** The module that runs a gateway in a process. */
-import { defineModule, type AppContext, type Module, type ModuleInstance } from '@settee/boot'
+import { defineModule } from '@settee/boot'
+import type { AppContext, Incident, Module, ModuleInstance } from '@settee/boot'
 import { messageOf, type Config, type ConfigSchema } from '@settee/kit'
 import { FileWatch } from '@settee/kit/file-watch'
 import { registrySettings } from '@settee/rpc/registry'
+import type { GatewayReport } from './api.ts'
 import { createAudit, type AuditLog } from './audit/audit.ts'
 import { createComponents } from './components.ts'
 import { readGatewayFile } from './config/file.ts'
@@ -11,6 +13,9 @@ import { gatewayError } from './errors.ts'
 import { GatewayLinks } from './link/links.ts'
 import { metrics } from './metrics.ts'
 import { createQuotas } from './policy/quotas.ts'
+import { listExpiries, type Expiry } from './status/expiry.ts'
+import { GatewayIncidents } from './status/incidents.ts'
+import { buildReport } from './status/report.ts'
 import type { GatewayComponent, GatewayContext, Quotas } from './types.ts'
 
 export const gatewaySettings = {
@@ -72,6 +77,8 @@ export class Gateway implements ModuleInstance, GatewayContext {
   refusal: { readonly reason: string; readonly at: number } | undefined
   readonly #settings: GatewaySettings
   readonly #files = new FileWatch(() => badConfig('a file has changed while it was being read'))
+  readonly #incidents = new GatewayIncidents(this)
+  #expiries: readonly Expiry[]
   #lastChange: Promise<unknown> = Promise.resolve()
   /** Set while the gateway is running. */
   #stopWatching: (() => void) | undefined
@@ -84,6 +91,7 @@ export class Gateway implements ModuleInstance, GatewayContext {
     this.#settings = settings
     // The components are created here, because only now can they add shared clients to the process.
     this.config = this.#read()
+    this.#expiries = listExpiries(this.config)
     this.appliedAt = ctx.clock.now()
     this.audit = createAudit(this)
     this.quotas = createQuotas(this)
@@ -91,6 +99,8 @@ export class Gateway implements ModuleInstance, GatewayContext {
     this.components = components(this)
     metrics.register(ctx.meter, {
       settee_gateway_config_refused: () => Number(this.refusal !== undefined),
+      settee_gateway_certificate_remaining_seconds: () =>
+        (this.#expiries[0]!.expiresAt - ctx.clock.now()) / 1000,
     })
   }
 
@@ -120,6 +130,15 @@ export class Gateway implements ModuleInstance, GatewayContext {
 
   notReadyReason(): string | undefined {
     return this.audit.problem
+  }
+
+  report(): GatewayReport {
+    return buildReport(this)
+  }
+
+  incidents(): Omit<Incident, 'module'>[] {
+    const own = this.#incidents.list(this.#expiries, this.ctx.clock.now())
+    return [...own, ...this.components.flatMap((component) => component.incidents?.() ?? [])]
   }
 
   close(): Promise<void> {
@@ -171,6 +190,7 @@ export class Gateway implements ModuleInstance, GatewayContext {
   /** A revocation takes effect at once, and an export is offered only when it can be served. */
   async #apply(config: GatewayConfig): Promise<void> {
     this.config = config
+    this.#expiries = listExpiries(config)
     this.links.setTrust(config)
     for (const component of this.components) await component.configure()
     await this.links.announce()

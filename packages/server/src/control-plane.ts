@@ -9,6 +9,7 @@ import { cluster } from '@settee/cluster/module'
 import { xxl } from '@settee/scheduler/xxl'
 import { consoleDir } from '@settee/console'
 import { sharding } from '@settee/dbproxy/module'
+import { gatewayServer } from '@settee/gateway/server'
 import { login } from '@settee/login/module'
 import { meshServer } from '@settee/mesh/server'
 import { mq } from '@settee/mq/module'
@@ -52,6 +53,7 @@ export const services: readonly Module[] = [
   guard,
   meshServer,
   runtimeServer,
+  gatewayServer,
   registry,
   sofaRegistry,
   nacos,
@@ -79,6 +81,7 @@ const otherServices = new Set([
   guard,
   meshServer,
   runtimeServer,
+  gatewayServer,
   tx,
   seata,
   scheduler,

@@ -25,6 +25,8 @@ export function readSites(
     if (name === own.site) field.refuse('is the name of this site; list only the other sites')
     const fields = field.keys(keys)
     const { text: ca, certificates } = readCertificates(fields.ca, files)
+    if (!certificates.some((one) => one.ca))
+      fields.ca.refuse("holds no authority; use the certificate that has issued that site's")
     const certificateName = fields.certificateName.nonEmptyText()
     for (const authority of certificates) {
       const identity = `${keyFingerprintOf(authority)} ${certificateName}`

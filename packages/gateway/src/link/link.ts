@@ -41,6 +41,8 @@ export interface LinkOptions extends PeerConnection {
 /** The requests that links send themselves. @format */
 const requestNames = { offer: 'link.offer', dial: 'link.dial' } as const
 const noBytes = Buffer.alloc(0)
+/** Heartbeats use only the control connection, and a firewall may drop an idle data connection. */
+const keepAliveMs = 15_000
 let lastId = 0
 
 export class Link implements SiteLink {
@@ -182,6 +184,7 @@ export class Link implements SiteLink {
       throw new Error('the link or the connection is closed')
     }
     this.#dataConnections.set(socket, peer)
+    socket.setKeepAlive(true, keepAliveMs)
     return socket.once('close', () => this.#dataConnections.delete(socket))
   }
 }

@@ -1,7 +1,13 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
+import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import { test } from 'node:test'
-import { startLinkedSites } from '../testing/index.ts'
+import { createManualClock, SetteeError } from '@settee/kit'
+import { until } from '@settee/test-support/until'
+import { startLinkedSites, TestSite } from '../testing/index.ts'
+import type { Offer } from '../types.ts'
+import { maxRunningRequests } from './channel.ts'
+import { maxBodyBytes } from './protocol.ts'
 
 test('each side sends requests and opens data connections', async () => {
   await using stack = new AsyncDisposableStack()
@@ -31,4 +37,110 @@ test('each side sends requests and opens data connections', async () => {
     while (text.length < 12) await once(socket, 'data')
     assert.equal(text, 'first second')
   }
+})
+
+test('an error of a handler keeps its code, and an unexpected error hides its text', async () => {
+  await using stack = new AsyncDisposableStack()
+  const { shop, bank } = await startLinkedSites(stack)
+  const { links } = bank.gateway
+  links.handle('refuse', () => Promise.reject(new SetteeError('NO_FUNDS', true, 'a\u001b[2J\nb')))
+  links.handle('crash', () => Promise.reject(new Error('secret')))
+  const [link] = shop.gateway.links.of('bank')
+  const request = (name: string, size = 0) => link!.request(name, Buffer.alloc(size), 60_000)
+  const message = String.raw`a\u001b[2J b`
+  await assert.rejects(request('refuse'), { code: 'NO_FUNDS', retryable: true, message })
+  await assert.rejects(request('crash'), {
+    code: 'SETTEE_GATEWAY_REMOTE_FAILED',
+    message: /^(?!.*secret)/,
+  })
+  await assert.rejects(request('unknown'), { code: 'SETTEE_GATEWAY_BAD_MESSAGE' })
+  await assert.rejects(request('crash', maxBodyBytes + 1), { code: 'SETTEE_GATEWAY_BAD_MESSAGE' })
+  assert.deepEqual(shop.gateway.links.of('bank'), [link])
+})
+
+test('requests beyond the limit are refused until the running ones end', async () => {
+  await using stack = new AsyncDisposableStack()
+  const { shop, bank } = await startLinkedSites(stack)
+  const result = Promise.withResolvers<Buffer>()
+  bank.gateway.links.handle('wait', () => result.promise)
+  const request = () => shop.gateway.links.of('bank')[0]!.request('wait', Buffer.of(), 60_000)
+  const running = Array.from({ length: maxRunningRequests }, request)
+  await assert.rejects(request(), { code: 'SETTEE_GATEWAY_OVERLOADED' })
+  result.resolve(Buffer.of(7))
+  await Promise.all(running)
+  assert.deepEqual(await request(), Buffer.of(7))
+})
+
+test('a site is offered only its own exports, again after a change', async () => {
+  await using stack = new AsyncDisposableStack()
+  const { shop, bank } = await startLinkedSites(stack)
+  const [link] = shop.gateway.links.of('bank')
+  const offers: Offer[] = []
+  shop.gateway.links.onChange(() => offers.push(link!.offer))
+  const tcc = { try: 'hold', confirm: 'book', cancel: 'release' }
+  await bank.update({
+    sites: { shop: shop.site.entry(), webshop: new TestSite(stack, 'webshop').entry() },
+    exports: {
+      services: { 'a.Pay': { to: 'order@shop', tcc }, 'a.Other': ['webshop', 'shop@webshop'] },
+      topics: { paid: ['shop', 'webshop'], other: 'webshop' },
+    },
+  })
+  assert.deepEqual(await until(() => offers[0]), {
+    services: [{ name: 'a.Pay', protocols: ['bolt'], tccMethods: ['hold'] }],
+    topics: ['paid'],
+  })
+})
+
+test('a site may have several gateways, and the dialer reconnects after a restart', async () => {
+  await using stack = new AsyncDisposableStack()
+  const { shop, bank } = await startLinkedSites(stack)
+  const second = await shop.site.startGateway(shop.file)
+  await until(() => bank.gateway.links.of('shop').length === 2)
+  bank.gateway.links.handle('wait', () => new Promise(() => {}))
+  const waiting = shop.gateway.links.of('bank')[0]!.request('wait', Buffer.of(), 60_000)
+  await Promise.all([
+    assert.rejects(waiting, { code: 'SETTEE_GATEWAY_LINK_DOWN' }),
+    bank.app.stop(),
+  ])
+  const next = await bank.site.startGateway({ ...bank.file, listen: bank.gateway.links.address })
+  await until(() => next.gateway.links.of('shop').length === 2)
+  await second.app.stop()
+  await until(() => next.gateway.links.of('shop').length === 1)
+})
+
+test('heartbeats keep an idle link open, and end a silent one with its data connections', async () => {
+  await using stack = new AsyncDisposableStack()
+  const { shop, bank } = await startLinkedSites(stack)
+  const sockets: Socket[] = []
+  const [host, port] = bank.gateway.links.address!.split(':')
+  const relay = createServer((near) => {
+    const far = connect(Number(port), host)
+    sockets.push(near, far)
+    near
+      .on('error', () => {})
+      .pipe(far.on('error', () => {}))
+      .pipe(near)
+  })
+  stack.defer(() => void (relay.close(), sockets.map((socket) => socket.destroy())))
+  await once(relay.listen(0, '127.0.0.1'), 'listening')
+  const dial = (relay.address() as AddressInfo).port
+  const clock = createManualClock()
+  const file = { ...shop.file, sites: { bank: bank.site.entry({ dial }) } }
+  const { links } = (await shop.site.startGateway(file, { clock })).gateway
+  bank.gateway.links.onDataConnection(() => {})
+  clock.advance(0)
+  const link = await until(() => links.sites.get('bank')!.links[0])
+  const data = await link.openDataConnection()
+  const control = link.options.socket
+  for (let count = 0; count < 8; count++) {
+    const { bytesRead } = control
+    clock.advance(1400)
+    while (control.bytesRead === bytesRead) await once(control, 'data')
+  }
+  assert.deepEqual(links.of('bank'), [link])
+  for (const socket of sockets) socket.unpipe().pause()
+  clock.advance(5400)
+  await link.closed
+  assert.ok(data.destroyed)
+  await until(() => (clock.advance(100), links.of('bank')[0]))
 })

@@ -12,6 +12,8 @@ export class Redialer {
   link: Link | undefined
   /** Why the last attempt has failed, or the last link has closed. */
   lastError = ''
+  /** When the last link has closed, or the dialing has begun, in ms since the epoch. */
+  downSince: number
   readonly #ctx: Pick<AppContext, 'clock' | 'random'>
   readonly #dial: (signal: AbortSignal) => Promise<Link>
   readonly #stopping = new AbortController()
@@ -24,6 +26,7 @@ export class Redialer {
   ) {
     this.#ctx = ctx
     this.#dial = dial
+    this.downSince = ctx.clock.now()
     this.#timer = ctx.clock.after(0, () => void this.#attempt())
   }
 
@@ -40,6 +43,7 @@ export class Redialer {
       this.link = await this.#dial(signal)
       const openedAtMs = clock.monotonic()
       this.lastError = await this.link.closed
+      this.downSince = clock.now()
       if (clock.monotonic() - openedAtMs >= stableAfterMs) this.#failureCount = 0
     } catch (error) {
       this.lastError = messageOf(error)

@@ -32,8 +32,8 @@ export class Site {
   /** By address. */
   readonly redialers = new Map<string, Redialer>()
   trust: SiteTrust
-  /** When the site last had no link, in ms since the epoch. */
-  downSince: number
+  /** When the site got its first link or lost its last one, in ms since the epoch. */
+  since: number
   /** Why the last link has closed or the last attempt has failed. */
   lastError: string = gatewayCatalog.format('gateway.notDialed')
   readonly #owner: SiteOwner
@@ -45,7 +45,7 @@ export class Site {
     this.#owner = owner
     this.trust = trust
     this.name = trust.site.name
-    this.downSince = owner.ctx.clock.now()
+    this.since = owner.ctx.clock.now()
   }
 
   setTrust(trust: SiteTrust): void {
@@ -98,7 +98,7 @@ export class Site {
   remove(link: Link, reason: string): void {
     this.links = this.links.filter((one) => one !== link)
     this.lastError = reason
-    if (this.links.length === 0) this.downSince = this.#owner.ctx.clock.now()
+    if (this.links.length === 0) this.since = this.#owner.ctx.clock.now()
   }
 
   /** Closes all connections, after they have had one turn to send their last responses. */
@@ -110,7 +110,7 @@ export class Site {
     await Promise.all(
       Array.from(
         this.#sockets,
-        (socket) => new Promise((end) => socket.destroy().on('close', end)),
+        (socket) => new Promise((end) => socket.once('close', end).destroy()),
       ),
     )
   }
@@ -177,6 +177,7 @@ export class Site {
   #open(options: LinkOptions): Link {
     if (options.socket.destroyed) throw new Error('the connection was closed after the hello')
     const link = new Link(this.#owner, options)
+    if (this.links.length === 0) this.since = link.since
     this.links = [...this.links, link]
     link.sendOffer(this.#offer)
     this.#owner.onOpen(link)

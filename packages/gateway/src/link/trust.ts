@@ -99,8 +99,7 @@ export class SiteTrust {
     for (const [index, certificate] of chain.entries()) {
       const hasSigned = (issuer: X509Certificate): boolean =>
         issuer.ca && certificate.verify(issuer.publicKey)
-      if (this.#authorities.some((one) => one.raw.equals(certificate.raw) || hasSigned(one)))
-        return true
+      if (this.#authorities.some(hasSigned)) return true
       const next = chain[index + 1]
       if (next === undefined || !hasSigned(next)) break
     }

@@ -1,5 +1,6 @@
 /** The modules of a gateway's process. */
 import { createRequire } from 'node:module'
+import { access } from '@settee/access/module'
 import { createApp, type App, type Module } from '@settee/boot'
 import { dynamicSettings } from '@settee/config'
 import { guard } from '@settee/guard/module'
@@ -13,5 +14,14 @@ const { version } = createRequire(import.meta.url)('../../package.json') as { ve
 
 export function createGatewayApp(name: string, gateway: Module = gatewayModule()): App {
   const app = createApp({ name, version })
-  return app.use([log, observe, guard, rpcSettings, queueSettings, dynamicSettings, gateway])
+  return app.use([
+    log,
+    observe,
+    guard,
+    rpcSettings,
+    queueSettings,
+    access,
+    dynamicSettings,
+    gateway,
+  ])
 }

@@ -3,6 +3,7 @@ import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createApp, type RunningApp } from '@settee/boot'
+import { systemClock, type Clock } from '@settee/kit'
 import { log } from '@settee/observe/log'
 import { createCertificate, type Certificate } from '@settee/wire/secure'
 import { gatewayModule, gatewayOf, type Gateway } from '../module.ts'
@@ -17,6 +18,7 @@ export interface TestGatewayOptions {
   /** Default: all components if there is a control plane, and otherwise none. */
   readonly components?: Parameters<typeof gatewayModule>[0]
   readonly argv?: readonly string[]
+  readonly clock?: Clock
 }
 
 export interface TestGateway {
@@ -69,6 +71,7 @@ export class TestSite {
         ? createApp({ name: 'gateway' }).use([log, module])
         : createGatewayApp('gateway', module)
     ).start({
+      clock: options.clock ?? systemClock,
       argv: [`--gateway.file=${path}`, '--log.level=off', ...(url ? ['--url', url] : []), ...argv],
     })
     this.#stack.defer(() => app.stop())

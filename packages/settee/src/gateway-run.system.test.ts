@@ -1,0 +1,44 @@
+import assert from 'node:assert/strict'
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { TestSite } from '@settee/gateway/testing'
+import { startTestEnvironment } from '@settee/server/testing'
+import { until } from '@settee/test-support/until'
+
+const launcher = join(import.meta.dirname, '../bin/settee.js')
+
+function spawnGateway(stack: AsyncDisposableStack, { dir }: TestSite, args: readonly string[]) {
+  const argv = ['--conditions=@settee/source', launcher, 'gateway', ...args]
+  const child = spawn(process.execPath, argv, { env: { ...process.env, XDG_STATE_HOME: dir } })
+  stack.defer(() => void child.kill('SIGKILL'))
+  const run = { child, output: '', exitCode: once(child, 'close').then(([code]) => code as number) }
+  for (const stream of [child.stdout, child.stderr])
+    stream.on('data', (bytes) => (run.output += String(bytes)))
+  return run
+}
+
+test('settee gateway checks a file, runs it, reloads on SIGHUP and stops', async () => {
+  await using stack = new AsyncDisposableStack()
+  const plane = stack.adopt(await startTestEnvironment(), (one) => one.stop())
+  const [bank, shop] = [new TestSite(stack, 'bank'), new TestSite(stack, 'shop')]
+  const file = { listen: 0, sites: { shop: shop.entry() }, exports: { topics: { paid: 'shop' } } }
+  const path = bank.writeFile(file)
+  const check = spawnGateway(stack, bank, ['check', path])
+  const run = spawnGateway(stack, bank, ['run', path, '--url', plane.url, '--check-every', '0'])
+  assert.equal(await check.exitCode, 0)
+  assert.match(check.output, /export +topic +paid +shop/)
+  const [, dial, metrics] = await until(() => {
+    assert.equal(run.child.exitCode, null, run.output)
+    return /is ready: links at (\S+), metrics at (\S+)\n/.exec(run.output)
+  })
+  const { links } = (await shop.startGateway({ sites: { bank: bank.entry({ dial }) } })).gateway
+  await until(() => links.of('bank')[0])
+  assert.match(await (await fetch(metrics!)).text(), /^settee_gateway_links{site="shop"} 1$/m)
+  bank.writeFile({ ...file, exports: { topics: { booked: 'shop' } } }, path)
+  run.child.kill('SIGHUP')
+  await until(() => links.of('bank')[0]?.offer.topics[0] === 'booked')
+  run.child.kill('SIGTERM')
+  assert.equal(await run.exitCode, 0)
+})
