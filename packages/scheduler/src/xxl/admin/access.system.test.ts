@@ -1,12 +1,21 @@
 /** Access rules and service identity for XXL-Job executors. */
 import assert from 'node:assert/strict'
-import { mkdtempDisposable } from 'node:fs/promises'
+import { mkdtempDisposable, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { TestAccess } from '@settee/access/testing'
-import { createManualClock } from '@settee/kit'
-import { FakePeer, postJson, startAdmin, token, until } from '../../../test/support/xxl/peers.ts'
+import { openAdmission } from '@settee/boot'
+import { createManualClock, systemClock } from '@settee/kit'
+import { createCertificate } from '@settee/wire/secure'
+import {
+  FakePeer,
+  postJson,
+  startAdmin,
+  token,
+  until,
+  type Reply,
+} from '../../../test/support/xxl/peers.ts'
 
 async function setUp(t: TestContext) {
   const stack = new AsyncDisposableStack()
@@ -91,4 +100,34 @@ test('a run stays with its service, also across a restart of the scheduler', asy
   assert.deepEqual(fixture.admin.see('pay').endings, ['succeeded'])
   await billing.post('registry', billing.registration)
   await fixture.until(() => fixture.admin.workers().length === 1)
+})
+
+test('an executor without a token is known by its certificate, and is sent no token', async () => {
+  await using dir = await mkdtempDisposable(join(tmpdir(), 'settee-xxl-'))
+  const issuer = createCertificate('authority', { isAuthority: true })
+  async function settingsOf(name: string): Promise<Record<string, string>> {
+    const { cert, key } = createCertificate(name, { issuer, hosts: ['127.0.0.1'] })
+    const files = Object.entries({ cert, key, ca: issuer.cert })
+    for (const [kind, text] of files) await writeFile(join(dir.path, name + kind), text)
+    return Object.fromEntries(files.map(([kind]) => [`tls.${kind}`, join(dir.path, name + kind)]))
+  }
+  const tls = Object.entries(await settingsOf('settee')).map((pair) => `--${pair.join('=')}`)
+  const argv = [...tls, '--xxl.enabled', '--xxl.port=0', `--xxl.token=${token}`]
+  const admin = await startAdmin({ argv }, [
+    new TestAccess({ jobs: { pay: { run: ['billing'] } } }).module,
+  ])
+  await using stack = new AsyncDisposableStack()
+  const executor = stack.use(await new FakePeer().listen())
+  stack.defer(() => admin.app.stop())
+  executor.token = ''
+  async function register(name: string): Promise<unknown> {
+    const { admission } = await openAdmission(await settingsOf(name), systemClock)
+    const body = JSON.stringify({ registryKey: 'billing', registryValue: executor.url })
+    const url = `${admin.url.replace('http', 'https')}/api/registry`
+    return ((await (await admission.fetch(url, { method: 'POST', body })).json()) as Reply).code
+  }
+  assert.deepEqual([await register('unnamed'), await register('billing')], [500, 200])
+  await admin.fire('pay')
+  await until(() => executor.bodiesOf('/run').length > 0)
+  assert.ok(executor.calls.every(({ tokenMatches }) => tokenMatches))
 })
