@@ -1,17 +1,34 @@
 /**
  * Internal exports for `@settee/runtime`, which relays messages to an application in another
- * language. They are not a stable API.
+ * language, and for `@settee/gateway`, which relays them to another site. They are not a stable API.
  */
 import type { AppContext } from '@settee/boot'
 import { planOf, type ConsumeOptions } from './client/consume.ts'
 import { Consumer, type Handler } from './client/consumer.ts'
+import { FrameEngine } from './client/frame-engine.ts'
 import { linkOf } from './client/link.ts'
 import { decodeBody, topic } from './client/topic.ts'
+import { mqError } from './errors.ts'
 import { checkText, type Envelope } from './protocol/message.ts'
 
 export { OutcomeError } from './client/consumer.ts'
 export { toPlainJson } from './client/exact-json.ts'
-export { isValid } from './protocol/message.ts'
+export { isSamePosition, noPosition, position, siteGroupPrefix } from './core/position.ts'
+export type { Position } from './core/position.ts'
+export { blankEnvelope, checkEnvelope, isValid, type Envelope } from './protocol/message.ts'
+export { transferItems, type ExportBatch, type TransferItem } from './protocol/transfer.ts'
+
+export type Transfers = Pick<FrameEngine, 'exportMessages' | 'importMessages'>
+
+/** @throws SETTEE_MQ_UNSUPPORTED if the process uses RocketMQ. */
+export function transfersOf(ctx: AppContext): Transfers {
+  const { engine } = linkOf(ctx)
+  if (engine instanceof FrameEngine) return engine
+  throw mqError(
+    'SETTEE_MQ_UNSUPPORTED',
+    'only topics of the embedded queue can cross between sites; unset --mq.rocketmq',
+  )
+}
 
 export interface RelayedBody {
   /** Decompressed, but not decoded. */

@@ -1,10 +1,12 @@
 /** The client of the embedded queue, over Settee's own protocol. */
 import { Caller, createPrecheck, type CallerOptions } from '@settee/bolt'
 import type { Clock } from '@settee/kit'
+import type { Position } from '../core/position.ts'
 import { maxReasonLength } from '../protocol/engine.ts'
 import type { Delivery, Engine, Outcome, ReceiveRequest, Stored } from '../protocol/engine.ts'
 import { exchanges, protocol } from '../protocol/frames.ts'
 import type { Envelope } from '../protocol/message.ts'
+import type { ExportBatch, ExportRequest, ImportRequest } from '../protocol/transfer.ts'
 
 /** Time limit of `hasId`, so that a transaction does not depend on the queue being available. */
 const hasIdLimitMs = 1000
@@ -64,6 +66,15 @@ export class FrameEngine implements Engine {
       reason,
     })
     return receipt
+  }
+
+  exportMessages(request: ExportRequest): Promise<ExportBatch> {
+    return this.#caller.poll(exchanges.export, request, request.waitMs)
+  }
+
+  importMessages(request: ImportRequest): Promise<Position> {
+    const sizeBytes = request.items.reduce((sum, one) => sum + (one.message?.body.length ?? 0), 0)
+    return this.#caller.bulk(exchanges.import, request, sizeBytes)
   }
 
   flush(): void {

@@ -7,6 +7,7 @@ import type { RecordPlace } from '@settee/journal'
 import type { Task } from '@settee/kit'
 import { copyToView, entryBytes, entryOf, readSegment, weightOf, type Entry } from './entry.ts'
 import type { Step } from './history.ts'
+import { exportKeyOf } from './position.ts'
 import type { Content, LogRecord, RecordKind } from './records.ts'
 import { endOf, nameOf, type QueueState } from './state.ts'
 import { Subscription } from './subscription.ts'
@@ -38,7 +39,9 @@ export function applyRecord(state: QueueState, record: LogRecord, place: RecordP
 }
 
 const effects: { readonly [Kind in RecordKind]: Effect<Kind> } = {
-  tick() {},
+  tick(state, { position }) {
+    if (position !== undefined) state.positions.set(position.key, position)
+  },
   topicAdded(state, { name }) {
     state.addTopic(new Topic(++state.lastId, name, state.pageLength))
   },
@@ -51,7 +54,8 @@ const effects: { readonly [Kind in RecordKind]: Effect<Kind> } = {
 
   // ---- publishing ------------------------------------------------------------------------------
 
-  message(state, { message, checkAfterMs }, at, place) {
+  message(state, { message, checkAfterMs, position }, at, place) {
+    if (position !== undefined) state.positions.set(position.key, position)
     const { id, deliverAt } = message
     const topic = state.topics.get(message.topic)!
     const name = nameOf(topic, id, message.originTopic)
@@ -105,11 +109,17 @@ const effects: { readonly [Kind in RecordKind]: Effect<Kind> } = {
     const { topic, group, lag, leases } = state.subscriptions.get(id)!
     topic.finishedCount = Math.max(topic.finishedCount, topic.end - lag - leases.dead.size)
     state.subscriptions.delete(id)
+    state.positions.delete(exportKeyOf(id))
     topic.subscriptions.delete(group)
     topic.version++
   },
-  admitted(state, { id, cursor, work }) {
+  admitted(state, { id, cursor, work, position }) {
     const subscription = state.subscriptions.get(id)!
+    if (position !== undefined) {
+      state.positions.set(position.key, position)
+      if (cursor < subscription.cursor) state.revivalCount++
+      else subscription.totals.delivered += cursor - subscription.cursor
+    }
     subscription.cursor = cursor
     for (const one of work) subscription.leases.add(one)
   },

@@ -10,6 +10,7 @@ import { bytes, flag, list, oneOf, struct, text, uint } from '@settee/kit/fields
 import type { Field, ValueOf } from '@settee/kit/fields'
 import type { ByteReader, ByteWriter } from '@settee/wire'
 import { envelope } from '../protocol/message.ts'
+import { storedPosition, type StoredPosition } from './position.ts'
 
 export const policy = struct({
   tags: list(text),
@@ -20,11 +21,29 @@ export const policy = struct({
 })
 export const place = struct({ segment: uint, position: uint, sizeBytes: uint })
 export const workFields = { offset: uint, order: uint, sizeBytes: uint, at: uint }
+
+/** Adds an optional last field for a transfer between sites. Earlier releases ignore it. */
+function withPosition<Value extends object>(
+  field: Field<Value>,
+): Field<Value & { readonly position?: StoredPosition | undefined }> {
+  return {
+    write(writer, value) {
+      field.write(writer, value)
+      if (value.position !== undefined) storedPosition.write(writer, value.position)
+    },
+    read(reader) {
+      const value = field.read(reader)
+      if ((reader as ByteReader).remaining === 0) return value
+      return { ...value, position: storedPosition.read(reader) }
+    },
+  }
+}
+
 /**
  * A `checkAfterMs` above 0 marks a half message, whose producers are asked for its outcome after
  * that time.
  */
-const message = struct({ message: envelope, checkAfterMs: uint })
+const message = withPosition(struct({ message: envelope, checkAfterMs: uint }))
 
 /** A kind is stored as its position in this list, so add new kinds at the end. */
 const fields = {
@@ -32,7 +51,7 @@ const fields = {
    * Records that time has passed, so that leases and retry delays do not start over after a
    * restart.
    */
-  tick: struct({}),
+  tick: withPosition(struct({})),
   topicAdded: struct({ name: text }),
   topicRemoved: struct({ topicId: uint }),
   message,
@@ -41,7 +60,7 @@ const fields = {
   halfEnded: struct({ name: text, isCommit: flag }),
   subscribed: struct({ topicId: uint, group: text, policy, startsAtEnd: flag }),
   unsubscribed: struct({ id: uint }),
-  admitted: struct({ id: uint, cursor: uint, work: list(struct(workFields)) }),
+  admitted: withPosition(struct({ id: uint, cursor: uint, work: list(struct(workFields)) })),
   leased: struct({ id: uint, offsets: list(uint), consumer: text, dueMs: uint, graceMs: uint }),
   settled: struct({
     id: uint,

@@ -15,6 +15,7 @@ import {
 } from '@settee/kit/fields'
 import type { ByteReader, ByteWriter } from '@settee/wire'
 import { bytesOf, copyToView, entryBytes, missingPlace, readEntry, writeEntry } from './entry.ts'
+import { storedPosition } from './position.ts'
 import { place, policy, workFields } from './records.ts'
 import type { QueueState } from './state.ts'
 import { Subscription } from './subscription.ts'
@@ -93,6 +94,9 @@ const appendix = struct({
   topics: list(struct({ id: uint, finishedCount: uint })),
 })
 
+/** Follows the appendix if there are any. Releases up to 0.2.0 ignore it. */
+const positions = list(storedPosition)
+
 const noEntries = new Uint8Array(0)
 
 export function encodeSnapshot(writer: ByteWriter, state: QueueState): void {
@@ -111,7 +115,8 @@ export function encodeSnapshot(writer: ByteWriter, state: QueueState): void {
     delayed: state.delayed.save(),
   })
   const topics = [...state.topics.values()].filter(({ finishedCount }) => finishedCount > 0)
-  if (topics.length > 0) appendix.write(writer, { format: 1, topics })
+  if (topics.length + state.positions.size > 0) appendix.write(writer, { format: 1, topics })
+  if (state.positions.size > 0) positions.write(writer, [...state.positions.values()])
 }
 
 /** Restores a snapshot into an empty state. Throws SETTEE_FIELD_FORMAT. */
@@ -129,6 +134,8 @@ export function restoreSnapshot(reader: ByteReader, state: QueueState): void {
   state.delayed.restore(saved.delayed)
   for (const { id, finishedCount } of reader.remaining > 0 ? appendix.read(reader).topics : [])
     state.topicsById.get(id)!.finishedCount = finishedCount
+  for (const one of reader.remaining > 0 ? positions.read(reader) : [])
+    state.positions.set(one.key, one)
 }
 
 function saveTopic(liveTopic: Topic): ValueOf<typeof topic> {

@@ -4,6 +4,7 @@ import type { Envelope } from '../protocol/message.ts'
 import { DelayTable } from './delay-table.ts'
 import type { Entry } from './entry.ts'
 import { History } from './history.ts'
+import type { StoredPosition } from './position.ts'
 import type { Subscription } from './subscription.ts'
 import type { Page, Topic } from './topic.ts'
 
@@ -29,6 +30,8 @@ export class QueueState {
    * message was committed, and to 0 if it was rolled back or recalled.
    */
   readonly recent: RecentIds
+  /** The positions of transfers between sites, by their keys. */
+  readonly positions = new Map<string, StoredPosition>()
   readonly history = new History()
   /** The number of entries in a page. */
   readonly pageLength: number

@@ -6,9 +6,11 @@ import { defineProtocol, exchange } from '@settee/bolt'
 import { taskOutcomeKinds } from '@settee/kit'
 import { flag, list, oneOf, struct, text, uint, type Field } from '@settee/kit/fields'
 import type { ByteReader } from '@settee/wire'
+import { position } from '../core/position.ts'
 import { mqErrors } from '../errors.ts'
 import { maxReceiveCount, type Stored } from './engine.ts'
 import { envelope, maxBodyBytes, maxPropertyBytes } from './message.ts'
+import { exportBatch, exportRequest, importRequest } from './transfer.ts'
 
 const emptyStruct = struct({})
 const subscription = { topic: text, group: text }
@@ -62,6 +64,9 @@ export const exchanges = {
     }),
     emptyStruct,
   ),
+  /** Releases up to 0.2.0 reject these two requests. */
+  export: exchange('export', exportRequest, exportBatch),
+  import: exchange('import', importRequest, position),
 }
 
 export const protocol = defineProtocol({

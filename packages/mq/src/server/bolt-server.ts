@@ -9,6 +9,7 @@ import { release, type Delivery, type ReceiveRequest, type Stored } from '../pro
 import { protocol, type exchanges } from '../protocol/frames.ts'
 import { checkEnvelope, type Envelope } from '../protocol/message.ts'
 import type { Broker } from './broker.ts'
+import { importKeyOf, importMessages } from './importer.ts'
 import { TopicAccess } from './topic-access.ts'
 
 /** How long a disconnected client has to reconnect and renew its leases. */
@@ -68,6 +69,20 @@ class ClientSession implements Visit<typeof exchanges> {
       return this.#broker.recall(topic, recallHandle)
     },
     receive: (request) => this.#receive(request),
+    export: async (request) => {
+      this.#access.require('consume', request.topic)
+      const batch = await this.#broker.exporter.read(request, this.#client)
+      // The right may have been withdrawn during the wait.
+      this.#access.require('consume', request.topic)
+      return batch
+    },
+    import: (request) => {
+      this.#access.require('send', request.topic)
+      // Otherwise a sender of any topic could move the position of another topic's import.
+      const current = this.#broker.state.positions.get(importKeyOf(request.source))
+      if (current !== undefined) this.#access.require('send', current.topic)
+      return importMessages(this.#broker, request)
+    },
     interrupt: async () => this.#interrupt(),
     settle: (one) => {
       this.#access.requireLease(this.#client, one.topic, one.group, one.receipt)

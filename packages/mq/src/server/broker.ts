@@ -5,6 +5,8 @@
  */
 import type { Logger, Task } from '@settee/kit'
 import { weightOf } from '../core/entry.ts'
+import { siteGroupPrefix } from '../core/position.ts'
+import type { Content } from '../core/records.ts'
 import { endOf, nameOf, type QueueState } from '../core/state.ts'
 import { checkPolicy, checkRange, defaultPolicy, describeTags } from '../core/subscription.ts'
 import { haveSameTags, leaseLost } from '../core/subscription.ts'
@@ -21,6 +23,7 @@ import { DeadLetterForwarder } from './dead-letter-forwarder.ts'
 import { DeprecatedBrokerMembers } from './deprecated.ts'
 import { DispatchLoop } from './dispatch-loop.ts'
 import type { Dispatcher, Receiver } from './dispatcher.ts'
+import { Exporter } from './exporter.ts'
 import { NewGroups } from './new-groups.ts'
 import { isIdTaken, refuseOtherContent } from './duplicates.ts'
 import { checkCount, checkCapacity, isBusy } from './capacity.ts'
@@ -40,6 +43,7 @@ export class Broker extends DeprecatedBrokerMembers {
   readonly state: QueueState
   readonly retention: RetentionManager
   readonly admin: BrokerAdmin
+  readonly exporter: Exporter
   readonly newGroups: NewGroups = new NewGroups(this, (text) => this.#log.warn(text))
   readonly #log: Logger
   readonly #dispatcher: Dispatcher
@@ -59,6 +63,7 @@ export class Broker extends DeprecatedBrokerMembers {
     })
     this.#dispatcher = this.#loop.dispatcher
     this.admin = new BrokerAdmin(this, this.#loop)
+    this.exporter = new Exporter(this, this.#loop)
   }
 
   async start(): Promise<void> {
@@ -185,6 +190,7 @@ export class Broker extends DeprecatedBrokerMembers {
    */
   leave(consumer: string): void {
     this.#dispatcher.leave(consumer)
+    this.exporter.leave(consumer)
     for (const subscription of this.state.subscriptions.values()) {
       subscription.leases.shorten(this.store.steadyMs, consumer)
       this.#loop.arm(subscription.leases.nextDueMs)
@@ -255,14 +261,21 @@ export class Broker extends DeprecatedBrokerMembers {
     const { store } = this
     if (isIdTaken(this.state, name)) return false
     const content = { message: resolveDelay(message, store.clock.now()), checkAfterMs }
-    checkCapacity(store, this.retention, topic, content)
-    this.retention.onStored(topic, weightOf(store.append('message', content)))
-    this.#loop.wakeTopic(topic)
+    this.appendNew(topic, content)
     return true
+  }
+
+  /** Like {@link appendMessage}, but also if the id is known. */
+  appendNew(topic: Topic, content: Content<'message'>): void {
+    checkCapacity(this.store, this.retention, topic, content)
+    this.retention.onStored(topic, weightOf(this.store.append('message', content)))
+    this.#loop.wakeTopic(topic)
   }
 
   #join(request: ReceiveRequest, consumer: string): Subscription {
     const { topic, group, tags, maxAttempts, startsAtEnd } = request
+    if (group.startsWith(siteGroupPrefix))
+      throw badOption(`the group "${group}" is reserved for a gateway; use another name`, 'group')
     const existingSubscription = this.state.subscriptionOf(topic, group)
     if (existingSubscription === undefined) {
       this.newGroups.admit(request, consumer)

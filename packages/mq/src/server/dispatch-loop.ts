@@ -23,6 +23,7 @@ export class DispatchLoop {
   readonly #retention: RetentionManager
   readonly #onTick: () => void
   readonly #wokenSubscriptions = new Set<Subscription>()
+  readonly #messageWaiters = new Map<Topic, Set<() => void>>()
   #isDispatchScheduled = false
   /** Whether the log has rejected a record since the last tick. */
   #isLogRejecting = false
@@ -48,10 +49,29 @@ export class DispatchLoop {
   stop(): void {
     this.isRunning = false
     this.#timer?.cancel()
+    for (const waiters of this.#messageWaiters.values()) for (const end of waiters) end()
+  }
+
+  /** Resolves when the topic may have a new message, and at the latest after `waitMs`. */
+  waitForMessage(topic: Topic, waitMs: number): Promise<void> {
+    if (!this.isRunning) return Promise.resolve()
+    const { promise, resolve } = Promise.withResolvers<void>()
+    const waiters = this.#messageWaiters.get(topic) ?? new Set()
+    const end = (): void => {
+      timer.cancel()
+      waiters.delete(end)
+      if (waiters.size === 0) this.#messageWaiters.delete(topic)
+      resolve()
+    }
+    const timer = this.#store.clock.after(waitMs, end)
+    this.#messageWaiters.set(topic, waiters.add(end))
+    return promise
   }
 
   /** Schedules a dispatch for all subscriptions of a topic. */
   wakeTopic(topic: Topic): void {
+    const waiters = this.#messageWaiters.get(topic)
+    if (waiters !== undefined) for (const end of waiters) end()
     for (const subscription of topic.subscriptions.values())
       this.#wokenSubscriptions.add(subscription)
     this.#scheduleDispatch()

@@ -103,7 +103,8 @@ export class SalvageReplay {
     for (const [name, { place, isCommitted }] of messagesToRestore) {
       const [content] = await store.read([place])
       if (content instanceof Error || state.halves.has(name)) continue
-      store.append('message', { ...content!, ...(isCommitted && { checkAfterMs: 0 }) })
+      const { message, checkAfterMs } = content!
+      store.append('message', { message, checkAfterMs: isCommitted ? 0 : checkAfterMs })
       await store.durable()
     }
     for (const _ of removedSegments) store.append('segmentDropped', {})

@@ -1,0 +1,153 @@
+/**
+ * Reads a topic in order for another site. The site's group has no leases and no dead letters, only
+ * a cursor, which keeps retention from removing the messages that have not crossed.
+ */
+import { hash } from 'node:crypto'
+import { messageOf, type Work } from '@settee/kit'
+import { exportKeyOf, isSamePosition, noPosition, reconcile } from '../core/position.ts'
+import { siteGroupPrefix, type Discontinuity, type Position } from '../core/position.ts'
+import { checkRange, type Subscription } from '../core/subscription.ts'
+import { mqError } from '../errors.ts'
+import type { Envelope } from '../protocol/message.ts'
+import { maxTransferCount } from '../protocol/transfer.ts'
+import type { ExportBatch, ExportRequest, TransferItem } from '../protocol/transfer.ts'
+import type { Broker } from './broker.ts'
+import type { DispatchLoop } from './dispatch-loop.ts'
+import { isLost } from './store.ts'
+
+type Host = Pick<Broker, 'store' | 'state' | 'appendSubscription'>
+
+/** A gateway's turn ends this long after its last batch. Turns only avoid sending a batch twice. */
+const turnMs = 5000
+const maxWaitMs = 10_000
+const maxScans = 32
+
+export class Exporter {
+  readonly #broker: Host
+  readonly #loop: DispatchLoop
+  readonly #turns = new WeakMap<Subscription, { client: string; untilMs: number }>()
+
+  constructor(broker: Host, loop: DispatchLoop) {
+    this.#broker = broker
+    this.#loop = loop
+  }
+
+  /**
+   * Records the importer's position, and returns the messages after it. A new group starts with the
+   * oldest retained message.
+   * @throws SETTEE_MQ_BAD_OPTION, _FULL; _NOT_FOUND if the next message is damaged.
+   */
+  async read(request: ExportRequest, client: string): Promise<ExportBatch> {
+    const { store, state } = this.#broker
+    const { topic, waitMs } = request
+    checkRange('waitMs', waitMs, 0, maxWaitMs)
+    const group = siteGroupPrefix + request.site
+    const subscription =
+      state.subscriptionOf(topic, group) ?? this.#broker.appendSubscription(topic, group, {}, false)
+    const discontinuity = await this.#confirm(subscription, request)
+    const hasWork = (): boolean => subscription.lag > 0 && this.#takeTurn(subscription, client)
+    if (waitMs > 0 && discontinuity === 'none' && !hasWork())
+      await this.#loop.waitForMessage(subscription.topic, waitMs)
+    // Read these in one step, because another gateway may move the cursor during the next wait.
+    const [confirmed, cursor] = [this.#confirmedOf(subscription), subscription.cursor]
+    const isWanted = waitMs > 0 && discontinuity === 'none' && hasWork()
+    const items = isWanted ? await this.#readItems(subscription) : []
+    await store.durable()
+    const isCurrent = cursor === subscription.cursor
+    return { confirmed, items: isCurrent ? items : [], backlog: subscription.lag, discontinuity }
+  }
+
+  /** Ends the turns of a client that has disconnected. */
+  leave(client: string): void {
+    for (const subscription of this.#broker.state.subscriptions.values())
+      if (this.#turns.get(subscription)?.client === client) this.#turns.delete(subscription)
+  }
+
+  #takeTurn(subscription: Subscription, client: string): boolean {
+    const { steadyMs } = this.#broker.store
+    const turn = this.#turns.get(subscription)
+    if (turn !== undefined && turn.client !== client && turn.untilMs > steadyMs) return false
+    this.#turns.set(subscription, { client, untilMs: steadyMs + turnMs })
+    return true
+  }
+
+  #confirmedOf({ id }: Subscription): Position {
+    return this.#broker.state.positions.get(exportKeyOf(id)) ?? noPosition
+  }
+
+  async #confirm(subscription: Subscription, request: ExportRequest): Promise<Discontinuity> {
+    const { store, state } = this.#broker
+    const { id, topic } = subscription
+    const { confirmed, reported } = request
+    const isCurrent = (): boolean =>
+      state.subscriptions.has(id) && isSamePosition(confirmed, this.#confirmedOf(subscription))
+    if (isSamePosition(confirmed, reported) || !isCurrent()) return 'none'
+    checkRange('the length of a mark', reported.mark.length, 0, 64)
+    await store.durable()
+    const offsets = reported.next === 0 ? [] : [reported.next - 1]
+    const [[entry], [message]] = await Promise.all([
+      store.entriesAt(topic, offsets),
+      store.messagesAt(topic, offsets),
+    ])
+    if (message instanceof Error && !isLost(message)) throw message
+    if (!isCurrent()) return 'none'
+    const mark = entry && !(message instanceof Error) ? markOf(message!, entry.at) : undefined
+    const before = { cursor: subscription.cursor, end: topic.end, confirmed }
+    const { cursor, discontinuity } = reconcile(before, reported, mark)
+    const position = { ...reported, format: 1, key: exportKeyOf(id), topic: topic.name }
+    store.append('admitted', { id, cursor, work: [], position })
+    return discontinuity
+  }
+
+  async #readItems(subscription: Subscription): Promise<TransferItem[]> {
+    const { store, state } = this.#broker
+    const { id, topic, group, cursor } = subscription
+    const { work, end } = await this.#scan(subscription)
+    // No message before `end` is retained and has one of the group's tags.
+    if (work.length === 0 && subscription.cursor === cursor && state.subscriptions.has(id))
+      store.append('admitted', { id, cursor: end, work })
+    await store.durable()
+    const offsets = work.map(({ offset }) => offset)
+    const items: TransferItem[] = []
+    for (const [i, message] of (await store.messagesAt(topic, offsets)).entries()) {
+      const { offset, at } = work[i]!
+      if (!(message instanceof Error))
+        items.push({ next: offset + 1, mark: markOf(message, at), message })
+      else if (items.length > 0) break
+      else {
+        const problem = `message @${offset} for group "${group}" cannot be read: ${messageOf(message)}`
+        throw mqError('SETTEE_MQ_NOT_FOUND', problem, { cause: message })
+      }
+    }
+    return items
+  }
+
+  /** From the same cursor it always selects the same messages, and more if there are new ones. */
+  async #scan(subscription: Subscription): Promise<{ work: Work[]; end: number }> {
+    const { store, state } = this.#broker
+    const { topic } = subscription
+    const work: Work[] = []
+    let [end, remainingBytes] = [subscription.cursor, store.limits.maxReceiveBytes]
+    for (let scans = 0; scans < maxScans; scans++) {
+      const page = topic.pageFrom(end)
+      if (page === undefined) return { work, end: topic.end }
+      const found = await store.withPage(page, () =>
+        subscription.lookAhead(page, state.firstSegment, Infinity),
+      )
+      for (const one of found.work) {
+        remainingBytes -= one.sizeBytes
+        if (work.length === maxTransferCount || (remainingBytes < 0 && work.length > 0))
+          return { work, end }
+        work.push(one)
+      }
+      end = found.cursor
+      if (!topic.isFull(page) || end < topic.endOf(page)) break
+    }
+    return { work, end }
+  }
+}
+
+/** @param at when the queue published the message. @format */
+function markOf({ topic, id, producer, bornAt }: Envelope, at: number): string {
+  return hash('sha256', `${topic} ${id} ${producer} ${bornAt} ${at}`, 'base64url').slice(0, 16)
+}

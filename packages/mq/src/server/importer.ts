@@ -1,0 +1,91 @@
+/** Stores the messages of another site, each in one record with the position after it. */
+import { isSamePosition, noPosition, type Position } from '../core/position.ts'
+import { nameOf } from '../core/state.ts'
+import { checkRange } from '../core/subscription.ts'
+import type { Topic } from '../core/topic.ts'
+import { badOption } from '../errors.ts'
+import { checkEnvelope, checkText, type Envelope } from '../protocol/message.ts'
+import type { ImportRequest, TransferItem } from '../protocol/transfer.ts'
+import type { Broker } from './broker.ts'
+import { checkCount } from './capacity.ts'
+
+type Host = Pick<Broker, 'store' | 'state' | 'openTopic' | 'appendNew'>
+
+export function importKeyOf(source: string): string {
+  return `in ${source}`
+}
+
+/**
+ * Stores the items if `expected` is the current position, up to the first one that is refused.
+ * Returns the position when it is on disk.
+ * @throws the error of the first item: SETTEE_MQ_BAD_OPTION, _TOO_LARGE, _FULL, _BUSY.
+ */
+export async function importMessages(broker: Host, request: ImportRequest): Promise<Position> {
+  const { store, state } = broker
+  const { positions } = state
+  const { source, expected, items, marks } = request
+  checkText('client', source)
+  const key = importKeyOf(source)
+  const topic = broker.openTopic(request.topic)
+  const repeats = await findRepeats(broker, topic, items)
+  const advance = (serial: number, { next, mark }: Omit<Position, 'serial'>) => {
+    checkRange('the length of a mark', mark.length, 1, 64)
+    if (!positions.has(key))
+      checkCount(positions.size, 2 * store.limits.maxSubscriptions, 'transfers between sites')
+    return { format: 1, key, topic: topic.name, serial, next, mark }
+  }
+  if (!positions.has(key)) {
+    // The batch may have been stored under the former name of its site, without a confirmation.
+    const former = positions
+      .values()
+      .find((one) => one.key.startsWith(importKeyOf('')) && marks.includes(one.mark))
+    if (former !== undefined) store.append('tick', { position: advance(former.serial, former) })
+  }
+  if (isSamePosition(expected, positions.get(key) ?? noPosition)) {
+    for (const [i, item] of items.entries()) {
+      try {
+        const { message } = item
+        const position = advance(expected.serial + i + 1, item)
+        if (message === undefined || repeats.has(item)) store.append('tick', { position })
+        else broker.appendNew(topic, { message: check(topic, message), checkAfterMs: 0, position })
+      } catch (error) {
+        if (i === 0) throw error
+        break
+      }
+    }
+  }
+  const position = positions.get(key) ?? noPosition
+  await store.durable()
+  return position
+}
+
+function check(topic: Topic, message: Envelope): Envelope {
+  checkEnvelope(message)
+  const { deliverAt, delayMs, xid, originTopic } = message
+  if (message.topic === topic.name && deliverAt + delayMs === 0 && xid + originTopic === '')
+    return message
+  throw badOption(`an imported message must be an ordinary message of topic "${topic.name}"`)
+}
+
+/**
+ * Finds the messages that are already stored, because the exporting queue has been restored or its
+ * group replayed. A known id is not enough, because a new message may reuse it.
+ */
+async function findRepeats(
+  { store, state }: Host,
+  topic: Topic,
+  items: readonly TransferItem[],
+): Promise<Set<TransferItem>> {
+  const repeats = new Set<TransferItem>()
+  for (const item of items) {
+    const { message } = item
+    const offset = message && state.recent.get(nameOf(topic, message.id))
+    if (message === undefined || offset === undefined || offset < 0) continue
+    await store.durable()
+    const [stored] = await store.messagesAt(topic, [offset])
+    if (stored instanceof Error || stored?.id !== message.id) continue
+    if (stored.bornAt === message.bornAt && Buffer.compare(stored.body, message.body) === 0)
+      repeats.add(item)
+  }
+  return repeats
+}
