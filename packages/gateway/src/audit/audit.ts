@@ -34,8 +34,9 @@ interface AuditHost {
 
 const batchMs = 10
 const syncEveryMs = 1000
-/** In characters. At half of it new calls are refused, which leaves space for the running ones. */
-const maxBufferLength = 16 * 2 ** 20
+const chunkLength = 4096
+/** At half of it new calls are refused, which leaves space for the running ones. */
+const maxBufferBytes = 16 * 2 ** 20
 
 /** It follows changes of `gateway.config`. */
 export function createAudit(gateway: AuditHost): AuditLog {
@@ -53,7 +54,10 @@ class FileAudit implements AuditLog {
     this.#timer?.cancel()
     this.#timer = this.#ctx.clock.after(delayMs, () => void this.#startRound())
   })
+  /** The newest lines. They move to `#chunks` early, because a long chain of strings is slow to collect. */
   #buffer = ''
+  readonly #chunks: Buffer[] = []
+  #chunkBytes = 0
   #unwritten: Buffer = Buffer.alloc(0)
   #unreportedLossCount = 0
   #lostCount = 0
@@ -84,16 +88,17 @@ class FileAudit implements AuditLog {
   record(entry: AuditEntry): void {
     const line = encodeEntry(this.#now(), entry)
     this.#traffic.add(entry, line)
-    if (this.#buffer.length > maxBufferLength / 2) {
+    if (this.#chunkBytes > maxBufferBytes / 2) {
       this.problem ??= 'the audit log cannot be written: the disk is too slow'
       // A refusal has had no effect, so it must not take the space of a running call.
-      if (entry.outcome === 'refused' || this.#buffer.length > maxBufferLength) {
+      if (entry.outcome === 'refused' || this.#chunkBytes > maxBufferBytes) {
         this.#unreportedLossCount++
         this.#lostCount++
         return
       }
     }
     this.#buffer += line
+    if (this.#buffer.length > chunkLength) this.#endChunk()
     if (!this.#isIdle) return
     this.#isIdle = false
     this.#schedule(batchMs)
@@ -134,6 +139,13 @@ class FileAudit implements AuditLog {
     this.#buffer += encodeEvent({ time: this.#now(), kind, detail })
   }
 
+  #endChunk(): void {
+    const chunk = Buffer.from(this.#buffer)
+    this.#chunks.push(chunk)
+    this.#chunkBytes += chunk.length
+    this.#buffer = ''
+  }
+
   #startRound(): Promise<void> {
     this.#isIdle = false
     return (this.#round = this.#runRound())
@@ -152,7 +164,7 @@ class FileAudit implements AuditLog {
       this.problem = problem
     }
     if (this.#isClosed) return
-    const hasLines = this.#buffer !== ''
+    const hasLines = this.#buffer.length + this.#chunkBytes > 0
     this.#isIdle = this.problem === undefined && !hasLines
     this.#schedule(this.problem === undefined && hasLines ? batchMs : syncEveryMs)
   }
@@ -175,8 +187,9 @@ class FileAudit implements AuditLog {
     if (this.#unreportedLossCount > 0)
       this.#addEvent('lost', `${this.#unreportedLossCount} entries did not fit in memory`)
     this.#unreportedLossCount = 0
-    this.#unwritten = Buffer.from(this.#buffer)
-    this.#buffer = ''
+    this.#endChunk()
+    this.#unwritten = Buffer.concat(this.#chunks.splice(0))
+    this.#chunkBytes = 0
     await this.#writeRest()
   }
 

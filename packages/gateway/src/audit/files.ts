@@ -26,6 +26,9 @@ export class AuditFiles {
   #createdAt = 0
   #sizeBytes = 0
   #syncedBytes = 0
+  #closing: Promise<void> | undefined
+  #isFlushing = false
+  #flushError: Error | undefined
   /** How much of an incomplete last line the file contains. */
   #partialBytes = 0
 
@@ -55,14 +58,15 @@ export class AuditFiles {
     }
   }
 
-  /** Flushes the file and touches the marker. Call it every second. */
+  /** Starts a flush, reports a failure of the last one, and touches the marker. Call it every second. */
   async sync(): Promise<void> {
     if (this.#file === undefined) return
     try {
-      if (this.#syncedBytes < this.#sizeBytes) await this.#file.datasync()
-      this.#syncedBytes = this.#sizeBytes
+      if (this.#flushError !== undefined) throw this.#flushError
+      if (this.#syncedBytes < this.#sizeBytes && !this.#isFlushing) void this.#flush(this.#file)
       if ((await this.#file.stat()).nlink === 0) throw new Error('its file has been deleted')
     } catch (error) {
+      this.#flushError = undefined
       // The file can no longer be trusted, so the next write starts a new one.
       await this.#closeFile().catch(() => {})
       throw error
@@ -94,8 +98,17 @@ export class AuditFiles {
 
   /** @param isClean false keeps the marker, because entries are missing. */
   async close(isClean: boolean): Promise<void> {
+    await this.#closing
     await this.#closeFile()
     if (isClean && this.#dir !== '') await rm(this.#markerPath, { force: true })
+  }
+
+  /** Writes continue meanwhile, so that a slow flush does not keep entries in memory. */
+  async #flush(file: FileHandle): Promise<void> {
+    this.#isFlushing = true
+    this.#syncedBytes = this.#sizeBytes
+    await file.datasync().catch((error: Error) => (this.#flushError = error))
+    this.#isFlushing = false
   }
 
   get #markerPath(): string {
@@ -117,7 +130,10 @@ export class AuditFiles {
   }
 
   async #rotate(dir: string, keptBytes: number): Promise<void> {
-    await this.close(dir !== this.#dir)
+    if (dir !== this.#dir) await this.close(true)
+    const fullFile = this.#file
+    this.#file = undefined
+    if (fullFile) this.#closing = this.#flush(fullFile).then(() => fullFile.close().catch(() => {}))
     await mkdir(dir, { recursive: true, mode: 0o750 })
     this.#dir = dir
     await removeOldFiles(dir, keptBytes, this.writer)
