@@ -1,10 +1,11 @@
 /** The list of a gateway's components. */
 import { createCalls } from './calls/calls.ts'
 import { createTcc } from './tcc/tcc.ts'
+import { createTopics } from './topics/topics.ts'
 import type { GatewayComponent, GatewayContext } from './types.ts'
 
 /** They are configured and closed in this order. */
 export function createComponents(gateway: GatewayContext): readonly GatewayComponent[] {
   const calls = createCalls(gateway)
-  return [calls, createTcc(gateway, calls)]
+  return [calls, createTcc(gateway, calls), createTopics(gateway)]
 }

@@ -19,6 +19,15 @@ export const gatewayErrors = {
     retryable: false,
     summary: 'A gateway has sent a message that is malformed, unknown or too large.',
   },
+  SETTEE_GATEWAY_TOPIC_REFUSED: {
+    retryable: false,
+    summary:
+      'The other site does not import a topic, or refuses its next message. The messages wait at their source.',
+  },
+  SETTEE_GATEWAY_TOPIC_DELAYED: {
+    retryable: true,
+    summary: 'The messages of a topic cannot cross at the moment. They wait at their source.',
+  },
   SETTEE_GATEWAY_OVERLOADED: {
     retryable: true,
     summary: 'A link has too many connections or requests in progress. The request has not run.',

@@ -1,0 +1,105 @@
+/** What crosses a link for a topic: the format of a batch, and the parts of a message that may cross. */
+import { hash } from 'node:crypto'
+import { messageOf, readTrace, Span, writeTrace } from '@settee/kit'
+import { formatVersion, struct, text, type Field } from '@settee/kit/fields'
+import { blankEnvelope, position, transferItems } from '@settee/mq/relay'
+import type { Envelope, Position, TransferItem } from '@settee/mq/relay'
+import { ByteReader, ByteWriter } from '@settee/wire'
+import type { SiteConfig } from '../config/model.ts'
+import { gatewayError } from '../errors.ts'
+import type { AuditEntry } from '../types.ts'
+
+/** The name of the request, whose response is the importer's position. @format */
+export const batchRequest = 'topics.batch'
+
+/** Without items, it only asks for the position. */
+export interface Batch {
+  readonly format: number
+  /** The name at the exporting site. */
+  readonly topic: string
+  readonly expected: Position
+  readonly items: readonly TransferItem[]
+}
+
+export const batchField: Field<Batch> = struct({
+  format: formatVersion('a batch of messages', 1),
+  topic: text,
+  expected: position,
+  items: transferItems,
+})
+
+export function encode<Value>(field: Field<Value>, value: Value): Uint8Array {
+  const writer = new ByteWriter()
+  field.write(writer, value)
+  return writer.bytes()
+}
+
+/** @throws SETTEE_GATEWAY_BAD_MESSAGE. */
+export function decode<Value>(field: Field<Value>, bytes: Buffer): Value {
+  try {
+    return field.read(new ByteReader(bytes))
+  } catch (cause) {
+    const message = `a batch of messages or its response cannot be read: ${messageOf(cause)}`
+    throw gatewayError('SETTEE_GATEWAY_BAD_MESSAGE', message, { cause })
+  }
+}
+
+type Filter = Pick<SiteConfig, 'name' | 'baggage' | 'headers'>
+
+const maxIdLength = 128
+
+/** Returns undefined for a message that has come from that site, so that it never loops. */
+export function toExported(message: Envelope, site: Filter): Envelope | undefined {
+  return message.producer === producerOf(site) ? undefined : filter(message, site)
+}
+
+/** The id gets the site's name, so that it cannot equal a local id or idempotency key. */
+export function toImported(message: Envelope, site: Filter, topic: string): Envelope {
+  const isShort = message.id.length + site.name.length < maxIdLength
+  const id = `${isShort ? message.id : hash('sha256', message.id)}@${site.name}`
+  return { ...filter(message, site), topic, id, producer: producerOf(site) }
+}
+
+/** @format */
+function producerOf({ name }: Filter): string {
+  return `site:${name}`
+}
+
+function filter(message: Envelope, site: Filter): Envelope {
+  const { id, tag, keys, orderKey, bornAt, isGzip, body } = message
+  const properties = message.properties.filter(({ name }) => isListed(site.headers, name))
+  const trace = message.trace.length === 0 ? [] : filterTrace(message.trace, site)
+  return { ...blankEnvelope, id, tag, keys, orderKey, bornAt, isGzip, body, properties, trace }
+}
+
+/** Writes the headers anew, because several of them can contain baggage. */
+function filterTrace(trace: Envelope['trace'], site: Filter): Envelope['trace'] {
+  const { span, baggage = {} } = readTrace(Object.fromEntries(trace.map((h) => [h.name, h.value])))
+  const entries = Object.entries(baggage).filter(([name]) => isListed(site.baggage, name))
+  const context = {
+    baggage: Object.fromEntries(entries),
+    ...(span && { span: new Span(span.traceId, span.id, { isSampled: span.isSampled }) }),
+  }
+  return Object.entries(writeTrace(context, 'message')).map(([name, value]) => ({ name, value }))
+}
+
+function isListed(names: readonly string[], name: string): boolean {
+  return names.some((one) => one.toLowerCase() === name.toLowerCase())
+}
+
+/** @param error absent if the messages of `items` have been stored. */
+export function auditEntryOf(
+  subject: Pick<AuditEntry, 'direction' | 'site' | 'resource' | 'durationMs'>,
+  items: readonly TransferItem[],
+  error?: unknown,
+): AuditEntry {
+  const entry = { ...subject, kind: 'messages', caller: '', method: '', traceId: '' } as const
+  if (error === undefined) {
+    const detail = `@${items[0]!.next - 1}-@${items.at(-1)!.next - 1}`
+    const count = items.filter(({ message }) => message !== undefined).length
+    return { ...entry, outcome: 'ok', code: '', detail, count }
+  }
+  const outcome = subject.direction === 'in' ? 'refused' : 'failed'
+  const { code = '' } = error as { code?: string }
+  return { ...entry, outcome, code, detail: messageOf(error) }
+}

@@ -1,0 +1,114 @@
+/** The component that sends the exported topics and stores the imported ones. */
+import { siteGroupPrefix, transfersOf } from '@settee/mq/relay'
+import { metrics } from '../metrics.ts'
+import type { GatewayComponent, GatewayContext } from '../types.ts'
+import { batchRequest } from './batch.ts'
+import { TopicReceiver } from './receiver.ts'
+import { TopicSender, type Problem } from './sender.ts'
+
+/** One exported topic for one site. */
+export interface TopicStatus {
+  readonly site: string
+  readonly topic: string
+  /** The number of messages that have not crossed. */
+  readonly backlog: number
+  /** Why the topic has stopped; empty if it has not. */
+  readonly problem: string
+}
+
+export interface Topics extends Required<GatewayComponent> {
+  status(): TopicStatus[]
+}
+
+/** How long a disagreement of the two queues stays an incident. */
+const discontinuityShownMs = 24 * 3_600_000
+
+export function createTopics(gateway: GatewayContext): Topics {
+  const { ctx, links } = gateway
+  const senders = new Map<string, TopicSender>()
+  const receiver = new TopicReceiver(gateway)
+  try {
+    // The connection to the queue must be created before the process starts.
+    transfersOf(ctx)
+  } catch {
+    // Each exported or imported topic reports the error.
+  }
+  links.handle(batchRequest, (body, link) => receiver.receive(body, link.site))
+  const stopListening = links.onChange(() => senders.forEach((sender) => sender.wake()))
+
+  function addSender(key: string, site: string, topic: string): void {
+    senders.set(key, new TopicSender(gateway, site, topic))
+    const readers = {
+      settee_gateway_topic_backlog: () => senders.get(key)?.backlog ?? 0,
+      settee_gateway_topic_stopped: () => Number(senders.get(key)?.problem !== undefined),
+    }
+    metrics.register(ctx.meter, readers, { site, topic })
+  }
+
+  return {
+    async configure() {
+      const unwanted = new Map(senders)
+      for (const { name: topic, to } of gateway.config.exports.topics) {
+        for (const site of to) {
+          const key = `${site}/${topic}`
+          if (!senders.has(key)) addSender(key, site, topic)
+          unwanted.delete(key)
+        }
+      }
+      for (const [key, sender] of unwanted) {
+        senders.delete(key)
+        void sender.stop()
+        ctx.log.warn(
+          `topic "${sender.topic}" is no longer exported to site "${sender.site}", but the queue keeps its ` +
+            `messages for that site until you run: settee mq unsubscribe ${groupArguments(sender)}`,
+        )
+      }
+    },
+    async close() {
+      stopListening()
+      await Promise.all([receiver.close(), ...senders.values().map((sender) => sender.stop())])
+    },
+    status: () =>
+      Array.from(senders.values(), ({ site, topic, backlog, problem }) => ({
+        site,
+        topic,
+        backlog,
+        problem: problem?.message ?? '',
+      })),
+    incidents: () => [
+      ...receiver.problems().map((one) => incidentOf('importStopped', one, one)),
+      ...senders.values().flatMap((sender) => incidentsOf(sender, ctx.clock.now())),
+    ],
+  }
+}
+
+type Subject = Pick<TopicStatus, 'site' | 'topic'>
+type TopicIncident = ReturnType<Topics['incidents']>[number]
+
+function* incidentsOf(sender: TopicSender, now: number): Generator<TopicIncident> {
+  const { problem, discontinuity } = sender
+  if (problem !== undefined) {
+    const remedy = `fix the cause, or drop messages with \`settee mq skip ${groupArguments(sender)} @OFFSET\``
+    yield incidentOf('exportStopped', sender, problem, `; ${remedy}`)
+  }
+  if (discontinuity !== undefined && now - discontinuity.since < discontinuityShownMs) {
+    const kind = discontinuity.kind === 'gap' ? 'exportGap' : 'exportDiverged'
+    yield incidentOf(kind, sender, discontinuity)
+  }
+}
+
+function incidentOf(kind: string, subject: Subject, cause: Problem, remedy = ''): TopicIncident {
+  const { site, topic } = subject
+  return {
+    id: `gateway:${kind}:${site}/${topic}`,
+    kind,
+    message: cause.message + remedy,
+    values: { site, topic, problem: cause.message },
+    since: cause.since,
+    page: '/gateways',
+  }
+}
+
+function groupArguments({ site, topic }: Subject): string {
+  return `${topic} ${siteGroupPrefix}${site}`
+}

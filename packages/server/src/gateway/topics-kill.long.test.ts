@@ -1,0 +1,105 @@
+import assert from 'node:assert/strict'
+import { fork } from 'node:child_process'
+import { once } from 'node:events'
+import { readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { defineModule } from '@settee/boot'
+import { freePort } from '@settee/databases/free-port'
+import { TestSite } from '@settee/gateway/testing'
+import { createSeededRandom, sleep } from '@settee/kit'
+import { consume, producer, topic, type Producer } from '@settee/mq'
+import { until } from '@settee/test-support/until'
+import { createApp } from '../application.ts'
+import { createControlPlane } from '../control-plane.ts'
+
+const orders = topic<number>('orders')
+const program = new URL('../../test/support/site-process.ts', import.meta.url)
+const roundCount = Number(process.env['KILL_ROUNDS'] ?? 6)
+
+/** Returns a function that kills the process and starts it again. */
+async function startProcess(stack: AsyncDisposableStack, argv: string[]) {
+  const start = () =>
+    fork(program, [...argv, '--log.level=off'], { execArgv: ['--conditions=@settee/source'] })
+  let child = start()
+  const kill = async () => void (child.kill('SIGKILL') && (await once(child, 'exit')))
+  stack.defer(kill)
+  await once(child, 'message')
+  return async () => {
+    await kill()
+    await once((child = start()), 'message')
+  }
+}
+
+async function startPlane(stack: AsyncDisposableStack, site: TestSite) {
+  const ports = new Map(
+    Object.keys(createControlPlane().settings)
+      .filter((key) => key.endsWith('.port'))
+      .map((key) => [key, 0]),
+  )
+  for (const key of ['http.port', 'mq.port']) ports.set(key, await freePort())
+  const flags = Array.from(ports, ([key, port]) => `--${key}=${port}`)
+  const restart = await startProcess(stack, ['plane', `--data=${join(site.dir, 'data')}`, ...flags])
+  return { restart, urlFlag: `--url=http://127.0.0.1:${ports.get('http.port')}` }
+}
+
+test('each message crosses once and in order while gateways and control planes are killed', async (t) => {
+  await using stack = new AsyncDisposableStack()
+  const [shop, bank] = [new TestSite(stack, 'shop'), new TestSite(stack, 'bank')]
+  const [from, to] = [await startPlane(stack, shop), await startPlane(stack, bank)]
+  const restarts = [from.restart, to.restart]
+  const ports = [await freePort(), await freePort()]
+  for (const listen of ports) {
+    const bankFile = bank.writeFile({
+      listen,
+      sites: { shop: shop.entry() },
+      imports: { shop: { topics: ['orders'] } },
+    })
+    const dial = ports.map((port) => `127.0.0.1:${port}`)
+    const shopFile = shop.writeFile({
+      sites: { bank: bank.entry({ dial }) },
+      exports: { topics: { orders: 'bank' } },
+    })
+    restarts.push(await startProcess(stack, ['gateway', `--gateway.file=${bankFile}`, to.urlFlag]))
+    restarts.push(
+      await startProcess(stack, ['gateway', `--gateway.file=${shopFile}`, from.urlFlag]),
+    )
+  }
+  let sender!: Producer
+  const sending = defineModule({
+    name: 'sending',
+    summary: 'Sends.',
+    create: (ctx) => ((sender = producer(ctx)), {}),
+  })
+  const startApp = async (module: typeof sending, urlFlag: string) => {
+    const argv = [urlFlag, '--log.level=off', '--mq.timeout=2m']
+    stack.adopt(await createApp({ name: 'app' }).use(module).start({ argv }), (app) => app.stop())
+  }
+  await startApp(sending, from.urlFlag)
+
+  const state = { sentCount: 0, isKilling: true }
+  const sent = (async () => {
+    while (state.isKilling)
+      await sender.send(orders, state.sentCount++, { orderKey: 'one' }).then(() => sleep(1))
+  })()
+  const random = createSeededRandom(1)
+  for (let round = 0; round < roundCount; round++) {
+    await sleep(random.below(500))
+    await restarts[round % restarts.length]!()
+  }
+  state.isKilling = false
+  await sent
+  await sender.send(orders, -1, { orderKey: 'one' })
+
+  const received: number[] = []
+  await startApp(
+    consume(orders, (number) => received.push(number)),
+    to.urlFlag,
+  )
+  await until(() => received.at(-1) === -1)
+  t.diagnostic(`${state.sentCount} messages, ${roundCount} kills`)
+  assert.deepEqual(received, [...Array.from({ length: state.sentCount }).keys(), -1])
+  const auditDir = join(bank.dir, 'audit')
+  const log = readdirSync(auditDir).map((name) => readFileSync(join(auditDir, name), 'utf8'))
+  assert.match(log.join(''), /"kind":"unclean-end"/)
+})
