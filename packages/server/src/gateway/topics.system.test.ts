@@ -12,6 +12,7 @@ import { brokerOf } from '@settee/mq/module'
 import { blankEnvelope, type Envelope } from '@settee/mq/relay'
 import { until } from '@settee/test-support/until'
 import { startSitePlane, startSites } from '../../test/support/sites.ts'
+import { AccessSite } from '../access/fixture.ts'
 import { createApp } from '../application.ts'
 
 const exporting = (...names: string[]) => ({
@@ -216,4 +217,26 @@ test('two gateways per site keep the order through an outage and restarts of eve
   await send(from.plane, range(4000, 5000))
   await until(() => brokerOf(from.plane.context).subscriptionOf('orders', '%SITE%bank').lag === 0)
   assert.deepEqual(await storedIds(to.plane, 5000), range(0, 5000))
+})
+
+test('the rights consume and send apply to the gateways, and no message is lost without them', async () => {
+  await using stack = new AsyncDisposableStack()
+  const start = async (file: Record<string, unknown>) => {
+    const site = stack.adopt(await AccessSite.start(), (one) => one.stop())
+    await site.applyRules({ topics: { orders: { send: ['order'], consume: ['mail'] } } })
+    const { token } = await site.createToken('gateway')
+    return { site, url: site.url, file, argv: [`--token=${token}`] }
+  }
+  const [from, to] = [await start(exporting('orders')), await start(importing('orders'))]
+  await send(from.site.controlPlane, ['a', 'b'])
+  const { shop, bank } = await startLinkedSites(stack, { shop: from, bank: to })
+  assert.match((await until(() => incidentsOf(shop)[0])).message, /"gateway".*consume/)
+
+  await from.site.applyRules({ topics: { orders: { consume: ['gateway'] } } })
+  assert.match((await until(() => incidentsOf(bank)[0])).message, /"gateway".*send/)
+  const refusal = await until(() => incidentsOf(shop).find((one) => /DENIED/.test(one.message)))
+  assert.doesNotMatch(refusal.message, /rule|"gateway"/)
+
+  await to.site.applyRules({ topics: { orders: { send: ['gateway'] } } })
+  assert.deepEqual(await storedIds(to.site.controlPlane, 2), ['a', 'b'])
 })
