@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { X509Certificate } from 'node:crypto'
+import { hash, X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
 import { connect as connectPlain } from 'node:net'
 import { test } from 'node:test'
@@ -9,6 +9,7 @@ import { until } from '@settee/test-support/until'
 import { parseAddress } from '@settee/wire'
 import { createCertificate, type Certificate } from '@settee/wire/secure'
 import { startLinkedSites, TestSite, type TestGateway } from '../testing/index.ts'
+import { listEquivalents } from './equivalent-certificates.ts'
 import { maxRefusalsPerMinute } from './link-log.ts'
 import { maxHandshakesPerIp } from './listener.ts'
 import { encodePreface, readPreface, type Hello } from './protocol.ts'
@@ -190,6 +191,10 @@ test('a renewal interrupts nothing, and a revocation closes only what it names',
   const { fingerprint256 } = new X509Certificate(shop.site.certificate.cert)
   await Promise.all([revoke(fingerprint256), once(before, 'close')])
   await until(() => shop.gateway.links.of('bank').find((one) => one !== link))
+  const { raw } = new X509Certificate(shop.site.certificate.cert)
+  const equivalent = String(new X509Certificate(listEquivalents(raw)[0]!))
+  await greet(bank, { ...shop.site.certificate, cert: equivalent })
+  assert.ok(lastRefusal(bank).includes(hash('sha256', listEquivalents(raw)[0]!)))
   await bank.update({ sites: {} })
   assert.deepEqual(bank.gateway.links.of('shop'), [])
   await until(() => /refuses/.test(shop.gateway.report().sites[0]!.lastError))

@@ -8,6 +8,7 @@ import { describeCertificate } from '@settee/wire'
 import { parseCertificates } from '@settee/wire/secure'
 import type { GatewayConfig, SiteConfig } from '../config/model.ts'
 import { gatewayCatalog } from '../message-catalog.ts'
+import { listEquivalents } from './equivalent-certificates.ts'
 import { foreignText, linkRefused } from './protocol.ts'
 
 /** The certificate of another gateway, which OpenSSL has verified. */
@@ -34,6 +35,12 @@ export function siteOfServerName(serverName: unknown): string {
 /** The SHA-256 hash of the public key, which is the same in every certificate for that key. */
 export function keyFingerprintOf({ publicKey }: X509Certificate): string {
   return hash('sha256', publicKey.export({ type: 'spki', format: 'der' }))
+}
+
+/** All values in `revoked` that stand for this certificate. */
+function listFingerprints(certificate: X509Certificate): string[] {
+  const forms = [certificate.raw, ...listEquivalents(certificate.raw)]
+  return [keyFingerprintOf(certificate), ...forms.map((der) => hash('sha256', der))]
 }
 
 export function createContext(tls: GatewayConfig['tls'], ca: string): SecureContext {
@@ -90,7 +97,7 @@ export class SiteTrust {
       return `no authority in sites.${site}.ca has issued the certificate of "${foreignText(name)}"`
     if (name !== certificateName)
       return `the certificate names "${foreignText(name)}", but sites.${site}.certificateName is "${certificateName}"`
-    if (revoked.includes(fingerprint) || revoked.includes(keyFingerprintOf(chain[0]!)))
+    if (revoked.length > 0 && listFingerprints(chain[0]!).some((one) => revoked.includes(one)))
       return gatewayCatalog.format('gateway.revoked', { fingerprint })
     return undefined
   }
