@@ -1,4 +1,5 @@
 export type * from './types.ts'
+export { actionKeyHeader } from './types.ts'
 export { pendingActionDdl } from './tcc/pending-table.ts'
 export {
   gatewayTcc,

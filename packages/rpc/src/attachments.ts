@@ -1,4 +1,4 @@
-import type { RequestContext } from '@settee/kit'
+import { forwardedCallerHeader, type RequestContext } from '@settee/kit'
 import { callerHeaders } from '@settee/wire'
 import { badOption } from './errors.ts'
 
@@ -41,4 +41,17 @@ export function markTccTry<Context extends RequestContext & { readonly attachmen
 ): Context {
   if (context.tccTryXid !== context.xid) return context
   return { ...context, attachments: { ...context.attachments, TX_BRANCH_TYPE: 'TCC' } }
+}
+
+/**
+ * For a proxy: returns a context whose calls name the caller that it acts for. They must be made
+ * without the option `attachments` and without filters, which would replace these attachments.
+ */
+export function forwardCaller(
+  context: RequestContext,
+  callerName: string,
+  attachments: Attachments,
+): RequestContext & { readonly attachments: Attachments } {
+  const all = { ...checkAttachments(attachments), [forwardedCallerHeader]: callerName }
+  return { ...context, attachments: all }
 }

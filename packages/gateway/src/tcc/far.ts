@@ -2,17 +2,15 @@
  * The exporting side of TCC actions: passes a site's confirm or cancel to a local provider, as
  * `method(String key)`. It is not subject to the site's quota, so new calls cannot delay it.
  */
-import {
-  defineContract,
-  forwardedCallerHeader,
-  isSetteeError,
-  messageOf,
-  runWithContext,
-  type Method,
-} from '@settee/kit'
-import { client, type ClientOf } from '@settee/rpc'
+import { defineContract, isSetteeError, messageOf, runWithContext, type Method } from '@settee/kit'
+import { parseEndpoint } from '@settee/registry'
+import { createRpcClient, type ClientOf, type RpcClient } from '@settee/rpc'
+import { clientOptionsOf } from '@settee/rpc/application'
+import { forwardCaller } from '@settee/rpc/frames'
 import { java, javaMethod } from '@settee/rpc/java'
+import { importMarker } from '../calls/imports.ts'
 import type { TccExport } from '../config/model.ts'
+import { serviceKeyOf } from '../config/names.ts'
 import { gatewayError } from '../errors.ts'
 import { actionKeyHeader, type AuditEntry, type GatewayContext } from '../types.ts'
 import { FailingActions } from './failing-actions.ts'
@@ -20,6 +18,7 @@ import { scopeKey } from './keys.ts'
 import { decodePhaseTwo, toAuditEntry, type PhaseTwoRequest } from './phase-two.ts'
 
 type EndMethod = ClientOf<{ end: Method<string, unknown> }>['end']
+type ExportedAction = TccExport & { readonly service: string }
 
 const providerTimeoutMs = 10_000
 const maxRunningPerSite = 256
@@ -27,12 +26,14 @@ const maxRunningPerSite = 256
 export class FarActions {
   readonly failing: FailingActions
   readonly #gateway: GatewayContext
+  readonly #rpc: RpcClient
   /** By service and method. Only the gateway's own file adds entries. */
   readonly #methods = new Map<string, EndMethod>()
   readonly #runningBySite = new Map<string, Set<Promise<unknown>>>()
 
   constructor(gateway: GatewayContext) {
     this.#gateway = gateway
+    this.#rpc = createProviderClient(gateway)
     this.failing = new FailingActions('in', gateway.ctx.clock)
   }
 
@@ -52,7 +53,7 @@ export class FarActions {
         throw gatewayError('SETTEE_GATEWAY_OVERLOADED', message)
       }
       outcome = 'failed'
-      const call = this.#callProvider(site, request, action[request.phase])
+      const call = this.#callProvider(site, request, action)
       running.add(call)
       await call.finally(() => running.delete(call))
       outcome = 'ok'
@@ -72,31 +73,34 @@ export class FarActions {
 
   async close(): Promise<void> {
     await Promise.allSettled([...this.#runningBySite.values()].flatMap((running) => [...running]))
+    this.#rpc.close()
   }
 
   /** The callers in `to` limit only new tries, so pending actions can still end. */
-  #findAction(site: string, { service, method }: PhaseTwoRequest): TccExport {
-    const action = this.#gateway.config.exports.services
-      .filter(
-        ({ name, to }) => name === service && to.some((one) => one.split('@').at(-1) === site),
-      )
-      .flatMap(({ tcc }) => tcc)
-      .find((one) => one.try === method)
-    if (action !== undefined) return action
+  #findAction(site: string, { service, method }: PhaseTwoRequest): ExportedAction {
+    const { services } = this.#gateway.config.exports
+    const found = services.find(({ name }) => serviceKeyOf(name) === serviceKeyOf(service))
+    const action = found?.tcc.find((one) => one.try === method)
+    const isForSite = found?.to.some((one) => one.split('@').at(-1) === site) === true
+    if (action !== undefined && isForSite) return { ...action, service: found.name }
     const message = `"${service}.${method}" is not exported to "${site}" as a TCC action`
     throw gatewayError('SETTEE_GATEWAY_ACTION_NOT_EXPORTED', message)
   }
 
-  async #callProvider(site: string, request: PhaseTwoRequest, name: string): Promise<void> {
-    const { service, method, caller, span } = request
+  async #callProvider(
+    site: string,
+    request: PhaseTwoRequest,
+    action: ExportedAction,
+  ): Promise<void> {
+    const { phase, method, caller, span } = request
+    const { service, [phase]: name } = action
     const key = scopeKey({ site, service, method }, request.key)
-    const attachments = {
+    const context = forwardCaller(span ? { span } : {}, `${caller}@${site}`, {
       [actionKeyHeader]: key,
-      [forwardedCallerHeader]: `${caller}@${site}`,
-    }
+    })
     // The empty context keeps the client's connections from holding on to this request.
     const end = runWithContext({}, () => this.#methodOf(service, name))
-    const result = await runWithContext(span ? { span } : {}, () => end(key, { attachments }))
+    const result = await runWithContext(context, () => end(key))
     // Seata's convention: a confirm or cancel that returns false has failed.
     if (result === false) throw new Error(`${service}.${name} has returned false`)
   }
@@ -112,8 +116,30 @@ export class FarActions {
       { [name]: javaMethod({ ...signature, timeoutMs: providerTimeoutMs }) },
       { ...(version && { version }), ...(uniqueId && { uniqueId }) },
     )
-    end = client(this.#gateway.ctx, contract)[name]!
+    end = this.#rpc.client(contract)[name]!
     this.#methods.set(id, end)
     return end
   }
+}
+
+/** The client ignores what gateways have imported, so that a confirm never reaches a third site. */
+function createProviderClient({ ctx }: GatewayContext): RpcClient {
+  const options = clientOptionsOf(ctx)
+  const registry = options.registry!
+  const isProvider = (url: string) => parseEndpoint(url)?.metadata[importMarker] === undefined
+  return createRpcClient({
+    ...options,
+    filters: [],
+    registry: {
+      subscribe: (dataId, onChange, service) =>
+        registry.subscribe(
+          dataId,
+          (urls, kept) => onChange(urls.filter(isProvider), kept),
+          service,
+        ),
+      get outage() {
+        return registry.outage
+      },
+    },
+  })
 }

@@ -32,5 +32,5 @@ export function scopeKey({ site, service, method }: ActionName, key: string): st
 
 /** Returns the site in a provider's key; undefined if the text is not such a key. */
 export function siteOfKey(text: string): string | undefined {
-  return /^([\w.-]{1,78}):[\da-f]{16}:[\da-f]{32}$/.exec(text)?.[1]
+  return /^([a-z\d-]{1,63}):[\da-f]{16}:[\da-f]{32}$/.exec(text)?.[1]
 }

@@ -16,3 +16,4 @@ export {
   writeHeader,
   writeRequestAsHeaders,
 } from './sofa-objects.ts'
+export { forwardCaller } from '../attachments.ts'

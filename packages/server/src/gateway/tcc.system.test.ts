@@ -1,0 +1,252 @@
+/** TCC actions between two sites, with their control planes and a barrier in PostgreSQL. */
+import assert from 'node:assert/strict'
+import { AsyncResource } from 'node:async_hooks'
+import { readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { after, before, test } from 'node:test'
+import { actionKeyHeader, type AuditEntry } from '@settee/gateway'
+import { TestSite, type TestGateway } from '@settee/gateway/testing'
+import { currentContext, runWithContext, Span } from '@settee/kit'
+import { client, type ClientOf } from '@settee/rpc'
+import { until } from '@settee/test-support/until'
+import { transactions, type Tx } from '@settee/tx'
+import {
+  accountContract,
+  exportAccount,
+  importAccount,
+  startApplication,
+  startBank,
+  type Bank,
+} from '../../test/support/bank.ts'
+import { startLinkTap, type LinkTap } from '../../test/support/link-tap.ts'
+import { AccessSite } from '../access/fixture.ts'
+import { createApp } from '../application.ts'
+
+const stack = new AsyncDisposableStack()
+const [shopSite, bankSite, mallSite] = ['shop', 'bank', 'mall'].map(
+  (name) => new TestSite(stack, name),
+) as [TestSite, TestSite, TestSite]
+const bankSites = { shop: shopSite.entry(), mall: mallSite.entry() }
+const xids: string[] = []
+let shopPlane: AccessSite
+let home: TestGateway
+let far: TestGateway
+let tap: LinkTap
+let bank: Bank
+let tx: Tx
+let account: ClientOf<typeof accountContract.methods>
+/** The client of a service at the bank that the rules allow to call the contract. */
+let teller: typeof account
+
+before(async () => {
+  const startPlane = async () =>
+    stack.adopt(await AccessSite.start({ token: '' }), (one) => one.stop())
+  shopPlane = await startPlane()
+  const bankPlane = await startPlane()
+  const contracts = { 'bank.Account': { call: ['order@shop', 'order@mall', 'teller'] } }
+  await bankPlane.applyRules({ mode: 'enforce', contracts, proxies: ['gateway'] })
+  const flagsOf = async (plane: AccessSite, name: string) => [
+    `--token=${(await plane.createToken(name)).token}`,
+  ]
+  const farFlags = await flagsOf(bankPlane, 'gateway')
+  const tellerFlags = await flagsOf(bankPlane, 'teller')
+  const orderFlags = await flagsOf(shopPlane, 'order')
+  bank = await startBank(stack, [`--url=${bankPlane.url}`])
+  const bankFile = { listen: 0, sites: bankSites, exports: exportAccount() }
+  far = await bankSite.startGateway(bankFile, { url: bankPlane.url, argv: farFlags })
+  tap = await startLinkTap(stack, shopSite, bankSite)
+  tap.forwardTo(far.gateway.links.address)
+  home = await startHome(importAccount)
+  const start = async (name: string, { url }: AccessSite, flags: string[]) =>
+    (
+      await startApplication(stack, createApp({ name }), [
+        `--url=${url}`,
+        '--rpc.connect-wait=30s',
+        ...flags,
+      ])
+    ).context
+  const order = await start('order', shopPlane, orderFlags)
+  tx = transactions(order)
+  account = client(order, accountContract)
+  teller = client(await start('teller', bankPlane, tellerFlags), accountContract)
+})
+after(() => stack.disposeAsync())
+
+async function startHome(imports: object): Promise<TestGateway> {
+  const file = { sites: { bank: bankSite.entry({ dial: tap.address }) }, imports }
+  const started = await shopSite.startGateway(file, { url: shopPlane.url })
+  await until(() => started.gateway.links.of('bank')[0])
+  return started
+}
+
+function purchase<Result>(work: () => Promise<Result>): Promise<Result> {
+  return tx.run({ name: 'purchase' }, () => {
+    xids.push(currentContext().xid!)
+    return work()
+  })
+}
+
+/** Waits until the last transaction has ended, and spares it the coordinator's backoff. */
+async function untilEnded(): Promise<void> {
+  const path = `/tx/transactions/${encodeURIComponent(xids.at(-1)!)}`
+  await until(
+    async () =>
+      (await shopPlane.get<{ state: string }>(path)).state.match(/^(committed|rolledBack)$/),
+    {
+      intervalMs: 50,
+      onPoll: () => shopPlane.post(`${path}/retry`).catch(() => {}),
+    },
+  )
+}
+
+function readAudit({ gateway }: TestGateway, key: string): AuditEntry[] {
+  const { dir } = gateway.config.audit
+  const lines = readdirSync(dir).flatMap((name) =>
+    readFileSync(join(dir, name), 'utf8').split('\n'),
+  )
+  return lines
+    .filter((line) => line.endsWith('}') && line.includes(key))
+    .map((line) => JSON.parse(line))
+}
+
+const incidentsOf = ({ gateway }: TestGateway): string[] =>
+  gateway.components.flatMap((one) => one.incidents?.() ?? []).map(({ kind }) => kind)
+
+test('a commit confirms, and both audit logs have the steps under one key and trace', async () => {
+  const traceId = 'ab'.repeat(16)
+  const providerKey = await runWithContext({ span: new Span(traceId, '0') }, () =>
+    purchase(() => account.charge({ order: 'paid', cents: 5 })),
+  )
+  await untilEnded()
+  assert.deepEqual(await bank.stepsOf('paid'), ['try 5', 'confirm 5'])
+  const key = providerKey.slice(-32)
+  for (const gateway of [home, far]) {
+    await until(() => readAudit(gateway, key).length >= 2)
+    assert.deepEqual(
+      readAudit(gateway, key).map((one) => [
+        one.kind,
+        one.outcome,
+        one.caller,
+        one.detail,
+        one.traceId,
+      ]),
+      ['try', 'confirm'].map((kind) => [kind, 'ok', 'order', key, traceId]),
+    )
+  }
+})
+
+test('a failed try turns the commit into a rollback, even after a successful retry', async () => {
+  const work = async () => {
+    await assert.rejects(account.charge({ order: 'retried', cents: -1 }))
+    await account.charge({ order: 'retried', cents: 6 })
+  }
+  await assert.rejects(purchase(work), { code: 'SETTEE_TX_ROLLED_BACK' })
+  await untilEnded()
+  assert.deepEqual(await bank.stepsOf('retried'), ['try 6', 'cancel 6'])
+})
+
+test('a try that arrives after its cancel is refused', async (t) => {
+  const arrived = Promise.withResolvers<() => Promise<string>>()
+  const response = Promise.withResolvers<string>()
+  const caller = new AbortController()
+  t.after(() => void (bank.aroundTry = undefined))
+  bank.aroundTry = (runTry) => {
+    arrived.resolve(AsyncResource.bind(runTry))
+    caller.abort()
+    return response.promise
+  }
+  const work = () =>
+    account.charge({ order: 'late', cents: 7 }, { signal: caller.signal }).catch(() => {})
+  await assert.rejects(purchase(work), { code: 'SETTEE_TX_ROLLED_BACK' })
+  await untilEnded()
+  await assert.rejects((await arrived.promise)(), { code: 'SETTEE_TX_BARRIER_REFUSED' })
+  response.resolve('')
+  assert.deepEqual(await bank.stepsOf('late'), [])
+})
+
+test('a try from within another try gets its own branch', async () => {
+  await purchase(() => {
+    const context = { ...currentContext(), tccTryXid: xids.at(-1)! }
+    return runWithContext(context, () => account.charge({ order: 'nested', cents: 1 }))
+  })
+  await untilEnded()
+  assert.deepEqual(await bank.stepsOf('nested'), ['try 1', 'confirm 1'])
+})
+
+test('only the transaction of a try can end it', async (t) => {
+  const refused = { code: 'SETTEE_GATEWAY_ACTION_REFUSED' }
+  await assert.rejects(account.charge({ order: 'guarded', cents: 1 }), refused)
+  const { services } = exportAccount() as { services: { 'bank.Account': object } }
+  const both = { 'bank.Account': { ...services['bank.Account'], to: ['shop', 'mall'] } }
+  assert.equal(await far.update({ exports: { services: both } }), undefined)
+  t.after(() => far.update({ exports: exportAccount() }))
+  const mall = await mallSite.startGateway({
+    sites: { bank: bankSite.entry({ dial: far.gateway.links.address }) },
+  })
+  const link = await until(() => mall.gateway.links.of('bank')[0])
+  await purchase(async () => {
+    const key = await account.charge({ order: 'guarded', cents: 8 })
+    const options = { attachments: { [actionKeyHeader]: key } }
+    await assert.rejects(account.cancelCharge(key, options), {
+      code: 'SETTEE_GATEWAY_NOT_EXPORTED',
+    })
+    await runWithContext({}, async () => {
+      await assert.rejects(teller.cancelCharge(key, options), refused)
+      const action = { service: 'bank.Account', method: 'charge', caller: 'order' }
+      const cancel = { version: 1, phase: 'cancel', key: key.slice(-32), ...action }
+      await link.request('tcc.end', Buffer.from(JSON.stringify(cancel)), 30_000)
+    })
+  })
+  await untilEnded()
+  assert.deepEqual(await bank.stepsOf('guarded'), ['try 8', 'confirm 8'])
+})
+
+test('a withdrawn export is an incident at both sites, and its actions end once it is listed again', async (t) => {
+  t.after(() => far.update({ exports: exportAccount(), sites: bankSites }))
+  await purchase(async () => {
+    await account.charge({ order: 'withdrawn', cents: 9 })
+    assert.equal(await far.update({ exports: {} }), undefined)
+  })
+  await until(() => incidentsOf(home).length > 0)
+  assert.deepEqual(incidentsOf(home), ['importedActionWithdrawn'])
+  assert.deepEqual(incidentsOf(far), ['exportedActionWithdrawn'])
+  // Neither the list of callers nor an exhausted quota stops phase two.
+  const sites = { ...bankSites, shop: shopSite.entry({ quota: { concurrentCalls: 1 } }) }
+  assert.equal(await far.update({ exports: exportAccount('nobody@shop'), sites }), undefined)
+  assert.equal(far.gateway.quotas.beginCall('shop', 0, performance.now()), undefined)
+  await untilEnded()
+  far.gateway.quotas.endCall('shop')
+  assert.deepEqual(await bank.stepsOf('withdrawn'), ['try 9', 'confirm 9'])
+  assert.deepEqual([...incidentsOf(home), ...incidentsOf(far)], [])
+})
+
+test('a link that is cut during a try leads to a cancel, from a new gateway without the import', async () => {
+  await until(() => home.gateway.links.of('bank')[0]?.offer.services.length)
+  bank.aroundTry = (runTry) => runTry().finally(() => tap.forwardTo(undefined))
+  const work = () => account.charge({ order: 'cut', cents: 10 }).catch(() => {})
+  await assert.rejects(purchase(work), { code: 'SETTEE_TX_ROLLED_BACK' })
+  await home.app.stop()
+  assert.deepEqual(await bank.stepsOf('cut'), ['try 10'])
+  tap.forwardTo(far.gateway.links.address)
+  home = await startHome({})
+  await untilEnded()
+  assert.deepEqual(await bank.stepsOf('cut'), ['try 10', 'cancel 10'])
+  assert.equal((await bank.pool.query('SELECT 1 FROM settee_pending_action')).rowCount, 0)
+})
+
+test('no xid, transaction id or branch id has reached the other site', async () => {
+  const sent = tap
+    .sent()
+    .map((bytes) => bytes.toString('latin1'))
+    .join('\n')
+  for (const text of ['"order":"paid"', '"phase":"confirm"']) assert.ok(sent.includes(text), text)
+  for (const xid of xids) {
+    const path = `/tx/transactions/${encodeURIComponent(xid)}`
+    const { branches } = await shopPlane.get<{ branches: { branchId: string }[] }>(path)
+    const ids = [xid.split(':').at(-1)!, ...branches.map(({ branchId }) => String(branchId))]
+    assert.ok(ids.length > 1)
+    for (const secret of [xid.slice(0, xid.lastIndexOf(':')), ...ids]) {
+      assert.ok(!sent.includes(secret), `${secret} has crossed`)
+    }
+  }
+})
