@@ -83,6 +83,11 @@ export const GatewayReport = v.object({
   links: listOf(LinkStatus),
   exports: listOf(v.object({ kind: resourceKind, name: text, to: listOf(text) })),
   imports: listOf(ImportStatus),
+  /** Each exported topic for each site, the largest backlog first. `problem` is why it has stopped. */
+  topics: v.optional(
+    listOf(v.object({ site: text, topic: text, backlog: count, problem: text })),
+    [],
+  ),
   /** Counts since the start, the busiest first. `kind` is that of the audit log. */
   traffic: listOf(
     v.object({

@@ -104,6 +104,16 @@ export interface GatewayContext {
   readonly quotas: Quotas
 }
 
+/** One exported topic for one site. */
+export interface TopicStatus {
+  readonly site: string
+  readonly topic: string
+  /** The number of messages that have not crossed. */
+  readonly backlog: number
+  /** Why the topic has stopped; empty if it has not. */
+  readonly problem: string
+}
+
 /** Calls, topics and TCC are each one component. */
 export interface GatewayComponent {
   /** Applies `gateway.config`: at the start, and after each change of the file. */
@@ -111,6 +121,7 @@ export interface GatewayComponent {
   /** Withdraws what it has announced, and lets running work finish. The links are still open. */
   close(): Promise<void>
   incidents?(): readonly Omit<Incident, 'module'>[]
+  topicStatus?(): readonly TopicStatus[]
 }
 
 /** The header or attachment that carries the key of a TCC action to its try, confirm and cancel. @format */

@@ -7,12 +7,14 @@ import type { AuditLog } from '../audit/audit.ts'
 import type { GatewayConfig } from '../config/model.ts'
 import type { GatewayLinks } from '../link/links.ts'
 import type { Site } from '../link/site.ts'
+import type { GatewayComponent } from '../types.ts'
 
 /** What the status and the incidents are computed from. */
 export interface GatewayState {
   readonly config: GatewayConfig
   readonly links: GatewayLinks
   readonly audit: AuditLog
+  readonly components: readonly GatewayComponent[]
   readonly appliedAt: number
   readonly refusal: { readonly reason: string; readonly at: number } | undefined
 }
@@ -49,6 +51,11 @@ export function buildReport(state: GatewayState): GatewayReport {
     links: limit(sites.flatMap(listLinks)),
     exports: limit([...listExports('service'), ...listExports('topic')]),
     imports: limit(listImports(state)),
+    topics: limit(
+      state.components
+        .flatMap((one) => one.topicStatus?.() ?? [])
+        .toSorted((a, b) => b.backlog - a.backlog),
+    ),
     traffic: limit(
       traffic.toSorted((a, b) => b.ok + b.failed + b.refused - (a.ok + a.failed + a.refused)),
     ),

@@ -1,29 +1,16 @@
 /** The component that sends the exported topics and stores the imported ones. */
+import type { Incident } from '@settee/boot'
 import { siteGroupPrefix, transfersOf } from '@settee/mq/relay'
 import { metrics } from '../metrics.ts'
-import type { GatewayComponent, GatewayContext } from '../types.ts'
+import type { GatewayComponent, GatewayContext, TopicStatus } from '../types.ts'
 import { batchRequest } from './batch.ts'
 import { TopicReceiver } from './receiver.ts'
 import { TopicSender, type Problem } from './sender.ts'
 
-/** One exported topic for one site. */
-export interface TopicStatus {
-  readonly site: string
-  readonly topic: string
-  /** The number of messages that have not crossed. */
-  readonly backlog: number
-  /** Why the topic has stopped; empty if it has not. */
-  readonly problem: string
-}
-
-export interface Topics extends Required<GatewayComponent> {
-  status(): TopicStatus[]
-}
-
 /** How long a disagreement of the two queues stays an incident. */
 const discontinuityShownMs = 24 * 3_600_000
 
-export function createTopics(gateway: GatewayContext): Topics {
+export function createTopics(gateway: GatewayContext): GatewayComponent {
   const { ctx, links } = gateway
   const senders = new Map<string, TopicSender>()
   const receiver = new TopicReceiver(gateway)
@@ -68,7 +55,7 @@ export function createTopics(gateway: GatewayContext): Topics {
       stopListening()
       await Promise.all([receiver.close(), ...senders.values().map((sender) => sender.stop())])
     },
-    status: () =>
+    topicStatus: () =>
       Array.from(senders.values(), ({ site, topic, backlog, problem }) => ({
         site,
         topic,
@@ -76,23 +63,23 @@ export function createTopics(gateway: GatewayContext): Topics {
         problem: problem?.message ?? '',
       })),
     incidents: () => [
-      ...receiver.problems().map((one) => incidentOf('importStopped', one, one)),
+      ...receiver.problems().map((one) => incidentOf('gatewayImportStopped', one, one)),
       ...senders.values().flatMap((sender) => incidentsOf(sender, ctx.clock.now())),
     ],
   }
 }
 
 type Subject = Pick<TopicStatus, 'site' | 'topic'>
-type TopicIncident = ReturnType<Topics['incidents']>[number]
+type TopicIncident = Omit<Incident, 'module'>
 
 function* incidentsOf(sender: TopicSender, now: number): Generator<TopicIncident> {
   const { problem, discontinuity } = sender
   if (problem !== undefined) {
     const remedy = `fix the cause, or drop messages with \`settee mq skip ${groupArguments(sender)} @OFFSET\``
-    yield incidentOf('exportStopped', sender, problem, `; ${remedy}`)
+    yield incidentOf('gatewayExportStopped', sender, problem, `; ${remedy}`)
   }
   if (discontinuity !== undefined && now - discontinuity.since < discontinuityShownMs) {
-    const kind = discontinuity.kind === 'gap' ? 'exportGap' : 'exportDiverged'
+    const kind = discontinuity.kind === 'gap' ? 'gatewayExportGap' : 'gatewayExportDiverged'
     yield incidentOf(kind, sender, discontinuity)
   }
 }

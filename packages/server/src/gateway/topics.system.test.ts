@@ -4,7 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { defineModule, type RunningApp } from '@settee/boot'
+import { ask } from '@settee/boot/testing'
 import { freePort } from '@settee/databases/free-port'
+import type { GatewayView } from '@settee/gateway/api'
 import { startLinkedSites, type TestGateway } from '@settee/gateway/testing'
 import { currentContext, Span, writeTrace } from '@settee/kit'
 import { consume, producer, topic, type Producer } from '@settee/mq'
@@ -142,8 +144,14 @@ test('a refused topic stops with an incident, others go on, and it resumes', asy
   assert.match(messageOf('unwanted'), /does not import it/)
   assert.deepEqual(
     incidentsOf(bank).map(({ id }) => id),
-    ['gateway:importStopped:shop/orders'],
+    ['gateway:gatewayImportStopped:shop/orders'],
   )
+  const reported = await until(async () => {
+    const answer = await ask(shop.url, '/api/v1/gateway/gateways/gateway')
+    const topics = answer.json<{ gateways?: GatewayView[] }>().gateways?.[0]?.report?.topics
+    return topics?.find((one) => one.topic === 'orders' && one.problem !== '')
+  })
+  assert.deepEqual([reported.site, reported.backlog], ['bank', 2])
   await send(shop.plane, ['r'], { topic: 'refunds' })
   assert.deepEqual(await storedIds(bank.plane, 1, 'refunds'), ['r'])
   assert.deepEqual(await storedIds(bank.plane, 1), ['a'])
