@@ -19,4 +19,6 @@ export interface PeerCertificate {
   readonly name: string
   /** The SHA-256 hash of the certificate, in lower-case hexadecimal. */
   readonly fingerprint: string
+  /** The fingerprints of the other valid forms of its signature, which its holder can compute. */
+  readonly equivalents?: readonly string[]
 }

@@ -1,4 +1,5 @@
 /** Identifies the service at the other end of an accepted connection. */
+import { hash } from 'node:crypto'
 import type { Socket } from 'node:net'
 import type { PeerCertificate as TlsCertificate } from 'node:tls'
 import {
@@ -10,6 +11,7 @@ import {
   type Secret,
 } from '@settee/kit'
 import { originOf } from './admission.ts'
+import { listEquivalents } from './equivalent-certificates.ts'
 
 /** The members of the application context that authentication uses. */
 export interface AuthenticationContext {
@@ -43,7 +45,16 @@ export function describeCertificate(certificate: TlsCertificate): PeerCertificat
     .map(([, , value]) => value!)
   // SPIFFE allows exactly one ID in a certificate.
   const name = spiffeIds.length === 1 ? spiffeIds[0]! : String(subject?.CN ?? subjectaltname)
-  return { name, fingerprint: fingerprintOf(certificate) }
+  const equivalents = listEquivalents(certificate.raw).map((der) => hash('sha256', der))
+  return { name, fingerprint: fingerprintOf(certificate), equivalents }
+}
+
+/** Whether any form of the certificate has been revoked. */
+export function isCertificateRevoked(
+  access: Pick<Access, 'isRevoked'>,
+  { fingerprint, equivalents = [] }: PeerCertificate,
+): boolean {
+  return access.isRevoked(fingerprint) || equivalents.some((one) => access.isRevoked(one))
 }
 
 export function fingerprintOf({ fingerprint256 }: Pick<TlsCertificate, 'fingerprint256'>): string {

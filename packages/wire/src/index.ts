@@ -52,3 +52,4 @@ export {
   ProofWaiter,
   type RequestHeaders,
 } from './request-caller.ts'
+export { listEquivalents } from './equivalent-certificates.ts'

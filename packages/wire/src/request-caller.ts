@@ -1,8 +1,9 @@
 /** Identifies the caller of one request to a contract, from its headers and its connection. */
 import type { Socket } from 'node:net'
 import { callerProofHeader, forwardedCallerHeader, openAccess } from '@settee/kit'
-import type { Access, Caller, Clock, SetteeError } from '@settee/kit'
-import { callerOfSocket } from './caller.ts'
+import type { Access, Caller, Clock, PeerCertificate, SetteeError } from '@settee/kit'
+import { originOf } from './admission.ts'
+import { callerOfCertificate, isCertificateRevoked } from './caller.ts'
 import { wireError } from './errors.ts'
 
 /**
@@ -25,12 +26,14 @@ export interface RequestHeaders {
 /** The callers that have used one connection. */
 export class ConnectionCallers {
   readonly certificate: Caller | undefined
+  readonly #peer: PeerCertificate | undefined
   /** The one token of all requests so far. Null if the connection has carried other callers too. */
   #token: string | null | undefined
   readonly #onFirstToken: (() => void) | undefined
 
-  constructor(certificate: Caller | undefined, onFirstToken?: () => void) {
-    this.certificate = certificate
+  constructor(peer: PeerCertificate | undefined, onFirstToken?: () => void) {
+    this.#peer = peer
+    this.certificate = peer && callerOfCertificate(peer)
     this.#onFirstToken = onFirstToken
   }
 
@@ -43,7 +46,7 @@ export class ConnectionCallers {
 
   /** A proxy's connection outlives the token of one of its callers, because the others need it. */
   isRevoked(access: Access): boolean {
-    if (this.certificate !== undefined && access.isRevoked(this.certificate.credential)) return true
+    if (this.#peer !== undefined && isCertificateRevoked(access, this.#peer)) return true
     return typeof this.#token === 'string' && access.isRevoked(this.#token)
   }
 }
@@ -54,7 +57,7 @@ const callersBySocket = new WeakMap<Socket, ConnectionCallers>()
 export function callersOfSocket(access: Access, socket: Socket): ConnectionCallers {
   const known = callersBySocket.get(socket)
   if (known !== undefined) return known
-  const callers = new ConnectionCallers(callerOfSocket(socket), () => {
+  const callers = new ConnectionCallers(originOf(socket).certificate, () => {
     if (socket.destroyed) return
     const stop = access.onChange(() => void (callers.isRevoked(access) && socket.destroy()))
     socket.once('close', stop)

@@ -4,11 +4,10 @@
  */
 import { constants, hash, X509Certificate } from 'node:crypto'
 import { createSecureContext, type SecureContext, type TLSSocket } from 'node:tls'
-import { describeCertificate } from '@settee/wire'
+import { describeCertificate, listEquivalents } from '@settee/wire'
 import { parseCertificates } from '@settee/wire/secure'
 import type { GatewayConfig, SiteConfig } from '../config/model.ts'
 import { gatewayCatalog } from '../message-catalog.ts'
-import { listEquivalents } from './equivalent-certificates.ts'
 import { foreignText, linkRefused } from './protocol.ts'
 
 /** The certificate of another gateway, which OpenSSL has verified. */

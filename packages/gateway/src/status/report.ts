@@ -113,7 +113,8 @@ function listLinks({ name: site, links, redialers }: Site): LinkStatus[] {
 
 function summarize(certificate: X509Certificate): GatewayReport['certificate'] {
   const expiresAt = Number(certificate.validToDate)
-  return { ...describeCertificate(certificate.toLegacyObject()), expiresAt }
+  const { name, fingerprint } = describeCertificate(certificate.toLegacyObject())
+  return { name, fingerprint, expiresAt }
 }
 
 function shortenTexts(report: GatewayReport): GatewayReport {

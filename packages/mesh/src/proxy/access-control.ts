@@ -4,7 +4,7 @@
  */
 import { callerProofHeader, forwardedCallerHeader, messageOf, openAccess } from '@settee/kit'
 import type { Access, SetteeError } from '@settee/kit'
-import { callerOfCertificate, ConnectionCallers, findCaller } from '@settee/wire'
+import { ConnectionCallers, findCaller } from '@settee/wire'
 import { proofContractHeader, ProofWaiter } from '@settee/wire'
 import type { ApplicationConfig } from '../config/model.ts'
 import { createFailure, quote, type Failure } from '../core/failure.ts'
@@ -26,8 +26,7 @@ const callersBySource = new WeakMap<Source, ConnectionCallers>()
 export function callersOf(source: Source): ConnectionCallers {
   let callers = callersBySource.get(source)
   if (callers !== undefined) return callers
-  const certificate = source.tls?.certificate
-  callers = new ConnectionCallers(certificate && callerOfCertificate(certificate))
+  callers = new ConnectionCallers(source.tls?.certificate)
   callersBySource.set(source, callers)
   return callers
 }

@@ -16,7 +16,7 @@ import { freePort } from '@settee/databases/free-port'
 import { sharePostgres } from '@settee/databases/shared'
 import { log } from '@settee/observe/log'
 import { until } from '@settee/test-support/until'
-import { callerOfSocket, listen } from '@settee/wire'
+import { callerOfSocket, listen, listEquivalents } from '@settee/wire'
 import { createCertificate, type Certificate } from '@settee/wire/secure'
 import { sharedToken } from './fixture.ts'
 
@@ -94,6 +94,11 @@ test('a revocation closes accepted, forwarded, resumed and outgoing connections 
   const [order, mail] = [issue('order'), issue('mail')]
   const [direct, forwarded] = [await greet(ports[0]!, order), await greet(ports[1]!, order)]
   const resumed = await greet(ports[0]!, order, await until(() => direct.session))
+  // Its holder can give an ECDSA certificate another valid signature, and so another fingerprint.
+  const [otherForm] = listEquivalents(new X509Certificate(order.cert).raw)
+  const altered = { ...order, cert: String(new X509Certificate(otherForm!)) }
+  const disguised = await greet(ports[1]!, altered)
+  assert.equal(disguised.name, 'order')
   const other = await greet(ports[1]!, mail)
   assert.deepEqual([direct.name, forwarded.name, resumed.name], ['order', 'order', 'order'])
   assert.ok(resumed.isResumed)
@@ -107,6 +112,8 @@ test('a revocation closes accepted, forwarded, resumed and outgoing connections 
 
   assert.equal(await change(order, 'revoke'), 200)
   await Promise.all([direct.socket, forwarded.socket, resumed.socket, outgoing].map(closed))
+  await closed(disguised.socket)
+  assert.equal((await greet(ports[0]!, altered)).name, '')
   assert.equal((await greet(ports[1]!, order)).name, '')
   assert.partialDeepStrictEqual(await greet(ports[0]!, order, direct.session), { name: '' })
   await assert.rejects(once(dial(leader), 'secureConnect'), /revoked/)

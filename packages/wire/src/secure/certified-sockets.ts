@@ -1,14 +1,15 @@
 /** The open connections whose peer has presented a certificate, so that a revocation can close them. */
 import type { Socket } from 'node:net'
+import type { PeerCertificate } from '@settee/kit'
 
 export interface CertifiedPeer {
-  readonly fingerprint: string
+  readonly certificate: PeerCertificate
   /** Closes the connection. */
   readonly onRevoked: () => void
 }
 
 export class CertifiedSockets {
-  isRevoked: (fingerprint: string) => boolean = () => false
+  isRevoked: (certificate: PeerCertificate) => boolean = () => false
   /** A forwarded connection has two peers: the node, and its client. */
   readonly #peers = new Map<CertifiedPeer, Socket>()
   readonly #nodeSockets = new WeakSet<Socket>()
@@ -21,7 +22,7 @@ export class CertifiedSockets {
 
   closeRevoked(): void {
     for (const peer of this.#peers.keys())
-      if (this.isRevoked(peer.fingerprint) && this.#peers.delete(peer)) peer.onRevoked()
+      if (this.isRevoked(peer.certificate) && this.#peers.delete(peer)) peer.onRevoked()
   }
 
   markAsNode(socket: Socket): void {
@@ -31,6 +32,9 @@ export class CertifiedSockets {
   hasNode(fingerprint: string): boolean {
     return this.#peers
       .entries()
-      .some(([peer, socket]) => peer.fingerprint === fingerprint && this.#nodeSockets.has(socket))
+      .some(
+        ([peer, socket]) =>
+          peer.certificate.fingerprint === fingerprint && this.#nodeSockets.has(socket),
+      )
   }
 }

@@ -18,7 +18,7 @@ import {
   type Origin,
   type Trust,
 } from '../admission.ts'
-import { describeCertificate, fingerprintOf } from '../caller.ts'
+import { describeCertificate, fingerprintOf, isCertificateRevoked } from '../caller.ts'
 import { assertMayBind, isLoopback } from '../listener.ts'
 import { Accounts, isFull, type AddressLimits } from './accounts.ts'
 import { CertifiedSockets } from './certified-sockets.ts'
@@ -209,7 +209,7 @@ export class StrictAdmission extends Admission {
   }
 
   override followRevocations(access: Pick<Access, 'isRevoked' | 'onChange'>): void {
-    this.#certified.isRevoked = (fingerprint) => access.isRevoked(fingerprint)
+    this.#certified.isRevoked = (certificate) => isCertificateRevoked(access, certificate)
     access.onChange(() => this.#certified.closeRevoked())
     this.#certified.closeRevoked()
   }
@@ -334,7 +334,7 @@ export class StrictAdmission extends Admission {
     }
     if (origin.certificate !== undefined) {
       const onRevoked = (): void => this.#refuse('revoked', guardedServer.listenerName, socket, ip)
-      this.#certified.add(socket, { fingerprint: origin.certificate.fingerprint, onRevoked })
+      this.#certified.add(socket, { certificate: origin.certificate, onRevoked })
     }
     setOrigin(socket, origin)
     guardedServer.serve(socket)
@@ -350,7 +350,7 @@ export class StrictAdmission extends Admission {
     // Refuse remote clients that were forwarded to a server on loopback, because that server may
     // have been started without a secret.
     if (isLoopback(host) && !isLoopback(ip)) return 'remote'
-    if (certificate && this.#certified.isRevoked(certificate.fingerprint)) return 'revoked'
+    if (certificate && this.#certified.isRevoked(certificate)) return 'revoked'
     if (subject !== undefined) return undefined
     if (isFull(this.#accounts.of(listenerName, ip).failureCount, maxFailuresPerMinute))
       return 'failures'
@@ -392,11 +392,11 @@ export class StrictAdmission extends Admission {
       secureContext: credentials.context,
       // Node calls this only after a full handshake, so no session may be passed to `connect`.
       checkServerIdentity: (name, peerCertificate) => {
-        const fingerprint = fingerprintOf(peerCertificate)
+        const certificate = describeCertificate(peerCertificate)
         const createError = () => new Error(`the certificate of ${host} has been revoked`)
-        if (this.#certified.isRevoked(fingerprint)) return createError()
+        if (this.#certified.isRevoked(certificate)) return createError()
         const onRevoked = (): void => void socket.destroy(createError())
-        this.#certified.add(socket, { fingerprint, onRevoked })
+        this.#certified.add(socket, { certificate, onRevoked })
         // Skip the host name check if a local server presents this process's own certificate. A
         // process calls its own ports by addresses that no certificate contains.
         return isLocalHost && credentials.own?.raw.equals(peerCertificate.raw)

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { generateKeyPairSync, X509Certificate } from 'node:crypto'
 import { test } from 'node:test'
-import { createCertificate } from '@settee/wire/secure'
+import { createCertificate } from './secure/index.ts'
 import { listEquivalents } from './equivalent-certificates.ts'
 
 test('the other valid form of a certificate leads back to it, on each curve', () => {
