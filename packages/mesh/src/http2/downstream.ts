@@ -8,6 +8,7 @@ import type {
 } from 'node:http2'
 import type { Socket } from 'node:net'
 import { messageOf } from '@settee/kit'
+import { afterWrites } from '../net/opening.ts'
 import type { Downstream, ServeProtocol, Source } from '../proxy/downstream.ts'
 import { createRequestTable } from '../proxy/request-table.ts'
 import { Http2Exchange } from './exchange.ts'
@@ -25,7 +26,10 @@ export const serveHttp2: ServeProtocol = (link, source) => {
   link.handler = {
     onData(bytes, end) {
       const socket = link.release(bytes.subarray(0, end))
-      source.listener.runtime.connections.add(new Http2Downstream(socket, source))
+      afterWrites(socket, () => {
+        if (!socket.destroyed)
+          source.listener.runtime.connections.add(new Http2Downstream(socket, source))
+      })
       return end
     },
     onEnd: ignore,

@@ -1,5 +1,6 @@
 /** A placeholder for a socket that another component opens. */
 import { Socket } from 'node:net'
+import { afterWrites } from './opening.ts'
 
 /** A placeholder emits this with the open socket, which replaces it. */
 export const dialledEvent = 'dialled'
@@ -8,11 +9,12 @@ export const dialledEvent = 'dialled'
 export function createPlaceholder(opening: Promise<Socket>): Socket {
   const placeholder = new Socket()
   void opening.then(
-    (socket) => {
-      if (placeholder.destroyed) socket.destroy()
-      else if (socket.destroyed) placeholder.destroy(new Error('the connection has closed'))
-      else placeholder.emit(dialledEvent, socket)
-    },
+    (socket) =>
+      afterWrites(socket, () => {
+        if (placeholder.destroyed) socket.destroy()
+        else if (socket.destroyed) placeholder.destroy(new Error('the connection has closed'))
+        else placeholder.emit(dialledEvent, socket)
+      }),
     (error: Error) => placeholder.destroy(error),
   )
   return placeholder

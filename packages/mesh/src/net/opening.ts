@@ -22,3 +22,12 @@ export interface OpeningError extends Error {
 export function keepAlive(socket: Socket): void {
   socket.setKeepAlive(true, 30_000, 5000, 6)
 }
+
+/**
+ * Calls `use` when no write is running, or the socket has closed. Node aborts the process if an
+ * HTTP/2 session takes over a TLS socket during a write, such as that of a greeting.
+ */
+export function afterWrites(socket: Socket, use: () => void): void {
+  if (socket.writableLength === 0) return use()
+  socket.write(Buffer.alloc(0), () => setImmediate(use))
+}
