@@ -113,7 +113,12 @@ export class Service implements ServiceState {
   }
 
   readonly #updateMembers = (): void => {
-    const urlsByAddress = new Map(this.#chooseUrls().map((url) => [addressOf(url), url]))
+    const urlsByAddress = new Map<string, ProviderUrl>()
+    for (const url of this.#chooseUrls()) {
+      const other = urlsByAddress.get(addressOf(url))
+      if (other === undefined || rankOf(url) >= rankOf(other))
+        urlsByAddress.set(addressOf(url), url)
+    }
     for (const [address, { endpoint }] of this.members) {
       const url = urlsByAddress.get(address)
       if (url !== undefined && schemeOf(url) === endpoint.scheme) continue
@@ -181,13 +186,22 @@ function tagOf(url: ProviderUrl): string {
   return readAttributes(parametersOf(url)).tag
 }
 
+/** A proxy registers one URL for each protocol. Bolt is preferred, and Dubbo's has no streams. */
+function rankOf(url: ProviderUrl): number {
+  const scheme = schemeOf(url)
+  return scheme === 'bolt' ? 2 : scheme === 'dubbo' ? 0 : 1
+}
+
 function addressOf(url: ProviderUrl): string {
   return url.replace(/^\w+:\/\//, '').replace(/[/?].*$/, '')
 }
 
-/** A URL without parameters is a fixed address, which is assumed to be a Settee provider. */
+/**
+ * A URL without parameters is a fixed address, which is assumed to be a Settee provider. So is the
+ * provider behind a gateway, because JSON would turn a Date into text and refuse a bigint.
+ */
 function isSetteeUrl(url: ProviderUrl): boolean {
-  return !url.includes('?') || /[?&]settee=/.test(url)
+  return !url.includes('?') || /[?&]settee(?:-gateway)?=/.test(url)
 }
 
 /**
