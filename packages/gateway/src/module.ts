@@ -6,6 +6,7 @@ import { FileWatch } from '@settee/kit/file-watch'
 import { registrySettings } from '@settee/rpc/registry'
 import type { GatewayReport } from './api.ts'
 import { createAudit, type AuditLog } from './audit/audit.ts'
+import type { Calls } from './calls/calls.ts'
 import { createComponents } from './components.ts'
 import { readGatewayFile } from './config/file.ts'
 import type { GatewayConfig } from './config/model.ts'
@@ -105,8 +106,11 @@ export class Gateway implements ModuleInstance, GatewayContext {
   }
 
   get listeners(): NonNullable<ModuleInstance['listeners']> {
-    const { address } = this.links
-    return address === undefined ? [] : [{ address, protocol: 'gateway links', connectionCount: 0 }]
+    const local = this.components.find((one): one is Calls => 'localAddress' in one)?.localAddress
+    const addresses = { 'gateway links': this.links.address, 'imported services': local }
+    return Object.entries(addresses).flatMap(([protocol, address]) =>
+      address === undefined ? [] : [{ address, protocol, connectionCount: 0 }],
+    )
   }
 
   async start(): Promise<void> {

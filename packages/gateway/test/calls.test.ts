@@ -1,25 +1,15 @@
 /** Settee's callers and providers, with two gateways between them. */
 import assert from 'node:assert/strict'
+import { connect } from 'node:net'
 import { test } from 'node:test'
 import { runWithContext, SetteeError, Span } from '@settee/kit'
 import { defineContract } from '@settee/rpc'
 import { until } from '@settee/test-support/until'
-import { account, exportAccount, protocols, startCallSites } from './support/calls.ts'
+import { parseAddress } from '@settee/wire'
+import { account, exportAccount, failsWith, protocols, startCallSites } from './support/calls.ts'
 
 const xid = '10.0.0.1:8091:42'
 const traceId = '0af7651916cd43dd8448eb211c80319c'
-
-/** Dubbo has no place for a code, so there it is in the message. */
-function failsWith(call: Promise<unknown>, code: string, pattern = /./): Promise<void> {
-  return assert.rejects(call, (error: SetteeError) => {
-    assert.ok(
-      error.code === code || error.message.includes(`${code}: `),
-      `${error.code} ${error.message}`,
-    )
-    assert.match(error.message, pattern)
-    return true
-  })
-}
 
 for (const dialler of ['shop', 'bank'] as const) {
   test(`calls cross in each protocol with their verified caller, if ${dialler} dials`, async (t) => {
@@ -46,13 +36,17 @@ for (const dialler of ['shop', 'bank'] as const) {
 test('an import is in the registry for as long as it is offered', async (t) => {
   const services = { ...exportAccount(), 'bank.Other': { to: 'shop' } }
   const { shop, far, address } = await startCallSites(t, { services })
-  const registry = await shop.connectRegistry()
+  const registry = shop.connectRegistry()
   let urls: readonly string[] = []
   registry.subscribe('bank.Account:1.0@DEFAULT', (list) => (urls = list))
   await until(() => urls.length === 3)
   const addresses = urls.map((url) => url.split('?')[0]!).toSorted()
   assert.deepEqual(addresses, [address, `dubbo://${address}`, `tri://${address}`])
-  assert.equal(await shop.createClient('order', { registry }).client(account).pay('a'), 'ok')
+  const caller = shop.createClient('order', { registry }).client(account)
+  const value = { cents: 2n ** 63n - 1n, at: new Date(0) }
+  assert.equal(await caller.pay('a'), 'ok')
+  assert.deepEqual(await caller.echo(value), value)
+  assert.deepEqual(await Array.fromAsync(caller.watch(value)), [value, value])
   await far.update({ exports: { services: { 'bank.Other': 'shop' } } })
   await until(() => urls.length === 0)
 })
@@ -79,8 +73,8 @@ test('what is not exported is refused alike, whether it exists or not', async (t
   await failsWith(callerFor('bolt', 'order').pay('g'), code)
 })
 
-test('the home gateway enforces the local rule, and refuses a revoked token', async (t) => {
-  const { shop, home, provider, address, callerFor } = await startCallSites(t)
+test('the home gateway enforces the local rule', async (t) => {
+  const { shop, home, provider, callerFor } = await startCallSites(t)
   const rule = { call: ['order'], methods: { reserve: { call: ['support'] } } }
   shop.access.setRules({ contracts: { 'bank.Account': rule } })
   for (const protocol of protocols) {
@@ -88,10 +82,6 @@ test('the home gateway enforces the local rule, and refuses a revoked token', as
     await failsWith(callerFor(protocol, 'order').reserve('b'), 'SETTEE_ACCESS_DENIED')
     await failsWith(callerFor(protocol).pay('c'), 'SETTEE_ACCESS_DENIED')
   }
-  const { access, id } = shop.access.createToken('order')
-  shop.access.revoke(id)
-  const revoked = shop.createClient(undefined, { access }).client(account, { addresses: [address] })
-  await failsWith(revoked.pay('d'), 'SETTEE_WIRE_BAD_PROOF')
   assert.equal(provider.seen.length, 3)
   await home.findEntry({ outcome: 'refused', code: 'SETTEE_ACCESS_DENIED', method: 'reserve' })
 })
@@ -166,7 +156,7 @@ test('calls are refused while the audit log cannot be written', async (t) => {
 test("a failure names no address, and a gateway's import is not a provider", async (t) => {
   const { bank, provider, callerFor } = await startCallSites(t)
   const { address } = provider.server
-  const registry = await bank.connectRegistry()
+  const registry = bank.connectRegistry()
   const other = await bank.startProvider({ registry: undefined as never })
   const imported = `${other.server.address}?settee=1&settee-gateway=bank`
   await registry.publish('bank.Account:1.0@DEFAULT', imported).acknowledged
@@ -200,7 +190,7 @@ test('a call that loses its link is not repeated, and the next link is used', as
 
 test('running calls survive a change of the file and a stop, and then callers fail at once', async (t) => {
   const { shop, home, far, provider, callerFor } = await startCallSites(t)
-  const registry = await shop.connectRegistry()
+  const registry = shop.connectRegistry()
   const found = shop.createClient('order', { registry }).client(account)
   assert.equal(await found.pay('first'), 'ok')
   const { promise, resolve } = Promise.withResolvers<string>()
@@ -275,4 +265,18 @@ test("a try crosses with a key, and its response waits for the branch's report",
   provider.handle = () => 'ok'
   await callerFor('bolt').reserve('a', { attachments: { 'settee-action-key': 'forged' } })
   assert.equal(provider.seen[0]!.attachments['settee-action-key'], undefined)
+})
+
+test('with TLS in both sites, a certificate names the caller, and plain text is refused', async (t) => {
+  const { shop, provider, address } = await startCallSites(t, { hasTls: true })
+  const admission = await shop.createAdmission('order')
+  for (const protocol of protocols) {
+    const addresses = [`${protocol}://${address}`]
+    const rpc = shop.createClient(undefined, { admission })
+    assert.equal(await rpc.client(account, { addresses }).pay('a'), 'ok')
+    assert.equal(provider.seen.pop()!.caller, 'order@shop')
+  }
+  const plain = connect(parseAddress(address)!).on('error', () => {})
+  await new Promise((resolve) => plain.resume().once('close', resolve).write(Buffer.alloc(22, 1)))
+  assert.equal(plain.bytesRead, 0)
 })

@@ -54,7 +54,7 @@ export class AllowList {
     const sofa = 'rpc_trace_context'
     this.#traceRules = new Map([
       ['traceparent', passTraceParent],
-      ['baggage', (value) => this.#filter(value, ',').join(',') || undefined],
+      ['baggage', (value) => this.#filter(value, ',').join(',').trim() || undefined],
       ...each(`sofa-traceid tri-trace-traceid ${sofa}.sofaTraceId`, passTraceId),
       ...each(`sofa-rpcid tri-trace-rpcid tri-trace-samp ${sofa}.sofaRpcId ${sofa}.samp`, passId),
       ...each('b3 x-b3-traceid x-b3-spanid x-b3-parentspanid x-b3-sampled x-b3-flags', passId),

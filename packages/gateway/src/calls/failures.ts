@@ -23,7 +23,6 @@ const problems: Partial<Record<Cause, string>> = {
 }
 const repeatableCauses = new Set<Cause>(['NO_ENDPOINT', 'CONNECT_FAILED', 'OVERLOADED', 'LIMITED'])
 const maxMessageLength = 1000
-const noBytes = Buffer.alloc(0)
 
 export function refuse(code: keyof typeof causes, message: string): Failure {
   return { ...createFailure(causes[code], message), code }
@@ -44,6 +43,10 @@ export function explainFailure(failure: Failure, subject: string): Failure {
   const declined = retryable && { isDeclined: true as const }
   // Over gRPC, Settee's clients take the typed error from this trailer.
   const typed = `${JSON.stringify({ code, retryable, ...declined })}\n${message.slice(0, maxMessageLength)}`
-  const headers = [['settee-error-bin', Buffer.from(typed).toString('base64')] as const]
-  return { ...failure, message, ...declined, response: { headers, body: noBytes, grpcStatus: -1 } }
+  const headers = Object.entries({
+    'settee-error': code,
+    'settee-error-bin': Buffer.from(typed).toString('base64'),
+  })
+  const response = { headers, body: Buffer.from(`${code}: ${message}\n`), grpcStatus: -1 }
+  return { ...failure, message, ...declined, response }
 }

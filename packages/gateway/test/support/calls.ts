@@ -1,17 +1,21 @@
 /** The sites `shop` and `bank`, each with a registry, access rules and a gateway that forwards calls. */
+import assert from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
 import { TestAccess } from '@settee/access/testing'
 import { createApp, defineModule } from '@settee/boot'
-import { connectRegistries } from '@settee/discovery'
-import { currentCaller, currentContext, silentTracer } from '@settee/kit'
-import type { Logger, RequestContext, Tracer } from '@settee/kit'
+import { currentCaller, currentContext, silentTracer, systemClock } from '@settee/kit'
+import type { Logger, RequestContext, SetteeError, Tracer } from '@settee/kit'
 import { log } from '@settee/observe/log'
+import { createRegistryClient, type RegistryClient } from '@settee/registry'
 import { createRegistryServer } from '@settee/registry/server'
-import { createRpcClient, createRpcServer, defineContract, method } from '@settee/rpc'
+import { createRpcClient, createRpcServer, defineContract, method, serverStream } from '@settee/rpc'
 import type { Attachments, RpcClientOptions, RpcServerOptions } from '@settee/rpc'
 import { java, javaMethod } from '@settee/rpc/java'
 import { until } from '@settee/test-support/until'
+import { Admission } from '@settee/wire'
+import { createCertificate, Credentials, StrictAdmission } from '@settee/wire/secure'
 import { readAudit } from '../../src/audit/read.ts'
 import { createCalls, type Calls } from '../../src/calls/calls.ts'
 import { gatewayModule, gatewayOf } from '../../src/module.ts'
@@ -22,7 +26,13 @@ export const protocols = ['bolt', 'dubbo', 'tri'] as const
 export type Protocol = (typeof protocols)[number]
 
 const ignore = (): void => {}
-const silentLogger: Logger = { debug: ignore, info: ignore, warn: ignore, error: ignore, component: () => silentLogger }
+const silentLogger: Logger = {
+  debug: ignore,
+  info: ignore,
+  warn: ignore,
+  error: ignore,
+  component: () => silentLogger,
+}
 const timeoutMs = 30_000
 const text = { parameters: [java.string], returns: java.string, timeoutMs } as const
 
@@ -32,6 +42,8 @@ export const account = defineContract('bank.Account', {
   confirm: javaMethod(text),
   /** It is JSON over Bolt, and `$invoke` over Dubbo. */
   plain: method<string, string>({ timeoutMs }),
+  echo: method<unknown, unknown>({ timeoutMs }),
+  watch: serverStream<unknown, unknown>(),
 })
 
 export interface SeenCall {
@@ -46,25 +58,36 @@ export class CallSite {
   readonly access: TestAccess = new TestAccess({ proxies: ['gateway'] })
   /** The names of the spans that its gateways have opened, each with its trace. */
   readonly spans: string[] = []
-  /** Further flags of its gateways. */
-  argv: readonly string[] = []
+  #argv: readonly string[] = []
+  #admission = new Admission()
   readonly #stack: AsyncDisposableStack
-  readonly #registry = createRegistryServer({ port: 0, warmUpMs: 0, pushPauseMs: 0 })
+  #registry!: ReturnType<typeof createRegistryServer>
 
   constructor(stack: AsyncDisposableStack, name: string) {
     this.site = new TestSite(stack, name)
     this.#stack = stack
   }
 
-  async start(): Promise<this> {
+  async start(hasTls = false): Promise<this> {
+    if (hasTls) {
+      this.#admission = await this.createAdmission('server')
+      this.#argv = Object.entries(this.#writeTls('gateway')).map(
+        ([name, path]) => `--tls.${name}=${path}`,
+      )
+    }
+    const admission = this.#admission
+    this.#registry = createRegistryServer({ port: 0, warmUpMs: 0, pushPauseMs: 0, admission })
     await this.#registry.start()
     this.#stack.defer(() => this.#registry.stop())
     return this
   }
 
-  async connectRegistry() {
-    const options = { application: 'test', keepMs: 0, log: silentLogger }
-    const registry = await connectRegistries({ urls: this.#url, ...options })
+  connectRegistry(): RegistryClient {
+    const options = { application: 'test', log: silentLogger }
+    const registry = createRegistryClient({
+      address: this.#admission.to(this.#registry.address),
+      ...options,
+    })
     this.#stack.defer(() => registry.close())
     return registry
   }
@@ -84,7 +107,7 @@ export class CallSite {
     const flags = [`--gateway.file=${path}`, `--registry.url=${this.#url}`, `--token=${token}`]
     const app = await createApp({ name: 'gateway' })
       .use([log, this.access.module, tracing, gatewayModule((one) => [(calls = createCalls(one))])])
-      .start({ argv: [...flags, '--log.level=off', ...this.argv] })
+      .start({ argv: [...flags, '--log.level=off', ...this.#argv] })
     this.#stack.defer(() => app.stop())
     const gateway = gatewayOf(app.context)
     return {
@@ -109,9 +132,9 @@ export class CallSite {
 
   /** Each method returns `ok`, or what `handle` returns. */
   async startProvider(options: Partial<RpcServerOptions> = {}) {
-    const registry = await this.connectRegistry()
+    const registry = this.connectRegistry()
     const { access } = this.access
-    const quiet = { drainLimitMs: 0, warmUpMs: 0, log: silentLogger }
+    const quiet = { admission: this.#admission, drainLimitMs: 0, warmUpMs: 0, log: silentLogger }
     const server = createRpcServer({ application: 'bank', registry, access, ...quiet, ...options })
     const provider = {
       server,
@@ -123,7 +146,16 @@ export class CallSite {
       provider.seen.push({ text: argument, caller, context: currentContext(), attachments })
       return provider.handle(argument)
     }
-    server.serve(account, { pay: record, reserve: record, confirm: record, plain: record })
+    server.serve(account, {
+      pay: record,
+      reserve: record,
+      confirm: record,
+      plain: record,
+      echo: (value) => value,
+      async *watch(value) {
+        yield* [value, value]
+      },
+    })
     await server.start()
     this.#stack.defer(() => server.stop())
     return provider
@@ -138,6 +170,28 @@ export class CallSite {
     return rpc
   }
 
+  /** The admission control of a process whose certificate has this name. */
+  async createAdmission(name: string): Promise<Admission> {
+    const credentials = await Credentials.read(this.#writeTls(name))
+    const limits = { maxConnections: 100, maxConnectsPerSecond: 1000, maxFailuresPerMinute: 100 }
+    const rest = { name: '', plaintext: '', listenersWithSecret: [], handshakeLimitMs: 30_000 }
+    return new StrictAdmission({ credentials, clock: systemClock, ...limits, ...rest })
+  }
+
+  #writeTls(name: string) {
+    const { authority: issuer, dir } = this.site
+    const { cert, key } = createCertificate(name, { issuer, hosts: ['127.0.0.1'] })
+    const write = (file: string, content: string): string => {
+      writeFileSync(join(dir, file), content)
+      return join(dir, file)
+    }
+    return {
+      cert: write(`${name}.pem`, cert),
+      key: write(`${name}.key`, key),
+      ca: write('ca.pem', issuer.cert),
+    }
+  }
+
   get #url(): string {
     return `settee://${this.#registry.address}`
   }
@@ -150,8 +204,8 @@ export interface CallSiteOptions {
   readonly atShop?: FileFields
   readonly atBank?: FileFields
   readonly dialler?: 'shop' | 'bank'
-  /** Runs before the gateways and the provider start, and returns the provider's options. */
-  readonly prepare?: (shop: CallSite, bank: CallSite) => Partial<RpcServerOptions>
+  /** Whether the processes within each site use TLS. */
+  readonly hasTls?: boolean
 }
 
 export function exportAccount(fields: FileFields = {}): Record<string, FileFields> {
@@ -162,9 +216,9 @@ export async function startCallSites(t: TestContext, options: CallSiteOptions = 
   const { services = exportAccount(), dialler = 'shop' } = options
   const stack = new AsyncDisposableStack()
   t.after(() => stack.disposeAsync())
-  const shop = await new CallSite(stack, 'shop').start()
-  const bank = await new CallSite(stack, 'bank').start()
-  const provider = await bank.startProvider(options.prepare?.(shop, bank))
+  const shop = await new CallSite(stack, 'shop').start(options.hasTls)
+  const bank = await new CallSite(stack, 'bank').start(options.hasTls)
+  const provider = await bank.startProvider()
   const placeOf = (dial?: unknown) => (dial === undefined ? { listen: 0 } : {})
   const startHome = (dial?: string) =>
     shop.startGateway({
@@ -188,4 +242,16 @@ export async function startCallSites(t: TestContext, options: CallSiteOptions = 
   const callerFor = (protocol: Protocol, name?: string, contract = account) =>
     shop.createClient(name).client(contract, { addresses: [`${protocol}://${address}`] })
   return { shop, bank, home, far, provider, address, callerFor, startFar }
+}
+
+/** Dubbo has no place for a code, so there it is in the message. */
+export function failsWith(call: Promise<unknown>, code: string, pattern = /./): Promise<void> {
+  return assert.rejects(call, (error: SetteeError) => {
+    assert.ok(
+      error.code === code || error.message.includes(`${code}: `),
+      `${error.code} ${error.message}`,
+    )
+    assert.match(error.message, pattern)
+    return true
+  })
 }
