@@ -10,10 +10,11 @@ import { createProver } from '@settee/access'
 import { TestAccess } from '@settee/access/testing'
 import { createApp, defineModule, fromContext, openAdmission } from '@settee/boot'
 import { createGuard } from '@settee/guard'
-import { createManualClock, processLogger, Span, systemClock } from '@settee/kit'
+import { createManualClock, processLogger, runWithContext, Span, systemClock } from '@settee/kit'
 import type { Access, Logger, Tracer } from '@settee/kit'
 import { createRpcClient, createRpcServer } from '@settee/rpc'
 import type { CallInfo, RpcClientOptions, RpcServerOptions } from '@settee/rpc'
+import { forwardCaller } from '@settee/rpc/frames'
 import { java, javaMethod } from '@settee/rpc/java'
 import { startTestEnvironment } from '@settee/server/testing'
 import { until } from '@settee/test-support/until'
@@ -178,6 +179,20 @@ test('a call waits for a token that the provider does not know yet', async (t) =
   isKnown = true
   site.revoke(`not ${id}`)
   assert.deepEqual(new Set(await results), new Set(['order']))
+})
+
+test('a proxy can name the caller that it acts for, in every protocol', async (t) => {
+  const site = new TestAccess({ ...rulesFor('pos@bank'), proxies: ['gateway'] })
+  const { dial, calls } = await setUp(t, site)
+  const { access } = site.createToken('gateway')
+  const context = forwardCaller({}, 'pos@bank', { note: 'kept' })
+  for (const scheme of schemes) {
+    assert.equal(
+      await runWithContext(context, () => dial(scheme, { access }).typed('')),
+      'pos@bank',
+    )
+    assert.equal(calls.at(-1)!.attachments['note'], 'kept')
+  }
 })
 
 test('gRPC: statuses, proxies, passed-on proofs, and a connection with several callers', async (t) => {

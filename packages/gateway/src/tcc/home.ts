@@ -1,7 +1,9 @@
 /**
- * The home side of TCC actions: the gateway is the resource manager of their branches. Each site is
- * one resource, so its outage delays no other site's branches, and phase two reaches only gateways
- * that know the site. A branch stores all that phase two needs, so imports do not matter for it.
+ * The home side of TCC actions: the gateway is the resource manager of their branches. A branch
+ * stores all that phase two needs, so imports do not matter for it.
+ *
+ * Each site is one resource, which a gateway serves only while it has a link to that site. The
+ * coordinator therefore picks a gateway that can reach the site, and retries as soon as there is one.
  */
 import { randomBytes } from 'node:crypto'
 import {
@@ -13,7 +15,13 @@ import {
   runWithContext,
 } from '@settee/kit'
 import { createTx, type Tx } from '@settee/tx'
-import { BranchStatus, BranchType, defineBranch, type BranchKey } from '@settee/tx/resource'
+import {
+  BranchStatus,
+  BranchType,
+  defineBranch,
+  type BranchKey,
+  type JoinOptions,
+} from '@settee/tx/resource'
 import type { OutgoingTry, RegisteredTry } from '../calls/tcc-hooks.ts'
 import { gatewayError } from '../errors.ts'
 import type { GatewayContext } from '../types.ts'
@@ -28,6 +36,11 @@ interface StoredAction extends ActionName {
   readonly salt: string
 }
 
+interface SiteResource {
+  readonly tx: Tx
+  readonly join: (action: StoredAction, options: JoinOptions) => Promise<BranchKey>
+}
+
 /** The same for all gateways of a site, so that each can end the branches of the others. @format */
 const applicationId = 'settee-gateway'
 const storedVersion = 1
@@ -37,24 +50,15 @@ const requestTimeoutMs = 12_000
 export class HomeActions {
   readonly failing: FailingActions
   readonly #gateway: GatewayContext
-  readonly #joinBySite = new Map<string, ReturnType<typeof defineBranch<StoredAction>>>()
-  #tx: Tx | undefined
+  readonly #resourcesBySite = new Map<string, SiteResource>()
+  readonly #stopFollowing: () => void
 
   constructor(gateway: GatewayContext) {
     this.#gateway = gateway
     this.failing = new FailingActions('out', gateway.ctx.clock)
-  }
-
-  configure(): void {
-    for (const { name } of this.#gateway.config.sites) {
-      if (this.#joinBySite.has(name)) continue
-      const join = defineBranch<StoredAction>((this.#tx ??= this.#connect()), {
-        name: resourceIdOf(name),
-        confirm: (action, branch) => this.#end('confirm', action, branch),
-        cancel: (action, branch) => this.#end('cancel', action, branch),
-      })
-      this.#joinBySite.set(name, join)
-    }
+    this.#stopFollowing = gateway.links.onChange(() =>
+      runWithContext({}, () => this.#followLinks()),
+    )
   }
 
   /** Registers the branch of a try, which must not leave before this has resolved. */
@@ -70,13 +74,17 @@ export class HomeActions {
       const message = `"${service}.${method}" is the try of a TCC action; call it in a global transaction`
       throw gatewayError('SETTEE_GATEWAY_ACTION_REFUSED', message)
     }
+    const resource = this.#resourcesBySite.get(site)
+    if (resource === undefined) {
+      const message = `there is no link to the site "${site}"; the call was not executed`
+      throw gatewayError('SETTEE_GATEWAY_UNAVAILABLE', message)
+    }
     // A call from within another try gets a branch too, because that try's cancel cannot undo it.
     const context = { xid, ...(span && { span }) }
     const salt = randomBytes(16).toString('base64url')
     const action = { version: storedVersion, site, service, method, caller, salt }
     const options = { reportsPhaseOne: true, lane: site, summary: `${service}.${method}` }
-    const join = this.#joinBySite.get(site)!
-    const { branchId } = await runWithContext(context, () => join(action, options))
+    const { branchId } = await runWithContext(context, () => resource.join(action, options))
     const report = {
       branchId,
       branchType: BranchType.TCC,
@@ -87,19 +95,38 @@ export class HomeActions {
     return {
       key: deriveKey(xid, branchId, salt),
       reportSuccess: () =>
-        runWithContext(context, () => this.#tx!.resources.port.reportBranch(xid, report)),
+        runWithContext(context, () => resource.tx.resources.port.reportBranch(xid, report)),
     }
   }
 
   async close(): Promise<void> {
-    await this.#tx?.close()
+    this.#stopFollowing()
+    await Promise.all(Array.from(this.#resourcesBySite.values(), ({ tx }) => tx.close()))
   }
 
-  #connect(): Tx {
+  #followLinks(): void {
+    const { config, links } = this.#gateway
+    for (const [site, { tx }] of this.#resourcesBySite) {
+      if (links.of(site).length > 0) continue
+      this.#resourcesBySite.delete(site)
+      void tx.close()
+    }
+    for (const { name } of config.sites) {
+      if (links.of(name).length === 0 || this.#resourcesBySite.has(name)) continue
+      this.#resourcesBySite.set(name, this.#serve(name))
+    }
+  }
+
+  #serve(site: string): SiteResource {
     const { clock, random, tracer, meter, log, controlPlane } = this.#gateway.ctx
-    const address = controlPlane.addressOf('tx')
     const ports = { clock, random, tracer, meter, log: log.component('tx') }
-    return createTx({ applicationId, address, ...ports })
+    const tx = createTx({ applicationId, address: controlPlane.addressOf('tx'), ...ports })
+    const join = defineBranch<StoredAction>(tx, {
+      name: resourceIdOf(site),
+      confirm: (action, branch) => this.#end('confirm', action, branch),
+      cancel: (action, branch) => this.#end('cancel', action, branch),
+    })
+    return { tx, join }
   }
 
   async #end(phase: 'confirm' | 'cancel', action: StoredAction, branch: BranchKey): Promise<void> {

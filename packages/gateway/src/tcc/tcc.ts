@@ -20,7 +20,8 @@ export function createTcc(gateway: GatewayContext, calls: TccCalls): GatewayComp
   gateway.links.handle(phaseTwoHandler, (body, link) => far.end(body, link.site))
   calls.useTcc({ onOutgoingTry: (call) => home.register(call), onIncomingTry: readProviderKey })
   return {
-    configure: async () => home.configure(),
+    // Both sides read the configuration for each request.
+    configure: async () => {},
     close: async () => void (await Promise.all([home.close(), far.close()])),
     incidents: () => [...home.failing.incidents(), ...far.failing.incidents()],
   }

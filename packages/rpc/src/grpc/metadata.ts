@@ -10,6 +10,7 @@
 import type { IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http2'
 import {
   callerProofHeader,
+  forwardedCallerHeader,
   headerText,
   readTrace,
   servedRequest,
@@ -67,6 +68,11 @@ export function writeTimeout(remainingMs: number): OutgoingHttpHeaders {
 }
 
 function writeAttachments(attachments: Attachments, isSettee: boolean): OutgoingHttpHeaders {
+  if (forwardedCallerHeader in attachments) {
+    // A server reads the caller from a header of its own, before it decodes any attachment.
+    const { [forwardedCallerHeader]: caller, ...others } = attachments
+    return { ...writeAttachments(others, isSettee), [forwardedCallerHeader]: caller }
+  }
   const json = Buffer.from(JSON.stringify(attachments))
   if (json.length > maxAttachmentsLength) {
     throw badOption(

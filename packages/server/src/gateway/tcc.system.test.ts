@@ -56,7 +56,7 @@ before(async () => {
   far = await bankSite.startGateway(bankFile, { url: bankPlane.url, argv: farFlags })
   tap = await startLinkTap(stack, shopSite, bankSite)
   tap.forwardTo(far.gateway.links.address)
-  home = await startHome(importAccount)
+  home = await startHome(tap.address, importAccount)
   const start = async (name: string, { url }: AccessSite, flags: string[]) =>
     (
       await startApplication(stack, createApp({ name }), [
@@ -72,8 +72,8 @@ before(async () => {
 })
 after(() => stack.disposeAsync())
 
-async function startHome(imports: object): Promise<TestGateway> {
-  const file = { sites: { bank: bankSite.entry({ dial: tap.address }) }, imports }
+async function startHome(dial: string | undefined, imports: object): Promise<TestGateway> {
+  const file = { sites: { bank: bankSite.entry({ dial }) }, imports }
   const started = await shopSite.startGateway(file, { url: shopPlane.url })
   await until(() => started.gateway.links.of('bank')[0])
   return started
@@ -220,15 +220,14 @@ test('a withdrawn export is an incident at both sites, and its actions end once 
   assert.deepEqual([...incidentsOf(home), ...incidentsOf(far)], [])
 })
 
-test('a link that is cut during a try leads to a cancel, from a new gateway without the import', async () => {
+test('a link that is cut during a try leads to a cancel, through another gateway without the import', async () => {
   await until(() => home.gateway.links.of('bank')[0]?.offer.services.length)
   bank.aroundTry = (runTry) => runTry().finally(() => tap.forwardTo(undefined))
   const work = () => account.charge({ order: 'cut', cents: 10 }).catch(() => {})
   await assert.rejects(purchase(work), { code: 'SETTEE_TX_ROLLED_BACK' })
-  await home.app.stop()
   assert.deepEqual(await bank.stepsOf('cut'), ['try 10'])
-  tap.forwardTo(far.gateway.links.address)
-  home = await startHome({})
+  // The first gateway keeps running without a link.
+  await startHome(far.gateway.links.address, {})
   await untilEnded()
   assert.deepEqual(await bank.stepsOf('cut'), ['try 10', 'cancel 10'])
   assert.equal((await bank.pool.query('SELECT 1 FROM settee_pending_action')).rowCount, 0)

@@ -31,6 +31,8 @@ export interface Bank {
   readonly pool: pg.Pool
   /** Runs around the try, outside its barrier. */
   aroundTry: ((runTry: () => Promise<string>) => Promise<string>) | undefined
+  /** Runs after a confirm has committed, before its response. */
+  afterConfirm: (() => unknown) | undefined
   /** The steps that have committed for an order, in their order. */
   stepsOf(order: string): Promise<string[]>
 }
@@ -48,6 +50,7 @@ export async function startBank(
   const bank: Bank = {
     pool,
     aroundTry: undefined,
+    afterConfirm: undefined,
     async stepsOf(order) {
       const sql = 'SELECT step FROM steps WHERE name = $1 ORDER BY id'
       return (await pool.query<{ step: string }>(sql, [order])).rows.map(({ step }) => step)
@@ -65,7 +68,11 @@ export async function startBank(
     })
     const charge = (request: Charge, call: CallInfo): Promise<string> =>
       bank.aroundTry?.(() => action.try(request, call)) ?? action.try(request, call)
-    return { charge, confirmCharge: action.confirm, cancelCharge: action.cancel }
+    const confirmCharge = async (key: string, call: CallInfo): Promise<void> => {
+      await action.confirm(key, call)
+      await bank.afterConfirm?.()
+    }
+    return { charge, confirmCharge, cancelCharge: action.cancel }
   })
   await startApplication(
     stack,
