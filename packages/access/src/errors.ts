@@ -11,6 +11,12 @@ const accessErrors = {
     retryable: true,
     summary: 'The process has no access rules yet, neither from the control plane nor cached.',
   },
+  SETTEE_ACCESS_PROOF_UNCHECKED: {
+    retryable: true,
+    status: 503,
+    summary:
+      "Too many wrong proofs have arrived, so the caller's proof was not checked. Nothing was executed.",
+  },
   SETTEE_ACCESS_BAD_RULES: { retryable: false, summary: 'A file of access rules is invalid.' },
   SETTEE_ACCESS_NOT_FOUND: {
     retryable: false,

@@ -136,8 +136,8 @@ class CachingPermission implements Permission {
 }
 
 /** Omits the stack trace, because refusing a call must be cheaper than serving it. */
-function createError(
-  code: 'SETTEE_ACCESS_DENIED' | 'SETTEE_ACCESS_RULES_UNKNOWN',
+export function createError(
+  code: Parameters<typeof accessError>[0],
   message: string,
   details: Readonly<Record<string, unknown>>,
 ): SetteeError {

@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createManualClock } from '@settee/kit'
+import { ConnectionCallers, findCaller } from '@settee/wire'
+import { emptyPolicy } from './core/policy.ts'
 import { Permissions } from './permissions.ts'
+import { PolicyAccess } from './policy-access.ts'
 import { TestAccess } from './testing.ts'
 import { createProver, describeToken, generateToken, ProofVerifier } from './tokens.ts'
 
@@ -65,6 +68,28 @@ test('wrong proofs cause a bounded number of signature checks, and do not affect
   assert.equal(verifier.checkCount, 51)
   clock.advance(1000)
   assert.ok(verifier.callerOfProof(prove('B')!, 'B'))
+})
+
+test('while wrong proofs suspend the checks, a correct one gets a retryable refusal', () => {
+  const [clock, token] = [createManualClock(), generateToken()]
+  const access = new PolicyAccess({ clock, token, onError: assert.ifError })
+  const keys = [{ ...describeToken(token), service: 'order' }]
+  access.setPolicy({ ...emptyPolicy, credentials: { stamp: 1, keys, revoked: [] } })
+  const call = (contract: string, signed: string, claimed = '') => {
+    const headers = { 'settee-caller': access.proofFor(signed), 'settee-caller-contract': claimed }
+    const request = { header: (name: string) => headers[name as keyof typeof headers] }
+    const found = findCaller(access, contract, request, new ConnectionCallers(undefined))
+    return found instanceof Error ? [found.code, found.retryable] : found?.name
+  }
+  // Proofs that Dubbo passes on do not use up the limit.
+  for (let i = 0; i < 60; i++) assert.equal(call('A', 'Upstream', 'Upstream'), undefined)
+  assert.deepEqual(call('A', 'Wrong'), ['SETTEE_WIRE_BAD_PROOF', false])
+  for (let i = 0; i < 60; i++) call('A', 'Wrong')
+  for (const claimed of ['', 'A', 'Upstream'])
+    assert.deepEqual(call('A', 'A', claimed), ['SETTEE_ACCESS_PROOF_UNCHECKED', true])
+  assert.equal(call('A', 'Upstream', 'Upstream'), undefined)
+  clock.advance(1000)
+  assert.equal(call('A', 'A'), 'order')
 })
 
 test('only a listed proxy names callers, and only at other sites', () => {

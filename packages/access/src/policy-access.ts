@@ -4,7 +4,7 @@ import type { Access, Caller, Clock } from '@settee/kit'
 import { emptyPolicy, type Policy } from './core/policy.ts'
 import { maxNameLength } from './core/rule-file.ts'
 import { RuleSet } from './core/rule-set.ts'
-import { Permissions } from './permissions.ts'
+import { createError, Permissions } from './permissions.ts'
 import { createProver, hashToken, ProofVerifier } from './tokens.ts'
 
 export interface PolicyAccessOptions {
@@ -64,6 +64,12 @@ export class PolicyAccess implements Access {
 
   readonly callerOfProof = (proof: string, contract: string): Caller | undefined =>
     this.verifier.callerOfProof(proof, contract)
+
+  readonly checkProofLimit: NonNullable<Access['checkProofLimit']> = (proof) => {
+    if (!this.verifier.isUnchecked(proof)) return undefined
+    const message = "too many wrong proofs have arrived, so the caller's was not checked; try again"
+    return createError('SETTEE_ACCESS_PROOF_UNCHECKED', message, {})
+  }
 
   readonly callerBehind = (proxy: Caller, name: string): Caller => {
     const isTrusted =

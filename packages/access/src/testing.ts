@@ -1,6 +1,6 @@
 /** A real `Access` for tests in one process, without a control plane. */
 import { defineModule, type Module } from '@settee/boot'
-import { systemClock, type Access, type Caller } from '@settee/kit'
+import { systemClock, type Access, type Caller, type Clock } from '@settee/kit'
 import { emptyPolicy, type Policy, type PublicToken } from './core/policy.ts'
 import { findProblems, type RuleFile } from './core/rule-file.ts'
 import { TrafficTable, type TrafficRow } from './core/traffic.ts'
@@ -42,10 +42,12 @@ export class TestAccess {
   readonly #instances: PolicyAccess[] = []
   readonly #idsByHash = new Map<string, string>()
   readonly #traffic = new TrafficTable(0, 20_000)
+  readonly #clock: Clock
   #policy = emptyPolicy
 
   /** @param rules the content of the file `test`. */
-  constructor(rules?: RuleFile) {
+  constructor(rules?: RuleFile, clock: Clock = systemClock) {
+    this.#clock = clock
     this.access = this.#createAccess('')
     if (rules !== undefined) this.setRules(rules)
   }
@@ -89,7 +91,7 @@ export class TestAccess {
 
   #createAccess(token: string): PolicyAccess {
     const access = new PolicyAccess({
-      clock: systemClock,
+      clock: this.#clock,
       token,
       idOfTokenHash: (tokenHash) => this.#idsByHash.get(tokenHash),
       onError(error) {

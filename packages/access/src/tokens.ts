@@ -119,6 +119,17 @@ export class ProofVerifier {
     return signer.caller
   }
 
+  /** Does not read the clock, so that it agrees with the preceding `callerOfProof`. */
+  isUnchecked(proof: string): boolean {
+    const [, id = ''] = proofPattern.exec(proof) ?? []
+    return this.#signers.has(id) && !this.#proofs.has(proof) && this.#isAtLimit(id)
+  }
+
+  #isAtLimit(id: string): boolean {
+    const { count, countsById } = this.#failures
+    return count >= maxFailures || (countsById.get(id) ?? 0) >= maxFailuresPerToken
+  }
+
   #verify({ caller: { credential: id }, publicKey }: Signer, contract: string, text: string) {
     const signature = Buffer.from(text, 'base64url')
     // Another spelling of a correct signature would take the place of the real proof in the cache.
@@ -126,14 +137,13 @@ export class ProofVerifier {
     const nowMs = this.#clock.monotonic()
     if (nowMs >= this.#failures.untilMs)
       this.#failures = { untilMs: nowMs + 1000, count: 0, countsById: new Map() }
-    const failures = this.#failures
-    const failureCount = failures.countsById.get(id) ?? 0
-    if (failureCount >= maxFailuresPerToken || failures.count >= maxFailures) return false
+    if (this.#isAtLimit(id)) return false
     this.checkCount++
     const key = { key: { kty: 'OKP', crv: 'Ed25519', x: publicKey }, format: 'jwk' } as const
     if (verify(null, signedBytesOf(contract), key, signature)) return true
+    const failures = this.#failures
     failures.count++
-    failures.countsById.set(id, failureCount + 1)
+    failures.countsById.set(id, (failures.countsById.get(id) ?? 0) + 1)
     return false
   }
 }

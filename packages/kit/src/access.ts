@@ -49,6 +49,11 @@ export interface Access {
    * result is cached, so it can be called for each request.
    */
   callerOfProof(proof: string, contract: string): Caller | undefined
+  /**
+   * Call this directly after {@link callerOfProof} has found nobody. Returns a retryable error if
+   * the proof may be correct, because too many wrong proofs have suspended the signature checks.
+   */
+  checkProofLimit?(proof: string): SetteeError | undefined
   /** The caller that `proxy` names in {@link forwardedCallerHeader}, if the rules trust it; else `proxy`. */
   callerBehind(proxy: Caller, forwardedName: string): Caller
   /** True if an enforced rule file lists a proxy. */

@@ -297,3 +297,16 @@ test('the JSON API and calls within the process obey the same rules', async (t) 
   site.setRules(rulesFor('anonymous'))
   assert.equal(await post(), '200 "nobody"')
 })
+
+test('a caller may try again if wrong proofs have suspended the checks', async (t) => {
+  const clock = createManualClock()
+  const site = new TestAccess(rulesFor('order'), clock)
+  const { access, id } = site.createToken('order')
+  const { dial } = await setUp(t, site)
+  for (let i = 0; i < 60; i++) site.access.callerOfProof(`1.${id}.${'A'.repeat(86)}`, 'other')
+  const clients = schemes.map((scheme) => dial(scheme, { access }))
+  const unchecked = { code: 'SETTEE_RPC_OVERLOADED', retryable: true }
+  for (const one of clients) await assert.rejects(one.typed(''), unchecked)
+  clock.advance(1000)
+  for (const one of clients) assert.equal(await one.typed(''), 'order')
+})

@@ -1,5 +1,6 @@
 /** Identifies the caller of one request to a contract, from its headers and its connection. */
 import type { Socket } from 'node:net'
+import { unescape as decodePercent } from 'node:querystring'
 import { callerProofHeader, forwardedCallerHeader, openAccess } from '@settee/kit'
 import type { Access, Caller, Clock, PeerCertificate, SetteeError } from '@settee/kit'
 import { originOf } from './admission.ts'
@@ -72,7 +73,7 @@ export function callersOfSocket(access: Access, socket: Socket): ConnectionCalle
  * ignores them.
  *
  * @param contract the interface name, without version and group.
- * @returns the error SETTEE_WIRE_BAD_PROOF if the request must be refused.
+ * @returns SETTEE_WIRE_BAD_PROOF or the error of `checkProofLimit`, if the request must be refused.
  */
 export function findCaller(
   access: Access,
@@ -84,11 +85,15 @@ export function findCaller(
   const proof = request.header(callerProofHeader)
   const owner = proof === undefined ? undefined : access.callerOfProof(proof, contract)
   if (owner === undefined && proof !== undefined) {
-    const isPassedOn = (request.header(proofContractHeader) ?? '') !== ''
-    if (!isPassedOn || request.header(proofContractHeader) === encodeURI(contract)) {
+    const limitError = access.checkProofLimit?.(proof)
+    if (limitError !== undefined) return limitError
+    const provenContract = request.header(proofContractHeader) ?? ''
+    if (provenContract === '' || provenContract === encodeURI(contract)) {
       const message = `the call of "${contract}" is refused, because the caller's token is revoked or unknown here; check SETTEE_TOKEN of the caller, and that the provider reaches the same control plane`
       return wireError('SETTEE_WIRE_BAD_PROOF', message, { status: 401 })
     }
+    // This caches a proof that was passed on, so that its next use is not a failed signature check.
+    access.callerOfProof(proof, decodePercent(provenContract))
   }
   connection.add(owner?.credential ?? null)
   const caller = owner ?? connection.certificate

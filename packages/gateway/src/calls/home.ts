@@ -125,13 +125,13 @@ export class HomeSide extends Side {
     if (caller instanceof Error) {
       // A request that has started has already waited.
       const wait = request.filters.length === 0 && this.#proofWaiter.wait(found.contract, headers)
-      if (!wait) return toFailure(caller)
+      if (!wait) return toFailure(caller, caller.retryable ? 'OVERLOADED' : undefined)
       call.step = () => wait.then(() => (request.isDone ? undefined : this.inspect(request, call)))
       return undefined
     }
     call.caller = caller?.name ?? anonymous
     const denial = this.#permissionOf(found, call.method).check(caller)
-    if (denial !== undefined) return toFailure(denial)
+    if (denial !== undefined) return toFailure(denial, denial.retryable ? 'OVERLOADED' : undefined)
     if (callerPattern.test(call.caller)) return undefined
     throw new Error('the name of its caller must be printable ASCII without "@"')
   }

@@ -106,8 +106,11 @@ function identify(client: JsonClient, proof: string): Provider {
   if (proof === '') return client.provider
   const access = client.access()
   const caller = access.callerOfProof(proof, proofAudience)
-  if (caller === undefined)
+  if (caller === undefined) {
+    // A refusal would fail the registration. After a closed connection, the client just repeats it.
+    if (access.checkProofLimit?.(proof)) client.peer.connection.socket.destroy()
     throw accessDenied('the token of this process is unknown or revoked; give it a new one')
+  }
   closeWhenRevoked(access, client.peer.connection.socket, caller)
   if (client.provider.caller !== caller) client.provider = { ...client.provider, caller }
   return client.provider

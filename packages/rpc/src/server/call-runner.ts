@@ -109,8 +109,8 @@ export class CallRunner {
   #deny(method: ServedMethod, call: ServerCall, refusal: SetteeError): void {
     method.metrics.end(this.#openSpan(method, call), this.readArrivalTime(), refusal)
     if (!refusal.retryable || !call.expectsAnswer) return this.refuseWith(call, refusal)
-    // This provider has no rules yet, but another may have them.
-    call.fail({ ...encodeFailure(refusal, this.#report, { isDeclined: true }), hasRun: false })
+    // This provider cannot decide now. "Busy" is the refusal that is retryable on every protocol.
+    call.refuse('busy', refusal.message)
   }
 
   async #runAfterProof(method: ServedMethod, request: unknown, call: ServerCall): Promise<void> {

@@ -110,6 +110,23 @@ test("a process's own token protects its HTTP port, and its revocation ends the 
   await assert.rejects(runTransaction())
 })
 
+test('a transaction begins although wrong proofs have suspended the checks', async (t) => {
+  const site = await AccessSite.start()
+  t.after(() => site.stop())
+  const { token, id } = await site.createToken('order')
+  const create = (ctx: AppContext) => {
+    for (let i = 0; i < 60; i++)
+      site.controlPlane.context.access.callerOfProof(`1.${id}.${'A'.repeat(86)}`, 'other')
+    transactions(ctx, { beginTimeoutMs: 30_000 })
+    return {}
+  }
+  const buyer = defineModule({ name: 'buyer', summary: 'Uses transactions.', create })
+  const { context } = await site.startApp(createApp({ name: 'order' }).use(buyer), token, {
+    argv: ['--log.level=off'],
+  })
+  assert.equal(await transactions(context).run({ name: 'buy' }, async () => 'done'), 'done')
+})
+
 test("an xDS client may use a service's token, until it is revoked", async (t) => {
   const site = await AccessSite.start({ argv: ['--xds.enabled=true', '--xds.port=0'] })
   t.after(() => site.stop())

@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { test, type TestContext } from 'node:test'
+import { createProver } from '@settee/access'
 import { ask } from '@settee/boot/testing'
 import { NacosNamingClient } from '@settee/nacos'
 import { createRegistryClient } from '@settee/registry'
@@ -59,6 +60,23 @@ test('a provider is listed only while it has the right, and is not ready without
   t.after(() => client.close())
   await assert.rejects(client.publish(dataId, '127.0.0.1:1').acknowledged, /unknown or revoked/)
   assert.equal(countEndpoints(site), 0)
+})
+
+test('a registration succeeds although wrong proofs have suspended the checks', async (t) => {
+  const site = await startSite(t)
+  const { token, id } = await site.createToken('payment')
+  let attemptCount = 0
+  function proofFor(name: string): string | undefined {
+    for (let i = 0; attemptCount === 0 && i < 60; i++)
+      site.controlPlane.context.access.callerOfProof(`1.${id}.${'A'.repeat(86)}`, name)
+    attemptCount++
+    return createProver(token)(name)
+  }
+  const [address, rights] = [addressOf(site, 'registry'), { proofFor, denials: new Map() }]
+  const client = createRegistryClient({ address, application: 'payment', rights, onWarning() {} })
+  t.after(() => client.close())
+  await client.publish(dataId, '127.0.0.1:1').acknowledged
+  assert.equal(countEndpoints(site), 1)
 })
 
 test('the name that a provider reports gives it no right', async (t) => {

@@ -358,7 +358,11 @@ export class Session implements Channel {
     const proof = decodeProof(extraData)
     if (proof === undefined || this.access === openAccess) return ''
     const caller = this.access.callerOfProof(proof, proofAudience)
-    if (caller === undefined) return 'the token of this process is unknown or revoked'
+    if (caller === undefined) {
+      // A refusal would fail the client's waiting calls. They outlast a new connection.
+      if (this.access.checkProofLimit?.(proof)) this.#connection.socket.destroy()
+      return 'the token of this process is unknown or revoked'
+    }
     closeWhenRevoked(this.access, this.#connection.socket, caller)
     return ''
   }
