@@ -17,6 +17,7 @@ const Action = v.picklist([
   'read',
   'readSecrets',
 ])
+const Outcome = v.picklist(['allowed', 'wouldRefuse', 'refused'])
 const nameForm = 'up to 100 letters, digits and . _ -, beginning with a letter or digit'
 const name = matching(/^[a-z\d][\w.-]{0,99}$/i, nameForm, 'Name of the rule file, without .yaml.')
 const service = matching(
@@ -24,10 +25,11 @@ const service = matching(
   `${nameForm}, and not "anonymous"`,
   'Name of the service, as rules name it.',
 )
+export const fingerprintPattern = /^(?:[\da-f]{64}|[\da-f]{2}(?::[\da-f]{2}){31})$/i
 const fingerprint = matching(
-  /^(?:[\da-f]{64}|[\da-f]{2}(?::[\da-f]{2}){31})$/i,
+  fingerprintPattern,
   '64 hexadecimal digits, with or without colons',
-  'SHA-256 fingerprint of the certificate.',
+  'SHA-256 fingerprint of the certificate. The command also takes a PEM file.',
 )
 /** Passes any value on. `v.record` would turn a list into an empty file, which restricts nothing. */
 const values = v.pipe(
@@ -140,7 +142,7 @@ export const accessApi = defineContract('settee.Access', {
       member: v.optional(text('Name of the method.', 512), ''),
     }),
     response: v.object({
-      outcome: v.picklist(['allowed', 'wouldRefuse', 'refused']),
+      outcome: Outcome,
       message: v.string(),
       /** Null if no rule covers the action. `callers` are the united lists of the files. */
       rule: v.nullable(
@@ -153,6 +155,9 @@ export const accessApi = defineContract('settee.Access', {
     summary: 'List who has used which resource; refused attempts come first.',
     request: v.object({
       search: v.optional(text('Part of the name of a caller or resource.'), ''),
+      outcome: v.optional(
+        v.pipe(Outcome, v.description('Only traffic that has had this outcome.')),
+      ),
       limit: countUpTo(50_000, 200),
     }),
     response: v.object({
@@ -232,6 +237,7 @@ export const accessApi = defineContract('settee.Access', {
     request: v.object({
       rulesStamp: v.optional(whole('Omit the rules unless their stamp is greater.'), 0),
       credentialsStamp: v.optional(whole('The same for keys and revocations.'), 0),
+      mergedStamp: v.optional(whole('The stamp of those that were added to lost ones.'), 0),
     }),
     response: v.looseObject({ format: v.number() }),
   }),

@@ -52,10 +52,11 @@ export function createHandlers(components: Components): Handlers {
           : null,
       }
     },
-    traffic({ search, limit }) {
+    traffic({ search, outcome, limit }) {
       const { since, overflowCount, rows: allRows } = reports.collectTraffic()
       const matching = allRows
         .filter(({ caller, resource }) => caller.includes(search) || resource.includes(search))
+        .filter((row) => outcome === undefined || row[outcome] > 0)
         .toSorted(
           (a, b) => b.refused - a.refused || b.wouldRefuse - a.wouldRefuse || b.allowed - a.allowed,
         )
@@ -78,7 +79,7 @@ export function createHandlers(components: Components): Handlers {
       describe({ message: 'published the access rules and revocations again' })
       return instances()
     },
-    policy: (stamps) => ({ ...updateFor(stamps, state.policy) }),
+    policy: (stamps) => ({ ...updateFor(stamps, state.policy, state.findLost(stamps)) }),
   }
 }
 
@@ -192,7 +193,10 @@ function warnOfChange(components: Components, name: string, rules: RuleFile | nu
     return isNew ? `refuses observed traffic: ${describeDecision(row, decision)}` : []
   })
   const restrictsCalls = listRules(rules ?? {}).some(({ action }) => action === 'call')
+  const aheadCount = reports.listInstances().filter((one) => one.state === 'ahead').length
+  const lossWarning = `${aheadCount} of the processes keep what this control plane has lost, and may ignore this change until you run settee access publish`
   return [
+    ...(aheadCount > 0 ? [lossWarning] : []),
     ...refused.slice(0, 5),
     ...(refused.length > 5 ? [`refuses ${refused.length - 5} more kinds of observed traffic`] : []),
     ...(restrictsCalls ? warnOfUnsupported(reports, 'enforce the rules for calls') : []),

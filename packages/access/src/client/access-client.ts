@@ -10,7 +10,7 @@ import {
   type Secret,
   type Timer,
 } from '@settee/kit'
-import { emptyPolicy, isAhead, policyFormat, stampsOf } from '../core/policy.ts'
+import { applyUpdate, emptyPolicy, policyFormat, stampsOf } from '../core/policy.ts'
 import type { Policy, PolicyUpdate } from '../core/policy.ts'
 import { findProblems, maxNameLength } from '../core/rule-file.ts'
 import { measureAccess } from '../metrics.ts'
@@ -201,12 +201,9 @@ export class AccessClient implements ModuleInstance<{}> {
 
   #apply(update: PolicyUpdate): void {
     const { policy } = this.access
-    const newer = <Part extends { stamp: number }>(own: Part, offered: Part | undefined): Part =>
-      offered !== undefined && offered.stamp > own.stamp ? offered : own
     try {
       refuseNewerVersion("the control plane's response", update.format, policyFormat)
-      const rules = newer(policy.rules, update.rules)
-      const credentials = newer(policy.credentials, update.credentials)
+      const { rules, credentials } = applyUpdate(policy, update)
       // Revocations apply even if the rules are refused.
       if (credentials !== policy.credentials) this.access.setPolicy({ ...policy, credentials })
       if (rules !== policy.rules) checkRules(rules)
@@ -219,7 +216,7 @@ export class AccessClient implements ModuleInstance<{}> {
       return
     }
     const wasAhead = this.#isAhead
-    this.#isAhead = isAhead(stampsOf(this.access.policy), update)
+    this.#isAhead = update.lost?.rules === true || update.lost?.credentials === true
     if (this.#isAhead && !wasAhead) {
       this.#ctx.log.warn(
         'the control plane has lost access rules or revocations, so this process keeps its own; see settee incidents',

@@ -6,11 +6,11 @@ import type { PolicyUpdate, Stamps } from '../core/policy.ts'
 /** @returns null if the control plane is of a release without access rules. */
 export async function fetchPolicy(
   { controlPlane, admission, token }: AppContext,
-  { rulesStamp, credentialsStamp }: Stamps,
+  { rulesStamp, credentialsStamp, mergedStamp = 0 }: Stamps,
   signal: AbortSignal,
 ): Promise<PolicyUpdate | null> {
   const url = controlPlane.urls.length === 1 ? controlPlane.urls[0]! : await controlPlane.findUrl()
-  const query = `rulesStamp=${rulesStamp}&credentialsStamp=${credentialsStamp}`
+  const query = `rulesStamp=${rulesStamp}&credentialsStamp=${credentialsStamp}&mergedStamp=${mergedStamp}`
   const { status, text } = await getText(admission, `${url}/api/v1/access/policy?${query}`, {
     headers: token.isEmpty ? {} : { authorization: `Bearer ${token.reveal()}` },
     signal,

@@ -22,6 +22,8 @@ export interface Policy {
     readonly keys: readonly PublicToken[]
     /** Token ids and certificate fingerprints. */
     readonly revoked: readonly string[]
+    /** In a process with lost credentials: the stamp of those that it has added to its own. */
+    readonly mergedStamp?: number
   }
 }
 
@@ -42,27 +44,54 @@ export const emptyPolicy: Policy = {
 export interface Stamps {
   readonly rulesStamp: number
   readonly credentialsStamp: number
+  /** See `Policy.credentials`. */
+  readonly mergedStamp?: number | undefined
 }
+
+/** For each part, whether the process has a change that the control plane has lost. @format */
+export type Lost = Readonly<Record<keyof Policy, boolean>>
 
 /** The response to a report: the parts that are newer than those of the process. @format */
 export interface PolicyUpdate extends Partial<Policy>, Stamps {
   readonly format: number
+  readonly lost?: Lost
   /** The sequence number of the last batch of traffic that has been counted. */
   readonly sequence?: number | undefined
 }
 
 export function stampsOf({ rules, credentials }: Policy): Stamps {
-  return { rulesStamp: rules.stamp, credentialsStamp: credentials.stamp }
+  const { stamp: credentialsStamp, mergedStamp } = credentials
+  return { rulesStamp: rules.stamp, credentialsStamp, mergedStamp }
 }
 
-export function updateFor(known: Stamps, policy: Policy): PolicyUpdate {
+export function updateFor(known: Stamps, policy: Policy, lost: Lost): PolicyUpdate {
   const { rules, credentials } = policy
+  const credentialsStamp = (lost.credentials && known.mergedStamp) || known.credentialsStamp
   return {
     format: policyFormat,
     ...stampsOf(policy),
-    ...(rules.stamp > known.rulesStamp && { rules }),
-    ...(credentials.stamp > known.credentialsStamp && { credentials }),
+    lost,
+    ...(!lost.rules && rules.stamp > known.rulesStamp && { rules }),
+    ...(credentials.stamp > credentialsStamp && { credentials }),
   }
+}
+
+/**
+ * Returns the policy of a process after an update; an unchanged part stays the same object. Lost
+ * credentials are united with the offered ones, so that both lost and new revocations apply.
+ */
+export function applyUpdate(own: Policy, update: PolicyUpdate): Policy {
+  const rules = update.rules && update.rules.stamp > own.rules.stamp ? update.rules : own.rules
+  const [kept, offered] = [own.credentials, update.credentials]
+  const isLost = update.lost?.credentials === true
+  const knownStamp = (isLost && kept.mergedStamp) || kept.stamp
+  if (offered === undefined || offered.stamp <= knownStamp) return { rules, credentials: kept }
+  if (!isLost) return { rules, credentials: offered }
+  const revoked = new Set([...kept.revoked, ...offered.revoked])
+  const keysById = new Map([...kept.keys, ...offered.keys].map((key) => [key.id, key]))
+  const keys = [...keysById.values()].filter(({ id }) => !revoked.has(id))
+  const credentials = { ...kept, keys, revoked: [...revoked], mergedStamp: offered.stamp }
+  return { rules, credentials }
 }
 
 /** Whether `one` has a change that `other` lacks. */

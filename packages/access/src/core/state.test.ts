@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { applyUpdate, stampsOf, updateFor, type Policy } from './policy.ts'
 import { AccessState, limits, type Change } from './state.ts'
 
 const apply = (state: AccessState, change: Change) => state.apply({ ...change, at: 5, stamp: 5 })
@@ -30,4 +31,33 @@ test('a snapshot has the whole state, the policy has no hash, and newer data is 
   const newer = { code: 'SETTEE_FORMAT_NEWER' }
   assert.throws(() => restored.restore({ ...state.toSnapshot(), format: 2 }), newer)
   assert.throws(() => apply(state, { kind: 'later' } as never), newer)
+})
+
+test('changes after a restore remove no lost rule or revocation, even if no process was connected', () => {
+  const [state, restored] = [new AccessState(), new AccessState()]
+  const updateOf = (own: Policy) =>
+    updateFor(stampsOf(own), restored.policy, restored.findLost(stampsOf(own)))
+  const change = (one: Change) => restored.apply({ ...one, at: 90, stamp: 90 })
+  apply(state, { kind: 'addToken', token: tokenOf('stolen') })
+  const older = state.policy
+  restored.restore(JSON.parse(JSON.stringify(state.toSnapshot())))
+  apply(state, { kind: 'revokeToken', id: 'stolen' })
+  apply(state, { kind: 'setFile', name: 'lost', rules: {}, ifVersion: 0 })
+
+  change({ kind: 'addToken', token: tokenOf('new') })
+  change({ kind: 'revokeCertificate', fingerprint: 'f' })
+  change({ kind: 'setFile', name: 'other', rules: {}, ifVersion: 0 })
+  const kept = applyUpdate(state.policy, updateOf(state.policy))
+  assert.equal(kept.rules, state.policy.rules)
+  assert.deepEqual(kept.credentials.revoked, ['stolen', 'f'])
+  assert.deepEqual(
+    kept.credentials.keys.map(({ id }) => id),
+    ['new'],
+  )
+  assert.deepEqual(updateOf(kept).lost, { rules: true, credentials: true })
+  assert.equal(updateOf(kept).credentials, undefined)
+  assert.deepEqual(applyUpdate(older, updateOf(older)), restored.policy)
+
+  change({ kind: 'publish' })
+  assert.deepEqual(applyUpdate(kept, updateOf(kept)), restored.policy)
 })

@@ -1,6 +1,6 @@
 /** The state machine of rule files, service tokens and revoked certificates. It has no secrets. */
 import { refuseNewerVersion, refuseUnknownKind } from '@settee/kit'
-import { emptyPolicy, type Policy, type PublicToken } from './policy.ts'
+import { emptyPolicy, type Lost, type Policy, type PublicToken, type Stamps } from './policy.ts'
 import type { RuleFile } from './rule-file.ts'
 
 /** @format */
@@ -54,6 +54,8 @@ export const limits = {
   /** Beyond it the oldest are forgotten. An unknown token is refused like a revoked one. */
   maxRevokedTokens: 5000,
   maxRevokedCertificates: 10_000,
+  /** The changes of each part that are remembered. An older stamp never counts as lost. */
+  maxStamps: 100_000,
 } as const
 
 export class AccessState {
@@ -64,6 +66,18 @@ export class AccessState {
   certificates = new Map<string, number>()
   /** A part is replaced by a new object when it changes. */
   policy: Policy = emptyPolicy
+  /** The stamps that each part has had since the last `publish`, in ascending order. */
+  stamps: Record<keyof Policy, number[]> = { rules: [0], credentials: [0] }
+
+  /** A stamp that this state has never had comes from a change that a restore has removed. */
+  findLost({ rulesStamp, credentialsStamp }: Stamps): Lost {
+    const isLost = (stamps: readonly number[], stamp: number): boolean =>
+      stamp > stamps[0]! && stamps.findLast((one) => one <= stamp) !== stamp
+    return {
+      rules: isLost(this.stamps.rules, rulesStamp),
+      credentials: isLost(this.stamps.credentials, credentialsStamp),
+    }
+  }
 
   /** @returns why the change would be refused; undefined if it would be applied. */
   findRefusal(change: Change): string | undefined {
@@ -93,18 +107,26 @@ export class AccessState {
     refuseUnknownKind('a record of the access rules', command.kind, kinds)
     const refusal = this.findRefusal(command)
     if (refusal !== undefined) return refusal
-    const { rules, credentials } = this.policy
-    const nextStamp = ({ stamp }: { stamp: number }): number => Math.max(command.stamp, stamp + 1)
+    const { rules } = this.policy
+    const nextStamp = (part: keyof Policy): number => {
+      const [stamps, stamp] = [
+        this.stamps[part],
+        Math.max(command.stamp, this.policy[part].stamp + 1),
+      ]
+      if (command.kind === 'publish') stamps.length = 0
+      if (stamps.push(stamp) > limits.maxStamps) stamps.shift()
+      return stamp
+    }
     if (command.kind === 'setFile') {
       const [{ name, at: changedAt }, version] = [command, rules.version + 1]
       if (command.rules === null) this.files.delete(name)
       else this.files.set(name, { name, rules: command.rules, version, changedAt })
-      this.#publishRules(nextStamp(rules), version)
+      this.#publishRules(nextStamp('rules'), version)
       return undefined
     }
-    if (command.kind === 'publish') this.#publishRules(nextStamp(rules), rules.version)
+    if (command.kind === 'publish') this.#publishRules(nextStamp('rules'), rules.version)
     else this.#changeCredentials(command)
-    this.#publishCredentials(nextStamp(credentials))
+    this.#publishCredentials(nextStamp('credentials'))
     return undefined
   }
 
@@ -146,6 +168,7 @@ export class AccessState {
       version: this.policy.rules.version,
       rulesStamp: this.policy.rules.stamp,
       credentialsStamp: this.policy.credentials.stamp,
+      stamps: this.stamps,
       files: [...this.files.values()],
       tokens: [...this.tokens.values()],
       certificates: [...this.certificates],
@@ -156,6 +179,7 @@ export class AccessState {
     refuseNewerVersion('the snapshot of the access rules', snapshot.format, snapshotFormat)
     this.files = new Map(snapshot.files.map((file) => [file.name, file]))
     this.tokens = new Map(snapshot.tokens.map((token) => [token.id, token]))
+    this.stamps = snapshot.stamps
     this.certificates = new Map(snapshot.certificates)
     this.#publishRules(snapshot.rulesStamp, snapshot.version)
     this.#publishCredentials(snapshot.credentialsStamp)

@@ -16,6 +16,7 @@ export const accessServer: Module = defineModule({
   name: 'access',
   summary: 'Stores access rules, service tokens and revoked certificates.',
   api: accessApi,
+  cli: () => import('../cli.ts'),
   create(ctx) {
     const { clock, token, log } = ctx
     const machine = new AccessMachine(() => access.setPolicy(state.policy))
@@ -27,7 +28,7 @@ export const accessServer: Module = defineModule({
       onError: (error) => log.warn(error),
     })
     const replica = ctx.replicate<Command, string | undefined>(machine)
-    const reports = new Reports(ctx, access)
+    const reports = new Reports(ctx, access, state)
     async function commit(change: Change): Promise<void> {
       const command = { ...change, at: clock.now(), stamp: reports.nextStamp() }
       // A revocation may use the journal's reserved space, so that it works on a full disk.

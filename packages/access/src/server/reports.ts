@@ -5,6 +5,7 @@ import * as v from 'valibot'
 import type { InstanceRow } from '../api.ts'
 import { isAhead, stampsOf, updateFor, type PolicyUpdate } from '../core/policy.ts'
 import { maxNameLength } from '../core/rule-file.ts'
+import type { AccessState } from '../core/state.ts'
 import { TrafficTable, type CountedAttempt } from '../core/traffic.ts'
 import type { PolicyAccess } from '../policy-access.ts'
 
@@ -19,6 +20,7 @@ const Report = v.object({
   version: count,
   rulesStamp: count,
   credentialsStamp: count,
+  mergedStamp: v.optional(count),
   /** Why the process has refused the last update; empty if it has not. */
   problem: name,
   /** A batch is repeated until a response confirms its sequence number. */
@@ -43,12 +45,14 @@ const maxStampLeadMs = 10 * 365 * 86_400_000
 export class Reports {
   readonly #ctx: AppContext
   readonly #access: PolicyAccess
+  readonly #state: AccessState
   readonly #latest = new WeakMap<Instance, Omit<Report, 'batches'>>()
   /** The last batch of each reporter; the least recent reporter is first. */
   readonly #sequences = new Map<string, number>()
   #traffic: TrafficTable
 
-  constructor(ctx: AppContext, access: PolicyAccess) {
+  constructor(ctx: AppContext, access: PolicyAccess, state: AccessState) {
+    this.#state = state
     this.#ctx = ctx
     this.#access = access
     this.#traffic = new TrafficTable(ctx.clock.now(), maxTrafficRows)
@@ -81,7 +85,8 @@ export class Reports {
       const batch = { overflowCount, rows: calls }
       this.#traffic.add(batch, from.caller?.name ?? from.name, this.#ctx.clock.now())
     }
-    return { ...updateFor(report, this.#access.policy), sequence: this.#sequences.get(key) }
+    const update = updateFor(report, this.#access.policy, this.#state.findLost(report))
+    return { ...update, sequence: this.#sequences.get(key) }
   }
 
   /** A stamp that every connected process accepts, even if an earlier leader's clock was fast. */
@@ -106,7 +111,8 @@ export class Reports {
           // The status arrives together with the first report.
           const isOverdue = status !== undefined || clock.now() - connectedAt > firstReportMs
           if (!report) return isOverdue ? 'unsupported' : 'pending'
-          if (isAhead(report, stamps)) return 'ahead'
+          const lost = this.#state.findLost(report)
+          if (lost.rules || lost.credentials) return 'ahead'
           if (report.problem !== '') return 'refused'
           return isAhead(stamps, report) ? 'pending' : 'current'
         }

@@ -156,14 +156,24 @@ describe('access', { concurrency: true }, () => {
     const argv = [`--http.port=${await freePort()}`]
     const first = await startSite(t, { argv })
     await first.applyRules(rules)
+    const lost = await first.createToken('order')
+    await first.post(`/access/tokens/${lost.id}/revoke`)
     const app = await first.startApp(payment)
     await first.controlPlane.stop()
     const empty = await startSite(t, { argv })
     const isLoss = ({ kind }: Incident) => kind === 'accessLost'
     await until(async () => (await empty.get<Incident[]>('/system/incidents')).some(isLoss))
-    assert.equal(callAnonymously(app), denied)
+    const isRevoked = (id: string) => app.context.access.isRevoked(id)
+    const { warnings } = await empty.post<{ warnings: [] }>('/access/rules/other', { values: {} })
+    assert.match(warnings.join(), /settee access publish/)
+    const { id } = await empty.createToken('mail')
+    await empty.post(`/access/tokens/${id}/revoke`)
+    await until(() => isRevoked(id))
+    assert.deepEqual([callAnonymously(app), isRevoked(lost.id)], [denied, true])
+    assert.ok((await empty.get<Incident[]>('/system/incidents')).some(isLoss))
     await empty.post('/access/publish')
     await until(() => callAnonymously(app) === undefined)
+    assert.deepEqual([isRevoked(lost.id), isRevoked(id)], [false, true])
   })
 
   test("a control plane without the module means no rules, but a proxy's 404 does not", async (t) => {

@@ -1,0 +1,47 @@
+import assert from 'node:assert/strict'
+import { X509Certificate } from 'node:crypto'
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { createControlPlane } from '@settee/server'
+import { anyPorts, runSettee } from './process.ts'
+import { TestAuthority } from './support/authority.ts'
+import { callCommand } from './support/call-command.ts'
+
+test('an operator creates a token, applies a draft, reads the traffic and revokes a certificate', async (t) => {
+  const authority = new TestAuthority()
+  const plane = await createControlPlane().start({ argv: [...anyPorts, '--log.level=off'] })
+  t.after(() => (authority.remove(), plane.stop()))
+  const url = plane.listeners.find(({ name }) => name === 'http')!.address
+  const run = (...args: string[]) => runSettee([...args, `--url=${url}`])
+  const render = async (line: string) => (await callCommand(url, `access ${line}`)).render()
+  const { access } = plane.context
+  const send = (name: string) =>
+    access.permission('send', 'orders').check({ name, verifiedBy: 'certificate', credential: '' })
+
+  const { stdout } = await run('access', 'create-token', 'order')
+  assert.equal(access.callerOfToken(stdout.trimEnd())?.name, 'order')
+
+  for (const name of ['order', '订单 #1: "a"']) send(name)
+  const dir = join(authority.dir, 'files')
+  mkdirSync(join(dir, 'access'), { recursive: true })
+  writeFileSync(join(dir, 'access', 'shop.yaml'), await render('draft'))
+  const applied = await run('apply', dir, '--yes')
+  assert.match(applied.stdout, /\+ topics\.orders\.send = \[order, 订单 #1: "a"\]/)
+  assert.match(await render('list'), /shop +monitor +1 /)
+  assert.match(await render('show shop'), /topics\.orders\.send +order, 订单/)
+  assert.match(await render('check mail send orders'), /would refuse it if enforced/)
+
+  send('mail\nforged\x1b[2J')
+  const traffic = await render('traffic --outcome wouldRefuse')
+  assert.match(traffic, /─\n {2}mail forged.* send +orders +0 +1 +0.*\n\n/)
+  assert.ok(!traffic.includes('\x1b'))
+
+  const certificate = authority.issue('order')
+  const files = authority.write(certificate)
+  const refused = await run('access', 'revoke-certificate', join(files, 'ca'))
+  assert.match(refused.stderr, /certificate of a CA/)
+  await run('access', 'revoke-certificate', join(files, 'cert'))
+  const { fingerprint256 } = new X509Certificate(certificate.cert)
+  assert.ok(access.isRevoked(fingerprint256.replaceAll(':', '').toLowerCase()))
+})
