@@ -337,11 +337,39 @@ describe('the console in Chromium', () => {
     await page.setViewportSize(wide)
   })
 
+  test('the Access page lists refused traffic first, and revokes a token', async () => {
+    const post = (path: string, fields: object) =>
+      ask(addressOf(controlPlane, 'http'), `/api/v1/access/${path}`, {
+        method: 'POST',
+        headers: { 'content-type': 'application/json' },
+        body: JSON.stringify({ by: 'Ann', ...fields }),
+      })
+    await post('rules/shop', { values: { topics: { audit: { send: [] } } } })
+    await post('tokens', { service: 'billing' })
+    const caller = { name: '<b>mail</b>', verifiedBy: 'certificate', credential: '' } as const
+    for (const topic of ['news', 'audit'])
+      controlPlane.context.access.permission('send', topic).check(caller)
+    await open('/access')
+    const first = page.getByRole('table', { name: 'Observed traffic' }).locator('tbody tr').first()
+    assert.match(await first.innerText(), /<b>mail<\/b>\s+send\s+audit/)
+    await expectText(/may not send to the topic "audit"/)
+    await rowOf('billing').getByRole('button', { name: 'Revoke' }).click()
+    for (const field of await page.getByRole('dialog').getByRole('textbox').all())
+      await field.fill('Ann')
+    await page.getByRole('dialog').getByRole('button', { name: 'Revoke' }).click()
+    await rowOf('billing')
+      .getByText(/^Revoked/)
+      .waitFor()
+    // This ends the incident.
+    await post('rules/shop', { values: { mode: 'monitor', topics: { audit: { send: [] } } } })
+  })
+
   test('nothing scrolls sideways, at any width, in either language, light and dark', async () => {
     const pages = {
       overview: '/',
       incidents: '/incidents',
       changes: '/changes',
+      access: '/access',
       find: '/find?key=order-42',
       services: '/services',
       service: `/services/${encodeURIComponent(serviceName)}`,

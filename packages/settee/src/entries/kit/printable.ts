@@ -1,0 +1,4 @@
+// Written by `npm run entries`.
+import '@settee/kit/node-version'
+
+export * from '@settee/kit/printable'
