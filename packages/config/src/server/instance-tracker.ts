@@ -183,7 +183,7 @@ export class InstanceTracker {
   async sendInitialState(session: Session): Promise<string> {
     const { key } = session.program
     this.#reconcile(this.#store.get(key), session)
-    await Promise.all([this.#storeDeclaration(session.program), session.pendingSend])
+    await Promise.all([this.#storeDeclaration(session), session.pendingSend])
     const document = this.#store.get(key)
     const isLost =
       isLostVersion(document, session.program.newestAt) &&
@@ -210,7 +210,7 @@ export class InstanceTracker {
         if (isNewMinute) {
           session.trafficByMinute = [session.trafficByMinute[1], session.traffic]
           if (session.refusal !== '') session.tag = ''
-          void this.#storeDeclaration(session.program)
+          void this.#storeDeclaration(session)
         }
         this.#reconcile((document ??= this.#store.get(session.program.key)), session)
       }
@@ -232,7 +232,7 @@ export class InstanceTracker {
    * Stores a declaration. A key stays declared while it has a value or a running program declares
    * it.
    */
-  #storeDeclaration(program: Program): Promise<unknown> {
+  #storeDeclaration({ program, mayRead }: Session): Promise<unknown> {
     if (program.declarationWrite !== undefined) return program.declarationWrite
     const { key } = program
     const document = this.#store.get(key)
@@ -242,6 +242,11 @@ export class InstanceTracker {
       ...Object.entries(document.declared).filter(([name]) => name in values),
       ...programs.flatMap((one) => Object.entries(one.declared)),
     ])
+    // Otherwise a process could declare a secret as plain text, and receive its next value.
+    for (const [name, old] of Object.entries(document.declared)) {
+      const losesSecrecy = old.type === 'secret' && declared[name]?.type !== 'secret'
+      if (losesSecrecy && !mayRead(document, [JSON.stringify({ [name]: '' })])) declared[name] = old
+    }
     const isUnchanged =
       this.#store.documents.has(idOf(key)) &&
       !document.isForgotten &&

@@ -103,13 +103,17 @@ class ClientConnection implements MessageHandlers {
   }
 
   async report({ traffic, reports }: Request<'report'>): Promise<Response<'report'>> {
-    const { modules, log, clock } = this.#components.ctx
+    const { modules, log, clock, access } = this.#components.ctx
     const [sender, session] = [this.#requireInstance(), this.#session]
     const responses: Record<string, unknown> = {}
     if (session !== undefined) session.traffic = traffic
     if (session !== undefined && Object.hasOwn(reports, statusReportKey))
       recordStatus(session, reports[statusReportKey], clock.now())
+    // A process that only claims an application's name must not use up that application's quotas.
+    const isTrusted =
+      session !== undefined || !access.permission('read', sender.name).check(sender.caller)
     for (const { module, instance } of modules) {
+      if (!isTrusted && module.name !== 'access') continue
       if (instance.onReport === undefined || !Object.hasOwn(reports, module.name)) continue
       try {
         const response = await instance.onReport(reports[module.name], sender)

@@ -164,3 +164,42 @@ test("a Nacos client reads only the documents of its rights, and a service's tok
   assert.equal(await statusOf('GET', own), 403)
   await assert.rejects(owner.read(key))
 })
+
+test('a process without the right to secrets cannot declare a secret as plain text', async (t) => {
+  const site = await startSite(t)
+  const [payment, other] = [await site.createToken('payment'), await site.createToken('other')]
+  await allow(site, ['*'], ['payment'])
+  const real = await startPayment(site, payment.token)
+  const denials: Error[] = []
+  const pay = defineModule({
+    name: 'pay',
+    summary: 'Pays.',
+    settings: { key: { type: 'string', default: '', isDynamic: true, summary: 'A key.' } },
+    create: () => ({ onSettingsDenied: (error) => void denials.push(error) }),
+  })
+  const app = createApp({ name: 'payment' }).use(pay)
+  const { context } = await site.startApp(app, other.token, { argv: ['--log.level=off'] })
+  await set(site, { 'pay.key': 'sesame' })
+  assert.equal(context.settings.values['pay.key'], '')
+  await until(() => denials.length > 0 && real.readKey() === 'sesame')
+})
+
+test("a process without the right to an application's settings cannot report for it", async (t) => {
+  const site = await startSite(t)
+  const { token } = await site.createToken('other')
+  const { context } = await site.startApp(createApp({ name: 'payment' }), token, {
+    argv: ['--log.level=off'],
+  })
+  const shows = async (path: string, name: string) =>
+    JSON.stringify(await site.get(path)).includes(name)
+  await context.guard.around('early', 'inbound', () => 1)()
+  await until(() => shows('/guard/resources', 'early'))
+  await allow(site, ['payment'])
+  await context.guard.around('impostor', 'inbound', () => 1)()
+  // Each of these arrives with a further report.
+  for (const contract of ['First', 'Second']) {
+    context.access.permission('call', contract).check(undefined)
+    await until(() => shows('/access/traffic', contract))
+  }
+  assert.equal(await shows('/guard/resources', 'impostor'), false)
+})
