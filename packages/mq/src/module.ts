@@ -6,7 +6,8 @@ import type { AppContext, Module, ModuleInstance } from '@settee/boot'
 import { bootCatalog } from '@settee/boot/messages'
 import { createRetainingJournal, createRetainingMemoryJournal } from '@settee/journal'
 import { nodeFiles, type JournalFiles } from '@settee/journal'
-import { assert, hostSetting, type Config, type ConfigSchema, type Timer } from '@settee/kit'
+import { assert, hostSetting } from '@settee/kit'
+import type { Config, ConfigSchema, Secret, Timer } from '@settee/kit'
 import * as v from 'valibot'
 import { mqApi } from './api.ts'
 import type { ReplicatedQueue, QueueSteps } from './replication/replicated-queue.ts'
@@ -80,6 +81,11 @@ const settings = {
     isDynamic: true,
     summary: 'Bytes per second at which each node checks its files for damage; 0 disables it.',
   },
+  'target-token': {
+    type: 'secret',
+    default: '',
+    summary: 'Service token with which the queue calls RPC targets; empty means none.',
+  },
   'replica-timeout': {
     type: 'durationMs',
     default: 1000,
@@ -118,7 +124,7 @@ export const mq: Module = defineModule({
     const server = createBoltServer(broker, ctx, config.host, config.port)
     ctx.access.onChange(() => broker.endReceives())
     const monitor = new QueueMonitor(broker)
-    const periodicTasks = createPeriodicTasks(broker, ctx, monitor)
+    const periodicTasks = createPeriodicTasks(broker, ctx, monitor, config['target-token'])
     const listenerGroup = new ListenerGroup(server)
     const steps: QueueSteps = {
       async recover() {
@@ -235,7 +241,8 @@ function limitsOf({ dataDir, cluster }: AppContext, config: Config<typeof settin
 function createBroker(ctx: AppContext, limits: QueueLimits, files: JournalFiles): Broker {
   const { dataDir, clock, random, log, fail } = ctx
   const { segmentBytes } = limits
-  const brokerOptions = { limits, clock, log, onFailed: fail }
+  const isProtected = (topic: string) => ctx.access.isEnforced?.('consume', topic) ?? false
+  const brokerOptions = { limits, clock, log, onFailed: fail, isProtected }
   if (dataDir === null) {
     return new Broker({ ...brokerOptions, journal: createRetainingMemoryJournal(segmentBytes) })
   }
@@ -357,6 +364,7 @@ function createPeriodicTasks(
   broker: Broker,
   ctx: AppContext,
   monitor: QueueMonitor,
+  targetToken: Secret,
 ): Record<'open' | 'close', () => Promise<void>> {
   const measureNewSeries = measureQueue(ctx, broker, monitor)
   let targets: Targets | undefined
@@ -365,7 +373,7 @@ function createPeriodicTasks(
     const pushSubscriptions = () =>
       [...broker.state.subscriptions.values()].filter((one) => one.policy.target)
     if (pushSubscriptions().length > 0)
-      targets ??= new (await import('./server/targets.ts')).Targets(broker, ctx)
+      targets ??= new (await import('./server/targets.ts')).Targets(broker, ctx, targetToken)
     if (timer !== undefined) targets?.serve(pushSubscriptions())
   }
   const tick = (): void => {

@@ -164,3 +164,41 @@ test('a RocketMQ client finishes accepted work without the right, until its toke
   await assert.rejects(mail.code('Heartbeat', names))
   assert.equal(await rocket(token).code('Heartbeat', names), 'UNAUTHORIZED')
 })
+
+test('a group of the same name on another topic gives no power over a protected one', async (t) => {
+  const { bolt, tokenOf, broker } = await startQueue(t)
+  const [mail, other] = [await bolt(tokenOf('mail')), await bolt(tokenOf('other'))]
+  await (await bolt(tokenOf('order'))).call(exchanges.send, message)
+  const [delivery] = await mail.call(exchanges.receive, receive)
+  const { policy, leases } = broker.subscriptionOf('orders', 'mail')
+  const change = { ...receive, tags: ['x'], maxAttempts: 1, startsAtEnd: true }
+  await assert.rejects(other.call(exchanges.receive, change), denied)
+  await other.call(exchanges.receive, { ...change, topic: 'news' })
+  const settle = { ...subscription, ...ack, topic: 'news', receipt: delivery!.receipt }
+  await assert.rejects(other.call(exchanges.settle, settle), { code: 'SETTEE_MQ_LEASE_LOST' })
+  assert.equal(broker.subscriptionOf('orders', 'mail').policy, policy)
+  assert.equal(leases.open.size, 1)
+})
+
+test('a service that waits for dead letters before the group exists neither gets nor removes them', async (t) => {
+  const { bolt, tokenOf, broker } = await startQueue(t)
+  const [order, mail] = [await bolt(tokenOf('order')), await bolt(tokenOf('mail'))]
+  const other = await bolt(tokenOf('other'))
+  const deadLettersOf = (group: string) => ({ ...receive, topic: `%DLQ%${group}`, waitMs: 20_000 })
+  const early = other.call(exchanges.receive, { ...deadLettersOf('mail'), group: 'early' })
+  await until(() => broker.state.subscriptionOf('%DLQ%mail', 'early'))
+  // The consumer has no right to send.
+  async function fail(topic: string, group: string): Promise<void> {
+    await order.call(exchanges.send, { ...message, topic })
+    const [delivery] = await mail.call(exchanges.receive, { ...receive, topic, group })
+    const { receipt } = delivery!
+    await mail.call(exchanges.settle, { ...ack, kind: 'dead', topic, group, receipt })
+  }
+  await fail('orders', 'mail')
+  assert.deepEqual(await early, [])
+  // The arrival of this dead letter shows that the queue has looked for those to forward.
+  await fail('news', 'open')
+  assert.equal((await other.call(exchanges.receive, deadLettersOf('open'))).length, 1)
+  assert.equal(broker.subscriptionOf('orders', 'mail').leases.dead.size, 1)
+  assert.equal((await mail.call(exchanges.receive, deadLettersOf('mail'))).length, 1)
+})

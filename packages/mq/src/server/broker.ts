@@ -16,7 +16,7 @@ import { mqMessages } from '../message-catalog.ts'
 import { badOption, mqError } from '../errors.ts'
 import { maxLeaseOrDelayMs, maxReceiveCount } from '../protocol/engine.ts'
 import type { Delivery, Outcome, ReceiveRequest, Stored } from '../protocol/engine.ts'
-import { checkEnvelope, checkText, latestTime } from '../protocol/message.ts'
+import { checkEnvelope, checkText, deadLetterTopicOf, latestTime } from '../protocol/message.ts'
 import type { Envelope } from '../protocol/message.ts'
 import { BrokerAdmin } from './broker-admin.ts'
 import { DeadLetterForwarder } from './dead-letter-forwarder.ts'
@@ -34,6 +34,8 @@ export interface BrokerOptions extends StoreOptions {
   readonly log: Logger
   /** Returns the free disk space. Default: unlimited. */
   readonly readFreeBytes?: () => Promise<number>
+  /** Whether access rules restrict who consumes a topic. Default: never. */
+  readonly isProtected?: (topic: string) => boolean
 }
 
 const maxWaitMs = 60_000
@@ -46,6 +48,8 @@ export class Broker extends DeprecatedBrokerMembers {
   readonly exporter: Exporter
   readonly newGroups: NewGroups = new NewGroups(this, (text) => this.#log.warn(text))
   readonly #log: Logger
+  readonly #isProtected: (topic: string) => boolean
+  readonly #forwarder: DeadLetterForwarder
   readonly #dispatcher: Dispatcher
   readonly #loop: DispatchLoop
 
@@ -56,10 +60,12 @@ export class Broker extends DeprecatedBrokerMembers {
     this.state = this.store.state
     this.retention = new RetentionManager(this.store, log, readFreeBytes)
     this.#log = log
-    const forwarder = new DeadLetterForwarder(this, (subscription) => this.#loop.wake(subscription))
+    this.#isProtected = options.isProtected ?? (() => false)
+    const wake = (subscription: Subscription): void => this.#loop.wake(subscription)
+    this.#forwarder = new DeadLetterForwarder(this, wake, this.#isProtected)
     this.#loop = new DispatchLoop(this.store, this.retention, log, () => {
       this.newGroups.review()
-      forwarder.forwardAll()
+      this.#forwarder.forwardAll()
     })
     this.#dispatcher = this.#loop.dispatcher
     this.admin = new BrokerAdmin(this, this.#loop)
@@ -167,6 +173,7 @@ export class Broker extends DeprecatedBrokerMembers {
     checkRange('leaseMs', request.leaseMs, 1, maxLeaseOrDelayMs)
     checkRange('waitMs', request.waitMs, 0, maxWaitMs)
     const subscription = this.#join(request, receiver.consumer)
+    this.#forwarder.onReceive(request.topic)
     const deliveries = await this.#dispatcher.receive(subscription, request, receiver, signal)
     if (deliveries.length === 0) await this.store.durable()
     return deliveries
@@ -199,6 +206,7 @@ export class Broker extends DeprecatedBrokerMembers {
 
   /** Ends the waiting receives without messages, so that their consumers are checked again. */
   endReceives(): void {
+    this.#forwarder.forgetRequests()
     this.#dispatcher.dismiss(() => true)
   }
 
@@ -307,6 +315,9 @@ export class Broker extends DeprecatedBrokerMembers {
     }
     store.append('subscribed', { topicId: this.openTopic(topic).id, group, policy, startsAtEnd })
     const subscription = state.subscriptionOf(topic, group)!
+    // Whoever waits for the group's dead letters now also needs the right on this topic.
+    if (previousPolicy === undefined && this.#isProtected(topic))
+      this.#dispatcher.dismiss((one) => one.topic.name === deadLetterTopicOf(group))
     if (previousPolicy === undefined || !haveSameTags(previousPolicy.tags, policy.tags)) {
       this.#dispatcher.rollouts.forget(subscription)
       this.#log.info(

@@ -10,6 +10,8 @@ import { deadLetterTopicOf, type Envelope } from '../protocol/message.ts'
 import type { RetentionManager } from './retention-manager.ts'
 import type { Store } from './store.ts'
 
+const deadLetterPrefix = deadLetterTopicOf('')
+
 /** The members of the broker that forwarding uses. */
 interface ForwarderHost {
   readonly store: Store
@@ -21,10 +23,31 @@ interface ForwarderHost {
 export class DeadLetterForwarder {
   readonly #broker: ForwarderHost
   readonly #wake: (subscription: Subscription) => void
+  readonly #isProtected: (topic: string) => boolean
+  /** The subscriptions whose dead letters a consumer has asked for, with the right to them. */
+  #requested = new WeakSet<Subscription>()
 
-  constructor(broker: ForwarderHost, wake: (subscription: Subscription) => void) {
+  constructor(
+    broker: ForwarderHost,
+    wake: (subscription: Subscription) => void,
+    isProtected: (topic: string) => boolean,
+  ) {
+    this.#isProtected = isProtected
     this.#broker = broker
     this.#wake = wake
+  }
+
+  /** Call this after a change of the access rules. */
+  forgetRequests(): void {
+    this.#requested = new WeakSet()
+  }
+
+  /** Call this for each receive that the access rules have allowed. */
+  onReceive(topic: string): void {
+    if (!topic.startsWith(deadLetterPrefix)) return
+    const group = topic.slice(deadLetterPrefix.length)
+    for (const one of this.#broker.store.state.subscriptions.values())
+      if (one.group === group) this.#requested.add(one)
   }
 
   /** Starts a background job for each subscription that has dead letters to forward. */
@@ -38,10 +61,15 @@ export class DeadLetterForwarder {
     }
   }
 
-  /** Whether the group's dead-letter topic has a consumer group. */
-  #isForwarded({ id, topic, group }: Subscription): boolean {
+  /**
+   * Whether the group's dead-letter topic has a consumer group. For a protected topic that is not
+   * enough, because anyone may have created that group before the subscription or the rule existed.
+   */
+  #isForwarded(subscription: Subscription): boolean {
+    const { id, topic, group } = subscription
+    if (this.#isProtected(topic.name) && !this.#requested.has(subscription)) return false
     const { subscriptions, topics } = this.#broker.store.state
-    if (!subscriptions.has(id) || topic.name.startsWith(deadLetterTopicOf(''))) return false
+    if (!subscriptions.has(id) || topic.name.startsWith(deadLetterPrefix)) return false
     return Boolean(topics.get(deadLetterTopicOf(group))?.subscriptions.size)
   }
 

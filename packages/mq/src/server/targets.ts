@@ -6,8 +6,10 @@
  *     rpc:NAME/METHOD the body is the request; the baggage `idempotency-key` identifies the message
  */
 import { once } from 'node:events'
+import { createProver } from '@settee/access'
 import { contextHeaders, type AppContext } from '@settee/boot'
 import { defineContract, isSetteeError, messageOf, method, withIdempotencyKey } from '@settee/kit'
+import type { Secret } from '@settee/kit'
 import { createRegistryClient, type RegistryClient } from '@settee/registry'
 import { createRpcClient, type RpcClient } from '@settee/rpc'
 import { fetchOutside } from '@settee/wire'
@@ -31,6 +33,8 @@ const receiver = { consumer: 'the queue, for its target', graceMs: 1 }
  */
 const connectionLostCodes = new Set(['ECONNRESET', 'EPIPE', 'UND_ERR_SOCKET'])
 
+type Call = (request: unknown, options: { signal: AbortSignal }) => Promise<unknown>
+
 export class Targets {
   readonly #broker: Broker
   readonly #ctx: AppContext
@@ -38,9 +42,12 @@ export class Targets {
   readonly #consumers = new Map<Policy, Consumer<unknown>>()
   readonly #stopping = new Set<Promise<void>>()
   #registry: RegistryClient | undefined
-  #rpc: RpcClient | undefined
+  readonly #token: Secret
+  /** By whether the client sends the proof of the token. */
+  readonly #rpcClients = new Map<boolean, RpcClient>()
 
-  constructor(broker: Broker, ctx: AppContext) {
+  constructor(broker: Broker, ctx: AppContext, token: Secret) {
+    this.#token = token
     this.#broker = broker
     this.#ctx = ctx
   }
@@ -60,7 +67,7 @@ export class Targets {
   async stop(): Promise<void> {
     this.serve([])
     await Promise.all(this.#stopping)
-    this.#rpc?.close()
+    for (const rpc of this.#rpcClients.values()) rpc.close()
     this.#registry?.close()
   }
 
@@ -74,7 +81,7 @@ export class Targets {
       { ...this.#sourceOf(subscription), ...(!isRpc && { decode: decodeForHttp }) },
       { name: topic.name },
       { group, tags, maxAttempts: 0, startsAtEnd: false, concurrency, timeoutMs, backoff },
-      isRpc ? this.#createRpcHandler(target) : this.#createHttpHandler(target),
+      isRpc ? this.#createRpcHandler(topic.name, target) : this.#createHttpHandler(target),
     )
     this.#consumers.set(policy, consumer)
     consumer.start()
@@ -135,21 +142,32 @@ export class Targets {
     }
   }
 
-  #createRpcHandler(target: string): Handler<unknown> {
+  #createRpcHandler(topic: string, target: string): Handler<unknown> {
     const { name = '', version = '1.0', method: methodName = '' } = rpcTarget.exec(target)!.groups!
-    let call: ((request: unknown, options: { signal: AbortSignal }) => Promise<unknown>) | undefined
+    const calls = new Map<boolean, Call>()
     return (body, { idempotencyKey, signal }) => {
+      const { access } = this.#ctx
+      // If anyone may send to the topic, the token would let anyone call the target.
+      const isTopicOpen = access.isEnforced?.('send', topic) === false
+      const usesToken = !(isTopicOpen && access.isEnforced!('call', name))
       // Create the client here, so that an invalid service name becomes the failure reason of the
       // messages.
-      call ??= this.#openRpc().client(
-        defineContract(
-          name,
-          { [methodName]: method<unknown, unknown>({ timeoutMs }) },
-          { version },
-        ),
-      )[methodName]!
-      return withIdempotencyKey(idempotencyKey, () => call!(body, { signal })).catch(
+      const call =
+        calls.get(usesToken) ??
+        this.#openRpc(usesToken).client(
+          defineContract(
+            name,
+            { [methodName]: method<unknown, unknown>({ timeoutMs }) },
+            { version },
+          ),
+        )[methodName]!
+      calls.set(usesToken, call)
+      return withIdempotencyKey(idempotencyKey, () => call(body, { signal })).catch(
         (error: unknown) => {
+          if (isSetteeError(error, 'SETTEE_ACCESS_DENIED') && (!usesToken || this.#token.isEmpty)) {
+            const advice = `the queue identifies itself with --mq.target-token, if a rule restricts who sends to "${topic}"`
+            throw mqError('SETTEE_MQ_REFUSED', `${advice}: ${error.message}`)
+          }
           if (!isSetteeError(error, 'SETTEE_RPC_CONNECTION_LOST')) throw error
           throw mqError('SETTEE_MQ_REFUSED', lossReason(error.message))
         },
@@ -157,7 +175,8 @@ export class Targets {
     }
   }
 
-  #openRpc(): RpcClient {
+  #openRpc(usesToken: boolean): RpcClient {
+    if (this.#rpcClients.has(usesToken)) return this.#rpcClients.get(usesToken)!
     const { identity, clock, random, tracer, meter, log, modules, controlPlane, admission } =
       this.#ctx
     const localRegistryAddress = modules.find(({ module }) => module.name === 'registry')?.instance
@@ -170,13 +189,16 @@ export class Targets {
           ? controlPlane.addressOf('registry')
           : admission.to(localRegistryAddress),
     })
-    return (this.#rpc ??= createRpcClient({
+    const rpc = createRpcClient({
       ...clientOptions,
       registry: this.#registry,
       tracer,
       meter,
       admission,
-    }))
+      access: { proofFor: createProver(usesToken ? this.#token.reveal() : '') },
+    })
+    this.#rpcClients.set(usesToken, rpc)
+    return rpc
   }
 }
 

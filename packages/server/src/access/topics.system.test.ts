@@ -70,6 +70,17 @@ describe('access rules for topics', { concurrency: 2 }, () => {
     assert.deepEqual(handled, ['running 1', 'waiting 1'])
   })
 
+  test('a refused topic does not hold up the other topics of the same group', async (t) => {
+    const { startService } = await startSite(t, rules)
+    const handled: string[] = []
+    const handlers = [orders, news].map((one) => consume(one, (body) => handled.push(body)))
+    const { clients: order } = await startService('order', connect, handlers)
+    await order.send(orders, 'refused')
+    await order.send(news, 'allowed')
+    await until(() => handled.length > 0)
+    assert.deepEqual(handled, ['allowed'])
+  })
+
   test('monitor mode counts what it would refuse, and a revoked token loses its connection', async (t) => {
     const { startService, access, ctx } = await startSite(t, { ...rules, mode: 'monitor' })
     const handled: string[] = []
