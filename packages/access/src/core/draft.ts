@@ -1,5 +1,5 @@
 /** Drafts a rule file that allows the traffic that was observed and not refused. */
-import { anonymous, isLiteral, sectionOf } from './rule-file.ts'
+import { anonymous, findVersion, isLiteral, sectionOf } from './rule-file.ts'
 import type { RuleSet } from './rule-set.ts'
 import type { TrafficRow, TrafficTable } from './traffic.ts'
 
@@ -23,6 +23,7 @@ export function draftRules(table: TrafficTable, rules: RuleSet, now: number): Dr
     const isWritable = (row: TrafficRow): boolean =>
       isLiteral(row.caller, 'caller') &&
       isLiteral(row.resource, 'resource') &&
+      findVersion(sectionOf[row.action], row.resource) < 0 &&
       (!methodRows.has(row) || isLiteral(row.member, 'resource'))
     if (!rows.every(isWritable)) unwritable.add(key)
     for (const row of unwritable.has(key) ? [] : rows) {

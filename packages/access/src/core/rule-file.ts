@@ -52,6 +52,12 @@ export function isLiteral(name: string, kind: 'caller' | 'resource'): boolean {
   return !name.includes('*') && isPattern(name, kind)
 }
 
+/** Where the version begins in the name of a contract or job; -1 if it has none. */
+export function findVersion(section: string, name: string): number {
+  if (section === 'contracts') return name.indexOf(':')
+  return section === 'jobs' ? name.indexOf('@') : -1
+}
+
 function isPattern(text: string, kind: 'caller' | 'resource'): boolean {
   // The reader of data files refuses the key `__proto__`.
   if (text.length > maxNameLength || (kind === 'resource' && text === '__proto__')) return false
@@ -82,6 +88,11 @@ export function findProblems(file: unknown): readonly string[] {
   }
   function checkSection(section: unknown, path: string, keys: readonly string[]): void {
     for (const [name, rule] of entriesOf(section, path)) {
+      const versionAt = findVersion(path, name)
+      if (versionAt >= 0) {
+        const advice = `write ${quote(name.slice(0, versionAt))}, which covers all versions`
+        report(`${path}.${name}`, `would match nothing; ${advice}`)
+      }
       const entries = entriesOf(rule, `${path}.${name}`, keys)
       if (isFields(rule) && Object.keys(rule).length === 0)
         report(`${path}.${name}`, `is empty and would restrict nothing; add ${keys.join(' or ')}`)

@@ -28,6 +28,9 @@ test('an invalid file is refused with the place and a suggestion', () => {
     [{ jobs: { a: { run: [7] } } }, /the entry 7/],
     [{ jobs: { a: { run: ['a'.repeat(513)] } } }, /the entry "a/],
     [{ contracts: { A: { methods: { m: { provide: [] } } } } }, /^contracts.A.methods.m has/],
+    [{ jobs: { a: { run: ['*.shop/order*'] } } }, /the entry "\*.shop/],
+    [{ contracts: { 'shop.Pay:1.0': { call: [] } } }, /match nothing; write "shop.Pay"/],
+    [{ jobs: { 'saga:pay@2': { run: [] } } }, /match nothing; write "saga:pay"/],
     [{ mode: 'audit' }, /enforce or monitor/],
     [{ proxies: ['anonymous'] }, /only verified callers/],
   ] as const) {
@@ -52,6 +55,7 @@ test('the most specific pattern decides, and lists for the same pattern are unit
     ['anonymous call shop.Payment charge', 'allowed'],
     ['order2 call shop.Payment charge', 'refused'],
     ['order call shop.Payment refundAll', 'refused'],
+    ['order call shop.Payment Refund', 'refused'],
     ['support call shop.Payment refund', 'allowed'],
     ['support call shop.Payment charge', 'refused'],
     ['order2 call shop.Payout', 'allowed'],

@@ -112,7 +112,7 @@ class RuleIndex {
         const compiled =
           method === undefined
             ? (found.own ??= create())
-            : found.methods.getOrCreate(method, create)
+            : found.methods.getOrCreate(lowerFirst(method), create)
         compiled.files.add(name)
         compiled.callers.add(callers)
         this.#addNames(callers)
@@ -126,11 +126,16 @@ class RuleIndex {
 
   find({ action, resource, member }: Omit<Attempt, 'caller'>): CompiledRule | undefined {
     for (const { own, methods } of this.byAction.get(action)?.match(resource) ?? []) {
-      const rule = (member === '' ? undefined : methods.match(member)[0]) ?? own
+      const rule = (member === '' ? undefined : methods.match(lowerFirst(member))[0]) ?? own
       if (rule !== undefined) return rule
     }
     return undefined
   }
+}
+
+/** Over Triple, a Dubbo provider runs `refund` for a call of `Refund`. */
+function lowerFirst(method: string): string {
+  return method.charAt(0).toLowerCase() + method.slice(1)
 }
 
 export class RuleSet {
