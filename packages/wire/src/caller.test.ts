@@ -4,7 +4,7 @@ import { Socket } from 'node:net'
 import { test } from 'node:test'
 import { openAccess, Secret, serviceTokenPrefix, type Access } from '@settee/kit'
 import { setOrigin } from './admission.ts'
-import { authenticate, describeCertificate } from './caller.ts'
+import { authenticate, callerOfCertificate, describeCertificate } from './caller.ts'
 import { createCertificate } from './secure/certificate.ts'
 
 const id = 'spiffe://shop.example/ns/prod/sa/order'
@@ -24,6 +24,10 @@ for (const [title, hosts, name] of [
     assert.match(described.fingerprint, /^[0-9a-f]{64}$/)
   })
 }
+
+test('a certificate cannot name a caller at another site', () => {
+  assert.equal(callerOfCertificate({ name: 'teller@bank', fingerprint: '' }).name, 'teller%40bank')
+})
 
 const ownToken = `${serviceTokenPrefix}known`
 const unknownToken = `${serviceTokenPrefix}unknown`

@@ -65,7 +65,9 @@ export function fingerprintOf({ fingerprint256 }: Pick<TlsCertificate, 'fingerpr
 export function callerOfCertificate(certificate: PeerCertificate): Caller {
   let caller = callers.get(certificate)
   if (caller === undefined) {
-    const { name, fingerprint: credential } = certificate
+    const { fingerprint: credential } = certificate
+    // Only a proxy may name a caller at another site, which is written `NAME@SITE`.
+    const name = certificate.name.replaceAll('@', '%40')
     callers.set(certificate, (caller = { name, verifiedBy: 'certificate', credential }))
   }
   return caller
