@@ -33,7 +33,7 @@ export interface Permission {
 
 export interface Access {
   /**
-   * @param resource for a contract, its interface name without version and group.
+   * @param resource for a contract, the result of {@link accessNameOf}.
    * @param member the method of a contract, or the key of a setting.
    */
   permission(action: AccessAction, resource: string, member?: string): Permission
@@ -85,6 +85,19 @@ export const serviceTokenPrefix = 'settee_svc1_'
 /** Whether `token` has the form of a service's own token. It may still be unknown or revoked. */
 export function isServiceToken(token: string): boolean {
   return token.startsWith(serviceTokenPrefix)
+}
+
+/** The contract with which every runtime offers its application, with the app id as the group. */
+const runtimeServicePrefix = 'settee.runtime.Application:1.0:'
+
+/**
+ * The name by which rules and proofs refer to the service `INTERFACE:VERSION:GROUP`. It is the
+ * interface, or for the application behind a runtime its app id.
+ */
+export function accessNameOf(serviceName: string): string {
+  const start = serviceName.startsWith(runtimeServicePrefix) ? runtimeServicePrefix.length : 0
+  const end = serviceName.indexOf(':', start)
+  return serviceName.slice(start, end < 0 ? undefined : end)
 }
 
 const openPermission: Permission = { check: () => undefined }

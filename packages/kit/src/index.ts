@@ -1,6 +1,7 @@
 import './node-version.ts'
 
 export {
+  accessNameOf,
   callerProofHeader,
   forwardedCallerHeader,
   isServiceToken,

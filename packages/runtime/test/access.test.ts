@@ -73,3 +73,28 @@ test('a runtime reports a refusal as 403 or PERMISSION_DENIED, until it has the 
   for (const [path, bytes] of grpcRequests) await grpc.unary(path, bytes)
   assert.ok(await receiveEvent())
 })
+
+test('rules name an application by its app id, and it sees the verified caller', async (t) => {
+  const access = new TestAccess({ contracts: { bank: { provide: ['bank'], call: ['shop'] } } })
+  const { startRuntime, startHttpApp } = await startEnvironment(t, [], [access.module])
+  const start = async (name: string, service: string) => {
+    const { address } = await startHttpApp(({ headers }) => ({
+      body: `${service} ${String(headers['settee-verified-caller'])}`,
+    }))
+    const argv = ['--token', access.createToken(service).token]
+    return startRuntime(name, { app: address }, { argv, modules: [access.module] })
+  }
+  await start('bank', 'bank')
+  await start('news', 'news')
+  const [shop, other] = [await start('shop', 'shop'), await start('shop', 'other')]
+  const invoke = async ({ request }: typeof shop, id: string) => {
+    const forged = { 'settee-verified-caller': 'admin', settee_verified_caller: 'admin' }
+    const response = await request('POST', `/v1.0/invoke/${id}/method/pay`, {}, forged)
+    return `${response.status} ${await response.text()}`
+  }
+  assert.equal(await invoke(shop, 'bank'), '200 bank shop')
+  assert.match(await invoke(other, 'bank'), /^403 .*SETTEE_ACCESS_DENIED/)
+  assert.equal(await invoke(other, 'news'), '200 news other')
+  const provided = access.traffic().filter(({ action }) => action === 'provide')
+  assert.deepEqual(new Set(provided.map((row) => row.resource)), new Set(['bank', 'news', 'shop']))
+})

@@ -1,4 +1,5 @@
 /** Finds an imported or exported service by the name that a request of each protocol has for it. */
+import { accessNameOf } from '@settee/kit'
 import type { ServiceProtocol } from '../config/model.ts'
 
 export class ServiceTable<Entry> {
@@ -28,5 +29,5 @@ export class ServiceTable<Entry> {
 
 /** The name of a service in rules and proofs. */
 export function contractOf(name: string): string {
-  return name.split(':', 1)[0]!
+  return accessNameOf(name)
 }

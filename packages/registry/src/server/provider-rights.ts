@@ -1,5 +1,5 @@
 /** Enforces the right `provide` for all protocols, also on the endpoints that are already listed. */
-import { SetteeError, type Access, type Caller } from '@settee/kit'
+import { accessNameOf, SetteeError, type Access, type Caller } from '@settee/kit'
 import type { Publisher } from '../core/registry.ts'
 import type { PublisherRegister } from '../protocol/messages.ts'
 
@@ -16,7 +16,7 @@ export interface Provider {
  * `providers:shop.Stock:1.0:`, and otherwise the name of the service or application.
  */
 export function resourceOf(dataId: string): string {
-  return /^(?:providers:)?([^:@]+)/.exec(dataId)?.[1] ?? dataId
+  return accessNameOf(/^(?:providers:)?([^@]*)/.exec(dataId)![1]!) || dataId
 }
 
 export class ProviderRights {

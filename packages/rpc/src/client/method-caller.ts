@@ -15,7 +15,7 @@ import {
   isSetteeError,
   longestTimerMs,
   numberOption,
-  serviceIdOf,
+  accessNameOf,
   sleep,
   type Access,
   type AnyMethod,
@@ -130,7 +130,7 @@ export class MethodCaller implements CalledMethod {
     this.name = options.name
     this.method = options.method
     this.where = qualifiedName
-    this.proof = options.access.proofFor(serviceIdOf(options.contract).interfaceName)
+    this.proof = options.access.proofFor(accessNameOf(options.contract.serviceName))
     this.#guardedCall = options.guard.around(
       `call:${qualifiedName}`,
       'outbound',

@@ -14,9 +14,9 @@ export class Authorizer {
   }
 
   /** Puts the caller into the call's context. Returns the error if the call must be refused. */
-  check({ interfaceName, permission }: ServedMethod, call: ServerCall): SetteeError | undefined {
+  check({ accessName, permission }: ServedMethod, call: ServerCall): SetteeError | undefined {
     if (permission === undefined) return undefined
-    const caller = findCaller(this.#access, interfaceName, call, call.callers)
+    const caller = findCaller(this.#access, accessName, call, call.callers)
     if (caller instanceof Error) return caller
     if (caller !== undefined) call.context.caller = caller
     return permission.check(caller)
@@ -25,7 +25,7 @@ export class Authorizer {
   /** Resolves when a refused call should be checked again; undefined if the refusal is final. */
   wait(method: ServedMethod, call: ServerCall, refusal: SetteeError): Promise<void> | undefined {
     if (!isSetteeError(refusal, 'SETTEE_WIRE_BAD_PROOF')) return undefined
-    return this.#waiter.wait(method.interfaceName, call)
+    return this.#waiter.wait(method.accessName, call)
   }
 
   /** Aborts a stream when its caller loses the right. Returns a function that ends the watch. */

@@ -2,7 +2,7 @@
 import {
   hasRequestStream,
   isSetteeError,
-  serviceIdOf,
+  accessNameOf,
   type Access,
   type AnyMethod,
   type Clock,
@@ -28,7 +28,8 @@ export interface ServedMethod extends FailedMethod {
   readonly name: string
   readonly method: AnyMethod
   readonly metrics: MethodMetrics
-  readonly interfaceName: string
+  /** The contract's name in rules and proofs. */
+  readonly accessName: string
   /** Undefined for a built-in service, which anyone may call. */
   readonly permission: Permission | undefined
   readonly handle: (request: unknown, call: ServerCall) => unknown
@@ -55,7 +56,7 @@ export function createServedMethods(
   { application, filters, guard, access, meter, clock, report }: ServingOptions,
 ): ReadonlyMap<string, ServedMethod> {
   const { serviceName, methods } = contract
-  const { interfaceName } = serviceIdOf(contract)
+  const accessName = accessNameOf(serviceName)
   const servedMethods = new Map<string, ServedMethod>()
   for (const [methodName, method] of Object.entries(methods)) {
     const handler = (handlers as Readonly<Record<string, Handler | undefined>>)[methodName]
@@ -83,9 +84,9 @@ export function createServedMethods(
       application,
       handle,
       metrics,
-      interfaceName,
+      accessName,
       // A rule names the method as a sidecar sees it, and so covers all overloads.
-      permission: access?.permission('call', interfaceName, method.encoding?.name ?? methodName),
+      permission: access?.permission('call', accessName, method.encoding?.name ?? methodName),
     })
   }
   return servedMethods

@@ -8,7 +8,8 @@ const hopByHop =
   /^(:.*|(proxy-)?connection|keep-alive|transfer-encoding|upgrade|http2-settings|te|trailer|proxy-auth\w+|host|expect|content-length)$/
 
 /** The runtime consumes or sets them. */
-const runtimeHeader = /^(dapr-(api-token|app-id|calle[re]-(app-id|namespace))|tx-xid)$/
+const runtimeHeader =
+  /^(dapr-(api-token|app-id|calle[re]-(app-id|namespace))|tx-xid|settee-verified-caller)$/
 
 /** As in Dapr, these HTTP headers get the prefix `dapr-` in gRPC metadata. */
 const httpOnlyHeader =

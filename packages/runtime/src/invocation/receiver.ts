@@ -79,10 +79,13 @@ export class Receiver {
   #admit<Request extends ProxyHead>(request: Request, calleeId: string) {
     const path = normalizePath(request.path)
     if (calleeId === this.#runtime.appId) this.reserved.check(path, calleeId)
+    const { caller } = currentContext()
     const headers = {
       ...forwardedHeaders(request.headers),
       'dapr-caller-app-id': request.callerId,
       'dapr-callee-app-id': calleeId,
+      // Unlike the caller's app id, which it reports itself.
+      ...(caller && { 'settee-verified-caller': encodeURI(caller.name) }),
     }
     return { ...request, calleeId, path, headers }
   }

@@ -43,6 +43,14 @@ const defaultArgv = [
   '--registry.warm-up=0',
 ]
 
+const clientModules = [log, queueSettings, jobSettings, dynamicSettings]
+
+interface StartOptions {
+  readonly opens?: boolean
+  readonly argv?: readonly string[]
+  readonly modules?: readonly Module[]
+}
+
 /** Everything that it starts is stopped, in reverse order, when the test ends. */
 export async function startEnvironment(
   t: Pick<TestContext, 'after'>,
@@ -74,7 +82,7 @@ export async function startEnvironment(
       this: void,
       name: string,
       options: Partial<RuntimeConfig> = {},
-      { opens = true, argv = [] as readonly string[] } = {},
+      { opens = true, argv = [], modules = [] }: StartOptions = {},
     ) {
       let runtime!: Runtime
       const module = defineModule({
@@ -84,7 +92,7 @@ export async function startEnvironment(
           hooksOf((runtime = new Runtime(ctx, { ...defaultConfig, ...options })), opens),
       })
       const running = await startApp(
-        createApp({ name }).use([log, queueSettings, jobSettings, dynamicSettings, module]),
+        createApp({ name }).use([...modules, ...clientModules, module]),
         argv,
       )
       const grpc = new GrpcClient(`http://127.0.0.1:${runtime.grpcPort}`)
