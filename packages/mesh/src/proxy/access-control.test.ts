@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
-import { createServer } from 'node:http'
+import { createServer, request } from 'node:http'
 import { test, type TestContext } from 'node:test'
 import { TestAccess } from '@settee/access/testing'
 import { createRpcClient, createRpcServer, defineContract, method, serverStream } from '@settee/rpc'
@@ -162,4 +162,24 @@ test('a revoked token closes only a connection that it had to itself', async (t)
   const ambiguous = wire.request(1)
   ambiguous.write('shop.Safe', ambiguous.indexOf('shop.Bank', ambiguous.indexOf('path')))
   assert.match(String(await shared.send(ambiguous)), /name different services/)
+})
+
+test("no spelling of an HTTP path evades a method's rule", async (t) => {
+  const methods = { refund: { call: [] }, DELETE: { call: [] } }
+  const site = new TestAccess({ contracts: { 'shop.Bank': { methods }, web: { methods } } })
+  const triple = { name: 'shop.Bank', protocol: 'tri', metadata: {} } as const
+  const application = { ...inbound, services: [...services, triple] }
+  const { port } = await setUp(t, site, { application })
+  async function statusOf(method: string, path: string): Promise<number> {
+    const sent = request({ host: '127.0.0.1', port, method, path, agent: false }).end()
+    return (await once(sent, 'response'))[0].resume().statusCode
+  }
+  assert.equal(await statusOf('POST', '/shop.Bank/pay'), 200)
+  const served: string[] = []
+  const spellings = ['%72efund', 'refund?a', 'refund;a', '/refund', 'pay/../refund', 'Refund']
+  for (const last of [...spellings, 'pay%2F..%2Frefund', 'refund.json', 'refund~L', '%24invoke'])
+    if ((await statusOf('POST', `/shop.Bank/${last}`)) < 400) served.push(last)
+  assert.deepEqual(served, [])
+  assert.equal(await statusOf('POST', '//shop%2EBank/refund'), 403)
+  assert.equal(await statusOf('DELETE', '/web/orders'), 403)
 })

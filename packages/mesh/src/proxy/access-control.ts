@@ -2,7 +2,9 @@
  * Identity and rights of the sidecar's application. The inbound listener finds the caller of each
  * request and checks its right `call`. The outbound listener adds the proof of the sidecar's token.
  */
-import { callerProofHeader, forwardedCallerHeader, messageOf, openAccess } from '@settee/kit'
+import { unescape } from 'node:querystring'
+import { accessNameOf, callerProofHeader, forwardedCallerHeader } from '@settee/kit'
+import { messageOf, openAccess } from '@settee/kit'
 import type { Access, SetteeError } from '@settee/kit'
 import { ConnectionCallers, findCaller } from '@settee/wire'
 import { proofContractHeader, ProofWaiter } from '@settee/wire'
@@ -20,6 +22,7 @@ export interface AccessControl {
   checkAgain?(request: Exchange): void
 }
 
+const identifierPattern = /^[\p{L}\p{N}_$]*/u
 const callersBySource = new WeakMap<Source, ConnectionCallers>()
 
 /** The argument of `findCaller` for a connection. The proxy closes it when they are revoked. */
@@ -51,9 +54,13 @@ class InboundControl implements AccessControl {
   constructor({ services }: ApplicationConfig, { access, clock, name: ownName }: Runtime) {
     this.#access = access
     this.#waiter = new ProofWaiter(access, clock)
-    this.#interfaceNames = services.map(({ name }) => interfaceOf(name))
+    this.#interfaceNames = services
+      .filter(({ protocol }) => protocol !== 'http')
+      .map(({ name }) => accessNameOf(name))
     const namesOf = (...protocols: string[]): string[] =>
-      services.filter((one) => protocols.includes(one.protocol)).map((one) => interfaceOf(one.name))
+      services
+        .filter((one) => protocols.includes(one.protocol))
+        .map((one) => accessNameOf(one.name))
     // Dubbo can also serve a Triple service at REST paths of the application's choice.
     const candidates = [namesOf('http'), namesOf('tri', 'grpc'), [ownName]]
     this.#httpServices = candidates.find((names) => names.length > 0)!
@@ -94,10 +101,10 @@ class InboundControl implements AccessControl {
     const isFramed = request.readCalledMethod !== undefined
     if (isFramed) {
       const isEnforced = this.#access.isEnforced?.('call') ?? true
-      return [interfaceOf(service), request.readCalledMethod!(isEnforced)]
+      return [accessNameOf(service), request.readCalledMethod!(isEnforced)]
     }
     // Triple also accepts plain HTTP at the path of a method.
-    const [, first = '', method = ''] = path.split('/', 3)
+    const [, first = '', segment = ''] = path.split('/', 3)
     if (service === '' && !this.#interfaceNames.includes(first)) {
       const services = this.#httpServices
       return [
@@ -106,7 +113,9 @@ class InboundControl implements AccessControl {
         services,
       ]
     }
-    const isHidden = method.startsWith('$invoke') || (service !== '' && method !== request.method)
+    // Triple's REST paths may have a suffix after the method, as in `refund.json`.
+    const method = identifierPattern.exec(unescape(segment))![0]
+    const isHidden = method.startsWith('$invoke') || (service !== '' && segment !== request.method)
     if (isHidden && (this.#access.isEnforced?.('call', first) ?? true))
       throw new Error(`the path ${quote(path)} does not name the method; call the method directly`)
     return [
@@ -118,7 +127,7 @@ class InboundControl implements AccessControl {
 }
 
 function addProof(request: Exchange): Failure | undefined {
-  const contract = interfaceOf(request.service) || request.host
+  const contract = accessNameOf(request.service) || request.host
   const proof = contract === '' ? undefined : request.runtime.access.proofFor(contract)
   if (proof === undefined) return undefined
   try {
@@ -137,9 +146,4 @@ function addProof(request: Exchange): Failure | undefined {
 function toFailure({ code, message, retryable, status }: SetteeError): Failure {
   if (retryable) return createFailure('OVERLOADED', message)
   return { ...createFailure('DENIED', message, status), code }
-}
-
-function interfaceOf(service: string): string {
-  const end = service.indexOf(':')
-  return end < 0 ? service : service.slice(0, end)
 }
