@@ -72,6 +72,10 @@ test(`three nodes go from ${previousCommit} to the working tree, and lose or dou
 
   const endOldLoad = startApplication(previous, 'old')
   await runStage(old, [old, old])
+  // An application may be upgraded before the control plane.
+  const endEarlyLoad = startApplication(rootDirectory, 'early')
+  await runStage(old, [old, old], '%-early-%')
+  await endEarlyLoad()
   const { leader } = await nodes.waitUntilHealthy()
   const first = nodes.all.find((node) => node !== leader)!
   await nodes.replace(first, rootDirectory)
