@@ -206,6 +206,27 @@ for (const names of [{ site: 'bank2' }, { source: 'shop2/orders' }, { topic: 'or
   })
 }
 
+test('a site that changes its name back and forth doubles nothing, and reports no gap', async () => {
+  const [from, to, sender] = await startBoth()
+  for (const [i, ids] of ['abc', 'def', '', 'ghi', 'jkl'].entries()) {
+    await from.send(ids)
+    if (i > 2) await store(to, await sender.read(from), { source: `shop${(i + 1) % 2}/orders` })
+    await sender.drain(from, to, { source: `shop${i % 2}/orders` })
+  }
+  assert.deepEqual([(await idsIn(to)).join(''), sender.discontinuities], ['abcdefghijkl', []])
+})
+
+test('a gap is still known after more messages and a restart', async () => {
+  const [from, to, sender] = await startBoth()
+  await from.send('ab')
+  await sender.drain(from, to)
+  await from.send('cd')
+  await sender.drain(from, await startBroker())
+  await from.broker.store.saveSnapshot()
+  await from.restart()
+  assert.equal((await new Sender().read(from)).lastDiscontinuity?.kind, 'gap')
+})
+
 test('a damaged message stops the export until an operator skips it', async () => {
   const [from, to, sender] = await startBoth()
   await from.subscribe()

@@ -75,11 +75,12 @@ export class TopicReceiver {
       throw gatewayError('SETTEE_GATEWAY_TOPIC_REFUSED', `site "${config.site}" does not import it`)
     if (audit.problem !== undefined) throw new Error(audit.problem)
     const queue = transfersOf(ctx)
-    const request = { topic, source: sourceOf(siteName, name), expected, items: [], marks: [] }
-    if (offered.some(({ mark }) => !/^[\w-]{1,64}$/.test(mark)))
+    const marks = offered.map(({ mark }) => mark)
+    const request = { topic, source: sourceOf(siteName, name), expected, items: [], marks }
+    if (marks.some((mark) => !/^[\w-]{1,64}$/.test(mark)))
       throw gatewayError('SETTEE_GATEWAY_TOPIC_REFUSED', 'a message has an invalid mark')
     // Ask first, so that a batch that is already stored uses no quota.
-    const before = await queue.importMessages({ ...request, marks: offered.map((one) => one.mark) })
+    const before = await queue.importMessages(request)
     if (offered.length === 0 || !isSamePosition(before, expected)) return before
     const items = selectItems(offered, site, topic)
     const waitMs = quotas.takeMessages(siteName, items.length, ctx.clock.monotonic())

@@ -90,15 +90,18 @@ export class TopicSender {
     if (!isSamePosition(batch.confirmed, this.#confirmed)) this.#onProgress()
     this.#confirmed = this.#reported = batch.confirmed
     this.backlog = batch.backlog
-    if (batch.discontinuity === 'none') return batch
+    if (batch.lastDiscontinuity === undefined) return batch
+    const { kind, at: since } = batch.lastDiscontinuity
+    if (kind === this.discontinuity?.kind && since === this.discontinuity.since) return batch
     const message =
-      batch.discontinuity === 'gap'
-        ? `site "${site}" no longer knows all messages of topic "${topic}" that it had confirmed; unless this ` +
-          'site was renamed, its queue was recreated or restored: send them again with `settee mq replay`'
-        : `site "${site}" has messages of topic "${topic}" that this queue lacks, so this queue was recreated ` +
-          'or restored; the export continues, but compare the data of both sites'
-    if (ctx.clock.now() - (this.discontinuity?.since ?? 0) > patienceMs) ctx.log.error(message)
-    this.discontinuity = { kind: batch.discontinuity, message, since: ctx.clock.now() }
+      kind === 'gap'
+        ? `site "${site}" no longer knows all messages of topic "${topic}" that it had confirmed; unless its ` +
+          'queue has run an earlier release, it was recreated or restored: send them again with `settee mq replay`'
+        : `site "${site}" has messages of topic "${topic}" that this queue lacks, so this queue or topic was ` +
+          'recreated or restored; the export continues, but compare the data of both sites'
+    const isNew = batch.discontinuity !== 'none'
+    if (isNew && since - (this.discontinuity?.since ?? 0) > patienceMs) ctx.log.error(message)
+    this.discontinuity = { kind, message, since }
     return batch
   }
 

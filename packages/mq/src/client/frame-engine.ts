@@ -1,7 +1,8 @@
 /** The client of the embedded queue, over Settee's own protocol. */
 import { Caller, createPrecheck, type CallerOptions } from '@settee/bolt'
-import type { Clock } from '@settee/kit'
+import { isSetteeError, type Clock } from '@settee/kit'
 import type { Position } from '../core/position.ts'
+import { mqError } from '../errors.ts'
 import { maxReasonLength } from '../protocol/engine.ts'
 import type { Delivery, Engine, Outcome, ReceiveRequest, Stored } from '../protocol/engine.ts'
 import { exchanges, protocol } from '../protocol/frames.ts'
@@ -69,12 +70,12 @@ export class FrameEngine implements Engine {
   }
 
   exportMessages(request: ExportRequest): Promise<ExportBatch> {
-    return this.#caller.poll(exchanges.export, request, request.waitMs)
+    return this.#caller.poll(exchanges.export, request, request.waitMs).catch(explainOldQueue)
   }
 
   importMessages(request: ImportRequest): Promise<Position> {
     const sizeBytes = request.items.reduce((sum, one) => sum + (one.message?.body.length ?? 0), 0)
-    return this.#caller.bulk(exchanges.import, request, sizeBytes)
+    return this.#caller.bulk(exchanges.import, request, sizeBytes).catch(explainOldQueue)
   }
 
   flush(): void {
@@ -94,4 +95,16 @@ export class FrameEngine implements Engine {
     // Ignore errors: if this call fails, the pending receives fail too, which also ends them.
     if (this.#caller.isOpen) this.#caller.call(exchanges.interrupt, {}).catch(() => {})
   }
+}
+
+/** A released queue has no error code of its own for a request that it does not know. */
+function explainOldQueue(cause: unknown): never {
+  if (
+    !isSetteeError(cause, 'SETTEE_MQ_REFUSED') ||
+    !/(ex|im)port\S* is unknown/.test(cause.message)
+  )
+    throw cause
+  const message =
+    'the queue runs a release that cannot transfer topics between sites; upgrade the control plane'
+  throw mqError('SETTEE_MQ_UNSUPPORTED', message, { cause })
 }

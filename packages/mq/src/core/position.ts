@@ -5,7 +5,7 @@
  * only from a sender that names that position. The exporting queue stores the position that it has
  * last learned, and moves the cursor of the site's group to it.
  */
-import { formatVersion, struct, text, uint, type Field } from '@settee/kit/fields'
+import { formatVersion, oneOf, optional, struct, text, uint, type Field } from '@settee/kit/fields'
 
 export interface Position {
   /** Counts the changes of the position, so that a late request never matches it again. */
@@ -21,16 +21,28 @@ export interface StoredPosition extends Position {
   readonly key: string
   /** The local topic. */
   readonly topic: string
+  /** Only for an export. */
+  readonly lastDiscontinuity?: LastDiscontinuity | undefined
+}
+
+export interface LastDiscontinuity {
+  readonly kind: 'diverged' | 'gap'
+  /** In ms since the Unix epoch. */
+  readonly at: number
 }
 
 export const noPosition: Position = { serial: 0, next: 0, mark: '' }
 const positionFields = { serial: uint, next: uint, mark: text }
 export const position: Field<Position> = struct(positionFields)
+export const lastDiscontinuity: Field<LastDiscontinuity | undefined> = optional(
+  struct({ kind: oneOf(['diverged', 'gap'] as const), at: uint }),
+)
 export const storedPosition: Field<StoredPosition> = struct({
   format: formatVersion('the position of a transfer between sites', 1),
   key: text,
   topic: text,
   ...positionFields,
+  lastDiscontinuity,
 })
 
 /** The prefix of the groups that hold the messages that have not crossed to a site. */

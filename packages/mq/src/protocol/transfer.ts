@@ -1,6 +1,7 @@
 /** The requests with which gateways transfer a topic between two queues; see core/position.ts. */
 import { list, oneOf, optional, struct, text, uint, type Field } from '@settee/kit/fields'
-import { discontinuities, position, type Discontinuity, type Position } from '../core/position.ts'
+import { discontinuities, lastDiscontinuity, position } from '../core/position.ts'
+import type { Discontinuity, LastDiscontinuity, Position } from '../core/position.ts'
 import { envelope, type Envelope } from './message.ts'
 
 export const maxTransferCount = 1024
@@ -28,6 +29,8 @@ export interface ExportBatch {
   /** The number of messages that have not crossed, including `items`. */
   readonly backlog: number
   readonly discontinuity: Discontinuity
+  /** It is stored, so every gateway learns of it, also after a restart. */
+  readonly lastDiscontinuity: LastDiscontinuity | undefined
 }
 
 export interface ImportRequest {
@@ -58,6 +61,7 @@ export const exportBatch: Field<ExportBatch> = struct({
   items: transferItems,
   backlog: uint,
   discontinuity: oneOf(discontinuities),
+  lastDiscontinuity,
 })
 export const importRequest: Field<ImportRequest> = struct({
   topic: text,

@@ -54,7 +54,9 @@ export class Exporter {
     const items = isWanted ? await this.#readItems(subscription) : []
     await store.durable()
     const isCurrent = cursor === subscription.cursor
-    return { confirmed, items: isCurrent ? items : [], backlog: subscription.lag, discontinuity }
+    const { lastDiscontinuity } = state.positions.get(exportKeyOf(subscription.id)) ?? {}
+    const status = { backlog: subscription.lag, discontinuity, lastDiscontinuity }
+    return { confirmed, items: isCurrent ? items : [], ...status }
   }
 
   /** Ends the turns of a client that has disconnected. */
@@ -94,7 +96,12 @@ export class Exporter {
     const mark = entry && !(message instanceof Error) ? markOf(message!, entry.at) : undefined
     const before = { cursor: subscription.cursor, end: topic.end, confirmed }
     const { cursor, discontinuity } = reconcile(before, reported, mark)
-    const position = { ...reported, format: 1, key: exportKeyOf(id), topic: topic.name }
+    const key = exportKeyOf(id)
+    const lastDiscontinuity =
+      discontinuity === 'none'
+        ? state.positions.get(key)?.lastDiscontinuity
+        : { kind: discontinuity, at: Math.floor(store.clock.now()) }
+    const position = { ...reported, format: 1, key, topic: topic.name, lastDiscontinuity }
     store.append('admitted', { id, cursor, work: [], position })
     return discontinuity
   }

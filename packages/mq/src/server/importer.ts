@@ -1,5 +1,5 @@
 /** Stores the messages of another site, each in one record with the position after it. */
-import { isSamePosition, noPosition, type Position } from '../core/position.ts'
+import { isSamePosition, noPosition, type Position, type StoredPosition } from '../core/position.ts'
 import { nameOf } from '../core/state.ts'
 import { checkRange } from '../core/subscription.ts'
 import type { Topic } from '../core/topic.ts'
@@ -23,7 +23,7 @@ export function importKeyOf(source: string): string {
 export async function importMessages(broker: Host, request: ImportRequest): Promise<Position> {
   const { store, state } = broker
   const { positions } = state
-  const { source, expected, items, marks } = request
+  const { source, expected, items } = request
   checkText('client', source)
   const key = importKeyOf(source)
   const topic = broker.openTopic(request.topic)
@@ -34,13 +34,8 @@ export async function importMessages(broker: Host, request: ImportRequest): Prom
       checkCount(positions.size, 2 * store.limits.maxSubscriptions, 'transfers between sites')
     return { format: 1, key, topic: topic.name, serial, next, mark }
   }
-  if (!positions.has(key)) {
-    // The batch may have been stored under the former name of its site, without a confirmation.
-    const former = positions
-      .values()
-      .find((one) => one.key.startsWith(importKeyOf('')) && marks.includes(one.mark))
-    if (former !== undefined) store.append('tick', { position: advance(former.serial, former) })
-  }
+  const other = findOtherName(positions, key, request)
+  if (other !== undefined) store.append('tick', { position: advance(other.serial, other) })
   if (isSamePosition(expected, positions.get(key) ?? noPosition)) {
     for (const [i, item] of items.entries()) {
       try {
@@ -57,6 +52,24 @@ export async function importMessages(broker: Host, request: ImportRequest): Prom
   const position = positions.get(key) ?? noPosition
   await store.durable()
   return position
+}
+
+/** Finds the position that the same export has reached under another name of its site. */
+function findOtherName(
+  positions: ReadonlyMap<string, StoredPosition>,
+  key: string,
+  { topic, expected, marks }: ImportRequest,
+): StoredPosition | undefined {
+  const own = positions.get(key)
+  const offered = new Set(marks)
+  let furthest: StoredPosition | undefined
+  for (const one of positions.values()) {
+    if (one.next <= ((furthest ?? own)?.next ?? 0) || !one.key.startsWith(importKeyOf(''))) continue
+    // An import into another topic may belong to a second export of the same messages.
+    const hasBatch = (own === undefined || one.topic === topic) && offered.has(one.mark)
+    if (hasBatch || one.mark === expected.mark) furthest = one
+  }
+  return furthest
 }
 
 function check(topic: Topic, message: Envelope): Envelope {
