@@ -185,7 +185,9 @@ export class Gateway implements ModuleInstance, GatewayContext {
     } catch (error) {
       const reason = messageOf(error)
       this.refusal = { reason, at: this.refusal?.at ?? clock.now() }
-      log.error(`the new configuration is refused, and the previous one stays in force: ${reason}`)
+      log.error(
+        `the new configuration is refused with its revocations, and the previous one stays in force: ${reason}`,
+      )
       if (this.config !== previous) await this.#apply(previous).catch(this.ctx.fail)
     }
     return this.refusal?.reason

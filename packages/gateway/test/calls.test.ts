@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { connect } from 'node:net'
 import { test } from 'node:test'
-import { runWithContext, SetteeError, Span } from '@settee/kit'
+import { runWithContext, SetteeError, Span, withIdempotencyKey } from '@settee/kit'
 import { defineContract } from '@settee/rpc'
 import { until } from '@settee/test-support/until'
 import { parseAddress } from '@settee/wire'
@@ -108,12 +108,27 @@ test('the trace and what both sites list cross, and the xid and the rest do not'
     assert.deepEqual(shop.spans.splice(0), [`gateway imports ${traceId}`])
     assert.deepEqual(bank.spans.splice(0), [`gateway exports ${traceId}`])
     await failsWith(
-      runWithContext({ xid }, () => callerFor(protocol === 'tri' ? 'bolt' : protocol).pay(xid)),
+      runWithContext({ xid }, () => callerFor(protocol).pay(xid)),
       'SETTEE_GATEWAY_BAD_CALL',
     )
-    shop.spans.length = 0
+    shop.spans.length = bank.spans.length = 0
   }
   await home.findEntry({ outcome: 'ok', traceId, detail: 'an xid was removed' })
+})
+
+test('a call whose idempotency key would be removed is refused', async (t) => {
+  const listed = { baggage: ['idempotency-key'] }
+  const { shop, far, provider, callerFor } = await startCallSites(t, { atShop: listed })
+  const pay = (protocol: (typeof protocols)[number]) =>
+    withIdempotencyKey('order-1', () => callerFor(protocol).pay('a'))
+  for (const protocol of protocols)
+    await failsWith(pay(protocol), 'SETTEE_GATEWAY_BAD_CALL', /"bank" must list idempotency-key/)
+  await far.update({ sites: { shop: shop.site.entry(listed) } })
+  for (const protocol of protocols) await pay(protocol)
+  assert.deepEqual(
+    provider.seen.map(({ context }) => context.baggage?.['idempotency-key']),
+    ['order-1', 'order-1', 'order-1'],
+  )
 })
 
 test('quotas limit the running calls and the size of a request', async (t) => {

@@ -1,4 +1,5 @@
 /** Decides which headers, attachments and baggage entries cross to and from one site. */
+import { idempotencyKeyName } from '@settee/kit'
 import type { SiteConfig } from '../config/model.ts'
 import { isReservedHeader } from '../config/names.ts'
 import type { Call } from './call.ts'
@@ -34,6 +35,8 @@ const passTraceParent: Rule = (value, call) => {
 
 const removeXid: Rule = (value, call) => void (call.xid ||= value.split(',', 1)[0]!)
 
+const removeKey: Rule = (_value, call) => void (call.hasLostKey = true)
+
 export const noRules: Rules = new Map()
 
 export function passAll(names: string): [string, Rule][] {
@@ -54,7 +57,7 @@ export class AllowList {
     const sofa = 'rpc_trace_context'
     this.#traceRules = new Map([
       ['traceparent', passTraceParent],
-      ['baggage', (value) => this.#filter(value, ',').join(',').trim() || undefined],
+      ['baggage', (value, call) => this.#filter(value, ',', call).join(',').trim() || undefined],
       ...each(`sofa-traceid tri-trace-traceid ${sofa}.sofaTraceId`, passTraceId),
       ...each(`sofa-rpcid tri-trace-rpcid tri-trace-samp ${sofa}.sofaRpcId ${sofa}.samp`, passId),
       ...each('b3 x-b3-traceid x-b3-spanid x-b3-parentspanid x-b3-sampled x-b3-flags', passId),
@@ -71,6 +74,7 @@ export class AllowList {
     const lowerName = name.toLowerCase()
     if (xidPattern.test(lowerName)) return removeXid
     const key = baggagePattern.exec(lowerName)?.[1]
+    if (key === idempotencyKeyName && !this.#baggage.has(key)) return removeKey
     return (key === undefined ? this.#headers.has(lowerName) : this.#baggage.has(key)) || undefined
   }
 
@@ -80,19 +84,22 @@ export class AllowList {
     return rule === true ? value : rule?.(value, call)
   }
 
-  #filter(text: string, separator: string, alsoKept?: RegExp): string[] {
+  #filter(text: string, separator: string, call: Call, alsoKept?: RegExp): string[] {
     return text.split(separator).filter((entry) => {
       const name = entry.slice(0, Math.max(entry.indexOf('='), 0))
-      return alsoKept?.test(entry) === true || this.#baggage.has(name.trim().toLowerCase())
+      const key = name.trim().toLowerCase()
+      if (alsoKept?.test(entry) === true || this.#baggage.has(key)) return true
+      if (key === idempotencyKeyName) call.hasLostKey = true
+      return false
     })
   }
 
-  readonly #filterSpanBaggage = (text: string): string =>
-    text && [...this.#filter(text, '&'), ''].join('&')
+  readonly #filterSpanBaggage = (text: string, call: Call): string =>
+    text && [...this.#filter(text, '&', call), ''].join('&')
 
   readonly #filterSpan = (text: string, call: Call): string => {
     const isPlain = spanPattern.test(text)
-    const span = isPlain ? text : [...this.#filter(text, '&', spanFieldPattern), ''].join('&')
+    const span = isPlain ? text : [...this.#filter(text, '&', call, spanFieldPattern), ''].join('&')
     call.traceId = /(?:^|&)tcid=([\w-]{1,64})/.exec(span)?.[1] ?? call.traceId
     return span
   }

@@ -18,6 +18,12 @@ export class Call {
   allowList: AllowList | undefined
   /** An xid that has been removed from the request or the response. */
   xid = ''
+  /** Whether an idempotency key has been removed. */
+  hasLostKey = false
+  /** The end of a streamed request so far, in which an xid may begin. */
+  tail = ''
+  /** Its part of the site's share of the proxy's buffer. */
+  heldBytes = 0
   traceId = ''
   /** The key of a TCC action, as it crosses the link. */
   key: string | undefined

@@ -51,7 +51,7 @@ export class FarSide extends Side {
   }
 
   /** A streamed request is refused in the middle, so the provider may have acted on a part of it. */
-  onRequestData(request: Exchange, sizeBytes: number): Failure | undefined {
+  onRequestData(request: Exchange, { length: sizeBytes }: Buffer): Failure | undefined {
     const call = this.callOf(request)
     if (call.allowedBytes === undefined || (call.allowedBytes -= sizeBytes) >= 0) return undefined
     const message = `the request exceeds the quota maxRequestBytes of site "${call.site}"`

@@ -54,7 +54,20 @@ export class HomeSide extends Side {
     this.#imports.close()
   }
 
-  onRequestData(): undefined {}
+  /** The provider may have acted on the earlier messages of a stream. */
+  onRequestData(request: Exchange, chunk: Buffer): Failure | undefined {
+    const call = this.callOf(request)
+    if (!call.xid.includes(':')) return undefined
+    const text = call.tail + chunk.toString('latin1')
+    call.tail = text.slice(-call.xid.length)
+    if (!text.includes(call.xid)) return undefined
+    const message = 'the call cannot cross: a message contains its xid'
+    return {
+      ...refuse('SETTEE_GATEWAY_BAD_CALL', message),
+      cause: 'FILTER_ABORTED',
+      mayHaveRun: true,
+    }
+  }
 
   delayResponse(request: Exchange): Promise<Failure | undefined> | undefined {
     const { branch, errorCode } = this.callOf(request)

@@ -2,7 +2,7 @@
 import { messageOf } from '@settee/kit'
 import { defaultLimits, defaultRetry, MeshProxy } from '@settee/mesh/embed'
 import { quote, upstreamDefaults } from '@settee/mesh/embed'
-import type { Dial, Exchange, Failure, Interceptor, Resolver } from '@settee/mesh/embed'
+import type { Dial, Exchange, Failure, FrameCall, Interceptor, Resolver } from '@settee/mesh/embed'
 import type { RequestHeaders } from '@settee/wire'
 import { nameForms } from '../config/names.ts'
 import type { GatewayContext } from '../types.ts'
@@ -26,6 +26,10 @@ const drainTimeoutMs = 10_000
 /** It includes a TLS handshake between data centres, and a request to dial back. */
 const connectTimeoutMs = 5000
 const maxAuditTextLength = 300
+/** All sites share the proxy's buffer, so the slow calls of one site must not fill it. */
+const maxHeldBytesPerSite = defaultLimits.maxHeldBytes / 4
+/** The limits on the number of calls suffice for smaller requests. */
+const minCountedBytes = 4096
 
 export abstract class Side implements Interceptor {
   tcc: TccHooks | undefined
@@ -33,6 +37,7 @@ export abstract class Side implements Interceptor {
   protected readonly proxy: MeshProxy
   /** The name of the proxy's listener, route and upstream. */
   protected readonly name: 'imports' | 'exports'
+  readonly #heldBytesBySite = new Map<string, number>()
 
   constructor(gateway: GatewayContext, name: Side['name'], resolver: Resolver, dial?: Dial) {
     const { clock, random, log, meter, tracer } = gateway.ctx
@@ -52,7 +57,7 @@ export abstract class Side implements Interceptor {
   ): Failure | undefined
   /** What this side calls, for the messages of failures. */
   protected abstract describeEndpoint(call: Call): string
-  abstract onRequestData(request: Exchange, sizeBytes: number): Failure | undefined
+  abstract onRequestData(request: Exchange, chunk: Buffer): Failure | undefined
   abstract delayResponse(request: Exchange): Promise<Failure | undefined> | undefined
 
   /** The proxy's configuration never changes, so a change of the file cannot end a running call. */
@@ -106,6 +111,8 @@ export abstract class Side implements Interceptor {
   onEnd(request: Exchange, durationMs: number, failure?: Failure, isCancelled?: boolean): void {
     const call = this.callOf(request)
     if (call.site === '') return
+    if (call.heldBytes > 0)
+      this.#heldBytesBySite.set(call.site, this.#heldBytesBySite.get(call.site)! - call.heldBytes)
     const code = failure?.code ?? call.errorCode ?? (isCancelled === true ? 'CANCELLED' : '')
     const isRefused = failure?.mayHaveRun === false
     const detail = call.key ?? (call.xid && 'an xid was removed')
@@ -131,10 +138,31 @@ export abstract class Side implements Interceptor {
   protected inspect(request: Exchange, call: Call): Failure | undefined {
     const inspector = inspectors[request.protocol] as Inspector
     try {
-      return this.admit(request, call, inspector, inspector.readNames(request as never, call))
+      const headers = inspector.readNames(request as never, call)
+      const failure = this.admit(request, call, inspector, headers)
+      if (failure !== undefined || !call.hasLostKey) return failure ?? this.#hold(request, call)
+      throw new Error(
+        `a repetition would run again without its idempotency key; site "${this.gateway.config.site}" must list idempotency-key in sites.${call.site}.baggage`,
+      )
     } catch (error) {
       return refuse('SETTEE_GATEWAY_BAD_CALL', `the call cannot cross: ${messageOf(error)}`)
     }
+  }
+
+  #hold(request: Exchange, call: Call): Failure | undefined {
+    const sizeBytes = request.protocol === 'http2' ? 0 : (request as FrameCall).sizeBytes
+    if (sizeBytes < minCountedBytes || call.heldBytes > 0) return undefined
+    const totalBytes = (this.#heldBytesBySite.get(call.site) ?? 0) + sizeBytes
+    if (totalBytes > maxHeldBytesPerSite) {
+      const subject = `the running calls ${this.name === 'imports' ? 'to' : 'from'} site "${call.site}"`
+      return refuse(
+        'SETTEE_GATEWAY_QUOTA_EXCEEDED',
+        `${subject} exceed ${maxHeldBytesPerSite} bytes`,
+      )
+    }
+    this.#heldBytesBySite.set(call.site, totalBytes)
+    call.heldBytes = sizeBytes
+    return undefined
   }
 
   /** The checks of both sides, once the call's site is known. */

@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import type { AppContext } from '@settee/boot'
-import { messageOf, runWithContext } from '@settee/kit'
+import { messageOf, runWithContext, type Timer } from '@settee/kit'
 import { gatewayError } from '../errors.ts'
 import type { Offer, SiteLink } from '../types.ts'
 import { Channel } from './channel.ts'
@@ -43,6 +43,8 @@ const requestNames = { offer: 'link.offer', dial: 'link.dial' } as const
 const noBytes = Buffer.alloc(0)
 /** Heartbeats use only the control connection, and a firewall may drop an idle data connection. */
 const keepAliveMs = 15_000
+/** The wall clock may jump, and a timer cannot wait for years. */
+const expiryCheckMs = 60_000
 let lastId = 0
 
 export class Link implements SiteLink {
@@ -63,6 +65,9 @@ export class Link implements SiteLink {
   #lastTicket = 0
   #sentOffer: string
   #isOpen = true
+  /** The latest certificate that the other gateway has shown for this link. */
+  #peer: Peer
+  #expiryTimer: Timer | undefined
 
   constructor(owner: LinkOwner, options: LinkOptions) {
     const { ctx, timeoutMs } = owner
@@ -80,6 +85,8 @@ export class Link implements SiteLink {
       onRequest: (name, body) => this.#serve(name, body),
       onClose: (reason) => this.close(reason),
     })
+    this.#peer = options.peer
+    this.#watchExpiry()
     options.socket.resume()
   }
 
@@ -123,7 +130,7 @@ export class Link implements SiteLink {
 
   /** Closes the connections whose certificate is no longer accepted. */
   checkTrust(trust: SiteTrust): void {
-    const problem = trust.findProblem(this.options.peer)
+    const problem = trust.findProblem(this.options.peer) ?? trust.findProblem(this.#peer)
     if (problem !== undefined) return this.close(problem)
     // After a renewal, data connections have another certificate than the control connection.
     for (const [socket, peer] of this.#dataConnections) {
@@ -135,10 +142,29 @@ export class Link implements SiteLink {
   close(reason: string): void {
     if (!this.#isOpen) return
     this.#isOpen = false
+    this.#expiryTimer?.cancel()
     this.#channel.close(reason)
     for (const socket of this.#dataConnections.keys()) socket.destroy()
     this.#end.resolve(reason)
     this.#owner.onClose(this, reason)
+  }
+
+  #watchExpiry(): void {
+    const { clock } = this.#owner.ctx
+    const delayMs = Math.min(Math.max(expiryOf(this.#peer) - clock.now(), 0), expiryCheckMs)
+    this.#expiryTimer = clock.after(delayMs, () => void this.#checkExpiry())
+  }
+
+  /** A new handshake shows whether the certificate was renewed, so a renewal interrupts no call. */
+  async #checkExpiry(): Promise<void> {
+    const isExpired = (): boolean => expiryOf(this.#peer) <= this.#owner.ctx.clock.now()
+    if (isExpired()) {
+      const socket = await this.openDataConnection().catch(() => undefined)
+      this.#peer = (socket && this.#dataConnections.get(socket)) ?? this.#peer
+      socket?.destroy()
+    }
+    if (isExpired()) this.close(`the certificate of site "${this.site}" has expired`)
+    else if (this.#isOpen) this.#watchExpiry()
   }
 
   async #serve(name: string, body: Buffer): Promise<Uint8Array> {
@@ -187,4 +213,8 @@ export class Link implements SiteLink {
     socket.setKeepAlive(true, keepAliveMs)
     return socket.once('close', () => this.#dataConnections.delete(socket))
   }
+}
+
+function expiryOf({ chain }: Peer): number {
+  return Number(chain[0]!.validToDate)
 }

@@ -333,7 +333,7 @@ export class Http2Exchange extends Http2Request implements StreamUser {
 
   static #onRequestData(this: ClientStream, chunk: Buffer): void {
     const exchange = this[owner]!
-    const refusal = exchange.runtime.interceptor?.onRequestData(exchange, chunk.length)
+    const refusal = exchange.runtime.interceptor?.onRequestData(exchange, chunk)
     if (refusal !== undefined) return exchange.fail(refusal)
     const upstream = exchange.#upstream
     if (exchange.#kept !== undefined) exchange.#keep(exchange.#kept, chunk)

@@ -13,8 +13,8 @@ import type { Exchange } from './exchange.ts'
 export interface Interceptor {
   /** Sees a well-formed request before it starts, and may change it. Returns why it is refused. */
   onRequest(request: FrameCall | Http2Exchange): Failure | undefined
-  /** Sees the size of each part of an HTTP/2 body. Returns why the request must end. */
-  onRequestData(request: Exchange, sizeBytes: number): Failure | undefined
+  /** Sees each part of an HTTP/2 body. Returns why the request must end. */
+  onRequestData(request: Exchange, chunk: Buffer): Failure | undefined
   /** The name under which the resolver finds the endpoints for a request. */
   clusterNameOf(request: Exchange): string
   /**
