@@ -25,6 +25,7 @@ const sourcePatterns = [
   'packages/*/src/**/api.ts',
   'packages/*/src/**/message-catalog.ts',
   'packages/config/src/protocol/status.ts',
+  'packages/gateway/src/status/rows.ts',
   'packages/mesh/src/labels.ts',
   'packages/observe/src/core/readings.ts',
   'packages/scheduler/src/{deprecated,statuses}.ts',

@@ -1,6 +1,8 @@
 /** The commands `settee gateway …`. Those that need the gateway load its code when they run. */
 import type { ModuleCli, UnparsedCommand } from '@settee/boot/cli'
 import type { gatewayApi } from './api.ts'
+import { auditCommand } from './cli/audit.ts'
+import { renderGateways, renderList } from './cli/render.ts'
 
 const run: UnparsedCommand = {
   words: 'gateway run',
@@ -29,5 +31,6 @@ const check: UnparsedCommand = {
 
 export const cli: ModuleCli<typeof gatewayApi.methods> = {
   summary: 'Gateways: calls and messages between sites.',
-  commands: [run, check],
+  methods: { list: { render: renderList }, show: { render: renderGateways } },
+  commands: [run, check, auditCommand],
 }

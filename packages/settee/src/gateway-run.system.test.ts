@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { TestSite } from '@settee/gateway/testing'
@@ -19,7 +20,7 @@ function spawnGateway(stack: AsyncDisposableStack, { dir }: TestSite, args: read
   return run
 }
 
-test('settee gateway checks a file, runs it, reloads on SIGHUP and stops', async () => {
+test('settee gateway checks a file, runs it, reloads on SIGHUP, stops and prints the audit log', async () => {
   await using stack = new AsyncDisposableStack()
   const plane = stack.adopt(await startTestEnvironment(), (one) => one.stop())
   const [bank, shop] = [new TestSite(stack, 'bank'), new TestSite(stack, 'shop')]
@@ -41,4 +42,20 @@ test('settee gateway checks a file, runs it, reloads on SIGHUP and stops', async
   await until(() => links.of('bank')[0]?.offer.topics[0] === 'booked')
   run.child.kill('SIGTERM')
   assert.equal(await run.exitCode, 0)
+
+  const entry = { v: 1, time: new Date().toJSON(), kind: 'call', direction: 'in', site: 'shop' }
+  const refused = { ...entry, caller: 'a\n\u001b[2J', resource: 'a.B', method: 'get', code: 'X' }
+  const line = JSON.stringify({ ...refused, outcome: 'refused', durationMs: 1, traceId: '' })
+  const dir = join(bank.dir, 'audit')
+  writeFileSync(join(dir, 'audit-20990101T000000000Z-0.jsonl'), `${line}\n{"v":1,"ti`)
+  const text = spawnGateway(stack, bank, ['audit', dir, '--outcome', 'refused', '--since', '1h'])
+  const json = spawnGateway(stack, bank, ['audit', dir, '--json'])
+  assert.deepEqual([await text.exitCode, await json.exitCode], [0, 0])
+  const [first, second, ...rest] = text.output.split('\n')
+  assert.match(first!, /refused +call +from shop +a\.B\.get +caller="a\\n\\u001b\[2J"/)
+  assert.match(second!, /damaged: line 2 /)
+  assert.deepEqual(rest, [''])
+  const lines = json.output.trim().split('\n')
+  assert.ok(lines.includes(line))
+  assert.partialDeepStrictEqual(JSON.parse(lines[0]!), { kind: 'start' })
 })

@@ -4,7 +4,7 @@ import type { AppContext, Incident, StartupReport } from '@settee/boot'
 import { messageOf } from '@settee/kit'
 import { statusLimits, type Startup, type Status, type StatusReport } from '../protocol/status.ts'
 
-const { maxNameLength, maxMessageLength, maxEntries, maxStepsPerStage } = statusLimits
+const { maxNameLength, maxMessageLength, maxEntries, maxStepsPerStage, maxValues } = statusLimits
 
 export class StatusReporter {
   readonly #ctx: AppContext
@@ -58,12 +58,14 @@ export class StatusReporter {
       listeners: listenersOf(this.#ctx)
         .slice(0, maxEntries)
         .map(({ address }) => cut(address)),
-      incidents: incidents.slice(0, maxEntries).map(({ id, module, message, since }) => ({
+      incidents: incidents.slice(0, maxEntries).map(({ id, module, message, since, ...rest }) => ({
         id: cut(id),
         module: cut(module),
         message: cut(message, maxMessageLength),
         // 0 means that the application has not given a usable time.
         since: since >= 0 && since < 1e14 ? Number(since) : 0,
+        // The console has no texts for the incidents of other modules of an instance.
+        ...(module === 'gateway' && { translatable: toTranslatable(rest) }),
       })),
       omittedIncidentCount: Math.max(incidents.length - maxEntries, 0),
     }
@@ -74,6 +76,13 @@ export class StatusReporter {
 function cut(value: unknown, maxLength: number = maxNameLength): string {
   const text = String(value)
   return text.length <= maxLength ? text : `${text.slice(0, maxLength - 1).toWellFormed()}…`
+}
+
+function toTranslatable({ kind, values }: Pick<Incident, 'kind' | 'values'>) {
+  const entries = Object.entries(values ?? {})
+    .slice(0, maxValues)
+    .map(([name, value]) => [cut(name), cut(value, maxMessageLength)] as const)
+  return { kind: cut(kind), values: Object.fromEntries(entries) }
 }
 
 function condenseStartup(report: StartupReport): Startup {

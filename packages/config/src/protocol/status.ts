@@ -16,6 +16,7 @@ export const statusLimits = {
   /** Applies separately to incidents, listeners, stages, and reasons for not being ready. */
   maxEntries: 20,
   maxStepsPerStage: 200,
+  maxValues: 8,
 } as const
 
 const name = v.pipe(v.string(), v.maxLength(statusLimits.maxNameLength))
@@ -43,12 +44,26 @@ export const Startup = v.object({
 })
 export type Startup = ShownBy<typeof Startup>
 
+/** The kind and values of an incident, with which the console translates it. */
+const Translatable = v.object({
+  kind: name,
+  values: v.pipe(v.record(name, message), v.maxEntries(statusLimits.maxValues)),
+})
+
 const Status = v.object({
   notReadyReasons: listOf(v.object({ module: name, message })),
   /** The addresses on which the instance listens. */
   listeners: listOf(name),
   /** The oldest incidents. `since` is by the clock of the instance. */
-  incidents: listOf(v.object({ id: name, module: name, message, since: nonNegative })),
+  incidents: listOf(
+    v.object({
+      id: name,
+      module: name,
+      message,
+      since: nonNegative,
+      translatable: v.optional(Translatable),
+    }),
+  ),
   omittedIncidentCount: nonNegative,
 })
 export type Status = ShownBy<typeof Status>

@@ -28,8 +28,15 @@ function collectFromApplication(instances: readonly ConnectedInstance[]): readon
   const incidents = Array.from(
     Map.groupBy(reports, ({ module, id }) => idOf(module, id)),
     ([id, sameReports]): Incident => {
-      const [{ message: text, since }, count] = [sameReports[0]!, sameReports.length]
+      const [{ message: text, since, module, translatable }, count] = [
+        sameReports[0]!,
+        sameReports.length,
+      ]
       const message = `${subject} reports${count === 1 ? '' : ` on ${count} instances`}: ${text}`
+      if (module === 'gateway' && translatable !== undefined) {
+        const values = { ...translatable.values, application }
+        return { id, module, kind: translatable.kind, message, values, since, page: '/gateways' }
+      }
       const values = { application, namespace, count, text }
       return { ...shared, id, kind: 'reported', message, values, since }
     },
