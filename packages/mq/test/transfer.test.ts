@@ -227,6 +227,34 @@ test('a gap is still known after more messages and a restart', async () => {
   assert.equal((await new Sender().read(from)).lastDiscontinuity?.kind, 'gap')
 })
 
+test("the importer's position outlasts the segments that have stored it", async () => {
+  const [from, to, sender] = await startBoth()
+  to.limits.retentionMs = 1000
+  await from.send('abc')
+  await sender.drain(from, to)
+  await to.fill(8)
+  await to.pass(5000)
+  assert.ok(to.broker.state.firstSegment > 4)
+  await to.restart()
+  await sender.drain(from, to)
+  assert.deepEqual([sender.confirmed.next, sender.discontinuities], [3, []])
+})
+
+for (const side of [0, 1]) {
+  test(`a snapshot without positions at site ${side}, as of an earlier release, doubles nothing`, async () => {
+    const [from, to, sender] = [await startBroker(), await startBroker(), new Sender()]
+    await from.send('ab')
+    await sender.drain(from, to)
+    await from.send('cd')
+    await store(to, await sender.read(from))
+    ;[from, to][side]!.broker.state.positions.clear()
+    await from.send('e')
+    await sender.drain(from, to)
+    assert.equal((await idsIn(to)).join(''), 'abcde')
+    assert.deepEqual(sender.discontinuities, side === 0 ? [] : ['gap'])
+  })
+}
+
 test('a damaged message stops the export until an operator skips it', async () => {
   const [from, to, sender] = await startBoth()
   await from.subscribe()

@@ -164,6 +164,24 @@ test('a try that arrives after its cancel is refused', async (t) => {
   assert.deepEqual(await bank.stepsOf('late'), [])
 })
 
+test('concurrent cancels without a try all succeed, and run nothing', async () => {
+  const key = 'ab'.repeat(16)
+  const request = {
+    version: 1,
+    phase: 'cancel',
+    service: 'bank.Account',
+    method: 'charge',
+    key,
+    caller: 'order',
+  }
+  const [link] = home.gateway.links.of('bank')
+  const countSteps = async () => (await bank.pool.query('SELECT 1 FROM steps')).rowCount
+  const count = await countSteps()
+  const cancel = () => link!.request('tcc.end', Buffer.from(JSON.stringify(request)), 30_000)
+  await Promise.all(Array.from({ length: 8 }, cancel))
+  assert.equal(await countSteps(), count)
+})
+
 test('a try from within another try gets its own branch', async () => {
   await purchase(() => {
     const context = { ...currentContext(), tccTryXid: xids.at(-1)! }

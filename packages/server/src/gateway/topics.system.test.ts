@@ -248,3 +248,47 @@ test('the rights consume and send apply to the gateways, and no message is lost 
   await to.site.applyRules({ topics: { orders: { send: ['gateway'] } } })
   assert.deepEqual(await storedIds(to.site.controlPlane, 2), ['a', 'b'])
 })
+
+test('a removed import stores nothing more, and continues when it is listed again', async () => {
+  await using stack = new AsyncDisposableStack()
+  const { shop, bank } = await startSites(stack, {
+    shop: { file: exporting('orders') },
+    bank: { file: importing('orders') },
+  })
+  await send(shop.plane, ['a'])
+  await stored(bank.plane, 1)
+  await bank.update({ imports: {} })
+  await send(shop.plane, ['b'])
+  await until(() => incidentsOf(shop)[0])
+  assert.deepEqual(await storedIds(bank.plane, 1), ['a'])
+  await bank.update(importing('orders'))
+  assert.deepEqual(await storedIds(bank.plane, 2), ['a', 'b'])
+})
+
+test('a recreated source goes on crossing, and a later gateway still has the incident', async () => {
+  await using stack = new AsyncDisposableStack()
+  const { shop, bank } = await startSites(stack, {
+    shop: { file: exporting('orders') },
+    bank: { file: importing('orders') },
+  })
+  await send(shop.plane, ['a', 'b', 'c'])
+  await stored(bank.plane, 3)
+  await shop.app.stop()
+  const recreated = await startSitePlane(stack)
+  await send(recreated.plane, ['d'])
+  const first = await shop.site.startGateway(shop.file, recreated)
+  assert.deepEqual(await storedIds(bank.plane, 4), ['a', 'b', 'c', 'd'])
+  await first.app.stop()
+  const second = await shop.site.startGateway(shop.file, recreated)
+  assert.equal((await until(() => incidentsOf(second)[0])).kind, 'gatewayExportDiverged')
+})
+
+test('a gateway that uses RocketMQ reports that topics cannot cross', async () => {
+  await using stack = new AsyncDisposableStack()
+  const argv = [`--mq.rocketmq=127.0.0.1:${await freePort()}`]
+  const { shop } = await startSites(stack, { shop: { file: exporting('orders'), argv } })
+  assert.match(
+    (await until(() => incidentsOf(shop)[0])).message,
+    /only topics of the embedded queue/,
+  )
+})
