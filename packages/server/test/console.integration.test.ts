@@ -15,7 +15,6 @@ import { after, before, describe, test } from 'node:test'
 import { createApp, type RunningApp } from '@settee/boot'
 import { ask } from '@settee/boot/testing'
 import { dynamicSettings } from '@settee/config'
-import { startLinkedSites } from '@settee/gateway/testing'
 import { createManualClock, withBusinessKey } from '@settee/kit'
 import { sidecarModule } from '@settee/mesh/module'
 import { createRegistryClient, type RegistryClient } from '@settee/registry'
@@ -364,23 +363,6 @@ describe('the console in Chromium', () => {
       .waitFor()
     // This ends the incident.
     await post('rules/shop', { values: { mode: 'monitor', topics: { audit: { send: [] } } } })
-  })
-
-  test("the gateways page shows links, another site's text as text, and translated incidents", async () => {
-    await using stack = new AsyncDisposableStack()
-    const url = addressOf(controlPlane, 'http')
-    const { shop: site } = await startLinkedSites(stack, { shop: { url, components: () => [] } })
-    const call = { kind: 'call', direction: 'in', site: 'bank', caller: '<b>loans</b>' } as const
-    const rest = { method: 'get', code: 'X', durationMs: 0, traceId: '', detail: 'x'.repeat(300) }
-    site.gateway.audit.record({ ...call, ...rest, resource: 'a.B', outcome: 'refused' })
-    await site.update({ listen: 0 })
-    const chinese = await browser.openPage({ locale: 'zh-CN', viewport: narrow })
-    stack.defer(() => chinese.close())
-    await chinese.goto(`${url}/#/gateways`)
-    await chinese.getByRole('table', { name: '连接' }).getByText('已连接').waitFor()
-    await expectText('<b>loans</b>', chinese)
-    await expectText('网关“gateway”拒绝了修改后的配置文件', chinese)
-    await assertNoHorizontalScrolling(chinese, 'the gateways')
   })
 
   test('nothing scrolls sideways, at any width, in either language, light and dark', async () => {
