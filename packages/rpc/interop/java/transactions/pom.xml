@@ -32,6 +32,20 @@
     <profile>
       <id>2.6.0</id>
     </profile>
+    <!-- The bank of the program `gateway`, which needs a registry. -->
+    <profile>
+      <id>gateway</id>
+      <properties>
+        <target>${project.basedir}/target/gateway</target>
+      </properties>
+      <dependencies>
+        <dependency>
+          <groupId>com.alibaba.nacos</groupId>
+          <artifactId>nacos-client</artifactId>
+          <version>2.5.2</version>
+        </dependency>
+      </dependencies>
+    </profile>
   </profiles>
 
   <!-- The frameworks ask for different releases of these libraries. -->
