@@ -1,6 +1,7 @@
 /** Clients that spread a load over several connections. */
 import { once } from 'node:events'
 import { connect } from 'node:http2'
+import type { Socket } from 'node:net'
 import type { Workload } from './harness.ts'
 
 export interface Load {
@@ -43,6 +44,24 @@ export async function openConnections(
   }
 }
 
+/** @param lengthOf returns the length of the first message, or 0 if that is not yet known. */
+export function readMessages(
+  socket: Socket,
+  lengthOf: (bytes: Buffer) => number,
+  onMessage: (message: Buffer) => void,
+): void {
+  let unread: Buffer = Buffer.alloc(0)
+  socket.on('data', (chunk: Buffer) => {
+    unread = unread.length === 0 ? chunk : Buffer.concat([unread, chunk])
+    while (unread.length > 0) {
+      const length = lengthOf(unread)
+      if (length === 0 || length > unread.length) return
+      onMessage(unread.subarray(0, length))
+      unread = unread.subarray(length)
+    }
+  })
+}
+
 /** A unary call. `request` and `response` include gRPC's prefix of five bytes. */
 export interface GrpcExchange {
   readonly path: string
@@ -50,12 +69,14 @@ export interface GrpcExchange {
   readonly response: Buffer
   readonly timeoutMs: number
   readonly traceparent: string
+  /** Returns further headers for each call. They replace those of the same name. */
+  readonly moreHeaders?: () => object
 }
 
 /** A call fails unless it ends with the status OK and exactly the expected response. */
 export async function openGrpc(
   port: number,
-  { path, request, response, timeoutMs, traceparent }: GrpcExchange,
+  { path, request, response, timeoutMs, traceparent, moreHeaders }: GrpcExchange,
 ): Promise<Connection> {
   const session = connect(`http://127.0.0.1:${port}`)
   await once(session, 'connect')
@@ -71,7 +92,7 @@ export async function openGrpc(
   }
   return {
     call(done) {
-      const stream = session.request(headers)
+      const stream = session.request(moreHeaders ? { ...headers, ...moreHeaders() } : headers)
       const chunks: Buffer[] = []
       let last: Record<string, unknown> = {}
       stream.on('response', (fields) => (last = fields)).on('trailers', (fields) => (last = fields))

@@ -44,6 +44,7 @@ const metrics = {
   opsPerCpuSecond: { unit: 'op/CPU s', higherIsBetter: true },
   cpuUsPerOp: { unit: 'us', higherIsBetter: false },
   cpuUsBesideSql: { unit: 'us', higherIsBetter: false },
+  addedCpuUs: { unit: 'us', higherIsBetter: false },
   p50Ms: { unit: 'ms', higherIsBetter: false },
   p99Ms: { unit: 'ms', higherIsBetter: false },
   addedP99Ms: { unit: 'ms', higherIsBetter: false },

@@ -3,7 +3,8 @@ import { once } from 'node:events'
 import { createServer as createHttp2Server, type ServerHttp2Stream } from 'node:http2'
 import { createServer, type AddressInfo, type Server } from 'node:net'
 import { reportReady } from '@settee/bench'
-import { body, boltIdOffset, createBoltResponse, readMessages, type CaseName } from './messages.ts'
+import { readMessages } from '@settee/bench/clients'
+import { body, boltIdOffset, createBoltResponse, lengthOf, type CaseName } from './messages.ts'
 
 const head = `HTTP/1.1 200 OK\r\ncontent-type: text/plain\r\ncontent-length: ${body.length}\r\n\r\n`
 const httpResponse = Buffer.concat([Buffer.from(head), body])
@@ -30,7 +31,7 @@ function createBackend(name: CaseName): Server {
   return createServer({ noDelay: true }, (socket) => {
     // A proxy may reset an idle connection.
     socket.on('error', () => {})
-    readMessages(socket, name, (request) => {
+    readMessages(socket, lengthOf[name], (request) => {
       // One write answers all requests of a chunk.
       socket.cork()
       socket.write(name === 'bolt' ? answerBolt(request) : httpResponse)

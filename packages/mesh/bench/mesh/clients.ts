@@ -1,11 +1,11 @@
 /** The load of each case. A response with another status, id or body fails the benchmark. */
 import { once } from 'node:events'
 import { connect } from 'node:net'
-import { openConnections, openGrpc } from '@settee/bench/clients'
+import { openConnections, openGrpc, readMessages } from '@settee/bench/clients'
 import type { Client, Connection, Done, Load } from '@settee/bench/clients'
 import { BoltFrame, responseStatus } from '@settee/bolt'
 import { body, boltIdOffset, createBoltRequest, grpcMessage, path } from './messages.ts'
-import { readMessages, timeoutMs, traceparent, type CaseName } from './messages.ts'
+import { lengthOf, timeoutMs, traceparent, type CaseName } from './messages.ts'
 
 export const loads: Record<CaseName, Load> = {
   http1: { connections: 32, callsEach: 1 },
@@ -37,7 +37,7 @@ async function openSocket(name: 'http1' | 'bolt', port: number): Promise<Connect
     waiting = undefined
     done?.(error)
   }
-  readMessages(socket, name, (response) => {
+  readMessages(socket, lengthOf[name], (response) => {
     if (isSuccess(response) && body.equals(response.subarray(-body.length))) return finish()
     finish(new Error(`a wrong response: ${JSON.stringify(response.toString('latin1', 0, 400))}`))
   })

@@ -1,5 +1,4 @@
 /** What the client and the backend of the benchmark send. */
-import type { Socket } from 'node:net'
 import { codecId, createBytesCodec, createRequestTemplate } from '@settee/bolt'
 import { createResponseTemplate, FrameEncoder, frameLength, responseStatus } from '@settee/bolt'
 import { sofaRequestClass, sofaResponseClass } from '@settee/bolt'
@@ -58,21 +57,4 @@ export const lengthOf = {
     const length = /^content-length: *(\d+)/im.exec(bytes.toString('latin1', 0, headEnd))
     return headEnd + 4 + Number(length?.[1] ?? 0)
   },
-}
-
-export function readMessages(
-  socket: Socket,
-  name: keyof typeof lengthOf,
-  onMessage: (message: Buffer) => void,
-): void {
-  let unread: Buffer = Buffer.alloc(0)
-  socket.on('data', (chunk: Buffer) => {
-    unread = unread.length === 0 ? chunk : Buffer.concat([unread, chunk])
-    while (unread.length > 0) {
-      const length = lengthOf[name](unread)
-      if (length === 0 || length > unread.length) return
-      onMessage(unread.subarray(0, length))
-      unread = unread.subarray(length)
-    }
-  })
 }

@@ -4,10 +4,11 @@ import { mkdtempDisposableSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { versionOf } from '@settee/bench'
+import { envoyType, launchEnvoy } from '@settee/bench/envoy'
 import { setteeCommandOf } from '@settee/bench/installed'
 import { launchServer } from '@settee/bench/launch'
 import { freePort } from '@settee/databases/free-port'
-import { envoyVersion, installEnvoyIn } from '@settee/interop/install'
+import { envoyVersion } from '@settee/interop/install'
 import { service, timeoutMs, type CaseName } from './messages.ts'
 
 /** A way to the backend. */
@@ -42,7 +43,7 @@ export async function startHops(stack: AsyncDisposableStack, setup: Setup): Prom
   return [
     { system: 'direct', version: '-', port: setup.backendPort },
     await startSidecar(setup, launch),
-    await startEnvoy(setup, launch),
+    await startEnvoy(stack, setup, folder),
     ...(setup.name === 'http1' ? [await startHaproxy(setup, launch)] : []),
   ]
 }
@@ -71,51 +72,29 @@ async function startSidecar({ name, backendPort, project }: Setup, launch: Launc
   return { system: 'settee', version: await versionOf('settee'), port, pid, countRequests }
 }
 
-function envoyAddress(port: number): object {
-  return { socket_address: { address: '127.0.0.1', port_value: port } }
-}
-
-function envoyType(type: string, fields: object = {}): object {
-  return { '@type': `type.googleapis.com/envoy.extensions.${type}`, ...fields }
-}
-
-async function startEnvoy({ name, backendPort }: Setup, launch: Launch): Promise<Hop> {
-  const port = await freePort()
+async function startEnvoy(
+  stack: AsyncDisposableStack,
+  { name, backendPort }: Setup,
+  folder: string,
+): Promise<Hop> {
   const route = { cluster: 'backend', timeout: `${timeoutMs / 1000}s` }
   const routes = [{ match: { prefix: '/' }, route }]
-  const filter =
-    name === 'bolt'
-      ? envoyType('filters.network.tcp_proxy.v3.TcpProxy', {
-          stat_prefix: 'main',
-          cluster: 'backend',
-        })
-      : envoyType('filters.network.http_connection_manager.v3.HttpConnectionManager', {
-          stat_prefix: 'main',
-          route_config: { virtual_hosts: [{ name: 'all', domains: ['*'], routes }] },
-          http_filters: [
-            { name: 'router', typed_config: envoyType('filters.http.router.v3.Router') },
-          ],
-        })
+  const http = envoyType('filters.network.http_connection_manager.v3.HttpConnectionManager', {
+    stat_prefix: 'main',
+    route_config: { virtual_hosts: [{ name: 'all', domains: ['*'], routes }] },
+    http_filters: [{ name: 'router', typed_config: envoyType('filters.http.router.v3.Router') }],
+  })
   const http2 = {
     'envoy.extensions.upstreams.http.v3.HttpProtocolOptions': envoyType(
       'upstreams.http.v3.HttpProtocolOptions',
       { explicit_http_config: { http2_protocol_options: {} } },
     ),
   }
-  const endpoints = [{ lb_endpoints: [{ endpoint: { address: envoyAddress(backendPort) } }] }]
-  const cluster = {
-    name: 'backend',
-    load_assignment: { cluster_name: 'backend', endpoints },
-    ...(name === 'grpc' && { typed_extension_protocol_options: http2 }),
-  }
-  const chains = [{ filters: [{ name: 'main', typed_config: filter }] }]
-  const listeners = [{ address: envoyAddress(port), filter_chains: chains }]
-  const config = JSON.stringify({ static_resources: { listeners, clusters: [cluster] } })
-  const program = await installEnvoyIn(join(import.meta.dirname, '../../interop/target'))
-  const flags = ['--concurrency', '1', '--disable-hot-restart', '--log-level', 'error', '-c']
-  const pid = await launch(port, [program, ...flags], config)
+  const filter = name === 'bolt' ? undefined : http
+  const cluster = name === 'grpc' ? { typed_extension_protocol_options: http2 } : {}
+  const started = await launchEnvoy(stack, { folder, backendPort, filter, cluster })
   const system = name === 'bolt' ? 'Envoy, TCP only' : 'Envoy'
-  return { system, version: envoyVersion, port, pid }
+  return { system, version: envoyVersion, ...started }
 }
 
 async function startHaproxy({ backendPort }: Setup, launch: Launch): Promise<Hop> {

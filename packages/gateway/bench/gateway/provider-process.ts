@@ -1,0 +1,11 @@
+/** The provider at the site `bank`. It has no access control, so it also accepts calls from Envoy. */
+import { reportReady } from '@settee/bench'
+import { createRegistryClient } from '@settee/registry'
+import { createRpcServer } from '@settee/rpc'
+import { stockContract, stockHandlers } from '../../../rpc/test/sofarpc-sample.ts'
+
+const registry = createRegistryClient({ address: process.argv[2]!, application: 'stock' })
+const server = createRpcServer({ application: 'stock', registry, warmUpMs: 0 })
+server.serve(stockContract, stockHandlers)
+await server.start()
+reportReady(Number(server.address.split(':')[1]))
