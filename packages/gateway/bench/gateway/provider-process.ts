@@ -8,4 +8,4 @@ const registry = createRegistryClient({ address: process.argv[2]!, application: 
 const server = createRpcServer({ application: 'stock', registry, warmUpMs: 0 })
 server.serve(stockContract, stockHandlers)
 await server.start()
-reportReady(Number(server.address.split(':')[1]))
+reportReady(Number(server.address.split(':')[1]), { unregister: () => server.stop() })

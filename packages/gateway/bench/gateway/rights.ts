@@ -45,7 +45,7 @@ export async function measureRights(report: Report, { quick }: BenchOptions): Pr
   for (let round = 0; round <= roundCountOf({ quick }); round++) {
     for (const { without, checked, rounds } of comparisons) {
       const [totals, differences]: [number[], number[]] = [[], []]
-      for (let turn = 0; turn < (quick ? 3 : 41); turn++) {
+      for (let turn = 0; turn < (quick ? 3 : round === 0 ? 9 : 21); turn++) {
         const earlier = turn % 2 === 0 ? await without() : undefined
         const total = await checked()
         totals.push(total)

@@ -49,6 +49,7 @@ export async function startSites(stack: AsyncDisposableStack): Promise<Sites> {
   const bank = await startSite(stack, 'bank', settee)
   const module = new URL('provider-process.ts', import.meta.url)
   const provider = stack.adopt(await startProcess(module, [bank.registry]), (one) => one.stop())
+  stack.defer(() => provider.ask('unregister'))
   const [providerPort, listen, local] = [
     provider.ready as number,
     await freePort(),
