@@ -22,7 +22,7 @@ export interface NodeReport extends Pick<Overview, 'listeners' | 'node' | 'modul
  * messages is meant for users and not for services.
  */
 export const tokenRefusals = {
-  missing: 'it needs the service token, and this process has none',
+  missing: 'it needs the shared token, and this process has none',
   wrong: 'it does not accept the token of this process',
 } as const
 

@@ -30,7 +30,7 @@ export function checkRole(caller: Caller | undefined, minRole: Role): asserts ca
   if (minRole === 'service') {
     throw bootError(
       'SETTEE_HTTP_LOGIN_NEEDED',
-      'the token is wrong or missing; send the service token (SETTEE_TOKEN) as the header ' +
+      'the token is wrong or missing; send the shared token (SETTEE_TOKEN) as the header ' +
         '"authorization: Bearer TOKEN", or log in',
     )
   }
@@ -38,7 +38,7 @@ export function checkRole(caller: Caller | undefined, minRole: Role): asserts ca
     throw bootError(
       'SETTEE_HTTP_LOGIN_NEEDED',
       'log in first: in the console, or with export SETTEE_TOKEN=$(settee login as NAME); the ' +
-        'service token is valid only for discovery and metrics',
+        'shared token is valid only for discovery and metrics',
     )
   }
   const { name, role } = caller

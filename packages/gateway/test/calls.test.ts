@@ -143,7 +143,7 @@ test('quotas limit the running calls and the size of a request', async (t) => {
     await failsWith(caller.pay('b'), 'SETTEE_GATEWAY_QUOTA_EXCEEDED', /concurrentCalls/)
     resolve('done')
     assert.equal(await running, 'done')
-    await failsWith(caller.pay('c'.repeat(3000)), 'SETTEE_GATEWAY_BAD_CALL', /maxRequestBytes/)
+    await failsWith(caller.pay('c'.repeat(3000)), 'SETTEE_GATEWAY_BAD_CALL', /maxRequestSize/)
     assert.equal(await caller.pay('d'), 'done')
     assert.deepEqual(
       provider.seen.splice(0).map(({ text }) => text),

@@ -52,7 +52,7 @@ export const login: Module = defineModule({
       return (await import('./admin/users.ts')).serveUsers(auth)
     })
     // Once the login has been used, it stays enabled. Otherwise forgetting `--login.enabled` would
-    // give the service token all rights.
+    // give the shared token all rights.
     const isLoginEnabled = (): boolean => enabled || (accounts.wasUsed && !abandoned)
     async function load(): Promise<void> {
       if (!enabled) ctx.log.warn(missingFlagWarning)

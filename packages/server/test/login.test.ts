@@ -211,7 +211,7 @@ test('behind a proxy an attacker locks out no other client, and only the proxy i
   }
 })
 
-test('through Nacos the service token can read and register, and storing needs a separate password', async () => {
+test('through Nacos the shared token can read and register, and storing needs a separate password', async () => {
   for (const [own, answer] of [
     ['', /--nacos.password/],
     ['sesame', /^true$/],

@@ -109,7 +109,7 @@ test('applications call each other, and neither warn nor show missing modules as
   await assert.rejects(context.controlPlane.addressOf('tx')(), /without --only/)
 })
 
-test('with a login, the service token registers an instance, and a viewer only reads', async () => {
+test('with a login, the shared token registers an instance, and a viewer only reads', async () => {
   await using stack = new AsyncDisposableStack()
   const settings = { ...loginSettings(stack), 'registry.warm-up': '0' }
   const stranger = new Visitor(urlOf(await startPlane(stack, settings)))

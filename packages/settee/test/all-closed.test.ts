@@ -58,7 +58,7 @@ async function ask(node: RunningApp, bearer: string, path: string, fields?: obje
   return answer!
 }
 
-test('an application and a user continue through a takeover, and the service token gains no rights', async (t) => {
+test('an application and a user continue through a takeover, and the shared token gains no rights', async (t) => {
   const nodes = [await startNode(0), ...(await Promise.all([startNode(1), startNode(2)]))] as const
   const [last, url] = [nodes[2], nodes.map(urlOf).join()]
   const grant = await ask(last, '', 'login/bearer', { name: 'admin', password })

@@ -36,7 +36,7 @@ export const sectionOf = {
   read: 'settings',
   readSecrets: 'settings',
 } as const satisfies Record<AccessAction, keyof RuleFile>
-export const actions = Object.keys(sectionOf) as readonly AccessAction[]
+const actions = Object.keys(sectionOf) as readonly AccessAction[]
 const sections = [...new Set(Object.values(sectionOf))]
 
 /** The name of a client without a verified identity, in rules and in observed traffic. */

@@ -74,7 +74,7 @@ function createInstance(
   const assertWritable = (): void => {
     if (!nacosPassword.isEmpty || !ctx.modules.some(({ instance }) => instance.login)) return
     throw refused(
-      'when login is enabled, the service token cannot change stored data; set --nacos.password to allow writes',
+      'when login is enabled, the shared token cannot change stored data; set --nacos.password to allow writes',
     )
   }
   let server: NacosServer | undefined

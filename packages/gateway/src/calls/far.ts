@@ -54,7 +54,7 @@ export class FarSide extends Side {
   onRequestData(request: Exchange, { length: sizeBytes }: Buffer): Failure | undefined {
     const call = this.callOf(request)
     if (call.allowedBytes === undefined || (call.allowedBytes -= sizeBytes) >= 0) return undefined
-    const message = `the request exceeds the quota maxRequestBytes of site "${call.site}"`
+    const message = `the request exceeds the quota maxRequestSize of site "${call.site}"`
     return {
       ...refuse('SETTEE_GATEWAY_BAD_CALL', message),
       cause: 'FILTER_ABORTED',
@@ -90,16 +90,19 @@ export class FarSide extends Side {
     const caller = headers.header(forwardedCallerHeader) ?? anonymous
     if (!callerPattern.test(caller)) throw new Error('the name of its caller is not valid')
     call.caller = caller
+    const found = site?.exports.get(inspector.protocol, call.service)
+    // The audit log has one name for an export, whether or not it admits the call.
+    const requested = call.service
+    call.service = found?.name ?? requested
     const failure = this.checkCall(call) ?? (site && this.#takeQuota(request, call, site))
     if (failure !== undefined) return failure
-    const found = site?.exports.get(inspector.protocol, call.service)
     if (found === undefined || !isAllowed(found, call)) {
       // One message for all cases, so that a site cannot find out what else exists.
-      const subject = `${quote(`${call.service}.${call.method}`)} over ${inspector.protocol}`
+      const subject = `${quote(`${requested}.${call.method}`)} over ${inspector.protocol}`
       const message = `${subject} is not exported to "${caller}@${call.site}"`
       return refuse('SETTEE_GATEWAY_NOT_EXPORTED', message)
     }
-    call.service = call.clusterName = found.name
+    call.clusterName = found.name
     call.allowList = site!.allowList
     call.key = headers.header(actionKeyHeader)
     const added = [forwardedCallerHeader, `${caller}@${call.site}`]

@@ -14,7 +14,7 @@ import { isFields, printableLine, type SetteeError } from '@settee/kit'
 import { gatewayError } from '../errors.ts'
 
 /** @format */
-export const linkVersion = 1
+const linkVersion = 1
 /** The limit of a preface, and so of an offer. */
 export const maxPrefaceBytes: number = 2 ** 20
 /** The limit of the body of a request or response on a link. */

@@ -11,7 +11,7 @@ function configOf(change: Partial<Quota>, names = ['bank', 'shop']) {
 
 test('each site has its own rate of calls, and a refused call uses none of it', () => {
   const quotas = createQuotas({ config: configOf({ callsPerSecond: 2 }) })
-  assert.match(quotas.beginCall('bank', 101, 0)!, /maxRequestBytes/)
+  assert.match(quotas.beginCall('bank', 101, 0)!, /maxRequestSize/)
   const admitted = (nowMs: number) => quotas.beginCall('bank', 100, nowMs) === undefined
   assert.deepEqual([0, 0, 0, 499, 501, 501].map(admitted), [true, true, false, false, true, false])
   assert.equal(quotas.beginCall('shop', 1, 501), undefined)

@@ -44,7 +44,7 @@ export function createQuotas(gateway: { readonly config: Pick<GatewayConfig, 'si
       const usage = usageOf(site)
       if (usage?.quota === undefined) return `site "${site}" is not in the gateway's file`
       const { callsPerSecond, concurrentCalls, maxRequestBytes } = usage.quota
-      if (sizeBytes > maxRequestBytes) return exceeded(site, 'maxRequestBytes', maxRequestBytes)
+      if (sizeBytes > maxRequestBytes) return exceeded(site, 'maxRequestSize', maxRequestBytes)
       if (usage.runningCount >= concurrentCalls)
         return exceeded(site, 'concurrentCalls', concurrentCalls)
       usage.calls.refill(callsPerSecond, nowMs)
@@ -68,6 +68,6 @@ export function createQuotas(gateway: { readonly config: Pick<GatewayConfig, 'si
   }
 }
 
-function exceeded(site: string, name: keyof Quota, limit: number): string {
+function exceeded(site: string, name: keyof Quota | 'maxRequestSize', limit: number): string {
   return `site "${site}" has exceeded its quota ${name} of ${limit}`
 }

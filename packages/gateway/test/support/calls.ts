@@ -53,7 +53,7 @@ export interface SeenCall {
   readonly attachments: Attachments
 }
 
-export class CallSite {
+class CallSite {
   readonly site: TestSite
   readonly access: TestAccess = new TestAccess({ proxies: ['gateway'] })
   /** The names of the spans that its gateways have opened, each with its trace. */

@@ -36,20 +36,20 @@ let bank: Bank
 let tx: Tx
 let account: ClientOf<typeof accountContract.methods>
 /** The client of a service at the bank that the rules allow to call the contract. */
-let teller: typeof account
+let cashier: typeof account
 
 before(async () => {
   const startPlane = async () =>
     stack.adopt(await AccessSite.start({ token: '' }), (one) => one.stop())
   shopPlane = await startPlane()
   const bankPlane = await startPlane()
-  const contracts = { 'bank.Account': { call: ['order@shop', 'order@mall', 'teller'] } }
+  const contracts = { 'bank.Account': { call: ['order@shop', 'order@mall', 'cashier'] } }
   await bankPlane.applyRules({ mode: 'enforce', contracts, proxies: ['gateway'] })
   const flagsOf = async (plane: AccessSite, name: string) => [
     `--token=${(await plane.createToken(name)).token}`,
   ]
   const farFlags = await flagsOf(bankPlane, 'gateway')
-  const tellerFlags = await flagsOf(bankPlane, 'teller')
+  const cashierFlags = await flagsOf(bankPlane, 'cashier')
   const orderFlags = await flagsOf(shopPlane, 'order')
   bank = await startBank(stack, [`--url=${bankPlane.url}`])
   const bankFile = { listen: 0, sites: bankSites, exports: exportAccount() }
@@ -68,7 +68,7 @@ before(async () => {
   const order = await start('order', shopPlane, orderFlags)
   tx = transactions(order)
   account = client(order, accountContract)
-  teller = client(await start('teller', bankPlane, tellerFlags), accountContract)
+  cashier = client(await start('cashier', bankPlane, cashierFlags), accountContract)
 })
 after(() => stack.disposeAsync())
 
@@ -209,7 +209,7 @@ test('only the transaction of a try can end it', async (t) => {
       code: 'SETTEE_GATEWAY_NOT_EXPORTED',
     })
     await runWithContext({}, async () => {
-      await assert.rejects(teller.cancelCharge(key, options), refused)
+      await assert.rejects(cashier.cancelCharge(key, options), refused)
       const action = { service: 'bank.Account', method: 'charge', caller: 'order' }
       const cancel = { version: 1, phase: 'cancel', key: key.slice(-32), ...action }
       await link.request('tcc.end', Buffer.from(JSON.stringify(cancel)), 30_000)
