@@ -3,6 +3,7 @@ import type { AdminHandlers, ApiCall, AppContext } from '@settee/boot'
 import { differenceOf, type KeyChange } from '@settee/boot/api'
 import type { accessApi, FileRow, TokenRow } from '../api.ts'
 import { draftRules } from '../core/draft.ts'
+import { warnOfLostProxies, warnOfTypos } from '../core/mistakes.ts'
 import { updateFor } from '../core/policy.ts'
 import { findProblems, listRules, pathOf, type RuleFile } from '../core/rule-file.ts'
 import { describeDecision, RuleSet } from '../core/rule-set.ts'
@@ -181,12 +182,14 @@ function compareFiles(before: RuleFile | null, after: RuleFile | null): readonly
     .filter((one) => one.before !== one.after)
 }
 
-/** Names the observed traffic that the change would newly refuse. */
+/** Names the observed traffic that the change would newly refuse, and likely mistakes. */
 function warnOfChange(components: Components, name: string, rules: RuleFile | null): string[] {
   const { state, access, reports } = components
   const others = state.policy.rules.files.filter((file) => file.name !== name)
   const next = new RuleSet(rules === null ? others : [...others, { name, rules }])
-  const refused = reports.collectTraffic().rows.flatMap((row) => {
+  const { rows } = reports.collectTraffic()
+  const tokenOwners = state.tokens.values().map(({ service }) => service)
+  const refused = rows.flatMap((row) => {
     const decision = next.decide(row)
     const isNew =
       decision.outcome === 'refused' && access.permissions.rules.decide(row).outcome !== 'refused'
@@ -197,6 +200,8 @@ function warnOfChange(components: Components, name: string, rules: RuleFile | nu
   const lossWarning = `${aheadCount} of the processes keep what this control plane has lost, and may ignore this change until you run settee access publish`
   return [
     ...(aheadCount > 0 ? [lossWarning] : []),
+    ...warnOfTypos(state.files.get(name)?.rules ?? {}, rules ?? {}, rows, tokenOwners),
+    ...warnOfLostProxies(access.permissions.rules, next, rows),
     ...refused.slice(0, 5),
     ...(refused.length > 5 ? [`refuses ${refused.length - 5} more kinds of observed traffic`] : []),
     ...(restrictsCalls ? warnOfUnsupported(reports, 'enforce the rules for calls') : []),

@@ -215,9 +215,19 @@ export function describeDecision(attempt: Attempt, { outcome, rule }: Decision):
   const place = `${rule.path} in ${[...rule.files].map((name) => `access/${name}`).join(' and ')}`
   if (outcome === 'allowed') return `${statement}: ${place} lists it`
   if (outcome === 'wouldRefuse') return `${statement}, but ${place} would refuse it if enforced`
-  const remedy =
-    caller === anonymous ? 'give the caller its own token or certificate' : 'add it there'
-  return `${statement}: ${place} does not list it; ${remedy}`
+  return `${statement}: ${place} does not list it; ${findRemedy(attempt, rule)}`
+}
+
+function findRemedy({ caller, action }: Attempt, rule: CompiledRule): string {
+  if (caller === anonymous) return 'give the caller its own token or certificate'
+  // A gateway in `call` would pass on the calls of all callers at other sites.
+  const mayBeGateway =
+    action === 'call' &&
+    !caller.includes('@') &&
+    rule.callers.entries.values().some((entry) => entry.includes('@'))
+  return mayBeGateway
+    ? 'add it there, unless it is a gateway, which belongs in proxies'
+    : 'add it there'
 }
 
 function quoteName(name: string): string {
