@@ -15,6 +15,16 @@ test("list and show name a site that has not dialed, and escape another site's t
   const status = { version: '', state: 'serving', reportedAt: 0, report: gateway.report() } as const
   const answer = { gateways: [{ ...identity, ...status }], omittedCount: 0 }
   assert.match(renderList(answer), /g1: no link to shop/)
+  const linked = {
+    ...status.report,
+    sites: status.report.sites.map((one) => ({ ...one, linkCount: 1 })),
+    imports: [{ kind: 'service', name: 'a', as: 'a', from: 'shop', state: 'notOffered' } as const],
+    topics: [{ site: 'shop', topic: 'orders', backlog: 1, problem: 'it is not imported' }],
+  }
+  assert.match(
+    renderList({ ...answer, gateways: [{ ...identity, ...status, report: linked }] }),
+    /g1: imports not offered: 1; topics stopped: 1/,
+  )
   const shown = renderGateways(answer)
   assert.match(shown, /shop +down +in .*\n +└ no gateway of that site has connected/)
   assert.match(shown, /└ X: a.*forged/)
