@@ -105,3 +105,11 @@ for (const [files, message] of refused) {
   test(`refuses a folder: ${message.source}`, (t) =>
     assert.rejects(read(save(t, files)), { code: 'SETTEE_CLI_USAGE', message }))
 }
+
+test('suggests the folder to apply in place of a file or the folder of a kind', async (t) => {
+  const dir = save(t, { 'jobs/a.json': '{}' })
+  for (const path of ['jobs', 'jobs/a.json']) {
+    const hint = `did you mean settee apply ${dir}?`
+    await assert.rejects(read(join(dir, path)), ({ message }: Error) => message.endsWith(hint))
+  }
+})

@@ -4,7 +4,7 @@
  * it may be a rule that protects the system.
  */
 import { readdirSync, statSync } from 'node:fs'
-import { join, parse } from 'node:path'
+import { basename, dirname, join, parse } from 'node:path'
 import { jsonSchemaOf, type JsonSchema } from '@settee/boot'
 import { usageError, type Fields, type ModuleCli } from '@settee/boot/cli'
 import { dataFormatOf, isFields, Literal, messageOf, readDataFile } from '@settee/kit'
@@ -44,7 +44,14 @@ export async function readFolder(
 
 function findFiles(dir: string, methods: readonly AnyMethod[]): Omit<FileToApply, 'values'>[] {
   const kinds = methods.map(({ applies }) => applies).join(', ')
-  const layout = `files are ${join(dir, 'KIND', 'NAME.json')} or .yaml, and KIND is one of ${kinds}`
+  // Users also pass a single file, or the folder of one kind.
+  const folder = isFolder(dir) ? dir : dirname(dir)
+  const root = methods.some(({ applies }) => applies === basename(folder))
+    ? dirname(folder)
+    : folder
+  const hint = root === dir ? '' : `; did you mean settee apply ${root}?`
+  const layout = `files are ${join(root, 'KIND', 'NAME.json')} or .yaml, and KIND is one of ${kinds}${hint}`
+  if (folder !== dir) throw usageError(`${dir} is not a folder; ${layout}`)
   const filesByKey = new Map<string, Omit<FileToApply, 'values'>>()
   const add = (path: string, kind: string, fileName: string): void => {
     const method = methods.find(({ applies }) => applies === kind)
