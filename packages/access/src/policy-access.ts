@@ -58,8 +58,14 @@ export class PolicyAccess implements Access {
     this.permissions.get(action, resource, member)
 
   readonly callerOfToken = (token: string): Caller | undefined => {
-    const id = isServiceToken(token) ? this.#options.idOfTokenHash?.(hashToken(token)) : undefined
+    const id = this.#idOf(token)
     return id === undefined ? undefined : this.verifier.callerOfId(id)
+  }
+
+  readonly isTokenRevoked = (token: string): boolean => this.#revoked.has(this.#idOf(token) ?? '')
+
+  #idOf(token: string): string | undefined {
+    return isServiceToken(token) ? this.#options.idOfTokenHash?.(hashToken(token)) : undefined
   }
 
   readonly callerOfProof = (proof: string, contract: string): Caller | undefined =>

@@ -8,7 +8,7 @@
  * again or keep the extra hop.
  */
 import { messageOf, systemClock, type Timer } from '@settee/kit'
-import { adviseOnTls } from '@settee/wire'
+import { adviseOnClose, adviseOnTls } from '@settee/wire'
 import type { Overview } from './api.ts'
 import { bootError } from './errors.ts'
 
@@ -96,12 +96,12 @@ export function chooseNode(
 
 function explainFailures(failures: string, advice: string): string {
   if (Object.values(tokenRefusals).some((refusal) => failures.includes(refusal))) {
-    return `the control plane refuses this process (${failures}); set SETTEE_TOKEN to the token that the nodes were started with`
+    return `the control plane refuses this process (${failures}); set SETTEE_TOKEN to a token of this service that is not revoked, or else to the shared token`
   }
   const defaultRemedy = failures.includes('timeout after')
     ? `one of the machines may be overloaded; ${advice}`
     : advice
-  const remedy = adviseOnTls(failures) ?? defaultRemedy
+  const remedy = adviseOnTls(failures) ?? adviseOnClose(failures) ?? defaultRemedy
   return `the control plane does not answer (${failures}); ${remedy}`
 }
 

@@ -39,6 +39,8 @@ export interface Access {
   permission(action: AccessAction, resource: string, member?: string): Permission
   /** In the control plane: the service that owns this token, unless it is unknown or revoked. */
   callerOfToken(token: string): Caller | undefined
+  /** In the control plane: whether it has created this token, and has revoked it since. */
+  isTokenRevoked?(token: string): boolean
   /**
    * The value of {@link callerProofHeader} for calls to `contract`, if this process has its own
    * token. It does not reveal the token, and is valid for that contract only.

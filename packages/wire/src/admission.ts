@@ -2,6 +2,7 @@
  * Admission control: every connection to a port of the process passes through it before it is
  * served.
  */
+import type { IncomingMessage } from 'node:http'
 import type { Agent } from 'node:https'
 import { connect, type Server, type Socket, type TcpNetConnectOpts } from 'node:net'
 import { skipsPropagation, type Access, type PeerCertificate } from '@settee/kit'
@@ -37,6 +38,9 @@ export function setOrigin(socket: Socket, origin: Origin): void {
     remotePort: { value: origin.remotePort, configurable: true },
   })
 }
+
+/** Requests whose status 401 is not counted as a failure, because they cannot be a guess. */
+export const uncountedRequests = new WeakSet<IncomingMessage>()
 
 /** The options of {@link Admission.fetch}, a subset of those of `fetch`. */
 export interface AdmissionRequest {

@@ -19,7 +19,14 @@ export {
 export { Dialer, type DialerOptions } from './dialer.ts'
 export { badOption, wireError, wireErrors } from './errors.ts'
 export { FrameSplitter, type FrameLength, type FrameSink } from './frame-splitter.ts'
-export { Admission, originOf, type AdmissionRequest, type Origin, type Trust } from './admission.ts'
+export {
+  Admission,
+  originOf,
+  uncountedRequests,
+  type AdmissionRequest,
+  type Origin,
+  type Trust,
+} from './admission.ts'
 export { watchIdle, type IdleOptions, type IdleWatchOptions } from './idle-watch.ts'
 export { assertMayBind, isLoopback, listen, Listener, type ListenerOptions } from './listener.ts'
 export { fetchOutside, httpModuleFor, openProxyTunnel, proxyAgentFor } from './outgoing-http.ts'
@@ -29,7 +36,7 @@ export { ProtobufReader } from './protobuf-reader.ts'
 export { encodeMessage, ProtobufWriter } from './protobuf-writer.ts'
 export { findProxy, type Environment } from './proxy-rules.ts'
 export { TimerWheel, WheelEntry, type TimerWheelOptions } from './timer-wheel.ts'
-export { adviseOnTls } from './tls-advice.ts'
+export { adviseOnClose, adviseOnTls } from './tls-advice.ts'
 export { readBody } from './read-body.ts'
 export { HttpListener, type HttpListenerOptions } from './http-listener.ts'
 export { admissionOf } from './compat.ts'

@@ -26,3 +26,10 @@ const remedies: readonly (readonly [RegExp, string])[] = [
 export function adviseOnTls(failure: string): string | undefined {
   return remedies.find(([pattern]) => pattern.test(failure))?.[1]
 }
+
+/** Returns advice if a server with TLS has closed the connection, which is how it refuses a client. */
+export function adviseOnClose(failure: string): string | undefined {
+  return /https:\/\/\S+ (?:socket hang up|read ECONNRESET)/.test(failure)
+    ? 'it has stopped, or it refuses this client for a revoked certificate or too many wrong tokens; its log has the reason'
+    : undefined
+}

@@ -13,6 +13,7 @@ import {
   authenticate,
   isLoopback,
   originOf,
+  uncountedRequests,
   type Authentication,
 } from '@settee/wire'
 import { bootError } from '../errors.ts'
@@ -113,7 +114,13 @@ export function authenticateRequest(
 ): Authentication | undefined {
   const candidates = readTokens(request, url)
   const sentToken = candidates.find((one) => token.matches(one)) ?? candidates[0] ?? ''
-  return authenticate({ token, access }, request.socket, sentToken)
+  const authentication = authenticate({ token, access }, request.socket, sentToken)
+  // A revoked service keeps retrying, and must not block the operators who share its address. A
+  // second token or a cookie could be a guess.
+  const hasOneSecret = candidates.length === 1 && request.headers.cookie === undefined
+  if (authentication === undefined && hasOneSecret && access?.isTokenRevoked?.(sentToken))
+    uncountedRequests.add(request)
+  return authentication
 }
 
 /** @throws SETTEE_HTTP_UNAUTHORIZED if `authentication` is undefined. */

@@ -63,7 +63,9 @@ class ClientConnection implements MessageHandlers {
     const authentication = authenticate(ctx, this.link.peer.connection.socket, hello.token)
     if (authentication === undefined) {
       ctx.admission.countFailure('config', ip)
-      throw refused('the token is wrong; set SETTEE_TOKEN to that of the control plane')
+      throw refused(
+        'the token is wrong; set SETTEE_TOKEN to that of the control plane, or to a token of this service that is not revoked',
+      )
     }
     if (this.#instance !== undefined) throw refused('"hello" may be sent only once per connection')
     const { caller } = authentication

@@ -24,8 +24,13 @@ export function checkRead(
   for (const key of contents ? findSecretKeys(document, contents) : secretKeysOf(document)) {
     const error = access.permission('readSecrets', application, key).check(caller)
     // The message starts with the bare key, so that clients of earlier releases refuse to start.
+    // After "secret:", the log would mask the caller's name.
     if (error !== undefined)
-      return new SetteeError(error.code, error.retryable, `${key} is a secret: ${error.message}`)
+      return new SetteeError(
+        error.code,
+        error.retryable,
+        `${key} is a secret, and ${error.message}`,
+      )
   }
   return undefined
 }

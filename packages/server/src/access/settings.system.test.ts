@@ -62,7 +62,7 @@ test("a process that only claims an application's name does not start with its s
     await assert.rejects(startPayment(site, token), { ...denied, message: /read.*payment/ })
 
   await allow(site, ['payment', 'other'], ['payment'])
-  const message = /^pay.key is a secret: .*other/
+  const message = /^pay.key is a secret, and .*other/
   await assert.rejects(startPayment(site, other.token), { ...denied, message })
   assert.equal((await startPayment(site, payment.token)).readKey(), 'sesame')
   await allow(site, [], [], 'monitor')

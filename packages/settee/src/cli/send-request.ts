@@ -1,5 +1,6 @@
 /** Sends one request to the first control plane that can be reached, and never sends a change twice. */
 import {
+  adviseOnClose,
   adviseOnTls,
   createControlPlaneAddresses,
   openAdmission,
@@ -75,7 +76,10 @@ export async function sendRequest(
     })
   }
   const reason = failures.join('; ')
-  const remedy = adviseOnTls(reason) ?? 'start one with settee dev, or give its address with --url'
+  const remedy =
+    adviseOnTls(reason) ??
+    adviseOnClose(reason) ??
+    'start one with settee dev, or give its address with --url'
   throw cliError('SETTEE_CLI_UNREACHABLE', `no control plane answers (${reason}); ${remedy}`)
 }
 

@@ -12,6 +12,7 @@ import { checkServerIdentity, connect, createServer, type TLSSocket } from 'node
 import type { Access, Clock } from '@settee/kit'
 import {
   Admission,
+  uncountedRequests,
   originOf,
   setOrigin,
   type AdmissionRequest,
@@ -240,7 +241,9 @@ export class StrictAdmission extends Admission {
     if (socket.destroyed) return false
     const pendingResponses = this.#pendingResponses.get(socket) ?? new Set<ServerResponse>()
     const settle = (pendingResponse: ServerResponse): void => {
-      const hasFailed = pendingResponse.statusCode === 401 && listenerName !== publicListener
+      const isCounted =
+        listenerName !== publicListener && !uncountedRequests.has(pendingResponse.req)
+      const hasFailed = pendingResponse.statusCode === 401 && isCounted
       if (pendingResponses.delete(pendingResponse) && hasFailed) this.countFailure(listenerName, ip)
     }
     // A failed login counts even if the connection closes before the response is sent, because a
