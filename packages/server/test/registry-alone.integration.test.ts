@@ -23,6 +23,7 @@ test('the console of a registry that runs alone asks for no other module', async
     'Applications',
     'Services',
     'Settings',
+    'Access',
     'Nodes',
     'Changes',
   ])
