@@ -10,7 +10,7 @@ import {
   stockContract,
   stockHandlers,
   stockName,
-} from './sofarpc-sample.ts'
+} from './support/sofarpc-sample.ts'
 
 /** A first call in a new JVM loads many classes. */
 const timeoutMs = 30_000

@@ -12,7 +12,7 @@ import type { Module, RunningApp } from '@settee/boot'
 import { freePort } from '@settee/databases/free-port'
 import { envoyVersion } from '@settee/interop/install'
 import { createApp } from '@settee/server/application'
-import { stockName } from '../../../rpc/test/sofarpc-sample.ts'
+import { stockName } from '../../../rpc/test/support/sofarpc-sample.ts'
 import { TestSite, type FileFields } from '../../src/testing/site.ts'
 
 /** Two proxies between the caller and the provider. */

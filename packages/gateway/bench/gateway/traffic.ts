@@ -17,7 +17,7 @@ import * as dubbo from '@settee/dubbo'
 import { consume, producer, topic } from '@settee/mq'
 import { client } from '@settee/rpc'
 import { until } from '@settee/test-support/until'
-import { createItem, stockContract } from '../../../rpc/test/sofarpc-sample.ts'
+import { createItem, stockContract } from '../../../rpc/test/support/sofarpc-sample.ts'
 import { topicName, type Sites } from './sites.ts'
 
 export type CallName = 'bolt' | 'sofarpc' | 'dubbo' | 'triple'

@@ -12,7 +12,7 @@ import { createRegistryServer } from '@settee/registry/server'
 import { until } from '@settee/test-support/until'
 import { readFrames, toFrame } from '../../test/support/bolt-tap.ts'
 import { createClient, createServer } from '../../test/cluster.ts'
-import * as sample from '../../test/sofarpc-sample.ts'
+import * as sample from '../../test/support/sofarpc-sample.ts'
 import { defineContract, method, type RpcServer, type RpcServerOptions } from '../index.ts'
 import { findJavaSignature } from '../java/index.ts'
 

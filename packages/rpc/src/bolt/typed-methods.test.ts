@@ -10,7 +10,7 @@ import { createRegistryServer } from '@settee/registry/server'
 import { until } from '@settee/test-support/until'
 import { startBoltTap } from '../../test/support/bolt-tap.ts'
 import { createClient, createServer, createSignal } from '../../test/cluster.ts'
-import * as sample from '../../test/sofarpc-sample.ts'
+import * as sample from '../../test/support/sofarpc-sample.ts'
 import { defineContract, method, type HandlersOf } from '../index.ts'
 import { java, JavaException, javaMethod } from '../java/index.ts'
 

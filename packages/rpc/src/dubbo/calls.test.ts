@@ -9,7 +9,7 @@ import { SetteeError } from '@settee/kit'
 import { until } from '@settee/test-support/until'
 import { FrameSplitter } from '@settee/wire'
 import { createClient, createServer, createSignal } from '../../test/cluster.ts'
-import { createItem, stockContract, stockHandlers } from '../../test/sofarpc-sample.ts'
+import { createItem, stockContract, stockHandlers } from '../../test/support/sofarpc-sample.ts'
 import { defineContract, method, type RpcServerOptions } from '../index.ts'
 import { java, javaMethod } from '../java/index.ts'
 

@@ -12,7 +12,7 @@ import {
   startFeed,
   type FeedClient,
 } from '../../test/streams.ts'
-import { createAdmission, createTls } from '../../test/tls.ts'
+import { createAdmission, createTls } from '../../test/support/tls.ts'
 import type { RpcServer, RpcServerOptions } from '../index.ts'
 
 const schemes = ['bolt', 'dubbo', 'grpc', 'tri']

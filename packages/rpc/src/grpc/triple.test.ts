@@ -4,7 +4,12 @@ import { test, type TestContext } from 'node:test'
 import { findStatus, GrpcClient } from '@settee/grpc'
 import { SetteeError } from '@settee/kit'
 import { createClient, createServer } from '../../test/cluster.ts'
-import { createItem, outOfStockClass, stockHandlers, stockName } from '../../test/sofarpc-sample.ts'
+import {
+  createItem,
+  outOfStockClass,
+  stockHandlers,
+  stockName,
+} from '../../test/support/sofarpc-sample.ts'
 import {
   feedContract,
   outletContract,

@@ -4,7 +4,7 @@ import { eventually } from '@settee/interop/report'
 import { runWithContext, Span, type Contract, type Methods } from '@settee/kit'
 import { defineContract, method, withRoutingTag, type ClientOf } from '../../../src/index.ts'
 import { java, JavaException, javaMethod } from '../../../src/java/index.ts'
-import { createItem, outOfStockClass, stockName } from '../../../test/sofarpc-sample.ts'
+import { createItem, outOfStockClass, stockName } from '../../../test/support/sofarpc-sample.ts'
 import { listJavaExecutions, urlOf, type Fixture } from './fixture.ts'
 import { blueContract, contextContract, stockContract, stockMethods } from './services.ts'
 

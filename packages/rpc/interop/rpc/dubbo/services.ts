@@ -4,7 +4,7 @@ import { currentContext, SetteeError } from '@settee/kit'
 import { createRpcServer, defineContract, type RpcServer } from '../../../src/index.ts'
 import type { HandlersOf, RpcServerOptions } from '../../../src/index.ts'
 import { java, JavaException, javaMethod } from '../../../src/java/index.ts'
-import * as sample from '../../../test/sofarpc-sample.ts'
+import * as sample from '../../../test/support/sofarpc-sample.ts'
 
 const { stockName, outOfStockClass } = sample
 const texts = java.stringMap(java.string)

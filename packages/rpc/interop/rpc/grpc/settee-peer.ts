@@ -4,7 +4,7 @@ import { findStatus, grpcError, type Status } from '@settee/grpc'
 import { currentContext, isSetteeError, messageOf } from '@settee/kit'
 import { createRpcClient, createRpcServer } from '../../../src/index.ts'
 import type { CallInfo, HandlersOf, RpcServer } from '../../../src/index.ts'
-import { createAdmission } from '../../../test/tls.ts'
+import { createAdmission } from '../../../test/support/tls.ts'
 import { calledContract, servedContract } from './contract.ts'
 import { failureMessage, joinTexts, type CallPlan, type Outcome, type Peer } from './peer.ts'
 

@@ -18,7 +18,7 @@ import {
   stockName,
   textContract,
   textHandlers,
-} from '../../../test/sofarpc-sample.ts'
+} from '../../../test/support/sofarpc-sample.ts'
 import type { Scenario } from './peer.ts'
 
 interface ConsumerScenario extends Scenario {

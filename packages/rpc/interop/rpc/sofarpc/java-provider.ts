@@ -16,7 +16,7 @@ import {
   stockContract,
   stockName,
   textContract,
-} from '../../../test/sofarpc-sample.ts'
+} from '../../../test/support/sofarpc-sample.ts'
 import type { Scenario } from './peer.ts'
 
 interface ProviderScenario extends Scenario {

@@ -11,7 +11,7 @@ import { createRegistryClient, type RegistryClient } from '@settee/registry'
 import { createRegistryServer } from '@settee/registry/server'
 import { serveServerList } from '../../../../registry/test/support/server-list.ts'
 import { createRpcClient, createRpcServer } from '../../../src/index.ts'
-import { stockContract, stockHandlers, stockName } from '../../../test/sofarpc-sample.ts'
+import { stockContract, stockHandlers, stockName } from '../../../test/support/sofarpc-sample.ts'
 import { startSofaRpc, type Scenario } from './peer.ts'
 
 interface Provider {

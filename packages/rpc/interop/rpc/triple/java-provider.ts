@@ -5,7 +5,7 @@ import type { CheckGroup } from '@settee/interop/report'
 import { runWithContext, Span, type Contract, type Methods } from '@settee/kit'
 import { defineContract, type ClientOf, type RpcClient } from '../../../src/index.ts'
 import { java, javaMethod, JavaException } from '../../../src/java/index.ts'
-import { createItem, outOfStockClass, stockName } from '../../../test/sofarpc-sample.ts'
+import { createItem, outOfStockClass, stockName } from '../../../test/support/sofarpc-sample.ts'
 import {
   collect,
   contextContract,

@@ -1,8 +1,8 @@
 /** The contracts of the Java sample services in `interop/java`, and handlers that do the same. */
 import { currentContext } from '@settee/kit'
-import { defineContract, type HandlersOf } from '../src/index.ts'
-import { java, JavaException, javaMethod, type ValueOf } from '../src/java/index.ts'
-import { protoMessage, protoMethod } from '../src/proto/index.ts'
+import { defineContract, type HandlersOf } from '../../src/index.ts'
+import { java, JavaException, javaMethod, type ValueOf } from '../../src/java/index.ts'
+import { protoMessage, protoMethod } from '../../src/proto/index.ts'
 
 export const stockName = 'settee.interop.sample.StockService'
 export const itemClass = 'settee.interop.sample.Item'
