@@ -173,14 +173,17 @@ interface CatalogEntry {
  * SQL for a version string that changes when the table changes in a way that its column names and
  * types do not show. Every image carries this string, so that stale cached metadata is detected. A
  * new foreign key of another table appears as an internal trigger.
+ *
+ * The server plans this with every statement, so it has no aggregate, and lists the triggers in the
+ * order of their unique index.
  * @param oid the table's oid, as SQL.
  */
 export function versionSql(oid: string): string {
   return (
     '(SELECT pg_catalog.concat(v.xmin, pg_catalog.row_security_active(v.oid), ' +
     "pg_catalog.current_setting('session_replication_role'), " +
-    "(SELECT pg_catalog.string_agg(g.oid || '-' || g.xmin, ',' ORDER BY g.oid) " +
-    'FROM pg_catalog.pg_trigger g WHERE g.tgrelid = v.oid)) ' +
+    "ARRAY(SELECT pg_catalog.concat(g.oid, '-', g.xmin) " +
+    'FROM pg_catalog.pg_trigger g WHERE g.tgrelid = v.oid ORDER BY g.tgname)) ' +
     `FROM pg_catalog.pg_class v WHERE v.oid = ${oid})`
   )
 }
