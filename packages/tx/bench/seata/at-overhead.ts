@@ -1,8 +1,8 @@
 /**
  * Measures the overhead of AT mode in the application: one UPDATE of one row in its own global
- * transaction. The peers are the same UPDATE on the plain driver, and through Seata's Java client
- * with the same coordinator and database. CPU time is that of the application's process. The
- * database does not flush, so that disk latency does not hide the overhead.
+ * transaction. The peers are the same UPDATE on the plain driver, a floor with the same round trips,
+ * and Seata's Java client with the same coordinator and database. CPU time is that of the
+ * application's process. The database does not flush, so that disk latency does not hide the overhead.
  */
 import { at as atMysql, mysqlUndoLogDdl } from '@settee/at/mysql'
 import { at as atPostgres, postgresUndoLogDdl } from '@settee/at/postgres'
@@ -19,8 +19,11 @@ import {
   startProcess,
   type BenchOptions,
   type BenchProcess,
+  type Figures,
   type Report,
 } from '@settee/bench'
+import { addRounds, roundCountOf } from '@settee/bench/rounds'
+import { startFloor } from '../at/floor.ts'
 import { javaClientVersion, startJavaAtClient, type JavaDatabase } from './java-client.ts'
 import manifest from '../../package.json' with { type: 'json' }
 
@@ -39,6 +42,8 @@ interface Subject {
   bare(id: number): Promise<unknown>
   /** The same UPDATE in a global transaction. */
   inTransaction(id: number): Promise<unknown>
+  /** The same statements and round trips without Settee. */
+  readonly floor?: (id: number) => Promise<unknown>
   /** For the Java client. */
   readonly jdbc: JavaDatabase
   /** The statements that `work` sends to the database. */
@@ -46,18 +51,23 @@ interface Subject {
   close(): Promise<void>
 }
 
-export async function measureAtOverhead(report: Report, options: BenchOptions): Promise<void> {
+export async function measureAtOverhead(
+  report: Report,
+  options: BenchOptions,
+  cases: readonly string[] = ['empty', 'postgres', 'mariadb', 'java'],
+): Promise<void> {
   const folder = await mkdtemp(join(tmpdir(), 'settee-bench-at-'))
   const coordinator = await startProcess(new URL('../tx/coordinator-process.ts', import.meta.url), [
     folder,
   ])
   try {
-    await measureEmpty(report, options, coordinator)
-    for (const open of [openPostgres, openMariadb]) {
-      const subject = await open(coordinator)
+    if (cases.includes('empty')) await measureEmpty(report, options, coordinator)
+    for (const [name, open] of Object.entries({ postgres: openPostgres, mariadb: openMariadb })) {
+      if (!cases.includes(name)) continue
+      const subject = await open(coordinator, folder)
       try {
         await measureSubject(report, options, subject)
-        await measureJava(report, options, { coordinator, subject })
+        if (cases.includes('java')) await measureJava(report, options, { coordinator, subject })
       } finally {
         await subject.close()
       }
@@ -96,22 +106,32 @@ async function measureSubject(
 ): Promise<void> {
   let id = 0
   const nextId = (): number => (id = (id % rowCount) + 1)
-  for (const inFlight of [1, 16]) {
-    const name = `1 UPDATE on ${subject.database}, ${inFlight} in flight`
-    const transaction = fromAsync(() => subject.inTransaction(nextId()))
-    const bare = fromAsync(() => subject.bare(nextId()))
-    report.add({
-      case: name,
-      ...ours,
-      figures: await measure({ inFlight, start: transaction }, options),
-    })
-    report.add({
-      case: name,
-      system: subject.driver,
-      version: subject.driverVersion,
+  const { driver, driverVersion, floor } = subject
+  const systems = [
+    { ...ours, update: (row: number) => subject.inTransaction(row) },
+    {
+      system: driver,
+      version: driverVersion,
       ours: false,
-      figures: await measure({ inFlight, start: bare }, options),
-    })
+      update: (row: number) => subject.bare(row),
+    },
+    ...(floor ? [{ system: 'floor', version: process.version, ours: false, update: floor }] : []),
+  ].map(({ update, ...names }) => ({ names, start: fromAsync(() => update(nextId())) }))
+  for (const inFlight of [1, 16]) {
+    // The full warm-up, once for each load.
+    for (const { start } of systems) await measure({ inFlight, start, durationMs: 1 }, options)
+    const rounds = systems.map((): Figures[] => [])
+    for (let round = 0; round < roundCountOf(options); round++) {
+      for (const [i, { start }] of systems.entries()) {
+        rounds[i]!.push(
+          await measure({ inFlight, start, warmUpMs: 300, durationMs: 1500 }, options),
+        )
+      }
+    }
+    const name = `1 UPDATE on ${subject.database}, ${inFlight} in flight`
+    for (const [i, { names }] of systems.entries()) {
+      addRounds(report, { case: name, ...names, figures: {} }, rounds[i]!)
+    }
   }
   const statements = await subject.statementsOf(() => subject.inTransaction(nextId()))
   console.log(`1 UPDATE on ${subject.database} in AT mode is ${statements.length} statements:`)
@@ -144,7 +164,7 @@ async function measureJava(
   }
 }
 
-async function openPostgres(coordinator: BenchProcess): Promise<Subject> {
+async function openPostgres(coordinator: BenchProcess, folder: string): Promise<Subject> {
   const server = await startTestPostgres()
   const pool = await server.createPool('bench', { max: poolSize })
   await pool.query(postgresUndoLogDdl())
@@ -155,6 +175,16 @@ async function openPostgres(coordinator: BenchProcess): Promise<Subject> {
   const tx = createTx({ applicationId: 'bench', address: String(coordinator.ready) })
   const at = atPostgres(tx, server.openPool('bench', { max: poolSize }))
   const text = 'UPDATE account SET money = money + 1 WHERE id = $1'
+  const inTransaction = (id: number): Promise<unknown> =>
+    tx.run({ name: 'bench' }, () => at.query(text, [id]))
+  async function statementsOf(work: () => Promise<unknown>): Promise<string[]> {
+    const client = (await pool.connect()) as unknown as DriverClient
+    client.release()
+    return collectStatements(client.connection.constructor.prototype, work)
+  }
+  const statements = await statementsOf(() => inTransaction(1))
+  const updateSql = statements.find((one) => one.startsWith(text))!
+  const floor = await startFloor(pool, folder, updateSql)
   return {
     database: 'PostgreSQL',
     jdbc: {
@@ -166,13 +196,11 @@ async function openPostgres(coordinator: BenchProcess): Promise<Subject> {
     driver: 'pg',
     driverVersion: 'bare',
     bare: (id) => pool.query(text, [id]),
-    inTransaction: (id) => tx.run({ name: 'bench' }, () => at.query(text, [id])),
-    async statementsOf(work) {
-      const client = (await pool.connect()) as unknown as DriverClient
-      client.release()
-      return collectStatements(client.connection.constructor.prototype, work)
-    },
+    inTransaction,
+    floor: (id) => floor.update(id),
+    statementsOf,
     async close() {
+      await floor.close()
       await tx.close()
       await server.stop()
     },
