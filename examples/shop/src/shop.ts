@@ -77,6 +77,8 @@ export interface Shop {
   readonly tracer: Tracer
   /** The services of a purchase that use Settee's SDK, and so have its settings and spans. */
   readonly setteeServices: readonly ServiceName[]
+  /** The current process of each service. */
+  readonly services: readonly ServiceProcess[]
   /** Base address of the control plane's HTTP API. */
   readonly httpUrl: string
   /** Returns a table row for each listener or consumer: name, address, protocol and process. */
@@ -139,6 +141,9 @@ class RunningShop implements Shop {
   get setteeServices(): readonly ServiceName[] {
     return serviceNames.filter((name) => name !== 'account' || this.javaAccount === undefined)
   }
+  get services(): readonly ServiceProcess[] {
+    return this.#instances.map((instance) => this.#processes.get(instance)!)
+  }
   get httpUrl(): string {
     return this.controlPlane.urls[0]!
   }
@@ -197,9 +202,8 @@ class RunningShop implements Shop {
 
   components(): readonly (readonly string[])[] {
     const { nodes } = this.controlPlane
-    const services = this.#instances.map((instance) => this.#processes.get(instance)!)
     const others = [...(this.points?.processes ?? []), ...(this.sidecars?.processes ?? [])]
-    return [...nodes, ...services, ...others].flatMap((one) => {
+    return [...nodes, ...this.services, ...others].flatMap((one) => {
       const runsIn = `process ${one.pid}`
       if (one.listeners.length === 0) return [[one.name, '', 'consumer', runsIn]]
       const isNode = nodes.some((node) => node === one)

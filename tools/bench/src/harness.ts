@@ -55,6 +55,10 @@ const metrics = {
   peakMiB: { unit: 'MiB', higherIsBetter: false },
   residentMiB: { unit: 'MiB', higherIsBetter: false },
   bytesPerItem: { unit: 'B', higherIsBetter: false },
+  flushesPerOp: { unit: 'flushes', higherIsBetter: false },
+  roundTripsPerOp: { unit: 'round trips', higherIsBetter: false },
+  wakeUpsPerOp: { unit: 'wake-ups', higherIsBetter: false },
+  handOffsPerOp: { unit: 'hand-offs', higherIsBetter: false },
 } as const
 
 export type Metric = keyof typeof metrics
