@@ -1,102 +1,119 @@
 /**
- * Compares Settee's coordinator with the Seata server under the same load and protocol, one after
- * the other: global transactions with 0 and 2 AT branches of one lock each, at 1, 64 and 256 in
- * flight. Only the coordinator's CPU time is counted, including phase two, which Seata starts up to
- * a second after its response. Settee responds after fdatasync; Seata uses its default file store
- * with asynchronous flush. Seata is measured both with its default log of every transaction and
- * without it.
+ * Compares Settee's coordinator with the Seata server under the same load and protocol, in turns:
+ * global transactions with 0 and 2 AT branches of one lock each, at 1, 64 and 256 in flight. Only
+ * the coordinator's CPU time is counted, including phase two, which Seata starts up to a second
+ * after its response. Settee responds after its flush; Seata uses its default file store, which
+ * responds before it. Seata is measured both with its default log of every transaction and without
+ * it. With 1 in flight, a bare Node program shows the cost of the flushes and round trips alone.
  */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import {
-  createReport,
-  measure,
-  startProcess,
-  type BenchOptions,
-  type BenchProcess,
-  type Report,
-  type Row,
-} from '@settee/bench'
+import { casesOf, createReport, measure, startProcess } from '@settee/bench'
+import type { BenchOptions, BenchProcess, Figures, Report, Row } from '@settee/bench'
+import { addRounds, roundCountOf } from '@settee/bench/rounds'
 import { measureAtOverhead } from './seata/at-overhead.ts'
+import { connectBareLoad } from './seata/bare-load.ts'
 import { seataServerVersion, startJavaServer } from './seata/java-server.ts'
 import { connectLoad, type Load } from './tx/load.ts'
 import manifest from '../package.json' with { type: 'json' }
 
-const cases = [0, 2].flatMap((branchCount) =>
-  [1, 64, 256].map((inFlight) => ({ branchCount, inFlight })),
-)
+interface Case {
+  readonly branchCount: number
+  readonly inFlight: number
+}
 
 interface Coordinator {
-  readonly system: string
-  readonly version: string
-  readonly ours: boolean
-  readonly start: () => Promise<BenchProcess>
+  readonly names: { readonly system: string; readonly version: string; readonly ours: boolean }
+  readonly process: BenchProcess
+  readonly load: Load
+  readonly maxInFlight: number
 }
+
+const loadNames = ['1', '64', '256']
 
 export async function run(options: BenchOptions): Promise<Row[]> {
   const report = createReport('seata', options)
-  const folder = await mkdtemp(join(tmpdir(), 'settee-bench-seata-'))
-  try {
-    await measureCoordinator(report, options, {
-      system: 'settee',
-      version: manifest.version,
-      ours: true,
-      start: () => startProcess(new URL('./tx/coordinator-process.ts', import.meta.url), [folder]),
-    })
-  } finally {
-    await rm(folder, { recursive: true })
-  }
-  for (const isQuiet of [false, true]) {
-    await measureCoordinator(report, options, {
-      system: isQuiet ? 'seata-server, only warnings logged' : 'seata-server',
-      version: seataServerVersion,
-      ours: false,
-      start: () => startJavaServer(isQuiet),
-    })
-  }
-  await measureAtOverhead(report, options)
+  const chosen = casesOf(options, [...loadNames, 'at'])
+  const loads = chosen.filter((name) => loadNames.includes(name)).map(Number)
+  if (loads.length > 0) await compareCoordinators(report, loads, options)
+  if (chosen.includes('at')) await measureAtOverhead(report, options)
   return report.rows()
 }
 
-async function measureCoordinator(
+async function compareCoordinators(
   report: Report,
+  loads: readonly number[],
   options: BenchOptions,
-  { start, ...names }: Coordinator,
 ): Promise<void> {
-  const coordinator = await start()
-  try {
-    const load = await connectLoad(String(coordinator.ready))
-    // A JVM needs more than 10 s of load until its code is compiled: this and the next warm-up.
-    await measureCase(load, coordinator, { branchCount: 2, inFlight: 64 }, options)
-    for (const one of cases) {
-      const figures = await measureCase(load, coordinator, one, options)
-      report.add({
-        case: `${one.branchCount} branches, ${one.inFlight} in flight`,
-        ...names,
-        figures,
-      })
+  await using stack = new AsyncDisposableStack()
+  const coordinators = await startCoordinators(stack)
+  // A JVM needs more than 10 s of load until its code is compiled.
+  for (const one of coordinators) {
+    const warmUp = { branchCount: 2, inFlight: Math.min(64, one.maxInFlight) }
+    await measureCase(one, warmUp, options.quick ? 1000 : one.maxInFlight === 1 ? 3000 : 12_000)
+  }
+  for (const load of [0, 2].flatMap((branchCount) =>
+    loads.map((inFlight) => ({ branchCount, inFlight })),
+  )) {
+    const able = coordinators.filter(({ maxInFlight }) => load.inFlight <= maxInFlight)
+    const rounds = new Map(able.map((one) => [one, [] as Figures[]]))
+    const durationMs = options.quick ? 500 : load.inFlight === 1 ? 2000 : 4000
+    for (let round = 0; round < roundCountOf(options); round++) {
+      for (const [one, figures] of rounds) figures.push(await measureCase(one, load, durationMs))
     }
-    load.close()
-  } finally {
-    await coordinator.stop()
+    const name = `${load.branchCount} branches, ${load.inFlight} in flight`
+    for (const [{ names }, figures] of rounds)
+      addRounds(report, { case: name, ...names, figures: {} }, figures)
   }
 }
 
+async function startCoordinators(stack: AsyncDisposableStack): Promise<Coordinator[]> {
+  const folder = await mkdtemp(join(tmpdir(), 'settee-bench-seata-'))
+  stack.defer(() => rm(folder, { recursive: true }))
+  const coordinators: Coordinator[] = []
+  async function add(
+    names: Coordinator['names'],
+    started: BenchProcess,
+    isBare = false,
+  ): Promise<void> {
+    stack.defer(() => started.stop())
+    const load = await (isBare ? connectBareLoad : connectLoad)(String(started.ready))
+    stack.defer(() => load.close())
+    coordinators.push({ names, process: started, load, maxInFlight: isBare ? 1 : Infinity })
+  }
+  const startNode = (path: string, mode = 'plain') =>
+    startProcess(new URL(path, import.meta.url), [folder, mode])
+  await add(
+    { system: 'settee', version: manifest.version, ours: true },
+    await startNode('./tx/coordinator-process.ts'),
+  )
+  for (const mode of ['thread pool', 'blocking']) {
+    const names = { system: `bare Node, ${mode}`, version: process.version, ours: false }
+    await add(names, await startNode('./seata/bare-process.ts', mode), true)
+  }
+  for (const isQuiet of [false, true]) {
+    const system = isQuiet ? 'seata-server, only warnings logged' : 'seata-server'
+    await add({ system, version: seataServerVersion, ours: false }, await startJavaServer(isQuiet))
+  }
+  return coordinators
+}
+
 function measureCase(
-  load: Load,
-  coordinator: BenchProcess,
-  { branchCount, inFlight }: (typeof cases)[number],
-  options: BenchOptions,
-): ReturnType<typeof measure> {
+  { load, process }: Coordinator,
+  { branchCount, inFlight }: Case,
+  durationMs: number,
+): Promise<Figures> {
   return measure(
     {
       inFlight,
       start: (done) => load.transaction(branchCount, done),
-      processes: [coordinator],
+      processes: [process],
       ownCpu: false,
       settled: () => load.settled(),
+      warmUpMs: 500,
+      durationMs,
     },
-    options,
+    { quick: false },
   )
 }
