@@ -37,6 +37,32 @@ describe('timer wheel', () => {
     assert.equal(clock.pendingCount, 0)
   })
 
+  test('a long delay wakes the process once per revolution, and not at all once disarmed', () => {
+    const clock = createManualClock()
+    let timerCount = 0
+    const wheel = new TimerWheel({
+      clock: { ...clock, after: (delayMs, tick) => (timerCount++, clock.after(delayMs, tick)) },
+    })
+    const poll = new Alarm(() => assert.fail('expired'))
+    wheel.arm(poll, 30_000)
+    clock.advance(20_000)
+    assert.ok(timerCount <= 6, `${timerCount} timers`)
+    wheel.disarm(poll)
+    assert.equal(clock.pendingCount, 0)
+  })
+
+  test('a short delay is kept while the wheel waits for a long one', () => {
+    const clock = createManualClock()
+    const wheel = new TimerWheel({ clock })
+    const note = (self: Alarm): number => (self.expiredAtMs = clock.monotonic())
+    const [long, short] = [new Alarm(note), new Alarm(note)]
+    wheel.arm(long, 4000)
+    clock.advance(1000)
+    wheel.arm(short, 50)
+    clock.advance(5000)
+    assert.deepEqual([short.expiredAtMs, long.expiredAtMs], [1050, 4000])
+  })
+
   test('a disarmed entry does not expire, and disarming twice is harmless', () => {
     const clock = createManualClock()
     const wheel = new TimerWheel({ clock })

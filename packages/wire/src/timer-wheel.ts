@@ -4,6 +4,7 @@
  * A `setTimeout` per call costs half a microsecond and a heap operation; here arming and disarming
  * are two pointer writes. The list is intrusive: an object with a timeout extends
  * {@link WheelEntry}. The cost is precision: an entry expires up to one tick late, never early.
+ * The timer skips empty slots, so a long poll does not wake an idle process at every tick.
  * The algorithm is from Varghese and Lauck 1987. Netty's equivalent: HashedWheelTimer.
  *
  *        slot 0     slot 1     slot 2   ...   slot 511
@@ -12,7 +13,7 @@
  *          |                   in a later round stays when its slot is processed
  *        entry
  */
-import { durationRange, numberOption, type Clock } from '@settee/kit'
+import { durationRange, numberOption, type Clock, type Timer } from '@settee/kit'
 import { badOption } from './errors.ts'
 
 /** The base class of objects with a timeout in a {@link TimerWheel}. Implement `expire`. */
@@ -57,7 +58,9 @@ export class TimerWheel {
   #originMs: number
   #currentTick = 0
   #armedCount = 0
-  #isTicking = false
+  #timer: Timer | undefined
+  /** The tick until which the timer skips empty slots; 0 if it is set to the next tick. */
+  #sleepEndTick = 0
 
   /** @throws SETTEE_WIRE_BAD_OPTION if a numeric option is out of range. */
   constructor(options: TimerWheelOptions) {
@@ -85,7 +88,8 @@ export class TimerWheel {
   arm(entry: WheelEntry, delayMs: number, nowMs: number = this.#clock.monotonic()): void {
     this.disarm(entry)
     const elapsedMs = nowMs - this.#originMs
-    if (this.#armedCount === 0) this.#wake(elapsedMs)
+    // The wheel does not tick while it is empty, and it need not replay the ticks that it missed.
+    if (this.#armedCount === 0) this.#currentTick = Math.floor(elapsedMs / this.#tickMs)
     entry.dueTick = Math.max(Math.ceil((elapsedMs + delayMs) / this.#tickMs), this.#currentTick + 1)
     const head = this.#slots[entry.dueTick & (this.#slots.length - 1)]!
     entry.previous = head.previous
@@ -93,6 +97,9 @@ export class TimerWheel {
     head.previous!.following = entry
     head.previous = entry
     this.#armedCount++
+    if (entry.dueTick < this.#sleepEndTick) this.#cancelSleep()
+    // One tick, whatever the delay: most calls end before it, and then share this timer.
+    this.#timer ??= this.#clock.after(this.#tickMs, this.#onTick)
   }
 
   /** Time until an armed entry expires, in whole ms and at least 1. */
@@ -108,36 +115,47 @@ export class TimerWheel {
     entry.following.previous = entry.previous
     entry.previous = undefined
     entry.following = undefined
-    this.#armedCount--
+    // A long timer would keep the process alive.
+    if (--this.#armedCount === 0 && this.#sleepEndTick > 0) this.#cancelSleep()
   }
 
-  /**
-   * Moves the wheel to the current tick and restarts it. The wheel does not tick while it is empty,
-   * and it need not replay the ticks that it missed.
-   */
-  #wake(elapsedMs: number): void {
-    this.#currentTick = Math.floor(elapsedMs / this.#tickMs)
-    this.#keepTicking()
+  #cancelSleep(): void {
+    this.#timer!.cancel()
+    this.#timer = undefined
+    this.#sleepEndTick = 0
   }
 
-  #keepTicking(): void {
-    if (this.#isTicking) return
-    this.#isTicking = true
-    this.#clock.after(this.#tickMs, this.#onTick)
+  /** Sets the timer to the next slot that has an entry, at most one revolution ahead. */
+  #sleep(): void {
+    let tick = this.#currentTick + 1
+    while (this.#isSlotEmpty(tick) && tick < this.#currentTick + this.#slots.length) tick++
+    let delayMs = this.#tickMs
+    if (tick > this.#currentTick + 1) {
+      this.#sleepEndTick = tick
+      delayMs = Math.ceil(tick * this.#tickMs - (this.#clock.monotonic() - this.#originMs))
+    }
+    this.#timer = this.#clock.after(Math.max(delayMs, 1), this.#onTick)
+  }
+
+  #isSlotEmpty(tick: number): boolean {
+    const head = this.#slots[tick & (this.#slots.length - 1)]!
+    return head.following === head
   }
 
   readonly #onTick = (): void => {
-    this.#isTicking = false
+    this.#timer = undefined
+    this.#sleepEndTick = 0
     const nowTick = Math.floor((this.#clock.monotonic() - this.#originMs) / this.#tickMs)
     // After a long stall, one pass over all slots finds every entry that is due.
     const tickCount = Math.min(nowTick - this.#currentTick, this.#slots.length)
     const firstTick = this.#currentTick + 1
     this.#currentTick = nowTick
     for (let i = 0; i < tickCount; i++) this.#expireSlot(firstTick + i, nowTick)
-    if (this.#armedCount > 0) this.#keepTicking()
+    if (this.#armedCount > 0 && this.#timer === undefined) this.#sleep()
   }
 
   #expireSlot(tick: number, nowTick: number): void {
+    if (this.#isSlotEmpty(tick)) return
     const head = this.#slots[tick & (this.#slots.length - 1)]!
     const dueEntries: WheelEntry[] = []
     for (let entry = head.following!; entry !== head; entry = entry.following!) {
