@@ -46,6 +46,8 @@ const { O_CREAT, O_TRUNC, O_RDWR, O_DSYNC } = fs.constants
 const usesDsync = process.platform === 'linux'
 /** Node transfers at most 2 GiB per call, so longer transfers are split. */
 const maxTransferBytes = 2 ** 30
+/** How often the link count of a file in use is read, even if its name in /proc is unchanged. */
+const linkCountPeriodMs = 1000
 
 /** Creates a directory and its ancestors so that they survive a power loss. */
 async function makeDir(dir: string): Promise<void> {
@@ -137,6 +139,9 @@ class NodeFile implements JournalFile {
   readonly #isDurable: boolean
   /** Some file systems do not report link counts. */
   readonly #countsLinks: boolean
+  /** The name that /proc showed at the last reading of the link count. */
+  #procName: string | undefined
+  #linkCountReadMs = -Infinity
 
   constructor(fd: number, path: string, stats: fs.Stats, isDurable: boolean) {
     this.#fd = fd
@@ -167,9 +172,8 @@ class NodeFile implements JournalFile {
   }
 
   sync(): Promise<void> {
-    // Detect a deleted file: writes to it succeed, but are lost when the process exits. The check
-    // is cheap, because the inode is in memory.
-    if (this.#countsLinks && fs.fstatSync(this.#fd).nlink === 0) {
+    // Writes to a deleted file succeed, but are lost when the process exits.
+    if (this.#countsLinks && this.#isDeleted()) {
       return Promise.reject(new Error(`${this.#path} was deleted while it was in use`))
     }
     if (this.#isDurable) return Promise.resolve()
@@ -190,10 +194,40 @@ class NodeFile implements JournalFile {
     })
   }
 
+  /**
+   * Neither call waits for the disk. But after an fstat, Linux 6.13 and later give the next write a
+   * new timestamp, so that every flush would also change the inode. The name in /proc has no such
+   * effect, and changes as soon as the file is deleted.
+   */
+  #isDeleted(): boolean {
+    const procName = this.#isDurable ? readProcName(this.#fd) : undefined
+    const nowMs = performance.now()
+    const isSameName = procName !== undefined && procName === this.#procName
+    if (isSameName && nowMs - this.#linkCountReadMs < linkCountPeriodMs) return false
+    // If this name is gone but a hard link remains, the name shows no further change.
+    this.#procName = procName?.endsWith(' (deleted)') === true ? undefined : procName
+    this.#linkCountReadMs = nowMs
+    const isDeleted = fs.fstatSync(this.#fd).nlink === 0
+    if (isDeleted) this.#procName = undefined
+    return isDeleted
+  }
+
   /** Adds the path, which errors on a file descriptor lack. */
   #addPath(error: Error): Error {
     error.message += ` '${this.#path}'`
     return error
+  }
+}
+
+/** False after a failure: /proc is not mounted, or this process may not read it. */
+let canReadProc = true
+
+function readProcName(fd: number): string | undefined {
+  try {
+    return canReadProc ? fs.readlinkSync(`/proc/self/fd/${fd}`) : undefined
+  } catch {
+    canReadProc = false
+    return undefined
   }
 }
 
