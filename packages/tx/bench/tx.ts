@@ -3,7 +3,7 @@
  * one lock each, commit, and phase two. The coordinator runs in its own process, and only its CPU
  * time is counted. Every response is sent after its fdatasync.
  *
- * The case "snapshot pause" measures the longest event-loop stall while a coordinator with
+ * The case `pause` measures the longest event-loop stall while a coordinator with
  * 1,000,000 open transactions (20,000 when quick) saves a snapshot. Its peers run without a
  * snapshot, and with one encoded in the main thread. Goal: at most 20 ms more than without.
  */
@@ -11,6 +11,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import {
+  casesOf,
   createReport,
   measure,
   startProcess,
@@ -19,6 +20,7 @@ import {
   type Row,
 } from '@settee/bench'
 import { connectLoad } from './tx/load.ts'
+import { measureLoads } from './tx/loads.ts'
 import type { Pauses } from './tx/snapshot-pause.ts'
 import manifest from '../package.json' with { type: 'json' }
 
@@ -40,6 +42,14 @@ const systems = {
 
 export async function run(options: BenchOptions): Promise<Row[]> {
   const report = createReport('tx', options)
+  const measurements = { modes: measureModes, loads: measureLoads, pause: measurePauses }
+  const chosen = casesOf(options, Object.keys(measurements))
+  for (const [name, measureCase] of Object.entries(measurements))
+    if (chosen.includes(name)) await measureCase(options, report)
+  return report.rows()
+}
+
+async function measureModes(options: BenchOptions, report: Report): Promise<void> {
   for (const [branchCount, mode] of cases) {
     const folder = await mkdtemp(join(tmpdir(), 'settee-bench-tx-'))
     const coordinator = await startProcess(
@@ -67,8 +77,6 @@ export async function run(options: BenchOptions): Promise<Row[]> {
       figures,
     })
   }
-  await measurePauses(options, report)
-  return report.rows()
 }
 
 async function measurePauses({ quick }: BenchOptions, report: Report): Promise<void> {

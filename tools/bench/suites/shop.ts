@@ -49,11 +49,11 @@ export async function run(options: BenchOptions): Promise<Row[]> {
     await settle(shop)
     return figures
   }
-  await runLoad(8, options.quick ? 1000 : 25_000)
+  await runLoad(8, options.quick ? 1000 : 20_000)
   const rounds = new Map(loads.map((inFlight) => [inFlight, [] as Map<string, Figures>[]]))
   for (let round = 0; round < roundCountOf(options); round++) {
     for (const inFlight of loads) {
-      const load = () => runLoad(inFlight, options.quick ? 1000 : 4000)
+      const load = () => runLoad(inFlight, options.quick ? 1000 : 3000)
       rounds.get(inFlight)!.push(await measureRound(participants, load, buy.count))
     }
   }
