@@ -51,7 +51,8 @@ async function compareCoordinators(
   // A JVM needs more than 10 s of load until its code is compiled.
   for (const one of coordinators) {
     const warmUp = { branchCount: 2, inFlight: Math.min(64, one.maxInFlight) }
-    await measureCase(one, warmUp, options.quick ? 1000 : one.maxInFlight === 1 ? 3000 : 12_000)
+    const isJava = one.names.version === seataServerVersion
+    await measureCase(one, warmUp, options.quick ? 1000 : isJava ? 12_000 : 3000)
   }
   for (const load of [0, 2].flatMap((branchCount) =>
     loads.map((inFlight) => ({ branchCount, inFlight })),
