@@ -3,29 +3,46 @@
  * process. Traces are off, as the peers have none, unless a row says "traced".
  *
  *     calls        jobs per CPU second, against BullMQ and pg-boss
- *     cron         100,000 jobs of which 1,000 fire each second: delay, memory, snapshot, restart
+ *     single       the same with one enqueue at a time, against BullMQ and bare Node
+ *     backlog      waiting jobs and open sagas, at a usual size and at ten times that size
+ *     cron         100,000 jobs of which 1,000 fire each second: delay and memory
+ *     small-heap   the same with V8 flags that limit the heap
+ *     snapshot     the snapshot and the restart of those jobs
  *     burst        100,000 jobs that are due in the same second, and one beside them
  *     next-times   100,000 next times in zones, against croner and cron-parser
  */
-import { casesOf, createReport, type BenchOptions, type Row } from '@settee/bench'
-import { measureCalls } from './scheduler/calls.ts'
-import { measureBurst, measureCron } from './scheduler/many-jobs.ts'
+import { casesOf, createReport } from '@settee/bench'
+import type { BenchOptions, Finding, Report, Row } from '@settee/bench'
+import { measureBacklogs } from './scheduler/backlog.ts'
+import { measureCalls, measureSingleCalls } from './scheduler/calls.ts'
+import {
+  measureBurst,
+  measureCron,
+  measureSmallHeap,
+  measureSnapshot,
+} from './scheduler/many-jobs.ts'
 import { measureNextTimes } from './scheduler/next-times.ts'
 import { keepCompiledCode } from './scheduler/settee.ts'
 
-const cases = {
+const cases: Record<string, (report: Report, options: BenchOptions) => Promise<void>> = {
   calls: measureCalls,
+  single: measureSingleCalls,
+  backlog: measureBacklogs,
   cron: measureCron,
-  burst: measureBurst,
-  'next-times': measureNextTimes,
+  'small-heap': measureSmallHeap,
+  snapshot: (report, options) => addAll(report, measureSnapshot(options)),
+  burst: (report, options) => addAll(report, measureBurst(options)),
+  'next-times': (report, options) => addAll(report, measureNextTimes(options)),
+}
+
+async function addAll(report: Report, findings: AsyncIterable<Finding>): Promise<void> {
+  for await (const finding of findings) report.add(finding)
 }
 
 export async function run(options: BenchOptions): Promise<Row[]> {
   const report = createReport('scheduler', options)
   const wanted = casesOf(options, Object.keys(cases))
   await keepCompiledCode()
-  for (const name of wanted) {
-    for await (const finding of cases[name as keyof typeof cases](options)) report.add(finding)
-  }
+  for (const name of wanted) await cases[name]!(report, options)
   return [...Map.groupBy(report.rows(), (row) => row.case).values()].flat()
 }

@@ -3,41 +3,59 @@
  * separate processes, and the CPU time of all three counts. "In flight" refers to the enqueues; the
  * worker's concurrency is not limited by it.
  */
-import { fromAsync, measure, type BenchOptions, type Figures, type Finding } from '@settee/bench'
+import { fromAsync, measure } from '@settee/bench'
+import type { BenchOptions, Figures, Report, Workload } from '@settee/bench'
+import { addRounds, roundCountOf } from '@settee/bench/rounds'
 import { familyCpuUsOf } from '@settee/bench/usage'
 import { eventually } from '@settee/interop/report'
-import { startBullMq, startPgBoss } from './peers.ts'
+import { startBullMq, startFloor, startPgBoss } from './peers.ts'
 import { startSettee } from './settee.ts'
 import { patienceMs, type System } from './system.ts'
 
 const payload = { orderId: 20_270_101, account: 'DE02120300000000202051', cents: 1999 }
 const usual = { name: '64 in flight', inFlight: 64, size: 1 }
-const loads = [
-  usual,
-  { name: '1 in flight', inFlight: 1, size: 1 },
-  { name: 'bulks of 500', inFlight: 1, size: 500 },
-]
+const single = { name: '1 in flight', inFlight: 1, size: 1 }
+const bulks = { name: 'bulks of 500', inFlight: 1, size: 500 }
 
-export async function* measureCalls(options: BenchOptions): AsyncGenerator<Finding> {
-  const traced = `${usual.name}, ours traced`
-  for (const start of [startSettee, startBullMq, startPgBoss]) {
-    await using stack = new AsyncDisposableStack()
-    const system = await start(stack)
-    for (const load of options.quick ? [usual] : loads) {
-      const finding = { ...system.label, figures: await measureLoad(system, load, options) }
-      yield { ...finding, case: load.name }
-      if (load === usual && !finding.ours && !options.quick) yield { ...finding, case: traced }
-    }
-  }
-  if (options.quick) return
+type Load = typeof usual
+
+export async function measureCalls(report: Report, options: BenchOptions): Promise<void> {
   await using stack = new AsyncDisposableStack()
-  const system = await startSettee(stack, { isTraced: true })
-  yield { ...system.label, case: traced, figures: await measureLoad(system, usual, options) }
+  const systems = [await startSettee(stack), await startBullMq(stack), await startPgBoss(stack)]
+  for (const load of options.quick ? [usual] : [usual, bulks])
+    await takeTurns(report, systems, load, options)
+}
+
+export async function measureSingleCalls(report: Report, options: BenchOptions): Promise<void> {
+  await using stack = new AsyncDisposableStack()
+  const systems = [await startSettee(stack), await startBullMq(stack)]
+  // One job at a time would take a minute to warm up the code.
+  if (!options.quick)
+    for (const system of systems)
+      await measureLoad(system, usual, { warmUpMs: 3000, durationMs: 0 }, options)
+  await takeTurns(report, [...systems, await startFloor(stack)], single, options)
+}
+
+async function takeTurns(
+  report: Report,
+  systems: readonly System[],
+  load: Load,
+  options: BenchOptions,
+): Promise<void> {
+  const turns = systems.map((system) => ({ system, rounds: [] as Figures[] }))
+  for (let round = 0; round < roundCountOf(options); round++) {
+    const durations = options.quick ? {} : { warmUpMs: round === 0 ? 4000 : 300, durationMs: 2500 }
+    for (const { system, rounds } of turns)
+      rounds.push(await measureLoad(system, load, durations, options))
+  }
+  for (const { system, rounds } of turns)
+    addRounds(report, { ...system.label, case: load.name, figures: {} }, rounds)
 }
 
 async function measureLoad(
   system: System,
-  { inFlight, size }: typeof usual,
+  { inFlight, size }: Load,
+  durations: Pick<Workload, 'warmUpMs' | 'durationMs'>,
   options: BenchOptions,
 ): Promise<Figures> {
   const { worker, storePid } = system
@@ -47,6 +65,7 @@ async function measureLoad(
   let opsPerSecond = 0
   const { opsPerCpuSecond, cpuUsPerOp } = await measure(
     {
+      ...durations,
       inFlight,
       opsPerStart: size,
       start: fromAsync(() => {

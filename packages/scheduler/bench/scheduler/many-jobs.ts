@@ -4,7 +4,8 @@
  * memory are the control plane's, and a peak is the highest since its start.
  */
 import assert from 'node:assert/strict'
-import type { BenchOptions, NodeProcess, Figures, Finding } from '@settee/bench'
+import type { BenchOptions, NodeProcess, Figures, Finding, Report } from '@settee/bench'
+import { addRounds, roundCountOf } from '@settee/bench/rounds'
 import { peakMiBOf } from '@settee/bench/usage'
 import { eventually } from '@settee/interop/report'
 import { sleep } from '@settee/kit'
@@ -21,34 +22,56 @@ import { patienceMs } from './system.ts'
 /** On a large machine V8 lets garbage grow to several times the live heap, unless it is limited. */
 const smallHeap = ['--max-semi-space-size=4', '--heap-growing-percent=20']
 
-export async function* measureCron({ quick }: BenchOptions): AsyncGenerator<Finding> {
-  const count = quick ? 5000 : 100_000
-  const name = `${count.toLocaleString('en')} cron jobs`
-  async function measureSteady(server: Server, worker: NodeProcess): Promise<Figures> {
-    await server.ask('addCron', count)
-    await server.ask('startTraces')
-    // Begins and ends between two seconds.
-    await sleep((quick ? 1500 : 10_500) - (Date.now() % 1000))
-    return watch(server, worker, () => sleep(quick ? 1000 : 45_000))
+export async function measureCron(
+  report: Report,
+  options: BenchOptions,
+  nodeFlags?: readonly string[],
+): Promise<void> {
+  await using stack = new AsyncDisposableStack()
+  const server = await startServer(stack, await makeDataDir(stack), nodeFlags)
+  const worker = await startWorker(stack, server)
+  const count = await addCronJobs(server, options)
+  await worker.ask('takeTotalDelays')
+  const rounds: Figures[] = []
+  while (rounds.length < roundCountOf(options))
+    rounds.push(await watch(server, worker, () => sleep(options.quick ? 1000 : 15_000)))
+  // The median round would hide the worst seconds, so the delays and the peak cover all rounds.
+  const figures = {
+    ...(await worker.ask<Figures>('takeTotalDelays')),
+    peakMiB: peakMiBOf(server.pid),
   }
+  const name = `${count.toLocaleString('en')} cron jobs${nodeFlags ? ', small heap' : ''}`
+  addRounds(report, findingOf(name, figures), rounds)
+}
 
-  if (!quick) {
-    await keepCompiledCode(smallHeap)
-    await using small = new AsyncDisposableStack()
-    const one = await startServer(small, await makeDataDir(small), smallHeap)
-    yield findingOf(`${name}, small heap`, await measureSteady(one, await startWorker(small, one)))
-  }
+export async function measureSmallHeap(report: Report, options: BenchOptions): Promise<void> {
+  if (options.quick) return
+  await keepCompiledCode(smallHeap)
+  await measureCron(report, options, smallHeap)
+}
+
+/** Resolves with the number of jobs after a warm-up, between two seconds. */
+async function addCronJobs(server: Server, { quick }: BenchOptions): Promise<number> {
+  const count = quick ? 5000 : 100_000
+  await server.ask('addCron', count)
+  await server.ask('startTraces')
+  await sleep((quick ? 1500 : 10_500) - (Date.now() % 1000))
+  return count
+}
+
+export async function* measureSnapshot(options: BenchOptions): AsyncGenerator<Finding> {
   await using stack = new AsyncDisposableStack()
   const dataDir = await makeDataDir(stack)
   const firstRun = stack.use(new AsyncDisposableStack())
   const server = await startServer(firstRun, dataDir)
   const worker = await startWorker(firstRun, server)
-  yield findingOf(name, await measureSteady(server, worker))
-  if (!quick) {
+  const count = await addCronJobs(server, options)
+  const name = `${count.toLocaleString('en')} cron jobs`
+  if (!options.quick) {
     await server.ask('beginSnapshot')
     const [startMs, startUs] = [performance.now(), await server.cpuUs()]
     const figures = await watch(server, worker, () => server.ask('endSnapshot'))
-    yield findingOf('… their snapshot', await costOf(server, startMs, startUs))
+    yield findingOf(`${name}, snapshot`, await costOf(server, startMs, startUs))
     yield findingOf('… their firings meanwhile', {
       p50Ms: figures.p50Ms!,
       p99Ms: figures.p99Ms!,
@@ -59,7 +82,7 @@ export async function* measureCron({ quick }: BenchOptions): AsyncGenerator<Find
   const startMs = performance.now()
   const next = await startServer(stack, dataDir)
   assert.ok((await next.ask<number>('jobCount')) >= count)
-  yield findingOf('… their restart', await costOf(next, startMs, 0))
+  yield findingOf(`${name}, restart`, await costOf(next, startMs, 0))
 }
 
 export async function* measureBurst({ quick }: BenchOptions): AsyncGenerator<Finding> {

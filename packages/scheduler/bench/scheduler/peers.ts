@@ -1,8 +1,9 @@
 /**
  * BullMQ and pg-boss on stores that flush before they respond, and are otherwise tuned for
- * throughput.
+ * throughput. Also the bare Node floor.
  */
 import { versionOf } from '@settee/bench'
+import { connectToFloor, floorLabel, startFloorServer } from '@settee/bench/job-floor'
 import { startPostgres } from '@settee/databases/postgres'
 import { startRedis } from '@settee/databases/redis'
 import { Queue } from 'bullmq'
@@ -25,6 +26,29 @@ export async function startBullMq(stack: AsyncDisposableStack): Promise<System> 
     enqueue: (data) => queue.add('call', data),
     enqueueAll: (all) => queue.addBulk(all.map((data) => ({ name: 'call', data }))),
     openCount: () => queue.getJobCountByTypes('waiting', 'active', 'failed'),
+  }
+}
+
+/** The floor takes one enqueue at a time. */
+export async function startFloor(stack: AsyncDisposableStack): Promise<System> {
+  const server = await startFloorServer(stack)
+  const { port, pid } = server.ready
+  let onStored: () => void
+  const send = await connectToFloor(stack, port, () => onStored())
+  const enqueue = () =>
+    new Promise<void>((resolve) => {
+      onStored = resolve
+      send('enqueue')
+    })
+  return {
+    label: floorLabel,
+    storePid: pid,
+    worker: await startChild(stack, 'floor-process.ts', [String(port)]),
+    enqueue,
+    async enqueueAll(all) {
+      for (const _ of all) await enqueue()
+    },
+    openCount: () => server.ask('openCount'),
   }
 }
 

@@ -49,6 +49,12 @@ reportReady(
       Promise.all(ctx.modules.map(async ({ instance }) => instance.timeline?.('order-42'))),
     jobCount: () => state.jobs.size,
     openCount: () => state.firings.size,
+    runCount: () => state.leases.size,
+    /** Needs the flag --expose-gc. */
+    liveBytes() {
+      gc!()
+      return process.memoryUsage().heapUsed
+    },
     addCron: (count: number) => addAll(count, cronOf),
     async addBurst(count: number, at: string) {
       await catalog.edit('beside', { fixedRateMs: 100, overlap: 'beside', catchUp: 'all' })

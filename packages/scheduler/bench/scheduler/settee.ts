@@ -70,6 +70,6 @@ export async function startSettee(
   }
 }
 
-function argvOf({ url }: Server, isTraced: boolean): string[] {
+export function argvOf({ url }: Server, isTraced: boolean): string[] {
   return [`--url=${url}`, '--log.level=warn', `--observe.traces=${isTraced}`]
 }

@@ -4,6 +4,7 @@ import { createApp, schedule } from 'settee'
 
 let count = 0
 const delaysMs = { mass: [] as number[], beside: [] as number[] }
+const takenDelaysMs: number[][] = []
 const options = { workerConcurrency: 1024 }
 const app = createApp({ name: 'bench' }).use(schedule('call', options, () => void count++))
 for (const [name, delays] of Object.entries(delaysMs)) {
@@ -16,6 +17,11 @@ await app.start({ argv: [...process.argv.slice(2), '--job.concurrency=2048'] })
 reportReady(null, {
   count: () => count,
   countOf: (name: keyof typeof delaysMs) => delaysMs[name].length,
-  takeDelays: (name: keyof typeof delaysMs) =>
-    quantilesOf(Float64Array.from(delaysMs[name].splice(0))),
+  takeDelays(name: keyof typeof delaysMs) {
+    takenDelaysMs.push(delaysMs[name].splice(0))
+    return quantilesOf(Float64Array.from(takenDelaysMs.at(-1)!))
+  },
+  /** Covers all delays since its previous call. */
+  takeTotalDelays: () =>
+    quantilesOf(Float64Array.from([...takenDelaysMs.splice(0), delaysMs.mass.splice(0)].flat())),
 })

@@ -67,7 +67,7 @@ export class Roster {
   /** Incremented whenever the members of any pool may have changed. */
   version = 1
   readonly #pools = new WeakMap<Policy, Pool>()
-  readonly #workers = new WeakMap<Job, Record<'all' | 'allowed', readonly Member[]>>()
+  readonly #restrictedJobs = new WeakMap<Job, Record<'all' | 'allowed', readonly Member[]>>()
 
   memberOf(id: string, silenceMs: number): Member {
     if (!this.members.has(id)) this.members.set(id, new Member(id, silenceMs))
@@ -90,12 +90,13 @@ export class Roster {
   /** The members of the job's pool that have the right to run it. */
   workersOf(job: Job): readonly Member[] {
     const all = this.poolOf(job.policy).members
-    let workers = this.#workers.get(job)
-    if (workers?.all !== all) {
-      workers = { all, allowed: all.filter(({ rights }) => rights('run', job.name) === undefined) }
-      this.#workers.set(job, workers)
-    }
-    return workers.allowed
+    if (job.checkedPool === all) return all
+    const restricted = this.#restrictedJobs.get(job)
+    if (restricted?.all === all) return restricted.allowed
+    const allowed = all.filter(({ rights }) => rights('run', job.name) === undefined)
+    if (allowed.length === all.length) return (job.checkedPool = all)
+    this.#restrictedJobs.set(job, { all, allowed })
+    return allowed
   }
 
   /** Whether a member of the job's pool lacks the right to run it. */

@@ -54,6 +54,11 @@ export interface Job {
   /** The planner's next time and state for this job. The journal stores neither field. */
   dueAt: number
   plan: 'none' | 'timed' | 'due' | 'firing' | 'crowded'
+  /**
+   * The roster's last list of workers that all had the right to run this job. It is not stored. A
+   * map in the roster would take 250 bytes per job.
+   */
+  checkedPool: readonly unknown[] | undefined
 }
 
 export class Backlog {
@@ -194,6 +199,7 @@ export function makeJob(id: number, name: string): Job {
   return {
     id, name, version: 0, timing: defaultTiming, policy: defaultPolicy, payload: '', declared: '', edits: '',
     isPaused: false, cursor: 0, firedAt: 0, backlog: undefined, dueAt: Infinity, plan: 'none',
+    checkedPool: undefined,
   }
 }
 

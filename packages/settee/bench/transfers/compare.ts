@@ -1,9 +1,10 @@
 /**
- * The harness of the benchmarks tcc, xa and saga. It runs one system after another on one
+ * The harness of the benchmarks tcc, xa and saga. The systems take turns on one
  * PostgreSQL with fsync on. This process is the application. See tools/bench/README.md.
  */
-import { createReport, fromAsync, measure, versionOf } from '@settee/bench'
-import type { BenchOptions, Row } from '@settee/bench'
+import { casesOf, createReport, fromAsync, measure, versionOf } from '@settee/bench'
+import type { BenchOptions, Figures, Row, Workload } from '@settee/bench'
+import { addRounds, roundCountOf } from '@settee/bench/rounds'
 import { familyCpuUsOf } from '@settee/bench/usage'
 import { startPostgres } from '@settee/databases/postgres'
 import {
@@ -14,13 +15,15 @@ import {
   resetAccounts,
   type Statement,
 } from './bank.ts'
-import { inOrder, type Starter } from './system.ts'
+import { inOrder, type Starter, type System, type Variant } from './system.ts'
 
-/** The first load also warms up the code for the second. */
-const loads = [
-  { inFlight: 32, warmUpMs: 6000, durationMs: 3000 },
-  { inFlight: 1, warmUpMs: 500, durationMs: 3000 },
-]
+type Load = Pick<Workload, 'inFlight' | 'warmUpMs' | 'durationMs'>
+
+interface Contestant extends Variant {
+  readonly system: System
+}
+
+const warmUpMs = 6000
 const quickly = { warmUpMs: 20, durationMs: 150 }
 /** A vacuum or checkpoint would be charged to whichever system runs next. */
 const args = ['--fsync=on', '--autovacuum=off', '--max_wal_size=4GB', '--shared_buffers=256MB']
@@ -31,36 +34,56 @@ export async function compare(
   options: BenchOptions,
   starters: readonly Starter[],
 ): Promise<Row[]> {
+  const loads = casesOf(options, ['32', '1']).map(Number)
   await using outer = new AsyncDisposableStack()
   const { url, pid } = outer.adopt(await startPostgres({ args }), (one) => one.stop())
   const database = { cpuUs: () => Promise.resolve(familyCpuUsOf(pid)) }
   const auditor = openPool(outer, url)
   const report = createReport(name, options)
-  const sqlCpuUs = new Map<string, number>()
+  const contestants: Contestant[] = []
   for (const start of starters) {
-    await using stack = new AsyncDisposableStack()
-    const { label, variants, processes = [] } = await start(stack, url)
-    for (const { guarantee, driver, transfer } of variants) {
-      for (const load of loads) {
-        await resetAccounts(auditor)
-        let count = 0
-        const workload = {
-          ...load,
-          ...(guarantee === undefined && { warmUpMs: load.warmUpMs / 2 }),
-          ...(options.quick && quickly),
-          start: fromAsync(() => transfer(count++ % pairCount)),
-          processes: [database, ...processes],
-        }
-        const { opsPerCpuSecond: _, ...figures } = await measure(workload, options)
-        // Checks immediately, because work that continued after the transfers would have escaped
-        // the measurement.
-        await checkBalances(auditor, count)
-        const key = `${driver} ${load.inFlight}`
-        if (guarantee === undefined) sqlCpuUs.set(key, figures.cpuUsPerOp!)
-        const beside = guarantee && { cpuUsBesideSql: figures.cpuUsPerOp! - sqlCpuUs.get(key)! }
-        const title = `${load.inFlight} in flight, ${guarantee ?? 'SQL alone'}`
-        report.add({ ...label, case: title, figures: { ...figures, ...beside } })
+    const system = await start(outer, url)
+    contestants.push(...system.variants.map((variant) => ({ ...variant, system })))
+  }
+
+  async function measureTurn({ system, transfer }: Contestant, load: Load): Promise<Figures> {
+    await resetAccounts(auditor)
+    let count = 0
+    const workload = {
+      ...load,
+      ...(options.quick && quickly),
+      start: fromAsync(() => transfer(count++ % pairCount)),
+      processes: [database, ...(system.processes ?? [])],
+    }
+    const { opsPerCpuSecond: _, ...figures } = await measure(workload, options)
+    // Checks immediately, because work that continued after the transfers would have escaped the
+    // measurement.
+    await checkBalances(auditor, count)
+    return figures
+  }
+
+  for (const one of options.quick ? [] : contestants) {
+    const inFlight = Math.min(32, one.maxInFlight ?? Infinity)
+    const share = one.guarantee === undefined ? 0.5 : 1
+    await measureTurn(one, { inFlight, warmUpMs: share * warmUpMs, durationMs: 0 })
+  }
+  for (const inFlight of loads) {
+    const turns = contestants
+      .filter(({ maxInFlight = Infinity }) => inFlight <= maxInFlight)
+      .map((one) => ({ ...one, rounds: [] as Figures[] }))
+    for (let round = 0; round < roundCountOf(options); round++) {
+      const sqlCpuUs = new Map<string, number>()
+      for (const turn of turns) {
+        const { guarantee, driver, rounds } = turn
+        const figures = await measureTurn(turn, { inFlight, warmUpMs: 300, durationMs: 2000 })
+        if (guarantee === undefined) sqlCpuUs.set(driver, figures.cpuUsPerOp!)
+        const beside = guarantee && { cpuUsBesideSql: figures.cpuUsPerOp! - sqlCpuUs.get(driver)! }
+        rounds.push({ ...figures, ...beside })
       }
+    }
+    for (const { system, guarantee, rounds } of turns) {
+      const title = `${inFlight} in flight, ${guarantee ?? 'SQL alone'}`
+      addRounds(report, { ...system.label, case: title, figures: {} }, rounds)
     }
   }
   return report.rows().toSorted((a, b) => Number(a.case > b.case) - Number(a.case < b.case))

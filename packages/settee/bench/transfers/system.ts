@@ -17,6 +17,8 @@ export interface Variant {
    */
   readonly driver: Driver
   readonly transfer: Transfer
+  /** Default: no limit. */
+  readonly maxInFlight?: number
 }
 
 export interface System extends Pick<Workload, 'processes'> {

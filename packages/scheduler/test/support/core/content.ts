@@ -20,7 +20,7 @@ export function contentOf(state: State): string {
   ])
 }
 
-function jobOf({ backlog, dueAt: _dueAt, plan: _plan, ...job }: Job): unknown {
+function jobOf({ backlog, dueAt: _dueAt, plan: _plan, checkedPool: _pool, ...job }: Job): unknown {
   if (backlog === undefined) return job
   const { firings, queued: _, live: _live, ...counts } = backlog
   return [job, counts, Array.from(firings, ({ id }) => id)]
