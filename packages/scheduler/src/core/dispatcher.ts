@@ -120,6 +120,7 @@ export class Dispatcher {
     }
     if (this.#rosterVersion !== roster.version) this.#servableLanes = new Set(this.#lanes.values())
     this.#rosterVersion = roster.version
+    if (this.#servableLanes.size === 0) return this.#suspects.reserve([])
     const lanes = [...this.#servableLanes].sort(
       (one, other) => other.priority - one.priority || one.lastToken - other.lastToken,
     )
@@ -266,16 +267,16 @@ export class Dispatcher {
     const last = this.#lastUsedLane
     const matchesLastLane =
       last?.policy === policy && last.priority === priority && last.home === home
-    if (
+    const hasLastKey =
       matchesLastLane &&
       last.job === job &&
       last.isUnsplit === isUnsplit &&
-      last.isolation === isolation &&
-      last.count > 0
-    )
-      return last
+      last.isolation === isolation
+    if (hasLastKey && last.count > 0) return last
     const keyParts = [policy.group, policy.groupConcurrency, priority, home, isUnsplit, isolation]
-    const key = this.#ports.roster.poolOf(policy).key + JSON.stringify([...keyParts, job?.id])
+    const key = hasLastKey
+      ? last.key
+      : this.#ports.roster.poolOf(policy).key + JSON.stringify([...keyParts, job?.id])
     let lane = this.#lanes.get(key)
     if (lane === undefined) {
       // prettier-ignore
