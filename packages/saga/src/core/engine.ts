@@ -99,7 +99,7 @@ function switchDirection(pass: Pass): string {
   }
   if (pass.isCompensating && sagaLog.slots.has(key) && !key.endsWith(undoSuffix))
     return messageCatalog.format('saga.alreadyCompensating', { key, undoKey: key + undoSuffix })
-  return messageCatalog.format('saga.notAtStep', { key, action: String(order) })
+  return order === undefined ? '' : messageCatalog.format('saga.notAtStep', { key, action: order })
 }
 
 /** Returns the final status, if there is one. Called when no step is running or waiting. */
