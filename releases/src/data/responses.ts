@@ -20,6 +20,9 @@ const recordedPaths: Readonly<Record<string, RegExp>> = {
   '/alerts/quiets': /22:00-07:00/,
   '/alerts/rules': /shop_refunds_total/,
   '/sharding/rules/shop': /user_id/,
+  '/access/rules/ledger': /billing/,
+  '/access/tokens': /^(?=.*billing)(?=.*reports)(?=.*"revokedAt":\d)/,
+  '/access/certificates': /(ab:?){32}/i,
   '/login/users': /"ada"/,
   '/system/changes': /fixture/,
 }

@@ -30,6 +30,11 @@ export async function configure(api: Api): Promise<string> {
   const condition = 'rate(shop_refunds_total[5m]) > 2'
   await api('PUT /alerts/rules/refunds', { condition, severity: 'critical', missing: 'ignore' })
   await api('PUT /alerts/quiets/night', { hours: '22:00-07:00', timeZone: 'Asia/Shanghai' })
+  await post('/access/rules/ledger', { values: { topics: { ledger: { send: ['billing'] } } } })
+  await post('/access/tokens', { service: 'billing' })
+  const stolen = await post<{ id: string }>('/access/tokens', { service: 'reports' })
+  await post(`/access/tokens/${stolen.id}/revoke`)
+  await post(`/access/certificates/${'ab'.repeat(32)}/revoke`)
   return (await post<{ password: string }>('/login/users/ada/add', { role: 'operator' })).password
 }
 
