@@ -5,7 +5,7 @@ import { assert } from '@settee/kit'
 import { i32At } from './big-endian.ts'
 import type { BoltFrame } from './frame.ts'
 import { findFieldEnd, isNull, type HeaderKey } from './header-map.ts'
-import { internedText, sameBytes, utf8Text } from './text.ts'
+import { internedSecret, internedText, sameBytes, utf8Text } from './text.ts'
 
 const notFound = -1
 
@@ -83,6 +83,13 @@ export class HeaderReader {
     const at = this.#findValueOffset(key)
     if (at === notFound) return undefined
     return internedText(this.#bytes, at + 4, at + 4 + i32At(this.#bytes, at))
+  }
+
+  /** Like {@link name}, for a credential that recurs. */
+  secret(key: HeaderKey): string | undefined {
+    const at = this.#findValueOffset(key)
+    if (at === notFound) return undefined
+    return internedSecret(this.#bytes, at + 4, at + 4 + i32At(this.#bytes, at))
   }
 
   #indexOf(bytes: Buffer, keyAt: number, keyBytes: number): number {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
-import { TextCache } from './text.ts'
+import { internedSecret, TextCache } from './text.ts'
 
 test('a cached name always matches its bytes', () => {
   // Two slots, so that names collide all the time.
@@ -26,5 +26,17 @@ test('names that differ in one byte are distinguished', () => {
     right[at]! ^= 1
     assert.equal(cache.text(left, 0, left.length), left.toString())
     assert.equal(cache.text(right, 0, right.length), right.toString())
+  }
+})
+
+test('a cached secret is returned only for the same bytes', () => {
+  const read = (bytes: Buffer): string => internedSecret(bytes, 0, bytes.length)
+  for (const size of [0, 2, 3, 105, 128, 129]) {
+    const known = Buffer.alloc(size, 'a')
+    for (let at = 0; at <= size; at++) {
+      const changed = Buffer.from(known).fill('b', at, Math.min(at + 1, size))
+      for (const bytes of [known, known, changed, known, known.subarray(at)])
+        assert.equal(read(bytes), bytes.toString())
+    }
   }
 })

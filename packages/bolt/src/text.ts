@@ -57,6 +57,31 @@ export class TextCache {
   }
 }
 
+const maxSecretBytes = 128
+const secretSlotCount = 256
+const secretTexts = Array.from({ length: secretSlotCount }, () => '')
+const secretBytes = new Uint8Array(secretSlotCount * maxSecretBytes)
+const secretSizes = new Uint8Array(secretSlotCount)
+
+/**
+ * Like {@link internedText}, for a credential that recurs. The comparison always reads all bytes, so
+ * its duration does not show how much of another caller's credential a value has matched. An eviction
+ * can reveal only the number of the slot.
+ */
+export function internedSecret(bytes: Buffer, start: number, end: number): string {
+  const size = end - start
+  if (size < 3 || size > maxSecretBytes) return utf8Text(bytes, start, end)
+  // The last character of base64 has few possible values.
+  const slot = (bytes[end - 2]! * 31 + bytes[end - 3]!) % secretSlotCount
+  const slotStart = slot * maxSecretBytes
+  let difference = secretSizes[slot]! ^ size
+  for (let i = 0; i < size; i++) difference |= bytes[start + i]! ^ secretBytes[slotStart + i]!
+  if (difference === 0) return secretTexts[slot]!
+  bytes.copy(secretBytes, slotStart, start, end)
+  secretSizes[slot] = size
+  return (secretTexts[slot] = utf8Text(bytes, start, end))
+}
+
 const sharedCache = new TextCache()
 
 /** Decodes a name, see {@link TextCache}; one cache serves all connections. */

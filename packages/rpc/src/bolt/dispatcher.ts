@@ -148,7 +148,7 @@ export class BoltDispatcher {
       }
       const context = readContext(request, headers, runner.readArrivalTime())
       call = new BoltServerCall(request, context, session, format)
-      call.proof = headers.text(proofHeader)
+      call.proof = headers.secret(proofHeader)
       call.forwardedName = headers.name(forwardedHeader)
     } catch (error) {
       const unreadCall = new BoltServerCall(frame, {}, session, format)
