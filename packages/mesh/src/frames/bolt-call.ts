@@ -64,6 +64,8 @@ export class BoltCall extends FrameCall {
   /** What routes see. For older callers, it also has the properties of the SofaRequest. */
   #map = noHeaders
   #decoded: Map<string, string> | undefined
+  #service: string | undefined
+  #method: string | undefined
 
   constructor(caller: Caller, codec: FrameCodec, frame: BoltFrame, start: number, end: number) {
     super(caller, codec, frame.bytes, start, end)
@@ -83,12 +85,12 @@ export class BoltCall extends FrameCall {
 
   /** A server prefers `service`, because a mesh routes by rewriting it. */
   get service(): string {
-    const headers = this.#headers
-    return headers.name(service) ?? headers.name(targetService) ?? ''
+    this.#service ??= this.#headers.name(service) ?? this.#headers.name(targetService) ?? ''
+    return this.#service
   }
 
   get method(): string {
-    return this.#headers.name(methodName) ?? ''
+    return (this.#method ??= this.#headers.name(methodName) ?? '')
   }
 
   get tag(): string {
@@ -105,7 +107,7 @@ export class BoltCall extends FrameCall {
   }
 
   header(name: string): string | undefined {
-    if (name === proofHeader.name) return this.#headers.text(proofHeader)
+    if (name === proofHeader.name) return this.#headers.secret(proofHeader)
     if (name === forwardedHeader.name) return this.#headers.name(forwardedHeader)
     return (this.#decoded ??= decodeHeaders(this.#map)).get(name)
   }
@@ -213,9 +215,10 @@ export class BoltCall extends FrameCall {
   /** @throws if the request is from SOFARPC, and its names cannot be read. */
   #readHeaders(): void {
     const { bytes, headerStart, contentStart } = this.#ownMap
+    this.#service = this.#method = undefined
     try {
       this.#map = this.#ownMap
-      if (this.#headers.name(methodName) !== undefined) return
+      if ((this.#method = this.#headers.name(methodName)) !== undefined) return
       if (!this.#isHessian || !this.#isFromSofaRpc) return
       const writer = new ByteWriter(1024)
       writeRequestAsHeaders(writer, bytes, contentStart, this.sizeBytes)

@@ -53,6 +53,10 @@ function flushAll(): void {
   }
 }
 
+function keepSpare(buffer: Buffer): void {
+  if (buffer.length === spareBytes && spareBuffers.length < maxSpareCount) spareBuffers.push(buffer)
+}
+
 export class Link {
   handler: LinkHandler = ignoringHandler
   /** The output buffer. `reserve` may replace it. */
@@ -79,6 +83,8 @@ export class Link {
   /** The write that libuv has not finished, and the part of it that was left at the last sweep. */
   #writing: Buffer | undefined
   #sweptUnsentBytes = 0
+  /** The buffer of which `#writing` is a part. */
+  #writingOutput = empty
   #hasRead = true
   #hasWritten = true
   #isDirty = false
@@ -205,16 +211,20 @@ export class Link {
     if (this.#outputLength > 0) {
       const bytes = this.output.subarray(0, this.#outputLength)
       const socket = this.#socket
-      socket.write(bytes)
+      // TLS finishes a write only in a later turn, and an empty write would cost it a system call.
+      const hasCallback = 'encrypted' in socket
+      if (hasCallback) socket.write(bytes, () => this.#onWritten(socket, bytes))
+      else socket.write(bytes)
       this.writeCount++
       if (socket.errored !== null) return this.#readLastBytes()
       this.#hasWritten = true
       if (socket.writableLength > 0) {
         this.#writing = bytes
+        this.#writingOutput = this.output
         this.output = empty
         this.#outputLength = 0
-        // Only an unfinished write gets a callback, because a callback costs a tick.
-        socket.write(empty, () => this.#onWritten(socket))
+        // Otherwise only an unfinished write gets a callback, because a callback costs a tick.
+        if (!hasCallback) socket.write(empty, () => this.#onWritten(socket, bytes))
         return
       }
       this.#recycleOutput()
@@ -455,8 +465,7 @@ export class Link {
   }
 
   #recycleOutput(): void {
-    const isSpare = this.output.length === spareBytes && this.#forward === undefined
-    if (isSpare && spareBuffers.length < maxSpareCount) spareBuffers.push(this.output)
+    if (this.#forward === undefined) keepSpare(this.output)
     this.output = empty
     this.#outputLength = 0
   }
@@ -472,8 +481,10 @@ export class Link {
     this.#recycleOutput()
   }
 
-  #onWritten(socket: Socket): void {
-    if (socket !== this.#socket || socket.destroyed) return
+  #onWritten(socket: Socket, bytes: Buffer): void {
+    if (socket !== this.#socket || socket.destroyed || bytes !== this.#writing) return
+    keepSpare(this.#writingOutput)
+    this.#writingOutput = empty
     this.#writing = undefined
     this.#hasWritten = true
     this.flush()
