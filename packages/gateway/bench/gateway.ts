@@ -81,7 +81,7 @@ async function measureTurn(
   quick: boolean,
 ): Promise<Figures> {
   const processes = pids.map((pid) => ({ cpuUs: async () => cpuUsOf(pid) }))
-  const warmUpMs = quick ? 200 : isCompiling ? 6000 : 400
+  const warmUpMs = quick ? 200 : isCompiling ? 10_000 : 400
   const timed = { ...workload, processes, ownCpu: false, warmUpMs, durationMs: quick ? 400 : 2000 }
   const { opsPerCpuSecond: _, ...figures } = await measure(timed, { quick })
   return figures

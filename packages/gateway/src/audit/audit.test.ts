@@ -164,3 +164,27 @@ test('invented names fill neither the counters nor the list of refusals', async 
   const refusals: StoredEntry[] = audit.refusals()
   assert.deepEqual([refusals.length, refusals[0]!.resource], [100, 'r599'])
 })
+
+test('consecutive entries keep their own fields and times', async (t) => {
+  const { start, read, clock } = createFixture(t)
+  const audit = await start()
+  const changes: Partial<AuditEntry>[] = [
+    { kind: 'try' },
+    { direction: 'out' },
+    { site: 'shop' },
+    { caller: 'mail' },
+    { resource: 'com.shop.Stock' },
+    { method: 'refund' },
+    { outcome: 'failed' },
+    { code: 'EXCEPTION' },
+  ]
+  const expected = changes
+    .flatMap((change) => [call, { ...call, ...change }])
+    .map((entry) => {
+      clock.advance(101)
+      audit.record(entry)
+      return { ...entry, v: 1, time: new Date(clock.now()).toISOString() }
+    })
+  await audit.close()
+  assert.deepEqual((await read()).slice(1, -1), expected)
+})

@@ -35,6 +35,7 @@ interface AuditHost {
 const batchMs = 10
 const syncEveryMs = 1000
 const chunkLength = 4096
+const timeEndings = Array.from({ length: 1000 }, (_, ms) => `${String(ms).padStart(3, '0')}Z`)
 /** At half of it new calls are refused, which leaves space for the running ones. */
 const maxBufferBytes = 16 * 2 ** 20
 
@@ -61,7 +62,8 @@ class FileAudit implements AuditLog {
   #unwritten: Buffer = Buffer.alloc(0)
   #unreportedLossCount = 0
   #lostCount = 0
-  #time = { at: 0, text: '' }
+  /** The last second in which a line was added, and its time up to the milliseconds. */
+  #second = { at: -1, text: '' }
   #nextSyncMs = 0
   #timer: Timer | undefined
   #round: Promise<void> | undefined
@@ -130,9 +132,11 @@ class FileAudit implements AuditLog {
   }
 
   #now(): string {
-    const at = this.#ctx.clock.now()
-    if (at !== this.#time.at || at === 0) this.#time = { at, text: new Date(at).toISOString() }
-    return this.#time.text
+    const now = Math.floor(this.#ctx.clock.now())
+    const ms = now % 1000
+    const at = now - ms
+    if (at !== this.#second.at) this.#second = { at, text: new Date(at).toISOString().slice(0, -4) }
+    return this.#second.text + timeEndings[ms]!
   }
 
   #addEvent(kind: AuditEvent['kind'], detail: string): void {

@@ -21,6 +21,7 @@ export interface AuditEvent {
   readonly detail: string
 }
 
+const lineStart = `{"v":${auditVersion},"time":"`
 const needsEscape = /[^ !#-[\]-~]/
 
 function escape(text: string): string {
@@ -28,14 +29,43 @@ function escape(text: string): string {
   return printable(JSON.stringify(text.slice(0, maxTextLength))).slice(1, -1)
 }
 
+/** The fields from `kind` to `code` of the last entry of each method, which mostly recur. */
+const lastByMethod = new Map<string, { readonly entry: AuditEntry; readonly text: string }>()
+const maxKnownMethods = 1024
+
+function encodeRecurringFields(entry: AuditEntry): string {
+  const { kind, direction, site, caller, resource, method, outcome, code } = entry
+  const last = lastByMethod.get(method)
+  if (last !== undefined && haveSameFields(last.entry, entry)) return last.text
+  // Unlike `+`, `join` returns a flat string, which is faster to copy.
+  const text = [
+    `","kind":"${kind}","direction":"${direction}"`,
+    `,"site":"${escape(site)}","caller":"${escape(caller)}"`,
+    `,"resource":"${escape(resource)}","method":"${escape(method)}"`,
+    `,"outcome":"${outcome}","code":"${escape(code)}","durationMs":`,
+  ].join('')
+  if (lastByMethod.size === maxKnownMethods) lastByMethod.clear()
+  if (outcome === 'ok') lastByMethod.set(method, { entry, text })
+  return text
+}
+
+function haveSameFields(one: AuditEntry, other: AuditEntry): boolean {
+  return (
+    one.kind === other.kind &&
+    one.direction === other.direction &&
+    one.site === other.site &&
+    one.caller === other.caller &&
+    one.resource === other.resource &&
+    one.outcome === other.outcome &&
+    one.code === other.code
+  )
+}
+
 /** Builds the line by hand, which is several times faster than `JSON.stringify`. */
 export function encodeEntry(time: string, entry: AuditEntry): string {
   const durationMs = Number.isFinite(entry.durationMs) ? Math.round(entry.durationMs * 10) / 10 : 0
   return (
-    `{"v":${auditVersion},"time":"${time}","kind":"${entry.kind}","direction":"${entry.direction}"` +
-    `,"site":"${escape(entry.site)}","caller":"${escape(entry.caller)}"` +
-    `,"resource":"${escape(entry.resource)}","method":"${escape(entry.method)}"` +
-    `,"outcome":"${entry.outcome}","code":"${escape(entry.code)}","durationMs":${durationMs}` +
+    `${lineStart}${time}${encodeRecurringFields(entry)}${durationMs}` +
     `,"traceId":"${escape(entry.traceId)}","detail":"${escape(entry.detail)}"` +
     (entry.count === undefined ? '}\n' : `,"count":${entry.count}}\n`)
   )

@@ -18,6 +18,9 @@ const idPattern = /^[\w.-]{0,320}$/
 const spanPattern = /^tcid=([\w-]{1,64})&spid=[\d.]+&pspid=[\w.]*&sample=\w+&$/
 const spanFieldPattern = /^(?:tcid|p?spid|sample)=[\w.-]*$/
 
+const maxOtherRules = 256
+const maxKeptNameLength = 100
+
 const passId: Rule = (value) => (idPattern.test(value) ? value : undefined)
 
 const passTraceId: Rule = (value, call) => {
@@ -48,6 +51,8 @@ export class AllowList {
   readonly #headers: ReadonlySet<string>
   readonly #baggage: ReadonlySet<string>
   readonly #traceRules: Rules
+  /** The decisions about recent other names; false for a header that is removed. */
+  readonly #otherRules = new Map<string, Rule | false>()
 
   constructor({ headers, baggage }: Pick<SiteConfig, 'headers' | 'baggage'>) {
     this.#headers = toAllowedSet(headers)
@@ -71,6 +76,15 @@ export class AllowList {
   ruleOf(protocolRules: Rules, name: string): Rule | undefined {
     const rule = protocolRules.get(name) ?? this.#traceRules.get(name)
     if (rule !== undefined) return rule
+    let known = this.#otherRules.get(name)
+    if (known !== undefined) return known || undefined
+    known = this.#findOtherRule(name) ?? false
+    if (this.#otherRules.size === maxOtherRules) this.#otherRules.clear()
+    if (name.length <= maxKeptNameLength) this.#otherRules.set(name, known)
+    return known || undefined
+  }
+
+  #findOtherRule(name: string): Rule | undefined {
     const lowerName = name.toLowerCase()
     if (xidPattern.test(lowerName)) return removeXid
     const key = baggagePattern.exec(lowerName)?.[1]
@@ -98,8 +112,9 @@ export class AllowList {
     text && [...this.#filter(text, '&', call), ''].join('&')
 
   readonly #filterSpan = (text: string, call: Call): string => {
-    const isPlain = spanPattern.test(text)
-    const span = isPlain ? text : [...this.#filter(text, '&', call, spanFieldPattern), ''].join('&')
+    const plainTraceId = spanPattern.exec(text)?.[1]
+    if (plainTraceId !== undefined) return ((call.traceId = plainTraceId), text)
+    const span = [...this.#filter(text, '&', call, spanFieldPattern), ''].join('&')
     call.traceId = /(?:^|&)tcid=([\w-]{1,64})/.exec(span)?.[1] ?? call.traceId
     return span
   }

@@ -7,6 +7,7 @@ import { BoltFrame, codecId, createHeaderKey, findFieldEnd, HeaderReader } from 
 import { internedText, maxSectionBytes, responseStatus, responseStatusName } from '@settee/bolt'
 import { sofaHeader, sofaRequestClass, sofaResponseClass } from '@settee/bolt'
 import { encodeHessian, HessianReader, type HessianDialect } from '@settee/hessian'
+import { callerProofHeader, forwardedCallerHeader } from '@settee/kit'
 import { quote, type BoltCall } from '@settee/mesh/embed'
 import { dialectAt, errorHeader, writeHeader } from '@settee/rpc/frames'
 import { ByteWriter, callerHeaders, type RequestHeaders } from '@settee/wire'
@@ -50,7 +51,16 @@ const ownKeys = new Map(
   [...callerHeaders, actionKeyHeader].map((name) => [name, createHeaderKey(name)]),
 )
 const ownReader = new HeaderReader([...ownKeys.values()])
-const ownHeaders: RequestHeaders = { header: (name) => ownReader.text(ownKeys.get(name)!) }
+const ownHeaders: RequestHeaders = {
+  header(name) {
+    const key = ownKeys.get(name)!
+    if (name === callerProofHeader) return ownReader.secret(key)
+    return name === forwardedCallerHeader ? ownReader.name(key) : ownReader.text(key)
+  },
+}
+/** The entries that the gateway has recently added, by their value. */
+const encodedEntries = new Map<string, { name: string; bytes: Buffer }>()
+const maxEncodedEntries = 1024
 
 /** The SofaRequests without properties that a connection has sent, by their method. */
 const knownRequests = new WeakMap<object, Map<string, { service: string; bytes: Buffer }>>()
@@ -78,7 +88,7 @@ export const boltInspector: Inspector<BoltCall> = {
     beginEditing(frame.headerStart)
     cleanHeaders(requestRules, call)
     copyTo(frame.contentStart)
-    for (let at = 0; at < added.length; at += 2) writeHeader(output, added[at]!, added[at + 1])
+    for (let at = 0; at < added.length; at += 2) addHeader(added[at]!, added[at + 1]!)
     const headerBytes = output.length
     if (headerBytes > maxSectionBytes) throw new Error('its headers are too large')
     if (frame.codec === codecId.hessian2) cleanSofaRequest(request.source, call)
@@ -137,6 +147,17 @@ function copyTo(end: number): void {
 function cut(start: number, end: number): void {
   copyTo(start)
   editedEnd = end
+}
+
+function addHeader(name: string, value: string): void {
+  const known = encodedEntries.get(value)
+  if (known?.name === name) return output.raw(known.bytes)
+  const start = output.length
+  writeHeader(output, name, value)
+  // The key of an action does not recur.
+  if (name === actionKeyHeader) return
+  if (encodedEntries.size === maxEncodedEntries) encodedEntries.clear()
+  encodedEntries.set(value, { name, bytes: Buffer.copyBytesFrom(output.bytes(start)) })
 }
 
 function cleanHeaders(rules: Rules, call: Call): void {

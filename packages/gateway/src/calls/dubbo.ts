@@ -80,11 +80,11 @@ export const dubboInspector: Inspector<DubboCall> = {
     let cleaned = lastCleaned.get(source)
     const isSame = cleaned?.original === original && cleaned.allowList === allowList
     if (!isSame || !haveSameItems(cleaned!.added, added)) {
-      const attachments = filter(original, requestRules, call)
-      attachments['interface'] = request.head.interfaceName
-      for (let at = 0; at < added.length; at += 2) attachments[added[at]!] = added[at + 1]!
+      const kept = filter(original, requestRules, call).set('interface', request.head.interfaceName)
+      for (let at = 0; at < added.length; at += 2) kept.set(added[at]!, added[at + 1]!)
+      const attachments = toAttachments(kept)
       const { xid, traceId } = call
-      cleaned = { original, allowList, added, attachments, map: encode(attachments), xid, traceId }
+      cleaned = { original, allowList, added, attachments, map: encode(kept), xid, traceId }
       lastCleaned.set(source, cleaned)
     }
     call.xid = cleaned!.xid
@@ -134,18 +134,24 @@ function haveSameItems(one: readonly string[], other: readonly string[]): boolea
   return one.length === other.length
 }
 
-function filter(attachments: Readonly<Attachments>, rules: Rules, call: Call): Attachments {
-  const kept = Object.create(null) as Attachments
-  for (const name in attachments) {
+function filter(attachments: Readonly<Attachments>, rules: Rules, call: Call): Map<string, string> {
+  const kept = new Map<string, string>()
+  for (const name of Object.keys(attachments)) {
     const value = call.allowList!.pass(rules, name, attachments[name]!, call)
-    if (value !== undefined) kept[name] = value
+    if (value !== undefined) kept.set(name, value)
   }
   return kept
 }
 
-function encode(attachments: Readonly<Attachments>): Buffer {
-  if (frame.serialization !== hessian2) return fastjson2.encodeAttachments(attachments)
-  return encodeHessian(new Map(Object.entries(attachments)), 'dubbo')
+function toAttachments(entries: Map<string, string>): Attachments {
+  const attachments = Object.create(null) as Attachments
+  for (const [name, value] of entries) attachments[name] = value
+  return attachments
+}
+
+function encode(entries: Map<string, string>): Buffer {
+  if (frame.serialization === hessian2) return encodeHessian(entries, 'dubbo')
+  return fastjson2.encodeAttachments(toAttachments(entries))
 }
 
 function openBody(): Body {

@@ -31,6 +31,8 @@ interface Site {
   readonly exports: ServiceTable<Export>
   readonly allowList: AllowList
   readonly maxRequestBytes: number
+  /** Saves building and hashing `NAME@SITE` for each call. */
+  lastCaller: { readonly name: string; readonly fullName: string }
 }
 
 const providerHandshakeMs = 5000
@@ -105,7 +107,9 @@ export class FarSide extends Side {
     call.clusterName = found.name
     call.allowList = site!.allowList
     call.key = headers.header(actionKeyHeader)
-    const added = [forwardedCallerHeader, `${caller}@${call.site}`]
+    if (site!.lastCaller.name !== caller)
+      site!.lastCaller = { name: caller, fullName: `${caller}@${call.site}` }
+    const added = [forwardedCallerHeader, site!.lastCaller.fullName]
     const proof = this.gateway.ctx.access.proofFor(found.contract)
     if (proof !== undefined) added.push(callerProofHeader, proof)
     if (proof !== undefined && inspector.protocol !== 'bolt')
@@ -176,7 +180,9 @@ function compileSite(site: SiteConfig, services: readonly ServiceExport[]): Site
       steps: new Set(steps.map((step) => step.toLowerCase())),
     })
   }
-  return { exports, allowList: new AllowList(site), maxRequestBytes: site.quota.maxRequestBytes }
+  const { maxRequestBytes } = site.quota
+  const lastCaller = { name: anonymous, fullName: anonymous + suffix }
+  return { exports, allowList: new AllowList(site), maxRequestBytes, lastCaller }
 }
 
 /** Leaves out what gateways have imported, so that a call neither loops nor reaches a third site. */
