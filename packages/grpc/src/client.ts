@@ -139,7 +139,9 @@ export class GrpcClient {
       if (response !== undefined) return response
       throw grpcError('INTERNAL', `${path} has answered without a message`)
     } finally {
-      cancel(call.stream)
+      // A stream whose two sides have ended closes by itself. A reset would cost a stack trace.
+      const { stream } = call
+      if (!stream.readableEnded || !stream.writableFinished) cancel(stream)
     }
   }
 
