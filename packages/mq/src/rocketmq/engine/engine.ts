@@ -20,6 +20,11 @@ import { toMessage, typeOf } from '../protocol/mapping.ts'
  */
 const maxSendCount = 512
 const maxSendBytes = 16 * 2 ** 20
+/**
+ * Node writes requests at the end of a turn of the event loop. If one turn started all sends, the
+ * server would be idle during that turn, and the client while the server works.
+ */
+const maxSendsPerTurn = 64
 const maxWaitingCount = 100_000
 const closeLimitMs = 3000
 
@@ -34,6 +39,8 @@ export class RocketMqEngine implements Omit<Engine, 'renewEveryMs'> {
   #acceptedCount = 0
   /** How many more bytes may be in flight. */
   #remainingBytes = maxSendBytes
+  /** How many more sends may start before the event loop gets a turn. */
+  #remainingStarts = maxSendsPerTurn
 
   constructor(options: ClusterOptions) {
     this.#cluster = new Cluster(options)
@@ -121,10 +128,10 @@ export class RocketMqEngine implements Omit<Engine, 'renewEveryMs'> {
   async #sendWithinLimits(message: Envelope, startMs: number): Promise<Stored> {
     const { clock, timeoutMs } = this.#cluster.options
     const chargedBytes = Math.max(message.body.length, maxSendBytes / maxSendCount)
-    if (this.#remainingBytes > 0) this.#remainingBytes -= chargedBytes
+    if (this.#mayStart) this.#countStart(chargedBytes)
     else
-      await new Promise((resolve) =>
-        this.#waitingSends.push(() => resolve((this.#remainingBytes -= chargedBytes))),
+      await new Promise<void>((resolve) =>
+        this.#waitingSends.push(() => resolve(this.#countStart(chargedBytes))),
       )
     try {
       if (clock.monotonic() - startMs < timeoutMs)
@@ -136,9 +143,25 @@ export class RocketMqEngine implements Omit<Engine, 'renewEveryMs'> {
     } finally {
       this.#acceptedCount--
       this.#remainingBytes += chargedBytes
-      while (this.#remainingBytes > 0 && this.#waitingSends.length > 0)
-        this.#waitingSends.shift()!()
+      this.#startWaitingSends()
     }
+  }
+
+  get #mayStart(): boolean {
+    return this.#remainingBytes > 0 && this.#remainingStarts > 0
+  }
+
+  #countStart(chargedBytes: number): void {
+    this.#remainingBytes -= chargedBytes
+    if (--this.#remainingStarts > 0) return
+    setImmediate(() => {
+      this.#remainingStarts = maxSendsPerTurn
+      this.#startWaitingSends()
+    })
+  }
+
+  #startWaitingSends(): void {
+    while (this.#mayStart && this.#waitingSends.length > 0) this.#waitingSends.shift()!()
   }
 
   async #attempt(message: Envelope): Promise<Stored> {
