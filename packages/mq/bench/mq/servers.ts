@@ -75,6 +75,15 @@ export async function startRocketMqBroker(
   }
 }
 
+export async function startFloor(stack: AsyncDisposableStack): Promise<Server> {
+  const { path } = stack.use(await mkdtempDisposable(join(tmpdir(), 'settee-bench-mq-')))
+  const child = await startProcess(new URL('floor-process.ts', import.meta.url), [path])
+  stack.defer(() => child.stop())
+  const { pid, port } = child.ready as { pid: number; port: number }
+  const argv = [await startCoordinator(stack), `--mq.rocketmq=127.0.0.1:${port}`]
+  return { pid, argv, warmUpMs: 4000 }
+}
+
 export const bodyBytes = 1024
 
 /** Each message body begins with a number. */
