@@ -138,6 +138,8 @@ const processFields = {
 export const GatewayRow = v.object({
   ...processFields,
   report: v.nullable(v.object(summaryFields)),
+  /** What does not cross although its site is linked: imports that are not offered, and topics. */
+  stopped: v.object({ importCount: count, topicCount: count }),
 })
 export type GatewayRow = ShownBy<typeof GatewayRow>
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { summarize } from '../server/module.ts'
 import { TestSite } from '../testing/site.ts'
 import { renderGateways, renderList } from './render.ts'
 
@@ -14,17 +15,16 @@ test("list and show name a site that has not dialed, and escape another site's t
   const identity = { name: 'gateway', namespace: 'default', id: 'g1', ip: '', zone: '' }
   const status = { version: '', state: 'serving', reportedAt: 0, report: gateway.report() } as const
   const answer = { gateways: [{ ...identity, ...status }], omittedCount: 0 }
-  assert.match(renderList(answer), /g1: no link to shop/)
+  const list = (report) =>
+    renderList({ ...answer, gateways: [summarize({ ...identity, ...status, report })] })
+  assert.match(list(status.report), /g1: no link to shop/)
   const linked = {
     ...status.report,
     sites: status.report.sites.map((one) => ({ ...one, linkCount: 1 })),
     imports: [{ kind: 'service', name: 'a', as: 'a', from: 'shop', state: 'notOffered' } as const],
     topics: [{ site: 'shop', topic: 'orders', backlog: 1, problem: 'it is not imported' }],
   }
-  assert.match(
-    renderList({ ...answer, gateways: [{ ...identity, ...status, report: linked }] }),
-    /g1: imports not offered: 1; topics stopped: 1/,
-  )
+  assert.match(list(linked), /g1: imports not offered: 1; topics stopped: 1/)
   const shown = renderGateways(answer)
   assert.match(shown, /shop +down +in .*\n +└ no gateway of that site has connected/)
   assert.match(shown, /└ X: a.*forged/)

@@ -34,28 +34,19 @@ export function renderList({ gateways, omittedCount }: Listed<GatewayRow>): stri
     uncut: ['name', 'id'],
     optional: ['refused', 'failed', 'ok'],
     empty: 'No gateway is connected. Start one with settee gateway run FILE --url URL.',
-    footnote({ id, report }) {
+    footnote({ id, report, stopped }) {
       if (report === null) return false
       const problems = [
         report.configuration.refusal && 'its changed file was refused',
         report.auditProblem,
         ...report.sites.map(({ name, linkCount }) => linkCount === 0 && `no link to ${name}`),
-        ...listStopped(report),
+        stopped.importCount > 0 && `imports not offered: ${stopped.importCount}`,
+        stopped.topicCount > 0 && `topics stopped: ${stopped.topicCount}`,
       ].filter(Boolean)
       return problems.length > 0 && `${id}: ${problems.join('; ')}`
     },
   })
   return paragraphs(table, omittedCount > 0 && `${omittedCount} more gateways are not shown.`)
-}
-
-/** What does not cross although its site is linked. */
-function listStopped({ sites, imports, topics }: GatewayReport): string[] {
-  const isLinked = (site: string) => sites.some((one) => one.name === site && one.linkCount > 0)
-  const counts = {
-    'imports not offered': imports.filter(({ state }) => state === 'notOffered').length,
-    'topics stopped': topics.filter(({ site, problem }) => problem && isLinked(site)).length,
-  }
-  return Object.entries(counts).flatMap(([label, count]) => (count > 0 ? `${label}: ${count}` : []))
 }
 
 export function renderGateways({ gateways, omittedCount }: Listed<GatewayView>): string {

@@ -35,8 +35,7 @@ export const gatewayServer: Module = defineModule({
       handlers: {
         list() {
           const { gateways, omittedCount } = limit(listAll(), maxListed)
-          // Parsing drops the long lists of each report.
-          return { gateways: gateways.map((one) => v.parse(GatewayRow, one)), omittedCount }
+          return { gateways: gateways.map(summarize), omittedCount }
         },
         show({ name }) {
           const found = listAll().filter((one) => one.name === name || one.id === name)
@@ -48,6 +47,17 @@ export const gatewayServer: Module = defineModule({
     }
   },
 })
+
+/** Parsing drops the long lists of the report. */
+export function summarize(gateway: GatewayView): GatewayRow {
+  const { sites = [], imports = [], topics = [] } = gateway.report ?? {}
+  const isLinked = (site: string) => sites.some((one) => one.name === site && one.linkCount > 0)
+  const stopped = {
+    importCount: imports.filter(({ state }) => state === 'notOffered').length,
+    topicCount: topics.filter(({ site, problem }) => problem && isLinked(site)).length,
+  }
+  return v.parse(GatewayRow, { ...gateway, stopped })
+}
 
 function limit(all: GatewayView[], max: number): { gateways: GatewayView[]; omittedCount: number } {
   return { gateways: all.slice(0, max), omittedCount: Math.max(all.length - max, 0) }

@@ -1,7 +1,7 @@
 /** How the commands and the console name and list the parts of a gateway's report. */
 import type { GatewayReport, GatewayRow, LinkStatus } from '../api.ts'
 
-export function nameOf({ name, namespace }: GatewayRow): string {
+export function nameOf({ name, namespace }: Pick<GatewayRow, 'name' | 'namespace'>): string {
   return namespace === 'default' ? name : `${name} (${namespace})`
 }
 
