@@ -138,7 +138,8 @@ export class Site {
   #spawn(logName: string, words: readonly string[]): () => Promise<void> {
     const log = openSync(join(logDir, `${this.name}-${logName}.log`), 'w')
     const command = [...this.namespace, process.execPath, launcher, ...words]
-    const env = { ...process.env, HOME: this.dir }
+    // The sites use the same names and URLs, so they must not share their cached rules.
+    const env = { ...process.env, HOME: this.dir, XDG_STATE_HOME: join(this.dir, 'state') }
     const child = spawn('nsenter', command, { cwd: this.dir, env, stdio: ['ignore', log, log] })
     closeSync(log)
     const exited = once(child, 'exit')
