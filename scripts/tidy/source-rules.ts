@@ -6,8 +6,8 @@ import { blankNonCode, importsOf } from './source-text.ts'
 /** Words that do not describe what a thing does. */
 const bannedWords: readonly string[] = ['util', 'helper', 'common', 'misc']
 
-/** Names chosen by others: the node names of PostgreSQL's grammar. */
-const foreignIdentifiers: ReadonlySet<string> = new Set(['CommonTableExpr'])
+/** Names chosen by others: a node of PostgreSQL's grammar, and a field of Envoy's configuration. */
+const foreignIdentifiers: ReadonlySet<string> = new Set(['CommonTableExpr', 'common_tls_context'])
 
 /** File names that have capitals by convention. */
 const conventionalNames: readonly RegExp[] = [

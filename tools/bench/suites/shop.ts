@@ -8,9 +8,9 @@ import type { BenchOptions, Figures, Row } from '@settee/bench'
 import { addRounds, roundCountOf } from '@settee/bench/rounds'
 import { cpuUsOf, familyCpuUsOf } from '@settee/bench/usage'
 import { startPostgres } from '@settee/databases/postgres'
-import { waitForDeliveries } from '../../../examples/shop/src/external-audit.ts'
-import { waitForPendingWork } from '../../../examples/shop/src/pending-work.ts'
-import { startShop, type Shop } from '../../../examples/shop/src/shop.ts'
+import { waitForDeliveries } from '@settee/example-shop/external-audit'
+import { waitForPendingWork } from '@settee/example-shop/pending-work'
+import { startShop, type Shop } from '@settee/example-shop/shop'
 import manifest from '../package.json' with { type: 'json' }
 import { childrenOf, growthOf, readSegments, readWakeUps } from './shop/counters.ts'
 
