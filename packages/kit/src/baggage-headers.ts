@@ -70,11 +70,13 @@ export function writeBaggage(entries: readonly Entry[]): Entry[] {
 
 /** Parses `Span.baggage`. */
 export function parseSpanBaggage(text: string): Entry[] {
+  if (text === '') return []
   return split(text, '&').map(([name, value]) => [unescape(name), unescape(value)])
 }
 
 /** Formats entries for `Span.baggage`. */
 export function formatSpanBaggage(entries: readonly Entry[]): string {
+  if (entries.length === 0) return ''
   return entries.map(([name, value]) => `${escape(name)}=${escape(value)}&`).join('')
 }
 

@@ -30,17 +30,37 @@ export function parentPathOf(id: string): string {
  * path.
  */
 export function pathBelow(spanId: string): string {
-  return BigInt(`0x${spanId}`).toString()
+  return hexToDecimal(spanId)
+}
+
+const hexToDecimal = cacheLastResult((hex) => BigInt(`0x${hex}`).toString())
+const decimalToHex = cacheLastResult((decimal) =>
+  BigInt.asUintN(64, BigInt(decimal)).toString(16).padStart(16, '0'),
+)
+
+/** Span ids are derived from paths, so one operation has the same id in every trace. */
+function cacheLastResult(convert: (text: string) => string): (text: string) => string {
+  let lastText: string | undefined
+  let lastResult = ''
+  return (text) => {
+    if (text === lastText) return lastResult
+    lastResult = convert(text)
+    lastText = text
+    return lastResult
+  }
 }
 
 /** The id of a client span, which SOFATracer reports to Zipkin for both sides of a call. */
 export function clientSpanId(id: string): string {
-  if (id === '0' || id.includes('.')) return hashText(id)
-  return BigInt.asUintN(64, BigInt(id)).toString(16).padStart(16, '0')
+  if (id === '0') return rootSpanId
+  return id.includes('.') ? hashText(id) : decimalToHex(id)
 }
+
+const wideIdPattern = /^0*[1-9a-f][\da-f]*$/
 
 /** Converts a trace id of any format to 32 hex digits. */
 export function wideTraceId(traceId: string): string {
+  if (traceId.length === 32 && wideIdPattern.test(traceId)) return traceId
   // SOFATracer marks the traces of load tests with a T at the end.
   const digits = traceId.toLowerCase().replace(/t$/, '')
   if (/^[\da-f]{1,32}$/.test(digits) && /[^0]/.test(digits)) return digits.padStart(32, '0')
@@ -61,12 +81,18 @@ export function hashText(text: string): string {
     high = (Math.imul(high, 0x1b3) + ((product / 2 ** 32) | 0) + (low << 8)) | 0
     low = product >>> 0
   }
-  return hexOf(high) + hexOf(low)
+  // One call creates a flat string. Concatenated parts would have to be copied at their first use.
+  // prettier-ignore
+  return String.fromCharCode(
+    digitOf(high, 28), digitOf(high, 24), digitOf(high, 20), digitOf(high, 16),
+    digitOf(high, 12), digitOf(high, 8), digitOf(high, 4), digitOf(high, 0),
+    digitOf(low, 28), digitOf(low, 24), digitOf(low, 20), digitOf(low, 16),
+    digitOf(low, 12), digitOf(low, 8), digitOf(low, 4), digitOf(low, 0),
+  )
 }
 
-const hexBytes = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'))
-
-function hexOf(word: number): string {
-  const high = hexBytes[word >>> 24]! + hexBytes[(word >>> 16) & 255]!
-  return high + hexBytes[(word >>> 8) & 255]! + hexBytes[word & 255]!
+function digitOf(word: number, shift: number): number {
+  return '0123456789abcdef'.charCodeAt((word >>> shift) & 15)
 }
+
+const rootSpanId = hashText('0')

@@ -243,3 +243,38 @@ test('invalid trace headers are ignored', () => {
 function sofaOf(id: string): TraceHeaders {
   return { 'sofa-traceid': 'a', 'sofa-rpcid': id }
 }
+
+test('the fast paths for messages give the same results as the general ones', () => {
+  const spans = fc
+    .tuple(
+      fc.constantFrom(trace, trace.slice(2), trace.toUpperCase(), `${trace}T`, '0'.repeat(32)),
+      fc.constantFrom(
+        '0',
+        '0.1',
+        '0.1.0.2',
+        '12',
+        '11400714819323198485',
+        '7.31',
+        '1.'.repeat(150) + '1',
+      ),
+      fc.record({
+        isSampled: fc.boolean(),
+        baggage: fc.constantFrom(
+          '',
+          'business-key=a%26b&',
+          '_sys_random=1&',
+          '_sys_tracestate=a%3Db&',
+        ),
+      }),
+      fc.constantFrom(undefined, 'client', 'server', 'producer' as const),
+    )
+    .map((parameters) => new Span(...parameters))
+  const property = fc.property(spans, spans, fc.boolean(), (one, other, isMixed) => {
+    const headers = writeTrace({ span: one }, 'message')
+    // Empty baggage and an empty `b3` header mean nothing, but rule out the fast paths.
+    assert.deepEqual(headers, writeTrace({ span: one, baggage: {} }, 'message'))
+    if (isMixed) headers['traceparent'] = writeTrace({ span: other }, 'message')['traceparent']!
+    assert.deepEqual(readTrace(headers), readTrace({ ...headers, b3: '' }))
+  })
+  fc.assert(property, { seed: 1, numRuns: 500 })
+})

@@ -51,9 +51,10 @@ const randomName = '_sys_random'
 export function readTrace(headers: TraceHeaders): TraceContext {
   const span = readSpan(headers)
   const entries = readBaggage(headers, parseSpanBaggage(span?.baggage ?? '').filter(isBusinessKey))
+  if (entries.length === 0) return span === undefined ? {} : { span }
   return receiveIdempotencyKey({
     ...(span !== undefined && { span }),
-    ...(entries.length > 0 && { baggage: Object.fromEntries(entries) }),
+    baggage: Object.fromEntries(entries),
   })
 }
 
@@ -69,6 +70,8 @@ export function writeTrace(
   carrier: Carrier = 'http',
 ): Record<string, string> {
   const { span } = context
+  if (carrier === 'message' && span?.baggage === '' && context.baggage === undefined)
+    return writeMessageSpan(span)
   const entries = Object.entries(outgoingBaggage(context) ?? {})
   // The business key has priority when space is short. It also goes into the span's baggage,
   // because SOFATracer forwards nothing else.
@@ -84,12 +87,27 @@ function isBusinessKey([name]: Entry): boolean {
   return name === businessKeyName
 }
 
-function writeSpan(span: Span, key: readonly Entry[], carrier: Carrier): Entry[] {
-  const { traceId, isSampled, kind = 'client' } = span
-  // A server adopts the path that it receives. Only a client span may share its path with the
-  // server, so any other span sends a derived path.
+/**
+ * A server adopts the path that it receives. Only a client span may share its path with the server,
+ * so any other span sends a derived path.
+ */
+function outgoingPathOf({ id, kind = 'client' }: Span, spanId: string): string {
+  return kind === 'client' ? id : pathBelow(spanId)
+}
+
+/** The fast path for a message without baggage. */
+function writeMessageSpan(span: Span): Record<string, string> {
   const spanId = spanIdOf(span)
-  const id = kind === 'client' ? span.id : pathBelow(spanId)
+  return {
+    traceparent: `00-${wideTraceId(span.traceId)}-${spanId}${span.isSampled ? '-01' : '-00'}`,
+    new_rpc_trace_context: formatSpan(new Span(span.traceId, outgoingPathOf(span, spanId), span)),
+  }
+}
+
+function writeSpan(span: Span, key: readonly Entry[], carrier: Carrier): Entry[] {
+  const { traceId, isSampled } = span
+  const spanId = spanIdOf(span)
+  const id = outgoingPathOf(span, spanId)
   const entries = merge(key, parseSpanBaggage(span.baggage))
   const spanEntries = new Map(entries)
   const ids = `${wideTraceId(traceId)}-${spanId}`
@@ -157,13 +175,29 @@ export function readSpanPosition(headers: TraceHeaders): Span | undefined {
 }
 
 function hasOtherThanW3c(headers: TraceHeaders): boolean {
+  return headers['new_rpc_trace_context'] !== undefined || hasOtherThanMessageFormats(headers)
+}
+
+function hasOtherThanMessageFormats(headers: TraceHeaders): boolean {
   const anyTraceId =
-    headers['new_rpc_trace_context'] ??
     headers['sofa-traceid'] ??
     headers['tri-trace-traceid'] ??
     headers['b3'] ??
     headers['x-b3-traceid']
   return anyTraceId !== undefined
+}
+
+/** The fast path for a message whose two formats name the same span. Otherwise undefined. */
+function readMessageSpan(headers: TraceHeaders): Span | undefined {
+  if (hasOtherThanMessageFormats(headers) || headers['tracestate'] !== undefined) return undefined
+  const span = parseSpan(headerText(headers, 'new_rpc_trace_context'))
+  if (span === undefined) return undefined
+  const { traceId, id, isSampled } = span
+  if (traceId.length + id.length > maxIdsLength) return undefined
+  const parent = `00-${traceId}-${clientSpanId(id)}${isSampled ? '-01' : '-00'}`
+  if (headers['traceparent'] !== parent) return undefined
+  const baggage = formatSpanBaggage(readSpanBaggage(headers, parseSpanBaggage(span.baggage)))
+  return baggage === span.baggage ? span : new Span(traceId, id, { isSampled, baggage })
 }
 
 /** The usual case, in which there are no formats to compare. */
@@ -178,6 +212,10 @@ function readW3cSpan(headers: TraceHeaders): Span | undefined {
 
 function readSpan(headers: TraceHeaders): Span | undefined {
   if (!hasOtherThanW3c(headers)) return readW3cSpan(headers)
+  return readMessageSpan(headers) ?? compareFormats(headers)
+}
+
+function compareFormats(headers: TraceHeaders): Span | undefined {
   const text = (name: string): string => headerText(headers, name)
   const [traceId = '', spanId = '', sampled = ''] = text('b3').split('-', 3)
   const b3Sampled = text('x-b3-flags') === '1' ? '1' : text('x-b3-sampled')

@@ -114,9 +114,16 @@ const maxTextLength = 4096
  *     tcid=0ad1348f1403169275002100356696&spid=0.1&pspid=0&sample=true&_sys_mark=T&user=ada&
  */
 export function formatSpan({ traceId, id, isSampled, baggage }: Span): string {
-  const parentId = id === '0' ? '' : id.slice(0, Math.max(id.lastIndexOf('.'), 0))
-  return `tcid=${traceId}&spid=${id}&pspid=${parentId}&sample=${isSampled}&${baggage}`
+  if (id !== lastPath.id) {
+    const parentId = id.slice(0, Math.max(id.lastIndexOf('.'), 0))
+    lastPath.id = id
+    lastPath.text = ['&spid=', id, '&pspid=', parentId, '&sample='].join('')
+  }
+  return `tcid=${traceId}${lastPath.text}${isSampled ? 'true&' : 'false&'}${baggage}`
 }
+
+/** One operation has the same path in every trace. */
+const lastPath: { id: string | undefined; text: string } = { id: undefined, text: '' }
 
 /** A fast path for the usual form. */
 const simpleSpanPattern = /^tcid=([\w-]+)&spid=(\d+(?:\.\d+)*)&pspid=[\d.]*&sample=true&$/
