@@ -12,7 +12,7 @@ export const untracedSpan: Span = new Span('0', '0', { isSampled: false })
 export class SpanRecorder implements Tracer {
   readonly clock: Clock
   readonly keep: (span: RecordedSpan) => void
-  readonly nextTraceId: () => string
+  readonly nextTraceId: (monotonicMs?: number) => string
   readonly samplesAll: boolean
   readonly #sampler: Sampler | undefined
 
@@ -73,19 +73,21 @@ export class RecordedSpan extends Span {
   readonly #recorder: SpanRecorder
 
   constructor(recorder: SpanRecorder, kind: SpanKind, name: string, parent: Span | undefined) {
-    const traceId = parent === undefined ? recorder.nextTraceId() : parent.traceId
+    const startMs = recorder.clock.monotonic()
+    const traceId = parent === undefined ? recorder.nextTraceId(startMs) : parent.traceId
     const id = parent === undefined ? '0' : pathOf(kind, parent)
     super(traceId, id, recorder.inherit(traceId, parent), kind)
     this.#recorder = recorder
     this.name = name
     this.isShared = kind === 'server' && this.id === parent?.id
     this.isBelowServer = parent?.kind === 'server'
-    this.startMs = recorder.clock.monotonic()
+    this.startMs = startMs
   }
 
   override set(name: string, value: AttributeValue): void {
-    if (this.attributes === undefined) this.attributes = [name, value]
-    else if (this.attributes.length < maxAttributeEntries) this.attributes.push(name, value)
+    // The first `push` reserves room for eight attributes. A literal would be copied at the second.
+    const attributes = (this.attributes ??= [])
+    if (attributes.length < maxAttributeEntries) attributes.push(name, value)
   }
 
   override rename(name: string): void {

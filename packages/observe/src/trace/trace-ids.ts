@@ -4,33 +4,64 @@
  *
  *     0ad1348f 1403169275 9e3779b97f4a7c      IP address, Unix time in seconds, random
  */
-import { randomBytes } from 'node:crypto'
+import { randomFillSync } from 'node:crypto'
 import { networkInterfaces } from 'node:os'
 import type { Clock } from '@settee/kit'
 
-const randomDigits = 14
-/** Random bytes are generated for this many ids at a time. */
-const idsPerBatch = 128
+const idBytes = 16
+/** Random bytes are generated for this many ids at a time, because each call takes several µs. */
+const idsPerFill = 1024
+/** Each id is a slice of a string with this many ids, and keeps that whole string in memory. */
+const idsPerText = 32
 
-/** Returns a generator of trace ids. */
+/**
+ * Returns a generator of trace ids. A caller that has just read the monotonic clock passes that
+ * time, so that the wall clock is read only when the next second is due.
+ */
 export function createTraceIds(
   clock: Pick<Clock, 'now'>,
   ip: string = findLocalIp(),
-): () => string {
+): (monotonicMs?: number) => string {
   const host = Buffer.from(ip.split('.').map(Number)).toString('hex')
+  const bytes = Buffer.allocUnsafeSlow(idsPerFill * idBytes)
+  const view = new DataView(bytes.buffer)
+  const prefix = Buffer.alloc(9)
   let prefixSeconds = -1
-  let prefix = ''
+  let nextSecondMs = -Infinity
+  let byteOffset = bytes.length
   let digits = ''
   let offset = 0
-  return () => {
-    const seconds = Math.floor(clock.now() / 1000)
-    if (seconds !== prefixSeconds) prefix = [host, String(seconds).padStart(10, '0')].join('')
+
+  function readClock(monotonicMs: number): void {
+    const now = clock.now()
+    const seconds = Math.floor(now / 1000)
+    nextSecondMs = monotonicMs + 1000 - (now % 1000)
+    if (seconds === prefixSeconds) return
     prefixSeconds = seconds
-    if (offset === digits.length) {
-      digits = randomBytes((idsPerBatch * randomDigits) / 2).toString('hex')
-      offset = 0
+    prefix.write(host + String(seconds).padStart(10, '0'), 'hex')
+    offset = digits.length
+  }
+
+  function generateDigits(): void {
+    if (byteOffset === bytes.length) {
+      randomFillSync(bytes)
+      byteOffset = 0
     }
-    return prefix + digits.slice(offset, (offset += randomDigits))
+    const start = byteOffset
+    const [first, second] = [prefix.readInt32BE(0), prefix.readInt32BE(4)]
+    for (let i = 0; i < idsPerText; i++, byteOffset += idBytes) {
+      view.setInt32(byteOffset, first)
+      view.setInt32(byteOffset + 4, second)
+      view.setUint8(byteOffset + 8, prefix[8]!)
+    }
+    digits = bytes.toString('hex', start, byteOffset)
+    offset = 0
+  }
+
+  return (monotonicMs = Number.NaN) => {
+    if (!(monotonicMs < nextSecondMs)) readClock(monotonicMs)
+    if (offset === digits.length) generateDigits()
+    return digits.slice(offset, (offset += 2 * idBytes))
   }
 }
 
