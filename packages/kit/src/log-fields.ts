@@ -38,10 +38,12 @@ const secretTextPatterns = [
   /((?:authorization["']?[:=] ?["']?(?:\w+ )?|\bbearer ))[\w.~+/=-]{8,}/gi,
 ]
 
+const mayHaveSecretPattern = /[=:]|bearer/i
+
 /** Replaces anything in `text` that looks like a secret with `***`. */
 export function hideSecrets(text: string): string {
   // A fast path for most messages.
-  if (!/[=:]|bearer/i.test(text)) return text
+  if (!mayHaveSecretPattern.test(text)) return text
   return secretTextPatterns.reduce((rest, pattern) => rest.replace(pattern, `$1${mask}`), text)
 }
 
@@ -72,8 +74,9 @@ export function describeEntry(
   const message = reader.text(messageOf(logged))
   // `fields` may be an error, as in `.catch((error) => log.error('failed', error))`.
   const values = tryToRead(() =>
-    reader.entries(isError(fields) ? [['error', fields]] : Object.entries(fields ?? {}), 1),
+    reader.entries(isError(fields) ? [['error', fields]] : entriesOf(fields ?? {}), 1),
   )
+  if (typeof logged === 'string') return { message, fields: values }
   const { message: _message, ...error } = tryToRead(() =>
     isError(logged) ? reader.error(logged, 1) : {},
   )
@@ -90,9 +93,42 @@ function tryToRead(read: () => Record<string, unknown>): Record<string, unknown>
   }
 }
 
+/** Like `Object.entries`, which is several times slower for a small object. */
+function entriesOf(object: Readonly<Record<string, unknown>>): (readonly [string, unknown])[] {
+  return Object.keys(object).map((name) => [name, object[name]])
+}
+
+/** What the patterns say about the name of a field. */
+interface FieldName {
+  /** The name as it is logged. */
+  readonly text: string
+  readonly hidesNumber: boolean
+  readonly hidesText: boolean
+}
+
+const maxCachedNames = 1024
+const fieldNames = new Map<string, FieldName>()
+
+function classifyName(name: string): FieldName {
+  const cachedName = fieldNames.get(name)
+  if (cachedName !== undefined) return cachedName
+  const fieldName = {
+    text: hideSecrets(name.slice(0, maxSecretLength)).slice(0, maxNameLength),
+    hidesNumber: secretNumberNamePattern.test(name),
+    hidesText: secretNamePattern.test(name),
+  }
+  if (fieldNames.size === maxCachedNames) fieldNames.clear()
+  if (name.length <= maxNameLength) fieldNames.set(name, fieldName)
+  return fieldName
+}
+
 function isSecret(name: string, value: unknown): boolean {
+  return hidesValue(classifyName(name), value)
+}
+
+function hidesValue({ hidesNumber, hidesText }: FieldName, value: unknown): boolean {
   if (typeof value === 'boolean' || value === undefined) return false
-  return (typeof value === 'number' ? secretNumberNamePattern : secretNamePattern).test(name)
+  return typeof value === 'number' ? hidesNumber : hidesText
 }
 
 function isError(value: unknown): value is Error {
@@ -116,12 +152,13 @@ class FieldReader {
     entries: readonly (readonly [string, unknown])[],
     depth: number,
   ): Record<string, unknown> {
-    const values: Record<string, unknown> = Object.create(null) as Record<string, unknown>
-    for (const [name, value] of entries.slice(0, maxEntries)) {
-      if (this.#remainingLength <= 0) break
-      const maskedText = hideSecrets(name.slice(0, maxSecretLength)).slice(0, maxNameLength)
-      this.#remainingLength -= maskedText.length
-      values[maskedText] = isSecret(name, value) ? mask : this.value(value, depth)
+    // `Object.create(null)` would create a hash table, which is slower to fill and to read.
+    const values = Object.setPrototypeOf({}, null) as Record<string, unknown>
+    for (let i = 0; i < Math.min(entries.length, maxEntries) && this.#remainingLength > 0; i++) {
+      const [name, value] = entries[i]!
+      const fieldName = classifyName(name)
+      this.#remainingLength -= fieldName.text.length
+      values[fieldName.text] = hidesValue(fieldName, value) ? mask : this.value(value, depth)
     }
     return values
   }

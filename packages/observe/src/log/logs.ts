@@ -16,6 +16,8 @@ import {
   type LogLine,
   type LogWriter,
   type LogFunction,
+  type RequestContext,
+  type Span,
 } from '@settee/kit'
 import { parseLevels, type Levels, type LogLevel } from './levels.ts'
 import { LogOutput } from './log-output.ts'
@@ -40,6 +42,12 @@ interface Component {
   readonly logger: Logger
   /** Lines of a lower severity are dropped. */
   minSeverity: number
+}
+
+/** The constant JSON text at the start of the lines of one level and component. */
+interface LineHead {
+  readonly beforeTime: string
+  readonly afterTime: string
 }
 
 /** @throws SETTEE_OBSERVE_BAD_LEVEL. */
@@ -68,6 +76,9 @@ export class Logs implements LogWriter {
   }
   readonly #components = new Map<string, Component>()
   #levels: Levels
+  /** The time of the last line, and its text. */
+  #lastAt = Number.NaN
+  #lastTime = ''
   #levelText: string
 
   constructor({ service, levels, write }: LogsOptions) {
@@ -121,27 +132,30 @@ export class Logs implements LogWriter {
   component(name: string): Logger {
     const existingEntry = this.#components.get(name)
     if (existingEntry !== undefined) return existingEntry.logger
-    const logAt =
-      (level: LogLine['level']): LogFunction =>
-      (entry, extraFields) => {
-        if (severities[level] < component.minSeverity) return
+    const logAt = (level: LogLine['level']): LogFunction => {
+      const severity = severities[level]
+      const head = this.#headOf(level, name)
+      return (entry, extraFields) => {
+        if (severity < component.minSeverity) return
         const { message, fields } = describeEntry(entry, extraFields)
-        const { span } = currentContext()
+        const context = currentContext()
+        const { span } = context
         const isRepeated =
           (level === 'warn' || level === 'error') && this.#repeats[level].isRepeated(name, message)
         // A repeated line is written only once, but every affected trace still receives it.
         if (isRepeated && span === undefined) return
-        const values = contextFields()
-        for (const key in fields) {
+        const values = contextFields(context)
+        for (const key of Object.keys(fields)) {
           // `in` also matches inherited names, which must get the suffix too: an assignment to
           // `__proto__` would lose the value.
           const isTaken = reservedNames.has(key) || (key in values && values[key] !== fields[key])
           values[isTaken ? `${key}_` : key] = fields[key]
         }
-        if (!isRepeated) this.#writeLine(level, name, message, values)
+        if (!isRepeated) this.#writeLine(head, message, values)
         for (const listener of this.#listeners)
           listener({ level, component: name, message, values, span })
       }
+    }
     const logger: Logger = {
       debug: logAt('debug'),
       info: logAt('info'),
@@ -167,25 +181,45 @@ export class Logs implements LogWriter {
       message === undefined
         ? `${others} ${count === 1 ? 'was' : 'were'} suppressed`
         : `${several(count, 'more time')}: ${message}`
-    this.#writeLine(level, component, description, {})
+    this.#writeLine(this.#headOf(level, component), description, {})
+  }
+
+  #headOf(level: LogLine['level'], component: string): LineHead {
+    const source = JSON.stringify({ service: this.#service, component }).slice(1, -1)
+    return { beforeTime: `{"level":"${level}","time":"`, afterTime: `",${source},` }
   }
 
   /** The line is joined from parts, because an object would put numeric names first. */
-  #writeLine(level: LogLine['level'], component: string, message: string, values: object): void {
-    const time = new Date().toISOString()
-    const head = JSON.stringify({ level, time, service: this.#service, component }).slice(0, -1)
+  #writeLine({ beforeTime, afterTime }: LineHead, message: string, values: object): void {
+    const at = Date.now()
+    if (at !== this.#lastAt) this.#lastTime = new Date(at).toISOString()
+    this.#lastAt = at
+    const head = beforeTime + this.#lastTime + afterTime
     const fields = JSON.stringify(values).slice(1, -1)
-    this.#write(`${head},${fields}${fields && ','}"message":${JSON.stringify(message)}}\n`)
+    this.#write(`${head}${fields}${fields && ','}"message":${JSON.stringify(message)}}\n`)
   }
 }
 
 /** The trace fields have the names that OpenTelemetry specifies for JSON logs. */
-function contextFields(): Record<string, unknown> {
-  const { span, xid } = currentContext()
-  const key = currentBusinessKey()
-  return {
-    ...(span !== undefined && { trace_id: wideTraceId(span.traceId), span_id: spanIdOf(span) }),
-    ...(xid !== undefined && { xid }),
-    ...(key !== undefined && { business_key: key }),
+function contextFields(context: RequestContext): Record<string, unknown> {
+  const { span, xid } = context
+  const key = currentBusinessKey(context)
+  const fields: Record<string, unknown> = {}
+  if (span !== undefined) {
+    const { traceId, spanId } = idsOf(span)
+    fields['trace_id'] = traceId
+    fields['span_id'] = spanId
   }
+  if (xid !== undefined) fields['xid'] = xid
+  if (key !== undefined) fields['business_key'] = key
+  return fields
+}
+
+/** A request often writes several lines in a row. */
+let lastIds: { readonly span: Span; readonly traceId: string; readonly spanId: string } | undefined
+
+function idsOf(span: Span): NonNullable<typeof lastIds> {
+  if (lastIds?.span !== span)
+    lastIds = { span, traceId: wideTraceId(span.traceId), spanId: spanIdOf(span) }
+  return lastIds
 }
