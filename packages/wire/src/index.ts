@@ -18,6 +18,7 @@ export {
 } from './connection.ts'
 export { Dialer, type DialerOptions } from './dialer.ts'
 export { badOption, wireError, wireErrors } from './errors.ts'
+export type { FastBuffer } from './fast-buffer.ts'
 export { FrameSplitter, type FrameLength, type FrameSink } from './frame-splitter.ts'
 export {
   Admission,

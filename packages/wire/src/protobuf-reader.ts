@@ -33,8 +33,8 @@ export class ProtobufReader {
     this.#end = end
     if (this.#position >= end) return false
     const tag = this.#readVarint()
-    this.field = Math.floor(tag / 8)
-    this.#type = tag % 8
+    this.field = tag < 128 ? tag >> 3 : Math.floor(tag / 8)
+    this.#type = tag < 128 ? tag & 7 : tag % 8
     return true
   }
 
@@ -42,6 +42,16 @@ export class ProtobufReader {
   message(): number {
     const length = this.#readLength()
     return this.#position + length
+  }
+
+  /** The offset of the next byte, which after {@link message} is the first of that message. */
+  get position(): number {
+    return this.#position
+  }
+
+  /** Skips the rest of the message that ends at `end`. */
+  leave(end: number): void {
+    this.#position = end
   }
 
   text(): string {
@@ -147,6 +157,14 @@ export class ProtobufReader {
   }
 
   #readVarint(): number {
+    // Most tags and lengths have one byte.
+    const byte = this.#position < this.#end ? this.#bytes[this.#position]! : 0x80
+    if (byte >= 0x80) return this.#readLongVarint()
+    this.#position++
+    return byte
+  }
+
+  #readLongVarint(): number {
     let value = 0
     let factor = 1
     for (let count = 0; count < 10; count++) {

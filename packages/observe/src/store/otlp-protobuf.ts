@@ -7,8 +7,9 @@
  *                              └► 2 scope_spans ─► 1 scope
  *                                               └► 2 spans or log_records
  */
-import { ProtobufReader } from '@settee/wire'
+import type { ProtobufReader } from '@settee/wire'
 import { observeError } from '../errors.ts'
+import { BodyReader, FieldCache } from './field-cache.ts'
 import {
   addOtlpSpan,
   createAttributes,
@@ -39,10 +40,10 @@ export function decodeProtobufLogs(body: Buffer, sink: Sink): number {
   )
 }
 
-type ReadRecord = (reader: ProtobufReader, end: number, service: string, scope: string) => boolean
+type ReadRecord = (reader: BodyReader, end: number, service: string, scope: string) => boolean
 
 function decodeRecords(body: Buffer, read: ReadRecord): number {
-  const reader = new ProtobufReader(body, malformedError)
+  const reader = new BodyReader(body, malformedError)
   let rejectedCount = 0
   while (reader.next(body.length)) {
     if (reader.field === 1) rejectedCount += readResource(reader, reader.message(), read)
@@ -51,7 +52,7 @@ function decodeRecords(body: Buffer, read: ReadRecord): number {
   return rejectedCount
 }
 
-function readResource(reader: ProtobufReader, end: number, read: ReadRecord): number {
+function readResource(reader: BodyReader, end: number, read: ReadRecord): number {
   let service = 'unknown'
   let rejectedCount = 0
   while (reader.next(end)) {
@@ -70,7 +71,7 @@ function readResource(reader: ProtobufReader, end: number, read: ReadRecord): nu
   return rejectedCount
 }
 
-function readScope(reader: ProtobufReader, end: number, service: string, read: ReadRecord): number {
+function readScope(reader: BodyReader, end: number, service: string, read: ReadRecord): number {
   let scope = ''
   let rejectedCount = 0
   while (reader.next(end)) {
@@ -87,7 +88,24 @@ function readScope(reader: ProtobufReader, end: number, service: string, read: R
   return rejectedCount
 }
 
-function readSpan(reader: ProtobufReader, end: number): OtlpSpan {
+const ids = new FieldCache(({ body, position }, end) => body.hexSlice(position, end))
+const names = new FieldCache(({ body, position }, end) => body.utf8Slice(position, end))
+const spanAttributes = new FieldCache((reader, end) => {
+  const attribute: { name: string; value: AttributeValue } = { name: '', value: '' }
+  while (reader.next(end)) {
+    if (reader.field === 1) attribute.name = truncateName(names.read(reader))
+    else if (reader.field === 2) attribute.value = readValue(reader, reader.message())
+    else reader.skip()
+  }
+  return attribute
+})
+
+function readSpanAttribute(reader: BodyReader, attributes: Attributes): void {
+  const { name, value } = spanAttributes.read(reader)
+  attributes[name] = value
+}
+
+function readSpan(reader: BodyReader, end: number): OtlpSpan {
   const span = createOtlpSpan()
   let attributeCount = 0
   while (reader.next(end)) {
@@ -96,13 +114,13 @@ function readSpan(reader: ProtobufReader, end: number): OtlpSpan {
         span.traceId = reader.hex()
         break
       case 2:
-        span.id = reader.hex()
+        span.id = ids.read(reader)
         break
       case 4:
-        span.parentId = reader.hex()
+        span.parentId = ids.read(reader)
         break
       case 5:
-        span.name = reader.text()
+        span.name = names.read(reader)
         break
       case 6:
         span.kind = reader.varint()
@@ -115,7 +133,7 @@ function readSpan(reader: ProtobufReader, end: number): OtlpSpan {
         break
       case 9:
         if (++attributeCount > maxAttributes) reader.skip()
-        else readAttribute(reader, reader.message(), span.attributes)
+        else readSpanAttribute(reader, span.attributes)
         break
       case 11:
         readEvent(reader, reader.message(), span)

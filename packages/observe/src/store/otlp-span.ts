@@ -127,11 +127,11 @@ function roundToMicroseconds(timeMs: number): number {
   return Math.round(timeMs * 1000) / 1000
 }
 
-const zeros = '0'.repeat(32)
+const idPattern = /^0*[1-9a-f][0-9a-f]*$/
 
 /** The specification defines an id of all zeros as invalid. */
 export function isId(text: string, length: number): boolean {
-  return text.length === length && text !== zeros.slice(0, length) && /^[0-9a-f]+$/.test(text)
+  return text.length === length && idPattern.test(text)
 }
 
 export function truncateText(text: string, maxLength = maxTextLength): string {

@@ -110,14 +110,16 @@ export class TraceAssembler implements Sink {
     const { quietMs, maxWaitMs, maxItems, maxBytes } = this.#limits
     const isScanDue = takeAll || this.nowMs - this.#lastScanMs >= scanPeriodMs
     if (isScanDue) this.#lastScanMs = this.nowMs
-    for (const [traceId, fragment] of this.#fragments) {
+    for (const fragment of this.#fragments.values()) {
       const isFull = this.#itemCount > maxItems || this.#sizeBytes > maxBytes
-      if (!isFull && !isScanDue) return
+      // All further fragments are newer than this one.
+      const isTooNew = !takeAll && this.nowMs - fragment.firstMs < Math.min(quietMs, maxWaitMs)
+      if (!isFull && (!isScanDue || isTooNew)) return
       const isComplete =
         this.nowMs - fragment.lastMs >= quietMs || this.nowMs - fragment.firstMs >= maxWaitMs
       if (!takeAll && !isComplete && !isFull) continue
       this.#remove(fragment)
-      const { spans, logs, omittedCount } = fragment
+      const { traceId, spans, logs, omittedCount } = fragment
       yield [{ traceId, spans, logs, omittedCount }, fragment.sizeBytes]
     }
   }

@@ -155,8 +155,16 @@ export class TraceDatabase {
       })
   }
 
-  has(traceId: string): boolean {
-    return this.#statements.blocksOf.get(hashText(traceId)) !== undefined
+  /**
+   * Returns for each trace whether a fragment of it may be stored. It uses one statement for all,
+   * because every statement locks and unlocks the file.
+   */
+  hasEach(traceIds: readonly string[]): readonly boolean[] {
+    if (traceIds.length === 0) return []
+    const hashes = traceIds.map((traceId) => hashText(traceId))
+    const rows = this.#statements.storedHashes.all(JSON.stringify(hashes))
+    const storedHashes = new Set(rows.map(({ hash }) => hash))
+    return hashes.map((hash) => storedHashes.has(hash))
   }
 
   /**
@@ -282,6 +290,9 @@ function prepareAll(db: DatabaseSync) {
     ),
     trace: prepare('INSERT OR IGNORE INTO trace VALUES (?, ?)'),
     blocksOf: prepare('SELECT block FROM trace WHERE hash = ? ORDER BY block'),
+    storedHashes: prepare(
+      'SELECT value hash FROM json_each(?) WHERE EXISTS (SELECT 1 FROM trace WHERE hash = value)',
+    ),
     blocksBefore: prepare(
       'SELECT id, last_at FROM block WHERE first_at < ? ORDER BY last_at DESC, id DESC',
     ),

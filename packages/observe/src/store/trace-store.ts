@@ -123,8 +123,7 @@ export class TraceStore {
   advance(): void {
     const nowMs = this.#options.clock.monotonic()
     this.#assembler.nowMs = nowMs
-    for (const completeTrace of this.#assembler.takeComplete())
-      this.#countAndSample(...completeTrace)
+    this.#sample([...this.#assembler.takeComplete()])
     if (this.#block.length > 0 && nowMs - this.#blockStartMs >= maxBlockWaitMs) this.#writeBlock()
     if (this.#currentIntervalStart !== this.#countsAt) this.#writeCounts()
     if (nowMs - this.#prunedMs < prunePeriodMs) return
@@ -135,8 +134,7 @@ export class TraceStore {
 
   /** Writes all buffered data and closes the database. */
   close(): void {
-    for (const completeTrace of this.#assembler.takeComplete(true))
-      this.#countAndSample(...completeTrace)
+    this.#sample([...this.#assembler.takeComplete(true)])
     this.#writeBlock()
     this.#writeCounts()
     this.#database.close()
@@ -249,14 +247,25 @@ export class TraceStore {
     return starts.toSorted((one, other) => other - one)[limit - 1]!
   }
 
-  /** Counts and samples a trace that is complete so far. */
-  #countAndSample(fragment: Fragment, sizeBytes: number): void {
+  /** Samples traces that are complete so far. A trace with a stored fragment is always kept. */
+  #sample(traces: readonly (readonly [fragment: Fragment, sizeBytes: number])[]): void {
+    const { nowMs } = this.#assembler
+    const otherIds: string[] = []
+    const decisions = traces.map(([{ traceId, spans }]) => {
+      const isKept = this.#sampling.shouldKeep(traceId, spans, nowMs) || this.#blockIds.has(traceId)
+      if (!isKept) otherIds.push(traceId)
+      return isKept
+    })
+    const areStored = this.#database.hasEach(otherIds)
+    let otherIndex = 0
+    traces.forEach(([fragment, sizeBytes], i) =>
+      this.#countAndKeep(fragment, sizeBytes, decisions[i]! || areStored[otherIndex++]!),
+    )
+  }
+
+  #countAndKeep(fragment: Fragment, sizeBytes: number, isKept: boolean): void {
     const { traceId, spans, logs } = fragment
-    const nowMs = this.#assembler.nowMs
-    const isKept =
-      this.#sampling.shouldKeep(traceId, spans, nowMs) ||
-      this.#blockIds.has(traceId) ||
-      this.#database.has(traceId)
+    const { nowMs } = this.#assembler
     countSpans(this.#counts, spans, isKept ? traceId : '')
     if (!isKept) {
       this.#unsampledTraceCount++
