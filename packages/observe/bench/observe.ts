@@ -1,21 +1,25 @@
 /**
  * Measures the cost of instrumentation against the usual libraries:
  *
- *     counter, histogram    a bound handle, against `prom-client` with the same labels and buckets
- *     span                  a call with six attributes, against the OpenTelemetry SDK
- *     log line              with automatic request context, against `pino` given the same fields
+ *     metrics   a bound handle, against `prom-client` with the same labels and buckets
+ *     span      a call with six attributes, against the OpenTelemetry SDK
+ *     log       a line with automatic request context, against `pino` given the same fields
+ *     store     the trace store, against one SQLite row per span
  */
 import { TracerProvider } from '@opentelemetry/sdk-trace'
 import { Counter, Histogram, Registry } from 'prom-client'
 import {
+  casesOf,
   createReport,
   measure,
   versionOf,
   type BenchOptions,
   type Figures,
+  type Finding,
   type Row,
   type Report,
 } from '@settee/bench'
+import { addRounds, roundCountOf } from '@settee/bench/rounds'
 import { runWithContext, Span, systemClock } from '@settee/kit'
 import { createMetrics } from '@settee/observe'
 import { pino } from 'pino'
@@ -29,9 +33,17 @@ const labels = { service: 'shop.Account', method: 'debit' }
 /** Values from 0 to 0.1 s, so that they fall into many different buckets. */
 const times = Array.from({ length: 1000 }, (_, i) => (i * 0.0001 * ((i * 7) % 13)) / 13)
 
+const ours = { system: 'settee', version: manifest.version, ours: true }
+const cases = { metrics: measureMetrics, span: measureSpans, log: measureLog, store: measureStore }
+
 export async function run(options: BenchOptions): Promise<Row[]> {
   const report = createReport('observe', options)
-  const ours = { system: 'settee', version: manifest.version, ours: true }
+  for (const name of casesOf(options, Object.keys(cases)))
+    await cases[name as keyof typeof cases](report, options)
+  return report.rows()
+}
+
+async function measureMetrics(report: Report, options: BenchOptions): Promise<void> {
   const theirs = {
     system: 'prom-client',
     version: await versionOf('prom-client'),
@@ -47,9 +59,10 @@ export async function run(options: BenchOptions): Promise<Row[]> {
     labelNames: Object.keys(labels),
     registers,
   }).labels(labels)
-  const counting = { case: 'counter' }
-  report.add({ ...counting, ...ours, figures: await rate(() => sum.add(), options) })
-  report.add({ ...counting, ...theirs, figures: await rate(() => peerSum.inc(), options) })
+  await compare(report, 'counter', options, [
+    [ours, (turn) => rate(() => sum.add(), turn)],
+    [theirs, (turn) => rate(() => peerSum.inc(), turn)],
+  ])
 
   const unit = 'seconds'
   const time = metrics.histogram('call_seconds', { summary: 'Time.', unit, labels })
@@ -60,16 +73,14 @@ export async function run(options: BenchOptions): Promise<Row[]> {
     buckets: [...boundsOf(unit)],
     registers,
   }).labels(labels)
-  const timing = { case: 'histogram' }
-  report.add({ ...timing, ...ours, figures: await rate((one) => time.record(one), options) })
-  report.add({ ...timing, ...theirs, figures: await rate((one) => peerTime.observe(one), options) })
+  await compare(report, 'histogram', options, [
+    [ours, (turn) => rate((one) => time.record(one), turn)],
+    [theirs, (turn) => rate((one) => peerTime.observe(one), turn)],
+  ])
   const span = new Span('0ad1348f1403169275002100156696', '0.1')
-  const figures = await rate((one) => time.record(one, span), options)
-  report.add({ case: 'histogram with exemplar', ...ours, figures })
-  await measureSpans(report, options)
-  await measureStore(report, options)
-  await measureLog(report, options)
-  return report.rows()
+  await compare(report, 'histogram with exemplar', options, [
+    [ours, (turn) => rate((one) => time.record(one, span), turn)],
+  ])
 }
 
 const attributes = [
@@ -82,7 +93,6 @@ const attributes = [
 ] as const
 
 async function measureSpans(report: Report, options: BenchOptions): Promise<void> {
-  const span = { case: 'span, 6 attributes' }
   let kept: unknown[] = []
   const recorder = new SpanRecorder(systemClock, (one) => kept.push(one))
   const record = (): void => {
@@ -90,9 +100,6 @@ async function measureSpans(report: Report, options: BenchOptions): Promise<void
     for (const [name, value] of attributes) one.set(name, value)
     one.end()
   }
-  const ours = { system: 'settee', version: manifest.version, ours: true }
-  const figures = await rate(record, options, () => (kept = []))
-  report.add({ ...span, ...ours, figures })
 
   const keep = {
     onStart() {},
@@ -111,8 +118,11 @@ async function measureSpans(report: Report, options: BenchOptions): Promise<void
     version: await versionOf('@opentelemetry/sdk-trace'),
     ours: false,
   }
-  const peerFigures = await rate(recordByPeer, options, () => (kept = []))
-  report.add({ ...span, ...theirs, figures: peerFigures })
+  const collect = (): void => void (kept = [])
+  await compare(report, 'span, 6 attributes', options, [
+    [ours, (turn) => rate(record, turn, collect)],
+    [theirs, (turn) => rate(recordByPeer, turn, collect)],
+  ])
 }
 
 async function measureLog(report: Report, options: BenchOptions): Promise<void> {
@@ -123,25 +133,48 @@ async function measureLog(report: Report, options: BenchOptions): Promise<void> 
   const xid = '10.0.0.1:8091:7'
   const place = { trace_id: `00${span.traceId}`, span_id: 'cc4f1c42d3b5b4ee', xid }
   const logLine = (amount: number): void => log.info('debited', { amount })
-  const measuring = runWithContext({ span, xid }, () => rate(logLine, options))
-  const logging = { case: 'log line' }
-  const ours = { system: 'settee', version: manifest.version, ours: true }
-  report.add({ ...logging, ...ours, figures: await measuring })
   const peerLog = (amount: number): void => peer.info({ ...place, amount }, 'debited')
   const theirs = { system: 'pino', version: await versionOf('pino'), ours: false }
-  report.add({ ...logging, ...theirs, figures: await rate(peerLog, options) })
+  await compare(report, 'log line', options, [
+    [ours, (turn) => runWithContext({ span, xid }, () => rate(logLine, turn))],
+    [theirs, (turn) => rate(peerLog, turn)],
+  ])
+}
+
+interface Turn extends BenchOptions {
+  readonly isFirst: boolean
+}
+
+type Contender = readonly [Omit<Finding, 'case' | 'figures'>, (turn: Turn) => Promise<Figures>]
+
+/** Lets the systems take turns, and reports the median round of each. */
+async function compare(
+  report: Report,
+  title: string,
+  options: BenchOptions,
+  contenders: readonly Contender[],
+): Promise<void> {
+  const rounds = contenders.map((): Figures[] => [])
+  for (let round = 0; round < roundCountOf(options); round++) {
+    for (const [i, [, measureTurn]] of contenders.entries())
+      rounds[i]!.push(await measureTurn({ ...options, isFirst: round === 0 }))
+  }
+  for (const [i, [label]] of contenders.entries())
+    addRounds(report, { ...label, case: title, figures: {} }, rounds[i]!)
 }
 
 /** Runs a thousand calls per start, so that the clock is not read for each call. */
 async function rate(
   record: (time: number) => void,
-  options: BenchOptions,
+  options: Turn,
   collect?: () => void,
 ): Promise<Figures> {
   const { opsPerSecond, opsPerCpuSecond, cpuUsPerOp } = await measure(
     {
       inFlight: 1,
       opsPerStart: times.length,
+      durationMs: 1000,
+      ...(!options.isFirst && { warmUpMs: 200 }),
       start(done) {
         for (const one of times) record(one)
         collect?.()

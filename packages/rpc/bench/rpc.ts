@@ -4,6 +4,7 @@
  *
  *     text      128 bytes of text, against gRPC and against two baselines without codec, contract
  *               and promises: the same Bolt frames, and length-prefixed frames
+ *     tracing   the text with and without traces and metrics, in turns
  *     sofarpc   one bean in Hessian over Bolt, against sofa-rpc-node and Java's SOFARPC
  *     dubbo     the same bean over Dubbo's protocol, against Java's Dubbo
  */
@@ -13,8 +14,10 @@ import {
   startProcess,
   type BenchOptions,
   type Finding,
+  type Report,
   type Row,
 } from '@settee/bench'
+import { addRounds, roundCountOf } from '@settee/bench/rounds'
 import type { Measurement } from './rpc/client-process.ts'
 import { measureJava, type JavaFramework } from './rpc/java-peers.ts'
 
@@ -61,7 +64,11 @@ const cases: Readonly<Record<string, Case>> = {
 
 export async function run(options: BenchOptions): Promise<Row[]> {
   const report = createReport('rpc', options)
-  for (const name of casesOf(options, Object.keys(cases))) {
+  for (const name of casesOf(options, [...Object.keys(cases), 'tracing'])) {
+    if (name === 'tracing') {
+      await measureTracing(report, options)
+      continue
+    }
     const { title, prefix, systems } = cases[name]!
     for (const [system, measureSystem] of Object.entries(systems)) {
       const { version, figures, clientUs, serverUs } = await measureSystem(options)
@@ -79,6 +86,19 @@ export async function run(options: BenchOptions): Promise<Row[]> {
     }
   }
   return report.rows()
+}
+
+async function measureTracing(report: Report, options: BenchOptions): Promise<void> {
+  const rounds = { untraced: [] as Measurement[], traced: [] as Measurement[] }
+  for (let round = 0; round < roundCountOf(options); round++) {
+    rounds.untraced.push(await inNode('settee')(options))
+    rounds.traced.push(await inNode('traced')(options))
+  }
+  for (const [mode, measurements] of Object.entries(rounds)) {
+    const label = { system: 'settee', version: measurements[0]!.version, ours: true }
+    const figures = measurements.map((measurement) => measurement.figures)
+    addRounds(report, { ...label, case: `echo 128 B, ${mode}`, figures: {} }, figures)
+  }
 }
 
 /** @param name the file of the system in `rpc/`. */

@@ -4,6 +4,7 @@
  *
  *     calls        jobs per CPU second, against BullMQ and pg-boss
  *     single       the same with one enqueue at a time, against BullMQ and bare Node
+ *     tracing      the CPU time of a job with and without traces
  *     backlog      waiting jobs and open sagas, at a usual size and at ten times that size
  *     cron         100,000 jobs of which 1,000 fire each second: delay and memory
  *     small-heap   the same with V8 flags that limit the heap
@@ -23,10 +24,12 @@ import {
 } from './scheduler/many-jobs.ts'
 import { measureNextTimes } from './scheduler/next-times.ts'
 import { keepCompiledCode } from './scheduler/settee.ts'
+import { measureTracing } from './scheduler/tracing.ts'
 
 const cases: Record<string, (report: Report, options: BenchOptions) => Promise<void>> = {
   calls: measureCalls,
   single: measureSingleCalls,
+  tracing: measureTracing,
   backlog: measureBacklogs,
   cron: measureCron,
   'small-heap': measureSmallHeap,
