@@ -5,20 +5,16 @@
  *     call ─► level filter ─► deduplication ─► redaction of secrets ─► JSON ─► LogOutput
  */
 import {
-  currentBusinessKey,
   currentContext,
   describeEntry,
   printable,
-  spanIdOf,
-  wideTraceId,
   type Logger,
   several,
   type LogLine,
   type LogWriter,
   type LogFunction,
-  type RequestContext,
-  type Span,
 } from '@settee/kit'
+import { joinFields, LineFormat } from './json-line.ts'
 import { parseLevels, type Levels, type LogLevel } from './levels.ts'
 import { LogOutput } from './log-output.ts'
 import { Repeats, type Repeated } from './repeats.ts'
@@ -33,21 +29,12 @@ export interface LogsOptions {
   readonly write?: (line: string) => void
 }
 
-/** The fields of every line. A logged value with one of these names gets the suffix `_`. */
-const reservedNames = new Set(['time', 'level', 'service', 'component', 'message'])
-
 const severities = { debug: 0, info: 1, warn: 2, error: 3, off: 4 } as const
 
 interface Component {
   readonly logger: Logger
   /** Lines of a lower severity are dropped. */
   minSeverity: number
-}
-
-/** The constant JSON text at the start of the lines of one level and component. */
-interface LineHead {
-  readonly beforeTime: string
-  readonly afterTime: string
 }
 
 /** @throws SETTEE_OBSERVE_BAD_LEVEL. */
@@ -76,9 +63,6 @@ export class Logs implements LogWriter {
   }
   readonly #components = new Map<string, Component>()
   #levels: Levels
-  /** The time of the last line, and its text. */
-  #lastAt = Number.NaN
-  #lastTime = ''
   #levelText: string
 
   constructor({ service, levels, write }: LogsOptions) {
@@ -134,7 +118,7 @@ export class Logs implements LogWriter {
     if (existingEntry !== undefined) return existingEntry.logger
     const logAt = (level: LogLine['level']): LogFunction => {
       const severity = severities[level]
-      const head = this.#headOf(level, name)
+      const lineFormat = new LineFormat(level, this.#service, name)
       return (entry, extraFields) => {
         if (severity < component.minSeverity) return
         const { message, fields } = describeEntry(entry, extraFields)
@@ -144,14 +128,9 @@ export class Logs implements LogWriter {
           (level === 'warn' || level === 'error') && this.#repeats[level].isRepeated(name, message)
         // A repeated line is written only once, but every affected trace still receives it.
         if (isRepeated && span === undefined) return
-        const values = contextFields(context)
-        for (const key of Object.keys(fields)) {
-          // `in` also matches inherited names, which must get the suffix too: an assignment to
-          // `__proto__` would lose the value.
-          const isTaken = reservedNames.has(key) || (key in values && values[key] !== fields[key])
-          values[isTaken ? `${key}_` : key] = fields[key]
-        }
-        if (!isRepeated) this.#writeLine(head, message, values)
+        if (!isRepeated) this.#write(lineFormat.format(message, context, fields))
+        if (this.#listeners.length === 0) return
+        const values = joinFields(context, fields)
         for (const listener of this.#listeners)
           listener({ level, component: name, message, values, span })
       }
@@ -181,45 +160,6 @@ export class Logs implements LogWriter {
       message === undefined
         ? `${others} ${count === 1 ? 'was' : 'were'} suppressed`
         : `${several(count, 'more time')}: ${message}`
-    this.#writeLine(this.#headOf(level, component), description, {})
+    this.#write(new LineFormat(level, this.#service, component).format(description, {}, {}))
   }
-
-  #headOf(level: LogLine['level'], component: string): LineHead {
-    const source = JSON.stringify({ service: this.#service, component }).slice(1, -1)
-    return { beforeTime: `{"level":"${level}","time":"`, afterTime: `",${source},` }
-  }
-
-  /** The line is joined from parts, because an object would put numeric names first. */
-  #writeLine({ beforeTime, afterTime }: LineHead, message: string, values: object): void {
-    const at = Date.now()
-    if (at !== this.#lastAt) this.#lastTime = new Date(at).toISOString()
-    this.#lastAt = at
-    const head = beforeTime + this.#lastTime + afterTime
-    const fields = JSON.stringify(values).slice(1, -1)
-    this.#write(`${head}${fields}${fields && ','}"message":${JSON.stringify(message)}}\n`)
-  }
-}
-
-/** The trace fields have the names that OpenTelemetry specifies for JSON logs. */
-function contextFields(context: RequestContext): Record<string, unknown> {
-  const { span, xid } = context
-  const key = currentBusinessKey(context)
-  const fields: Record<string, unknown> = {}
-  if (span !== undefined) {
-    const { traceId, spanId } = idsOf(span)
-    fields['trace_id'] = traceId
-    fields['span_id'] = spanId
-  }
-  if (xid !== undefined) fields['xid'] = xid
-  if (key !== undefined) fields['business_key'] = key
-  return fields
-}
-
-/** A request often writes several lines in a row. */
-let lastIds: { readonly span: Span; readonly traceId: string; readonly spanId: string } | undefined
-
-function idsOf(span: Span): NonNullable<typeof lastIds> {
-  if (lastIds?.span !== span)
-    lastIds = { span, traceId: wideTraceId(span.traceId), spanId: spanIdOf(span) }
-  return lastIds
 }
