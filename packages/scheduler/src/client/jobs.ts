@@ -12,7 +12,6 @@ import {
   isSetteeError,
   numberOption,
   trackWork,
-  writeTrace,
 } from '@settee/kit'
 import type { OptionNames, RequestContext } from '@settee/kit'
 import { transactions } from '@settee/tx'
@@ -22,6 +21,7 @@ import { badOption, jobError } from '../errors.ts'
 import { checkCall } from '../protocol/call.ts'
 import type { Call, EnqueueVerdict, Link } from '../protocol/worker-api.ts'
 import { encodePayload, jobOf, validatePayload, type Job } from './job.ts'
+import { encodeJobTrace } from './job-trace.ts'
 import { linkOf } from './link.ts'
 
 /** Options of {@link Jobs.enqueue}. */
@@ -251,12 +251,11 @@ function buildCall(
   { at, delayMs = 0, priority }: EnqueueOptions,
   context: RequestContext,
 ): Call {
-  const isTraced = context.span !== undefined || context.baggage !== undefined
   return {
     job,
     id,
     payload: encodePayload('a payload', payload),
-    trace: isTraced ? JSON.stringify(writeTrace(context, 'message')) : '',
+    trace: encodeJobTrace(context),
     at: at === undefined ? 0 : instantOf('at', at),
     // A negative delay, such as the time until a past deadline, means no delay.
     delayMs: typeof delayMs === 'number' ? Math.max(Math.ceil(delayMs), 0) : delayMs,

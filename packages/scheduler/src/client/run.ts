@@ -1,13 +1,6 @@
 /** One attempt in a worker, and the `Run` object that its handler receives. */
 import type { AppContext } from '@settee/boot'
-import {
-  bindWork,
-  currentBusinessKey,
-  currentWork,
-  describeEntry,
-  readTrace,
-  runRequest,
-} from '@settee/kit'
+import { bindWork, currentBusinessKey, currentWork, describeEntry, runRequest } from '@settee/kit'
 import type { LogFields, RequestContext, SetteeError } from '@settee/kit'
 import { jobError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
@@ -19,6 +12,7 @@ import {
   type Start,
   type Stop,
 } from '../protocol/worker-api.ts'
+import { decodeJobTrace } from './job-trace.ts'
 import type { Checkpoint } from '../protocol/durable.ts'
 import { decodePayload } from './job.ts'
 
@@ -216,7 +210,7 @@ function contextOf(
   { tracer }: AttemptContext,
   { trace, handler, job, key, shard, attempt }: Start,
 ): RequestContext {
-  const inheritedContext = parseTraceContext(trace)
+  const inheritedContext = decodeJobTrace(trace)
   const span = tracer.open('consumer', `run ${handler}`, inheritedContext.span)
   if (span === undefined) return inheritedContext
   span.set('job.name', job)
@@ -226,15 +220,6 @@ function contextOf(
   const businessKey = currentBusinessKey(inheritedContext)
   if (businessKey !== undefined) span.set('business.key', businessKey)
   return { ...inheritedContext, span }
-}
-
-function parseTraceContext(trace: string): RequestContext {
-  try {
-    return trace === '' ? {} : readTrace(JSON.parse(trace) as Record<string, string>)
-  } catch {
-    // An unreadable trace must not prevent the job from running.
-    return {}
-  }
 }
 
 function formatLogLine(message: unknown, fields: LogFields | undefined): string {
