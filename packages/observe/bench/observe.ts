@@ -131,13 +131,26 @@ async function measureLog(report: Report, options: BenchOptions): Promise<void> 
   const peer = pino({ base: { service: 'shop' } }, { write }).child({ component: 'account' })
   const span = new Span('0ad1348f1403169275002100156696', '0.1')
   const xid = '10.0.0.1:8091:7'
-  const place = { trace_id: `00${span.traceId}`, span_id: 'cc4f1c42d3b5b4ee', xid }
+  const traceId = `00${span.traceId}`
   const logLine = (amount: number): void => log.info('debited', { amount })
-  const peerLog = (amount: number): void => peer.info({ ...place, amount }, 'debited')
+  const peerLog = (amount: number): void =>
+    peer.info({ trace_id: traceId, span_id: 'cc4f1c42d3b5b4ee', xid, amount }, 'debited')
   const theirs = { system: 'pino', version: await versionOf('pino'), ours: false }
   await compare(report, 'log line', options, [
     [ours, (turn) => runWithContext({ span, xid }, () => rate(logLine, turn))],
     [theirs, (turn) => rate(peerLog, turn)],
+  ])
+
+  // The logger reuses the fields of the last line's request, which it cannot do here.
+  const contexts = [span, new Span(span.traceId, '0.2')].map((one) => ({ span: one, xid }))
+  let count = 0
+  const logAlternately = (amount: number): void =>
+    runWithContext(contexts[count++ & 1]!, () => logLine(amount))
+  const peerLogAlternately = (amount: number): void =>
+    runWithContext(contexts[count++ & 1]!, () => peerLog(amount))
+  await compare(report, 'log line, each of another request', options, [
+    [ours, (turn) => rate(logAlternately, turn)],
+    [theirs, (turn) => rate(peerLogAlternately, turn)],
   ])
 }
 

@@ -12,6 +12,8 @@ import { patienceMs, type System } from './system.ts'
 const payload = { orderId: 20_270_101, account: 'DE02120300000000202051', cents: 1999 }
 /** The store samples and writes a trace 6 s after its last span, and that work must be counted. */
 const tracedWarmUpMs = 7000
+/** Under load the journal writes a snapshot every few seconds, which a short turn would miss. */
+const loadedTurnMs = 7000
 
 export async function measureTracing(report: Report, options: BenchOptions): Promise<void> {
   await using stack = new AsyncDisposableStack()
@@ -40,7 +42,7 @@ async function measureTurn(
       inFlight,
       start: fromAsync(() => system.enqueue(payload)),
       processes: [system.worker, { cpuUs: async () => familyCpuUsOf(system.storePid) }],
-      ...(!options.quick && { warmUpMs, durationMs: 3000 }),
+      ...(!options.quick && { warmUpMs, durationMs: inFlight > 1 ? loadedTurnMs : 2500 }),
       async settled() {
         await eventually('all have ended', async () => (await system.openCount()) === 0, patienceMs)
       },
