@@ -5,7 +5,7 @@
 import { checkOptionNames, hostSetting } from '@settee/kit'
 import type { Compat } from './compat.ts'
 import { badOption } from './errors.ts'
-import { createHttpServer } from './http/http-server.ts'
+import type { HttpServer, HttpServerOptions } from './http/http-server.ts'
 import { openStaticSite, type StaticSite } from './http/static-site.ts'
 import { defineModule, type Module } from './module.ts'
 
@@ -44,7 +44,7 @@ export function http(options: HttpModuleOptions): Module {
     create(ctx, settings) {
       const { clock, identity } = ctx
       const currentSecond = (): number => Math.floor(clock.monotonic() / 1000)
-      const server = createHttpServer({
+      const serverOptions: HttpServerOptions = {
         ...settings,
         allowRemote: ctx.allowRemote,
         admission: ctx.admission,
@@ -78,11 +78,17 @@ export function http(options: HttpModuleOptions): Module {
           ctx.modules.find(({ instance }) => instance.texts?.[path])?.instance.texts?.[path],
         compat,
         site: compat?.findSiteDir(ctx.settings.values, siteDir).then(openSite) ?? openSite(siteDir),
-      })
+      }
+      let server: HttpServer | undefined
       return {
-        start: () => server.start(),
-        stop: () => server.stop(),
+        async start() {
+          // Most applications have no HTTP port, and do not load the server.
+          server = (await import('./http/http-server.ts')).createHttpServer(serverOptions)
+          await server.start()
+        },
+        stop: async () => server?.stop(),
         get listeners() {
+          if (server === undefined) return []
           const { url: address, connectionCount } = server
           return [{ address, protocol: 'HTTP', connectionCount }]
         },

@@ -12,7 +12,7 @@ import type { BackoffOptions, OptionNames } from '@settee/kit'
 import { badOption } from '../errors.ts'
 import { defaultBackoff, maxLeaseOrDelayMs, maxReceiveCount } from '../protocol/engine.ts'
 import { checkText, isValid } from '../protocol/message.ts'
-import { Consumer, type Handler, type Plan } from './consumer.ts'
+import type { Consumer, Handler, Plan } from './consumer.ts'
 import { linkOf, queueSettings, settings } from './link.ts'
 import { checkTopic, type Topic } from './topic.ts'
 
@@ -108,14 +108,22 @@ export function consume<Body>(
       const queueConnection = linkOf(ctx)
       const handle =
         typeof handler === 'function' ? handler : handler.create(applicationContext(ctx))
-      const consumer = new Consumer(
-        ctx,
-        queueConnection,
-        topic,
-        { ...plan, group },
-        refuseFactory(handle),
-      )
-      return { open: async () => consumer.start(), close: () => consumer.stop(drainLimitMs) }
+      let consumer: Consumer<Body>
+      return {
+        // Only a process that consumes a topic loads the consumer.
+        async start() {
+          const { Consumer: Loaded } = await import('./consumer.ts')
+          consumer = new Loaded(
+            ctx,
+            queueConnection,
+            topic,
+            { ...plan, group },
+            refuseFactory(handle),
+          )
+        },
+        open: async () => consumer.start(),
+        close: () => consumer.stop(drainLimitMs),
+      }
     },
   })
 }

@@ -8,13 +8,20 @@ import type { Flow } from '../core/graph.ts'
 import { badOption } from '../errors.ts'
 import { jobNameOf, packOutline } from '../job.ts'
 import type { Saga } from './define.ts'
-import { SagaRunner, type RunnerOptions } from './saga-runner.ts'
+import type { RunnerOptions, SagaRunner } from './saga-runner.ts'
 
 /**
  * The same options as for a job. Waiting sagas do not count towards any concurrency limit.
  * `workerConcurrency` defaults to 64.
  */
 export type OrchestrateOptions = Pick<ScheduleOptions, keyof typeof optionNames>
+
+/** Only a process that runs sagas loads the engine. */
+let loadedRunner: typeof SagaRunner | undefined
+
+async function loadRunner(): Promise<typeof SagaRunner> {
+  return (loadedRunner = (await import('./saga-runner.ts')).SagaRunner)
+}
 
 const optionNames = {
   concurrency: true,
@@ -61,10 +68,12 @@ export function orchestrate({ graph, usesOf }: Saga, options: OrchestrateOptions
         startedMs: clock.monotonic(),
       },
     }
-    return (run) => {
+    return async (run) => {
       if (!Array.isArray(run.payload))
         throw badOption(`"${graph.name}" is a saga and cannot be started as a job`)
-      return new SagaRunner(runnerOptions, HandledRun.attemptOf(run), run.payload[0]).run()
+      // A module that is added to a running worker may get a saga before it has started.
+      const Runner = loadedRunner ?? (await loadRunner())
+      return new Runner(runnerOptions, HandledRun.attemptOf(run), run.payload[0]).run()
     }
   }
   // These job limits are generous because steps have their own limits. An attempt of this job fails
@@ -75,11 +84,13 @@ export function orchestrate({ graph, usesOf }: Saga, options: OrchestrateOptions
     backoff: { maxMs: 2000 },
     timeoutMs: longestTimerMs,
   }
-  return schedule<unknown>(
+  const job = schedule<unknown>(
     jobNameOf(graph),
     { ...limits, ...options, payload: packOutline(graph) },
     fromContext(create),
   )
+  const start = async (): Promise<void> => void (await loadRunner())
+  return { ...job, create: (ctx, settings) => ({ ...job.create(ctx, settings), start }) }
 }
 
 /**
