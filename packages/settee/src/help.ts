@@ -15,7 +15,7 @@ const topics: Readonly<Record<string, readonly string[]>> = {
   Transactions: ['tx', 'saga'],
   'Messages and jobs': ['mq', 'job'],
   'Stored data': ['state', 'kv', 'sharding'],
-  'Your services': ['application', 'registry', 'config', 'guard'],
+  'Your services': ['application', 'registry', 'config', 'guard', 'access'],
   'Sidecars and proxies': ['mesh', 'runtime', 'gateway'],
   Monitoring: ['observe', 'alerts'],
   'The control plane': ['cluster', 'login'],
