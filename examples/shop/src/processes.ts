@@ -61,7 +61,8 @@ export async function startProcess(options: ProcessOptions): Promise<RunningProc
     execPath,
     execArgv: [
       ...execPrefixArgs,
-      '--conditions=@settee/source',
+      // Installed packages contain their sources too, but Node does not run those.
+      ...(import.meta.url.endsWith('.ts') ? ['--conditions=@settee/source'] : []),
       '--disable-warning=ExperimentalWarning',
     ],
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
