@@ -55,6 +55,7 @@ const volatileFields: ReadonlySet<string> = new Set([
 
 /** The run on the executor is shown as long once the fixture is older than half of its timeout. */
 const volatilePaths = /^\/job\/jobs\/report\/firings\.items\[0\]\.(standing|why)$/
+const executorRunStatus = '/job/jobs/report/firings.items[0].status'
 
 /** Lists that may gain items, by a later release or by the test's own login. */
 const growingLists = /^\/alerts\/rules$|^\/system\/changes$|\.options$/
@@ -98,6 +99,7 @@ export function findDifferences(recorded: unknown, current: unknown, path: strin
       .flatMap(([field, value]) => findDifferences(value, current[field], `${path}.${field}`))
   }
   if (recorded === current || volatilePaths.test(path)) return []
+  if (path === executorRunStatus && recorded === 'running' && current === 'long') return []
   return [`${path} was ${JSON.stringify(recorded)} and is ${JSON.stringify(current)}`]
 }
 
