@@ -11,24 +11,24 @@ import { test } from 'node:test'
  * itself relies on something that the driver got later. The newest releases run all tests.
  */
 const suites: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  'at/src/postgres/drivers': { 'what the driver has renamed': 'the new names of pg' },
+  'at/src/postgres/drivers': { 'that the driver has renamed': 'the new names of pg' },
   'at/src/postgres/like-the-driver': {},
   'at/src/postgres/postgres-js/at-sql': {},
   'at/test/regressions/postgres-spare-connection': {},
   'at/test/regressions/postgres-js-lost-connection': {},
   'at/src/mysql/drivers': {
-    'nobody could undo': 'mysql2/promise rejecting with the original error',
-    'outside of global transactions counts inside': 'the same, and reset() of mysql2',
+    'changes could not be undone': 'mysql2/promise rejecting with the original error',
+    'outside of global transactions apply inside': 'the same, and reset() of mysql2',
     'a batch with its columns': 'an empty list of columns for a batch of mariadb',
     'a typed parameter': 'TypedParameter of mysql2',
     'imports a file': 'importFile() of mariadb',
   },
   'drivers/src/mysql/mysql2-connection': { 'a reset of the session': 'reset() of mysql2' },
   'drivers/src/mysql/mariadb-connection': { 'would import by itself': 'importFile() of mariadb' },
-  'drivers/src/mysql/mariadb-ways': {
+  'drivers/src/mysql/mariadb-api': {
     '^a stream$': 'messages without the id of the connection',
     'errors of the server and of the driver': 'importFile() of mariadb',
-    'nothing comes to it': 'importFile() of mariadb',
+    'no statement reaches AT mode': 'importFile() of mariadb',
   },
   'drivers/src/mysql/mariadb-callback': {
     'pool.query, execute and batch': 'messages without the id of the connection',
@@ -37,17 +37,19 @@ const suites: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
   'at/test/barrier/mysql': {},
   'xa/test/postgres': {},
-  'xa/test/mysql': { 'without proof no more|XAER_NOTA of a branch': 'reset() of mysql2' },
+  'xa/test/mysql': {
+    'without a proof row is not guessed|XAER_NOTA of a branch': 'reset() of mysql2',
+  },
   'cluster/test/engine-postgres': { 'synchronous standby': 'end() of a pg Client that has broken' },
   'cluster/test/engine-mysql': { 'a wrong password or address': 'TLS, which is refused' },
   'dbproxy/test/frontend-postgres': { query_timeout: 'a timeout for one query of pg' },
-  'dbproxy/test/postgres-wire': { 'speaks TLS': 'TLS of pg to an IP address' },
+  'dbproxy/test/postgres-wire': { 'supports TLS': 'TLS of pg to an IP address' },
   'dbproxy/test/mysql-backpressure': {},
   'dbproxy/test/mysql-wire': {
-    'three clients speak TLS': 'TLS of mariadb to an IP address',
-    'another user begins anew': 'reset() of mysql2',
+    'three clients connect with TLS': 'TLS of mariadb to an IP address',
+    'changing the user resets the session': 'reset() of mysql2',
     'rows of all types': 'extended metadata, without which JSON arrives as text',
-    'KILL takes the ids': 'the flag "fatal" on an error of the client',
+    'KILL takes the connection ids': 'the flag "fatal" on an error of the client',
   },
 }
 
