@@ -5,8 +5,25 @@ export function roundCountOf({ quick }: BenchOptions): number {
   return quick ? 1 : 3
 }
 
+/** Measures one system after the other in each round, and returns the rounds of each system. */
+export async function inTurns<System, Result>(
+  systems: readonly System[],
+  options: BenchOptions,
+  measureTurn: (system: System, round: number) => Promise<Result>,
+): Promise<[System, Result[]][]> {
+  const all = systems.map((system): [System, Result[]] => [system, []])
+  for (let round = 0; round < roundCountOf(options); round++) {
+    for (const [system, rounds] of all) rounds.push(await measureTurn(system, round))
+  }
+  return all
+}
+
 /** Adds the median of each metric, and prints its range. `figures` has what was measured only once. */
-export function addRounds(report: Report, finding: Finding, rounds: readonly Figures[]): void {
+export function addRounds(
+  report: Report,
+  finding: Omit<Finding, 'figures'> & Partial<Finding>,
+  rounds: readonly Figures[],
+): void {
   const { medians, ranges } = summarize(rounds)
   report.add({ ...finding, figures: { ...medians, ...finding.figures } })
   console.log(`range ${report.name}, ${finding.case}: ${finding.system}: ${ranges.join(', ')}`)

@@ -1,6 +1,7 @@
 package bench;
 
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.atomic.LongAdder;
@@ -18,6 +19,8 @@ public final class Echo {
   private static final Order ORDER = Order.createSample();
   private static final LongAdder CALLS = new LongAdder();
   private static final AtomicReference<Throwable> FAILURE = new AtomicReference<>();
+  /** The client makes calls only while this is complete. */
+  private static volatile CompletableFuture<Boolean> resumed = new CompletableFuture<>();
 
   private Echo() {}
 
@@ -48,6 +51,14 @@ public final class Echo {
       });
       return null;
     });
+    control.on("resume", request -> {
+      resumed.complete(true);
+      return null;
+    });
+    control.on("pause", request -> {
+      resumed = new CompletableFuture<>();
+      return null;
+    });
     control.on("count", request -> {
       if (FAILURE.get() != null) throw FAILURE.get();
       return Map.of("calls", CALLS.sum());
@@ -58,7 +69,7 @@ public final class Echo {
   /** Repeats a step in a new thread until the first failure. */
   private static void start(Runnable step) {
     Thread thread = new Thread(() -> {
-      while (FAILURE.get() == null) step.run();
+      while (resumed.join() && FAILURE.get() == null) step.run();
     });
     thread.setUncaughtExceptionHandler((ended, failure) -> FAILURE.set(failure));
     thread.start();
