@@ -1,18 +1,26 @@
 /**
  * Compares `settee server`, with its journal in files and in PostgreSQL, with Seata in `db` mode on
- * the same PostgreSQL, which flushes. The load is that of the benchmark `seata`, with 2 branches.
- * CPU time covers all nodes and the database, including phase two. Cases: `load`, `takeover`.
+ * PostgreSQL, which flushes. The load is that of the benchmark `seata`, with 2 branches. CPU time
+ * covers all nodes and the database, including phase two. The systems take turns, so each has its
+ * own database server. Cases: `load`, `takeover`.
  */
 import { casesOf, createReport, measure } from '@settee/bench'
-import type { BenchOptions, Finding, Report, Row } from '@settee/bench'
+import type { BenchOptions, Figures, Finding, Report, Row } from '@settee/bench'
+import { addRounds, inTurns } from '@settee/bench/rounds'
 import { cpuUsOf, familyCpuUsOf } from '@settee/bench/usage'
 import { startPostgres, type DatabaseServer } from '@settee/databases/postgres'
 import { startNodes } from '../interop/cluster/nodes.ts'
 import { createSeataStore } from './cluster/seata-store.ts'
 import { measureTakeovers } from './cluster/takeovers.ts'
 import { seataServerVersion, startJavaServer } from './seata/java-server.ts'
-import { connectLoad } from './tx/load.ts'
+import { connectLoad, type Load } from './tx/load.ts'
 import manifest from '../package.json' with { type: 'json' }
+
+interface Coordinator {
+  readonly names: Omit<Finding, 'case' | 'figures'>
+  readonly load: Load
+  readonly cpuUs: () => Promise<number>
+}
 
 const args = ['--fsync=on', '--max_wal_size=4GB', '--shared_buffers=256MB']
 
@@ -27,62 +35,75 @@ const setups = [
 export async function run(options: BenchOptions): Promise<Row[]> {
   const cases = casesOf(options, ['load', 'takeover'])
   const report = createReport('cluster', options)
-  await using stack = new AsyncDisposableStack()
-  const database = stack.adopt(await startPostgres({ args }), (one) => one.stop())
-  if (cases.includes('load')) await compare(report, database, options)
-  if (cases.includes('takeover')) await measureTakeovers(report, database.url, options)
+  if (cases.includes('load')) await compare(report, options)
+  if (cases.includes('takeover')) {
+    await using stack = new AsyncDisposableStack()
+    await measureTakeovers(report, (await startDatabase(stack)).url, options)
+  }
   return report.rows()
 }
 
-async function compare(
-  report: Report,
-  database: DatabaseServer,
-  options: BenchOptions,
-): Promise<void> {
-  const ofDatabase = { cpuUs: async () => familyCpuUsOf(database.pid) }
-
-  async function measureAt(
-    address: string,
-    processes: readonly (typeof ofDatabase)[],
-    names: Omit<Finding, 'case' | 'figures'>,
-    warmUpRounds: number,
-  ): Promise<void> {
-    const load = await connectLoad(address)
-    try {
-      // Warm up in rounds, so that Seata can catch up with its phase two in between.
-      const warmUps = Array.from({ length: options.quick ? 0 : warmUpRounds }, () => 64)
-      const rounds = options.quick ? [64] : [...warmUps, 64, 256, 1]
-      for (const [round, inFlight] of rounds.entries()) {
-        const figures = await measure(
-          {
-            inFlight,
-            processes,
-            ownCpu: false,
-            start: (done) => load.transaction(2, done),
-            settled: () => load.settled(),
-          },
-          options,
-        )
-        if (round >= warmUps.length)
-          report.add({ case: `${inFlight} in flight`, ...names, figures })
-      }
-    } finally {
-      load.close()
-    }
+async function compare(report: Report, options: BenchOptions): Promise<void> {
+  await using stack = new AsyncDisposableStack()
+  // Seata starts first, because its build blocks this process, and open connections would time out.
+  const seata = await startSeata(stack)
+  const coordinators = await Promise.all(setups.map((setup) => startSettee(stack, setup)))
+  if (!options.quick) {
+    // At this request rate the JVM needs 44 s. It catches up with its phase two between the parts.
+    for (let part = 0; part < 10; part++) await measureTurn(seata, 64, 3900)
+    for (const one of coordinators) await measureTurn(one, 64, 7500)
   }
-
-  for (const { system, count, entry, isShared } of setups) {
-    await using stack = new AsyncDisposableStack()
-    // A machine that stalls must not change the leader here.
-    const flags = ['--cluster.lease=10s']
-    const nodes = await startNodes(stack, count, isShared ? database.url : undefined, flags)
-    const processes = nodes.map(({ pid }) => ({ cpuUs: async () => cpuUsOf(pid) }))
-    if (isShared) processes.push(ofDatabase)
-    const names = { system, version: manifest.version, ours: count === 3 && entry === 0 }
-    await measureAt(nodes[entry]!.address, processes, names, 1)
+  for (const inFlight of options.quick ? [64] : [64, 256, 1]) {
+    const turn = (one: Coordinator) => measureTurn(one, inFlight, options.quick ? 500 : 2000)
+    for (const [{ names }, rounds] of await inTurns([...coordinators, seata], options, turn))
+      addRounds(report, { case: `${inFlight} in flight`, ...names }, rounds)
   }
+}
+
+function measureTurn(one: Coordinator, inFlight: number, durationMs: number): Promise<Figures> {
+  return measure(
+    {
+      inFlight,
+      processes: [one],
+      ownCpu: false,
+      start: (done) => one.load.transaction(2, done),
+      settled: () => one.load.settled(),
+      warmUpMs: 500,
+      durationMs,
+    },
+    { quick: false },
+  )
+}
+
+async function startSettee(
+  stack: AsyncDisposableStack,
+  { system, count, entry, isShared }: (typeof setups)[number],
+): Promise<Coordinator> {
+  const database = isShared ? await startDatabase(stack) : undefined
+  // A machine that stalls must not change the leader here.
+  const nodes = await startNodes(stack, count, database?.url, ['--cluster.lease=10s'])
+  return {
+    names: { system, version: manifest.version, ours: count === 3 && entry === 0 },
+    load: stack.adopt(await connectLoad(nodes[entry]!.address), (load) => load.close()),
+    cpuUs: async () =>
+      nodes.reduce(
+        (sum, { pid }) => sum + cpuUsOf(pid),
+        database ? familyCpuUsOf(database.pid) : 0,
+      ),
+  }
+}
+
+async function startSeata(stack: AsyncDisposableStack): Promise<Coordinator> {
+  const database = await startDatabase(stack)
   const java = await startJavaServer(true, await createSeataStore(database))
-  const names = { system: 'seata-server, db', version: seataServerVersion, ours: false }
-  // At this request rate the JVM needs this long to compile the hot code.
-  await measureAt(String(java.ready), [java, ofDatabase], names, 5).finally(() => java.stop())
+  stack.defer(() => java.stop())
+  return {
+    names: { system: 'seata-server, db', version: seataServerVersion, ours: false },
+    load: stack.adopt(await connectLoad(String(java.ready)), (load) => load.close()),
+    cpuUs: async () => (await java.cpuUs()) + familyCpuUsOf(database.pid),
+  }
+}
+
+async function startDatabase(stack: AsyncDisposableStack): Promise<DatabaseServer> {
+  return stack.adopt(await startPostgres({ args }), (one) => one.stop())
 }
