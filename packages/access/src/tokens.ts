@@ -13,7 +13,7 @@ import {
   verify,
   type KeyObject,
 } from 'node:crypto'
-import { isServiceToken, serviceTokenPrefix, type Caller, type Clock } from '@settee/kit'
+import { isServiceToken, remember, serviceTokenPrefix, type Caller, type Clock } from '@settee/kit'
 import type { PublicToken } from './core/policy.ts'
 import { maxNameLength } from './core/rule-file.ts'
 
@@ -59,8 +59,7 @@ export function createProver(token: string): (contract: string) => string | unde
     let proof = proofs.get(contract)
     if (proof !== undefined) return proof
     proof = `1.${id}.${sign(null, signedBytesOf(contract), key).toString('base64url')}`
-    if (proofs.size >= maxCachedProofs) proofs.clear()
-    if (contract.length <= maxNameLength) proofs.set(contract, proof)
+    if (contract.length <= maxNameLength) remember(proofs, maxCachedProofs, contract, proof)
     return proof
   }
 }

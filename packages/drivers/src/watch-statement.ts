@@ -6,6 +6,7 @@ import {
   callWithContext,
   currentContext,
   isSetteeError,
+  remember,
   silentTracer,
   type Clock,
   type Histogram,
@@ -144,12 +145,7 @@ function openStatementSpan(watch: StatementWatch, text: unknown): Span | undefin
 
 function cachedDigestOf({ digests, system }: StatementWatch, text: string): string {
   if (text.length > maxDigestedLength) return digestOf(text, system)
-  let digest = digests.get(text)
-  if (digest === undefined) {
-    if (digests.size >= maxDigests) digests.clear()
-    digests.set(text, (digest = digestOf(text, system)))
-  }
-  return digest
+  return digests.get(text) ?? remember(digests, maxDigests, text, digestOf(text, system))
 }
 
 /**

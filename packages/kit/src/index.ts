@@ -187,8 +187,9 @@ export {
 } from './meter.ts'
 export { defineMetrics, type MetricDefinition, type MetricTable } from './metric-table.ts'
 export { PendingWork, trackFailure, trackWork } from './pending-work.ts'
-export { printable, printableLine } from './printable.ts'
+export { isPlainJsonText, printable, printableLine } from './printable.ts'
 export { Queue } from './queue.ts'
+export { remember } from './remember.ts'
 export {
   describeEntries,
   fillLines,

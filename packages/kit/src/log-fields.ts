@@ -5,6 +5,7 @@
  *     any other error                            also its stack and its own properties
  */
 import { isSetteeError, messageOf } from './errors.ts'
+import { remember } from './remember.ts'
 
 /** Longest text of one value, and of all values of a line together, in characters. */
 const maxTextLength = 8192
@@ -117,8 +118,7 @@ function classifyName(name: string): FieldName {
     hidesNumber: secretNumberNamePattern.test(name),
     hidesText: secretNamePattern.test(name),
   }
-  if (fieldNames.size === maxCachedNames) fieldNames.clear()
-  if (name.length <= maxNameLength) fieldNames.set(name, fieldName)
+  if (name.length <= maxNameLength) remember(fieldNames, maxCachedNames, name, fieldName)
   return fieldName
 }
 

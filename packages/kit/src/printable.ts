@@ -24,6 +24,14 @@ export function printableLine(text: string): string {
   return printable(text).replaceAll(/[\n\t]/g, ' ')
 }
 
+/** Matches anything other than printable ASCII, and the two characters of it that JSON escapes. */
+const mayNeedEscape = /[^ !#-[\]-~]/
+
+/** Whether `text` is printable ASCII that can stand between the quotes of a JSON string as it is. */
+export function isPlainJsonText(text: string): boolean {
+  return !mayNeedEscape.test(text)
+}
+
 function escapeCharacter(character: string): string {
   return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
 }

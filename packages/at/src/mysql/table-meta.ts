@@ -8,7 +8,7 @@
  */
 import { refuse } from '@settee/drivers'
 import type { MysqlSession, RawResult, RawValue } from '@settee/drivers/mysql'
-import type { Clock } from '@settee/kit'
+import { remember, type Clock } from '@settee/kit'
 import { inQuotes } from '../in-quotes.ts'
 import {
   matchesKnownCascades,
@@ -129,9 +129,8 @@ export function createTableCache(options: TableCacheOptions): TableCache {
       const isFresh = cached !== undefined && cached.expiresMs > clock.monotonic()
       if (isFresh && cached.table.refusal === undefined) return cached.table
       const table = await loadTable(session, database, name, options)
-      if (tables.size >= maxTables) tables.clear()
       if (table === undefined) tables.delete(key)
-      else tables.set(key, { table, expiresMs: clock.monotonic() + ttlMs })
+      else remember(tables, maxTables, key, { table, expiresMs: clock.monotonic() + ttlMs })
       return table
     },
     checkOf(table, mayCascade) {

@@ -1,6 +1,6 @@
 /** What the servers and clients of exchange protocols need for service identity and access rules. */
 import { hash } from 'node:crypto'
-import { isSetteeError, type Clock } from '@settee/kit'
+import { isSetteeError, remember, type Clock } from '@settee/kit'
 import type { Authentication } from '@settee/wire'
 
 export const accessDeniedCode = 'SETTEE_ACCESS_DENIED'
@@ -47,8 +47,8 @@ export function createPrecheck(
     const { promise, resolve, reject } = Promise.withResolvers<void>()
     const timer = clock.after(precheckTimeoutMs, resolve)
     const result = promise.finally(() => timer.cancel())
-    if (checks.size >= maxPrecheckedResources) checks.clear()
-    checks.set(resource, { untilMs: nowMs + precheckIntervalMs, result })
+    const untilMs = nowMs + precheckIntervalMs
+    remember(checks, maxPrecheckedResources, resource, { untilMs, result })
     ask(resource).then(
       () => resolve(),
       (error: unknown) => {

@@ -1,5 +1,5 @@
 /** The format of the audit log: one JSON object on each line, and the names of its files. */
-import { printable } from '@settee/kit'
+import { isPlainJsonText, printable, remember } from '@settee/kit'
 import type { AuditEntry } from '../types.ts'
 
 export const auditVersion = 1
@@ -22,10 +22,9 @@ export interface AuditEvent {
 }
 
 const lineStart = `{"v":${auditVersion},"time":"`
-const needsEscape = /[^ !#-[\]-~]/
 
 function escape(text: string): string {
-  if (text === '' || (text.length <= maxTextLength && !needsEscape.test(text))) return text
+  if (text === '' || (text.length <= maxTextLength && isPlainJsonText(text))) return text
   return printable(JSON.stringify(text.slice(0, maxTextLength))).slice(1, -1)
 }
 
@@ -44,8 +43,7 @@ function encodeRecurringFields(entry: AuditEntry): string {
     `,"resource":"${escape(resource)}","method":"${escape(method)}"`,
     `,"outcome":"${outcome}","code":"${escape(code)}","durationMs":`,
   ].join('')
-  if (lastByMethod.size === maxKnownMethods) lastByMethod.clear()
-  if (outcome === 'ok') lastByMethod.set(method, { entry, text })
+  if (outcome === 'ok') remember(lastByMethod, maxKnownMethods, method, { entry, text })
   return text
 }
 

@@ -1,5 +1,5 @@
 /** Decides which headers, attachments and baggage entries cross to and from one site. */
-import { idempotencyKeyName } from '@settee/kit'
+import { idempotencyKeyName, remember } from '@settee/kit'
 import type { SiteConfig } from '../config/model.ts'
 import { isReservedHeader } from '../config/names.ts'
 import type { Call } from './call.ts'
@@ -79,8 +79,7 @@ export class AllowList {
     let known = this.#otherRules.get(name)
     if (known !== undefined) return known || undefined
     known = this.#findOtherRule(name) ?? false
-    if (this.#otherRules.size === maxOtherRules) this.#otherRules.clear()
-    if (name.length <= maxKeptNameLength) this.#otherRules.set(name, known)
+    if (name.length <= maxKeptNameLength) remember(this.#otherRules, maxOtherRules, name, known)
     return known || undefined
   }
 

@@ -4,6 +4,8 @@
  */
 import {
   currentBusinessKey,
+  isPlainJsonText,
+  remember,
   spanIdOf,
   wideTraceId,
   type LogLine,
@@ -85,20 +87,15 @@ const labels = new Map<string, string>()
 
 /** Returns `"name":`, or an empty string if the fast path cannot handle the name. */
 function labelOf(name: string): string {
-  let label = labels.get(name)
+  const label = labels.get(name)
   if (label !== undefined) return label
   const isTaken = reservedNames.has(name) || requestNames.has(name) || name in Object.prototype
-  label = !isTaken && /^[a-z][\w.-]*$/i.test(name) ? `"${name}":` : ''
-  if (labels.size === maxCachedLabels) labels.clear()
-  labels.set(name, label)
-  return label
+  const isPlain = !isTaken && /^[a-z][\w.-]*$/i.test(name)
+  return remember(labels, maxCachedLabels, name, isPlain ? `"${name}":` : '')
 }
 
-/** Matches anything other than printable ASCII, and the two characters of it that JSON escapes. */
-const mayNeedEscapePattern = /[^ !#-[\]-~]/
-
 function quote(text: string): string {
-  return mayNeedEscapePattern.test(text) ? JSON.stringify(text) : `"${text}"`
+  return isPlainJsonText(text) ? `"${text}"` : JSON.stringify(text)
 }
 
 interface RequestFields {

@@ -11,6 +11,7 @@ import {
   checkOptionNames,
   countRange,
   numberOptions,
+  remember,
   sizeRange,
   type SetteeError,
 } from '@settee/kit'
@@ -138,9 +139,7 @@ export class Registry {
     const knownName = this.#names.get(name)
     if (knownName !== undefined || name.length > this.#limits.maxNameLength)
       return knownName ?? name
-    if (this.#names.size >= maxSharedNames) this.#names.clear()
-    this.#names.set(name, name)
-    return name
+    return remember(this.#names, maxSharedNames, name, name)
   }
 
   /**

@@ -1,5 +1,5 @@
 /** What all xDS clients share: the clusters of each namespace, and the encoded endpoint lists. */
-import type { Clock, Logger, Timer } from '@settee/kit'
+import { remember, type Clock, type Logger, type Timer } from '@settee/kit'
 import type { ServiceName } from '../protocol/names.ts'
 import type { Directory, ServiceList } from '../server/directory.ts'
 import { createAssignment } from './assignments.ts'
@@ -44,9 +44,7 @@ export class Catalog {
       return undefined
     }
     const clusters = new Set(services.flatMap((service) => formatResourceName(service) ?? []))
-    if (this.#clustersByNamespace.size >= maxCacheSize) this.#clustersByNamespace.clear()
-    this.#clustersByNamespace.set(namespace, clusters)
-    return clusters
+    return remember(this.#clustersByNamespace, maxCacheSize, namespace, clusters)
   }
 
   encodeList(service: ServiceName, list: ServiceList): Buffer {

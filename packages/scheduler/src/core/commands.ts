@@ -4,6 +4,7 @@
  *
  *     record   | at | steady ms | count | kind, its fields | kind, its fields | …
  */
+import { remember } from '@settee/kit'
 import { flag, list, oneOf, struct, text, uint, type Field, type ValueOf } from '@settee/kit/fields'
 import { checkpoint } from '../protocol/durable.ts'
 import { defaultPolicy, defaultTiming, differenceOf } from './options.ts'
@@ -27,10 +28,8 @@ function cachedJsonField<Value extends object>(
   const textOf = (value: Value): string => JSON.stringify(differenceOf(value, storedDefaults))
   const valueOf = (json: string): Value => {
     if (cache.has(json)) return cache.get(json)!
-    if (cache.size >= maxCacheSize) cache.clear()
     const value = { ...defaults, ...(JSON.parse(json) as Partial<Value>) }
-    cache.set(json, value)
-    return value
+    return remember(cache, maxCacheSize, json, value)
   }
   return {
     write: (writer, value) => text.write(writer, textOf(value)),

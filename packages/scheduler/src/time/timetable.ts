@@ -2,6 +2,7 @@
  * Computes when jobs fire. Creating a timetable takes microseconds, so timetables are not cached.
  * Only parsed expressions, zones and exclusions are cached, because many jobs share them.
  */
+import { remember } from '@settee/kit'
 import { hasSchedule } from '../core/options.ts'
 import type { Cron } from '../core/time/cron.ts'
 import { AllowedTimes, parseExclusions, type Exclusions } from '../core/time/exclusions.ts'
@@ -9,7 +10,6 @@ import { createTimetable } from '../core/time/next-times.ts'
 import { parseCron } from '../core/time/parse-cron.ts'
 import type { Timetable, Timing } from '../core/timing.ts'
 import { badOption } from '../errors.ts'
-import { remember } from './remember.ts'
 import { zoneOf } from './zones.ts'
 
 /** How many different `except` lists are cached per calendar. */

@@ -3,11 +3,10 @@
  * changes, so time is split into pages of four months. A page is probed on first use, and its
  * offset changes are cached.
  */
-import { assert, nearestOf } from '@settee/kit'
+import { assert, nearestOf, remember } from '@settee/kit'
 import { dayMs, endDay } from '../core/time/local-time.ts'
 import { changeBetween, minTransitionGapMs, type Zone } from '../core/time/zone.ts'
 import { badOption } from '../errors.ts'
-import { remember } from './remember.ts'
 
 /**
  * The size of the zone cache. There are about 600 zones, but their names are case-insensitive.

@@ -5,7 +5,7 @@
 import { queryCatalog } from '@settee/at/internal/mysql'
 import { refuse } from '@settee/drivers'
 import type { MysqlSession } from '@settee/drivers/mysql'
-import type { Clock } from '@settee/kit'
+import { remember, type Clock } from '@settee/kit'
 import type { TableName } from '@settee/sql/mysql'
 
 /** Rejects with SETTEE_TX_UNSUPPORTED_SQL when a table has such an engine. */
@@ -37,8 +37,7 @@ export function createEngineCheck(clock: Clock): EngineCheck {
           'use InnoDB',
         )
       }
-      if (verifiedUntil.size >= maxTables) verifiedUntil.clear()
-      verifiedUntil.set(key, clock.monotonic() + ttlMs)
+      remember(verifiedUntil, maxTables, key, clock.monotonic() + ttlMs)
     }
   }
 }
