@@ -60,7 +60,8 @@ export async function run(options: BenchOptions): Promise<Row[]> {
   const report = createReport('shop', options)
   for (const [inFlight, results] of rounds) {
     for (const system of results[0]!.keys()) {
-      const names = { case: `${inFlight} in flight`, system, version: manifest.version }
+      const version = system === 'PostgreSQL' ? '-' : manifest.version
+      const names = { case: `${inFlight} in flight`, system, version }
       const figures = results.map((one) => one.get(system)!)
       addRounds(report, { ...names, ours: true, figures: {} }, figures)
     }
