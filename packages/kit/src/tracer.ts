@@ -3,6 +3,7 @@
  * provides the implementation. A span has its place in the trace even if it is not recorded, so a
  * process without tracing still propagates the trace intact.
  */
+import { pathBelow, spanIdOf } from './span-ids.ts'
 
 /**
  * A `server` span continues a `client` span of another process, under the same id. `internal` is
@@ -12,6 +13,9 @@ export type SpanKind = 'client' | 'server' | 'internal' | 'producer' | 'consumer
 
 /** The value of a span attribute. */
 export type AttributeValue = string | number | boolean
+
+/** In characters. It keeps a path below the 100 steps that SOFATracer accepts. */
+const maxPathLength = 160
 
 /** One piece of work in a trace. This base class records nothing. */
 export class Span {
@@ -48,10 +52,14 @@ export class Span {
    * Returns the id for the next child span. The server span of a call has the same id as the client
    * span and numbers its own children. To avoid collisions, the children of a client span get an
    * extra path step `0`, which is otherwise unused.
+   *
+   * A loop that schedules itself inside a span nests without end, and its path would outgrow the
+   * headers of its calls. A long path therefore starts again below the span's 64-bit id.
    */
   nextId(): string {
     const number = ++this.#childCount
-    return this.kind === 'client' ? `${this.id}.0.${number}` : `${this.id}.${number}`
+    const path = this.id.length > maxPathLength ? pathBelow(spanIdOf(this)) : this.id
+    return this.kind === 'client' ? `${path}.0.${number}` : `${path}.${number}`
   }
 
   /**

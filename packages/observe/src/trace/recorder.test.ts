@@ -1,6 +1,18 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createManualClock, formatSpan, parentPathOf, parseSpan, readTrace } from '@settee/kit'
+import {
+  createManualClock,
+  formatSpan,
+  parentPathOf,
+  parseSpan,
+  readTrace,
+  silentTracer,
+  spanIdOf,
+  writeTrace,
+  type Span,
+  type SpanKind,
+} from '@settee/kit'
+import { parentSpanIdOf } from '../export/otlp-spans.ts'
 import { SpanRecorder, type RecordedSpan } from './recorder.ts'
 
 function createRecorder() {
@@ -46,4 +58,29 @@ test('an unsampled trace is not recorded', () => {
   const { spans, recorder } = createRecorder()
   recorder.open('server', 'a', parseSpan('tcid=a&spid=0&sample=false')).end()
   assert.deepEqual(spans, [])
+})
+
+test('spans that nest without end keep short paths, distinct ids and their parents', () => {
+  const chains: SpanKind[][] = [['internal'], ['client'], ['client', 'server']]
+  for (const kinds of chains) {
+    const { recorder } = createRecorder()
+    const ids = new Set<string>()
+    let parent = recorder.open('internal', 'poll', undefined)
+    for (let depth = 0; depth < 500; depth++) {
+      const kind = kinds[depth % kinds.length]!
+      const caller = kind === 'server' ? parseSpan(formatSpan(parent)) : parent
+      const span = recorder.open(kind, 'poll', caller) as RecordedSpan
+      assert.equal(parentSpanIdOf(span), spanIdOf(parent))
+      assert.ok(span.id.split('.').length < 100, span.id)
+      ids.add(spanIdOf(span))
+      parent = span
+    }
+    assert.equal(ids.size, 500)
+  }
+})
+
+test('a process without tracing also keeps the path of nested spans short', () => {
+  let span: Span = parseSpan('tcid=a&spid=0')!
+  for (let depth = 0; depth < 500; depth++) span = silentTracer.open('client', 'poll', span)!
+  assert.equal(readTrace(writeTrace({ span })).span!.id, span.id)
 })

@@ -80,7 +80,8 @@ export class RecordedSpan extends Span {
     this.#recorder = recorder
     this.name = name
     this.isShared = kind === 'server' && this.id === parent?.id
-    this.isBelowServer = parent?.kind === 'server'
+    // A path that has started again is shorter, and already begins with the server's own id.
+    this.isBelowServer = parent?.kind === 'server' && id.length >= parent.id.length
     this.startMs = startMs
   }
 
