@@ -139,9 +139,7 @@ export class GrpcClient {
       if (response !== undefined) return response
       throw grpcError('INTERNAL', `${path} has answered without a message`)
     } finally {
-      // A stream whose two sides have ended closes by itself. A reset would cost a stack trace.
-      const { stream } = call
-      if (!stream.readableEnded || !stream.writableFinished) cancel(stream)
+      cancelUnlessEnded(call)
     }
   }
 
@@ -182,7 +180,7 @@ export class GrpcClient {
         try {
           yield* readMessages(call, maxMessageBytes)
         } finally {
-          cancel(stream)
+          cancelUnlessEnded(call)
         }
       },
     }
@@ -250,4 +248,9 @@ export class GrpcClient {
     }
     return new ClientCall(stream, this.#findCloseReason)
   }
+}
+
+/** A stream whose two sides have ended closes by itself. A reset would cost a stack trace. */
+function cancelUnlessEnded({ stream }: ClientCall): void {
+  if (!stream.readableEnded || !stream.writableFinished) cancel(stream)
 }
