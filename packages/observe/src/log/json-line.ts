@@ -50,10 +50,11 @@ export class LineFormat {
 export function joinFields(context: RequestContext, fields: Fields): Record<string, unknown> {
   const values = { ...requestFieldsOf(context).values }
   for (const key of Object.keys(fields)) {
+    let name = reservedNames.has(key) ? `${key}_` : key
     // `in` also matches inherited names, which must get the suffix too: an assignment to
     // `__proto__` would lose the value.
-    const isTaken = reservedNames.has(key) || (key in values && values[key] !== fields[key])
-    values[isTaken ? `${key}_` : key] = fields[key]
+    while (name in values && values[name] !== fields[key]) name += '_'
+    values[name] = fields[key]
   }
   return values
 }

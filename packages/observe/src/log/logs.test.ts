@@ -40,6 +40,12 @@ test('each line automatically has the trace id, xid and business key', () => {
   })
 })
 
+test('a renamed field does not replace a field that has its new name', () => {
+  const { logs, lines } = openLogs()
+  logs.info('sold', { level_: 2, level: 1 })
+  assert.partialDeepStrictEqual(lines, [{ level: 'info', level_: 2, level__: 1 }])
+})
+
 test('an error passed instead of the values is logged', () => {
   const { logs, lines } = openLogs()
   logs.error('not paid', new Error('no money') as never)
