@@ -57,7 +57,10 @@ async function kill(t: TestContext, cluster: TestCluster): Promise<void> {
   const random = createSeededRandom(seed)
   for (let round = 0; round < roundCount; round++) {
     await bank.advance(30 + random.below(60))
-    await bank.kill(victims[round] ?? victims[random.below(victims.length)]!)
+    const victim = victims[round] ?? victims[random.below(victims.length)]!
+    // The test runner ends a process that prints nothing for ten minutes.
+    console.log(`kill ${round + 1} of ${roundCount}: ${victim}`)
+    await bank.kill(victim)
   }
   await bank.advance(30)
   await bank.audit()

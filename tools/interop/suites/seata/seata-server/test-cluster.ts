@@ -154,7 +154,8 @@ export interface HeldTransaction {
 export async function holdTransaction(tx: Tx, work: () => Promise<void>): Promise<HeldTransaction> {
   const begun = Promise.withResolvers<string>()
   const end = Promise.withResolvers<void>()
-  const ended = tx.run({ name: 'holds' }, async () => {
+  // The transaction must outlast a restart of the JVM, which can take a minute on a busy machine.
+  const ended = tx.run({ name: 'holds', timeoutMs: 120_000 }, async () => {
     const xid = tx.currentXid()!
     await work()
     begun.resolve(xid)
