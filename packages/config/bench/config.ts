@@ -7,12 +7,20 @@
  * etcd, if it is on the PATH (Debian: etcd-server); its watchers send no acknowledgements.
  */
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { createReport, type BenchOptions, type Figures, type Row } from '@settee/bench'
+import {
+  createReport,
+  quantilesOf,
+  type BenchOptions,
+  type Figures,
+  type Report,
+  type Row,
+} from '@settee/bench'
 import { etcdVersion } from '@settee/bench/etcd'
+import { addRounds, inTurns } from '@settee/bench/rounds'
 import { startEtcd, startSettee, type Server } from './config/servers.ts'
 
 export async function run(options: BenchOptions): Promise<Row[]> {
@@ -21,26 +29,26 @@ export async function run(options: BenchOptions): Promise<Row[]> {
     console.log('etcd is not on the PATH: there is no peer in this run')
   const [busyCount, idleCount] = options.quick ? [100, 500] : [1000, 10_000]
   const all = etcdVersion === undefined ? [startSettee] : [startSettee, startEtcd]
+  await compareChanges(report, all, busyCount, options)
   const cases = [
-    [`a change reaches ${busyCount} listeners`, busyCount, measureChanges, all],
     [`${idleCount} idle listeners`, idleCount, measureIdle, all],
     ['the same, garbage collected', idleCount, measureCollected, [startSettee]],
   ] as const
   for (const [name, count, measure, starts] of cases) {
     for (const start of starts) {
-      const dir = mkdtempSync(join(tmpdir(), 'settee-bench-'))
-      const server = await start(dir)
-      try {
-        const { system, version } = server
-        const figures = await measure(server, count, options)
-        report.add({ case: name, system, version, ours: start === startSettee, figures })
-      } finally {
-        await server.stop()
-        rmSync(dir, { recursive: true })
-      }
+      await using stack = new AsyncDisposableStack()
+      const { server, names } = await startServer(stack, start)
+      report.add({ case: name, ...names, figures: await measure(server, count, options) })
     }
   }
   return report.rows()
+}
+
+async function startServer(stack: AsyncDisposableStack, start: typeof startSettee) {
+  const { path } = stack.use(mkdtempDisposableSync(join(tmpdir(), 'settee-bench-')))
+  const server = stack.adopt(await start(path), (one) => one.stop())
+  const { system, version } = server
+  return { server, names: { system, version, ours: start === startSettee } }
 }
 
 const connectingAtOnce = 50
@@ -51,27 +59,48 @@ async function listen(server: Server, count: number, onChange: () => void): Prom
   }
 }
 
-async function measureChanges(
+async function compareChanges(
+  report: Report,
+  starts: readonly (typeof startSettee)[],
+  count: number,
+  options: BenchOptions,
+): Promise<void> {
+  await using stack = new AsyncDisposableStack()
+  const systems = []
+  for (const start of starts) {
+    const { server, names } = await startServer(stack, start)
+    const measureChanges = await prepareChanges(server, count)
+    await measureChanges(options.quick ? 5 : 100)
+    systems.push({ names, measureChanges })
+  }
+  const all = await inTurns(systems, options, (one) => one.measureChanges(options.quick ? 20 : 200))
+  for (const [{ names }, rounds] of all)
+    addRounds(report, { case: `a change reaches ${count} listeners`, ...names }, rounds)
+}
+
+/** Connects the listeners, and returns a function that measures a number of changes. */
+async function prepareChanges(
   server: Server,
   count: number,
-  { quick }: BenchOptions,
-): Promise<Figures> {
+): Promise<(changeCount: number) => Promise<Figures>> {
+  let value = 0
   let waiting = 0
   let reached = Promise.withResolvers<number>()
   await listen(server, count, () => {
     if (--waiting === 0) reached.resolve(performance.now())
   })
-  const [warmUpCount, changeCount] = quick ? [5, 20] : [100, 200]
-  const timesMs: number[] = []
-  for (let change = 0; change < warmUpCount + changeCount; change++) {
-    waiting = count
-    reached = Promise.withResolvers()
-    const startMs = performance.now()
-    await server.publish(`${change}`)
-    timesMs.push((await reached.promise) - startMs)
+  return async (changeCount) => {
+    const timesMs = new Float64Array(changeCount)
+    for (const change of timesMs.keys()) {
+      waiting = count
+      reached = Promise.withResolvers()
+      const startMs = performance.now()
+      await server.publish(`${value++}`)
+      timesMs[change] = (await reached.promise) - startMs
+    }
+    const { p50Ms, p99Ms } = quantilesOf(timesMs)
+    return { p50Ms: p50Ms!, p99Ms: p99Ms! }
   }
-  const sorted = timesMs.slice(warmUpCount).toSorted((a, b) => a - b)
-  return { p50Ms: sorted[changeCount / 2]!, p99Ms: sorted[Math.ceil(changeCount * 0.99) - 1]! }
 }
 
 /** Measures the resident memory after a round of heartbeats, as an operator would see it. */

@@ -14,6 +14,7 @@ import {
   type BenchOptions,
   type Row,
 } from '@settee/bench'
+import { addRounds, durationsOf, inTurns } from '@settee/bench/rounds'
 import manifest from '../package.json' with { type: 'json' }
 import { createGuard } from '../src/index.ts'
 
@@ -70,7 +71,8 @@ export async function run(options: BenchOptions): Promise<Row[]> {
     ['all succeed', false],
     ['10 % fail', true],
   ] as const) {
-    for (const [system, create] of Object.entries(systems)) {
+    const all = await inTurns(Object.entries(systems), options, async ([, create], round) => {
+      // Each turn has its own instance, because the timers of an idle opossum use CPU time.
       using stack = new DisposableStack()
       let count = 0
       const call = create(
@@ -79,13 +81,16 @@ export async function run(options: BenchOptions): Promise<Row[]> {
       )
       const start = fromAsync(() => callMany(call))
       const { opsPerSecond = 0, cpuUsPerOp = 0 } = await measure(
-        { inFlight: 1, opsPerStart, start },
+        { inFlight: 1, opsPerStart, start, ...durationsOf(round, options) },
         options,
       )
+      return { opsPerSecond, cpuUsPerOp }
+    })
+    for (const [[system], rounds] of all) {
       const ours = system === 'settee'
       const version =
         ours || system === 'unguarded' ? manifest.version : await versionOf(system.split(' ')[0]!)
-      report.add({ case: name, system, version, ours, figures: { opsPerSecond, cpuUsPerOp } })
+      addRounds(report, { case: name, system, version, ours }, rounds)
     }
   }
   return report.rows()

@@ -8,6 +8,7 @@
 import assert from 'node:assert/strict'
 import { createRequire } from 'node:module'
 import { createReport, versionOf, type BenchOptions, type Row } from '@settee/bench'
+import { addRounds } from '@settee/bench/rounds'
 import manifest from '../package.json' with { type: 'json' }
 import { decodeHessian, encodeHessian, java } from '../src/index.ts'
 
@@ -87,8 +88,8 @@ function createSystems(dialect: 'sofa3' | 'dubbo'): Record<string, System> {
   }
 }
 
-/** Returns the median CPU time of each operation, in us. The first third of the rounds warms up. */
-function measureInTurns(operations: readonly (() => unknown)[], rounds: number): number[] {
+/** Returns the CPU time of each operation in each round, in us. The first third of the rounds warms up. */
+function measureInTurns(operations: readonly (() => unknown)[], rounds: number): number[][] {
   const repeats = 200
   const times = operations.map((): number[] => [])
   for (let round = 0; round < rounds; round++) {
@@ -99,7 +100,7 @@ function measureInTurns(operations: readonly (() => unknown)[], rounds: number):
       if (round >= rounds / 3) times[index]!.push((user + system) / repeats)
     }
   }
-  return times.map((list) => list.toSorted((a, b) => a - b)[list.length >> 1]!)
+  return times
 }
 
 export async function run(options: BenchOptions): Promise<Row[]> {
@@ -119,9 +120,13 @@ export async function run(options: BenchOptions): Promise<Row[]> {
       )
       const times = measureInTurns(operations, options.quick ? 9 : 45)
       for (const [index, [system]] of systems.entries()) {
-        const figures = { cpuUsPerOp: times[index]! }
+        const rounds = times[index]!.map((cpuUsPerOp) => ({ cpuUsPerOp }))
         const version = versions[index]!
-        report.add({ case: `${step}, ${dialect}`, system, version, ours: index === 0, figures })
+        addRounds(
+          report,
+          { case: `${step}, ${dialect}`, system, version, ours: index === 0 },
+          rounds,
+        )
       }
     }
   }

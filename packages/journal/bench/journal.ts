@@ -9,13 +9,14 @@
  * throughput.
  */
 import fs from 'node:fs'
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdtempDisposable } from 'node:fs/promises'
 import os from 'node:os'
 import path from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { Queue } from '@settee/kit'
 import { createFileJournal } from '@settee/journal'
 import { createReport, measure, type BenchOptions, type Row, type Workload } from '@settee/bench'
+import { addRounds, durationsOf, inTurns } from '@settee/bench/rounds'
 
 const recordBytes = 200
 /** Keeps the journal's directory small, as a replica's snapshots do. */
@@ -26,36 +27,39 @@ const sqliteVersion = process.versions['sqlite'] ?? 'unknown'
 
 export async function run(options: BenchOptions): Promise<Row[]> {
   const report = createReport('journal', options)
-  const dir = await mkdtemp(path.join(os.tmpdir(), 'settee-bench-'))
-  try {
-    for (const writers of [1, 16, 256]) {
-      const name = writers === 1 ? '1 writer' : `${writers} writers`
-      const settee = await measureJournal(path.join(dir, `journal-${writers}`), writers, options)
-      report.add({ case: name, system: 'settee', version: '0.2.0', ours: true, figures: settee })
-      const baseline = await measureBaseline(path.join(dir, 'baseline'), writers, options)
-      const raw = { system: 'raw write+fdatasync', version: nodeVersion, ours: false }
-      report.add({ case: name, ...raw, figures: baseline })
-      const single = await measureSqlite(path.join(dir, 'sqlite'), 1, options)
-      const sqlite = { system: 'node:sqlite, 1 a txn', version: sqliteVersion, ours: false }
-      report.add({ case: name, ...sqlite, figures: single })
-      if (writers === 1) continue
-      const batched = await measureSqlite(path.join(dir, 'sqlite'), writers, options)
-      report.add({
-        case: name,
-        ...sqlite,
-        system: `node:sqlite, ${writers} a txn`,
-        figures: batched,
-      })
-    }
-  } finally {
-    await rm(dir, { recursive: true })
+  for (const writers of [1, 16, 256]) {
+    await using stack = new AsyncDisposableStack()
+    const { path: dir } = stack.use(
+      await mkdtempDisposable(path.join(os.tmpdir(), 'settee-bench-')),
+    )
+    const systems = [
+      {
+        names: { system: 'settee', version: '0.2.0', ours: true },
+        workload: await openJournal(stack, path.join(dir, 'journal'), writers),
+      },
+      {
+        names: { system: 'raw write+fdatasync', version: nodeVersion, ours: false },
+        workload: openBaseline(stack, path.join(dir, 'baseline'), writers),
+      },
+      ...[...new Set([1, writers])].map((count) => ({
+        names: { system: `node:sqlite, ${count} a txn`, version: sqliteVersion, ours: false },
+        workload: openSqlite(stack, path.join(dir, `sqlite-${count}`), count),
+      })),
+    ]
+    const all = await inTurns(systems, options, ({ workload }, round) =>
+      measure({ ...workload, ...durationsOf(round, options) }, options),
+    )
+    const name = writers === 1 ? '1 writer' : `${writers} writers`
+    for (const [{ names }, rounds] of all) addRounds(report, { case: name, ...names }, rounds)
   }
   return report.rows()
 }
 
-type Measured = ReturnType<typeof measure>
-
-async function measureJournal(dir: string, writers: number, options: BenchOptions): Measured {
+async function openJournal(
+  stack: AsyncDisposableStack,
+  dir: string,
+  writers: number,
+): Promise<Workload> {
   const journal = createFileJournal({ dir })
   const waiting = new Queue<() => void>()
   let durableIndex = 0
@@ -80,23 +84,22 @@ async function measureJournal(dir: string, writers: number, options: BenchOption
     },
   })
   const record = Buffer.alloc(recordBytes, 'r')
-  const workload: Workload = {
+  stack.defer(() => journal.close())
+  return {
     inFlight: writers,
     start(done) {
       journal.append(record)
       waiting.push(done)
     },
   }
-  const figures = await measure(workload, options)
-  await journal.close()
-  return figures
 }
 
 /** Only group commit: the maximum that the disk and Node's thread pool allow. */
-async function measureBaseline(file: string, writers: number, options: BenchOptions): Measured {
+function openBaseline(stack: AsyncDisposableStack, file: string, writers: number): Workload {
   const sizeBytes = 64 * 2 ** 20
   fs.writeFileSync(file, Buffer.alloc(sizeBytes), { flush: true })
   const fd = fs.openSync(file, 'r+')
+  stack.defer(() => fs.closeSync(fd))
   const batch = Buffer.alloc(writers * recordBytes, 'r')
   let waiting: (() => void)[] = []
   let isFlushing = false
@@ -119,7 +122,7 @@ async function measureBaseline(file: string, writers: number, options: BenchOpti
     })
   }
 
-  const workload: Workload = {
+  return {
     inFlight: writers,
     start(done) {
       waiting.push(done)
@@ -128,22 +131,15 @@ async function measureBaseline(file: string, writers: number, options: BenchOpti
       setImmediate(flush)
     },
   }
-  const figures = await measure(workload, options)
-  fs.closeSync(fd)
-  return figures
 }
 
-async function measureSqlite(
-  file: string,
-  perTransaction: number,
-  options: BenchOptions,
-): Measured {
-  const database = new DatabaseSync(file)
+function openSqlite(stack: AsyncDisposableStack, file: string, perTransaction: number): Workload {
+  const database = stack.use(new DatabaseSync(file))
   database.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL')
-  database.exec('CREATE TABLE IF NOT EXISTS log (id INTEGER PRIMARY KEY, record BLOB)')
+  database.exec('CREATE TABLE log (id INTEGER PRIMARY KEY, record BLOB)')
   const insert = database.prepare('INSERT INTO log (record) VALUES (?)')
   const record = Buffer.alloc(recordBytes, 'r')
-  const workload: Workload = {
+  return {
     // SQLite's calls are synchronous, so nothing can be in flight.
     inFlight: 1,
     opsPerStart: perTransaction,
@@ -154,8 +150,4 @@ async function measureSqlite(
       done()
     },
   }
-  const figures = await measure(workload, options)
-  database.close()
-  for (const suffix of ['', '-wal', '-shm']) fs.rmSync(file + suffix, { force: true })
-  return figures
 }

@@ -1,11 +1,11 @@
 /**
  * Benchmarks the queue with 1 KiB messages, each flushed to disk before it is confirmed. Each
- * server has its own process and files, and they run one after the other, so CPU time and memory
+ * server has its own process and files, and they take turns, so CPU time and memory
  * are measured per server. RocketMQ uses synchronous flush with the broker inside the proxy. The
  * same gRPC client calls both.
  *
  *     send       1, 64 and 512 in flight
- *     grpc-512   sends over gRPC with 512 in flight, in rounds, also against a bare Node server
+ *     grpc-512   sends over gRPC with 512 in flight, also against a bare Node server
  *     latency    from `send` to the handler, at 1,000 a second
  *     delayed    how late a million delayed messages arrive, due over ten minutes
  *     waiting    memory use with a backlog of a million messages
@@ -18,16 +18,17 @@ import {
   createReport,
   versionOf,
   type BenchOptions,
-  type Figures,
+  type Report,
   type Row,
 } from '@settee/bench'
+import { addRounds, highestOf, inTurns } from '@settee/bench/rounds'
 import { rocketMqVersion } from '../interop/rocketmq/server.ts'
 import { measureGrpcSends } from './mq/grpc-sends.ts'
 import { measureDelayed, measureRecovery, measureWaiting } from './mq/large-backlogs.ts'
-import { startRocketMqBroker, startSettee, type Server } from './mq/servers.ts'
-import { measureLatency, measureSends } from './mq/traffic.ts'
+import { startRocketMqBroker, startSettee } from './mq/servers.ts'
+import { prepareLatency, prepareSends, type Turns } from './mq/traffic.ts'
 
-const compared = { send: measureSends, latency: measureLatency }
+const compared = { send: prepareSends, latency: prepareLatency }
 const alone = { delayed: measureDelayed, waiting: measureWaiting, recovery: measureRecovery }
 const ways = ['gRPC', 'frames'] as const
 
@@ -37,26 +38,10 @@ export async function run(options: BenchOptions): Promise<Row[]> {
   const wanted = casesOf(options, all, options.quick ? all : usual)
   const report = createReport('mq', options)
   const ours = { system: 'settee', version: await versionOf('@settee/mq'), ours: true }
-  const theirs = { system: 'RocketMQ', version: rocketMqVersion, ours: false }
-
-  async function* compare(
-    start: (stack: AsyncDisposableStack) => Promise<Server>,
-  ): AsyncGenerator<[string, Figures]> {
-    await using stack = new AsyncDisposableStack()
-    let server: Server | undefined
-    for (const [name, measure] of Object.entries(compared)) {
-      if (wanted.includes(name)) yield* measure((server ??= await start(stack)), options)
-    }
-  }
-
-  for (const way of ways) {
-    for await (const [name, figures] of compare((stack) => startSettee(stack, way))) {
-      report.add({ ...ours, case: `${name}, ours over ${way}`, figures })
-    }
-  }
-  for await (const [name, figures] of compare((stack) => startRocketMqBroker(stack, options))) {
-    for (const way of ways) report.add({ ...theirs, case: `${name}, ours over ${way}`, figures })
-  }
+  const preparations = Object.entries(compared).flatMap(([name, prepare]) =>
+    wanted.includes(name) ? [prepare] : [],
+  )
+  if (preparations.length > 0) await compare(report, preparations, options)
   if (wanted.includes('grpc-512')) await measureGrpcSends(report, options)
   for (const [key, measure] of Object.entries(alone)) {
     if (!wanted.includes(key)) continue
@@ -65,4 +50,34 @@ export async function run(options: BenchOptions): Promise<Row[]> {
     report.add({ ...ours, case: name, figures })
   }
   return [...Map.groupBy(report.rows(), (row) => row.case).values()].flat()
+}
+
+async function compare(
+  report: Report,
+  preparations: readonly (typeof prepareSends)[],
+  options: BenchOptions,
+): Promise<void> {
+  await using servers = new AsyncDisposableStack()
+  const ours = { system: 'settee', version: await versionOf('@settee/mq'), ours: true }
+  const theirs = { system: 'RocketMQ', version: rocketMqVersion, ours: false }
+  const systems = [
+    { names: ours, server: await startSettee(servers, 'gRPC'), comparedWays: ['gRPC'] },
+    { names: ours, server: await startSettee(servers, 'frames'), comparedWays: ['frames'] },
+    { names: theirs, server: await startRocketMqBroker(servers, options), comparedWays: ways },
+  ]
+  for (const prepare of preparations) {
+    await using clients = new AsyncDisposableStack()
+    const prepared: ((typeof systems)[number] & { turns: Turns })[] = []
+    // The longest warm-up comes first, so that no server is idle for long before its first round.
+    for (const one of systems.toReversed())
+      prepared.unshift({ ...one, turns: await prepare(clients, one.server, options) })
+    for (const title of Object.keys(prepared[0]!.turns)) {
+      const all = await inTurns(prepared, options, ({ turns }) => turns[title]!())
+      for (const [{ names, comparedWays }, rounds] of all) {
+        const figures = 'maxMs' in rounds[0]! ? highestOf(rounds, 'maxMs') : {}
+        for (const way of comparedWays)
+          addRounds(report, { ...names, case: `${title}, ours over ${way}`, figures }, rounds)
+      }
+    }
+  }
 }

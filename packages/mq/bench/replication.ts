@@ -8,6 +8,7 @@
 import { randomBytes, randomUUID } from 'node:crypto'
 import { createReport, fromAsync, measure, quantilesOf, versionOf } from '@settee/bench'
 import type { BenchOptions, Row } from '@settee/bench'
+import { addRounds, durationsOf, inTurns } from '@settee/bench/rounds'
 import { cpuUsOf } from '@settee/bench/usage'
 import { until } from '@settee/test-support/until'
 import { startPostgres } from '@settee/databases/postgres'
@@ -29,8 +30,15 @@ export async function run(options: BenchOptions): Promise<Row[]> {
     await nodes.leader(count)
     const processes = nodes.all.map(({ child }) => ({ cpuUs: async () => cpuUsOf(child.pid!) }))
     const workload = { start: fromAsync(() => send('send')), ownCpu: false, processes }
-    const figures = await measure({ ...workload, inFlight: 64 }, options)
-    report.add({ ...ours, case: `send, 64 in flight, replicas: ${count}`, figures })
+    const all = await inTurns([64], options, (inFlight, round) =>
+      measure({ ...workload, inFlight, ...durationsOf(round, options) }, options),
+    )
+    for (const [inFlight, rounds] of all)
+      addRounds(
+        report,
+        { ...ours, case: `send, ${inFlight} in flight, replicas: ${count}` },
+        rounds,
+      )
   }
 
   const tookMs = new Float64Array(options.quick ? 2 : 7)

@@ -11,6 +11,7 @@ import { join } from 'node:path'
 import { casesOf, createReport, quantilesOf, startProcess, versionOf } from '@settee/bench'
 import type { BenchOptions, Figures, Report, Row } from '@settee/bench'
 import { etcdVersion } from '@settee/bench/etcd'
+import { addRounds, highestOf, roundCountOf } from '@settee/bench/rounds'
 import { sofaRegistryVersion } from '@settee/interop/sofa-registry'
 import { measureEtcd, measureSettee, measureWithJava, subscriberCount } from './registry/delay.ts'
 import { Applications } from './registry/scale.ts'
@@ -41,20 +42,27 @@ async function measureDelays(report: Report, { quick }: BenchOptions): Promise<v
     const delaysMs = await measure(dir.path, rounds)
     if (delaysMs.length !== rounds)
       throw new Error(`${system} has reported ${delaysMs.length} of ${rounds} rounds`)
-    report.add({
-      case: `a publish reaches ${subscriberCount} subscribers`,
-      system,
-      version: systemVersion,
-      ours: system === 'settee',
-      figures: quantilesOf(Float64Array.from(delaysMs.slice(rounds / 6))),
-    })
+    // The systems take no turns, because an idle SOFARegistry polls. The range is that of the thirds.
+    const measured = Float64Array.from(delaysMs.slice(rounds / 6))
+    const third = measured.length / 3
+    addRounds(
+      report,
+      {
+        case: `a publish reaches ${subscriberCount} subscribers`,
+        system,
+        version: systemVersion,
+        ours: system === 'settee',
+        figures: quantilesOf(measured),
+      },
+      [0, 1, 2].map((part) => quantilesOf(measured.subarray(part * third, (part + 1) * third))),
+    )
   }
 }
 
-async function measureScale(report: Report, { quick }: BenchOptions): Promise<void> {
-  const version = await versionOf('settee')
-  const add = (name: string, figures: Figures): void =>
-    report.add({ case: name, system: 'settee', version, ours: true, figures })
+async function measureScale(report: Report, options: BenchOptions): Promise<void> {
+  const { quick } = options
+  const ours = { system: 'settee', version: await versionOf('settee'), ours: true }
+  const add = (name: string, figures: Figures): void => report.add({ case: name, ...ours, figures })
   const count = quick ? 10_000 : 100_000
   using dir = mkdtempDisposableSync(join(tmpdir(), 'settee-bench-'))
   const module = new URL('registry/server-process.ts', import.meta.url)
@@ -69,7 +77,11 @@ async function measureScale(report: Report, { quick }: BenchOptions): Promise<vo
     await applications.register()
     add(`${count} publishers, ${count / 5} subscriptions`, await measureMemory())
     await applications.change(server, quick ? 2000 : 4000)
-    add('5000 changes a second', await applications.change(server, quick ? 2000 : 40_000))
+    const rounds: Figures[] = []
+    while (rounds.length < roundCountOf(options))
+      rounds.push(await applications.change(server, quick ? 2000 : 12_000))
+    const figures = highestOf(rounds, 'maxMs')
+    addRounds(report, { case: '5000 changes a second', ...ours, figures }, rounds)
     add('memory after the changes', await measureMemory())
   } finally {
     await server.stop()

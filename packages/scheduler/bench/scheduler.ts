@@ -14,6 +14,7 @@
  */
 import { casesOf, createReport } from '@settee/bench'
 import type { BenchOptions, Finding, Report, Row } from '@settee/bench'
+import { addRounds, roundCountOf } from '@settee/bench/rounds'
 import { measureBacklogs } from './scheduler/backlog.ts'
 import { measureCalls, measureSingleCalls } from './scheduler/calls.ts'
 import {
@@ -33,13 +34,27 @@ const cases: Record<string, (report: Report, options: BenchOptions) => Promise<v
   backlog: measureBacklogs,
   cron: measureCron,
   'small-heap': measureSmallHeap,
-  snapshot: (report, options) => addAll(report, measureSnapshot(options)),
-  burst: (report, options) => addAll(report, measureBurst(options)),
-  'next-times': (report, options) => addAll(report, measureNextTimes(options)),
+  snapshot: (report, options) => repeat(report, options, measureSnapshot),
+  burst: (report, options) => repeat(report, options, measureBurst),
+  'next-times': (report, options) => repeat(report, options, measureNextTimes),
 }
 
-async function addAll(report: Report, findings: AsyncIterable<Finding>): Promise<void> {
-  for await (const finding of findings) report.add(finding)
+/** Each round runs the whole case with new processes. */
+async function repeat(
+  report: Report,
+  options: BenchOptions,
+  measureRound: (options: BenchOptions) => AsyncIterable<Finding>,
+): Promise<void> {
+  const rounds: Finding[][] = []
+  while (rounds.length < roundCountOf(options)) {
+    const findings: Finding[] = []
+    for await (const finding of measureRound(options)) findings.push(finding)
+    rounds.push(findings)
+  }
+  for (const [index, finding] of rounds[0]!.entries()) {
+    const figures = rounds.map((findings) => findings[index]!.figures)
+    addRounds(report, { ...finding, figures: {} }, figures)
+  }
 }
 
 export async function run(options: BenchOptions): Promise<Row[]> {

@@ -21,8 +21,10 @@ import {
   versionOf,
   type BenchOptions,
   type Figures,
+  type Report,
   type Row,
 } from '@settee/bench'
+import { addRounds, durationsOf, highestOf, inTurns } from '@settee/bench/rounds'
 import type { Usage } from './dev/large-process.ts'
 import { startProject } from './dev/project.ts'
 
@@ -42,35 +44,45 @@ const env = { ...process.env, NODE_COMPILE_CACHE: join(tmpdir(), 'node-compile-c
 
 export async function run(options: BenchOptions): Promise<Row[]> {
   const report = createReport('dev', options)
-  const version = await versionOf('settee')
   // Fills the compile cache, which a killed process does not write.
   execFileSync(process.execPath, [settee, 'version'], { env })
-  const usages: Usage[] = []
-  const cases = {
-    'settee dev': () => start(settee, 'dev'),
-    'ten more services': async () => void usages.push(await start<Usage>(large, 'ready')),
-    'and the first request': async () => void usages.push(await start<Usage>(large, 'asked')),
-    'or the first trace': async () => void usages.push(await start<Usage>(large, 'traces')),
-  }
   const wanted = casesOf(options, ['start', 'restart'])
-  for (const [name, call] of wanted.includes('start') ? Object.entries(cases) : []) {
-    const { p50Ms, p99Ms } = await measure({ inFlight: 1, start: fromAsync(call) }, options)
-    const figures = { p50Ms: p50Ms!, p99Ms: p99Ms!, ...medianOf(usages.splice(0)) }
-    report.add({ case: name, system: 'settee', version, ours: true, figures })
+  if (wanted.includes('start')) {
+    await compare(report, options, {
+      'settee dev': () => start(settee, 'dev').then(() => undefined),
+      'ten more services': () => start<Usage>(large, 'ready'),
+      'and the first request': () => start<Usage>(large, 'asked'),
+      'or the first trace': () => start<Usage>(large, 'traces'),
+    })
   }
   if (!wanted.includes('restart')) return report.rows()
   await using project = await startProject(settee, flags, env)
-  const cpuTimes: number[] = []
-  const save = async (): Promise<void> => {
-    const beforeUs = await project.readCpuUs()
-    await project.save()
-    cpuTimes.push((await project.readCpuUs()) - beforeUs)
-  }
-  const { p50Ms, p99Ms } = await measure({ inFlight: 1, start: fromAsync(save) }, options)
-  const cpuUsPerOp = cpuTimes.toSorted((one, other) => one - other)[cpuTimes.length >> 1]!
-  const figures = { p50Ms: p50Ms!, p99Ms: p99Ms!, cpuUsPerOp }
-  report.add({ case: 'save to ready', system: 'settee', version, ours: true, figures })
+  await compare(report, options, {
+    async 'save to ready'() {
+      const beforeUs = await project.readCpuUs()
+      await project.save()
+      return { cpuUs: (await project.readCpuUs()) - beforeUs }
+    },
+  })
   return report.rows()
+}
+
+async function compare(
+  report: Report,
+  options: BenchOptions,
+  cases: Readonly<Record<string, () => Promise<Partial<Usage> | undefined>>>,
+): Promise<void> {
+  const ours = { system: 'settee', version: await versionOf('settee'), ours: true }
+  const all = await inTurns(Object.entries(cases), options, async ([, call], round) => {
+    const usages: Partial<Usage>[] = []
+    const work = fromAsync(async () => usages.push((await call()) ?? {}))
+    const workload = { inFlight: 1, start: work, ...durationsOf(round, options) }
+    const { p50Ms, p99Ms } = await measure(workload, options)
+    return { p50Ms: p50Ms!, p99Ms: p99Ms!, ...medianOf(usages) }
+  })
+  // A round has only a few starts, so p99 is that of the slowest round.
+  for (const [[name], rounds] of all)
+    addRounds(report, { case: name, ...ours, figures: highestOf(rounds, 'p99Ms') }, rounds)
 }
 
 /**
@@ -90,12 +102,12 @@ async function start<Message>(script: string, ...args: readonly string[]): Promi
   return message
 }
 
-function medianOf(usages: readonly Usage[]): Figures {
-  if (usages.length === 0) return {}
-  const middle = (of: (usage: Usage) => number): number =>
-    usages.map(of).toSorted((one, other) => one - other)[(usages.length - 1) >> 1]!
+function medianOf(usages: readonly Partial<Usage>[]): Figures {
+  const middle = (key: keyof Usage): number | undefined =>
+    usages.flatMap((usage) => usage[key] ?? []).toSorted((a, b) => a - b)[(usages.length - 1) >> 1]
+  const [cpuUsPerOp, bytesPerItem] = [middle('cpuUs'), middle('residentBytes')]
   return {
-    cpuUsPerOp: middle(({ cpuUs }) => cpuUs),
-    bytesPerItem: middle(({ residentBytes }) => residentBytes),
+    ...(cpuUsPerOp !== undefined && { cpuUsPerOp }),
+    ...(bytesPerItem !== undefined && { bytesPerItem }),
   }
 }

@@ -10,6 +10,7 @@ import { createRequire } from 'node:module'
 import { createMysqlParser, defaultMysqlMode, parseMysql } from '@settee/sql/mysql'
 import { loadModule, parseSync } from 'libpg-query'
 import { createReport, measure, type BenchOptions, type Figures, type Row } from '@settee/bench'
+import { addRounds, durationsOf, inTurns } from '@settee/bench/rounds'
 import manifest from '../package.json' with { type: 'json' }
 
 const statements: readonly string[] = [
@@ -42,26 +43,24 @@ const postgresStatements = statements.map((text) => {
 
 export async function run(options: BenchOptions): Promise<Row[]> {
   const report = createReport('sql', options)
-  const { version } = manifest
-  const cached = createMysqlParser()
-  const byText = await rate(statements, (text) => cached.parse(text, defaultMysqlMode), options)
-  report.add({ case: 'known text', system: 'settee', version, ours: true, figures: byText })
-
-  const digesting = createMysqlParser()
-  const literal = statements.slice(0, -1).flatMap(withLiterals)
-  const byDigest = await rate(literal, (text) => digesting.digest(text, defaultMysqlMode), options)
-  report.add({ case: 'known digest', system: 'settee', version, ours: true, figures: byDigest })
-
-  const parsed = await rate(statements, (text) => parseMysql(text, defaultMysqlMode), options)
-  report.add({ case: 'no cache', system: 'settee', version, ours: true, figures: parsed })
-
   await loadModule()
-  const peer = await rate(postgresStatements, (text) => parseSync(text), options)
-  const { version: peerVersion } = createRequire(import.meta.url)('libpg-query/package.json') as {
+  const { version } = createRequire(import.meta.url)('libpg-query/package.json') as {
     version: string
   }
-  const system = 'libpg-query'
-  report.add({ case: 'no cache', system, version: peerVersion, ours: false, figures: peer })
+  const ours = { system: 'settee', version: manifest.version, ours: true }
+  const peer = { system: 'libpg-query', version, ours: false }
+  const [cached, digesting] = [createMysqlParser(), createMysqlParser()]
+  const literal = statements.slice(0, -1).flatMap(withLiterals)
+  const systems = [
+    ['known text', ours, statements, (text: string) => cached.parse(text, defaultMysqlMode)],
+    ['known digest', ours, literal, (text: string) => digesting.digest(text, defaultMysqlMode)],
+    ['no cache', ours, statements, (text: string) => parseMysql(text, defaultMysqlMode)],
+    ['no cache', peer, postgresStatements, (text: string) => parseSync(text)],
+  ] as const
+  const all = await inTurns(systems, options, ([, , texts, parse], round) =>
+    rate(texts, parse, round, options),
+  )
+  for (const [[name, names], rounds] of all) addRounds(report, { case: name, ...names }, rounds)
   return report.rows()
 }
 
@@ -77,12 +76,14 @@ function withLiterals(text: string): readonly string[] {
 async function rate(
   texts: readonly string[],
   parse: (text: string) => unknown,
+  round: number,
   options: BenchOptions,
 ): Promise<Figures> {
   const { opsPerSecond, opsPerCpuSecond, cpuUsPerOp } = await measure(
     {
       inFlight: 1,
       opsPerStart: texts.length,
+      ...durationsOf(round, options),
       start(done) {
         for (const text of texts) parse(text)
         done()

@@ -8,7 +8,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { setImmediate as turn } from 'node:timers/promises'
-import { createReport, type BenchOptions, type Row } from '@settee/bench'
+import { createReport, type BenchOptions, type Figures, type Row } from '@settee/bench'
+import { addRounds, highestOf, roundCountOf } from '@settee/bench/rounds'
 import { Archive } from '@settee/journal/archive'
 import manifest from '../package.json' with { type: 'json' }
 import { transactionCodec } from '../src/admin/archive-codec.ts'
@@ -17,15 +18,16 @@ import { committed, Scenario } from '../test/support/core/fixtures.ts'
 
 export async function run(options: BenchOptions): Promise<Row[]> {
   const report = createReport('archive', options)
-  const count = options.quick ? 300_000 : 3_000_000
+  const countPerRound = options.quick ? 300_000 : 1_000_000
+  const count = countPerRound * roundCountOf(options)
   const dir = await mkdtemp(join(tmpdir(), 'settee-bench-archive-'))
   const listRestored = () => ({ items: [], completeSince: 0 })
   const archive = new Archive({ dir, codec: transactionCodec, listRestored })
   const [sample, startMs] = [createSample(), Date.now()]
   /** Returns the CPU time in µs for creating the transactions and passing them to `add`. */
-  const feed = async (add: (transaction: Transaction) => void): Promise<number> => {
+  const feed = async (round: number, add: (transaction: Transaction) => void): Promise<number> => {
     const start = process.cpuUsage()
-    for (let i = 0; i < count; i++) {
+    for (let i = round * countPerRound; i < (round + 1) * countPerRound; i++) {
       add(copySample(sample, startMs + i))
       if (i % 64 === 0) await turn()
     }
@@ -34,20 +36,34 @@ export async function run(options: BenchOptions): Promise<Row[]> {
     return user + system
   }
   const recent: Transaction[] = []
-  const baseUs = await feed((one) => (recent[one.beganAt % 256] = one))
-  const cpuUsPerOp = ((await feed((one) => archive.add(one))) - baseUs) / count
+  const writes: Figures[] = []
+  for (let round = 0; round < roundCountOf(options); round++) {
+    const baseUs = await feed(round, (one) => (recent[one.beganAt % 256] = one))
+    const spentUs = await feed(round, (one) => archive.add(one))
+    writes.push({ cpuUsPerOp: (spentUs - baseUs) / countPerRound })
+  }
   const bytesPerItem = (await archive.status()).sizeBytes / count
-  const delays = monitorEventLoopDelay({ resolution: 1 })
-  delays.enable()
-  const searchStartMs = performance.now()
-  await archive.search({ matches: () => false, limit: 1, texts: ['no such key'] })
-  const opsPerSecond = (1000 * count) / (performance.now() - searchStartMs)
-  delays.disable()
+  const searches: Figures[] = []
+  while (searches.length < roundCountOf(options)) {
+    // Each round has its own key, because the archive remembers which files lack a key.
+    const texts = [`no such key ${searches.length}`]
+    const delays = monitorEventLoopDelay({ resolution: 1 })
+    delays.enable()
+    const searchStartMs = performance.now()
+    await archive.search({ matches: () => false, limit: 1, texts })
+    const opsPerSecond = (1000 * count) / (performance.now() - searchStartMs)
+    delays.disable()
+    searches.push({ opsPerSecond, maxPauseMs: delays.max / 1e6 })
+  }
   await archive.close()
   await rm(dir, { recursive: true })
   const row = { system: 'settee', version: manifest.version, ours: true }
-  report.add({ ...row, case: 'write', figures: { cpuUsPerOp, bytesPerItem } })
-  report.add({ ...row, case: 'search', figures: { opsPerSecond, maxPauseMs: delays.max / 1e6 } })
+  addRounds(report, { ...row, case: 'write', figures: { bytesPerItem } }, writes)
+  addRounds(
+    report,
+    { ...row, case: 'search', figures: highestOf(searches, 'maxPauseMs') },
+    searches,
+  )
   return report.rows()
 }
 

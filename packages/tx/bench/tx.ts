@@ -7,33 +7,27 @@
  * 1,000,000 open transactions (20,000 when quick) saves a snapshot. Its peers run without a
  * snapshot, and with one encoded in the main thread. Goal: at most 20 ms more than without.
  */
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdtempDisposable } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import {
   casesOf,
   createReport,
   measure,
   startProcess,
   type BenchOptions,
+  type BenchProcess,
   type Report,
   type Row,
 } from '@settee/bench'
+import { addRounds, inTurns } from '@settee/bench/rounds'
 import { connectLoad } from './tx/load.ts'
 import { measureLoads } from './tx/loads.ts'
-import type { Pauses } from './tx/snapshot-pause.ts'
 import manifest from '../package.json' with { type: 'json' }
 
 const inFlight = 64
 const { version } = manifest
-const cases = [
-  [0, 'plain'],
-  [0, 'unarchived'],
-  [0, 'observed'],
-  [2, 'plain'],
-  [2, 'unarchived'],
-  [2, 'observed'],
-] as const
 const systems = {
   plain: 'settee',
   unarchived: 'settee, without the archive',
@@ -50,45 +44,63 @@ export async function run(options: BenchOptions): Promise<Row[]> {
 }
 
 async function measureModes(options: BenchOptions, report: Report): Promise<void> {
-  for (const [branchCount, mode] of cases) {
-    const folder = await mkdtemp(join(tmpdir(), 'settee-bench-tx-'))
-    const coordinator = await startProcess(
-      new URL('./tx/coordinator-process.ts', import.meta.url),
-      [folder, mode],
+  await using stack = new AsyncDisposableStack()
+  const coordinators = []
+  for (const [mode, system] of Object.entries(systems)) {
+    const child = await startInFolder(stack, './tx/coordinator-process.ts', mode)
+    const load = stack.adopt(await connectLoad(String(child.ready)), (one) => one.close())
+    coordinators.push({ names: { system, version, ours: mode === 'plain' }, child, load })
+  }
+  for (const branchCount of [0, 2]) {
+    const all = await inTurns(coordinators, options, ({ child, load }, round) =>
+      measure(
+        {
+          inFlight,
+          start: (done) => load.transaction(branchCount, done),
+          processes: [child],
+          ownCpu: false,
+          settled: () => untilIdle(child),
+          ...(!options.quick && { warmUpMs: round === 0 ? 4000 : 200, durationMs: 2000 }),
+        },
+        options,
+      ),
     )
-    const load = await connectLoad(String(coordinator.ready))
-    const figures = await measure(
-      {
-        inFlight,
-        start: (done) => load.transaction(branchCount, done),
-        processes: [coordinator],
-        ownCpu: false,
-      },
-      options,
-    )
-    load.close()
-    await coordinator.stop()
-    await rm(folder, { recursive: true })
-    report.add({
-      case: `${branchCount} branches`,
-      system: systems[mode],
-      version,
-      ours: mode === 'plain',
-      figures,
-    })
+    for (const [{ names }, rounds] of all)
+      addRounds(report, { case: `${branchCount} branches`, ...names }, rounds)
   }
 }
 
-async function measurePauses({ quick }: BenchOptions, report: Report): Promise<void> {
-  const folder = await mkdtemp(join(tmpdir(), 'settee-bench-tx-'))
-  const script = new URL('./tx/snapshot-pause.ts', import.meta.url)
-  const child = await startProcess(script, [folder, quick ? '20000' : '1000000'])
-  await child.stop()
-  await rm(folder, { recursive: true })
-  const { besideMs, noneMs, inThreadMs } = child.ready as Pauses
-  const add = (system: string, maxPauseMs: number, ours = false): void =>
-    report.add({ case: 'snapshot pause', system, version, ours, figures: { maxPauseMs } })
-  add('settee', besideMs, true)
-  add('no snapshot', noneMs)
-  add('in the main thread', inThreadMs)
+/** Waits for a snapshot that a turn has begun, so that it counts for that turn and slows no other. */
+async function untilIdle(child: BenchProcess): Promise<void> {
+  for (let attempt = 0; attempt < 100; attempt++) {
+    const beforeUs = await child.cpuUs()
+    await sleep(50)
+    if ((await child.cpuUs()) - beforeUs < 5000) return
+  }
+}
+
+async function measurePauses(options: BenchOptions, report: Report): Promise<void> {
+  await using stack = new AsyncDisposableStack()
+  const count = options.quick ? '20000' : '1000000'
+  const child = await startInFolder(stack, './tx/snapshot-pause.ts', count)
+  const ways = [
+    ['no snapshot', 'none'],
+    ['settee', 'beside'],
+    ['in the main thread', 'inThread'],
+  ] as const
+  const all = await inTurns(ways, options, async ([, way]) => ({
+    maxPauseMs: await child.ask<number>(way),
+  }))
+  for (const [[system], rounds] of all)
+    addRounds(
+      report,
+      { case: 'snapshot pause', system, version, ours: system === 'settee' },
+      rounds,
+    )
+}
+
+async function startInFolder(stack: AsyncDisposableStack, script: string, argument: string) {
+  const { path } = stack.use(await mkdtempDisposable(join(tmpdir(), 'settee-bench-tx-')))
+  const child = await startProcess(new URL(script, import.meta.url), [path, argument])
+  return stack.adopt(child, (one) => one.stop())
 }

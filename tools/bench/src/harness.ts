@@ -10,6 +10,8 @@
  *   report.add({ case: '64 in flight', system: 'settee', version, ours: true, figures: ours })
  *   return report.rows()
  *
+ * `rounds.ts` repeats such measurements in turns, and reports their median and range.
+ *
  * Warm-up is 4 s by default, because a hot loop that is entered once per turn of the event loop
  * runs several times slower until the optimising compiler takes over, which takes up to 3.5 s.
  */
@@ -45,6 +47,7 @@ const metrics = {
   cpuUsPerOp: { unit: 'us', higherIsBetter: false },
   cpuUsBesideSql: { unit: 'us', higherIsBetter: false },
   addedCpuUs: { unit: 'us', higherIsBetter: false },
+  minMs: { unit: 'ms', higherIsBetter: false },
   p50Ms: { unit: 'ms', higherIsBetter: false },
   p99Ms: { unit: 'ms', higherIsBetter: false },
   addedP99Ms: { unit: 'ms', higherIsBetter: false },
@@ -213,7 +216,7 @@ function createHistogram(): Histogram {
 export function quantilesOf(timesMs: Float64Array): Figures {
   const sorted = timesMs.toSorted()
   const at = (share: number): number => sorted[Math.ceil(share * sorted.length) - 1]!
-  return { p50Ms: at(0.5), p99Ms: at(0.99), maxMs: at(1) }
+  return { minMs: sorted[0]!, p50Ms: at(0.5), p99Ms: at(0.99), maxMs: at(1) }
 }
 
 /**

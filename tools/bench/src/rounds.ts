@@ -1,8 +1,16 @@
 /** Reports systems that take turns for several rounds. */
-import type { BenchOptions, Figures, Finding, Metric, Report } from './harness.ts'
+import type { BenchOptions, Figures, Finding, Metric, Report, Workload } from './harness.ts'
 
 export function roundCountOf({ quick }: BenchOptions): number {
   return quick ? 1 : 3
+}
+
+export type Durations = Required<Pick<Workload, 'warmUpMs' | 'durationMs'>>
+
+/** The durations of a short turn. Only the first round has the full warm-up. */
+export function durationsOf(round: number, { quick }: BenchOptions): Durations {
+  if (quick) return { warmUpMs: 500, durationMs: 500 }
+  return { warmUpMs: round === 0 ? 4000 : 200, durationMs: 1200 }
 }
 
 /** Measures one system after the other in each round, and returns the rounds of each system. */
@@ -27,6 +35,11 @@ export function addRounds(
   const { medians, ranges } = summarize(rounds)
   report.add({ ...finding, figures: { ...medians, ...finding.figures } })
   console.log(`range ${report.name}, ${finding.case}: ${finding.system}: ${ranges.join(', ')}`)
+}
+
+/** For a metric such as the longest delay, whose worst value the median round would hide. */
+export function highestOf(rounds: readonly Figures[], metric: Metric): Figures {
+  return { [metric]: Math.max(...rounds.map((round) => round[metric]!)) }
 }
 
 function summarize(rounds: readonly Figures[]): { medians: Figures; ranges: string[] } {

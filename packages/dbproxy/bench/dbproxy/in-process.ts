@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict'
 import { fromAsync, measure, versionOf } from '@settee/bench'
 import type { BenchOptions, Figures, Report } from '@settee/bench'
+import { addRounds } from '@settee/bench/rounds'
 import { version } from '@settee/server'
 import mysql from 'mysql2/promise'
 import pg from 'pg'
@@ -65,24 +66,20 @@ export async function measureInProcess(
     const warmUpMs = round === 0 && !options.quick ? 4000 : 50
     const durationMs = options.quick ? 400 : 250
     for (const { start, rounds } of sides) {
-      rounds.push(await measure({ inFlight, start, warmUpMs, durationMs }, options))
+      const workload = { inFlight, start, warmUpMs, durationMs }
+      const { p50Ms: _p50Ms, p99Ms: _p99Ms, ...figures } = await measure(workload, options)
+      rounds.push(figures)
     }
   }
-  const [mine, theirs] = sides.map(({ rounds }) => medianOf(rounds)) as [Figures, Figures]
+  const theirs = sides[1]!.rounds
   const driver = isPostgres ? 'pg' : 'mysql2'
   const name = `in the process, ${driver}`
   // Compares adjacent rounds, because the machine's speed drifts by more than the difference.
-  const extras = sides[0]!.rounds.map(
-    (one, at) => one.cpuUsPerOp! - sides[1]!.rounds[at]!.cpuUsPerOp!,
-  )
-  const figures = { ...mine, cpuUsBesideSql: extras.toSorted((a, b) => a - b)[extras.length >> 1]! }
-  report.add({ case: name, system: 'settee', version, ours: true, figures })
+  const mine = sides[0]!.rounds.map((one, at) => ({
+    ...one,
+    cpuUsBesideSql: one.cpuUsPerOp! - theirs[at]!.cpuUsPerOp!,
+  }))
+  addRounds(report, { case: name, system: 'settee', version, ours: true }, mine)
   const peer = { system: `bare ${driver}`, version: await versionOf(driver) }
-  report.add({ case: name, ...peer, ours: false, figures: theirs })
-}
-
-function medianOf(rounds: readonly Figures[]): Figures {
-  const sorted = rounds.toSorted((one, other) => one.cpuUsPerOp! - other.cpuUsPerOp!)
-  const { opsPerSecond, opsPerCpuSecond, cpuUsPerOp } = sorted[rounds.length >> 1]!
-  return { opsPerSecond: opsPerSecond!, opsPerCpuSecond: opsPerCpuSecond!, cpuUsPerOp: cpuUsPerOp! }
+  addRounds(report, { case: name, ...peer, ours: false }, theirs)
 }

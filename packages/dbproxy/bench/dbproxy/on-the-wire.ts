@@ -9,15 +9,16 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { promisify } from 'node:util'
 import type { BenchOptions, Figures, Report } from '@settee/bench'
+import { addRounds, inTurns } from '@settee/bench/rounds'
 import mysql from 'mysql2/promise'
 import type { TestCluster } from '../../test/support/cluster.ts'
 import { startRelay, startSettee, startShardingSphere, type Proxy } from './proxies.ts'
 
 /** The same warm-up for all, because JIT compilation would otherwise count as statement cost. */
 const warmUpSeconds = 30
-/** The unmeasured start of each run, during which the clients log in. */
+/** The unmeasured start of a load's first round, in which the pools grow. Later rounds have 1 s. */
 const leadSeconds = 3
-const measureSeconds = 6
+const measureSeconds = 2
 /** A run that takes longer has hung, in ms. */
 const timeoutMs = 300_000
 
@@ -26,32 +27,39 @@ export async function measureProxies(
   cluster: TestCluster,
   loads: readonly string[],
   report: Report,
-  { quick }: BenchOptions,
+  options: BenchOptions,
 ): Promise<void> {
+  const { quick } = options
   await using folder = await mkdtempDisposable(join(tmpdir(), 'settee-bench-'))
   // No server detects a deadlock across two shards. Only the lock wait timeout resolves it.
   const limits = 'SET GLOBAL max_connections = 1000, innodb_lock_wait_timeout = 2'
   await cluster.runQuery(cluster.urls['s0']!, limits)
   const rowCount = quick ? 2000 : 50_000
   const size = `--table-size=${rowCount}`
-  for (const start of [startSettee, startShardingSphere, startRelay]) {
-    await using stack = new AsyncDisposableStack()
-    const proxy = await start({ cluster, folder: folder.path, stack, quick })
-    await fill(proxy, rowCount)
-    for (const load of loads) {
-      const run = (threads: number, seconds: number) =>
-        measureRun(proxy, load, [size, `--threads=${threads}`], quick ? 1 : leadSeconds, seconds)
-      if (!quick) await run(8, warmUpSeconds)
-      for (const threads of quick ? [2] : [1, 8, 64]) {
+  await using stack = new AsyncDisposableStack()
+  const context = { cluster, folder: folder.path, stack, quick }
+  // Its build blocks this process, so it starts before Settee's coordinator does.
+  const shardingSphere = await startShardingSphere(context)
+  const proxies = [await startSettee(context), shardingSphere, await startRelay(context)]
+  for (const proxy of proxies) await fill(proxy, rowCount)
+  for (const load of loads) {
+    const run = (proxy: Proxy, threads: number, lead: number, seconds: number) =>
+      measureRun(proxy, load, [size, `--threads=${threads}`], lead, seconds)
+    for (const proxy of quick ? [] : proxies.toReversed())
+      await run(proxy, 8, leadSeconds, warmUpSeconds)
+    for (const threads of quick ? [2] : [1, 8, 64]) {
+      const all = await inTurns(proxies, options, async (proxy, round) => {
         const before = await countPrepares(cluster)
-        const figures = await run(threads, quick ? 2 : measureSeconds)
+        const lead = round === 0 && !quick ? leadSeconds : 1
+        const figures = await run(proxy, threads, lead, measureSeconds)
         if (load === 'read-write' && proxy.usesXa && (await countPrepares(cluster)) === before) {
           throw new Error(`${proxy.system} has prepared no XA transaction, so it is not comparable`)
         }
-        const { system, version } = proxy
-        const name = `${load}, ${threads} at once`
-        report.add({ case: name, system, version, ours: start === startSettee, figures })
-      }
+        return figures
+      })
+      const name = `${load}, ${threads} at once`
+      for (const [{ system, version }, rounds] of all)
+        addRounds(report, { case: name, system, version, ours: system === 'settee' }, rounds)
     }
   }
 }

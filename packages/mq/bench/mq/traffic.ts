@@ -1,22 +1,20 @@
-/** The benchmark cases that also run against RocketMQ. */
-import {
-  fromAsync,
-  inLanes,
-  measure,
-  quantilesOf,
-  type BenchOptions,
-  type Figures,
-} from '@settee/bench'
+/** The benchmark cases that also run against RocketMQ. Each warms a server up for its turns. */
+import { fromAsync, inLanes, measure, quantilesOf } from '@settee/bench'
+import type { BenchOptions, Figures } from '@settee/bench'
 import { cpuUsOf } from '@settee/bench/usage'
 import { eventually } from '@settee/interop/report'
 import { sleep } from '@settee/kit'
 import { startClient, type Server } from './servers.ts'
 
-export async function* measureSends(
+/** Measures one turn of each load, by the title of the load. */
+export type Turns = Readonly<Record<string, () => Promise<Figures>>>
+
+export async function prepareSends(
+  stack: AsyncDisposableStack,
   server: Server,
   options: BenchOptions,
-): AsyncGenerator<[string, Figures]> {
-  await using client = await startClient(server, 'send')
+): Promise<Turns> {
+  const client = stack.use(await startClient(server, 'send'))
   await client.send()
   const warmMs = performance.now() + (options.quick ? 0 : server.warmUpMs)
   await inLanes(
@@ -28,21 +26,26 @@ export async function* measureSends(
     start: fromAsync(() => client.send()),
     ownCpu: false,
     processes: [{ cpuUs: async () => cpuUsOf(server.pid) }],
+    warmUpMs: 500,
+    durationMs: 2000,
   }
-  for (const inFlight of options.quick ? [64] : [1, 64, 512]) {
-    yield [`send, ${inFlight} in flight`, await measure({ ...workload, inFlight }, options)]
-  }
+  return Object.fromEntries(
+    (options.quick ? [64] : [1, 64, 512]).map((inFlight) => [
+      `send, ${inFlight} in flight`,
+      () => measure({ ...workload, inFlight }, options),
+    ]),
+  )
 }
 
 /** Sends one message for each elapsed ms, without waiting for earlier responses. */
-export async function* measureLatency(
+export async function prepareLatency(
+  stack: AsyncDisposableStack,
   server: Server,
   { quick }: BenchOptions,
-): AsyncGenerator<[string, Figures]> {
+): Promise<Turns> {
   let tookMs: number[] = []
-  await using client = await startClient(server, 'latency', (sentMs) =>
-    tookMs.push(performance.now() - sentMs),
-  )
+  const onMessage = (sentMs: number) => tookMs.push(performance.now() - sentMs)
+  const client = stack.use(await startClient(server, 'latency', onMessage))
   async function flow(count: number): Promise<void> {
     const startMs = performance.now()
     const failures: unknown[] = []
@@ -59,8 +62,12 @@ export async function* measureLatency(
   const warmMs = performance.now() + (quick ? 0 : Math.max(server.warmUpMs / 2, 6000))
   do await flow(quick ? 10 : 2000)
   while (performance.now() < warmMs)
-  const beforeUs = cpuUsOf(server.pid)
-  await flow(quick ? 300 : 10_000)
-  const cpuUsPerOp = (cpuUsOf(server.pid) - beforeUs) / tookMs.length
-  yield ['end to end at 1,000/s', { cpuUsPerOp, ...quantilesOf(Float64Array.from(tookMs)) }]
+  async function measureTurn(): Promise<Figures> {
+    await flow(quick ? 10 : 300)
+    const beforeUs = cpuUsOf(server.pid)
+    await flow(quick ? 300 : 3000)
+    const cpuUsPerOp = (cpuUsOf(server.pid) - beforeUs) / tookMs.length
+    return { cpuUsPerOp, ...quantilesOf(Float64Array.from(tookMs)) }
+  }
+  return { 'end to end at 1,000/s': measureTurn }
 }

@@ -10,6 +10,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { DatabaseSync, type StatementSync } from 'node:sqlite'
 import { fromAsync, measure, type BenchOptions, type Figures, type Report } from '@settee/bench'
+import { addRounds, roundCountOf } from '@settee/bench/rounds'
 import { systemClock } from '@settee/kit'
 import manifest from '../../package.json' with { type: 'json' }
 import type { TraceSpan } from '../../src/api.ts'
@@ -52,20 +53,17 @@ async function measureIntake(report: Report, options: BenchOptions, dir: string)
     await next
   }
   // Warm up until traces are written as fast as they arrive. At first they are only buffered.
-  const steadyAtMs = performance.now() + (options.quick ? 0 : 10_000)
+  const steadyAtMs = performance.now() + (options.quick ? 1000 : 14_000)
   while (performance.now() < steadyAtMs) await send()
-  const figures = await measure(
-    { inFlight: 1, opsPerStart: spansPerRound, start: fromAsync(send) },
-    options,
-  )
+  const workload = { inFlight: 1, opsPerStart: spansPerRound, start: fromAsync(send), warmUpMs: 0 }
+  const rounds: Figures[] = []
+  while (rounds.length < roundCountOf(options)) {
+    const { p50Ms: _p50Ms, p99Ms: _p99Ms, ...figures } = await measure(workload, options)
+    rounds.push(figures)
+  }
   agent.destroy()
   await thread.stop()
-  const { opsPerSecond, opsPerCpuSecond, cpuUsPerOp } = figures as Required<Figures>
-  report.add({
-    case: 'a span by OTLP, 20,000/s',
-    ...ours,
-    figures: { opsPerSecond, opsPerCpuSecond, cpuUsPerOp },
-  })
+  addRounds(report, { case: 'a span by OTLP, 20,000/s', ...ours }, rounds)
 }
 
 /** Retries after a 503, as SDKs do, so the measured rate is what the store accepted. */
@@ -144,7 +142,7 @@ function time(keys: readonly string[], find: (key: string) => number | undefined
     return performance.now() - startMs
   })
   times.sort((one, other) => one - other)
-  return { p50Ms: times[times.length >> 1]!, p99Ms: times.at(-1)! }
+  return { minMs: times[0]!, p50Ms: times[times.length >> 1]!, p99Ms: times.at(-1)! }
 }
 
 /** The baseline: the obvious schema, with one row per span. */

@@ -17,8 +17,8 @@ export async function measureElection(setup: Setup): Promise<void> {
     // The pauses spread the signals over the phases of the heartbeat.
     for (let at = 0; at < count; at++)
       timesMs[at] = await replaceLeader(nodes, signal, 200 + (100 * at) / count)
-    const { p50Ms, maxMs } = quantilesOf(timesMs)
-    const figures = { p50Ms: p50Ms!, maxMs: maxMs!, electionTimeouts: p50Ms! / electionTimeoutMs }
+    const { p99Ms: _, ...times } = quantilesOf(timesMs)
+    const figures = { ...times, electionTimeouts: times.p50Ms! / electionTimeoutMs }
     report.add({ case: `election after ${signal}`, system: 'settee', version, ours: true, figures })
   }
 }

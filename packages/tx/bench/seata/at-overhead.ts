@@ -20,9 +20,10 @@ import {
   type BenchOptions,
   type BenchProcess,
   type Figures,
+  type Finding,
   type Report,
 } from '@settee/bench'
-import { addRounds, roundCountOf } from '@settee/bench/rounds'
+import { addRounds, durationsOf, inTurns, type Durations } from '@settee/bench/rounds'
 import { startFloor } from '../at/floor.ts'
 import { javaClientVersion, startJavaAtClient, type JavaDatabase } from './java-client.ts'
 import manifest from '../../package.json' with { type: 'json' }
@@ -51,6 +52,13 @@ interface Subject {
   close(): Promise<void>
 }
 
+interface System {
+  readonly names: Omit<Finding, 'case' | 'figures'>
+  /** The warm-up before the first round of each load. */
+  readonly warmUpMs: number
+  measureTurn(inFlight: number, durations: Durations): Promise<Figures>
+}
+
 export async function measureAtOverhead(
   report: Report,
   options: BenchOptions,
@@ -64,13 +72,10 @@ export async function measureAtOverhead(
     if (cases.includes('empty')) await measureEmpty(report, options, coordinator)
     for (const [name, open] of Object.entries({ postgres: openPostgres, mariadb: openMariadb })) {
       if (!cases.includes(name)) continue
-      const subject = await open(coordinator, folder)
-      try {
-        await measureSubject(report, options, subject)
-        if (cases.includes('java')) await measureJava(report, options, { coordinator, subject })
-      } finally {
-        await subject.close()
-      }
+      await using stack = new AsyncDisposableStack()
+      const subject = stack.adopt(await open(coordinator, folder), (one) => one.close())
+      const peers = cases.includes('java') ? [await startJava(stack, coordinator, subject)] : []
+      await measureSubject(report, options, subject, peers)
     }
   } finally {
     await coordinator.stop()
@@ -87,13 +92,11 @@ async function measureEmpty(
   const tx = createTx({ applicationId: 'bench', address: String(coordinator.ready) })
   const start = fromAsync(() => tx.run({ name: 'bench' }, () => {}))
   try {
-    for (const inFlight of [1, 16]) {
-      report.add({
-        case: `no UPDATE, ${inFlight} in flight`,
-        ...ours,
-        figures: await measure({ inFlight, start }, options),
-      })
-    }
+    const all = await inTurns([1, 16], options, (inFlight, round) =>
+      measure({ inFlight, start, ...durationsOf(round, options) }, options),
+    )
+    for (const [inFlight, rounds] of all)
+      addRounds(report, { case: `no UPDATE, ${inFlight} in flight`, ...ours }, rounds)
   } finally {
     await tx.close()
   }
@@ -103,11 +106,12 @@ async function measureSubject(
   report: Report,
   options: BenchOptions,
   subject: Subject,
+  peers: readonly System[],
 ): Promise<void> {
   let id = 0
   const nextId = (): number => (id = (id % rowCount) + 1)
   const { driver, driverVersion, floor } = subject
-  const systems = [
+  const inNode = [
     { ...ours, update: (row: number) => subject.inTransaction(row) },
     {
       system: driver,
@@ -116,22 +120,24 @@ async function measureSubject(
       update: (row: number) => subject.bare(row),
     },
     ...(floor ? [{ system: 'floor', version: process.version, ours: false, update: floor }] : []),
-  ].map(({ update, ...names }) => ({ names, start: fromAsync(() => update(nextId())) }))
+  ].map(({ update, ...names }): System => {
+    const start = fromAsync(() => update(nextId()))
+    const measureTurn: System['measureTurn'] = (inFlight, durations) =>
+      measure({ inFlight, start, ...durations }, options)
+    return { names, warmUpMs: 4000, measureTurn }
+  })
+  const systems = [...inNode, ...peers]
   for (const inFlight of [1, 16]) {
-    // The full warm-up, once for each load.
-    for (const { start } of systems) await measure({ inFlight, start, durationMs: 1 }, options)
-    const rounds = systems.map((): Figures[] => [])
-    for (let round = 0; round < roundCountOf(options); round++) {
-      for (const [i, { start }] of systems.entries()) {
-        rounds[i]!.push(
-          await measure({ inFlight, start, warmUpMs: 300, durationMs: 1500 }, options),
-        )
-      }
-    }
+    for (const one of systems.toReversed())
+      await one.measureTurn(inFlight, {
+        warmUpMs: options.quick ? 1000 : one.warmUpMs,
+        durationMs: 300,
+      })
+    const all = await inTurns(systems, options, (one) =>
+      one.measureTurn(inFlight, { warmUpMs: 300, durationMs: 1500 }),
+    )
     const name = `1 UPDATE on ${subject.database}, ${inFlight} in flight`
-    for (const [i, { names }] of systems.entries()) {
-      addRounds(report, { case: name, ...names, figures: {} }, rounds[i]!)
-    }
+    for (const [{ names }, rounds] of all) addRounds(report, { case: name, ...names }, rounds)
   }
   const statements = await subject.statementsOf(() => subject.inTransaction(nextId()))
   console.log(`1 UPDATE on ${subject.database} in AT mode is ${statements.length} statements:`)
@@ -142,25 +148,19 @@ async function measureSubject(
 }
 
 /** The same UPDATE through Seata's own client. */
-async function measureJava(
-  report: Report,
-  options: BenchOptions,
-  { coordinator, subject }: { readonly coordinator: BenchProcess; readonly subject: Subject },
-): Promise<void> {
+async function startJava(
+  stack: AsyncDisposableStack,
+  coordinator: BenchProcess,
+  subject: Subject,
+): Promise<System> {
   const client = await startJavaAtClient(String(coordinator.ready), subject.jdbc)
+  stack.defer(() => client.stop())
   const sql = 'UPDATE account SET money = money + 1 WHERE id = ?'
-  try {
-    for (const inFlight of [1, 16]) {
-      report.add({
-        case: `1 UPDATE on ${subject.database}, ${inFlight} in flight`,
-        system: 'seata-all in Java',
-        version: javaClientVersion,
-        ours: false,
-        figures: await client.measure({ sql, rowCount, inFlight }, options),
-      })
-    }
-  } finally {
-    await client.stop()
+  return {
+    names: { system: 'seata-all in Java', version: javaClientVersion, ours: false },
+    // A JVM needs 10 s of load until its code is compiled.
+    warmUpMs: 10_000,
+    measureTurn: (inFlight, durations) => client.measure({ sql, rowCount, inFlight }, durations),
   }
 }
 

@@ -3,7 +3,8 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { JavaClient } from '../../interop/seata/java-clients/java-client.ts'
-import type { BenchOptions, Figures } from '@settee/bench'
+import type { Figures } from '@settee/bench'
+import type { Durations } from '@settee/bench/rounds'
 import { cpuUsOf } from '@settee/bench/usage'
 
 export const javaClientVersion = '2.6.0'
@@ -15,7 +16,7 @@ export interface JavaLoad {
 }
 
 export interface JavaAtClient {
-  measure(load: JavaLoad, options: BenchOptions): Promise<Figures>
+  measure(load: JavaLoad, durations: Durations): Promise<Figures>
   stop(): Promise<void>
 }
 
@@ -26,9 +27,6 @@ export interface JavaDatabase {
   /** Connections of its pool. */
   readonly size: number
 }
-
-/** A JVM needs 10 s of load until its code is compiled. */
-const warmUpMs = 10_000
 
 /** With the JVM's own choice of compiler and collector, and a log of warnings only. */
 export async function startJavaAtClient(
@@ -55,10 +53,10 @@ export async function startJavaAtClient(
   ): Promise<Readonly<Record<string, number>>> =>
     (await session.request('load', { ...load, durationMs })) as Record<string, number>
   return {
-    async measure(load, { quick }) {
-      await run(load, quick ? 1000 : warmUpMs)
+    async measure(load, { warmUpMs, durationMs }) {
+      await run(load, warmUpMs)
       const cpuBeforeUs = cpuUsOf(client.pid)
-      const { count, elapsedMs, p50Ms, p99Ms } = await run(load, quick ? 1000 : 4000)
+      const { count, elapsedMs, p50Ms, p99Ms } = await run(load, durationMs)
       const cpuUs = cpuUsOf(client.pid) - cpuBeforeUs
       return {
         opsPerSecond: (count! * 1000) / elapsedMs!,

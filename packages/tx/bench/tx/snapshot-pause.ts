@@ -10,13 +10,6 @@ import { createCoordinatorMachine } from '@settee/tx/internal'
 import { BranchType } from '@settee/tx/protocol'
 import { reportReady } from '@settee/bench'
 
-/** Longest pauses of the event loop. */
-export interface Pauses {
-  readonly noneMs: number
-  readonly besideMs: number
-  readonly inThreadMs: number
-}
-
 const [dir = '', countText = ''] = process.argv.slice(2)
 const count = Number(countText)
 const group = createFileJournalGroup({ dir })
@@ -90,11 +83,9 @@ function build(): Promise<void> {
   return journal.buildSnapshot!(replica.stats().appliedIndex, machine.source!)
 }
 
-const pauses: Pauses = {
-  noneMs: await longestPauseMs(() => sleep(5000)),
-  besideMs: await longestPauseMs(build),
-  inThreadMs: await longestPauseMs(() =>
-    journal.saveSnapshot(replica.stats().appliedIndex, machine.snapshot()),
-  ),
-}
-reportReady(pauses)
+reportReady(true, {
+  none: () => longestPauseMs(() => sleep(5000)),
+  beside: () => longestPauseMs(build),
+  inThread: () =>
+    longestPauseMs(() => journal.saveSnapshot(replica.stats().appliedIndex, machine.snapshot())),
+})

@@ -11,8 +11,10 @@ import {
   versionOf,
   type BenchOptions,
   type BenchProcess,
+  type Figures,
   type Report,
 } from '@settee/bench'
+import { addRounds } from '@settee/bench/rounds'
 import { createControlPlane } from '@settee/server'
 
 export const adapterCases: readonly string[] = ['fastify', 'express', 'hono']
@@ -59,18 +61,17 @@ async function measureFramework(
   ]
   try {
     for (const hasTrace of [false, true]) {
-      const rounds = systems.map((): number[] => [])
+      const rounds = systems.map((): Figures[] => [])
       for (const { server } of systems)
         await runRound(server, hasTrace, options.quick ? 1 : warmUpRounds)
       for (let round = 0; round < (options.quick ? 1 : 7); round++) {
         for (const [i, { server }] of systems.entries()) {
-          rounds[i]!.push(await runRound(server, hasTrace, 1))
+          rounds[i]!.push({ cpuUsPerOp: await runRound(server, hasTrace, 1) })
         }
       }
       for (const [i, { system, version }] of systems.entries()) {
-        const cpuUsPerOp = rounds[i]!.toSorted((a, b) => a - b)[rounds[i]!.length >> 1]!
         const name = hasTrace ? `${framework}, with traceparent` : framework
-        report.add({ case: name, system, version, ours: i === 0, figures: { cpuUsPerOp } })
+        addRounds(report, { case: name, system, version, ours: i === 0 }, rounds[i]!)
       }
     }
   } finally {

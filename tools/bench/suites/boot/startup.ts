@@ -10,6 +10,7 @@ import { stripTypeScriptTypes } from 'node:module'
 import { join } from 'node:path'
 import { versionOf, type BenchOptions, type Report } from '@settee/bench'
 import { installSettee } from '@settee/bench/installed'
+import { addRounds } from '@settee/bench/rounds'
 import { startPostgres } from '@settee/databases/postgres'
 import { createControlPlane } from '@settee/server'
 import { freePort } from '@settee/databases/free-port'
@@ -40,12 +41,12 @@ export async function measureStartup(report: Report, { quick }: BenchOptions): P
   for (const [stage, name] of stages.entries()) {
     for (const [index, { system, packageName }] of systems.entries()) {
       const usages = runs[index]!.map((run) => run[stage]!)
-      const figures = {
-        cpuUsPerOp: medianOf(usages.map((usage) => usage.userCPUTime + usage.systemCPUTime)),
-        peakMiB: medianOf(usages.map(({ maxRSS }) => maxRSS / 1024)),
-      }
+      const rounds = usages.map((usage) => ({
+        cpuUsPerOp: usage.userCPUTime + usage.systemCPUTime,
+        peakMiB: usage.maxRSS / 1024,
+      }))
       const version = await versionOf(packageName)
-      report.add({ case: name, system, version, ours: index === 0, figures })
+      addRounds(report, { case: name, system, version, ours: index === 0 }, rounds)
     }
   }
 }
@@ -82,8 +83,4 @@ async function runService(
   const [code] = (await once(child, 'exit')) as [number | null]
   if (code !== 0 || usages === undefined) throw new Error(`${file} ended with code ${code}`)
   return usages
-}
-
-function medianOf(values: readonly number[]): number {
-  return values.toSorted((one, other) => one - other)[values.length >> 1]!
 }
