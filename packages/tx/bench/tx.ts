@@ -82,7 +82,7 @@ async function untilIdle(child: BenchProcess): Promise<void> {
 async function measurePauses(options: BenchOptions, report: Report): Promise<void> {
   await using stack = new AsyncDisposableStack()
   const count = options.quick ? '20000' : '1000000'
-  const child = await startInFolder(stack, './tx/snapshot-pause.ts', count)
+  const child = await startInFolder(stack, './tx/snapshot-process.ts', count)
   const ways = [
     ['no snapshot', 'none'],
     ['settee', 'beside'],
