@@ -155,7 +155,11 @@ export async function holdTransaction(tx: Tx, work: () => Promise<void>): Promis
   const begun = Promise.withResolvers<string>()
   const end = Promise.withResolvers<void>()
   // The transaction must outlast a restart of the JVM, which can take a minute on a busy machine.
-  const ended = tx.run({ name: 'holds', timeoutMs: 120_000 }, async () => {
+  const timeoutMs = 120_000
+  // A failed check leaves its transaction open, and `tx.close()` would wait for it forever.
+  setTimeout(() => end.reject(new Error('no check has ended the transaction')), timeoutMs).unref()
+  end.promise.catch(() => {})
+  const ended = tx.run({ name: 'holds', timeoutMs }, async () => {
     const xid = tx.currentXid()!
     await work()
     begun.resolve(xid)
