@@ -57,6 +57,8 @@ test('each acknowledged write, token and number survives, and none is applied tw
     const target = stepCount + 200
     await Promise.race([workers, until(() => !isRunning || stepCount >= target)])
     if (round === rounds) break
+    // The test runner ends a process that prints nothing for ten minutes.
+    console.log(`kill ${round + 1} of ${rounds}`)
     await controlPlane.kill()
     controlPlane = await startControlPlane(dir.path, controlPlane.url.port)
   }

@@ -85,6 +85,8 @@ test('each message crosses once and in order while gateways and control planes a
   const random = createSeededRandom(1)
   for (let round = 0; round < roundCount; round++) {
     await sleep(random.below(500))
+    // The test runner ends a process that prints nothing for ten minutes.
+    console.log(`restart ${round + 1} of ${roundCount}`)
     await restarts[round % restarts.length]!()
   }
   state.isKilling = false
