@@ -254,6 +254,44 @@ it('an event is reported as soon as no wait is left for it, until it is dismisse
   new Scenario(relaxed).receive({ event: 'paid' }).receive({ event: 'paid' }).is('hold')
 })
 
+it('a wait in a parallel branch counts as a use of its event', () => {
+  const saga = held.parallel(
+    'p',
+    (one) => one.sleep('nap', 50),
+    (one) => one.waitFor('money', paid),
+  )
+  const scenario = new Scenario(saga).receive({ event: 'paid' }).is('hold')
+  scenario.receive({ event: 'paid' }).is(`hold | ${unused('paid')}`)
+  new Scenario(saga)
+    .end('hold')
+    .receive({ event: 'paid' })
+    .is('at 150')
+    .receive({ event: 'paid' })
+    .is(`at 150 | ${unused('paid')}`)
+})
+
+it("an application's invalid event is reported, although a wait is left for it", () => {
+  new Scenario(held.waitFor('money', paid))
+    .receive({ event: 'paid', problem: 'no number' })
+    .is(`hold | ${unused('paid')}`)
+})
+
+it("an operator's event is refused if it is invalid, or if its wait is not waiting", () => {
+  const refusalsOf = (signal: Partial<Signal>) =>
+    new Scenario(held.waitFor('money', paid))
+      .receive({ event: 'paid', by: 'ann', ...signal })
+      .at(101)
+      .is('hold')
+      .sagaLog.entries.flatMap((one) => (one.is === 'heard' ? [one.refusal] : []))
+  assert.deepEqual(refusalsOf({ problem: 'no number' }), [
+    messageCatalog.format('saga.invalidEvent', { event: 'paid', problem: 'no number' }),
+  ])
+  assert.deepEqual(refusalsOf({ key: 'money' }), [
+    messageCatalog.format('saga.notWaitingForEvent', { event: 'paid', key: 'money' }),
+  ])
+  assert.deepEqual(refusalsOf({}), [])
+})
+
 it('an ended saga keeps its final status when a late signal wakes it', () => {
   const scenario = new Scenario(hurried).end('hold').is('succeeded').at(9000).is('succeeded')
   scenario
