@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { makeFiring, makeRun } from './firings.ts'
-import { removeFromHistory, historyOf, mayHaveEvictedHistory, addToHistory } from './history.ts'
+import { addToHistory, historyCompleteSince, historyOf } from './history.ts'
+import { mayHaveEvictedHistory, removeFromHistory } from './history.ts'
 import { State, type Firing } from './state.ts'
 
 function end(state: State, name: string, more: Partial<Firing> = {}, runCount = 0): Firing {
@@ -72,6 +73,22 @@ it('the history drops large payloads, results and traces', () => {
   )
   assert.deepEqual([payload, results, trace, runs[0]!.result], ['(501 characters)', [], '', ''])
   assert.equal(end(state, 'pay', { payload: 'x'.repeat(500) }).payload.length, 500)
+})
+
+it('a history is complete from the start until it may have evicted a firing', () => {
+  const state = withLists(1000)
+  state.jobOf('saga:own').declared = '{}'
+  for (const name of ['saga:own', 'shared']) {
+    const since = () => historyCompleteSince(state, state.jobOf(name))
+    const memory = { entries: [], signals: [], entriesLength: 100_000, signalsLength: 0 }
+    const more = name === 'shared' ? {} : { memory }
+    end(state, name, { ...more, endedAt: 1 } as Partial<Firing>)
+    assert.equal(since(), 0)
+    for (let endedAt = 2; endedAt <= 2500; endedAt++)
+      end(state, name, { ...more, endedAt } as Partial<Firing>)
+    assert.ok(since() > 1)
+    assert.equal(since(), historyOf(state, state.jobOf(name))[0]!.endedAt)
+  }
 })
 
 it('a removed job leaves no history', () => {

@@ -47,3 +47,20 @@ it('a member is created once with its full timeout, and gets no runs before it p
     isConnected: false,
   })
 })
+
+it('a job gets only the workers with the right to run it, and asks for each right once', () => {
+  const core = new Core()
+  const [pay, mail] = [core.define('pay'), core.define('mail')]
+  const [ann, bob] = [core.join('ann'), core.join('bob')]
+  const asked: string[] = []
+  bob.rights = (action, job) => {
+    asked.push(`${action} ${job}`)
+    return job === 'pay' ? new Error('denied') : undefined
+  }
+  for (let round = 0; round < 2; round++) {
+    assert.deepEqual(core.roster.workersOf(pay), [ann])
+    assert.deepEqual(core.roster.workersOf(mail), [ann, bob])
+  }
+  assert.deepEqual([core.roster.isRestricted(pay), core.roster.isRestricted(mail)], [true, false])
+  assert.deepEqual(asked, ['run pay', 'run mail'])
+})
