@@ -182,6 +182,12 @@ const snapshotBackoff = { minMs: 1000, maxMs: 60_000 } as const
 
 /** After this many failures in a worker thread, the snapshot is taken in the main thread. */
 const maxWorkerFailures = 3
+/**
+ * The thread replays the same records as a start does. A process that always ends sooner would never
+ * get a snapshot, and each start would take longer than the last. If a start has replayed this many
+ * times `snapshotEveryBytes`, the main thread therefore takes the first snapshot.
+ */
+const overdueFactor = 4
 
 class JournaledReplica<Command, Result> implements Replica<Command, Result>, JournalOwner {
   readonly name = 'journal'
@@ -203,6 +209,7 @@ class JournaledReplica<Command, Result> implements Replica<Command, Result>, Jou
   #snapshotError: SetteeError | undefined
   #snapshotFailures = 0
   #workerFailures = 0
+  #isSnapshotOverdue = false
   #nextSnapshotMs = 0
 
   constructor(options: ReplicaOptions<Command, Result>) {
@@ -254,6 +261,8 @@ class JournaledReplica<Command, Result> implements Replica<Command, Result>, Jou
       throw error
     }
     this.#phase = 'running'
+    const { bytesSinceSnapshot } = this.#journal.stats()
+    this.#isSnapshotOverdue = bytesSinceSnapshot >= overdueFactor * this.#snapshotEveryBytes
   }
 
   propose(command: Command, done: Done<Result>, options?: AppendOptions): void {
@@ -472,10 +481,12 @@ class JournaledReplica<Command, Result> implements Replica<Command, Result>, Jou
     onWarning(journalError('SETTEE_JOURNAL_SNAPSHOT_FAILED', message, { cause }))
   }
 
-  /** Uses a worker thread, or the main thread after repeated failures. */
+  /** Uses a worker thread, or the main thread after repeated failures or a long replay. */
   #takeSnapshot(): Promise<void> {
     const { source } = this.#machine
-    const usesWorker = source !== undefined && this.#workerFailures < maxWorkerFailures
+    const usesWorker =
+      source !== undefined && this.#workerFailures < maxWorkerFailures && !this.#isSnapshotOverdue
+    this.#isSnapshotOverdue = false
     const workerSnapshot = usesWorker
       ? this.#journal.buildSnapshot?.(this.#appliedIndex, source)
       : undefined

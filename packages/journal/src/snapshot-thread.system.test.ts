@@ -94,3 +94,25 @@ test('stopping does not wait for a snapshot', async (t) => {
   await next.replica.stop()
   await next.group.stop()
 })
+
+test('a process that always ends before its thread gets a snapshot from the main thread', async (t) => {
+  const dir = await createDir(t)
+  let proposedCount = 0
+  for (let isOverdue = false; !isOverdue;) {
+    const generation = await startLife(dir, { mishap: 'hangs' })
+    const { machine, replica, group } = generation
+    assert.equal(machine.sum, proposedCount)
+    isOverdue = replica.stats().journal.bytesSinceSnapshot >= 4 * 40
+    for (let i = 0; i < 10; i++, proposedCount++) await replica.proposeAsync(1)
+    const { encodedCount } = machine
+    if (encodedCount > 0) await settle(generation, 1)
+    await replica.stop()
+    await group.stop()
+    assert.equal(encodedCount, isOverdue ? 1 : 0)
+  }
+  const next = await startLife(dir)
+  assert.equal(next.machine.sum, proposedCount)
+  assert.ok(next.replica.stats().journal.snapshotIndex > proposedCount - 10)
+  await next.replica.stop()
+  await next.group.stop()
+})

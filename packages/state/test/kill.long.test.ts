@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempDisposableSync } from 'node:fs'
+import { mkdtempDisposableSync, readdirSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
@@ -65,4 +65,7 @@ test('each acknowledged write, token and number survives, and none is applied tw
   isRunning = false
   await workers
   assert.equal(await allLocks.release('held', held.owner), 'released')
+  // Each segment has 64 MiB. Without snapshots their number would grow with the rounds.
+  const segments = readdirSync(join(dir.path, 'journal')).filter((name) => /^segment-/.test(name))
+  assert.ok(segments.length <= 8, `${segments.length} segments`)
 })
