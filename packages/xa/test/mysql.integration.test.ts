@@ -94,6 +94,25 @@ onMariadb(
   },
 )
 
+// MariaDB writes the rollback itself moments after its response, so a kill alone rarely shows a fault.
+onMariadb('a rollback is reported only after a commit has flushed it', async (fixture) => {
+  const { bank, resource } = fixture
+  const branch = { xid: 'crash:8091:1', branchId: 1 }
+  const proof = insertRow('settee_barrier', branch, 'committed', 'NOW()')
+  const xid = encodeXid(branch)
+  await bank.query(`XA START ${xid}; ${debit}; ${proof}; XA END ${xid};
+    SET STATEMENT pseudo_slave_mode = 1 FOR XA PREPARE ${xid}`)
+  const rollBack = () => resource.rollbackBranch(branch.xid, branch.branchId, undefined, withProof)
+  fixture.cutAt(/INSERT INTO .*'rolled back'/, 'request')
+  await assert.rejects(rollBack())
+  await rollBack()
+  await bank.killAndRestart()
+  assert.deepEqual(await bank.query('SELECT TRIM(attempt) AS said FROM settee_barrier'), [
+    { said: 'rolled back' },
+  ])
+  await fixture.expect(100, 100)
+})
+
 test('the victim of a deadlock can neither continue nor commit', async (fixture) => {
   const pool = xa(fixture.tx, mysql.createPool(fixture.bank.login))
   assert.throws(() => at(fixture.tx, pool), /already under global transactions/)

@@ -144,6 +144,14 @@ export class MysqlDatabase implements XaDatabase {
   }
 
   async end(branch: XaBranch, ending: Ending, hasProof = true): Promise<boolean> {
+    if (!(await this.#findAndEnd(branch, ending, hasProof))) return false
+    if (ending === 'committed' || !hasProof) return true
+    // MariaDB acknowledges XA ROLLBACK before it has written its log, so after a crash the branch
+    // could be prepared again, with its locks. The commit of the proof row flushes that log.
+    return (await this.claim(branch, ending)) === ending
+  }
+
+  async #findAndEnd(branch: XaBranch, ending: Ending, hasProof: boolean): Promise<boolean> {
     if (await this.#end(branch, ending, hasProof)) return true
     // Look the alias up, because a caller that ends an orphaned branch does not know it.
     const match = branch.alias === undefined ? await this.#findPrepared(branch) : undefined

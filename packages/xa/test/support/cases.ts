@@ -258,7 +258,10 @@ function testLeftovers(test: FixtureTest): void {
       await fixture.send(debit)
       await runWithXid(undefined, () => fixture.resource.deleteUndoLogs(7))
     })
-    const rows = await bank.query('SELECT TRIM(attempt) AS said FROM settee_barrier ORDER BY 1')
+    // On MySQL and MariaDB, the rollback adds a row afterwards.
+    const rows = await bank.query(
+      "SELECT TRIM(attempt) AS said FROM settee_barrier WHERE attempt <> 'rolled back' ORDER BY 1",
+    )
     assert.deepEqual(rows, [{ said: 'committed' }, { said: 'other' }])
   })
 }
