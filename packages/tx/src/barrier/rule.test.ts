@@ -15,3 +15,9 @@ it('each phase runs in one state, is skipped in some, and is refused with a reas
   assert.deepEqual(rowOf('confirm'), ['no record', true, false, 'was cancelled', 'was cancelled'])
   assert.deepEqual(rowOf('cancel'), [false, true, 'was confirmed', false, false])
 })
+
+it('a refusal names the key, and the step if it has a name', () => {
+  assert.throws(() => didRunWork({ key: 'k', phase: 'confirm' }, 'none'), /cannot confirm k: /)
+  const named = { key: 'k', name: 'debit', phase: 'confirm' } as const
+  assert.throws(() => didRunWork(named, 'none'), /cannot confirm k - debit: /)
+})

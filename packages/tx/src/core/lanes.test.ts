@@ -27,3 +27,19 @@ it('only the lane with too many waiting branches is full, also after a restart, 
     assert.equal(one.lanes.shortageOf(branchOf('mails')), undefined)
   }
 })
+
+it('a lane whose branches are all confirmed accepts the full number again', () => {
+  const scenario = new Scenario()
+  const driver = new PhaseTwo(scenario.state, { maxUnconfirmedPerLane: 1 })
+  for (let round = 0; round < 2; round++) {
+    assert.equal(driver.lanes.shortageOf(branchOf('mails')), undefined)
+    const xid = scenario.begin()
+    const branchId = scenario.register(xid, branchOf('mails'))
+    driver.handle(scenario.commit(xid).effects, scenario.now)
+    assert.notEqual(driver.lanes.shortageOf(branchOf('mails')), undefined)
+    driver.handle(
+      scenario.end(xid, branchId, BranchStatus.PhaseTwo_Committed).effects,
+      scenario.now,
+    )
+  }
+})

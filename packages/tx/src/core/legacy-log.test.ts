@@ -8,6 +8,9 @@ import { gunzipSync } from 'node:zlib'
 import { createFileJournal, createReplica, type Journal } from '@settee/journal'
 import { BranchStatus, BranchType, GlobalStatus } from '../protocol/status.ts'
 import { createTxServer } from '../server.ts'
+import { Scenario } from '../../test/support/core/fixtures.ts'
+import { convertLegacyLog } from './legacy-log.ts'
+import { encodeSnapshot, restoreSnapshot } from './snapshot.ts'
 import { createCoordinatorMachine } from './machine.ts'
 import { txMessageCatalog } from '../message-catalog.ts'
 
@@ -88,3 +91,24 @@ test('createTxServer on the old directory keeps the decision of every transactio
     if (ending !== null) assert.deepEqual(now.ending, ending)
   }
 })
+
+for (const place of ['snapshot', 'records'] as const) {
+  test(`a failed try in the ${place} vetoes only a commit that comes after the migration`, () => {
+    const old = new Scenario()
+    const [committed, open] = [old.begin(), old.begin()]
+    for (const xid of [committed, open])
+      old.report(xid, old.register(xid, { type: BranchType.TCC }), BranchStatus.PhaseOne_Failed)
+    const snapshot =
+      place === 'snapshot' ? { index: 6, bytes: encodeSnapshot(old.state) } : undefined
+    const commit = { kind: 'commit', xid: committed, now: old.now }
+    const commands = [...(snapshot ? [] : old.commands), commit]
+    const log = { snapshot, records: [], lastIndex: 7, decodeRecords: () => commands as never[] }
+    const current = new Scenario()
+    restoreSnapshot(current.state, convertLegacyLog(log))
+    current.commit(open)
+    assert.deepEqual(
+      [current.status(committed), current.status(open)],
+      ['Committed', 'Rollbacking'],
+    )
+  })
+}

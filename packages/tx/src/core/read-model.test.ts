@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { BranchStatus } from '../protocol/status.ts'
 import { countTransactions, describeTransaction, listTransactions } from './read-model.ts'
+import { selectTransactions } from './read-model.ts'
 import { Scenario } from '../../test/support/core/fixtures.ts'
 
 const never = { nextAttemptAt: (): null => null, breakerOpenSince: (): null => null }
@@ -202,4 +203,9 @@ describe('the read model', () => {
       lockWaiterCount: 4,
     })
   })
+})
+
+it('a selection has only the youngest transactions', () => {
+  const names = selectTransactions(fill().scenario.state, {}, 2).map(({ name }) => name)
+  assert.deepEqual(names, ['retrying', 'failed'])
 })

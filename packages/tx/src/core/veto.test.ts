@@ -34,6 +34,7 @@ for (const [type, reportsPhaseOne, report, status] of [
     const first = scenario.commit(xid)
     assert.equal(scenario.status(xid), status)
     if (status.startsWith('Commit')) return assert.equal(first.veto, undefined)
+    assert.match(scenario.trace(xid).join('\n'), /^rollbackRequested → Rollbacking: /m)
     // A repeated commit gets the same response, even after a late report or the end.
     scenario.report(xid, branchId, BranchStatus.PhaseOne_Done)
     const second = scenario.commit(xid)

@@ -3,6 +3,7 @@ import { it } from 'node:test'
 import type { RepairChoice } from '../api.ts'
 import { BranchStatus, BranchType } from '../protocol/status.ts'
 import { Scenario } from '../../test/support/core/fixtures.ts'
+import { findRefusal } from './coordinator.ts'
 import { viewXa } from './xa-outcome.ts'
 
 function prepare(reportsPhaseOne: boolean) {
@@ -39,7 +40,10 @@ it('an operator can repair a failed XA branch, but only with the choice "now"', 
   const { scenario, xid, branchId, view } = prepare(true)
   const repair = (choice: RepairChoice) => {
     const order = { choice, by: 'Kim', note: '', now: scenario.now }
-    return scenario.apply({ kind: 'repairBranch', xid, branchId, ...order }).refusal
+    const command = { kind: 'repairBranch', xid, branchId, ...order } as const
+    const predicted = findRefusal(scenario.state, command)
+    assert.deepEqual(scenario.apply(command).refusal, predicted)
+    return predicted
   }
   scenario.commit(xid)
   assert.notEqual(repair('now'), null)
