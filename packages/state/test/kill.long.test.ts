@@ -66,6 +66,8 @@ test('each acknowledged write, token and number survives, and none is applied tw
   await workers
   assert.equal(await allLocks.release('held', held.owner), 'released')
   // Each segment has 64 MiB. Without snapshots their number would grow with the rounds.
-  const segments = readdirSync(join(dir.path, 'journal')).filter((name) => /^segment-/.test(name))
+  const segments = readdirSync(join(dir.path, 'journal')).filter((name) =>
+    name.startsWith('segment-'),
+  )
   assert.ok(segments.length <= 8, `${segments.length} segments`)
 })
