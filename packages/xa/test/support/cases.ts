@@ -254,14 +254,13 @@ function testLeftovers(test: FixtureTest): void {
     await bank.query(`UPDATE settee_barrier SET created_at = '2001-01-01';
       INSERT INTO settee_barrier VALUES ('1', 'do it', 'other', '2001-01-01')`)
     await fixture.run(() => fixture.send(debit))
+    let rows: unknown
     await fixture.rollBack(async () => {
       await fixture.send(debit)
       await runWithXid(undefined, () => fixture.resource.deleteUndoLogs(7))
+      // Read before the rollback, which adds a row on MySQL and MariaDB.
+      rows = await bank.query('SELECT TRIM(attempt) AS said FROM settee_barrier ORDER BY 1')
     })
-    // On MySQL and MariaDB, the rollback adds a row afterwards.
-    const rows = await bank.query(
-      "SELECT TRIM(attempt) AS said FROM settee_barrier WHERE attempt <> 'rolled back' ORDER BY 1",
-    )
     assert.deepEqual(rows, [{ said: 'committed' }, { said: 'other' }])
   })
 }
