@@ -99,12 +99,7 @@ test('each message crosses once and in order while gateways and control planes a
     to.urlFlag,
   )
   // The number of messages grows with the rounds, and their one order key makes the delivery serial.
-  // The time limit therefore applies to each thousand messages.
-  while (received.at(-1) !== -1) {
-    const goal = received.length + 1000
-    console.log(`${received.length} of ${state.sentCount} messages received`)
-    await until(() => received.length >= goal || received.at(-1) === -1)
-  }
+  await until(() => received.at(-1) === -1, { timeoutMs: Math.max(60_000, 2500 * roundCount) })
   t.diagnostic(`${state.sentCount} messages, ${roundCount} kills`)
   assert.deepEqual(received, [...Array.from({ length: state.sentCount }).keys(), -1])
   const auditDir = join(bank.dir, 'audit')
