@@ -182,10 +182,11 @@ const snapshotBackoff = { minMs: 1000, maxMs: 60_000 } as const
 
 /** After this many failures in a worker thread, the snapshot is taken in the main thread. */
 const maxWorkerFailures = 3
+
 /**
- * The thread replays the same records as a start does. A process that always ends sooner would never
- * get a snapshot, and each start would take longer than the last. If a start has replayed this many
- * times `snapshotEveryBytes`, the main thread therefore takes the first snapshot.
+ * The snapshot thread needs about as long as a start, because it replays the same records. If
+ * restarts keep interrupting it, the journal grows and each start takes longer. After a start that
+ * has replayed this many times `snapshotEveryBytes`, the main thread takes the first snapshot.
  */
 const overdueFactor = 4
 

@@ -95,7 +95,7 @@ test('stopping does not wait for a snapshot', async (t) => {
   await next.group.stop()
 })
 
-test('a process that always ends before its thread gets a snapshot from the main thread', async (t) => {
+test('the main thread takes the snapshot if restarts keep interrupting the snapshot thread', async (t) => {
   const dir = await createDir(t)
   let proposedCount = 0
   for (let isOverdue = false; !isOverdue;) {

@@ -65,7 +65,7 @@ test('each acknowledged write, token and number survives, and none is applied tw
   isRunning = false
   await workers
   assert.equal(await allLocks.release('held', held.owner), 'released')
-  // Each segment has 64 MiB. Without snapshots their number would grow with the rounds.
+  // Each segment has 64 MiB. Without snapshots, a run of about 30 rounds or more exceeds this limit.
   const segments = readdirSync(join(dir.path, 'journal')).filter((name) =>
     name.startsWith('segment-'),
   )

@@ -94,7 +94,7 @@ onMariadb(
   },
 )
 
-// MariaDB writes the rollback itself moments after its response, so a kill alone rarely shows a fault.
+// Whether a kill loses an unflushed rollback depends on timing, so the test checks the order instead.
 onMariadb('a rollback is reported only after a commit has flushed it', async (fixture) => {
   const { bank, resource } = fixture
   const branch = { xid: 'crash:8091:1', branchId: 1 }
