@@ -18,7 +18,8 @@ import { startRelay, startSettee, startShardingSphere, type Proxy } from './prox
 const warmUpSeconds = 30
 /** The unmeasured start of a load's first round, in which the pools grow. Later rounds have 1 s. */
 const leadSeconds = 3
-const measureSeconds = 2
+/** Long enough for the slowest load, which completes only dozens of transactions per second. */
+const measureSeconds = 4
 /** A run that takes longer has hung, in ms. */
 const timeoutMs = 300_000
 
