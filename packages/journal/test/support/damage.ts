@@ -44,11 +44,15 @@ export function payloadOf(index: number, size: number): Buffer {
 }
 
 /** Opens the journal and checks that its records are those that were appended. */
-export async function openLog(files: SimulatedFiles, seed = 4): Promise<OpenedLog> {
+export async function openLog(
+  files: SimulatedFiles,
+  seed = 4,
+  segmentBytes = smallSegments.segmentBytes,
+): Promise<OpenedLog> {
   const random = createSeededRandom(seed)
   const warnings: string[] = []
   const onWarning = (message: string): unknown => warnings.push(message)
-  const journal = createFileJournal({ ...smallSegments, files, random, onWarning })
+  const journal = createFileJournal({ ...smallSegments, segmentBytes, files, random, onWarning })
   let lastIndex = 0
   let wake = (): void => undefined
   await journal.open({
