@@ -21,7 +21,7 @@ export class Permissions {
   unknownReason: string | undefined
   /** Grows when the cached decisions become invalid. */
   generation = 0
-  /** By action, resource and member. */
+  /** By action, member and resource. In that order, many jobs or topics share one map. */
   readonly #cache = new Map<AccessAction, Map<string, Map<string, Permission>>>()
   readonly #collected: Counts = { allowed: 0, wouldRefuse: 0, refused: 0 }
   #permissionCount = 0
@@ -35,15 +35,15 @@ export class Permissions {
   }
 
   get(action: AccessAction, resource: string, member = ''): Permission {
-    const cached = this.#cache.get(action)?.get(resource)?.get(member)
+    const cached = this.#cache.get(action)?.get(member)?.get(resource)
     if (cached !== undefined) return cached
     const permission = new CachingPermission(this, { action, resource, member })
     if (resource.length > maxNameLength || member.length > maxNameLength) return permission
     if (this.#permissionCount >= maxCachedCount) this.#clear()
     this.#permissionCount++
-    const byResource = this.#cache.get(action) ?? new Map<string, Map<string, Permission>>()
-    const byMember = byResource.get(resource) ?? new Map<string, Permission>()
-    this.#cache.set(action, byResource.set(resource, byMember.set(member, permission)))
+    const byMember = this.#cache.get(action) ?? new Map<string, Map<string, Permission>>()
+    const byResource = byMember.get(member) ?? new Map<string, Permission>()
+    this.#cache.set(action, byMember.set(member, byResource.set(resource, permission)))
     return permission
   }
 
@@ -105,7 +105,9 @@ export class Permissions {
 class CachingPermission implements Permission {
   readonly #owner: Permissions
   readonly #target: Omit<Attempt, 'caller'>
-  readonly #decisions = new Map<string, CountedDecision>()
+  /** Most resources have only one caller, and so need no map. */
+  #firstDecision: CountedDecision | undefined
+  #otherDecisions: Map<string, CountedDecision> | undefined
   #generation: number
 
   constructor(owner: Permissions, target: Omit<Attempt, 'caller'>) {
@@ -120,18 +122,26 @@ class CachingPermission implements Permission {
       return createError('SETTEE_ACCESS_RULES_UNKNOWN', owner.unknownReason, {})
     if (this.#generation !== owner.generation) {
       this.#generation = owner.generation
-      this.#decisions.clear()
+      this.#firstDecision = this.#otherDecisions = undefined
     }
-    const name = caller === undefined ? anonymous : caller.name
-    let decision = this.#decisions.get(name)
-    if (decision === undefined)
-      this.#decisions.set(name, (decision = owner.decide({ caller: name, ...this.#target })))
+    const decision = this.#decisionFor(caller === undefined ? anonymous : caller.name)
     if (decision.count === 0) owner.countFirst(decision)
     else decision.count++
     if (decision.outcome !== 'refused') return undefined
     const { attempt, rule } = decision
     const details = { ...attempt, rule: rule!.path, files: [...rule!.files] }
     return createError('SETTEE_ACCESS_DENIED', describeDecision(attempt, decision), details)
+  }
+
+  #decisionFor(caller: string): CountedDecision {
+    if (this.#firstDecision?.attempt.caller === caller) return this.#firstDecision
+    const cached = this.#otherDecisions?.get(caller)
+    if (cached !== undefined) return cached
+    const { action, resource, member } = this.#target
+    const decision = this.#owner.decide({ caller, action, resource, member })
+    if (this.#firstDecision === undefined) this.#firstDecision = decision
+    else (this.#otherDecisions ??= new Map()).set(caller, decision)
+    return decision
   }
 }
 

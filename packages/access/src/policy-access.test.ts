@@ -22,6 +22,19 @@ test('a kept permission follows the rules, and a refusal names caller, resource 
   assert.partialDeepStrictEqual(site.traffic(), [{ allowed: 1, refused: 1, wouldRefuse: 2 }])
 })
 
+test('a kept permission decides and counts for each caller, also after the rules change', () => {
+  const site = new TestAccess()
+  const callers = ['order', 'mail', 'stock'].map((name) => site.createToken(name).caller)
+  const permission = site.access.permission('send', 'orders')
+  for (const allowed of ['order', 'mail', 'stock']) {
+    site.setRules({ topics: { orders: { send: [allowed] } } }, 'shop')
+    for (const caller of [...callers, ...callers])
+      assert.equal(permission.check(caller) === undefined, caller.name === allowed)
+  }
+  const rows = callers.map(({ name }) => ({ caller: name, allowed: 2, refused: 4 }))
+  assert.partialDeepStrictEqual(site.traffic(), rows)
+})
+
 test('names that clients choose are bounded, every attempt is counted, and the cache recovers', () => {
   const permissions = new Permissions()
   const first = permissions.get('send', 'first')
