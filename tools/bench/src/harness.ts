@@ -340,6 +340,8 @@ export function createReport(name: string, options: BenchOptions): Report {
     if (ours === undefined || theirs === undefined) {
       throw new Error(`${finding.case}: Settee has no ${metric} to compare ${finding.system} with`)
     }
+    // A count may be 0 for both.
+    if (ours === theirs) return 1
     return metrics[metric].higherIsBetter ? ours / theirs : theirs / ours
   }
 
