@@ -4,7 +4,7 @@
  * journal and PostgreSQL both flush before they answer. The cases are the purchases in flight.
  * The peer is the floor: bare Node processes that take the same steps.
  */
-import { casesOf, createReport, fromAsync, measure } from '@settee/bench'
+import { casesOf, createReport, fromAsync, inLanes, measure } from '@settee/bench'
 import type { BenchOptions, Figures, Row } from '@settee/bench'
 import { addRounds, inTurns } from '@settee/bench/rounds'
 import manifest from '../package.json' with { type: 'json' }
@@ -14,7 +14,8 @@ import { startFloor } from './shop/floor.ts'
 import type { Participant } from './shop/system.ts'
 
 const wholePurchase = 'whole purchase'
-const warmUpMs = 20_000
+/** V8 optimises a function after thousands of calls, however long these take. */
+const warmUpCount = 8000
 /** Well above the 3 s for which the shop then waits for absent couriers, whose CPU time counts. */
 const turnMs = 8000
 
@@ -27,21 +28,21 @@ export async function run(options: BenchOptions): Promise<Row[]> {
     { ...(await startExample(stack)), names: ours, purchaseCount: 0 },
     { ...(await startFloor(stack)), names: floor, purchaseCount: 0 },
   ]
-  async function runLoad(
-    system: (typeof systems)[number],
-    inFlight: number,
-    fullMs: number,
-  ): Promise<Figures> {
+  async function runLoad(system: (typeof systems)[number], inFlight: number): Promise<Figures> {
     const start = fromAsync(() => system.buy(++system.purchaseCount))
-    const durationMs = options.quick ? 1000 : fullMs
+    const durationMs = options.quick ? 1000 : turnMs
     const figures = await measure({ inFlight, start, warmUpMs: 0, durationMs }, options)
     await system.settle(system.purchaseCount)
     return figures
   }
-  for (const system of systems.toReversed()) await runLoad(system, 8, warmUpMs)
+  for (const system of systems.toReversed()) {
+    const isCold = (count: number): boolean => count < (options.quick ? 64 : warmUpCount)
+    await inLanes(32, isCold, () => system.buy(++system.purchaseCount))
+    await system.settle(system.purchaseCount)
+  }
   const turns = systems.flatMap((system) => loads.map((inFlight) => ({ system, inFlight })))
   const all = await inTurns(turns, options, ({ system, inFlight }) => {
-    const load = () => runLoad(system, inFlight, turnMs)
+    const load = () => runLoad(system, inFlight)
     return measureRound(system.participants, load, () => system.purchaseCount)
   })
   const report = createReport('shop', options)
