@@ -66,6 +66,21 @@ test('a heartbeat is sent when either side is idle', () => {
   }
 })
 
+test('after a stall of this process, the next poll sends a heartbeat and keeps the connection', () => {
+  for (const hasWrittenBefore of [false, true]) {
+    const clock = createManualClock()
+    let stalledMs = 0
+    const silence = watch(
+      { ...clock, monotonic: () => clock.monotonic() + stalledMs },
+      { heartbeatIdleMs: 5000, readIdleMs: 15_000 },
+    )
+    silence.own = !hasWrittenBefore
+    stalledMs = 20_000
+    clock.advance(6000)
+    assert.deepEqual(silence.events, ['21000 heartbeat', '26000 heartbeat'])
+  }
+})
+
 test('a congested peer gets no heartbeats, and is disconnected for not reading', () => {
   const clock = createManualClock()
   const silence = watch(clock, { heartbeatIdleMs: 5000, readIdleMs: 15_000 })

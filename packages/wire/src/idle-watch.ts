@@ -100,10 +100,13 @@ class PollGroup {
   #timer: Timer
 
   constructor(clock: Clock, pollMs: number) {
+    let dueMs = clock.monotonic() + pollMs
     const poll = (): void => {
       this.#timer = clock.after(pollMs, poll)
       const nowMs = clock.monotonic()
-      for (const watch of this.watches) watch.poll(pollMs, nowMs)
+      const lateMs = Math.max(0, nowMs - dueMs)
+      dueMs = nowMs + pollMs
+      for (const watch of this.watches) watch.poll(pollMs, lateMs, nowMs)
     }
     // The timer outlives the request that opened the first connection, so it starts with an empty
     // context instead of that request's context.
@@ -135,14 +138,19 @@ class IdleWatch implements Timer {
     this.#group.remove(this)
   }
 
-  poll(pollMs: number, nowMs: number): void {
+  /**
+   * @param lateMs how long a stall of this process has delayed the poll. It counts towards the next
+   *   heartbeat, because the peer's idle limit keeps running. It does not count against the peer,
+   *   whose bytes this process could not read.
+   */
+  poll(pollMs: number, lateMs: number, nowMs: number): void {
     const connection = this.#connection
     const { heartbeatIdleMs, readIdleMs, sendHeartbeat } = this.#options
     if (!connection.isOpen) return
     connection.dropLate(nowMs)
     this.#peerIdleMs = connection.takeSignOfLife() ? 0 : this.#peerIdleMs + pollMs
-    this.#localIdleMs = connection.takeHasWritten() ? 0 : this.#localIdleMs + pollMs
-    this.#sinceHeartbeatMs += pollMs
+    this.#localIdleMs = lateMs + (connection.takeHasWritten() ? 0 : this.#localIdleMs + pollMs)
+    this.#sinceHeartbeatMs += pollMs + lateMs
     const isStalled = connection.backlogBytes > stalledBacklogBytes && readIdleMs !== Infinity
     const limitMs = isStalled ? Math.min(readIdleMs, stallMs) : readIdleMs
     if (this.#peerIdleMs >= limitMs) {
