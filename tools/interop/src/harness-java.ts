@@ -7,7 +7,7 @@
  *             {"ready":true}                    first, once the program takes requests
  *     stderr  the log, into a file
  */
-import { spawn, spawnSync, type ChildProcessByStdio } from 'node:child_process'
+import { execFile, spawn, spawnSync, type ChildProcessByStdio } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import { globSync, openSync, readFileSync, writeFileSync } from 'node:fs'
@@ -15,6 +15,7 @@ import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { Readable, Writable } from 'node:stream'
+import { promisify } from 'node:util'
 import { lockCheckout } from '../../../scripts/checkout-lock.ts'
 
 /** The first build downloads the jars. */
@@ -121,15 +122,10 @@ export interface JavaProgram {
 }
 
 /** Runs a program that needs no control to its end, and returns the lines that it printed. */
-export function runJava(build: JavaBuild, mainClass: string): string[] {
-  const result = spawnSync('java', [...jvmArguments, '-cp', build.classPath, mainClass], {
-    encoding: 'utf8',
-    timeout: startTimeoutMs,
-    maxBuffer: 2 ** 26,
-  })
-  if (result.error !== undefined || result.status !== 0) {
-    throw new Error(`${mainClass} failed:\n${result.stderr.slice(-4000)}`, { cause: result.error })
-  }
+export async function runJava(build: JavaBuild, mainClass: string): Promise<string[]> {
+  const words = [...jvmArguments, '-cp', build.classPath, mainClass]
+  const limits = { timeout: startTimeoutMs, maxBuffer: 2 ** 26 }
+  const result = await promisify(execFile)('java', words, limits)
   return result.stdout.split('\n').filter((line) => line.startsWith('{'))
 }
 

@@ -36,7 +36,7 @@ export class Fixtures {
   /** Captures everything that one release writes. */
   async capture(cluster: TestCluster): Promise<void> {
     const { version } = cluster
-    for (const line of runJava(buildJavaClient(version), 'settee.interop.CaptureFrames')) {
+    for (const line of await runJava(buildJavaClient(version), 'settee.interop.CaptureFrames')) {
       this.#add('frames', version, line)
     }
     for (const database of Object.values(cluster.databases)) {
