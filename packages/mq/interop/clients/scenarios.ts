@@ -201,11 +201,13 @@ export const restartScenarios: Scenarios = {
     await fixture.send({ body: 'half', end: 'never', ...commits })
     await fixture.queue.restart()
     await push.ask('letGo')
+    // The Node clients of a process share one connection. A new client fails to start while that
+    // connection is still in its reconnect backoff.
+    await eventually('the simple consumer is back', () => succeeds(simple.ack(held)))
     // A producer that does not know the transaction, as after a crash of the application.
     await fixture.open('producer')
     await fixture.operate('finish')
     assert.deepEqual(attemptsOf(await push.received()).toSorted(), ['half#1', 'next#1'])
-    await eventually('the simple consumer is back', () => succeeds(simple.ack(held)))
     assert.partialDeepStrictEqual(await other.operate('finish'), { delivered: 1, acknowledged: 1 })
     await eventually('the producer is back', () => succeeds(fixture.send({ body: 'later' })))
     assert.deepEqual(attemptsOf(await push.received(1)), ['later#1'])
