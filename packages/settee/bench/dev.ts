@@ -1,8 +1,8 @@
 /**
  * Measures the startup of the control plane from sources, from spawning the process until it
- * reports that it is ready, one start at a time. On an idle machine `settee dev` takes less than a
- * second, and with ten more services the control plane takes less than 400 ms of CPU time and 100
- * MB. The trace thread is added at the first trace or trace query, and the router and Node's
+ * reports that it is ready, one start at a time. The target for `settee dev` is one second. For the
+ * control plane with ten more services, the targets are 400 ms of CPU time and 100 MB.
+ * The trace thread is added at the first trace or trace query, and the router and Node's
  * `Request` at the first request. There is no peer.
  *
  * The case `start` measures that. The case `restart` is the time from writing a file of a small service until `settee dev` has
