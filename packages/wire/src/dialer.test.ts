@@ -138,6 +138,25 @@ describe('dialer', () => {
     assert.equal(errors[0]!.message, `connect ECONNREFUSED ${dialer.address}`)
   })
 
+  test('an address function that returns no address fails the attempt, and is called again', async () => {
+    const peer = await startPeer()
+    const addresses = ['orders', `127.0.0.1:${peer.port}`]
+    const failure = Promise.withResolvers<SetteeError>()
+    const dialer = new Dialer({
+      ...readTarget(async () => addresses.shift()!, '1', Error),
+      clock: createManualClock(),
+      random: steady,
+      frameLength: testFrameLength,
+      open: () => ({ onFrame() {}, onClose() {} }),
+      onFailure: failure.resolve,
+    })
+    cleanups.push(() => dialer.close())
+    dialer.start()
+    assert.match((await failure.promise).message, /returned "orders" instead of host:port/)
+    dialer.retryNow()
+    await peer.arrival(1)
+  })
+
   test('retryNow ends the pause and changes nothing while there is none', async () => {
     const clock = createManualClock()
     const peer = await startPeer()

@@ -156,7 +156,9 @@ export class Dialer {
       (address) => {
         if (this.#isClosed) return
         this.#target = parseAddress(address) ?? this.#target
-        this.#connect()
+        if (this.#target.port !== 0) return this.#connect()
+        const text = `the address function returned ${JSON.stringify(address)} instead of host:port`
+        this.#onFailed(new Error(text))
       },
       (error: unknown) => this.#onFailed(error),
     )
