@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { grpcError } from '@settee/grpc'
+import { GrpcServer } from '@settee/grpc/server'
 import { eventually } from '@settee/interop/report'
 import {
   createJRaftAdmin,
@@ -9,7 +11,12 @@ import {
   type JRaftLearner,
   type JRaftLearnerOptions,
 } from '@settee/jraft'
+import { appendEntries, grpcPathOf } from '../../src/protocol/messages.ts'
+import { parsePeer } from '../../src/protocol/peer-id.ts'
 import { freeAddress, retryCatchUp, sha256, type Checks, type JavaGroup } from './java-group.ts'
+
+/** A leader can lose a response at any restart, and the learner needs two such periods to recover. */
+const stallMs = 10_000
 
 class Mirror {
   readonly problems: string[] = []
@@ -87,7 +94,7 @@ export async function checkLearner(
     await mirror.expectState()
     await mirror.learner!.close()
     await group.write(100)
-    await mirror.start()
+    await mirror.start({ stallMs })
     await mirror.expectState()
     assert.equal(mirror.snapshotCount, 0)
   })
@@ -95,7 +102,7 @@ export async function checkLearner(
     await group.write(3, 400_000)
     await mirror.learner!.close()
     await group.compact()
-    await mirror.start({ maxPendingBytes: 50_000 })
+    await mirror.start({ maxPendingBytes: 50_000, stallMs })
     await group.write(10)
     await mirror.expectState()
     assert.equal(mirror.snapshotCount, 1)
@@ -111,6 +118,18 @@ export async function checkLearner(
     ).finally(pause.resolve)
     await mirror.expectState()
   })
+  if (group.transport === 'grpc') {
+    await checks.check('it recovers when the leader waits for a lost response', async () => {
+      await mirror.learner!.close()
+      await loseResponse(group, mirror.address)
+      await group.compact()
+      mirror.problems.length = 0
+      await mirror.start({ stallMs: 2000 })
+      await group.write(10)
+      await mirror.expectState()
+      assert.match(mirror.problems.join(), /has stopped replicating/)
+    })
+  }
   if (isFull) {
     await checks.check('it follows an election after the leader has stopped', async () => {
       const leader = await group.leader()
@@ -133,6 +152,27 @@ export async function checkLearner(
     })
   }
   await mirror.learner?.close()
+}
+
+/** Ends one of the leader's calls with OK and no message. JRaft then waits for it without a limit. */
+async function loseResponse(group: JavaGroup, address: string): Promise<void> {
+  let isLost = false
+  const unary = (content: Buffer): Buffer[] => {
+    const isHeartbeat = appendEntries.request.decode(content).data === undefined
+    if (isHeartbeat) throw grpcError('UNAVAILABLE', 'the learner is down')
+    isLost = true
+    return []
+  }
+  const methods = { [grpcPathOf(appendEntries.requestClass)]: { unary } }
+  const server = new GrpcServer({ name: 'the faulty learner', methods, onError: console.error })
+  await server.start(parsePeer(address).port)
+  try {
+    await group.write(1)
+    await eventually('a request of the leader', () => isLost)
+    await server.flush(5000)
+  } finally {
+    await server.stop()
+  }
 }
 
 export async function checkVoter(checks: Checks, group: JavaGroup): Promise<void> {

@@ -2,7 +2,6 @@
 import { join } from 'node:path'
 import { isSetteeError, messageOf, processLogger, retry, systemClock } from '@settee/kit'
 import type { SetteeError, Timer } from '@settee/kit'
-import { createJRaftAdmin } from '../client/admin.ts'
 import { Caller } from '../client/caller.ts'
 import { sizeOf, type LearnerLog, type Match, type Position } from '../core/learner-log.ts'
 import { jraftError } from '../errors.ts'
@@ -25,6 +24,7 @@ import { createFailure, statusOf, type Status } from '../protocol/status.ts'
 import { readLimits, type JRaftLearnerOptions, type LearnerLimits } from './learner-options.ts'
 import { LearnerStore } from './learner-store.ts'
 import { createRoute, startListener, type Route } from './listener.ts'
+import { register, registerAgain, type Registration } from './registration.ts'
 import { notLearner, RoleCheck } from './role-check.ts'
 import { SnapshotDownload } from './snapshot-download.ts'
 
@@ -56,6 +56,7 @@ type Response = Partial<RaftResponse>
 
 const handlerBackoff = { minMs: 50, maxMs: 5000 }
 const maxRememberedProblems = 100
+const replicationStopped = 'the leader has stopped replicating'
 
 /**
  * Starts a learner. The application receives every committed entry at least once and in order,
@@ -83,6 +84,7 @@ class Learner implements JRaftLearner {
   readonly #log: LearnerLog
   readonly #role: RoleCheck
   readonly #download: SnapshotDownload
+  readonly #registration: Registration | undefined
   readonly #stop = new AbortController()
   readonly #ended = Promise.withResolvers<void>()
   readonly #recentProblems = new Set<string>()
@@ -92,15 +94,19 @@ class Learner implements JRaftLearner {
   #closing: Promise<void> | undefined
   #delivering: Promise<void> | undefined
   #installing: Promise<unknown> | undefined
+  #registering: Promise<void> | undefined
   #leader: string | undefined
   #leaderCommitIndex = 0
   #hasRecentContact = false
+  /** After any failed request, a working leader retries with a probe or a snapshot. */
+  #hasRecentRetry = false
   /** Whether to claim an empty log, which is the only way to make a leader send its snapshot. */
   #claimsEmptyLog = false
   #wantedAfterIndex = Infinity
 
   constructor(options: JRaftLearnerOptions) {
-    const { dir, group, transport } = options
+    const { dir, group, transport, address, registerWith: peers } = options
+    this.#registration = peers && { group, transport, address, peers }
     this.#options = options
     this.#limits = readLimits(options)
     this.#caller = new Caller(transport)
@@ -124,7 +130,7 @@ class Learner implements JRaftLearner {
   }
 
   async start(): Promise<void> {
-    const { group, address, registerWith, allowRemote = false } = this.#options
+    const { address, allowRemote = false } = this.#options
     const { transport } = this.#caller
     const { host, port } = parsePeer(address)
     await this.#store.open()
@@ -138,10 +144,7 @@ class Learner implements JRaftLearner {
       routes: this.#createRoutes(),
       onError: this.#report,
     })
-    if (registerWith !== undefined) {
-      const admin = createJRaftAdmin({ group, transport, peers: registerWith })
-      await admin.addLearners([address]).finally(() => admin.close())
-    }
+    if (this.#registration !== undefined) await register(this.#registration)
     this.#watchProgress()
     this.#deliver()
   }
@@ -166,7 +169,7 @@ class Learner implements JRaftLearner {
     this.#stallTimer?.cancel()
     this.#caller.close()
     await this.#stopListener?.()
-    await Promise.allSettled([this.#delivering, this.#installing])
+    await Promise.allSettled([this.#delivering, this.#installing, this.#registering])
     await this.#store.close()
     this.#ended.resolve()
   }
@@ -233,6 +236,7 @@ class Learner implements JRaftLearner {
     const isProbe = request.entries.length === 0 && !isHeartbeat
     await this.#role.confirm(request, isProbe)
     this.#acceptLeader(request)
+    if (isProbe) this.#hasRecentRetry = true
     this.#leaderCommitIndex = commitIndex
     if (this.#installing)
       return isHeartbeat ? { success: true } : refuse('EBUSY', 'loading a snapshot')
@@ -273,6 +277,7 @@ class Learner implements JRaftLearner {
     const { meta } = request
     await this.#role.confirm(request, true)
     this.#acceptLeader(request)
+    this.#hasRecentRetry = true
     if (this.#installing) return refuse('EBUSY', 'loading a snapshot')
     this.#claimsEmptyLog = false
     const skipsEntries = this.#match(meta) !== 'same'
@@ -329,13 +334,27 @@ class Learner implements JRaftLearner {
     const { index } = this.#log.position
     const wasBehind = this.#leaderCommitIndex > index
     this.#hasRecentContact = false
+    this.#hasRecentRetry = this.#installing !== undefined
     this.#stallTimer = systemClock.after(stallMs, () => {
       this.#recentProblems.clear()
       const cause = this.#findStallCause(wasBehind && this.#log.position.index === index)
       const message = `the learner has stayed at entry ${index} for ${stallMs} ms: ${cause}`
       this.#watchProgress()
-      if (cause !== undefined) this.#report(jraftError('SETTEE_JRAFT_STALLED', message))
+      if (cause === replicationStopped) this.#restartReplication(message)
+      else if (cause !== undefined) this.#report(jraftError('SETTEE_JRAFT_STALLED', message))
     })
+  }
+
+  #restartReplication(problem: string): void {
+    const registration = this.#registration
+    const remedy = registration
+      ? 'the learner removes itself from the group and adds itself again'
+      : 'run settee jraft remove-learners and then add-learners'
+    this.#report(jraftError('SETTEE_JRAFT_STALLED', `${problem}; ${remedy}`))
+    if (registration === undefined || this.#stop.signal.aborted) return
+    this.#registering ??= registerAgain(registration, this.#stop.signal, this.#report)
+      .catch(this.#report)
+      .finally(() => (this.#registering = undefined))
   }
 
   #findStallCause(isBehind: boolean): string | undefined {
@@ -343,6 +362,7 @@ class Learner implements JRaftLearner {
     if (!isBehind) return undefined
     if (this.#installing) return 'a snapshot is being copied or handled'
     if (this.#delivering) return 'the application has not finished a batch'
+    if (!this.#hasRecentRetry) return replicationStopped
     return "the leader's entries do not arrive; check maxMessageBytes and the leader's log"
   }
 

@@ -56,7 +56,7 @@ export class FakeLeader {
   address = ''
   learnerAddress = ''
   dir = ''
-  role: 'peers' | 'learners' = 'learners'
+  role: 'peers' | 'learners' | 'none' = 'learners'
   learner!: JRaftLearner
   #caller!: Caller
 
