@@ -27,6 +27,12 @@ export function isIsolated(): boolean {
   return external.length === 1 && external[0]!.address === isolatedAddress
 }
 
+/** Returns the command line that runs `command` in a new namespace. */
+export function isolateCommand(command: readonly string[]): string[] {
+  const flags = process.getuid?.() === 0 ? ['--net'] : ['--net', '--map-root-user']
+  return ['unshare', ...flags, 'sh', '-c', setup, 'sh', ...command]
+}
+
 /**
  * Runs Node.js in a new namespace, with the output of this process, and resolves with its exit
  * code. Nothing can be downloaded there, so build the peers first.
@@ -35,9 +41,8 @@ export function isIsolated(): boolean {
 export async function runIsolated(
   words: readonly string[] = process.argv.slice(1),
 ): Promise<number> {
-  const flags = process.getuid?.() === 0 ? ['--net'] : ['--net', '--map-root-user']
-  const command = ['sh', '-c', setup, 'sh', process.execPath, ...process.execArgv, ...words]
-  const child = spawn('unshare', [...flags, ...command], { stdio: 'inherit' })
+  const [program, ...args] = isolateCommand([process.execPath, ...process.execArgv, ...words])
+  const child = spawn(program!, args, { stdio: 'inherit' })
   const stop = (): void => void child.kill()
   process.once('exit', stop)
   const [code] = (await once(child, 'close').finally(() => process.off('exit', stop))) as [
