@@ -118,32 +118,8 @@ export async function checkLearner(
     ).finally(pause.resolve)
     await mirror.expectState()
   })
-  if (group.transport === 'grpc') {
-    await checks.check('it recovers when the leader waits for a lost response', async () => {
-      await mirror.learner!.close()
-      await loseResponse(group, mirror.address)
-      await group.compact()
-      mirror.problems.length = 0
-      await mirror.start({ stallMs: 2000 })
-      await group.write(10)
-      await mirror.expectState()
-      assert.match(mirror.problems.join(), /has stopped replicating/)
-    })
-  }
-  if (isFull) {
-    await checks.check('it follows an election after the leader has stopped', async () => {
-      const leader = await group.leader()
-      await group.stopNode(leader)
-      await group.withElections(
-        group.peers.filter((peer) => peer !== leader),
-        () => group.leader(),
-      )
-      await group.write(100)
-      await mirror.expectState()
-      await group.startNode(leader, group.peers)
-      await group.expectState(leader)
-    })
-  }
+  if (group.transport === 'grpc') await checkLostResponse(checks, group, mirror)
+  if (isFull) await checkElection(checks, group, mirror)
   await group.removeAllLearners()
   if (isFull) {
     await checks.check('it cannot be added as a voter', async () => {
@@ -152,6 +128,36 @@ export async function checkLearner(
     })
   }
   await mirror.learner?.close()
+}
+
+async function checkElection(checks: Checks, group: JavaGroup, mirror: Mirror): Promise<void> {
+  await checks.check('it follows an election after the leader has stopped', async () => {
+    const leader = await group.leader()
+    await group.stopNode(leader)
+    await group.withElections(
+      group.peers.filter((peer) => peer !== leader),
+      () => group.leader(),
+    )
+    await group.write(100)
+    await mirror.expectState()
+    await group.startNode(leader, group.peers)
+    await group.expectState(leader)
+  })
+}
+
+async function checkLostResponse(checks: Checks, group: JavaGroup, mirror: Mirror): Promise<void> {
+  await checks.check('it recovers when the leader waits for a lost response', async () => {
+    await mirror.learner!.close()
+    await loseResponse(group, mirror.address)
+    await group.compact()
+    mirror.problems.length = 0
+    await mirror.start({ stallMs: 2000 })
+    await group.write(10)
+    await mirror.expectState()
+    assert.match(mirror.problems.join(), /has stopped replicating/)
+    await mirror.learner!.close()
+    await mirror.start({ stallMs })
+  })
 }
 
 /** Ends one of the leader's calls with OK and no message. JRaft then waits for it without a limit. */

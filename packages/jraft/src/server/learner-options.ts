@@ -49,7 +49,10 @@ export interface JRaftLearnerOptions {
   readonly maxSnapshotBytes?: number
   /** The limit of entries in one call of `onEntries`. Default 1,024. */
   readonly maxBatchCount?: number
-  /** After this time without progress a problem is reported, and then again. Default 30,000. */
+  /**
+   * After this time without progress a problem is reported, and then again. With `registerWith`, a
+   * learner that has received only heartbeats also registers again. Default 30,000.
+   */
   readonly stallMs?: number
 }
 

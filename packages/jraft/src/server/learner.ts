@@ -1,7 +1,6 @@
 /** A learner of a JRaft group: receives the leader's log, and delivers it to the application. */
 import { join } from 'node:path'
-import { isSetteeError, messageOf, processLogger, retry, systemClock } from '@settee/kit'
-import type { SetteeError, Timer } from '@settee/kit'
+import { isSetteeError, messageOf, retry, systemClock, type Timer } from '@settee/kit'
 import { Caller } from '../client/caller.ts'
 import { sizeOf, type LearnerLog, type Match, type Position } from '../core/learner-log.ts'
 import { jraftError } from '../errors.ts'
@@ -24,7 +23,8 @@ import { createFailure, statusOf, type Status } from '../protocol/status.ts'
 import { readLimits, type JRaftLearnerOptions, type LearnerLimits } from './learner-options.ts'
 import { LearnerStore } from './learner-store.ts'
 import { createRoute, startListener, type Route } from './listener.ts'
-import { register, registerAgain, type Registration } from './registration.ts'
+import { ProblemReporter } from './problem-reporter.ts'
+import { Registration } from './registration.ts'
 import { notLearner, RoleCheck } from './role-check.ts'
 import { SnapshotDownload } from './snapshot-download.ts'
 
@@ -55,7 +55,6 @@ export interface JRaftLearner {
 type Response = Partial<RaftResponse>
 
 const handlerBackoff = { minMs: 50, maxMs: 5000 }
-const maxRememberedProblems = 100
 const replicationStopped = 'the leader has stopped replicating'
 
 /**
@@ -87,14 +86,13 @@ class Learner implements JRaftLearner {
   readonly #registration: Registration | undefined
   readonly #stop = new AbortController()
   readonly #ended = Promise.withResolvers<void>()
-  readonly #recentProblems = new Set<string>()
+  readonly #problems: ProblemReporter
   readonly closed = this.#ended.promise
   #stopListener: (() => Promise<void>) | undefined
   #stallTimer: Timer | undefined
   #closing: Promise<void> | undefined
   #delivering: Promise<void> | undefined
   #installing: Promise<unknown> | undefined
-  #registering: Promise<void> | undefined
   #leader: string | undefined
   #leaderCommitIndex = 0
   #hasRecentContact = false
@@ -106,7 +104,10 @@ class Learner implements JRaftLearner {
 
   constructor(options: JRaftLearnerOptions) {
     const { dir, group, transport, address, registerWith: peers } = options
-    this.#registration = peers && { group, transport, address, peers }
+    const { signal } = this.#stop
+    this.#problems = new ProblemReporter(options.onProblem)
+    const registration = { group, transport, address, signal, onProblem: this.#problems.report }
+    this.#registration = peers && new Registration({ ...registration, peers })
     this.#options = options
     this.#limits = readLimits(options)
     this.#caller = new Caller(transport)
@@ -123,7 +124,7 @@ class Learner implements JRaftLearner {
       },
     })
     this.#log = this.#store.log
-    const download = { dir: join(dir, 'incoming'), caller: this.#caller, signal: this.#stop.signal }
+    const download = { dir: join(dir, 'incoming'), caller: this.#caller, signal }
     this.#download = new SnapshotDownload({ ...this.#limits, ...download })
     // The failure is also reported as a problem, so the application need not observe `closed`.
     this.closed.catch(() => {})
@@ -144,7 +145,7 @@ class Learner implements JRaftLearner {
       routes: this.#createRoutes(),
       onError: this.#report,
     })
-    if (this.#registration !== undefined) await register(this.#registration)
+    await this.#registration?.add()
     this.#watchProgress()
     this.#deliver()
   }
@@ -169,7 +170,7 @@ class Learner implements JRaftLearner {
     this.#stallTimer?.cancel()
     this.#caller.close()
     await this.#stopListener?.()
-    await Promise.allSettled([this.#delivering, this.#installing, this.#registering])
+    await Promise.allSettled([this.#delivering, this.#installing, this.#registration?.renewing])
     await this.#store.close()
     this.#ended.resolve()
   }
@@ -336,7 +337,7 @@ class Learner implements JRaftLearner {
     this.#hasRecentContact = false
     this.#hasRecentRetry = this.#installing !== undefined
     this.#stallTimer = systemClock.after(stallMs, () => {
-      this.#recentProblems.clear()
+      this.#problems.reset()
       const cause = this.#findStallCause(wasBehind && this.#log.position.index === index)
       const message = `the learner has stayed at entry ${index} for ${stallMs} ms: ${cause}`
       this.#watchProgress()
@@ -346,15 +347,11 @@ class Learner implements JRaftLearner {
   }
 
   #restartReplication(problem: string): void {
-    const registration = this.#registration
-    const remedy = registration
+    const remedy = this.#registration
       ? 'the learner removes itself from the group and adds itself again'
       : 'run settee jraft remove-learners and then add-learners'
     this.#report(jraftError('SETTEE_JRAFT_STALLED', `${problem}; ${remedy}`))
-    if (registration === undefined || this.#stop.signal.aborted) return
-    this.#registering ??= registerAgain(registration, this.#stop.signal, this.#report)
-      .catch(this.#report)
-      .finally(() => (this.#registering = undefined))
+    this.#registration?.renew(this.#log.position.index)
   }
 
   #findStallCause(isBehind: boolean): string | undefined {
@@ -366,28 +363,8 @@ class Learner implements JRaftLearner {
     return "the leader's entries do not arrive; check maxMessageBytes and the leader's log"
   }
 
-  /** A leader repeats a refused request at every heartbeat, so equal messages are dropped. */
   readonly #report = (error: unknown): void => {
-    const message = messageOf(error)
-    const problems = this.#recentProblems
-    if (
-      this.#stop.signal.aborted ||
-      problems.has(message) ||
-      problems.size >= maxRememberedProblems
-    )
-      return
-    problems.add(message)
-    const { onProblem = (problem: SetteeError) => processLogger.warn(problem.message) } =
-      this.#options
-    try {
-      onProblem(
-        isSetteeError(error)
-          ? error
-          : jraftError('SETTEE_JRAFT_STALLED', message, { cause: error }),
-      )
-    } catch (failure) {
-      processLogger.warn(`onProblem has thrown "${messageOf(failure)}" for: ${message}`)
-    }
+    if (!this.#stop.signal.aborted) this.#problems.report(error)
   }
 }
 

@@ -10,12 +10,16 @@ const heartbeat = { commitIndex: 5, data: undefined }
 const probe = { commitIndex: 5 }
 
 /** A learner whose leader is ahead. The first `failureCount` changes have an unknown outcome. */
-async function start(t: TestContext, { registers = true, failureCount = 0 } = {}) {
+async function start(
+  t: TestContext,
+  { registers = true, failureCount = 0, onChange = (): void => {} } = {},
+) {
   const changes: string[] = []
   const problems: string[] = []
   const routes = (['RemoveLearners', 'AddLearners'] as const).map((name) => ({
     ...changeMethod(name),
     async handle() {
+      onChange()
       const fails = changes.push(name) <= failureCount
       leader.role = name === 'AddLearners' && !fails ? 'learners' : 'none'
       return anyResponse.encode(fails ? { failure: createFailure('EPERM', 'stepped down') } : {})
@@ -35,7 +39,7 @@ async function start(t: TestContext, { registers = true, failureCount = 0 } = {}
       await leader.append(request)
       return problem.test(problems.join())
     })
-  return { leader, changes, sendUntil }
+  return { leader, changes, problems, sendUntil }
 }
 
 test('a learner that gets only heartbeats registers again, even if it is closed meanwhile', async (t) => {
@@ -47,9 +51,30 @@ test('a learner that gets only heartbeats registers again, even if it is closed 
 
 test('after a removal with an unknown outcome, it adds itself until that succeeds', async (t) => {
   const { changes, sendUntil } = await start(t, { failureCount: 3 })
-  await sendUntil(heartbeat, /has not yet added itself again/)
+  await sendUntil(heartbeat, /has not yet added itself/)
   await until(() => changes.length >= 4)
   assert.deepEqual(changes.slice(0, 4), ['RemoveLearners', ...Array(3).fill('AddLearners')])
+})
+
+test('it reports that it is no member if it is closed before it could add itself', async (t) => {
+  let closing: Promise<void> | undefined
+  const onChange = () => void (closing = leader.learner.close())
+  const { leader, problems } = await start(t, { failureCount: 2, onChange })
+  await until(() =>
+    leader.append(heartbeat).then(
+      () => false,
+      () => true,
+    ),
+  )
+  await closing
+  assert.match(problems.at(-1)!, /has not yet added itself/)
+})
+
+test('it registers ever less often while it stays at one entry', async (t) => {
+  const { leader, changes, problems, sendUntil } = await start(t)
+  await sendUntil(heartbeat, /(has stopped replicating.*?){8}/)
+  await leader.learner.close()
+  assert.ok(changes.length / 2 <= Math.log2(problems.length) + 1, changes.join())
 })
 
 test('a learner that an operator has removed stays removed', async (t) => {
