@@ -52,6 +52,7 @@ async function startPaths(stack: AsyncDisposableStack, peers: Peers): Promise<Pa
         ...more,
       })
       const to = add('next', port)
+      const provider = next ? add('provider', peers.providerPorts.get(transport)!) : to
       const routes = [
         route(`${side}-NO_ENDPOINT`, 'nobody'),
         route(`${side}-LIMITED`, to),
@@ -59,7 +60,9 @@ async function startPaths(stack: AsyncDisposableStack, peers: Peers): Promise<Pa
           `${side}-CONNECTION_LOST`,
           add('cut', stack.use(await openRelay(port, 'cut-here')).port),
         ),
-        route(`${side}-TIMEOUT`, to, { timeoutMs: 1000 }),
+        route('provider', provider),
+        // A second sidecar would receive the same deadline, and might report the timeout first.
+        route(`${side}-TIMEOUT`, provider, { timeoutMs: 1000 }),
         route('others', to, {
           headers: { route: { regex: next ? 'plain|idle|inbound-.*' : 'plain|outbound-.*' } },
         }),
@@ -128,6 +131,8 @@ async function checkFailure(path: Path, cause: keyof typeof failures): Promise<s
     await expectExecutions(path, id, executionCount)
     types.add(error.type)
   }
+  // Opens the connection, which may take longer than the route's timeout.
+  if (cause === 'TIMEOUT') assert.ifError((await call(path, { route: 'provider' })).error)
   const checks = sides.flatMap((side) => methods.map((method) => () => checkOne(side, method)))
   // A cut would also hit the other calls on the connection.
   if (cause === 'CONNECTION_LOST') for (const check of checks) await check()
