@@ -15,7 +15,7 @@ import { appendEntries, grpcPathOf } from '../../src/protocol/messages.ts'
 import { parsePeer } from '../../src/protocol/peer-id.ts'
 import { freeAddress, retryCatchUp, sha256, type Checks, type JavaGroup } from './java-group.ts'
 
-/** A leader can lose a response at any restart, and the learner needs two such periods to recover. */
+/** Any restart can lose a response. Recovery takes twice this time, and must fit in `expectState`. */
 const stallMs = 10_000
 
 class Mirror {
@@ -155,6 +155,7 @@ async function checkLostResponse(checks: Checks, group: JavaGroup, mirror: Mirro
     await group.write(10)
     await mirror.expectState()
     assert.match(mirror.problems.join(), /has stopped replicating/)
+    // With the short `stallMs`, the learner could register again during a later check.
     await mirror.learner!.close()
     await mirror.start({ stallMs })
   })

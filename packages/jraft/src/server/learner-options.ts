@@ -51,7 +51,7 @@ export interface JRaftLearnerOptions {
   readonly maxBatchCount?: number
   /**
    * After this time without progress a problem is reported, and then again. With `registerWith`, a
-   * learner that has received only heartbeats also registers again. Default 30,000.
+   * learner also registers again if the leader has stopped replicating. Default 30,000.
    */
   readonly stallMs?: number
 }

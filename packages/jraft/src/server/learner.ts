@@ -347,11 +347,11 @@ class Learner implements JRaftLearner {
   }
 
   #restartReplication(problem: string): void {
-    const remedy = this.#registration
+    const isRenewing = this.#registration?.renew(this.#log.position.index)
+    const remedy = isRenewing
       ? 'the learner removes itself from the group and adds itself again'
       : 'run settee jraft remove-learners and then add-learners'
     this.#report(jraftError('SETTEE_JRAFT_STALLED', `${problem}; ${remedy}`))
-    this.#registration?.renew(this.#log.position.index)
   }
 
   #findStallCause(isBehind: boolean): string | undefined {

@@ -73,7 +73,10 @@ test('it reports that it is no member if it is closed before it could add itself
 test('it registers ever less often while it stays at one entry', async (t) => {
   const { leader, changes, problems, sendUntil } = await start(t)
   await sendUntil(heartbeat, /(has stopped replicating.*?){8}/)
+  await sendUntil(heartbeat, /(run settee jraft remove-learners.*?){2}/)
+  // The stalls 1, 2 and 4 cause a renewal. The stalls 3 and 5 only name the commands.
   await leader.learner.close()
+  assert.ok(changes.length / 2 >= 3, changes.join())
   assert.ok(changes.length / 2 <= Math.log2(problems.length) + 1, changes.join())
 })
 

@@ -34,17 +34,20 @@ export class Registration {
    * A JRaft leader handles responses in the order of its requests. If its RPC client never
    * completes one call, the leader ignores all later responses, and only its heartbeats continue.
    *
-   * A slow transfer looks the same, and a renewal cancels it. So while the learner stays at one
-   * index, only the calls number 1, 2, 4, 8 and so on have an effect.
+   * A slow transfer looks the same, and a renewal cancels it. So the interval between renewals
+   * doubles for as long as the learner stays at `index`.
+   *
+   * @returns whether a renewal is now in progress.
    */
-  renew(index: number): void {
-    const { signal, onProblem } = this.#options
-    if (this.renewing || signal.aborted) return
+  renew(index: number): boolean {
+    const { onProblem } = this.#options
+    if (this.renewing) return true
     if (this.#stall.index !== index) this.#stall = { index, count: 0 }
-    if (!Number.isInteger(Math.log2(++this.#stall.count))) return
+    if (!Number.isInteger(Math.log2(++this.#stall.count))) return false
     this.renewing = this.#removeAndAdd()
       .catch(onProblem)
       .finally(() => (this.renewing = undefined))
+    return true
   }
 
   async #removeAndAdd(): Promise<void> {
