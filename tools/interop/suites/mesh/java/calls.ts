@@ -63,6 +63,7 @@ async function startPaths(stack: AsyncDisposableStack, peers: Peers): Promise<Pa
         route('provider', provider),
         // A second sidecar would receive the same deadline, and might report the timeout first.
         route(`${side}-TIMEOUT`, provider, { timeoutMs: 1000 }),
+        route(`${side}-shared-deadline`, to, { timeoutMs: 1000 }),
         route('others', to, {
           headers: { route: { regex: next ? 'plain|idle|inbound-.*' : 'plain|outbound-.*' } },
         }),
@@ -138,6 +139,17 @@ async function checkFailure(path: Path, cause: keyof typeof failures): Promise<s
   if (cause === 'CONNECTION_LOST') for (const check of checks) await check()
   else await Promise.all(checks.map((check) => check()))
   return [...types].join(', ')
+}
+
+/** The outbound sidecar passes its deadline on, so either sidecar may report the timeout. */
+async function checkSharedDeadline(path: Path, method: Call['method'] & string): Promise<void> {
+  const { id, error } = await call(path, {
+    method,
+    prefix: 'held',
+    route: 'outbound-shared-deadline',
+  })
+  assert.match(String(error), /SETTEE_MESH_TIMEOUT: sidecar .*has not answered in \d+ ms/)
+  await expectExecutions(path, id, 1)
 }
 
 function providerPortOf({ peers, client }: Path): number {
@@ -225,6 +237,9 @@ export async function checkCalls(
           checkFailure(path, cause),
         ),
       ),
+      group.check('a deadline that both sidecars hold repeats no execution', async () => {
+        await Promise.all(methods.map((method) => checkSharedDeadline(path, method)))
+      }),
       group.check("the sidecars add no execution to the caller's own retries", () =>
         checkOwnTimeout(path),
       ),
