@@ -281,7 +281,9 @@ export class Auditor {
     if (records.some(({ fate }) => fate === 'running' || (fate === 'open' && entry.stop === '')))
       return
     if (isLive(entry.phase)) this.times.onOver(firing, this.state.at)
-    const hasSucceeded = runs.length > 0 && records.every(({ fate }) => fate === 'succeeded')
+    // A durable firing that asks to resume has work left, even if its attempt has succeeded.
+    const isComplete = runs.length > 0 && !firing.memory?.wakeAt
+    const hasSucceeded = isComplete && records.every(({ fate }) => fate === 'succeeded')
     entry.phase = hasSucceeded ? 'succeeded' : ((entry.stop || 'dead') as Firing['phase'])
     this.#world.count(`firings ${entry.phase}`)
     if (entry.phase !== 'dead') this.#open.delete(firing)

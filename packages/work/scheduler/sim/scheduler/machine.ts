@@ -104,8 +104,11 @@ export class Machine {
   async #start(): Promise<void> {
     const world = this.#world
     const recovered: [JournalRecord, number][] = []
+    let onApply = (record: JournalRecord, index: number): void =>
+      void recovered.push([record, index])
     let replica!: Replica<JournalRecord, readonly number[]>
-    const replicate = (machine: StateMachine) => (replica = this.#replicate(machine, recovered))
+    const replicate = (machine: StateMachine) =>
+      (replica = this.#replicate(machine, (record, index) => onApply(record, index)))
     const freezer = new Freezer(this.process.clock)
     const ctx = {
       clock: freezer.clock,
@@ -122,6 +125,8 @@ export class Machine {
     }
     // Audit only now, because data that a recovery has read may be lost again before it ends.
     for (const [journalRecord, index] of recovered) this.#audit(journalRecord, index)
+    // This also holds after a crash: a flush that ends in the same turn is durable, and is applied.
+    onApply = (record, index) => this.#audit(record, index)
     this.#compare(scheduler, 'recovery gives the live state')
     const places = new PlaceModel(world, scheduler.state, this.#limits.silenceMs)
     const incarnation = (this.incarnation = {
@@ -141,7 +146,7 @@ export class Machine {
   }
 
   /** Without `source` snapshots need no thread. */
-  #replicate(whole: StateMachine, recovered: [JournalRecord, number][]) {
+  #replicate(whole: StateMachine, onApply: (record: JournalRecord, index: number) => void) {
     const { source: _, ...machine } = whole
     const { chance } = this.#world
     const ports = { clock: this.process.clock, random: chance.random, onWarning() {} }
@@ -154,8 +159,7 @@ export class Machine {
       return index
     }
     const apply = (journalRecord: JournalRecord, index: number) => {
-      if (this.incarnation === undefined) recovered.push([journalRecord, index])
-      else this.#audit(journalRecord, index)
+      onApply(journalRecord, index)
       return machine.apply(journalRecord, index)
     }
     return createReplica({
