@@ -67,6 +67,7 @@ class Http2Downstream implements Downstream {
       streamResetRate: resetsPerSecond,
     }
     this.source = source
+    source.transport = { socket }
     this.#socket = socket.on('end', () => socket.destroy())
     socket.once('close', () => connections.delete(this))
     this.#session = performServerHandshake(socket, options)
@@ -151,6 +152,7 @@ class Http2Downstream implements Downstream {
     this.#wasActive = true
     this.#hasDubboCalls ||= headers['tri-consumer-appname'] !== undefined
     if (stream.destroyed) return void stream.on('error', ignore)
-    new Http2Exchange(this.source, stream, headers, rawHeaders, this.#exchanges).begin()
+    const Exchange = (this.source.listener.http2Exchange ?? Http2Exchange) as typeof Http2Exchange
+    new Exchange(this.source, stream, headers, rawHeaders, this.#exchanges).begin()
   }
 }

@@ -278,22 +278,44 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     if (isMarked && !isRefused) replaceHeader(raw, notExecutedHeader, null)
     this.#hasFailed = verdict !== 'ok'
     this.#dropKept()
+    // A response that is not gRPC's, such as the error page of another proxy, has no trailers.
+    if (this.isGrpc && raw[1] === '200' && !('grpc-status' in head)) this.#needsStatus = true
+    if (isLast) upstream.resume()
+    else {
+      client.on('wantTrailers', Http2Exchange.#sendResponseTrailers)
+      upstream.on('data', Http2Exchange.#onResponseData).on('end', Http2Exchange.#onResponseEnd)
+    }
+    this.passResponseHead(head, raw, isLast, upstream)
+  }
+
+  /** Proxy-wasm filters override the five `pass` methods, and may call them later. */
+  protected passResponseHead(
+    head: IncomingHttpHeaders,
+    raw: RawHeaders,
+    isLast: boolean,
+    upstream: ClientHttp2Stream,
+  ): void {
     try {
       const sent = this.runtime.interceptor?.changeHeaders(this, raw) ?? raw
-      client.respond(toSendable(sent, head), isLast ? endStream : withTrailers)
+      this.#client.respond(toSendable(sent, head), isLast ? endStream : withTrailers)
     } catch (error) {
       this.abortAttempt()
       return this.failAttempt('BAD_RESPONSE', `sent invalid headers: ${messageOf(error)}`)
     }
     if (!this.isGrpc) this.clearDeadline()
-    if (isLast) return this.#endResponse(upstream.resume())
-    // A response that is not gRPC's, such as the error page of another proxy, has no trailers.
-    if (this.isGrpc && raw[1] === '200' && !('grpc-status' in head)) this.#needsStatus = true
-    client.on('wantTrailers', Http2Exchange.#sendResponseTrailers)
-    upstream.on('data', Http2Exchange.#onResponseData).on('end', Http2Exchange.#onResponseEnd)
+    if (isLast) this.#endResponse(upstream)
   }
 
-  #completeResponse(upstream: UpstreamStream): void {
+  protected passResponseData(chunk: Buffer, upstream: ClientHttp2Stream): void {
+    if (this.#client.writableEnded) return
+    this.#responseBlockedMs = Infinity
+    if (this.#client.write(chunk) || this.#hasResponseEnded) return
+    upstream.pause()
+    this.#client.once('drain', Http2Exchange.#resumeResponse)
+  }
+
+  protected passResponseEnd(trailers: IncomingHttpHeaders, upstream: ClientHttp2Stream): void {
+    this.#responseTrailers = trailers
     const delay = this.runtime.interceptor?.delayResponse(this)
     if (delay === undefined) return this.#endResponse(upstream)
     this.abortAttempt()
@@ -303,7 +325,7 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     })
   }
 
-  #endResponse(upstream: UpstreamStream): void {
+  #endResponse(upstream: ClientHttp2Stream): void {
     this.#client.end()
     this.finish(this.#hasFailed)
     // In plain HTTP, a server may answer first and then read the rest of the request.
@@ -336,13 +358,17 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     const exchange = this[owner]!
     const refusal = exchange.runtime.interceptor?.onRequestData(exchange, chunk)
     if (refusal !== undefined) return exchange.fail(refusal)
-    const upstream = exchange.#upstream
-    if (exchange.#kept !== undefined) exchange.#keep(exchange.#kept, chunk)
+    exchange.passRequestData(chunk)
+  }
+
+  protected passRequestData(chunk: Buffer): void {
+    const upstream = this.#upstream
+    if (this.#kept !== undefined) this.#keep(this.#kept, chunk)
     if (upstream === undefined || upstream.writableEnded) return
-    exchange.#requestBlockedMs = Infinity
-    if (!exchange.isGrpc) exchange.restartDeadline()
+    this.#requestBlockedMs = Infinity
+    if (!this.isGrpc) this.restartDeadline()
     if (upstream.write(chunk)) return
-    this.pause()
+    this.#client.pause()
     upstream.once('drain', Http2Exchange.#resumeRequest)
   }
 
@@ -363,9 +389,14 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     const exchange = this[owner]!
     // Node also ends a stream that was reset, but the upstream must not take it as complete.
     if (this.aborted || this.rstCode !== 0 || exchange.#hasRequestEnded) return
-    exchange.#hasRequestEnded = true
-    exchange.#upstream?.end()
-    if (exchange.#mirror !== undefined) exchange.#endMirroring(true)
+    exchange.passRequestEnd(exchange.#requestTrailers)
+  }
+
+  protected passRequestEnd(trailers: IncomingHttpHeaders): void {
+    this.#requestTrailers = trailers
+    this.#hasRequestEnded = true
+    this.#upstream?.end()
+    if (this.#mirror !== undefined) this.#endMirroring(true)
   }
 
   static #sendRequestTrailers(this: UpstreamStream): void {
@@ -419,12 +450,7 @@ export class Http2Exchange extends Http2Request implements StreamUser {
   }
 
   static #onResponseData(this: UpstreamStream, chunk: Buffer): void {
-    const exchange = this[owner]
-    if (exchange === undefined || exchange.#client.writableEnded) return
-    exchange.#responseBlockedMs = Infinity
-    if (exchange.#client.write(chunk) || exchange.#hasResponseEnded) return
-    this.pause()
-    exchange.#client.once('drain', Http2Exchange.#resumeResponse)
+    this[owner]?.passResponseData(chunk, this)
   }
 
   static #resumeResponse(this: ClientStream): void {
@@ -448,7 +474,7 @@ export class Http2Exchange extends Http2Request implements StreamUser {
   static #onResponseEnd(this: UpstreamStream): void {
     const exchange = this[owner]
     if (exchange === undefined || !exchange.#hasResponseEnded) return
-    if (!exchange.#needsStatus) return exchange.#completeResponse(this)
+    if (!exchange.#needsStatus) return exchange.passResponseEnd(exchange.#responseTrailers, this)
     exchange.abortAttempt()
     exchange.failAttempt('BAD_RESPONSE', 'ended the response without grpc-status')
   }

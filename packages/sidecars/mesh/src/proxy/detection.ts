@@ -71,6 +71,7 @@ class Detection extends LinkDownstream {
     const serve = (serveProtocol: ServeProtocol): void => {
       if (link.isClosed) return
       source.listener.runtime.connections.delete(this)
+      source.transport = link
       serveProtocol(link, source)
       link.redeliver()
     }

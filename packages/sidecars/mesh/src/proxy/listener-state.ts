@@ -1,4 +1,5 @@
 /** What the connections of one listener share. A new configuration changes it in place. */
+import type { Socket } from 'node:net'
 import type { ListenerConfig, Protocol } from '../config/model.ts'
 import type { MeshFilter } from '../filters.ts'
 import { metrics } from '../metrics.ts'
@@ -12,12 +13,14 @@ import type { Runtime } from './runtime.ts'
 /** Where a connection comes from. */
 export interface Source extends ClientConnection {
   readonly listener: ListenerState
+  /** Has the client's socket, for its ports and TLS details. Only its protocol reads and writes. */
+  transport?: { readonly socket: Socket }
 }
 
 /** Serves a link whose protocol is known. The unread bytes arrive afterwards, in `onData`. */
 export type ServeProtocol = (link: Link, source: Source) => void
 
-/** A subclass of `Http1Exchange`. The listener only keeps it for its HTTP/1.1 connections. */
+/** A subclass of `Http1Exchange` or `Http2Exchange`. The listener keeps it for its connections. */
 export interface ExchangeClass {
   readonly name: string
 }
@@ -28,8 +31,9 @@ export class ListenerState {
   routes: readonly Route[] = []
   filters: readonly MeshFilter[] = []
   accessControl: AccessControl | undefined
-  /** Replaces the usual class if a proxy-wasm filter sees bodies and responses. */
+  /** These replace the usual classes if the listener has a proxy-wasm filter. */
   http1Exchange: ExchangeClass | undefined = undefined
+  http2Exchange?: ExchangeClass | undefined = undefined
   tls: TlsAcceptor | undefined
   /** Whether `--allow-plaintext` lets the client with this IP address connect without TLS. */
   admitsPlaintext: (ip: string) => boolean = () => true
