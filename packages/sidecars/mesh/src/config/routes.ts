@@ -199,8 +199,7 @@ function readAction(route: Field, match: RouteMatch, name: string, scope: RouteS
   const rewrite = route.get('rewritePrefix')
   if (typeof match.path !== 'object' || !('prefix' in match.path))
     rewrite.refuseIfSet('the route has no path: {prefix: TEXT}')
-  if (!/^\/[!-~]*$/.test(rewrite.text('/')))
-    rewrite.refuse('must begin with "/", and have no spaces or characters beyond ASCII')
+  if (!rewrite.text('/').startsWith('/')) rewrite.refuse('must begin with "/"')
   return {
     name,
     match,

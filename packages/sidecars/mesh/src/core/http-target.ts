@@ -2,6 +2,8 @@
 
 const authority = /^(?:[\w.~-]*|\[[\da-f:.]+\])(?::\d{0,5})?$/i
 const unusualPath = /[%\\;]|\/[./]/
+const escapeOrHighByte = /[%\x80-\xff]/
+const delimiterEscape = /%(?:2f|5c|3b|25)/i
 const dotSegment = /\/\.\.?(?:\/|$)/
 
 export function isAuthority(text: string): boolean {
@@ -13,10 +15,39 @@ export function hostOf(text: string): string {
   return text.toLowerCase().replace(/\.?(?::\d*)?$/, '')
 }
 
-/** Decodes the characters that never need an escape, which does not change the path (RFC 3986). */
+/**
+ * Decodes the characters that never need an escape, and escapes bytes beyond ASCII. Neither changes
+ * the meaning of the path (RFC 3986). Routes and filters see the result; the upstream does not.
+ */
 export function normalizePath(path: string): string {
+  if (!escapeOrHighByte.test(path)) return path
+  return path
+    .replace(/%(?:[46][1-9a-f]|[57][\da]|3\d|2[de]|5f|7e)/gi, decodeURIComponent)
+    .replace(/[\x80-\xff]/g, escapeByte)
+}
+
+/** Percent-encodes a path from the configuration. The escapes that it already has stay. */
+export function encodePath(text: string): string {
+  return text.replace(/[^!-~]+|#|%(?![\da-f]{2})/gi, (part) =>
+    encodeURIComponent(part.toWellFormed()),
+  )
+}
+
+/**
+ * Returns the bytes that a path stands for, one character each, so that all its spellings are equal.
+ * The escapes of "/", "\", ";" and "%" stay, because those characters have another meaning.
+ */
+export function decodePath(path: string): string {
   if (!path.includes('%')) return path
-  return path.replace(/%(?:[46][1-9a-f]|[57][\da]|3\d|2[de]|5f|7e)/gi, decodeURIComponent)
+  return path.replace(/%[\da-f]{2}/gi, (escape) =>
+    delimiterEscape.test(escape)
+      ? escape.toUpperCase()
+      : String.fromCharCode(Number.parseInt(escape.slice(1), 16)),
+  )
+}
+
+function escapeByte(character: string): string {
+  return `%${character.charCodeAt(0).toString(16).toUpperCase()}`
 }
 
 /**
@@ -35,14 +66,33 @@ export function readPathLeniently(path: string): string | undefined {
   return dotSegment.test(lenient) ? undefined : lenient
 }
 
-/** Returns undefined if the result has a dot segment, as "/api../x" has if "/api" becomes "/v1/". */
+/**
+ * Replaces any spelling of `prefix`, and keeps the rest of `path` as it was sent. Returns undefined if
+ * the result has a dot segment, as "/api../x" has if "/api" becomes "/v1/".
+ */
 export function replacePrefix(
   path: string,
   prefix: string,
   replacement: string,
 ): string | undefined {
-  const rest = path.slice(prefix.length)
-  const joined = replacement + (replacement.endsWith('/') ? rest.replace(/^\/+/, '') : rest)
+  const rest =
+    removePrefix(path, prefix) ?? removePrefix(readPathLeniently(normalizePath(path)) ?? '', prefix)
+  if (rest === undefined) return undefined
+  const start = encodePath(replacement)
+  const joined = start + (start.endsWith('/') ? rest.replace(/^\/+/, '') : rest)
   const result = joined.startsWith('/') ? joined : `/${joined}`
-  return readPathLeniently(result) === undefined ? undefined : result
+  return readPathLeniently(normalizePath(result)) === undefined ? undefined : result
+}
+
+function removePrefix(path: string, prefix: string): string | undefined {
+  if (path.startsWith(prefix) && !escapeOrHighByte.test(prefix)) return path.slice(prefix.length)
+  const wanted = decodePath(encodePath(prefix))
+  if (!decodePath(path).startsWith(wanted)) return undefined
+  let position = 0
+  for (let length = 0; length < wanted.length;) {
+    const unit = path.slice(position, position + (path[position] === '%' ? 3 : 1))
+    position += unit.length
+    length += decodePath(unit).length
+  }
+  return path.slice(position)
 }

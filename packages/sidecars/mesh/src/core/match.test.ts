@@ -38,3 +38,25 @@ test('a request matches if all conditions hold', () => {
     assert.equal(compileMatch(match)(request), expected, JSON.stringify(match))
   }
 })
+
+test('a condition matches the text in the encoding in which HTTP clients send it', () => {
+  const httpCases: [RouteMatch, Partial<MeshRequest>, boolean][] = [
+    [{ path: '/price list' }, { path: '/price%20list' }, true],
+    [{ path: '/price list' }, { path: '/price+list' }, false],
+    [{ path: { prefix: '/café/' } }, { path: '/caf%C3%A9/1' }, true],
+    [{ path: { prefix: '/caf%c3%a9/' } }, { path: '/caf%C3%A9/1' }, true],
+    [{ path: { prefix: '/%7Eada' } }, { path: '/~ada' }, true],
+    [{ path: '/users/@me' }, { path: '/users/%40me' }, true],
+    [{ path: '/100%' }, { path: '/100%25' }, true],
+    [{ path: '/a b' }, { path: '/a%2520b' }, false],
+    [{ path: { regex: '/订单/\\d+' } }, { path: '/%E8%AE%A2%E5%8D%95/7' }, true],
+    [{ path: { regex: '/caf%C3%A9' } }, { path: '/caf%C3%A9' }, true],
+    [{ host: 'bücher.example' }, { host: 'xn--bcher-kva.example' }, true],
+    [{ headers: { city: 'Köln' } }, { header: () => 'K\xc3\xb6ln' }, true],
+    [{ headers: { city: 'Köln' } }, { header: () => 'K\xf6ln' }, true],
+  ]
+  for (const [match, fields, expected] of httpCases) {
+    const actual = compileMatch(match)({ ...request, protocol: 'http1', ...fields })
+    assert.equal(actual, expected, JSON.stringify(match))
+  }
+})

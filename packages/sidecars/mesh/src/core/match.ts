@@ -1,10 +1,15 @@
 /** Compiles the conditions of a route into one function. */
 import type { RouteMatch, TextMatch } from '../config/model.ts'
+import { decodePath, encodePath, normalizePath, readPathLeniently } from './http-target.ts'
 import type { MeshRequest } from './request.ts'
 
 export type Matcher = (request: MeshRequest) => boolean
 
-const textFields = ['service', 'method', 'host', 'path', 'destination', 'tag'] as const
+/** An HTTP request also has its path in the client's own spelling. */
+type HttpRequest = MeshRequest & { readonly sentPath?: string }
+
+const textFields = ['service', 'method', 'host', 'destination', 'tag'] as const
+const beyondAscii = /[^\0-\x7f]/
 
 export function compileMatch(match: RouteMatch): Matcher {
   const { protocols, headers = {} } = match
@@ -13,20 +18,58 @@ export function compileMatch(match: RouteMatch): Matcher {
   for (const field of textFields) {
     const wanted = match[field]
     if (wanted === undefined) continue
-    const test = field === 'service' ? compileService(wanted) : compileText(wanted)
+    const test =
+      field === 'service'
+        ? compileService(wanted)
+        : compileText(field === 'host' ? mapText(wanted, encodeHost) : wanted)
     conditions.push((request) => test(request[field]))
   }
+  if (match.path !== undefined) conditions.push(compilePath(match.path))
   for (const [name, wanted] of Object.entries(headers)) {
     const test = compileText(wanted)
     conditions.push((request) => {
       const value = request.header(name)
-      return value !== undefined && test(value)
+      if (value === undefined) return false
+      // The value of an HTTP header has one character for each byte.
+      return test(value) || (request.protocol.startsWith('http') && testAsUtf8(test, value))
     })
   }
   return (request) => {
     for (const condition of conditions) if (!condition(request)) return false
     return true
   }
+}
+
+/** A condition may be written with or without escapes, and matches every spelling of the path. */
+function compilePath(wanted: TextMatch): Matcher {
+  if (typeof wanted === 'object' && 'regex' in wanted) {
+    const test = compileText(wanted)
+    return ({ path }) => test(path) || (path.includes('%') && test(readUtf8(decodePath(path))))
+  }
+  const test = compileText(mapText(wanted, (text) => decodePath(encodePath(text))))
+  const written = normalizePath(encodePath(typeof wanted === 'string' ? wanted : wanted.prefix))
+  const lenient = readPathLeniently(written) ?? written
+  if (decodePath(lenient) === decodePath(written)) return ({ path }) => test(decodePath(path))
+  // The lenient reading of a request never has what this condition asks for, such as "%2F" or ";".
+  return (request: HttpRequest) => test(decodePath(request.sentPath ?? request.path))
+}
+
+/** Clients send an internationalized name in Punycode. */
+function encodeHost(host: string): string {
+  return beyondAscii.test(host) ? (URL.parse(`http://${host}`)?.hostname ?? host) : host
+}
+
+function testAsUtf8(test: (text: string) => boolean, bytes: string): boolean {
+  return beyondAscii.test(bytes) && test(readUtf8(bytes))
+}
+
+function readUtf8(bytes: string): string {
+  return Buffer.from(bytes, 'latin1').toString()
+}
+
+function mapText(wanted: TextMatch, change: (text: string) => string): TextMatch {
+  if (typeof wanted === 'string') return change(wanted)
+  return 'prefix' in wanted ? { prefix: change(wanted.prefix) } : wanted
 }
 
 /** An interface name without a version matches every version and group. */

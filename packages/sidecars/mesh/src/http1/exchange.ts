@@ -74,6 +74,10 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
     return hostOf(this.request.get('host') ?? '')
   }
 
+  get sentPath(): string {
+    return this.request.sentPath
+  }
+
   get tag(): string {
     return currentRoutingTag(this.request.tagContext) ?? ''
   }

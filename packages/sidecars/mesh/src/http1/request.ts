@@ -28,7 +28,9 @@ const noContext: TraceContext = {}
 
 export class Request {
   readonly head: Head
-  /** The normalized path, which is forwarded. */
+  /** The path in the client's spelling, which is forwarded. */
+  sentPath = ''
+  /** The normalized path, as a strict server reads it. */
   literalPath = ''
   /** The path as the most lenient server reads it. */
   path = ''
@@ -119,10 +121,9 @@ export class Request {
   targetFor({ match, rewritePrefix }: RouteConfig): string | undefined {
     const wanted = match.path
     if (rewritePrefix === undefined || typeof wanted !== 'object' || !('prefix' in wanted)) {
-      return this.literalPath + this.#query
+      return this.sentPath + this.#query
     }
-    const path = this.literalPath.startsWith(wanted.prefix) ? this.literalPath : this.path
-    const rewritten = replacePrefix(path, wanted.prefix, rewritePrefix)
+    const rewritten = replacePrefix(this.sentPath, wanted.prefix, rewritePrefix)
     return rewritten && rewritten + this.#query
   }
 
@@ -215,6 +216,7 @@ export class Request {
     const queryStart = target.indexOf('?')
     const sentPath = queryStart < 0 ? target : target.slice(0, queryStart)
     this.#query = queryStart < 0 ? '' : target.slice(queryStart)
+    this.sentPath = sentPath
     this.literalPath = normalizePath(sentPath)
     // Checked before decoding too, which would turn "%%32e" into the valid "%2e".
     const isValid = sentPath === this.literalPath || readPathLeniently(sentPath) !== undefined

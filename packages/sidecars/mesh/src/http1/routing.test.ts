@@ -36,6 +36,8 @@ test('no spelling of a path gets around a prefix route', async (t) => {
   const routes = [
     { match: under('/admin/'), to: 'admin' },
     { match: under('/api'), rewritePrefix: '/v1/' },
+    { match: under('/订单/'), rewritePrefix: '/café a/' },
+    { match: under('/shop%2Fissues/'), to: 'admin' },
     {},
   ]
   const { port } = await startSidecar(t, { upstreams, routes })
@@ -51,10 +53,14 @@ test('no spelling of a path gets around a prefix route', async (t) => {
   for (const path of refused)
     assert.equal((await call(t, port, ask(`GET ${path}`))).status, 400, path)
   for (const [path, expected] of [
-    ['/%61dmin/a?%61', 'admin /admin/a?%61'],
+    ['/%61dmin/a?%61', 'admin /%61dmin/a?%61'],
     ['/a%2Fb//c;d/.e/%252e%20', 'open /a%2Fb//c;d/.e/%252e%20'],
     ['/api/a?b', 'open /v1/a?b'],
     ['/api', 'open /v1/'],
+    ['/%61pi/%7e%2f%c3%a9', 'open /v1/%7e%2f%c3%a9'],
+    ['/%e8%ae%A2%E5%8D%95/%e8', 'open /caf%C3%A9%20a/%e8'],
+    ['/shop%2fissues/1', 'admin /shop%2fissues/1'],
+    ['/shop/issues/1', 'open /shop/issues/1'],
   ]) {
     const { name, url } = await call(t, port, ask(`GET ${path}`))
     assert.equal(`${name} ${url}`, expected)

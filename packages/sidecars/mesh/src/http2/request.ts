@@ -54,6 +54,11 @@ export abstract class Http2Request extends Exchange {
     return hostOf(this.headers[':authority'] ?? this.headers.host ?? '')
   }
 
+  /** The path in the client's spelling, which is forwarded. */
+  get sentPath(): string {
+    return (this.headers[':path'] ?? '').split('?', 1)[0]!
+  }
+
   get tag(): string {
     return this.#mayHaveTag() ? (currentRoutingTag(this.#readContext()) ?? '') : ''
   }
@@ -102,7 +107,6 @@ export abstract class Http2Request extends Exchange {
       return `the path ${quote(sentPath)} has a segment "." or "..", or an invalid escape`
     }
     if (path === sentPath) return undefined
-    this.replace(':path', literalPath + headers[':path']!.slice(sentPath.length))
     const [literalRoute, route] = [literalPath, path].map((reading) => {
       this.path = reading
       return this.source.listener.routes.find((one) => one.matches(this))
@@ -136,11 +140,7 @@ export abstract class Http2Request extends Exchange {
     if (rewritePrefix !== undefined && typeof match.path === 'object' && 'prefix' in match.path) {
       const { prefix } = match.path
       const [, literal = '', query = ''] = /^([^?]*)(.*)$/s.exec(headers[':path']!)!
-      const path = replacePrefix(
-        literal.startsWith(prefix) ? literal : this.path,
-        prefix,
-        rewritePrefix,
-      )
+      const path = replacePrefix(literal, prefix, rewritePrefix)
       if (path === undefined) throw new Error('rewritePrefix would add a segment "." or ".."')
       replaceHeader(raw, ':path', path + query)
     }
