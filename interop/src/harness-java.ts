@@ -1,74 +1,27 @@
 /**
- * Java peers: builds a Maven project, and runs its program in a JVM that is
- * controlled by lines of JSON.
+ * Java peers: runs the program of a Maven project in a JVM that is controlled by lines of JSON.
  *
  *     stdin   {"id":7,"op":"begin", ...}        one request a line
  *     stdout  {"id":7,"ok":{...}}               or {"id":7,"error":{"type":...,"message":...}}
  *             {"ready":true}                    first, once the program takes requests
  *     stderr  the log, into a file
  */
-import { execFile, spawn, spawnSync, type ChildProcessByStdio } from 'node:child_process'
-import { createHash } from 'node:crypto'
+import { execFile, spawn, type ChildProcessByStdio } from 'node:child_process'
 import { once } from 'node:events'
-import { globSync, openSync, readFileSync, writeFileSync } from 'node:fs'
+import { openSync, readFileSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { Readable, Writable } from 'node:stream'
 import { promisify } from 'node:util'
-import { lockCheckout } from '../../scripts/checkout-lock.ts'
+import { quickStart, type JavaBuild } from './harness-maven.ts'
 
-/** The first build downloads the jars. */
-const buildTimeoutMs = 10 * 60_000
-/** A build is too short for the optimizing compiler and a parallel collector to pay off. */
-const mavenOptions = '-XX:TieredStopAtLevel=1 -XX:+UseSerialGC'
+export { buildJava, quickStart, type JavaBuild } from './harness-maven.ts'
+
 /** A first start shares the machine with the builds of all other test sets. */
 const startTimeoutMs = 180_000
 /** The time limit of a request, in ms. */
 const requestTimeoutMs = 60_000
-
-export interface JavaBuild {
-  /** For `java -cp`. */
-  readonly classPath: string
-  /** Absolute path of the project's folder for what it builds. */
-  readonly target: string
-}
-
-/**
- * Builds a project with Maven, unless neither pom nor sources have changed. Its pom must write
- * classes to `target/PROFILE/classes` and copy its dependencies to `target/PROFILE/lib`, both in the
- * phase `compile`.
- * @param folder absolute path of the project.
- * @param profile of the pom; also the name of the folder in `target`.
- * @throws with what to install when there is no Maven or JDK, or the output of a failed build.
- */
-export function buildJava(folder: string, profile: string): JavaBuild {
-  const target = join(folder, 'target', profile)
-  const build = { classPath: [join(target, 'classes'), join(target, 'lib', '*')].join(':'), target }
-  const stamp = join(target, 'stamp')
-  const state = hashSources(folder)
-  if (readIfThere(stamp) === state) return build
-  // Two builds at once can damage Maven's local repository.
-  using _lock = lockCheckout('maven', buildTimeoutMs)
-  if (readIfThere(stamp) === state) return build
-  const maven = spawnSync('mvn', ['-B', '-q', '-P', profile, 'compile'], {
-    cwd: folder,
-    env: { ...process.env, MAVEN_OPTS: `${mavenOptions} ${process.env['MAVEN_OPTS'] ?? ''}` },
-    encoding: 'utf8',
-    timeout: buildTimeoutMs,
-  })
-  if (maven.error !== undefined || maven.status !== 0) {
-    const isMissing = (maven.error as NodeJS.ErrnoException | undefined)?.code === 'ENOENT'
-    throw new Error(
-      isMissing
-        ? 'interop needs a JDK 17 and Maven: install them with "npm run setup:integration"'
-        : `mvn -P ${profile} compile failed in ${folder}:\n${maven.stdout}${maven.stderr}`,
-      { cause: maven.error },
-    )
-  }
-  writeFileSync(stamp, state)
-  return build
-}
 
 export type Json = null | boolean | number | string | readonly Json[] | JsonObject
 export interface JsonObject {
@@ -135,13 +88,7 @@ const opened = '--add-opens=java.base/java.lang=ALL-UNNAMED'
 /** The encoding must not depend on the machine's locale. */
 const encoding = '-Dfile.encoding=UTF-8'
 
-const jvmArguments = [
-  '-Xmx256m',
-  '-XX:+UseSerialGC',
-  '-XX:TieredStopAtLevel=1',
-  encoding,
-  opened,
-] as const
+const jvmArguments = ['-Xmx256m', ...quickStart, encoding, opened] as const
 
 /** Starts a JVM and waits until its program reports that it is ready. */
 export async function startJava(options: JavaProgramOptions): Promise<JavaProgram> {
@@ -174,7 +121,7 @@ export async function startProgram(
     await program.whenReady()
   } catch (error) {
     await program.stop()
-    const text = readIfThere(logFile)?.slice(-4000)
+    const text = readFileSync(logFile, 'utf8').slice(-4000)
     throw new Error(`${command} did not start:\n${text}`, { cause: error })
   }
   return program
@@ -266,23 +213,5 @@ class ControlledJava implements JavaProgram {
       reject(error)
     }
     this.#waiting.clear()
-  }
-}
-
-/** A hash of the pom and all sources, with those that the projects of a package share. */
-function hashSources(folder: string): string {
-  const hash = createHash('sha256')
-  const patterns = ['pom.xml', 'src/**/*.*', '../shared/src/**/*.*']
-  for (const file of globSync(patterns, { cwd: folder }).toSorted()) {
-    hash.update(file).update(readFileSync(join(folder, file)))
-  }
-  return hash.digest('hex')
-}
-
-function readIfThere(file: string): string | undefined {
-  try {
-    return readFileSync(file, 'utf8')
-  } catch {
-    return undefined
   }
 }

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { closeSync, mkdirSync, openSync } from 'node:fs'
 import { join } from 'node:path'
 import { until } from '@settee/test-support/until'
-import { buildJava, type JavaBuild } from './harness-java.ts'
+import { quickStart, buildJava, type JavaBuild } from './harness-java.ts'
 import { isIsolated } from './harness-network.ts'
 
 export const sofaRegistryVersion = '6.3.0'
@@ -29,7 +29,7 @@ export interface SofaRegistry {
 /** The HTTP ports of the meta, data and session server. */
 const healthPorts = [9615, 9622, 9603]
 const startTimeoutMs = 600_000
-const smallJvm = ['-Xmx768m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1']
+const smallJvm = ['-Xmx768m', ...quickStart]
 const openedPackages = ['lang', 'util', 'util.concurrent', 'math', 'net']
 
 export function buildSofaRegistry(): JavaBuild {

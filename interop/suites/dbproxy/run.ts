@@ -1,7 +1,7 @@
 /** Runs each client on one database and through the proxy, and compares what it prints. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import { buildJava, type JavaBuild } from '@settee/interop/java'
+import { quickStart, buildJava, type JavaBuild } from '@settee/interop/java'
 import type { TestSet } from '@settee/interop/suite'
 import type { Report } from '@settee/interop/report'
 import type { DialectName } from '../../../packages/data/dbproxy/src/engine/ports.ts'
@@ -11,7 +11,7 @@ import { installDumpTools, installPython, pythonPackages } from './install.ts'
 import { checkJoins } from './joins.ts'
 import { runProgram, runPython, timeoutMs } from './programs.ts'
 
-const jvmOptions = ['-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Dfile.encoding=UTF-8']
+const jvmOptions = [...quickStart, '-Dfile.encoding=UTF-8']
 
 interface Client {
   readonly name: string

@@ -2,7 +2,13 @@
 import { mkdtempDisposable, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { buildJava, startProgram, type JavaBuild, type JavaProgram } from '@settee/interop/java'
+import {
+  quickStart,
+  buildJava,
+  startProgram,
+  type JavaBuild,
+  type JavaProgram,
+} from '@settee/interop/java'
 import { addresses, loyaltyName, paymentsName, ports } from './contracts.ts'
 import { logDir, Site, slowMs } from './site.ts'
 
@@ -142,12 +148,7 @@ async function startJava(stack: AsyncDisposableStack, bank: Site): Promise<JavaP
     `service.default.grouplist=127.0.0.1:${ports.tx}`,
     'dubbo.application.logger=slf4j',
   ]
-  const options = [
-    '-Xmx512m',
-    '-XX:+UseSerialGC',
-    '-XX:TieredStopAtLevel=1',
-    ...properties.map((one) => `-D${one}`),
-  ]
+  const options = ['-Xmx512m', ...quickStart, ...properties.map((one) => `-D${one}`)]
   const program = [
     '--add-opens=java.base/java.lang=ALL-UNNAMED',
     '-cp',

@@ -7,7 +7,7 @@ import { mkdtempDisposable, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { freePort } from '@settee/databases/free-port'
-import { type JavaBuild, buildJava, startJava } from '@settee/interop/java'
+import { quickStart, type JavaBuild, buildJava, startJava } from '@settee/interop/java'
 
 export const rocketMqVersion = '5.5.0'
 
@@ -35,7 +35,7 @@ export interface RocketMq {
   run(line: string): Promise<unknown>
 }
 
-const quickStart = ['-Xmx1g', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Xverify:none']
+const smallJvm = ['-Xmx1g', ...quickStart]
 /** The time limit of each of its programs, which take a few seconds on an idle machine. */
 const startTimeoutMs = 240_000
 const cluster = 'DefaultCluster'
@@ -50,7 +50,7 @@ export async function startRocketMq(
   stack: AsyncDisposableStack,
   options: RocketMqOptions,
 ): Promise<RocketMq> {
-  const { mode, user, jvmArguments = quickStart } = options
+  const { mode, user, jvmArguments = smallJvm } = options
   const build = buildRocketMq()
   const home = stack.use(await mkdtempDisposable(join(tmpdir(), 'settee-rocketmq-'))).path
   const listenPort = await freePort()

@@ -1,7 +1,7 @@
 /** The SDKs, how to install them, and what they have no API for. */
 import { join } from 'node:path'
 import { installNpm, installPip } from '@settee/interop/install'
-import { buildJava, type JavaBuild } from '@settee/interop/java'
+import { quickStart, buildJava, type JavaBuild } from '@settee/interop/java'
 
 export type Feature =
   | 'configuration'
@@ -26,7 +26,7 @@ const here = import.meta.dirname
 const target = join(here, '../../target/runtime')
 const versions = { node: '3.18.0', python: '1.19.0', java: '1.16.0', layotto: '1.18.0' }
 const node = [process.execPath, '--conditions=@settee/source']
-const java = ['java', '-Xmx256m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1']
+const java = ['java', '-Xmx256m', ...quickStart]
 
 function buildJavaPeer(): JavaBuild {
   return buildJava(join(here, '../../java/dapr-sdk'), versions.java)

@@ -11,7 +11,7 @@ import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { freePort } from '@settee/databases/free-port'
-import { buildJava } from '@settee/interop/java'
+import { quickStart, buildJava } from '@settee/interop/java'
 
 /** The newest server on Maven Central; each release is a profile of the pom. */
 export const seataServerVersion = '2.0.0'
@@ -38,7 +38,7 @@ export interface SeataServer {
   stop(): Promise<void>
 }
 
-const quickStart = ['-Xmx512m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1']
+const smallJvm = ['-Xmx512m', ...quickStart]
 const startTimeoutMs = 240_000
 const project = join(import.meta.dirname, '../../java/seata-server')
 
@@ -106,7 +106,7 @@ export async function startSeataServer(options: SeataServerOptions = {}): Promis
 }
 
 function argumentsOf(
-  { jvmOptions = quickStart, properties = {} }: SeataServerOptions,
+  { jvmOptions = smallJvm, properties = {} }: SeataServerOptions,
   own: { readonly folder: string; readonly port: number; readonly consolePort: number },
 ): string[] {
   const { target } = buildJava(project, seataServerVersion)

@@ -3,7 +3,7 @@ import { mkdtempDisposable } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { connectRegistries } from '@settee/discovery'
-import { startJava, type JavaProgram } from '@settee/interop/java'
+import { quickStart, startJava, type JavaProgram } from '@settee/interop/java'
 import { createRpcClient, createRpcServer, defineContract, type RpcServer } from '@settee/rpc'
 import { java, javaMethod } from '@settee/rpc/java'
 import { buildFramework, stockName } from '../zookeeper/cluster.ts'
@@ -41,7 +41,7 @@ export async function startDubbo(stack: AsyncDisposableStack, name: string): Pro
       'dubbo.application.logger': 'jdk',
       'com.alibaba.nacos.client.local.ip': '127.0.0.1',
     },
-    jvmArguments: ['-Xmx512m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1'],
+    jvmArguments: ['-Xmx512m', ...quickStart],
   })
   return stack.adopt(jvm, () => jvm.stop())
 }

@@ -10,7 +10,7 @@ import {
   JavaException,
   type HessianDialect,
 } from '@settee/hessian'
-import { buildJava, startJava, textIn, type JavaProgram } from '@settee/interop/java'
+import { quickStart, buildJava, startJava, textIn, type JavaProgram } from '@settee/interop/java'
 import type { Report } from '@settee/interop/report'
 import type { TestSetOptions } from '@settee/interop/suite'
 import { samples } from './samples.ts'
@@ -45,8 +45,7 @@ const dialects = Object.keys(libraries) as HessianDialect[]
 
 const jvmArguments = [
   '-Xmx128m',
-  '-XX:+UseSerialGC',
-  '-XX:TieredStopAtLevel=1',
+  ...quickStart,
   ...['util', 'math', 'time', 'util.concurrent.atomic'].map(
     (name) => `--add-opens=java.base/java.${name}=ALL-UNNAMED`,
   ),

@@ -1,7 +1,13 @@
 /** Starts SOFARPC in a JVM, and what the checks of this test set share. */
 import { join } from 'node:path'
 import { frameType } from '@settee/bolt/internal'
-import { buildJava, startJava, type JavaBuild, type JavaProgram } from '@settee/interop/java'
+import {
+  quickStart,
+  buildJava,
+  startJava,
+  type JavaBuild,
+  type JavaProgram,
+} from '@settee/interop/java'
 import type { CheckGroup } from '@settee/interop/report'
 import type { BoltTap } from '../../../../packages/calls/rpc/test/support/bolt-tap.ts'
 
@@ -23,8 +29,7 @@ export function startSofaRpc(
     logFile: join(build.target, 'logs', `${name}.log`),
     jvmArguments: [
       '-Xmx256m',
-      '-XX:+UseSerialGC',
-      '-XX:TieredStopAtLevel=1',
+      ...quickStart,
       '-Dfile.encoding=UTF-8',
       '--add-opens=java.base/java.util=ALL-UNNAMED',
       '--add-opens=java.base/java.math=ALL-UNNAMED',

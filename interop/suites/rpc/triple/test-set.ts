@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process'
 import { mkdtempDisposable } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { buildJava, startJava, type JavaBuild } from '@settee/interop/java'
+import { quickStart, buildJava, startJava, type JavaBuild } from '@settee/interop/java'
 import type { Report } from '@settee/interop/report'
 import type { TestSetOptions } from '@settee/interop/suite'
 import { createRpcClient, createRpcServer } from '../../../../packages/calls/rpc/src/index.ts'
@@ -45,8 +45,7 @@ async function checkPeer(report: Report, peer: Peer, isShort: boolean): Promise<
     logFile: join(javaBuild.target, 'logs', 'triple.log'),
     jvmArguments: [
       '-Xmx256m',
-      '-XX:+UseSerialGC',
-      '-XX:TieredStopAtLevel=1',
+      ...quickStart,
       '-Dfile.encoding=UTF-8',
       '--add-opens=java.base/java.util=ALL-UNNAMED',
       '--add-opens=java.base/java.math=ALL-UNNAMED',
