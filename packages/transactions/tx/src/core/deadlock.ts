@@ -123,16 +123,18 @@ class EdgeSearch<Request> {
       const { xid } = waiter
       // The waiter is no longer blocked. If it becomes blocked again, the search runs again.
       if (waiter.isTrying) continue
+      // A new waiter may have been refused to break an earlier cycle.
+      if (!this.#queue.has(waiter)) continue
       for (const row of eachRow(waiter)) {
         const lock = this.#state.locks.get(row.resourceId, row.table, row.key)
-        // Skip a row that the transaction already holds through another branch. In a row's queue
-        // only the transaction's first waiter counts, because once that waiter has the row, the
-        // others are no longer blocked.
+        // Skip a row that the transaction already holds through another branch.
         if (lock?.xid === xid) continue
-        const rowQueue = this.#queue.queueOf(row)
-        if (findFirstWaiter(rowQueue, xid) !== waiter) continue
         if (lock !== undefined)
           holderEdges.push({ waiter, obstacle: { kind: 'held', lock }, to: lock.xid })
+        // In a row's queue only the transaction's first waiter counts, because once that waiter has
+        // the row, the others are no longer blocked.
+        const rowQueue = this.#queue.queueOf(row)
+        if (findFirstWaiter(rowQueue, xid) !== waiter) continue
         this.#addQueueEdges(waiter, { row, all: rowQueue }, queueEdges)
       }
     }

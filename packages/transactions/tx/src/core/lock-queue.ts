@@ -13,6 +13,9 @@
  * So no waiter starves. There are two more cases of overtaking. A waiter is overtaken by a
  * transaction that it waits for, because the queues would otherwise deadlock (see deadlock.ts). And
  * while it waits for a failed transaction that needs an operator, any request may overtake it.
+ *
+ * A waiter for a single row can use that row whenever a later request can. It therefore keeps its
+ * turn, and overtakes whatever a request behind it is allowed to overtake.
  */
 import {
   checkOptionNames,
@@ -346,8 +349,8 @@ export class LockQueue<Request> {
       wokenWaiters.push(...newlyWoken)
       if (newlyWoken.length > 0) return
       if (this.#mayBeOvertaken(waiter)) continue
-      // This waiter has an attempt in progress or was overtaken too often. Wake only its permitted
-      // overtakers; the other waiters behind it are woken when it leaves or its attempt fails.
+      // This waiter keeps its turn. Wake only its permitted overtakers; the other waiters behind it
+      // are woken when it leaves or its attempt fails.
       for (const overtaker of waiter.overtakers) wokenWaiters.push(...this.wakeOne(overtaker))
       return
     }
@@ -373,11 +376,11 @@ export class LockQueue<Request> {
   }
 
   /**
-   * A waiter without an attempt in progress cannot get its rows now. It may be overtaken
-   * `maxOvertakes` times, and without limit while a failed transaction holds one of its rows.
+   * A waiter without an attempt in progress cannot get its rows now. If it needs several, it may be
+   * overtaken `maxOvertakes` times, and without limit while a failed transaction holds one of them.
    */
   #mayBeOvertaken(waiter: LockWaiter<Request>): boolean {
-    if (waiter.isTrying) return false
+    if (waiter.isTrying || needsOneRow(waiter)) return false
     if (waiter.overtakenCount < this.#limits.maxOvertakes) return true
     const { locks, transactions } = this.#state
     const { xid, resourceId, rows } = waiter
@@ -393,6 +396,11 @@ export function* eachRow({ resourceId, rows }: LockRequest): Generator<LockRow, 
   for (const { table, keys } of rows) {
     for (const key of keys) yield { resourceId, table, key }
   }
+}
+
+/** Whether a request is for a single row. */
+export function needsOneRow({ rows }: LockRequest): boolean {
+  return countRows(rows) === 1
 }
 
 function countRows(rows: readonly TableLocks[]): number {

@@ -65,6 +65,48 @@ describe('registrations that wait for rows', () => {
     assert.equal(fixture.answer('fourth'), 'granted')
   })
 
+  for (const { when, isHeld, earlyCount } of [
+    { when: 'the row is held', isHeld: true, earlyCount: 1 },
+    { when: 'the row is kept free', isHeld: false, earlyCount: 1 },
+    { when: 'there are more of them than one search breaks cycles', isHeld: true, earlyCount: 110 },
+  ]) {
+    it(`keep their turn at a single row if a later one overtakes to avoid a deadlock, when ${when}`, () => {
+      const fixture = new LockFixture({ maxOvertakes: 1 })
+      const [holder, wide, late] = begin(fixture, 'holder', 'wide', 'late') as string[]
+      const early = Array.from({ length: earlyCount }, () => fixture.scenario.begin('early'))
+      fixture.ask('late b', late!, 'b')
+      fixture.ask('wide', wide!, 'a,b')
+      // This is the one overtaking that the limit allows.
+      fixture.ask('holder', holder!, 'a')
+      if (!isHeld) fixture.end(holder!)
+      for (const xid of early) fixture.ask(xid, xid, 'a')
+      fixture.ask('late a', late!, 'a')
+      if (isHeld) fixture.end(holder!)
+      for (const xid of early) {
+        assert.deepEqual([fixture.answer(xid), fixture.answer('late a')], ['granted', 'waits'])
+        fixture.end(xid)
+      }
+      assert.deepEqual([fixture.answer('late a'), fixture.answer('wide')], ['granted', 'waits'])
+      fixture.end(late!)
+      assert.equal(fixture.answer('wide'), 'granted')
+    })
+  }
+
+  it('do not stay in a deadlock that closes while another waiter of their transaction tries', () => {
+    const fixture = new LockFixture()
+    const [holder, old, young] = begin(fixture, 'holder', 'old', 'young') as string[]
+    fixture.ask('holder', holder!, 'c')
+    fixture.ask('young b', young!, 'b')
+    fixture.ask('first', young!, 'a,c')
+    fixture.ask('second', young!, 'a,c')
+    fixture.ask('old b', old!, 'b')
+    fixture.ask('old a', old!, 'a', { isApplied: false })
+    fixture.end(holder!)
+    assert.equal(fixture.answer('old a'), 'granted')
+    assert.match(fixture.answer('first'), /deadlock/)
+    assert.match(fixture.answer('second'), /deadlock/)
+  })
+
   it('do not reserve rows while they wait for a transaction that needs an operator', () => {
     const fixture = new LockFixture({ maxOvertakes: 0 })
     const [failed, waiter, later] = begin(fixture, 'failed', 'waiter', 'later') as string[]

@@ -20,6 +20,7 @@ import { readLockOptions, type LockOptions } from './application-data.ts'
 import {
   eachRow,
   LockQueue,
+  needsOneRow,
   type LockQueueOptions,
   type LockRequest,
   type LockWaiter,
@@ -33,7 +34,7 @@ import {
 } from './refusal.ts'
 import type { CommandResult, Effect } from './result.ts'
 import type { CoordinatorState } from './state.ts'
-import { isFailed, type RowLock } from './transaction.ts'
+import { isFailed, type LockRow, type RowLock } from './transaction.ts'
 
 /** A registration without the fields that the coordinator adds. */
 export type RegisterRequest = Pick<
@@ -294,11 +295,25 @@ export class Registrar {
   #breakCycleByOvertaking(cycle: WaitCycle<Attempt>): boolean {
     for (const { waiter, obstacle } of cycle) {
       if (obstacle.kind !== 'queued') continue
-      this.#queue.allowOvertaking(waiter, obstacle.ahead)
-      this.#tryAll(this.#queue.wakeOne(waiter))
+      const { row, ahead } = obstacle
+      const overtakers = [...this.#findOneRowWaitersBetween(row, ahead, waiter), waiter]
+      for (const overtaker of overtakers) this.#queue.allowOvertaking(overtaker, ahead)
+      this.#tryAll(overtakers.flatMap((overtaker) => this.#queue.wakeOne(overtaker)))
       return true
     }
     return false
+  }
+
+  /** Returns the waiters that need only `row`, and arrived after `first` and before `last`. */
+  #findOneRowWaitersBetween(
+    row: LockRow,
+    first: LockWaiter<Attempt>,
+    last: LockWaiter<Attempt>,
+  ): LockWaiter<Attempt>[] {
+    return [...this.#queue.queueOf(row)].filter(
+      (waiter) =>
+        waiter.ticket > first.ticket && waiter.ticket < last.ticket && needsOneRow(waiter),
+    )
   }
 
   #describeEdge({ waiter, obstacle, to }: WaitEdge<Attempt>): DeadlockLink {

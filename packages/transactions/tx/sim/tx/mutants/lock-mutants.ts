@@ -108,6 +108,7 @@ export const lockMutants: readonly Mutant[] = [
         to: `    for (const waiter of [...queue].toReversed()) {
       const newlyWoken`,
       },
+      { path: `${core}/lock-queue.ts`, from: ` || needsOneRow(waiter)`, to: `` },
     ],
     caughtBy: ['first come, first served'],
   },

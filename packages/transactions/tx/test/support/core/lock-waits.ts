@@ -1,4 +1,5 @@
 /** A registrar on a coordinator without a disk. Proposals are applied when the test requests it. */
+import assert from 'node:assert/strict'
 import type { SetteeError } from '@settee/kit'
 import { BranchType } from '../../../src/protocol/status.ts'
 import type { RegisterBranchCommand } from '../../../src/core/commands.ts'
@@ -41,6 +42,7 @@ export class LockFixture {
     fields: { waitMs?: number; holdsRowLocks?: boolean; isApplied?: boolean } = {},
   ): void {
     const { waitMs = 1000, holdsRowLocks = false, isApplied = true } = fields
+    let isAnswered = false
     this.registrar.register({
       request: {
         xid,
@@ -51,8 +53,11 @@ export class LockFixture {
         applicationData: JSON.stringify({ autoCommit: !holdsRowLocks, lockWaitMs: waitMs }),
       },
       branchId: this.#nextBranchId++,
-      reply: (refusal, error) =>
-        this.answers.set(name, error === undefined ? (refusal ?? 'granted') : 'failed'),
+      reply: (refusal, error) => {
+        assert.ok(!isAnswered, `${name} is answered twice`)
+        isAnswered = true
+        this.answers.set(name, error === undefined ? (refusal ?? 'granted') : 'failed')
+      },
       isCallerOpen: () => this.isCallerOpen,
     })
     if (isApplied) this.apply()
