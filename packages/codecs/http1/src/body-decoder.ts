@@ -17,18 +17,25 @@ const maxSizeLineBytes = 4096
 const maxSizeDigits = 13
 const token = /[\w!#$%&'*+.^`|~-]+/.source
 const quoted = /"(?:[\t !#-[\]-~\x80-\xff]|\\[\t -~\x80-\xff])*"/.source
-const extensions = new RegExp(`^(?:;${token}(?:=(?:${token}|${quoted}))?)+$`)
+const strictLineEnd = new RegExp(`^(?:;${token}(?:=(?:${token}|${quoted}))?)+\r$`)
+const lenientLineEnd = /^[ \t]*(?:;[\t -~\x80-\xff]*)?\r?$/
 
 export class BodyDecoder {
   readonly #parser: HeadParser
+  readonly #isLenient: boolean
   #state: 'done' | 'plain' | 'size' | 'chunk' | 'chunkEnd' | 'trailers' = 'done'
   #remainingBytes = 0
   /** How much of an incomplete size line is known to have no LF. */
   #seenBytes = 0
 
-  /** @param parser parses the trailers. */
-  constructor(parser: HeadParser) {
+  /**
+   * @param parser parses the trailers.
+   * @param isLenient accepts a bare LF as the end of a line, and white space after a chunk's size. That
+   *   is safe only for responses.
+   */
+  constructor(parser: HeadParser, isLenient = false) {
     this.#parser = parser
+    this.#isLenient = isLenient
   }
 
   /** A body that lasts until the connection closes is never done. */
@@ -61,6 +68,10 @@ export class BodyDecoder {
   #step(bytes: Buffer, start: number, end: number, sink: BodySink): number {
     if (this.#state === 'size') return this.#readSizeLine(bytes, start, end)
     if (this.#state === 'chunkEnd') {
+      if (this.#isLenient && bytes[start] === lf) {
+        this.#state = 'size'
+        return start + 1
+      }
       if (bytes[start] !== cr || (start + 1 < end && bytes[start + 1] !== lf)) {
         throw badMessage('a chunk does not end with CR LF after its declared size')
       }
@@ -71,7 +82,7 @@ export class BodyDecoder {
     if (this.#state === 'trailers') {
       const trailers = this.#parser.parseTrailers(bytes, start, end)
       if (trailers === undefined) return start
-      const trailersEnd = trailers.end
+      const trailersEnd = trailers.repairedEnd ?? trailers.end
       this.#state = 'done'
       sink.onTrailers(trailers)
       return trailersEnd
@@ -95,15 +106,20 @@ export class BodyDecoder {
     let size = 0
     let at = start
     for (let digit; (digit = hexValueOf(bytes[at]!)) >= 0; at++) size = size * 16 + digit
-    if (at === start || at - start > maxSizeDigits || bytes[lineEnd - 1] !== cr) {
-      throw badMessage('a chunk does not start with a hexadecimal size and CR LF')
-    }
-    if (at < lineEnd - 1 && !extensions.test(bytes.toString('latin1', at, lineEnd - 1))) {
-      throw badMessage('the size of a chunk is followed by something that is not an extension')
-    }
+    const isTooLong = this.#isLenient ? size >= 16 ** maxSizeDigits : at - start > maxSizeDigits
+    if (at === start || isTooLong)
+      throw badMessage('a chunk does not start with a hexadecimal size')
+    if (at !== lineEnd - 1 || bytes[at] !== cr) this.#checkLineEnd(bytes, at, lineEnd)
     this.#remainingBytes = size
     this.#state = size === 0 ? 'trailers' : 'chunk'
     return lineEnd + 1
+  }
+
+  /** Checks what stands between a chunk's size and the LF. */
+  #checkLineEnd(bytes: Buffer, start: number, end: number): void {
+    const pattern = this.#isLenient ? lenientLineEnd : strictLineEnd
+    if (pattern.test(bytes.toString('latin1', start, end))) return
+    throw badMessage('the size of a chunk is followed by something other than extensions and CR LF')
   }
 }
 

@@ -79,13 +79,11 @@ export class HeadParser {
     if (seenBytes > 2 && !isFull && !hasEmptyLine(bytes, start + seenBytes - 2, stop)) {
       return undefined
     }
+    this.#seenBytes = 0
     const head = new Head(bytes, start)
     const position = readLine(head, stop)
-    if (position !== incomplete && readFields(head, position, stop)) {
-      this.#seenBytes = 0
-      return head
-    }
-    if (!isFull) return undefined
+    if (position !== incomplete && readFields(head, position, stop)) return head
+    if (!isFull) return void (this.#seenBytes = stop - start)
     if (position === incomplete) {
       throw badMessage(`the first line exceeds ${this.maxBytes} bytes`, 414)
     }

@@ -11,7 +11,7 @@ export const FieldKind = {
   contentLength: 2,
   transferEncoding: 3,
   connection: 4,
-  /** Never forwarded, such as Keep-Alive. */
+  /** Concerns only the next recipient, such as Keep-Alive. */
   hopByHop: 5,
   /** Would be `endToEnd`, but Connection names it. */
   listed: 6,
@@ -26,6 +26,8 @@ export class Head {
   start: number
   /** After the empty line. */
   end = 0
+  /** Set if `bytes` is a corrected copy: where the head ends in the bytes that have arrived. */
+  declare repairedEnd?: number
   /** 0 for HTTP/1.0, and 1 for HTTP/1.1. */
   minorVersion = 1
   /** Of a request. */

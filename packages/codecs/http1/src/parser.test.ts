@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { fuzz, samples } from '../test/support/fuzz.ts'
-import { readNodes, readOurs } from '../test/support/read-messages.ts'
+import { readLeniently, readNodes, readOurs } from '../test/support/read-messages.ts'
 import { BodyDecoder, chunked, FieldKind, HeadParser } from './internal.ts'
 
 const post = (headers: string, body = '') =>
@@ -72,6 +72,49 @@ test('ambiguous and malformed messages are refused, at every split', async () =>
     assert.equal(messages.length, refusedOnlyHere.includes(entry) ? 1 : 0, JSON.stringify(text))
   }
   assert.equal(readOurs('GET / HTTP/1.1\r\n\r\n').refusal, 400)
+})
+
+test('an irregular response is read like its standard form, at every split', () => {
+  const start = 'HTTP/1.1 200 OK\r\nA: b c\r\n'
+  const sized = `${start}Content-Length: 2\r\n\r\nhi`
+  const streamed = `${start}Transfer-Encoding: chunked\r\n\r\n2\r\nhi\r\n0\r\nSum: 1 2\r\n\r\n`
+  const changes: [standard: string, from: string, to: string][] = [
+    [sized, '\r\n', '\n'],
+    [streamed, '\r\n', '\n'],
+    [streamed.replace('Sum: 1 2\r\n', ''), '\r\n', '\n'],
+    [sized, 'HTTP', '\r\nHTTP'],
+    [sized, 'b c', 'b\r\n\t c'],
+    [sized, 'A:', 'A :'],
+    [sized, ': 2', ':\t2'],
+    [sized, ': 2', ': 2, 2\r\ncontent-length: 2'],
+    [sized, ': 2', ': 2\r\nTransfer-Encoding: identity'],
+    [streamed, ' chunked', '\r\n chunked'],
+    [streamed, '\n2\r', '\n2  \r'],
+    [streamed, '\n2\r', '\n0000000000000002 ; a = b\r'],
+    [streamed, ': 1 2', ': 1\r\n 2\r\nContent-Length: 2'],
+  ]
+  for (const [standard, from, to] of changes) {
+    const text = standard.replaceAll(from, to)
+    const expected = readOurs(standard)
+    assert.equal(expected.messages.length, 1)
+    for (const cuts of [everyByte(text), ...everyByte(text).map((cut) => [cut])])
+      assert.deepEqual(readLeniently(text, cuts), expected, JSON.stringify({ text, cuts }))
+  }
+})
+
+test('a response whose end is uncertain stays refused, without a wait for more', () => {
+  const start = 'HTTP/1.1 200 OK\n'
+  for (const [text, refusal] of [
+    ['+OK\r\n', 400],
+    [`${start}Content-Length: 1\nContent-Length: 2\n\n`, 400],
+    [`${start}Content-Length: 1\n 2\n\n`, 400],
+    [`${start}Content-Length: 1\nTransfer-Encoding : chunked\n\n`, 400],
+    [`${start}A: b\rContent-Length: 1\n\n`, 400],
+    [`${start}Transfer-Encoding: chunked\n\n1 2\n`, 400],
+    [`${start}A: ${'b'.repeat(200)}`, 431],
+  ] as const) {
+    assert.deepEqual(readLeniently(text), { messages: [], refusal }, JSON.stringify(text))
+  }
 })
 
 test('node:http frames whatever the parser accepts of random inputs identically', async () => {

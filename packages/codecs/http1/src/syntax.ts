@@ -11,7 +11,7 @@ function tableOf(pattern: RegExp): Uint8Array {
 
 export const tokenBytes: Uint8Array = tableOf(/[\w!#$%&'*+.^`|~-]/)
 export const valueBytes: Uint8Array = tableOf(/[\t -~\x80-\xff]/)
-export const targetBytes: Uint8Array = tableOf(/[!"$-~]/)
+export const targetBytes: Uint8Array = tableOf(/[!"$-~\x80-\xff]/)
 export const methodBytes: Uint8Array = tableOf(/[A-Z_-]/)
 
 /** Returns the position of the first byte that is not in `table`, or else `end`. */

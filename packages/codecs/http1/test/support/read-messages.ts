@@ -2,6 +2,7 @@
 import { createServer, request, type IncomingMessage } from 'node:http'
 import { Duplex } from 'node:stream'
 import { BodyDecoder, HeadParser, isBadMessage, untilClose, type Head } from '../../src/internal.ts'
+import { ResponseParser } from '../../src/response-parser.ts'
 
 export interface Message {
   line: string
@@ -23,8 +24,16 @@ const fieldsOf = (head: Head): string[] =>
 
 /** Stops after a response, or after the last request of a connection. `cuts` end the reads. */
 export function readOurs(text: string, cuts: readonly number[] = [], maxBytes?: number): Reading {
-  const parser = new HeadParser(maxBytes)
-  const decoder = new BodyDecoder(parser)
+  return read(new HeadParser(maxBytes), text, cuts)
+}
+
+export function readLeniently(text: string, cuts: readonly number[] = []): Reading {
+  return read(new ResponseParser(200), text, cuts)
+}
+
+function read(parser: HeadParser, text: string, cuts: readonly number[]): Reading {
+  const isLenient = parser instanceof ResponseParser
+  const decoder = new BodyDecoder(parser, isLenient)
   const messages: Message[] = []
   let head: Head | undefined
   let message!: Message
@@ -37,11 +46,12 @@ export function readOurs(text: string, cuts: readonly number[] = [], maxBytes?: 
   // The bytes around the range must never be read, so they would complete a head.
   const bytes = Buffer.alloc(text.length + 5)
   const readHead = (end: number): Head | undefined => {
-    const next = isResponse(text)
-      ? parser.parseResponse(bytes, position, end, 'GET')
-      : parser.parseRequest(bytes, position, end)
+    const next =
+      isLenient || isResponse(text)
+        ? parser.parseResponse(bytes, position, end, 'GET')
+        : parser.parseRequest(bytes, position, end)
     if (next === undefined) return undefined
-    position = next.end
+    position = next.repairedEnd ?? next.end
     const line = `${next.status || `${next.method} ${next.detach().target}`} 1.${next.minorVersion}`
     message = { line, headers: fieldsOf(next), body: '', trailers: [] }
     decoder.start(next.bodyLength)

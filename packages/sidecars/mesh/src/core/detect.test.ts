@@ -11,6 +11,7 @@ const samples = [
   ['http2', 'PRI * HTTP/2.0\r\n\r\nSM'],
   ['http1', 'PRINT /a?b HTTP/1.1\r\n'],
   ['http1', '\r\nGET / HTTP/1.0\r\n'],
+  ['http1', 'GET /voil\xc3\xa0 HTTP/1.1\r\n'],
   ['tcp', 'GET key\r\n'],
   ['tcp', '*1\r\n$4\r\nPING\r\n'],
   ['tcp', '\xda\xda\x01'],

@@ -21,7 +21,7 @@ export function detectProtocol(bytes: Buffer, end: number): Protocol | 'tls' | u
   if (text.startsWith(http2Preface)) return 'http2'
   if (http2Preface.startsWith(text)) return undefined
   // The version is awaited, because text protocols such as Redis also start with "GET ".
-  if (/^(?:\r\n)?[A-Z_-]{1,20} \S+ HTTP\//.test(text)) return 'http1'
-  if (!/^(?:\r\n?)?(?:[A-Z_-]{1,20}(?: \S*(?: [HTP]{0,4})?)?)?$/.test(text)) return 'tcp'
+  if (/^(?:\r\n)?[A-Z_-]{1,20} [!-\xff]+ HTTP\//.test(text)) return 'http1'
+  if (!/^(?:\r\n?)?(?:[A-Z_-]{1,20}(?: [!-\xff]*(?: [HTP]{0,4})?)?)?$/.test(text)) return 'tcp'
   return end < maxRequestLineBytes ? undefined : 'http1'
 }

@@ -1,5 +1,5 @@
 /** The HTTP/1.1 connections to one endpoint. Each carries one request at a time. */
-import { BodyDecoder, HeadParser, isBadMessage, untilClose } from '@settee/http1/internal'
+import { BodyDecoder, isBadMessage, ResponseParser, untilClose } from '@settee/http1/internal'
 import type { BodySink, Head } from '@settee/http1/internal'
 import type { Cause } from '../core/failure.ts'
 import type { Link, LinkHandler } from '../net/link.ts'
@@ -100,8 +100,8 @@ class Pool implements ConnectionPool {
 export class UpstreamConnection implements LinkHandler {
   readonly link: Link
   readonly #pool: Pool
-  readonly #parser = new HeadParser()
-  readonly #body = new BodyDecoder(this.#parser)
+  readonly #parser = new ResponseParser()
+  readonly #body = new BodyDecoder(this.#parser, true)
   #receiver: Receiver | undefined
   #tunnel: LinkHandler | undefined
   #state: 'silent' | 'head' | 'body' | 'bodyUntilClose' | 'done' = 'done'
@@ -215,7 +215,7 @@ export class UpstreamConnection implements LinkHandler {
     while (this.#state === 'head') {
       const head = this.#parser.parseResponse(bytes, position, end, receiver.method)
       if (head === undefined) return position
-      position = head.end
+      position = head.repairedEnd ?? head.end
       if (head.status >= 200) this.#startBody(head)
       receiver.onHead(head)
       if (this.#receiver === receiver) continue

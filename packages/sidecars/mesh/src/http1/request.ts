@@ -105,7 +105,7 @@ export class Request {
 
   /** Returns a failure if the target is not a safe path. */
   setTarget(target: string): Failure | undefined {
-    if (/^\/[!-~]*$/.test(target)) return this.#readPath(target)
+    if (/^\/[!-~\x80-\xff]*$/.test(target)) return this.#readPath(target)
     return createFailure('BAD_REQUEST', `${quote(target)} is not a path`)
   }
 
