@@ -42,8 +42,10 @@ const RouteRow = v.object({
   name: text,
   listener: text,
   match: text,
-  /** The upstreams, with their weights if there are several. */
+  /** The upstreams, with their weights if there are several; or else the answer as text. */
   to: text,
+  /** Set if the route responds itself. */
+  answer: v.optional(v.object({ kind: v.picklist(['respond', 'redirect']), status: count })),
   requestCount: count,
   failureCount: count,
   /** The last failure that the sidecar has caused; empty if there was none. */

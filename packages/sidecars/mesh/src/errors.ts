@@ -32,6 +32,10 @@ export const meshErrors = {
     retryable: true,
     summary: 'A rate limit or circuit breaker has refused the request. It was not forwarded.',
   },
+  SETTEE_MESH_ROUTE_REFUSED: {
+    retryable: false,
+    summary: 'The route of the call has "respond" or "redirect". The call was not forwarded.',
+  },
   SETTEE_MESH_FILTER_REFUSED: {
     retryable: false,
     summary: 'A filter has refused the request. It was not forwarded.',

@@ -28,6 +28,12 @@ export const metrics = defineMetrics({
     summary: 'Client connections that the sidecar closed because of a limit or invalid input.',
     labels: ['listener'],
   },
+  settee_mesh_access_log_dropped_total: {
+    type: 'counter',
+    summary:
+      'Lines of access logs that were lost. The destination was "slow", or a write "failed".',
+    labels: ['cause'],
+  },
   settee_mesh_filter_value: {
     type: 'gauge',
     summary: 'A counter or gauge that a WebAssembly filter has defined.',

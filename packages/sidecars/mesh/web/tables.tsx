@@ -31,7 +31,12 @@ export function RoutesPanel({ report }: Props): ReactNode {
       title: t('match'),
       render: (row) => wrap(row.match || (row.to && t('matchesAll'))),
     },
-    { key: 'to', title: t('upstream'), render: (row) => wrap(row.to) },
+    {
+      key: 'to',
+      title: t('upstream'),
+      render: ({ to, answer }) =>
+        wrap(answer ? t(answer.kind, { status: String(answer.status) }) : to),
+    },
     {
       key: 'requests',
       title: t('requests'),

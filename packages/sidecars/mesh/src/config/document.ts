@@ -10,6 +10,7 @@ import {
 } from '@settee/kit/internal'
 import { checkApplication } from '../application/checks.ts'
 import { badConfig } from '../errors.ts'
+import { readAccessLogs } from './access-logs.ts'
 import { readApplication } from './application.ts'
 import { advise, Field, type Origin } from './field.ts'
 import { filesIn, unresolvedFiles, type Files } from './files.ts'
@@ -74,16 +75,27 @@ function readDocument(value: unknown, origin: Origin, files: Files): MeshDocumen
 }
 
 function readConfig(root: Field, files: Files): MeshConfig {
-  const keys = root.keys(['listeners', 'upstreams', 'application', 'limits', 'rules', 'tracing'])
+  const keys = root.keys([
+    'listeners',
+    'upstreams',
+    'application',
+    'limits',
+    'rules',
+    'tracing',
+    'accessLog',
+  ])
   const upstreams = keys.upstreams.entries().map((one) => readUpstream(one, files))
   const routeNames = new Set<string>()
+  const accessLogs = keys.accessLog.optional((one) => readAccessLogs(one, files))
   const listeners: ListenerConfig[] = []
   for (const field of keys.listeners.entries()) {
     const listener = readListener(field, { upstreams, routeNames }, files)
     checkAddress(field.get('address'), listener, listeners, upstreams)
-    listeners.push(listener)
+    listeners.push({ ...listener, accessLogs: listener.accessLogs ?? accessLogs })
   }
   if (listeners.length === 0) keys.listeners.refuse('must contain at least one listener')
+  if (keys.listeners.entries().every((one) => one.get('accessLog').isSet))
+    keys.accessLog.refuseIfSet('each listener has its own "accessLog"')
   const routes = listeners.flatMap((listener) => listener.routes)
   const targets = routes.flatMap(({ to, mirror }) => [...to, ...(mirror ? [mirror] : [])])
   const filters = listeners.flatMap((listener) => listener.filters)
@@ -108,7 +120,15 @@ function readConfig(root: Field, files: Files): MeshConfig {
   return config
 }
 
-const listenerKeys = ['address', 'protocols', 'tls', 'intercept', 'filters', 'routes'] as const
+const listenerKeys = [
+  'address',
+  'protocols',
+  'tls',
+  'intercept',
+  'filters',
+  'routes',
+  'accessLog',
+] as const
 
 function readListener(
   field: Field,
@@ -123,6 +143,7 @@ function readListener(
     protocols: readProtocols(keys.protocols) ?? (['bolt', 'dubbo', 'http1', 'http2'] as const),
     tls: keys.tls.optional((one) => readServerTls(one, files)),
     intercept: keys.intercept.optional((one) => one.oneOf(['redirect', 'tproxy'])),
+    accessLogs: keys.accessLog.optional((one) => readAccessLogs(one, files)),
     filters: keys.filters.list().map((one) => readFilter(one, files, scope.upstreams)),
   }
   return { ...listener, routes: readRoutes(field, { ...scope, listener }) }

@@ -9,12 +9,15 @@ export interface Files {
   pem(field: Field): string
   /** Returns the absolute path of a module. */
   module(field: Field): string
+  /** Returns the absolute path of an access log. @param path replaces the field's text. */
+  logFile?(field: Field, path?: string): string
 }
 
 /** Leaves all paths as they are written. */
 export const unresolvedFiles: Files = {
   pem: (field) => field.nonEmptyText(),
   module: (field) => field.nonEmptyText(),
+  logFile: (field, path = field.nonEmptyText()) => path,
 }
 
 /** @param onPath is told of each file before it is read. */
@@ -38,6 +41,7 @@ export function filesIn(dir: string, onPath: (path: string) => void = () => {}):
       if (beginCount > 0 && beginCount === text.match(/-----END [^-\n]+-----/g)?.length) return text
       return field.refuse(`is unusable: ${path} is not a complete PEM file`)
     },
+    logFile: (field, path = field.nonEmptyText()) => resolve(dir, path),
     module(field) {
       const path = resolve(dir, field.nonEmptyText())
       onPath(path)

@@ -37,7 +37,68 @@ export interface ListenerConfig {
   readonly filters: readonly FilterConfig[]
   /** The first route that matches is used. */
   readonly routes: readonly RouteConfig[]
+  readonly accessLogs?: readonly AccessLogConfig[] | undefined
 }
+
+export interface AccessLogConfig {
+  /** `stdout`, `stderr`, or the absolute path of a file. */
+  readonly to: string
+  readonly format: AccessLogFormat
+  /** Of the lines that wait for the destination. Further ones are dropped. */
+  readonly maxBufferBytes: number
+}
+
+export const defaultLogBufferBytes: number = 4 * 2 ** 20
+
+export type AccessLogFormat =
+  /** `texts` stand before, between and after the fields. */
+  | {
+      readonly kind: 'text'
+      readonly texts: readonly string[]
+      readonly fields: readonly AccessLogField[]
+    }
+  | { readonly kind: 'json'; readonly entries: readonly (readonly [key: string, AccessLogField])[] }
+
+export type AccessLogField =
+  | { readonly name: AccessLogFieldName | MosnLogFieldName }
+  | { readonly name: 'header' | 'responseHeader'; readonly header: string }
+
+export const accessLogFieldNames = [
+  'time',
+  'listener',
+  'client',
+  'clientPort',
+  'localAddress',
+  'destination',
+  'subject',
+  'caller',
+  'protocol',
+  'host',
+  'service',
+  'method',
+  'path',
+  'query',
+  'tag',
+  'xid',
+  'traceId',
+  'route',
+  'upstream',
+  'endpoint',
+  'attempts',
+  'status',
+  'grpcStatus',
+  'outcome',
+  'error',
+  'reason',
+  'durationMs',
+  'responseMs',
+  'bytesReceived',
+  'bytesSent',
+] as const
+export type AccessLogFieldName = (typeof accessLogFieldNames)[number]
+/** Values in MOSN's notation, which only a translated format has. */
+export type MosnLogFieldName =
+  `mosn${'Time' | 'Protocol' | 'Client' | 'Target' | 'Status' | 'Flag' | 'Forward' | 'Response' | 'Duration'}`
 
 export interface FilterConfig {
   readonly module: string
@@ -109,7 +170,7 @@ export interface RouteConfig {
   /** Unique in the configuration. It labels metrics, and is the resource of guard's rules. */
   readonly name: string
   readonly match: RouteMatch
-  /** At least one weight is above 0. */
+  /** At least one weight is above 0, unless the route has an `answer`. */
   readonly to: readonly { readonly upstream: string; readonly weight: number }[]
   /** Covers all attempts. A shorter deadline of the caller wins; 0 leaves it to the caller. */
   readonly timeoutMs: number
@@ -121,6 +182,47 @@ export interface RouteConfig {
   readonly setHeaders?: Readonly<Record<string, string | null>> | undefined
   /** Replaces the part of an HTTP path that `match.path.prefix` has matched. */
   readonly rewritePrefix?: string | undefined
+  /** Set if the route responds itself, and forwards nothing. */
+  readonly answer?: RouteAnswer | undefined
+  /** They apply to HTTP/1.1 and HTTP/2. */
+  readonly responseHeaders?: HeaderChanges | undefined
+  readonly pathLimits?: PathLimits | undefined
+}
+
+export type RouteAnswer = FixedAnswer | Redirect
+
+export interface FixedAnswer {
+  readonly kind: 'respond'
+  readonly status: number
+  readonly body: string
+}
+
+/** Without `url`, the location is the request's own, with the parts that are set here. */
+export interface Redirect {
+  readonly kind: 'redirect'
+  readonly status: number
+  readonly url?: string | undefined
+  readonly scheme?: string | undefined
+  readonly host?: string | undefined
+  readonly path?: string | undefined
+  /** Replaces the part of the path that `match.path.prefix` has matched. */
+  readonly prefix?: string | undefined
+  readonly dropsQuery?: boolean | undefined
+}
+
+/** Names are in lower case. A header that is replaced is in both lists. */
+export interface HeaderChanges {
+  readonly removed: readonly string[]
+  readonly added: readonly (readonly [name: string, value: string])[]
+}
+
+/** MOSN's flow control. For these HTTP/1.1 requests, the resource of rules is not the route. */
+export interface PathLimits {
+  /** Whether the resource is the decoded path, or the target as it was sent. */
+  readonly key: 'path' | 'target'
+  readonly resources: readonly string[]
+  /** The response to a request that a rule refuses. */
+  readonly refusal: FixedAnswer
 }
 
 export interface RetryConfig {

@@ -1,6 +1,7 @@
 /** Reads the routes of one listener. */
 import { isFields, messageOf } from '@settee/kit/internal'
 import { quote } from '../core/failure.ts'
+import { readAnswer, readResponseHeaders } from './answers.ts'
 import { advise, type Field } from './field.ts'
 import { defaultRetry } from './model.ts'
 import type { ListenerConfig, Protocol, RetryConfig, RouteConfig, RouteMatch } from './model.ts'
@@ -37,7 +38,8 @@ const conditions = {
 } as const satisfies Record<string, readonly Protocol[]>
 const lowerCaseMethod = /^(get|head|post|put|patch|delete|options)$/
 const conditionNames = Object.keys(conditions) as (keyof typeof conditions)[]
-const actionNames = ['to', 'timeoutMs', 'retry', 'mirror', 'hashHeader', 'setHeaders'] as const
+const forwardingNames = ['to', 'timeoutMs', 'retry', 'mirror', 'hashHeader', 'setHeaders'] as const
+const actionNames = [...forwardingNames, 'respond', 'redirect', 'responseHeaders'] as const
 const routeKeys = [
   ...conditionNames,
   ...actionNames,
@@ -68,10 +70,13 @@ export function readProtocols(field: Field): Protocol[] | undefined {
 
 export function readRoutes(listener: Field, scope: RouteScope): RouteConfig[] {
   const routes: RouteConfig[] = []
+  const lastAction = ['to', 'respond', 'redirect']
+    .map((key) => listener.get(key))
+    .find(({ isSet }) => isSet)
   const add = (field: Field, match: RouteMatch, name?: string): void => {
     const earlier = routes.find((route) => covers(route.match, match, scope.listener.protocols))
     if (earlier !== undefined) {
-      const subject = field === listener ? field.get('to') : field
+      const subject = field === listener ? lastAction! : field
       subject.refuseIfSet(`the earlier route "${earlier.name}" takes all its requests`)
     }
     const route = readAction(field, match, name ?? nameOf(match, scope.listener.name), scope)
@@ -84,7 +89,7 @@ export function readRoutes(listener: Field, scope: RouteScope): RouteConfig[] {
     const name = field.keys(routeKeys).name.optional((one) => one.name())
     add(field, readMatch(field, scope), name)
   }
-  if (listener.get('to').isSet) add(listener, {})
+  if (lastAction !== undefined) add(listener, {})
   else for (const key of actionNames) listener.get(key).refuseIfSet('the listener has no "to"')
   if (routes.length === 0) listener.refuse('needs "to" with the name of an upstream, or "routes"')
   return routes
@@ -184,6 +189,39 @@ function covers(earlier: RouteMatch, later: RouteMatch, all: readonly Protocol[]
 }
 
 function readAction(route: Field, match: RouteMatch, name: string, scope: RouteScope): RouteConfig {
+  const served = protocolsOf(match, scope.listener.protocols)
+  needProtocol(route.get('responseHeaders'), withPath, served)
+  const responseHeaders = route.get('responseHeaders').optional(readResponseHeaders)
+  const answer = readAnswer(route, match)
+  if (answer === undefined)
+    return {
+      ...readForwarding(route, match, name, scope),
+      ...(responseHeaders && { responseHeaders }),
+    }
+  for (const key of [...forwardingNames, 'rewritePrefix'])
+    route.get(key).refuseIfSet(`the route has "${answer.kind}", and forwards nothing`)
+  const unfit = served.filter(
+    (one) => !(answer.status < 400 ? withPath : withHeaders).includes(one),
+  )
+  if (unfit.length > 0) {
+    const reason = unfit.includes('tcp')
+      ? 'plain TCP has no responses'
+      : 'a call can only be refused, with a status from 400'
+    route
+      .get(answer.kind)
+      .refuse(
+        `cannot apply to ${formatProtocols(unfit)}, because ${reason}; limit the route with "protocols" or "path"`,
+      )
+  }
+  return { name, match, to: [], timeoutMs: 0, retry: defaultRetry, answer, responseHeaders }
+}
+
+function readForwarding(
+  route: Field,
+  match: RouteMatch,
+  name: string,
+  scope: RouteScope,
+): RouteConfig {
   const protocols = match.protocols ?? scope.listener.protocols
   for (const key of ['mirror', 'hashHeader', 'setHeaders'])
     needProtocol(route.get(key), withHeaders, protocols)
@@ -225,7 +263,7 @@ function readUpstreamName(field: Field, name: string, { upstreams, listener }: R
 }
 
 function readTargets(field: Field, scope: RouteScope): RouteConfig['to'] {
-  if (!field.isSet) field.refuse('is missing; name an upstream')
+  if (!field.isSet) field.refuse('is missing; name an upstream, or write "respond" or "redirect"')
   if (!isFields(field.value))
     return [{ upstream: readUpstreamName(field, field.text(), scope), weight: 1 }]
   const targets = field.entries().map((one) => ({

@@ -36,7 +36,11 @@ export interface Failure {
    * that a caller takes as "not executed", such as Bolt's "thread pool busy".
    */
   readonly mayHaveRun: boolean
-  /** A proxy-wasm filter's own answer. In HTTP it replaces the code and the message. */
+  /** Set if a route is configured to respond like this, so that nothing has gone wrong. */
+  readonly isAnswer?: true
+  /** What a route adds to the HTTP headers of a failure that has no `response`. */
+  readonly addedHeaders?: readonly (readonly [name: string, value: string])[]
+  /** A route's or proxy-wasm filter's own answer. In HTTP it replaces the code and the message. */
   readonly response?: {
     readonly headers: readonly (readonly [name: string, value: string])[]
     readonly body: Buffer

@@ -1,5 +1,6 @@
 /** A Bolt or Dubbo request. It keeps a copy of its frame until it has ended. */
 import { messageOf } from '@settee/kit/internal'
+import type { LogEntry } from '../access-log/entry.ts'
 import { createFailure, type Failure } from '../core/failure.ts'
 import type { Link } from '../net/link.ts'
 import { Exchange } from '../proxy/exchange.ts'
@@ -67,6 +68,7 @@ export abstract class FrameCall extends Exchange {
   /** Routes the request, unless `failure` is given. */
   begin(failure?: Failure): void {
     let timeoutMs = 0
+    if (this.logEntry !== undefined) this.logEntry.received.bytes = this.arrivedBytes
     try {
       timeoutMs = this.read()
     } catch (error) {
@@ -108,8 +110,16 @@ export abstract class FrameCall extends Exchange {
       return this.fail(failure)
     }
     this.writeResponse(this.#caller.link, bytes, start, end)
+    if (this.logEntry !== undefined) this.#logResponse(this.logEntry, bytes, start, end)
     this.finish(verdict !== 'ok')
     this.#release()
+  }
+
+  #logResponse(entry: LogEntry, bytes: Buffer, start: number, end: number): void {
+    // The first byte of a Bolt frame is its version, and v2 has two more bytes before the status.
+    const isBolt = this.protocol === 'bolt'
+    entry.onResponse(isBolt ? bytes.readUInt16BE(start + 8 + 2 * bytes[start]!) : bytes[start + 3]!)
+    entry.sent.bytes = end - start
   }
 
   /** A one-way request ends when it has been written. */

@@ -1,6 +1,7 @@
 /** A client's HTTP/1.1 connection. It runs one request at a time, so responses keep their order. */
 import { BodyDecoder, HeadParser, isBadMessage } from '@settee/http1/internal'
 import type { Timer } from '@settee/kit/internal'
+import type { LogEntry } from '../access-log/entry.ts'
 import { createFailure } from '../core/failure.ts'
 import type { LinkHandler } from '../net/link.ts'
 import { LinkDownstream, type Downstream } from '../proxy/downstream.ts'
@@ -23,6 +24,7 @@ class Http1Downstream extends LinkDownstream implements Client {
   readonly #body = new BodyDecoder(this.#parser)
   #exchange: Http1Exchange | undefined
   #tunnel: LinkHandler | undefined
+  #tunnelLogEntry: LogEntry | undefined
   #isHeld = false
   #isDraining = false
   #drainedCount = 0
@@ -77,9 +79,10 @@ class Http1Downstream extends LinkDownstream implements Client {
   }
 
   startTunnel(upstream: UpstreamConnection): void {
+    const entry = (this.#tunnelLogEntry = this.#exchange?.logEntry)
     this.#exchange = undefined
-    this.#tunnel = copyBytes(this.link, upstream.link)
-    upstream.tunnel(copyBytes(upstream.link, this.link))
+    this.#tunnel = copyBytes(this.link, upstream.link, entry?.received)
+    upstream.tunnel(copyBytes(upstream.link, this.link, entry?.sent))
     this.link.resume()
     if (this.link.hasEnded) this.#tunnel.onEnd()
   }
@@ -118,6 +121,7 @@ class Http1Downstream extends LinkDownstream implements Client {
     this.#drainTimer?.cancel()
     this.#exchange?.cancel()
     this.#tunnel?.onClose(error)
+    this.#tunnelLogEntry?.write()
   }
 
   override sweep(nowMs: number): void {
@@ -176,7 +180,7 @@ class Http1Downstream extends LinkDownstream implements Client {
     const { listener } = this.source
     const message = `sidecar "${listener.runtime.name}": ${reason}`
     const failure = createFailure('BAD_REQUEST', message, httpStatus)
-    listener.reportRefusal(this.source, reason)
+    listener.reportRefusal(this.source, reason, httpStatus)
     writeFailure(this.link, failure, '', 'connection: close\r\n')
     this.#close()
   }

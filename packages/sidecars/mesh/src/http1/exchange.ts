@@ -2,6 +2,7 @@
 import { chunked, type BodySink, type Head } from '@settee/http1/internal'
 import { writeTrace, type Span } from '@settee/kit/internal'
 import { currentRoutingTag, hasStrictTag } from '@settee/rpc/internal/routing'
+import type { ByteCount } from '../access-log/entry.ts'
 import { createFailure, quote, type Cause, type Failure } from '../core/failure.ts'
 import { hostOf } from '../core/http-target.ts'
 import type { RequestHead } from '../core/request.ts'
@@ -102,6 +103,10 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
     this.request.set(name, value)
   }
 
+  override readTarget(): string {
+    return this.request.target
+  }
+
   override describeHead(): RequestHead {
     return this.request.describe()
   }
@@ -115,6 +120,7 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
 
   onContent(bytes: Buffer, start: number, end: number): void {
     if (this.isDone) return
+    if (this.logEntry !== undefined) this.logEntry.received.bytes += end - start
     this.#hasContinued = true
     this.#progressMs = undefined
     if (this.upstream !== undefined) this.#writeContent(this.upstream.link, bytes, start, end)
@@ -197,9 +203,15 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
       this.#framing = isOld ? 'close' : 'chunks'
       this.isEventStream = /^text\/event-stream/i.test(head.get('content-type') ?? '')
     }
-    this.responseSink = new ResponseWriter(link, this.#framing === 'chunks')
+    this.logEntry?.onResponse(head.status, head)
+    this.responseSink = new ResponseWriter(link, this.#framing === 'chunks', this.logEntry?.sent)
     const coding = this.#framing === 'chunks' ? 'transfer-encoding: chunked\r\n' : ''
-    writeResponseHead(link, head, coding + this.#decideConnection())
+    writeResponseHead(
+      link,
+      head,
+      coding + this.#decideConnection(),
+      this.route!.config.responseHeaders,
+    )
   }
 
   onPartialResponse(): void {
@@ -382,7 +394,14 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
       this.abortAttempt()
       return this.failAttempt('BAD_RESPONSE', 'switched to a protocol that was not requested')
     }
-    writeResponseHead(this.client.link, head, 'connection: upgrade\r\nupgrade: websocket\r\n')
+    writeResponseHead(
+      this.client.link,
+      head,
+      'connection: upgrade\r\nupgrade: websocket\r\n',
+      this.route!.config.responseHeaders,
+    )
+    this.logEntry?.onResponse(head.status, head)
+    this.logEntry?.startTunnel()
     this.finish(false)
     this.client.startTunnel(this.upstream!)
   }
@@ -407,13 +426,16 @@ class ResponseWriter implements BodySink {
   trailers: Head | undefined
   readonly #link: Link
   readonly #isChunked: boolean
+  readonly #count: ByteCount | undefined
 
-  constructor(link: Link, isChunked: boolean) {
+  constructor(link: Link, isChunked: boolean, count: ByteCount | undefined) {
+    this.#count = count
     this.#link = link
     this.#isChunked = isChunked
   }
 
   onContent(bytes: Buffer, start: number, end: number): void {
+    if (this.#count !== undefined) this.#count.bytes += end - start
     if (this.#isChunked) writeChunk(this.#link, bytes, start, end)
     else this.#link.write(bytes, start, end)
   }

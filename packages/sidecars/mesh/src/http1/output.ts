@@ -1,5 +1,6 @@
 /** Writes the parts of HTTP/1.1 messages into a link. */
 import { FieldKind, type Head } from '@settee/http1/internal'
+import type { HeaderChanges } from '../config/model.ts'
 import type { Failure } from '../core/failure.ts'
 import type { Link } from '../net/link.ts'
 
@@ -27,13 +28,26 @@ export function writeFields(link: Link, head: Head, start: number, filter: Field
 }
 
 /** @param lines replace the hop-by-hop headers. */
-export function writeResponseHead(link: Link, head: Head, lines: string): void {
+export function writeResponseHead(
+  link: Link,
+  head: Head,
+  lines: string,
+  changes?: HeaderChanges,
+): void {
   const position = link.reserve(0)
-  writeFields(link, head, head.start, responseFilter)
+  writeFields(link, head, head.start, changes === undefined ? responseFilter : filterOf(changes))
   // The version is that of the proxy, "HTTP/1.1".
   link.output[position + 7] = 49
+  if (changes !== undefined) link.writeLatin1(formatFields(changes.added))
   if (lines !== '') link.writeLatin1(lines)
   writeLineEnd(link)
+}
+
+function filterOf({ removed }: HeaderChanges): FieldFilter {
+  return {
+    keepsField: (head, index) =>
+      responseFilter.keepsField(head, index) && !removed.includes(head.nameAt(index)),
+  }
 }
 
 /** The fields that `writeResponseHead` forwards. */
@@ -61,11 +75,19 @@ export function writeLastChunk(link: Link, trailers: Head | undefined): void {
 }
 
 const reasons: Record<number, string> = {
+  200: 'OK',
+  204: 'No Content',
+  301: 'Moved Permanently',
+  302: 'Found',
+  303: 'See Other',
+  307: 'Temporary Redirect',
+  308: 'Permanent Redirect',
   400: 'Bad Request',
   401: 'Unauthorized',
   403: 'Forbidden',
   404: 'Not Found',
   408: 'Request Timeout',
+  410: 'Gone',
   413: 'Content Too Large',
   414: 'URI Too Long',
   429: 'Too Many Requests',
@@ -79,7 +101,7 @@ const reasons: Record<number, string> = {
 }
 
 export function writeFailure(link: Link, failure: Failure, method: string, lines: string): void {
-  const { httpStatus, code, message, response } = failure
+  const { httpStatus, code, message, response, addedHeaders = [] } = failure
   if (response !== undefined) {
     const hasBody = httpStatus !== 204 && httpStatus !== 304
     const length = hasBody ? `content-length: ${response.body.length}\r\n` : ''
@@ -97,7 +119,7 @@ export function writeFailure(link: Link, failure: Failure, method: string, lines
   link.writeLatin1(
     `HTTP/1.1 ${httpStatus} ${reasons[httpStatus] ?? 'Refused'}\r\nsettee-error: ${code}\r\n` +
       'content-type: text/plain; charset=utf-8\r\nx-content-type-options: nosniff\r\n' +
-      `cache-control: no-store\r\ncontent-length: ${body.length}\r\n${lines}\r\n`,
+      `cache-control: no-store\r\ncontent-length: ${body.length}\r\n${formatFields(addedHeaders)}${lines}\r\n`,
   )
   if (method !== 'HEAD') link.write(body)
 }

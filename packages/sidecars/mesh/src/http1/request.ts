@@ -55,6 +55,11 @@ export class Request {
       head.get('upgrade')?.toLowerCase() === 'websocket'
   }
 
+  /** The path and the query; or what the client has sent, if that is no path. */
+  get target(): string {
+    return this.sentPath === '' ? this.head.target : this.sentPath + this.#query
+  }
+
   /** Empty unless the request has a trace. */
   get trace(): TraceContext {
     return this.#readContext(traceHeaders)

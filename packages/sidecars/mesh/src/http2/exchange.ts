@@ -9,6 +9,7 @@ import type { PendingCalls } from '@settee/wire/internal'
 import { createFailure, type Failure } from '../core/failure.ts'
 import { isWorthRepeating, notExecutedHeader } from '../core/failure.ts'
 import type { RequestHead } from '../core/request.ts'
+import { changeRawHeaders } from '../core/response-headers.ts'
 import type { Source } from '../proxy/listener-state.ts'
 import type { Endpoint } from '../upstream/endpoint.ts'
 import { sendToMirror } from './mirror.ts'
@@ -297,7 +298,9 @@ export class Http2Exchange extends Http2Request implements StreamUser {
   ): void {
     try {
       const sent = this.runtime.interceptor?.changeHeaders(this, raw) ?? raw
-      this.#client.respond(toSendable(sent, head), isLast ? endStream : withTrailers)
+      const changed = changeRawHeaders(sent, this.route!.config.responseHeaders)
+      this.#client.respond(toSendable(changed, head), isLast ? endStream : withTrailers)
+      this.logEntry?.onHttp2Headers(head)
     } catch (error) {
       this.abortAttempt()
       return this.failAttempt('BAD_RESPONSE', `sent invalid headers: ${messageOf(error)}`)
@@ -309,6 +312,7 @@ export class Http2Exchange extends Http2Request implements StreamUser {
   protected passResponseData(chunk: Buffer, upstream: ClientHttp2Stream): void {
     if (this.#client.writableEnded) return
     this.#responseBlockedMs = Infinity
+    if (this.logEntry !== undefined) this.logEntry.sent.bytes += chunk.length
     if (this.#client.write(chunk) || this.#hasResponseEnded) return
     upstream.pause()
     this.#client.once('drain', Http2Exchange.#resumeResponse)
@@ -316,6 +320,7 @@ export class Http2Exchange extends Http2Request implements StreamUser {
 
   protected passResponseEnd(trailers: IncomingHttpHeaders, upstream: ClientHttp2Stream): void {
     this.#responseTrailers = trailers
+    this.logEntry?.onHttp2Headers(trailers)
     const delay = this.runtime.interceptor?.delayResponse(this)
     if (delay === undefined) return this.#endResponse(upstream)
     this.abortAttempt()
@@ -362,6 +367,7 @@ export class Http2Exchange extends Http2Request implements StreamUser {
   }
 
   protected passRequestData(chunk: Buffer): void {
+    if (this.logEntry !== undefined) this.logEntry.received.bytes += chunk.length
     const upstream = this.#upstream
     if (this.#kept !== undefined) this.#keep(this.#kept, chunk)
     if (upstream === undefined || upstream.writableEnded) return

@@ -71,6 +71,10 @@ export abstract class Http2Request extends Exchange {
     return headerText(this.headers, 'tx_xid').split(',', 1)[0]!
   }
 
+  override readTarget(): string {
+    return this.headers[':path'] ?? ''
+  }
+
   header(name: string): string | undefined {
     const lowerName = name.toLowerCase()
     const value = this.headers[lowerName === 'host' ? this.#hostName() : lowerName]

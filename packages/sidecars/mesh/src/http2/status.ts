@@ -58,9 +58,9 @@ export function describeInGrpc(failure: Failure): Record<string, string> {
   }
 }
 
-/** Returns the headers of a filter's own answer, in the form that `node:http2` accepts. */
-export function headersOf({ response }: Failure): OutgoingHttpHeaders {
-  const groups = Map.groupBy(response?.headers ?? [], ([name]) => name)
+/** Returns the headers of an own answer, or those that a route adds, in the form that `node:http2` accepts. */
+export function headersOf({ response, addedHeaders = [] }: Failure): OutgoingHttpHeaders {
+  const groups = Map.groupBy(response?.headers ?? addedHeaders, ([name]) => name)
   return Object.fromEntries(
     groups.entries().map(([name, pairs]) => {
       const values = pairs.map(([, value]) => value)

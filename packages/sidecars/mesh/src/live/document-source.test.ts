@@ -28,3 +28,26 @@ test('a document stays within the folder and the hosts that the flags allow', as
   await assert.rejects(read({ tls: { ...tls, key: pem } }), /contains a private key/)
   await assert.rejects(read({ tls, address: '0.0.0.0:0' }), /--document-hosts 0\.0\.0\.0/)
 })
+
+test('a document writes access logs only to a stream, or into the folder for them', async (t) => {
+  const { dir, write } = createFolder(t)
+  write('logs/old.log', '')
+  symlinkSync('../missing', join(dir, 'logs/link.log'))
+  const read = async (accessLog: string, logDir = join(dir, 'logs')) => {
+    const text = JSON.stringify({ accessLog, listeners: { in: { address: 0, respond: 404 } } })
+    const flags = {
+      'document-dir': dir,
+      'document-log-dir': logDir,
+      'document-hosts': '',
+      'check-every': 0,
+    }
+    const { config } = await documentSource(text, flags, createManualClock()).read()
+    return config.listeners[0]!.accessLogs![0]!.to
+  }
+  assert.equal(await read('stdout', ''), 'stdout')
+  for (const name of ['old.log', 'new.log']) assert.equal(await read(name), join(dir, 'logs', name))
+  await assert.rejects(read('a.log', ''), /no --document-log-dir/)
+  for (const path of ['../a.log', join(dir, 'a.log'), 'below/a.log', 'filter.mjs'])
+    await assert.rejects(read(path), /directly in/)
+  await assert.rejects(read('link.log'), /names a link/)
+})

@@ -2,8 +2,8 @@
  * A configuration that the control plane has published. Whoever may publish settings must not gain
  * more on this machine than the sidecar's own flags allow.
  */
-import { realpathSync } from 'node:fs'
-import { isAbsolute, relative, resolve, sep } from 'node:path'
+import { lstatSync, realpathSync } from 'node:fs'
+import { dirname, isAbsolute, relative, resolve, sep } from 'node:path'
 import type { Clock } from '@settee/kit/internal'
 import { isLoopback } from '@settee/wire/internal'
 import { documentKey } from '../api.ts'
@@ -15,7 +15,8 @@ import { createFileWatch } from '../run/file-source.ts'
 import type { MeshSettings } from '../run/settings.ts'
 import type { ConfigSource } from '../run/source.ts'
 
-type Flags = Pick<MeshSettings, 'document-dir' | 'document-hosts' | 'check-every'>
+type Flags = Pick<MeshSettings, 'document-dir' | 'document-hosts' | 'check-every'> &
+  Partial<Pick<MeshSettings, 'document-log-dir'>>
 
 export function documentSource(text: string, flags: Flags, clock: Clock): ConfigSource {
   const watch = createFileWatch()
@@ -27,7 +28,10 @@ export function documentSource(text: string, flags: Flags, clock: Clock): Config
 }
 
 function readDocument(text: string, flags: Flags, onPath: (path: string) => void): MeshDocument {
-  const document = readMeshText(text, documentKey, confinedFiles(flags['document-dir'], onPath))
+  const document = readMeshText(text, documentKey, {
+    ...confinedFiles(flags['document-dir'], onPath),
+    logFile: (field, path) => confineLog(flags['document-log-dir'] ?? '', field, path),
+  })
   const allowedHosts = flags['document-hosts'].split(/[\s,]+/)
   for (const { name, host } of document.config.listeners) {
     if (isLoopback(host) || allowedHosts.includes(host)) continue
@@ -56,6 +60,17 @@ function confinedFiles(dir: string, onPath: (path: string) => void): Files {
     },
     module: (field) => (confine(field), files.module(field)),
   }
+}
+
+/** Logs have a folder of their own, because a document chooses their text, and filters are code. */
+function confineLog(dir: string, field: Field, written = field.nonEmptyText()): string {
+  if (dir === '') field.refuse('names a file, but the sidecar has no --document-log-dir')
+  const path = resolve(dir, written)
+  if (dirname(path) !== resolve(dir) || !/^[^\0]+\.log$/.test(path))
+    field.refuse(`must name a file NAME.log directly in the sidecar's --document-log-dir`)
+  if (lstatSync(path, { throwIfNoEntry: false })?.isFile() === false)
+    field.refuse('names a link or something else that is not a plain file')
+  return path
 }
 
 /** A path that does not exist counts as `fallback`; reading it then gives the better error. */

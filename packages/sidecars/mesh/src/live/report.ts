@@ -3,6 +3,7 @@ import type { Traffic } from '@settee/boot/internal'
 import { formatAddress } from '@settee/wire/internal'
 import { reportLimits, type Configuration, type SidecarReport } from '../api.ts'
 import type { ApplicationStatus } from '../application/status.ts'
+import { describeAnswer } from '../core/answer.ts'
 import type { SidecarStatus } from '../sidecar.ts'
 
 const { maxTextLength, maxRows, maxShortRows } = reportLimits
@@ -43,7 +44,7 @@ export function buildReport(status: SidecarStatus, own: ProcessStatus): SidecarR
       .map(({ name, host, port }) => cut({ name, address: formatAddress(host, port) })),
     routes: listedRoutes.map(({ to, ...route }) => {
       const names = to.map(({ upstream, weight }) => upstream + (to.length > 1 ? ` ${weight}` : ''))
-      return cut({ ...route, to: names.join(', ') })
+      return cut({ ...route, to: route.answer ? describeAnswer(route.answer) : names.join(', ') })
     }),
     endpoints: [...unhealthy, ...healthy].slice(0, maxRows).map(cut),
     upgrades: upgrade.history

@@ -10,6 +10,7 @@
  */
 import { backoffMs, type BackoffOptions, type Span } from '@settee/kit/internal'
 import type { Candidate } from '@settee/rpc/internal/routing'
+import type { LogEntry } from '../access-log/entry.ts'
 import type { Protocol } from '../config/model.ts'
 import { createFailure, quote, type Cause, type Failure } from '../core/failure.ts'
 import type { MeshRequest } from '../core/request.ts'
@@ -44,6 +45,8 @@ export abstract class Attempts extends TimedRequest implements MeshRequest {
   abstract readonly span: Span | undefined
   readonly source: Source
   route: Route | undefined
+  /** Set if the listener has an access log. The subclass adds the response and counts the bytes. */
+  logEntry?: LogEntry | undefined
   #upstream: Upstream | undefined
   #cluster: Cluster | undefined
   /** The endpoint of the running attempt. */
@@ -249,7 +252,8 @@ export abstract class Attempts extends TimedRequest implements MeshRequest {
     const current = this.source.listener.routes.find((route) =>
       headerChanges.length > 0 ? route.config.name === config.name : route.matches(this),
     )
-    return (this.#upstream = current?.pickUpstream(this.runtime.random) ?? closed)
+    if (current === undefined || current.answer !== undefined) return closed
+    return (this.#upstream = current.pickUpstream(this.runtime.random))
   }
 
   #awaitEndpoints(cluster: Cluster): void {
@@ -290,6 +294,7 @@ export abstract class Attempts extends TimedRequest implements MeshRequest {
       cluster.retryBudget.add()
       if (route.mirror !== undefined) this.#mirror(route, nowMs)
     }
+    this.logEntry?.onAttempt(endpoint.upstream.config.name, endpoint.address)
     this.send(endpoint)
   }
 

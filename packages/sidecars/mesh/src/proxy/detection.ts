@@ -16,6 +16,7 @@ import { encodeRefusal } from './refusal.ts'
  */
 export function serveConnection(link: Link, source: Source, protocol?: Protocol): void {
   const detection = new Detection(link, source)
+  source.listener.accessLog?.onConnection(source, link.socket)
   const { protocols } = source.listener.config
   const needsTls = source.listener.tls !== undefined && source.tls === undefined
   const isTcpOnly = protocols.length === 1 && protocols[0] === 'tcp' && !needsTls

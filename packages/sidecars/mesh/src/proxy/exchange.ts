@@ -1,7 +1,7 @@
 /**
  * One request on its way through the proxy, in any protocol. A subclass moves the bytes.
  *
- *     start ─► access ─► filters ─► route ─► limits ─► attempts ─► finish
+ *     start ─► access ─► filters ─► route ─► limits ─► attempts, or the route's answer ─► finish
  *
  * Any step can end in `respond` with a failure. The attempts, and the hooks that they need from the
  * subclass, are in the base class.
@@ -10,6 +10,7 @@ import { messageOf, type Caller, type GuardEntry, type Span } from '@settee/kit/
 import { countsAgainstEndpoint, countsAgainstRoute } from '../core/failure.ts'
 import { createFailure, type Failure } from '../core/failure.ts'
 import type { RequestHead } from '../core/request.ts'
+import { changeFailureHeaders } from '../core/response-headers.ts'
 import type { FilterRequest } from '../filters.ts'
 import { callersOf } from './access-control.ts'
 import { Attempts } from './attempts.ts'
@@ -38,6 +39,7 @@ export abstract class Exchange extends Attempts implements FilterRequest {
     super(source)
     this.filters = source.listener.filters
     this.caller = source.tls && callersOf(source).certificate
+    if (source.listener.accessLog !== undefined) this.#openLogEntry()
   }
 
   /**
@@ -48,6 +50,9 @@ export abstract class Exchange extends Attempts implements FilterRequest {
 
   /** A proxy-wasm filter calls it to list the headers. Plain TCP has none, and omits it. */
   describeHead?(): RequestHead
+
+  /** Returns the HTTP path and query, as the client has sent them. Other protocols omit it. */
+  readTarget?(): string
 
   /** A proxy-wasm filter calls it to change `:path`. A protocol omits it if its path is fixed. */
   setTarget?(pathAndQuery: string): void
@@ -147,10 +152,14 @@ export abstract class Exchange extends Attempts implements FilterRequest {
     if (this.isDone) return
     const { message, ...rest } = this.chooseFailure(latest)
     const { role, name, interceptor } = this.runtime
-    const failure = { ...rest, message: `${role} "${name}": ${message}` }
+    let failure: Failure = { ...rest, message: `${role} "${name}": ${message}` }
+    const changes = this.route?.config.responseHeaders
+    if (changes !== undefined) failure = changeFailureHeaders(failure, changes)
     if (this.isAttemptRunning) this.abortAttempt()
     // A filter's own answer, such as a redirect, need not be a failure.
-    this.#end(failure.httpStatus >= 400, failure.httpStatus >= 400 ? failure : undefined)
+    const hasFailed = failure.httpStatus >= 400 && failure.isAnswer !== true
+    this.logEntry?.onFailure(failure)
+    this.#end(hasFailed, hasFailed ? failure : undefined)
     this.respond(interceptor?.explain(this, failure) ?? failure)
   }
 
@@ -175,6 +184,11 @@ export abstract class Exchange extends Attempts implements FilterRequest {
     this.startAttemptTimer(nowMs)
   }
 
+  #openLogEntry(): void {
+    const readTraceId = (): string | undefined => (this.#span ?? this.readSpan())?.traceId
+    this.logEntry = this.source.listener.accessLog!.open(this.source, this, readTraceId)
+  }
+
   #startSpan(): void {
     const caller = this.readSpan(this.runtime.tracing === 'sampled')
     if (caller === undefined ? this.runtime.tracing !== 'all' : !caller.isSampled) return
@@ -187,7 +201,7 @@ export abstract class Exchange extends Attempts implements FilterRequest {
     let route: Route | undefined
     for (const candidate of listener.routes) {
       if (!candidate.matches(this)) continue
-      route = this.route = candidate
+      route = this.route = candidate.narrow(this)
       break
     }
     if (route === undefined) {
@@ -217,7 +231,7 @@ export abstract class Exchange extends Attempts implements FilterRequest {
     let waitMs = 0
     for (const resource of resources) {
       const entry = resource.enter(nowMs, this, this.caller?.name)
-      if (entry instanceof Error) return this.fail(createFailure('LIMITED', entry.message))
+      if (entry instanceof Error) return this.fail(this.route!.describeLimit(entry.message))
       if (this.#firstEntry === undefined) this.#firstEntry = entry
       else this.#secondEntry = entry
       if (isPending(entry)) return this.#awaitDecision(entry, nowMs)
@@ -229,7 +243,7 @@ export abstract class Exchange extends Attempts implements FilterRequest {
   #awaitDecision(entry: PendingEntry, nowMs: number): void {
     this.armTimeout(nowMs)
     void entry.decision.then((decision) => {
-      if (decision.kind === 'refused') this.fail(createFailure('LIMITED', decision.reason))
+      if (decision.kind === 'refused') this.fail(this.route!.describeLimit(decision.reason))
       else this.#onAdmitted(decision.waitMs, this.runtime.clock.monotonic())
     })
   }
@@ -237,8 +251,14 @@ export abstract class Exchange extends Attempts implements FilterRequest {
   /** @param waitMs how long the request must wait in the queue of a rule. */
   #onAdmitted(waitMs: number, nowMs: number): void {
     if (this.isDone) return
-    if (waitMs > 0) this.forwardAfter(waitMs)
+    if (this.route!.answer !== undefined) this.#answer(waitMs)
+    else if (waitMs > 0) this.forwardAfter(waitMs)
     else this.forward(nowMs)
+  }
+
+  #answer(waitMs: number): void {
+    if (waitMs > 0) this.runAfter(waitMs, () => this.#answer(0))
+    else this.fail(this.route!.answer!(this, this.readTarget?.() ?? ''))
   }
 
   #leaveLimits(outcome: 'done' | 'failed' | 'void', nowMs: number): void {
@@ -265,6 +285,7 @@ export abstract class Exchange extends Attempts implements FilterRequest {
     const statistics = route?.statistics ?? this.source.listener.unrouted
     statistics.record(durationMs, this.#span, hasFailed, failure)
     runtime.countRequest(durationMs, hasFailed)
+    this.logEntry?.end(hasFailed, isCancelled)
     runtime.interceptor?.onEnd(this, durationMs, failure, isCancelled)
     if (this.filters.length === 0) return
     reportEnd(this, this.filters, { durationMs, hasFailed, code: failure?.code })

@@ -1,5 +1,6 @@
 /** What the connections of one listener share. A new configuration changes it in place. */
 import type { Socket } from 'node:net'
+import type { ListenerLog } from '../access-log/listener-log.ts'
 import type { ListenerConfig, Protocol } from '../config/model.ts'
 import type { MeshFilter } from '../filters.ts'
 import { metrics } from '../metrics.ts'
@@ -31,6 +32,7 @@ export class ListenerState {
   routes: readonly Route[] = []
   filters: readonly MeshFilter[] = []
   accessControl: AccessControl | undefined
+  accessLog?: ListenerLog | undefined = undefined
   /** These replace the usual classes if the listener has a proxy-wasm filter. */
   http1Exchange: ExchangeClass | undefined = undefined
   http2Exchange?: ExchangeClass | undefined = undefined
@@ -59,8 +61,10 @@ export class ListenerState {
   }
 
   /** Tells the operator that a client's connection is closed because of a limit or invalid input. */
-  reportRefusal({ remoteAddress }: Pick<Source, 'remoteAddress'>, reason: string): void {
+  reportRefusal(client: Pick<Source, 'remoteAddress'>, reason: string, httpStatus?: number): void {
+    const { remoteAddress } = client
     const { runtime, config } = this
+    this.accessLog?.writeRefusal(client, reason, httpStatus)
     metrics
       .bind(runtime.meter, 'settee_mesh_refused_connections_total', { listener: config.name })
       .add()

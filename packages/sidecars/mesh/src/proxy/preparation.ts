@@ -14,7 +14,10 @@ import type { ListenerState } from './listener-state.ts'
 import type { Reuse } from './reuse.ts'
 import type { Runtime } from './runtime.ts'
 
-type PreparedListener = Pick<ListenerState, 'tls' | 'admitsPlaintext' | 'filters' | 'http1Exchange'>
+type PreparedListener = Pick<
+  ListenerState,
+  'tls' | 'admitsPlaintext' | 'filters' | 'http1Exchange' | 'accessLog'
+>
 
 export interface Prepared {
   /** By the name of the listener. */
@@ -99,7 +102,14 @@ async function prepareListener(
     filters.push(await reuse(subject, filter, () => loadFilter(filter, runtime.log)))
   }
   const admitsPlaintext = await compileNetworks(config.plaintextNetworks)
-  return { tls: acceptor, admitsPlaintext, filters, http1Exchange }
+  const accessLog = config.accessLogs?.length ? await prepareLog(config, runtime) : undefined
+  return { tls: acceptor, admitsPlaintext, filters, http1Exchange, accessLog }
+}
+
+async function prepareLog(config: ListenerConfig, runtime: Runtime) {
+  const { ListenerLog, finishLogs } = await import('../access-log/listener-log.ts')
+  runtime.finishLogs = () => finishLogs(runtime)
+  return new ListenerLog(config, runtime)
 }
 
 /**

@@ -97,6 +97,15 @@ export class MeshProxy {
     listenerNames?: readonly string[],
     timeoutMs: number = this.runtime.limits.drainTimeoutMs,
   ): Promise<boolean> {
+    const isDrained = await this.#drainConnections(listenerNames, timeoutMs)
+    if (listenerNames === undefined) await this.runtime.finishLogs?.()
+    return isDrained
+  }
+
+  async #drainConnections(
+    listenerNames: readonly string[] | undefined,
+    timeoutMs: number,
+  ): Promise<boolean> {
     const { runtime } = this
     const { clock, connections } = runtime
     const endMs = clock.monotonic() + timeoutMs
@@ -129,6 +138,7 @@ export class MeshProxy {
     for (const connection of this.runtime.connections) connection.destroy()
     for (const upstream of this.upstreams.values()) upstream.close()
     for (const endpoint of this.runtime.endpoints) endpoint.destroy()
+    void this.runtime.finishLogs?.()
   }
 
   #apply(config: MeshConfig, prepared: Prepared): void {

@@ -1,9 +1,12 @@
 /** A route of the running configuration, and its statistics. */
+import { unescape } from 'node:querystring'
 import type { Counter, Guard, GuardEntry, GuardResource, Histogram } from '@settee/kit/internal'
 import type { Meter, Random, Span } from '@settee/kit/internal'
 import type { RouteConfig } from '../config/model.ts'
-import type { Failure } from '../core/failure.ts'
+import { compileAnswer, encodeFixedAnswer, type Answerer } from '../core/answer.ts'
+import { createFailure, type Failure } from '../core/failure.ts'
 import { compileMatch, type Matcher } from '../core/match.ts'
+import type { MeshRequest } from '../core/request.ts'
 import { metrics } from '../metrics.ts'
 import type { Upstream } from '../upstream/upstream.ts'
 
@@ -70,6 +73,10 @@ export class Route {
   /** The route in the process's guard, and in the guard of the configuration's own rules. */
   readonly resources: readonly GuardResource[]
   readonly headerChanges: readonly (readonly [name: string, value: string | null])[]
+  readonly answer?: Answerer | undefined
+  /** The same route with other `resources`, for each resource of `config.pathLimits`. */
+  readonly #byResource: ReadonlyMap<string, Route> | undefined
+  readonly #isForPath: boolean
   readonly #targets: readonly { readonly upstream: Upstream; readonly upperBound: number }[]
 
   constructor(
@@ -77,12 +84,21 @@ export class Route {
     upstreams: ReadonlyMap<string, Upstream>,
     statistics: RouteStatistics,
     guards: readonly Guard[],
+    pathResource?: string,
   ) {
     this.config = config
     this.matches = compileMatch(config.match)
     this.statistics = statistics
     this.mirror = config.mirror && upstreams.get(config.mirror.upstream)
-    this.resources = guards.flatMap((guard) => guard.resource?.(config.name, 'inbound') ?? [])
+    this.resources = guards.flatMap(
+      (guard) => guard.resource?.(pathResource ?? config.name, 'inbound') ?? [],
+    )
+    this.answer = config.answer && compileAnswer(config, config.answer)
+    this.#isForPath = pathResource !== undefined
+    const paths = this.#isForPath ? undefined : config.pathLimits?.resources
+    this.#byResource =
+      paths &&
+      new Map(paths.map((one) => [one, new Route(config, upstreams, statistics, guards, one)]))
     this.headerChanges = Object.entries(config.setHeaders ?? {})
     let total = 0
     this.#targets = config.to
@@ -91,6 +107,23 @@ export class Route {
         upstream: upstreams.get(upstream)!,
         upperBound: (total += weight),
       }))
+  }
+
+  /** Returns the route whose `resources` apply to a request that matches this one. */
+  narrow(request: MeshRequest & { readTarget?(): string }): Route {
+    if (this.#byResource === undefined || request.protocol !== 'http1') return this
+    const isByPath = this.config.pathLimits!.key === 'path'
+    return this.#byResource.get(isByPath ? unescape(request.path) : request.readTarget!()) ?? this
+  }
+
+  /** Returns the failure for a request that a rule has refused. */
+  describeLimit(reason: string): Failure {
+    if (!this.#isForPath) return createFailure('LIMITED', reason)
+    const { refusal } = this.config.pathLimits!
+    return {
+      ...createFailure('LIMITED', reason, refusal.status),
+      response: encodeFixedAnswer(refusal),
+    }
   }
 
   pickUpstream(random: Random): Upstream {

@@ -87,6 +87,10 @@ export class Runtime<
   unsentBytes = 0
   /** Grows with each change of access rules, tokens or revocations. */
   accessVersion = 0
+  /** The lines of access logs that were lost. */
+  droppedLogLines?: number
+  /** Set once a listener has had an access log. Resolves when no line waits any more. */
+  finishLogs?: () => Promise<void>
   /** Whether the process is stopping or has been replaced. */
   isDraining = false
   readonly #warnedAtMs = new Map<string, number>()

@@ -1,5 +1,5 @@
 /** The state of a proxy, for operators. It contains no keys and no header values. */
-import type { Protocol, TextMatch } from '../config/model.ts'
+import type { Protocol, RouteAnswer, TextMatch } from '../config/model.ts'
 import type { Upstream } from '../upstream/upstream.ts'
 import type { Endpoint } from '../upstream/endpoint.ts'
 import type { Downstream } from './downstream.ts'
@@ -13,6 +13,8 @@ export interface RouteStatus {
   /** The conditions, as short text. */
   readonly match: string
   readonly to: readonly { readonly upstream: string; readonly weight: number }[]
+  /** Set if the route responds itself; `to` is then empty. */
+  readonly answer?: Pick<RouteAnswer, 'kind' | 'status'>
   readonly requestCount: number
   readonly failureCount: number
   /** The message of the last failure that the proxy has caused; empty if there was none. */
@@ -37,6 +39,8 @@ export interface ProxyStatus {
   readonly pendingCount: number
   readonly routes: readonly RouteStatus[]
   readonly endpoints: readonly EndpointStatus[]
+  /** The lines of access logs that were lost; absent if there are none. */
+  readonly droppedLogLines?: number
 }
 
 export function describeProxy(
@@ -53,6 +57,7 @@ export function describeProxy(
     pendingCount: runtime.pendingCount,
     routes: listeners.flatMap(describeRoutes),
     endpoints: upstreams.flatMap(describeEndpoints),
+    ...(runtime.droppedLogLines && { droppedLogLines: runtime.droppedLogLines }),
   }
 }
 
@@ -61,7 +66,7 @@ function describeRoutes({
   routes,
   unrouted,
 }: ListenerState): RouteStatus[] {
-  const described = routes.map(({ config: { name, match, to }, statistics }) => {
+  const described = routes.map(({ config: { name, match, to, answer }, statistics }) => {
     const { headers = {}, ...fields } = match
     const conditions = [
       ...Object.entries(fields).flatMap(([field, value]) =>
@@ -69,7 +74,8 @@ function describeRoutes({
       ),
       ...Object.keys(headers).map((header) => `header ${header}`),
     ]
-    return { name, listener, match: conditions.join(', '), to, ...countsOf(statistics) }
+    const own = answer && { answer: { kind: answer.kind, status: answer.status } }
+    return { name, listener, match: conditions.join(', '), to, ...own, ...countsOf(statistics) }
   })
   if (unrouted.requestCount === 0) return described
   return [

@@ -24,7 +24,7 @@ class TcpDownstream extends LinkDownstream {
 
   join(upstream: Link): void {
     const { link } = this
-    const copy = copyBytes(upstream, link)
+    const copy = copyBytes(upstream, link, this.#exchange.logEntry?.sent)
     upstream.handler = {
       ...copy,
       onClose: (error) => {
@@ -33,7 +33,7 @@ class TcpDownstream extends LinkDownstream {
       },
     }
     this.#upstream = upstream
-    this.#copy = copyBytes(link, upstream)
+    this.#copy = copyBytes(link, upstream, this.#exchange.logEntry?.received)
     link.resume()
     if (link.hasEnded) upstream.end()
   }

@@ -1,10 +1,12 @@
 /** Copies bytes between two links in both directions, for plain TCP and for WebSocket. */
+import type { ByteCount } from '../access-log/entry.ts'
 import type { Link, LinkHandler } from '../net/link.ts'
 
 /** Returns the handler that copies what `from` receives to `to`, with backpressure and half-close. */
-export function copyBytes(from: Link, to: Link): LinkHandler {
+export function copyBytes(from: Link, to: Link, count?: ByteCount): LinkHandler {
   return {
     onData(bytes, end) {
+      if (count !== undefined) count.bytes += end
       to.write(bytes, 0, end)
       if (to.isCongested) from.pause()
       return end

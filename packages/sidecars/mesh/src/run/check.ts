@@ -3,6 +3,7 @@ import { print, printError, renderTable, usageError } from '@settee/boot/interna
 import { formatAddress, isLoopback } from '@settee/wire/internal'
 import { readMeshFile } from '../config/document.ts'
 import { formatProtocols, protocolsOf } from '../config/routes.ts'
+import { describeAnswer } from '../core/answer.ts'
 import { prepareConfig } from '../proxy/preparation.ts'
 import { Runtime } from '../proxy/runtime.ts'
 
@@ -27,8 +28,12 @@ export async function checkFile([path, extra]: readonly string[]): Promise<void>
       address: ({ listener }) => formatAddress(listener.host, listener.port),
       protocols: ({ listener, route }) =>
         formatProtocols(protocolsOf(route.match, listener.protocols)),
-      to: ({ route: { to } }) =>
-        to.map(({ upstream, weight }) => upstream + (to.length > 1 ? ` ${weight}` : '')).join(', '),
+      to: ({ route: { to, answer } }) =>
+        answer
+          ? describeAnswer(answer)
+          : to
+              .map(({ upstream, weight }) => upstream + (to.length > 1 ? ` ${weight}` : ''))
+              .join(', '),
     },
     empty: 'No routes.',
   })

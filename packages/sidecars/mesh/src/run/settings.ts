@@ -54,6 +54,12 @@ export const meshSettings = {
     summary:
       'Folder with the filters and certificates that a document may name; empty allows none.',
   },
+  'document-log-dir': {
+    type: 'string',
+    default: '',
+    summary:
+      'Folder for the access logs that a document may name; empty allows only stdout and stderr.',
+  },
   'document-hosts': {
     type: 'string',
     default: '',

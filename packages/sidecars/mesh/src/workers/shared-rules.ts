@@ -14,7 +14,9 @@ export class SharedRules {
 
   apply(config: MeshConfig, guards: readonly Guard[]): void {
     this.#guards = guards
-    this.#routes = config.listeners.flatMap(({ routes }) => routes.map(({ name }) => name))
+    this.#routes = config.listeners.flatMap(({ routes }) =>
+      routes.flatMap(({ name, pathLimits }) => [name, ...(pathLimits?.resources ?? [])]),
+    )
     this.#configRules = config.rules ?? {}
     this.#resources.clear()
     for (const route of this.#routes) this.#resourcesOf(route)

@@ -23,6 +23,13 @@ export function divideConfig(config: MeshConfig, workerCount: number): MeshConfi
       maxConnections: divide('limits.maxConnections', limits.maxConnections),
       maxHeldBytes: divide('limits.maxHeldBytes', limits.maxHeldBytes, limits.maxFrameBytes),
     },
+    listeners: config.listeners.map((listener) => ({
+      ...listener,
+      accessLogs: listener.accessLogs?.map((log) => ({
+        ...log,
+        maxBufferBytes: divide('maxBufferBytes of an access log', log.maxBufferBytes),
+      })),
+    })),
     upstreams: config.upstreams.map((one) => {
       const name = `maxPendingRequests of the upstream "${one.name}"`
       return { ...one, maxPendingRequests: divide(name, one.maxPendingRequests) }
@@ -48,8 +55,10 @@ export function mergeStatuses(all: readonly ProxyStatus[]): ProxyStatus {
     all.flatMap((one) => one.endpoints),
     ({ upstream, service, address }) => JSON.stringify([upstream, service, address]),
   )
+  const droppedLogLines = all.reduce((sum, one) => sum + (one.droppedLogLines ?? 0), 0)
   return {
     connectionCounts,
+    ...(droppedLogLines > 0 && { droppedLogLines }),
     pendingCount: sumOf(all, 'pendingCount'),
     routes: Array.from(routes.values(), (same) => ({
       ...(same.find(({ lastFailure }) => lastFailure !== '') ?? same[0]!),
