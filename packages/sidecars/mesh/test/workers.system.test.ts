@@ -1,13 +1,16 @@
 import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import { until } from '@settee/test-support/until'
 import { beginCalls } from './support/upgrade-traffic.ts'
 import { ask, patience, setUpWorkers } from './support/workers.ts'
 
 test('threads serve as one sidecar, and upgrades change their number under traffic', async (t) => {
-  const { traffic, configure, start, readExported } = await setUpWorkers(t)
+  const { dir, traffic, configure, start, readExported } = await setUpWorkers(t)
   let sidecar = await start()
   const clients = await traffic.open(12)
+  const ended: (typeof sidecar)[] = []
   const upgradeTo = async (count: number, ...flags: string[]): Promise<void> => {
     const stopCalling = traffic.keepCalling()
     const release = await traffic.hold(clients.slice(0, 6))
@@ -16,6 +19,7 @@ test('threads serve as one sidecar, and upgrades change their number under traff
     sidecar = await start(`--workers=${count}`, ...flags)
     await Promise.all([release(), finishCalls()])
     assert.equal(await old.exitCode, 0, old.output)
+    ended.push(old)
     await stopCalling()
     await Promise.all(clients.map((client) => client.call()))
   }
@@ -60,6 +64,10 @@ test('threads serve as one sidecar, and upgrades change their number under traff
   await upgradeTo(1)
   const errorTypes = readExported().match(/error\.type.{0,40}?SETTEE_MESH_FILTER_REFUSED/gs)
   assert.equal(errorTypes?.length, 3, 'exported spans')
+  const lines = readFileSync(join(dir, 'access.log'), 'utf8').split('\n').slice(0, -1)
+  for (const line of lines) assert.match(line, /^\{"route":("\w+"|null),"status":(\d+|null)\}$/)
+  for (const output of [lines.join('\n'), ended.map((one) => one.output).join('')])
+    assert.equal(output.match(/\{"route":"[ab]","status":\d+\}/g)?.length, 7 + 3 + 3)
   const { history } = (await sidecar.status()).upgrade
   assert.deepEqual(
     history.map(({ outcome, movedCount }) => [outcome, movedCount >= clients.length]),
@@ -68,12 +76,15 @@ test('threads serve as one sidecar, and upgrades change their number under traff
 })
 
 test('a stop lets the running calls of all threads finish', async (t) => {
-  const { traffic, start } = await setUpWorkers(t)
+  const { dir, traffic, start } = await setUpWorkers(t)
   const sidecar = await start('--workers=2')
   const release = await traffic.hold(await traffic.open(6))
+  const countLines = () => sidecar.output.split('{"route":').length - 1
   sidecar.child.kill('SIGTERM')
   await until(() => ask(sidecar.monitor, '/health').then(() => false, Boolean))
   await release()
   traffic[Symbol.dispose]()
   assert.equal(await sidecar.exitCode, 0, sidecar.output)
+  assert.ok(countLines() >= 6, sidecar.output)
+  assert.equal(readFileSync(join(dir, 'access.log'), 'utf8').split('\n').length - 1, countLines())
 })

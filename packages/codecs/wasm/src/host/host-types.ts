@@ -14,6 +14,8 @@ export interface InstanceOptions {
   readonly logLevel?: ModuleLogLevel
   readonly configuration?: string | undefined
   readonly vmConfiguration?: string | undefined
+  /** How both configurations become bytes. Default: UTF-8. */
+  readonly configurationEncoding?: 'base64' | undefined
   /** Properties that every context has, such as `plugin_name` and `plugin_root_id`. */
   readonly properties?: Readonly<Record<string, string>>
   /** The size to which the module may extend a buffer. Default: 16 MiB. */

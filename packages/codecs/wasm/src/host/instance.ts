@@ -115,7 +115,10 @@ class Instance implements ProxyWasmInstance {
       ['proxy_on_vm_start', bufferTypes.vmConfiguration, this.#options.vmConfiguration],
       ['proxy_on_configure', bufferTypes.pluginConfiguration, this.#options.configuration],
     ] as const) {
-      const { length } = (root.buffers[type] = Buffer.from(text ?? ''))
+      const { length } = (root.buffers[type] = Buffer.from(
+        text ?? '',
+        this.#options.configurationEncoding,
+      ))
       if (this.call(root, callback, rootId, length) === 0)
         this.#refuse(`has rejected its configuration in ${callback}. Its log may give the reason`)
     }

@@ -4,7 +4,10 @@ import { advise, type Field } from './field.ts'
 import type { Files } from './files.ts'
 import { wasmFilterDefaults as defaults, type FilterConfig, type UpstreamConfig } from './model.ts'
 
-const wasmKeys = Object.keys(defaults) as (keyof typeof defaults)[]
+const wasmKeys = Object.keys(defaults) as Exclude<
+  keyof typeof defaults,
+  'configurationEncoding' | 'md5'
+>[]
 
 /** The short form is only the path. */
 export function readFilter(

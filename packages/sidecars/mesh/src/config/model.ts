@@ -110,6 +110,10 @@ export interface FilterConfig {
 export interface WasmFilterConfig {
   readonly configuration: string
   readonly vmConfiguration: string
+  /** Set if both configurations are bytes, as MOSN's are. */
+  readonly configurationEncoding?: 'base64'
+  /** The checksum that the module must have, in hex. */
+  readonly md5?: string | undefined
   /** Selects one of the filters in a module that has several. */
   readonly rootId: string
   /** The operator's statement that the filter needs neither bodies nor responses. */
@@ -164,6 +168,15 @@ export interface RouteMatch {
   /** `host:port` before the interception. */
   readonly destination?: TextMatch | undefined
   readonly headers?: Readonly<Record<string, TextMatch>> | undefined
+  /** The first network that has the client decides. Without one, the condition does not hold. */
+  readonly clients?: readonly ClientRule[] | undefined
+}
+
+export interface ClientRule {
+  readonly address: string
+  /** The length of the network's prefix. */
+  readonly bits: number
+  readonly matches: boolean
 }
 
 export interface RouteConfig {

@@ -4,6 +4,7 @@ import {
   boltV2,
   boltV2Revision1,
   codecId,
+  createBytesCodec,
   createHeaderKey,
   createRequestTemplate,
   createResponseTemplate,
@@ -47,6 +48,7 @@ const encoder = new FrameEncoder()
  */
 export function encodeFailure(request: BoltFrame, failure: Failure): Buffer {
   const { bytes, codec, contentStart, contentEnd, dialect, requestId } = request
+  if (failure.isAnswer && failure.httpStatus === 200) return encodeSuccess(request, failure)
   const { text, json, isRetryable } = describeFailure(failure)
   const isSofa = request.className === sofaRequestClass
   const isHessian = codec === codecId.hessian2 && contentStart < contentEnd
@@ -73,6 +75,16 @@ export function encodeFailure(request: BoltFrame, failure: Failure): Buffer {
     else if (failure.mayHaveRun) encoder.header(verdictHeader, 'failed')
   }
   encoder.finish(text)
+  return writer.bytes()
+}
+
+/** Only MOSN's `direct_response` gives it: a success whose content is the route's body. */
+function encodeSuccess({ dialect, requestId }: BoltFrame, { response }: Failure): Buffer {
+  const codec = createBytesCodec(codecId.hessian2)
+  const template = createResponseTemplate({ dialect, className: '', codec })
+  const writer = new ByteWriter(1024)
+  encoder.beginResponse(writer, template, requestId, responseStatus.SUCCESS)
+  encoder.finish(response!.body)
   return writer.bytes()
 }
 

@@ -75,7 +75,8 @@ export class Route {
   readonly headerChanges: readonly (readonly [name: string, value: string | null])[]
   readonly answer?: Answerer | undefined
   /** The same route with other `resources`, for each resource of `config.pathLimits`. */
-  readonly #byResource: ReadonlyMap<string, Route> | undefined
+  readonly #byResource = new Map<string, Route>()
+  readonly #createForPath: (resource: string) => Route
   readonly #isForPath: boolean
   readonly #targets: readonly { readonly upstream: Upstream; readonly upperBound: number }[]
 
@@ -95,10 +96,7 @@ export class Route {
     )
     this.answer = config.answer && compileAnswer(config, config.answer)
     this.#isForPath = pathResource !== undefined
-    const paths = this.#isForPath ? undefined : config.pathLimits?.resources
-    this.#byResource =
-      paths &&
-      new Map(paths.map((one) => [one, new Route(config, upstreams, statistics, guards, one)]))
+    this.#createForPath = (resource) => new Route(config, upstreams, statistics, guards, resource)
     this.headerChanges = Object.entries(config.setHeaders ?? {})
     let total = 0
     this.#targets = config.to
@@ -111,9 +109,13 @@ export class Route {
 
   /** Returns the route whose `resources` apply to a request that matches this one. */
   narrow(request: MeshRequest & { readTarget?(): string }): Route {
-    if (this.#byResource === undefined || request.protocol !== 'http1') return this
-    const isByPath = this.config.pathLimits!.key === 'path'
-    return this.#byResource.get(isByPath ? unescape(request.path) : request.readTarget!()) ?? this
+    const limits = this.config.pathLimits
+    if (limits === undefined || request.protocol !== 'http1') return this
+    const resource = limits.key === 'path' ? unescape(request.path) : request.readTarget!()
+    if (!limits.resources.includes(resource)) return this
+    const route = this.#byResource.get(resource) ?? this.#createForPath(resource)
+    this.#byResource.set(resource, route)
+    return route
   }
 
   /** Returns the failure for a request that a rule has refused. */

@@ -67,12 +67,13 @@ function describeRoutes({
   unrouted,
 }: ListenerState): RouteStatus[] {
   const described = routes.map(({ config: { name, match, to, answer }, statistics }) => {
-    const { headers = {}, ...fields } = match
+    const { headers = {}, clients, ...fields } = match
     const conditions = [
       ...Object.entries(fields).flatMap(([field, value]) =>
         value ? `${field} ${describeCondition(value)}` : [],
       ),
       ...Object.keys(headers).map((header) => `header ${header}`),
+      ...(clients === undefined ? [] : ['client address']),
     ]
     const own = answer && { answer: { kind: answer.kind, status: answer.status } }
     return { name, listener, match: conditions.join(', '), to, ...own, ...countsOf(statistics) }

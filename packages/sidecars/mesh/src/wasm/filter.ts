@@ -113,6 +113,7 @@ export class WasmFilter implements MeshFilter {
       subject,
       configuration: config.configuration,
       vmConfiguration: config.vmConfiguration,
+      configurationEncoding: config.configurationEncoding,
       maxBufferBytes: config.maxMemoryBytes,
       properties: { plugin_name: name, plugin_root_id: config.rootId, 'node.id': runtime.name },
       now: () => runtime.clock.now(),

@@ -31,6 +31,8 @@ export async function prepareWasmFilter(
   } catch (error) {
     throw refuse(messageOf(error))
   }
+  if (config.md5 !== undefined && hash('md5', bytes) !== config.md5)
+    throw refuse(`its MD5 checksum is not ${config.md5}`)
   const filter = await reuse(subject, [name, config, hash('sha256', bytes)], async () => {
     const module = await loadModule(bytes, { name, maxMemoryBytes: config.maxMemoryBytes })
     const wanted = [

@@ -67,6 +67,7 @@ export async function setUpWorkers(t: TestContext) {
       upstreams: Object.fromEntries(upstreams) as object,
       limits: { headTimeoutMs: 60_000, drainTimeoutMs: 120_000 },
       rules: { flow },
+      accessLog: ['stdout', 'access.log'].map((to) => ({ to, fields: ['route', 'status'] })),
     }
     return write('mesh.json', JSON.stringify({ ...document, ...rest }))
   }
@@ -91,5 +92,5 @@ export async function setUpWorkers(t: TestContext) {
     const status = async () => JSON.parse((await ask(monitor, '/status')).body) as SidecarStatus
     return Object.assign(one, { address, monitor, status })
   }
-  return { traffic, configure, run, start, readExported: () => exported }
+  return { dir, traffic, configure, run, start, readExported: () => exported }
 }

@@ -1,15 +1,17 @@
 /** Translates a router configuration of MOSN to the routes of one listener. */
 import { quote } from '../../core/failure.ts'
 import { advise, type Field } from '../field.ts'
-import type { Protocol, RouteConfig, UpstreamConfig } from '../model.ts'
+import { defaultRetry, type Protocol, type RouteAnswer, type RouteConfig } from '../model.ts'
+import type { UpstreamConfig } from '../model.ts'
 import { formatProtocols, readHeaderValue } from '../routes.ts'
+import { translateAnswer, translateResponseHeaders } from './answers.ts'
 import { translateDomains, translateMatch } from './matches.ts'
+import type { StreamFilters } from './stream-filters.ts'
 import { isZero, readGoDuration, type Translation } from './translation.ts'
 
-export interface RouterScope {
+export interface RouterScope extends Omit<StreamFilters, 'filters'> {
   readonly mosn: Translation
   readonly listener: string
-  readonly hasMirrorFilter: boolean
   readonly protocols: readonly Protocol[]
   readonly upstreams: readonly UpstreamConfig[]
 }
@@ -18,7 +20,15 @@ export interface RouterScope {
 export const mosnAttempts = 4
 
 export function translateRouter(router: Field, scope: RouterScope): RouteConfig[] {
-  const { mosn, listener, protocols } = scope
+  const { listener, protocols, refusedClients: clients } = scope
+  const routes = translateVirtualHosts(router, scope)
+  if (clients === undefined) return routes
+  const refusal = answerWith({ kind: 'respond', status: 403, body: '' })
+  return [{ name: `${listener}/ip_access`, match: { protocols, clients }, ...refusal }, ...routes]
+}
+
+function translateVirtualHosts(router: Field, scope: RouterScope): RouteConfig[] {
+  const { mosn, listener, protocols, pathLimits } = scope
   const virtualHosts = router.get('virtual_hosts').list()
   const hosts = translateDomains(virtualHosts, mosn)
   const labels = virtualHosts.map((one) => one.get('name').text(''))
@@ -30,16 +40,32 @@ export function translateRouter(router: Field, scope: RouterScope): RouteConfig[
     const routes = virtualHost.get('routers').list()
     return routes.flatMap((route, index) => {
       const name = `${listener}/${label}/${index + 1}`
-      const action = translateAction(route, scope)
-      const setHeaders = { ...translateHeaderChanges(route.get('route'), mosn), ...outerChanges }
+      const answer = translateAnswer(route, virtualHost, mosn)
+      const action = answer ? answerWith(answer) : translateAction(route, scope)
+      const setHeaders = answer
+        ? undefined
+        : { ...translateHeaderChanges(route.get('route'), mosn), ...outerChanges }
+      const levels = [route.get('route'), virtualHost, router]
+      const responseHeaders = translateResponseHeaders(levels, mosn)
       const matches = translateMatch(route.get('match'), protocols, mosn).filter(
         (match) => match.protocols!.length > 0,
       )
+      const servesCalls = matches.some((match) =>
+        match.protocols!.some((one) => !one.startsWith('http')),
+      )
+      if (servesCalls && responseHeaders !== undefined)
+        mosn.reject(route, 'changes the headers of Bolt or Dubbo responses, which is not supported')
+      if (servesCalls && answer !== undefined)
+        mosn.differ(
+          'a route that answers itself gives calls the error SETTEE_MESH_ROUTE_REFUSED, except that 200 is a success in Bolt',
+        )
       return matches.map((match, count) => ({
         name: count === 0 ? name : `${name}/${formatProtocols(match.protocols!)}`,
         match: { ...match, host: hosts[at] },
         ...action,
         setHeaders,
+        responseHeaders,
+        pathLimits,
       }))
     })
   })
@@ -50,6 +76,10 @@ export function findCluster(field: Field, { mosn, upstreams }: RouterScope): str
   if (!names.includes(name))
     mosn.reject(field, `must name a cluster, but is ${quote(name)}; ${advise(name, names)}`)
   return name
+}
+
+function answerWith(answer: RouteAnswer): Omit<RouteConfig, 'name' | 'match'> {
+  return { to: [], timeoutMs: 0, retry: defaultRetry, answer }
 }
 
 function translateAction(route: Field, scope: RouterScope): Omit<RouteConfig, 'name' | 'match'> {
@@ -100,10 +130,8 @@ function translateTargets(route: Field, scope: RouterScope): RouteConfig['to'] {
       .get('weight')
       .integer(0, 2 ** 32, 0),
   }))
-  const other = [route.get('direct_response'), route.get('redirect')].find(({ isSet }) => isSet)
-  if (other !== undefined) scope.mosn.reject(other, 'is not supported')
-  else if (targets.some(({ weight }) => weight > 0)) return targets
-  else if (targets.length > 0) scope.mosn.reject(weighted, 'needs a weight above 0')
+  if (targets.some(({ weight }) => weight > 0)) return targets
+  if (targets.length > 0) scope.mosn.reject(weighted, 'needs a weight above 0')
   else if (name.text('') === '') scope.mosn.reject(name, 'is missing; a route must name a cluster')
   else return [{ upstream: findCluster(name, scope), weight: 1 }]
   return []

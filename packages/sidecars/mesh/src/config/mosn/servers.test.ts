@@ -186,18 +186,18 @@ test('TLS, interception and the fallback to tcp_proxy are translated', () => {
 test('one message names everything that is not supported', () => {
   const parts = {
     hosts: anyHost(
-      { direct_response: { status: 200 } },
+      { redirect: { response_code: 200 } },
       to('a', { regex: '(?i)a' }, { host_rewrite: 'h' }),
     ),
-    listener: { stream_filters: [{ type: 'ip_access', config: { ips: ['a'] } }] },
+    listener: { stream_filters: [{ type: 'jwt_authn', config: { ips: ['a'] } }] },
     cluster: { lb_type: 'LB_PEAK_EWMA', tls_context: { status: true, insecure_skip: true } },
     root: { a_future_key: 1 },
   }
   const names = [
-    'direct_response',
+    'response_code',
     'match.regex',
     'host_rewrite',
-    'ip_access',
+    'jwt_authn',
     'LB_PEAK_EWMA',
     'insecure_skip',
     'a_future_key',

@@ -6,8 +6,11 @@ import type { Files } from '../files.ts'
 import { checkAddress } from '../listener-address.ts'
 import { defaultLimits } from '../model.ts'
 import type { ListenerConfig, MeshConfig, Protocol, RouteConfig, ServerTls } from '../model.ts'
+import { translateAccessLogs } from './access-logs.ts'
 import { findTlsContext, translateCluster } from './clusters.ts'
+import { translateFlowRules, type FlowControl } from './flow-control.ts'
 import { findCluster, mosnAttempts, translateRouter, type RouterScope } from './routers.ts'
+import { rejectFilter, translateStreamFilters } from './stream-filters.ts'
 import { readGoDuration, Translation } from './translation.ts'
 
 const processKeys = [
@@ -31,7 +34,7 @@ const serverProcessKeys = [
   'optimize_local_write',
   'processor',
 ]
-const listenerProcessKeys = ['access_logs', 'log_path', 'log_level', 'default_read_buffer_size']
+const listenerProcessKeys = ['log_path', 'log_level', 'default_read_buffer_size']
 const protocolsByName = new Map<string, readonly Protocol[]>([
   ['Auto', ['bolt', 'dubbo', 'http1', 'http2']],
   ['bolt', ['bolt']],
@@ -49,6 +52,7 @@ interface Scope extends Pick<RouterScope, 'mosn' | 'upstreams'> {
   /** By `router_config_name`. */
   readonly routers: Map<string, Field>
   readonly usedRouters: Set<Field>
+  readonly flowControl: FlowControl
 }
 
 export function translateMosn(
@@ -74,8 +78,9 @@ export function translateMosn(
   const routerFields = server.get('routers').list()
   rejectRepeatedNames(routerFields, 'router_config_name', mosn)
   const routers = new Map(routerFields.map((one) => [one.get('router_config_name').text(''), one]))
-  const scope = { mosn, upstreams, routers, usedRouters: new Set<Field>() }
   const listenerFields = server.get('listeners').list()
+  const flowControl = translateFlowRules(listenerFields, mosn)
+  const scope = { mosn, upstreams, routers, usedRouters: new Set<Field>(), flowControl }
   if (listenerFields.length === 0) mosn.reject(server.get('listeners'), 'must contain a listener')
   rejectRepeatedNames(listenerFields, 'name', mosn)
   const listeners: ListenerConfig[] = []
@@ -92,7 +97,11 @@ export function translateMosn(
     mosn.differ('an intercepted connection stays with its listener, whatever its destination is')
   const drainTimeoutMs = readGoDuration(server.get('graceful_timeout'), 30_000)
   const limits = { ...defaultLimits, drainTimeoutMs }
-  return { config: { listeners, upstreams, limits, tracing: 'sampled' }, notices: mosn.finish() }
+  const { rules } = flowControl
+  return {
+    config: { listeners, upstreams, limits, rules, tracing: 'sampled' },
+    notices: mosn.finish(),
+  }
 }
 
 function rejectRepeatedNames(fields: readonly Field[], key: string, mosn: Translation): void {
@@ -115,18 +124,7 @@ function translateListener(field: Field, scope: Scope): ListenerConfig | undefin
   mosn.skip(field, 'type')
   if (!field.get('bind_port').boolean(false))
     mosn.reject(field.get('bind_port'), 'must be true; a listener without a port is not supported')
-  const streamFilters = field.get('stream_filters').list()
-  for (const filter of streamFilters) {
-    const isMirror = filter.get('type').text('') === 'mirror'
-    if (!isMirror) rejectFilter(filter, mosn)
-    else if (
-      filter
-        .get('config')
-        .get('amplification')
-        .integer(0, 2 ** 32, 1) > 1
-    )
-      mosn.reject(filter.get('config').get('amplification'), 'above 1 is not supported')
-  }
+  const { filters, ...streamFilters } = translateStreamFilters(field, scope.flowControl, mosn)
   const address = field.get('address')
   const name = field.get('name').text('') || address.text()
   const chains = field.get('filter_chains')
@@ -137,17 +135,14 @@ function translateListener(field: Field, scope: Scope): ListenerConfig | undefin
     ...address.address(0, address.text().replace(/^:/, '0.0.0.0:')),
     tls: translateTls(chain, field.get('inspector').boolean(false), mosn),
     intercept: translateInterception(field, mosn),
-    filters: [],
+    filters,
+    accessLogs: translateAccessLogs(field, name, mosn),
     ...translateFilters(chain.get('filters'), {
       ...scope,
       listener: name,
-      hasMirrorFilter: streamFilters.length > 0,
+      ...streamFilters,
     }),
   }
-}
-
-function rejectFilter(filter: Field, mosn: Translation): void {
-  mosn.reject(filter, `has the type ${quote(filter.get('type').text(''))}, which is not supported`)
 }
 
 function translateInterception(listener: Field, mosn: Translation): ListenerConfig['intercept'] {
