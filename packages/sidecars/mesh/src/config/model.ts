@@ -168,8 +168,6 @@ export interface RouteMatch {
   /** `host:port` before the interception. */
   readonly destination?: TextMatch | undefined
   readonly headers?: Readonly<Record<string, TextMatch>> | undefined
-  /** The first network that has the client decides. Without one, the condition does not hold. */
-  readonly clients?: readonly ClientRule[] | undefined
 }
 
 export interface ClientRule {
@@ -183,6 +181,8 @@ export interface RouteConfig {
   /** Unique in the configuration. It labels metrics, and is the resource of guard's rules. */
   readonly name: string
   readonly match: RouteMatch
+  /** A further condition. The first network that has the client decides; without one, it fails. */
+  readonly clients?: readonly ClientRule[] | undefined
   /** At least one weight is above 0, unless the route has an `answer`. */
   readonly to: readonly { readonly upstream: string; readonly weight: number }[]
   /** Covers all attempts. A shorter deadline of the caller wins; 0 leaves it to the caller. */

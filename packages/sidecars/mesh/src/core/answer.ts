@@ -16,13 +16,13 @@ export function compileAnswer({ name, match }: RouteConfig, answer: RouteAnswer)
   const { status } = answer
   const text = answer.kind === 'respond' && status >= 400 && answer.body.trim()
   const message = `the route "${name}" answers with ${status}${text ? `: ${text}` : ''}`
-  const common: Failure = {
+  const answered: Failure = {
     ...createFailure('FILTER_REFUSED', message, status),
     code: 'SETTEE_MESH_ROUTE_REFUSED',
     isAnswer: true,
   }
   if (answer.kind === 'respond') {
-    const fixed = { ...common, response: encodeFixedAnswer(answer) }
+    const fixed = { ...answered, response: encodeFixedAnswer(answer) }
     return () => fixed
   }
   const prefix = typeof match.path === 'object' && 'prefix' in match.path ? match.path.prefix : ''
@@ -34,7 +34,7 @@ export function compileAnswer({ name, match }: RouteConfig, answer: RouteAnswer)
     }
     const headers = [['location', location]] as const
     return {
-      ...common,
+      ...answered,
       response: { headers, body: Buffer.alloc(0), grpcStatus: grpcUnimplemented },
     }
   }

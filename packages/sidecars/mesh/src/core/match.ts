@@ -1,7 +1,6 @@
 /** Compiles the conditions of a route into one function. */
 import type { RouteMatch, TextMatch } from '../config/model.ts'
 import { decodePath, encodePath, normalizePath, readPathLeniently } from './http-target.ts'
-import { compileClients } from './clients.ts'
 import type { MeshRequest } from './request.ts'
 
 export type Matcher = (request: MeshRequest) => boolean
@@ -26,10 +25,6 @@ export function compileMatch(match: RouteMatch): Matcher {
     conditions.push((request) => test(request[field]))
   }
   if (match.path !== undefined) conditions.push(compilePath(match.path))
-  if (match.clients !== undefined) {
-    const test = compileClients(match.clients)
-    conditions.push(({ remoteAddress }) => test(remoteAddress))
-  }
   for (const [name, wanted] of Object.entries(headers)) {
     const test = compileText(wanted)
     conditions.push((request) => {

@@ -183,3 +183,13 @@ test("no spelling of an HTTP path evades a method's rule", async (t) => {
   assert.equal(await statusOf('POST', '//shop%2EBank/refund'), 403)
   assert.equal(await statusOf('DELETE', '/web/orders'), 403)
 })
+
+test('a route that responds itself answers only a caller who has the right', async (t) => {
+  const site = new TestAccess(rulesFor('order'))
+  const application = { ...inbound, services: [{ ...services[0], name: '127.0.0.1' }] }
+  site.setRules({ contracts: { '127.0.0.1': { call: ['order'] } } }, 'web')
+  const routes = [{ to: [], answer: { kind: 'respond', status: 200, body: 'own' } as const }]
+  const { port } = await startSidecar(t, { upstreams: {}, routes, application }, { access: site.access })
+  assert.equal(await get(await startOutbound(t, site, 'order', port)), '200 own')
+  assert.match(await get(await startOutbound(t, site, 'mail', port)), /^403 SETTEE_ACCESS_DENIED/)
+})

@@ -8,6 +8,7 @@ import { createFailure, type Failure } from '../core/failure.ts'
 import { compileMatch, type Matcher } from '../core/match.ts'
 import type { MeshRequest } from '../core/request.ts'
 import { metrics } from '../metrics.ts'
+import { compileClients } from '../net/client-networks.ts'
 import type { Upstream } from '../upstream/upstream.ts'
 
 /** What the rules of a route have decided about a request. */
@@ -88,7 +89,7 @@ export class Route {
     pathResource?: string,
   ) {
     this.config = config
-    this.matches = compileMatch(config.match)
+    this.matches = compileConditions(config)
     this.statistics = statistics
     this.mirror = config.mirror && upstreams.get(config.mirror.upstream)
     this.resources = guards.flatMap(
@@ -134,4 +135,11 @@ export class Route {
     const point = random.float() * targets.at(-1)!.upperBound
     return targets.find(({ upperBound }) => point < upperBound)!.upstream
   }
+}
+
+function compileConditions({ match, clients }: RouteConfig): Matcher {
+  const matches = compileMatch(match)
+  if (clients === undefined) return matches
+  const hasClient = compileClients(clients)
+  return (request) => matches(request) && hasClient(request.remoteAddress)
 }

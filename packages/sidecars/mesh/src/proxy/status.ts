@@ -66,8 +66,8 @@ function describeRoutes({
   routes,
   unrouted,
 }: ListenerState): RouteStatus[] {
-  const described = routes.map(({ config: { name, match, to, answer }, statistics }) => {
-    const { headers = {}, clients, ...fields } = match
+  const described = routes.map(({ config: { name, match, clients, to, answer }, statistics }) => {
+    const { headers = {}, ...fields } = match
     const conditions = [
       ...Object.entries(fields).flatMap(([field, value]) =>
         value ? `${field} ${describeCondition(value)}` : [],

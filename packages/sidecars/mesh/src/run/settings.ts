@@ -68,7 +68,10 @@ export const meshSettings = {
   },
 } as const satisfies ConfigSchema
 
-export type MeshSettings = Config<typeof meshSettings>
+/** A program that embeds the module may omit the folder for logs. */
+export type MeshSettings = Omit<Config<typeof meshSettings>, 'document-log-dir'> & {
+  readonly 'document-log-dir'?: string
+}
 
 /** The settings of every process that have another default in a sidecar. */
 export const sidecarProcessSettings: ConfigSchema = {

@@ -24,7 +24,7 @@ export function translateRouter(router: Field, scope: RouterScope): RouteConfig[
   const routes = translateVirtualHosts(router, scope)
   if (clients === undefined) return routes
   const refusal = answerWith({ kind: 'respond', status: 403, body: '' })
-  return [{ name: `${listener}/ip_access`, match: { protocols, clients }, ...refusal }, ...routes]
+  return [{ name: `${listener}/ip_access`, match: { protocols }, clients, ...refusal }, ...routes]
 }
 
 function translateVirtualHosts(router: Field, scope: RouterScope): RouteConfig[] {

@@ -9,7 +9,7 @@ import { createFolder } from '../../../test/support/config-folder.ts'
 import { startDocument } from '../../../test/support/document.ts'
 import { causeOf, loadBolt, openClient, wires } from '../../../test/support/frames.ts'
 import { ask, dial } from '../../../test/support/http1.ts'
-import { compileClients } from '../../core/clients.ts'
+import { compileClients } from '../../net/client-networks.ts'
 import { checkMeshDocument } from '../document.ts'
 
 const { assembleFilter, into } = await import('@settee/test-support/wasm-filter')
@@ -190,7 +190,7 @@ test('ip_access refuses a client by the first list that has it', async (t) => {
   const document = documentOf({ filters: [['ip_access', { default_action: 'deny', ips }]] })
   const [route] = checkMeshDocument(document).config.listeners[0]!.routes
   const clients = ['10.1.0.7', '::ffff:10.1.0.7', '10.1.0.8', '::ffff:10.1.0.8', 'fd00::1', '::1']
-  assert.deepEqual(clients.map(compileClients(route!.match.clients!)), [
+  assert.deepEqual(clients.map(compileClients(route!.clients!)), [
     true,
     true,
     false,
@@ -199,6 +199,8 @@ test('ip_access refuses a client by the first list that has it', async (t) => {
     true,
   ])
   assert.deepEqual(await getAll(t, (await startDocument(t, document)).port, '/'), ['403 '])
+  const open = documentOf({ filters: [['ip_access', { ips }]] })
+  assert.deepEqual(await getAll(t, (await startDocument(t, open)).port, '/'), ['200 hello'])
 })
 
 test('a setting of these filters that the sidecar could not follow is refused by name', () => {
