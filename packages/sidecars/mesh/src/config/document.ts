@@ -163,8 +163,14 @@ function readLimits(field: Field): Limits {
   const names = Object.keys(defaultLimits) as (keyof Limits)[]
   const keys = field.keys(names)
   const read = (name: keyof Limits): number => {
-    const [one, usual] = [keys[name], defaultLimits[name]]
+    const [one, usual] = [keys[name], defaultLimits[name]!]
     const maxBytes = name === 'maxHeldBytes' ? 2 ** 36 : 2 ** 30
+    // HTTP/2 starts each window at 65,535 bytes.
+    if (name === 'http2StreamWindowBytes') return one.sizeBytes(65_535, 2 ** 28, usual)
+    if (name === 'http2ConnectionWindowBytes') {
+      const streamBytes = read('http2StreamWindowBytes')
+      return one.sizeBytes(streamBytes, maxBytes, Math.max(usual, streamBytes))
+    }
     if (name.endsWith('Bytes')) return one.sizeBytes(1024, maxBytes, usual)
     if (!name.endsWith('Ms')) return one.integer(1, 10_000_000, usual)
     return one.durationMs(name === 'idleTimeoutMs' || name === 'drainTimeoutMs' ? 0 : 1, usual)

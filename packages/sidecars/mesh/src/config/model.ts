@@ -316,6 +316,10 @@ export interface Limits {
   readonly maxHeadBytes: number
   /** The running requests of one HTTP/2 client connection. The client queues further ones. */
   readonly maxStreamsPerConnection: number
+  /** What a client or an upstream may send on one HTTP/2 stream before the proxy has passed it on. */
+  readonly http2StreamWindowBytes?: number
+  /** What a client or an upstream may have on its way to the proxy on one HTTP/2 connection. */
+  readonly http2ConnectionWindowBytes?: number
   /** Of all requests that the proxy keeps in memory in order to send or repeat them. */
   readonly maxHeldBytes: number
   /** The deadline of a request for which neither the caller nor the route has one. */
@@ -335,6 +339,8 @@ export const defaultLimits: Limits = {
   maxFrameBytes: 16 * 2 ** 20,
   maxHeadBytes: 64 * 1024,
   maxStreamsPerConnection: 1000,
+  http2StreamWindowBytes: 65_535,
+  http2ConnectionWindowBytes: 4 * 2 ** 20,
   maxHeldBytes: 256 * 2 ** 20,
   defaultTimeoutMs: 60_000,
   headTimeoutMs: 10_000,

@@ -13,8 +13,8 @@ import type { Downstream } from '../proxy/downstream.ts'
 import type { ServeProtocol, Source } from '../proxy/listener-state.ts'
 import { createRequestTable } from '../proxy/request-table.ts'
 import { Http2Exchange } from './exchange.ts'
-import { connectionWindowBytes, ignore, sessionOptions, sidecarSetting } from './streams.ts'
-import type { RawHeaders } from './streams.ts'
+import { sessionOptions, sidecarSetting, Windows } from './session.ts'
+import { ignore, type RawHeaders } from './streams.ts'
 
 /** A client may reset all its streams twice at once, and after that this many in each second. */
 const resetsPerSecond = 200
@@ -45,6 +45,7 @@ class Http2Downstream implements Downstream {
   readonly source: Source
   readonly #socket: Socket
   readonly #session: ServerHttp2Session
+  readonly #windows: Windows
   readonly #exchanges = createRequestTable<Http2Exchange>()
   #hasSettings = false
   #isFromSidecar = false
@@ -59,10 +60,9 @@ class Http2Downstream implements Downstream {
     const { limits, connections } = source.listener.runtime
     const { maxStreamsPerConnection: maxConcurrentStreams } = limits
     const shared = sessionOptions(limits, maxConcurrentStreams)
-    const { maxHeaderListSize, customSettings } = shared.settings
     const options = {
       ...shared,
-      settings: { maxHeaderListSize, maxConcurrentStreams, customSettings },
+      settings: { ...shared.settings, maxConcurrentStreams, enableConnectProtocol: true },
       streamResetBurst: Math.max(2 * maxConcurrentStreams, 1000),
       streamResetRate: resetsPerSecond,
     }
@@ -71,7 +71,8 @@ class Http2Downstream implements Downstream {
     this.#socket = socket.on('end', () => socket.destroy())
     socket.once('close', () => connections.delete(this))
     this.#session = performServerHandshake(socket, options)
-    this.#session.setLocalWindowSize(connectionWindowBytes)
+    this.#windows = new Windows(this.#session, limits)
+    this.#windows.apply(limits)
     this.#session.once(
       'remoteSettings',
       (settings: Settings & { customSettings?: Record<number, number> }) => {
@@ -97,9 +98,11 @@ class Http2Downstream implements Downstream {
   }
 
   sweep(nowMs: number): void {
+    const { limits } = this.source.listener.runtime
+    this.#windows.apply(limits)
     for (const exchange of this.#exchanges.list()) exchange.sweep(nowMs)
     if (this.#exchanges.size > 0) return
-    const { headTimeoutMs, idleTimeoutMs } = this.source.listener.runtime.limits
+    const { headTimeoutMs, idleTimeoutMs } = limits
     const idleMs = nowMs - (this.#idleSinceMs ??= nowMs)
     if (this.#session.closed || this.#session.destroyed) {
       if (idleMs >= closeWaitMs) this.destroy()

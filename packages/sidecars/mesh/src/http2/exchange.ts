@@ -1,7 +1,8 @@
 /** Relays one HTTP/2 stream in both directions, with backpressure, half-close and cancellation. */
 // oxlint-disable typescript/unbound-method -- Node calls each static listener with its stream as `this`.
 import { constants } from 'node:http2'
-import type { ClientHttp2Stream, IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2'
+import type { ClientHttp2Stream, Http2Session, IncomingHttpHeaders } from 'node:http2'
+import type { ServerHttp2Stream } from 'node:http2'
 import { Readable } from 'node:stream'
 import { formatTimeout, parseTimeout } from '@settee/grpc/internal/timeout'
 import { messageOf } from '@settee/kit/internal'
@@ -12,14 +13,18 @@ import type { RequestHead } from '../core/request.ts'
 import { changeRawHeaders } from '../core/response-headers.ts'
 import type { Source } from '../proxy/listener-state.ts'
 import type { Endpoint } from '../upstream/endpoint.ts'
+import { appendTrailers, cancelStream, resetAfterResponse, resetStream } from './endings.ts'
+import { sendTrailers } from './endings.ts'
 import { sendToMirror } from './mirror.ts'
 import { poolOf, type Http2Pool, type StreamUser, type UpstreamConnection } from './pool.ts'
 import { Http2Request } from './request.ts'
 import { describeInGrpc, grpcStatus, headersOf, judge } from './status.ts'
-import { cancelStream, groupHeaders, ignore, replaceHeader } from './streams.ts'
-import { toSendable, toTrailers } from './streams.ts'
+import { groupHeaders, ignore, replaceHeader } from './streams.ts'
+import { toResponseHead, toSendable, toTrailers } from './streams.ts'
 import type { RawHeaders } from './streams.ts'
 
+const { NGHTTP2_CANCEL, NGHTTP2_HTTP_1_1_REQUIRED, NGHTTP2_INTERNAL_ERROR } = constants
+const { NGHTTP2_NO_ERROR, NGHTTP2_REFUSED_STREAM } = constants
 /** A request is kept up to this size, so that it can be repeated or mirrored. */
 const maxKeptBytes = 128 * 1024
 /** A caller that cancels this close to its deadline has timed out. */
@@ -37,6 +42,7 @@ type UpstreamStream = ClientHttp2Stream & Owned & { connection: UpstreamConnecti
 
 export class Http2Exchange extends Http2Request implements StreamUser {
   readonly #client: ClientStream
+  readonly #clientSession: Http2Session
   /** The exchanges of the client's connection. This one leaves when the client's stream closes. */
   readonly #siblings: PendingCalls<Http2Exchange>
   readonly #siblingId: number
@@ -51,12 +57,15 @@ export class Http2Exchange extends Http2Request implements StreamUser {
   #callerDeadlineMs = Infinity
   #requestTrailers = noTrailers
   #responseTrailers = noTrailers
+  /** How the request has ended on the wire. Its last bytes may still be buffered. */
+  #requestEnding: 'complete' | 'reset' | undefined
   #hasRequestEnded: boolean
   #hasResponseEnded = false
   #needsStatus = false
   #hasFailed = false
   #hasBeenResent = false
-  #wasCancelled = false
+  /** Of the upstream's RST_STREAM. */
+  #resetCode = NGHTTP2_NO_ERROR
   /** When a sweep first saw bytes that the client, or the upstream, has not yet taken. */
   #responseBlockedMs = Infinity
   #requestBlockedMs = Infinity
@@ -70,6 +79,7 @@ export class Http2Exchange extends Http2Request implements StreamUser {
   ) {
     super(source, headers, rawHeaders)
     this.#client = client
+    this.#clientSession = client.session!
     this.#siblings = siblings
     this.#siblingId = siblings.add(this)
     this.#hasRequestEnded = client.endAfterHeaders
@@ -82,15 +92,19 @@ export class Http2Exchange extends Http2Request implements StreamUser {
   begin(): void {
     const client = this.#client
     client[owner] = this
+    client.push = Http2Exchange.#pushRequest
     client.on('error', ignore).on('close', Http2Exchange.#onClientClose)
     client.on('data', Http2Exchange.#onRequestData).on('end', Http2Exchange.#onRequestEnd)
     const problem = this.checkTarget()
     if (problem !== undefined) return this.reject(createFailure('BAD_REQUEST', problem))
     const refusal = this.runtime.interceptor?.onRequest(this)
     if (refusal !== undefined) return this.reject(refusal)
+    // An interceptor does not see trailers, so it could not refuse them.
+    if (this.runtime.interceptor === undefined || !this.isGrpc) {
+      client.on('trailers', Http2Exchange.#onRequestTrailers)
+    }
     if (!this.isGrpc) {
       this.addForwarding()
-      client.on('trailers', Http2Exchange.#onRequestTrailers)
       return this.start(0)
     }
     const timeout = this.headers['grpc-timeout'] as string | undefined
@@ -110,11 +124,12 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     const { stallTimeoutMs } = this.runtime.limits
     this.checkAccessAgain()
     // A paused stream that was reset without an error code does not close by itself.
-    if (client.aborted) return void client.destroy()
-    if (this.isDone && this.#upstream === undefined && client.state.localClose === 1) client.close()
+    if (client.aborted || this.#requestEnding === 'reset') return void client.destroy()
+    const isOver = this.isDone && this.#upstream === undefined
+    if (isOver && client.state.localClose === 1) client.close(this.#resetCode)
     // The duration of a stream says nothing about the speed of its endpoint.
     if (!this.isDone && client.headersSent && this.remainingMs === Infinity) this.clearDeadline()
-    const isResponseBlocked = client.writableLength > 0 || (this.isDone && !this.#upstream)
+    const isResponseBlocked = client.writableLength > 0 || isOver
     const isRequestBlocked = (this.#upstream?.writableLength ?? 0) > 0
     this.#responseBlockedMs = isResponseBlocked
       ? Math.min(this.#responseBlockedMs, nowMs)
@@ -133,18 +148,23 @@ export class Http2Exchange extends Http2Request implements StreamUser {
 
   /** A client that is slow to send its body must not count against the endpoint. */
   override expire(): void {
-    const isAwaited = !this.isGrpc && !this.#hasRequestEnded && !('expect' in this.headers)
+    const waitsForHead = this.isGrpc || 'expect' in this.headers || this.method === 'CONNECT'
+    const isAwaited = !waitsForHead && !this.#hasRequestEnded
     if (!isAwaited || this.#upstream?.writableLength !== 0) return super.expire()
     this.fail(createFailure('BAD_REQUEST', 'the body of the request has stalled', 408))
   }
 
   protected send(endpoint: Endpoint): void {
-    this.#wasCancelled = this.#hasResponseEnded = false
+    this.#resetCode = NGHTTP2_NO_ERROR
+    this.#hasResponseEnded = false
     this.#pool = poolOf(endpoint)
     this.#pool.acquire(this)
   }
 
   onConnection(connection: UpstreamConnection): void {
+    if (':protocol' in this.headers && !connection.session!.remoteSettings.enableConnectProtocol) {
+      return this.#requireHttp1('does not support WebSocket or other protocols over HTTP/2')
+    }
     const kept = this.#kept!
     const isEmpty = this.#client.endAfterHeaders
     const options = isEmpty ? endStream : this.isGrpc ? withoutTrailers : withTrailers
@@ -163,13 +183,11 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     upstream.on('response', Http2Exchange.#onResponseHead)
     upstream.on('trailers', Http2Exchange.#onResponseTrailers)
     upstream.on('close', Http2Exchange.#onUpstreamClose)
-    if (!this.isGrpc) {
-      upstream.on('wantTrailers', Http2Exchange.#sendRequestTrailers)
-      upstream.on('headers', Http2Exchange.#onInformation)
-    }
+    upstream.on('headers', Http2Exchange.#onInformation)
+    if (!this.isGrpc) upstream.on('wantTrailers', Http2Exchange.#sendRequestTrailers)
     for (const chunk of kept) upstream.write(chunk)
     if (this.#mustDropKept) this.#dropKept()
-    if (this.#hasRequestEnded && !isEmpty) upstream.end()
+    if (this.#hasRequestEnded && !isEmpty) this.#endRequest(upstream)
     if (this.#client.isPaused()) this.#client.resume()
   }
 
@@ -188,7 +206,9 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     this.#pool?.waiting.delete(this)
     if (upstream === undefined) return
     this.#upstream = upstream[owner] = undefined
-    upstream.connection.cancel(upstream)
+    // Node takes a reset without an error code for the end of the body.
+    const code = this.#clientSession.destroyed ? NGHTTP2_CANCEL : this.#client.rstCode
+    upstream.connection.cancel(upstream, code || NGHTTP2_CANCEL)
   }
 
   protected respond(failure: Failure): void {
@@ -196,12 +216,16 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     this.#dropKept()
     if (client.closed || client.destroyed) return
     client.resume()
+    const code = this.#resetCode
+    this.#resetCode = NGHTTP2_NO_ERROR
     const head: Record<string, string | number> = this.isGrpc
       ? describeInGrpc(failure)
       : { 'settee-error': failure.code }
-    if (this.isGrpc && this.#wasCancelled) head['grpc-status'] = grpcStatus.cancelled
+    if (this.isGrpc && code === NGHTTP2_CANCEL) head['grpc-status'] = grpcStatus.cancelled
     if (client.headersSent) {
-      if (!this.isGrpc) return void client.destroy(new Error(failure.message))
+      // These codes would say that the response is complete, or that the request has not run.
+      const misleads = code === NGHTTP2_NO_ERROR || code === NGHTTP2_REFUSED_STREAM
+      if (!this.isGrpc) return resetStream(client, misleads ? NGHTTP2_INTERNAL_ERROR : code)
       this.#responseTrailers = head as IncomingHttpHeaders
       return void client.end()
     }
@@ -227,6 +251,21 @@ export class Http2Exchange extends Http2Request implements StreamUser {
       upstream.tls !== undefined,
       isShortened ? formatTimeout(remainingMs) : undefined,
     )
+  }
+
+  /** Browsers and other clients repeat the request in HTTP/1.1 after this reset. */
+  #requireHttp1(problem: string): void {
+    const { address, upstream } = this.#pool!.endpoint
+    const subject = `the endpoint ${address} of the upstream "${upstream.config.name}"`
+    this.runtime.warnRarely('HTTP/1.1 required', `${subject} ${problem}`)
+    this.#dropKept()
+    this.cancel()
+    resetStream(this.#client, NGHTTP2_HTTP_1_1_REQUIRED)
+  }
+
+  #endRequest(upstream: UpstreamStream): void {
+    if (!this.isGrpc || this.#requestTrailers === noTrailers) upstream.end()
+    else appendTrailers(upstream, this.#requestTrailers)
   }
 
   #keep(kept: Buffer[], chunk: Buffer): void {
@@ -299,7 +338,7 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     try {
       const sent = this.runtime.interceptor?.changeHeaders(this, raw) ?? raw
       const changed = changeRawHeaders(sent, this.route!.config.responseHeaders)
-      this.#client.respond(toSendable(changed, head), isLast ? endStream : withTrailers)
+      this.#client.respond(toResponseHead(changed, head), isLast ? endStream : withTrailers)
       this.logEntry?.onHttp2Headers(head)
     } catch (error) {
       this.abortAttempt()
@@ -333,8 +372,9 @@ export class Http2Exchange extends Http2Request implements StreamUser {
   #endResponse(upstream: ClientHttp2Stream): void {
     this.#client.end()
     this.finish(this.#hasFailed)
-    // In plain HTTP, a server may answer first and then read the rest of the request.
-    if (!this.isGrpc || upstream.closed || upstream.writableFinished) return
+    // A server may answer first and then read the rest, but an interceptor has closed its record.
+    if (!this.isGrpc || this.runtime.interceptor === undefined) return
+    if (upstream.closed || upstream.writableFinished) return
     this.abortAttempt()
     this.#client.resume()
   }
@@ -342,7 +382,12 @@ export class Http2Exchange extends Http2Request implements StreamUser {
   #failUpstream(upstream: UpstreamStream): void {
     const { connection, rstCode } = upstream
     const { problem } = connection
-    if (!this.#client.headersSent && connection.wasRefused(upstream)) {
+    const isRefused = !this.#client.headersSent && connection.wasRefused(upstream)
+    const needsHttp1 = rstCode === NGHTTP2_HTTP_1_1_REQUIRED && (isRefused || !problem)
+    if (needsHttp1 && !this.isGrpc && !this.#client.headersSent) {
+      return this.#requireHttp1('requires HTTP/1.1 for a request')
+    }
+    if (isRefused) {
       // A server may replace its connections at any time, which is no failure of the endpoint.
       const isReplaced = connection.isRetired && problem === undefined
       if (!isReplaced || !this.canResend || this.#hasBeenResent) {
@@ -354,9 +399,20 @@ export class Http2Exchange extends Http2Request implements StreamUser {
       this.#hasBeenResent = true
       return this.#pool!.acquire(this)
     }
-    this.#wasCancelled = problem === undefined && rstCode === constants.NGHTTP2_CANCEL
+    if (problem === undefined) this.#resetCode = rstCode
     const reset = `reset the stream with code ${rstCode}`
     this.failAttempt('CONNECTION_LOST', problem ? `lost the connection: ${problem}` : reset)
+  }
+
+  /** `end` is also emitted after a reset without an error code. Only here can they be told apart. */
+  static #pushRequest(this: ClientStream, chunk: Buffer | null): boolean {
+    if (chunk === null) {
+      const exchange = this[owner]!
+      exchange.#requestEnding ??= this.closed && !this.endAfterHeaders ? 'reset' : 'complete'
+      // Node discards the buffered rest, at most one window, if the connection closes first.
+      if (!this.closed && this.isPaused() && exchange.#upstream !== undefined) this.resume()
+    }
+    return Readable.prototype.push.call(this, chunk)
   }
 
   static #onRequestData(this: ClientStream, chunk: Buffer): void {
@@ -373,7 +429,7 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     if (upstream === undefined || upstream.writableEnded) return
     this.#requestBlockedMs = Infinity
     if (!this.isGrpc) this.restartDeadline()
-    if (upstream.write(chunk)) return
+    if (upstream.write(chunk) || this.#requestEnding === 'complete') return
     this.#client.pause()
     upstream.once('drain', Http2Exchange.#resumeRequest)
   }
@@ -394,14 +450,16 @@ export class Http2Exchange extends Http2Request implements StreamUser {
   static #onRequestEnd(this: ClientStream): void {
     const exchange = this[owner]!
     // Node also ends a stream that was reset, but the upstream must not take it as complete.
-    if (this.aborted || this.rstCode !== 0 || exchange.#hasRequestEnded) return
+    const wasReset = this.aborted || this.rstCode !== 0 || exchange.#requestEnding === 'reset'
+    if (wasReset || exchange.#hasRequestEnded) return
+    exchange.#requestEnding = 'complete'
     exchange.passRequestEnd(exchange.#requestTrailers)
   }
 
   protected passRequestEnd(trailers: IncomingHttpHeaders): void {
     this.#requestTrailers = trailers
     this.#hasRequestEnded = true
-    this.#upstream?.end()
+    if (this.#upstream !== undefined) this.#endRequest(this.#upstream)
     if (this.#mirror !== undefined) this.#endMirroring(true)
   }
 
@@ -425,10 +483,17 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     exchange.cancel()
   }
 
-  static #onInformation(this: UpstreamStream, head: IncomingHttpHeaders): void {
-    const client = this[owner] && this[owner].#client
+  static #onInformation(
+    this: UpstreamStream,
+    head: IncomingHttpHeaders,
+    _: number,
+    raw: RawHeaders,
+  ) {
+    const exchange = this[owner]
+    // An interceptor sees only the final head and the trailers.
+    if (exchange === undefined || (exchange.isGrpc && exchange.runtime.interceptor)) return
     try {
-      if (client?.headersSent === false) client.additionalHeaders(head)
+      exchange.#client.additionalHeaders(toTrailers(raw, head))
     } catch {
       // The client has gone or the head is invalid; the final response is not affected.
     }
@@ -440,11 +505,15 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     flags: number,
     raw: RawHeaders,
   ) {
-    const isLast = (flags & constants.NGHTTP2_FLAG_END_STREAM) !== 0
-    if (this[owner] !== undefined) this[owner].#forwardHead(this, head, raw, isLast)
+    const exchange = this[owner]
+    if (exchange === undefined) return
+    // Node ends the response to HEAD with its head.
+    const isLast =
+      (flags & constants.NGHTTP2_FLAG_END_STREAM) !== 0 || exchange.headers[':method'] === 'HEAD'
+    exchange.#forwardHead(this, head, raw, isLast)
   }
 
-  /** `end` is also emitted after a reset without an error code. Only here can they be told apart. */
+  /** Like `pushRequest`. */
   static #pushResponse(this: UpstreamStream, chunk: Buffer | null): boolean {
     const exchange = this[owner]
     if (chunk === null && exchange !== undefined && !this.closed) {
@@ -494,15 +563,10 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     this.connection.release()
     if (exchange === undefined) return
     exchange.#upstream = this[owner] = undefined
-    if (!exchange.isDone) exchange.#failUpstream(this)
-    else if (!exchange.#hasRequestEnded) exchange.#client.resume()
-  }
-}
-
-function sendTrailers(stream: ClientStream | UpstreamStream, trailers: IncomingHttpHeaders): void {
-  try {
-    stream.sendTrailers(trailers)
-  } catch (error) {
-    stream.destroy(error as Error)
+    if (!exchange.isDone) return exchange.#failUpstream(this)
+    if (exchange.#hasRequestEnded) return
+    // The server has answered early, and does not want the rest of the request.
+    if (this.connection.problem === undefined) exchange.#resetCode = this.rstCode
+    resetAfterResponse(exchange.#client.resume(), exchange.#resetCode)
   }
 }

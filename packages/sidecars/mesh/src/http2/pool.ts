@@ -7,8 +7,9 @@ import type { ClientHttp2Session, ClientHttp2Stream, Settings } from 'node:http2
 import type { Socket } from 'node:net'
 import { messageOf } from '@settee/kit/internal'
 import type { ConnectionPool, Endpoint } from '../upstream/endpoint.ts'
-import { cancelStream, connectionWindowBytes, ignore } from './streams.ts'
-import { sessionOptions, sidecarSetting } from './streams.ts'
+import { resetStream } from './endings.ts'
+import { sessionOptions, sidecarSetting, Windows } from './session.ts'
+import { ignore } from './streams.ts'
 
 export interface StreamUser {
   /** Opens one stream with `connection.request`, and calls `connection.release` when it closes. */
@@ -110,6 +111,7 @@ export class UpstreamConnection {
   session: ClientHttp2Session | undefined
   readonly #pool: Http2Pool
   #socket: Socket
+  #windows: Windows | undefined
   #streamCount = 0
   #streamLimit = 0
   #resetCount = 0
@@ -151,9 +153,9 @@ export class UpstreamConnection {
     this.#pool.serveWaiting()
   }
 
-  cancel(stream: ClientHttp2Stream): void {
+  cancel(stream: ClientHttp2Stream, code: number = constants.NGHTTP2_CANCEL): void {
     if (!stream.closed && ++this.#resetCount >= maxResets) this.isRetired = true
-    cancelStream(stream)
+    resetStream(stream, code)
   }
 
   /** Whether the server has provably not processed a stream that has closed. */
@@ -171,6 +173,7 @@ export class UpstreamConnection {
       if (nowMs - this.#lastUsedMs <= limitMs) return
       return this.destroy(`it has sent no HTTP/2 settings in ${limitMs} ms`)
     }
+    this.#windows!.apply(endpoint.upstream.runtime.limits)
     if (this.#socket.bytesRead !== this.#bytesRead) this.#lastReadMs = nowMs
     if (this.#streamCount > 0 || this.#hasOpenedStream) this.#lastUsedMs = nowMs
     this.#bytesRead = this.#socket.bytesRead
@@ -206,8 +209,11 @@ export class UpstreamConnection {
   }
 
   #startSession(): void {
+    const { limits } = this.#pool.endpoint.upstream.runtime
+    const shared = sessionOptions(limits, maxStreams)
     const options = {
-      ...sessionOptions(this.#pool.endpoint.upstream.runtime.limits, maxStreams),
+      ...shared,
+      settings: { ...shared.settings, enablePush: false },
       createConnection: () => this.#socket,
     }
     // Each request has its own `:scheme` and `:authority`, so this URL is never used.
@@ -222,11 +228,12 @@ export class UpstreamConnection {
         this.#wasAborted = true
         this.problem ??= `the server has sent GOAWAY with code ${code}${detail}`
       })
+    this.#windows = new Windows(this.session, limits)
   }
 
   #onSettings(settings: Settings & { customSettings?: Record<number, number> }): void {
     if (this.#isClosing()) return
-    if (!this.isReady) this.session!.setLocalWindowSize(connectionWindowBytes)
+    this.#windows!.apply(this.#pool.endpoint.upstream.runtime.limits)
     this.#pool.setSilence(undefined)
     this.isReady = true
     this.isSidecar ||= settings.customSettings?.[sidecarSetting] === 1

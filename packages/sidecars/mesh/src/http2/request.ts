@@ -3,13 +3,16 @@ import type { IncomingHttpHeaders } from 'node:http2'
 import { headerText, readTrace, writeTrace, type Span } from '@settee/kit/internal'
 import { currentRoutingTag, hasStrictTag, readDubboTag } from '@settee/rpc/internal/routing'
 import { quote } from '../core/failure.ts'
-import { hostOf, isAuthority, normalizePath } from '../core/http-target.ts'
+import { isAuthority, normalizePath } from '../core/http-target.ts'
 import { readPathLeniently, replacePrefix } from '../core/http-target.ts'
 import type { Source } from '../proxy/listener-state.ts'
 import { Exchange } from '../proxy/exchange.ts'
 import { isUnsampledParent, otherTraceHeaders } from '../proxy/spans.ts'
-import { replaceHeader, toSendable, type RawHeaders } from './streams.ts'
+import { isSameAuthority, listHosts, readHost } from './authority.ts'
+import { replaceHeader, toSendable, trimValues, type RawHeaders } from './streams.ts'
 
+/** Each host in an authority is matched against the routes. */
+const maxHosts = 256
 const namePattern = /^[\w!#$%&'*+.^`|~-]+$/
 const valuePattern = /^(?![ \t])[\t -~\x80-\xff]*(?<![ \t])$/
 const framingNames =
@@ -22,13 +25,19 @@ export abstract class Http2Request extends Exchange {
   path: string
   readonly headers: IncomingHttpHeaders
   readonly rawHeaders: RawHeaders
+  /** Replaces `host` while the readings of an unusual authority are compared. */
+  #hostReading: string | undefined
 
   constructor(source: Source, headers: IncomingHttpHeaders, rawHeaders: RawHeaders) {
     super(source)
+    trimValues(rawHeaders, headers)
     const type = headers['content-type'] ?? ''
     this.isGrpc = type.startsWith('application/grpc') && type[16] !== '-'
     this.headers = headers
     this.rawHeaders = rawHeaders
+    // Node accepts these two, but refuses to send them.
+    if ('http2-settings' in headers) this.replace('http2-settings', null)
+    if ((headers['te'] ?? 'trailers') !== 'trailers') this.replace('te', 'trailers')
     const target = headers[':path'] ?? ''
     const queryAt = target.indexOf('?')
     this.path = queryAt < 0 ? target : target.slice(0, queryAt)
@@ -51,7 +60,7 @@ export abstract class Http2Request extends Exchange {
   }
 
   get host(): string {
-    return hostOf(this.headers[':authority'] ?? this.headers.host ?? '')
+    return this.#hostReading ?? readHost(this.headers[':authority'] ?? this.headers.host ?? '')
   }
 
   /** The path in the client's spelling, which is forwarded. */
@@ -100,11 +109,26 @@ export abstract class Http2Request extends Exchange {
 
   /** Returns why the request must not be forwarded. Routes and the server must read it alike. */
   protected checkTarget(): string | undefined {
-    const { headers, path: sentPath } = this
+    const { headers } = this
     const { ':authority': authority = headers.host ?? '', host = authority } = headers
-    if (headers[':method'] === 'CONNECT') return 'CONNECT is not supported; use a TCP listener'
-    if (!isAuthority(authority)) return `${quote(authority)} is not a host`
-    if (host.toLowerCase() !== authority.toLowerCase()) return 'host differs from :authority'
+    if (!isSameAuthority(host, authority)) return 'host differs from :authority'
+    return this.#checkPath() ?? (isAuthority(authority) ? undefined : this.#checkHosts(authority))
+  }
+
+  #checkHosts(authority: string): string | undefined {
+    const hosts = [...new Set(listHosts(authority))]
+    if (hosts.length > maxHosts) return `${quote(authority)} names more than ${maxHosts} hosts`
+    const routes = hosts.map((reading) => {
+      this.#hostReading = reading
+      return this.source.listener.routes.find((one) => one.matches(this))
+    })
+    this.#hostReading = undefined
+    if (new Set(routes).size === 1) return undefined
+    return `the hosts in ${quote(authority)} have different routes`
+  }
+
+  #checkPath(): string | undefined {
+    const sentPath = this.path
     const literalPath = normalizePath(sentPath)
     const path = readPathLeniently(sentPath) && readPathLeniently(literalPath)
     if (path === undefined) {
@@ -134,16 +158,24 @@ export abstract class Http2Request extends Exchange {
   protected headFor(isSecure: boolean, timeout: string | undefined): never {
     const { headers } = this
     const { rewritePrefix, match } = this.route!.config
-    const scheme = isSecure ? 'https' : 'http'
-    if (headers[':scheme'] !== scheme) this.replace(':scheme', scheme)
-    if (timeout === undefined && rewritePrefix === undefined) {
+    const changesScheme =
+      isSecure !== (this.source.tls !== undefined) &&
+      headers[':scheme'] === (isSecure ? 'http' : 'https')
+    if (timeout === undefined && rewritePrefix === undefined && !changesScheme) {
       return toSendable(this.rawHeaders, headers)
     }
     const raw = [...this.rawHeaders]
+    if (changesScheme) replaceHeader(raw, ':scheme', isSecure ? 'https' : 'http')
     if (timeout !== undefined) replaceHeader(raw, 'grpc-timeout', timeout)
-    if (rewritePrefix !== undefined && typeof match.path === 'object' && 'prefix' in match.path) {
+    const target = headers[':path']
+    if (
+      target &&
+      rewritePrefix !== undefined &&
+      typeof match.path === 'object' &&
+      'prefix' in match.path
+    ) {
       const { prefix } = match.path
-      const [, literal = '', query = ''] = /^([^?]*)(.*)$/s.exec(headers[':path']!)!
+      const [, literal = '', query = ''] = /^([^?]*)(.*)$/s.exec(target)!
       const path = replacePrefix(literal, prefix, rewritePrefix)
       if (path === undefined) throw new Error('rewritePrefix would add a segment "." or ".."')
       replaceHeader(raw, ':path', path + query)

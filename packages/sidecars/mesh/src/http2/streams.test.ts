@@ -7,8 +7,8 @@ import { until } from '@settee/test-support/until'
 import { answerOk, assertFailure, dialHttp2, readOutcome } from '../../test/support/http2.ts'
 import { startManualHttp2, startHttp2Sidecar, untilSettled } from '../../test/support/http2.ts'
 import { startSidecar } from '../../test/support/sidecar.ts'
+import { cancelStream } from './endings.ts'
 import type { Http2Pool } from './pool.ts'
-import { cancelStream } from './streams.ts'
 
 const plain = { ':path': '/pay', 'content-type': 'text/plain' }
 

@@ -1,46 +1,51 @@
-/** What client and upstream connections share on top of `node:http2`. */
-import { sensitiveHeaders, type Http2Stream, type IncomingHttpHeaders } from 'node:http2'
-import { addAbortSignal } from 'node:stream'
-import type { Limits } from '../config/model.ts'
+/** Converts the headers that `node:http2` has received into the forms in which it sends them. */
+import { sensitiveHeaders, type IncomingHttpHeaders } from 'node:http2'
 
 /** Names and values in turn, so that repeated headers stay separate and in order. */
 export type RawHeaders = string[]
 
-/** A sidecar's SETTINGS have this id, from the experimental range, to show what it is. @format */
-export const sidecarSetting = 0xf5e7
-/** The window of each stream stays at 64 KiB, which limits what a paused stream buffers. */
-export const connectionWindowBytes = 4 * 2 ** 20
-
-const abortedSignal = AbortSignal.abort()
-
-export function sessionOptions({ maxHeadBytes }: Limits, maxStreams: number) {
-  return {
-    // In MB. Each stream may have a full window waiting to be sent, as well as its headers.
-    maxSessionMemory: 16 + Math.ceil(maxStreams / 6),
-    // HTTP/2 counts 32 bytes for each header, so this is never the stricter limit.
-    maxHeaderListPairs: Math.ceil(maxHeadBytes / 32),
-    // Node closes the whole connection if it cannot send a head, and routes may add headers.
-    maxSendHeaderBlockLength: 2 ** 30,
-    strictSingleValueFields: false,
-    remoteCustomSettings: [sidecarSetting],
-    settings: {
-      enablePush: false,
-      maxHeaderListSize: maxHeadBytes,
-      customSettings: { [sidecarSetting]: 1 },
-    },
-  }
-}
-
-/** Resets a stream with CANCEL. `close` would first end it, so the peer would take it as complete. */
-export function cancelStream(stream: Http2Stream): void {
-  if (stream.closed) stream.destroy()
-  else if (!stream.destroyed) addAbortSignal(abortedSignal, stream)
-}
+/** Node ends a response with one of these statuses at once. */
+const bodilessStatuses = new Set([204, 205, 304])
 
 /** Returns `raw` for Node's methods, whose types lack it. Secrets stay out of the HPACK table. */
 export function toSendable(raw: RawHeaders, parsed: IncomingHttpHeaders): never {
+  // Node invents an `:authority` unless the list has this property.
+  if (parsed.host !== undefined) Object.assign(raw, { host: parsed.host })
+  return markSecrets(raw, parsed) as never
+}
+
+/** Like {@link toSendable}, for the head of a response. It may change `raw`. */
+export function toResponseHead(raw: RawHeaders, parsed: IncomingHttpHeaders): never {
+  const status = Number(parsed[':status'])
+  if ('http2-settings' in parsed) replaceHeader(raw, 'http2-settings', null)
+  if (parsed['te'] !== undefined) replaceHeader(raw, 'te', 'trailers')
+  if (status > 599 || bodilessStatuses.has(status)) {
+    // Node checks the number and sends the text. It would refuse or end this response.
+    raw[raw.indexOf(':status') + 1] = { valueOf: () => 200, toString: () => `${status}` } as never
+  }
+  return toSendable(raw, parsed)
+}
+
+function markSecrets<Headers extends object>(headers: Headers, parsed: object): Headers {
   const names = (parsed as Record<symbol, string[] | undefined>)[sensitiveHeaders]
-  return (names?.length ? Object.assign(raw, { [sensitiveHeaders]: names }) : raw) as never
+  return names?.length ? Object.assign(headers, { [sensitiveHeaders]: names }) : headers
+}
+
+/** Removes the spaces and tabs around each value, so that routes and servers read it alike. */
+export function trimValues(raw: RawHeaders, parsed: IncomingHttpHeaders): void {
+  for (let at = 1; at < raw.length; at += 2) {
+    const value = raw[at]!
+    let start = 0
+    let end = value.length
+    while (start < end && value.charCodeAt(start) <= 32) start++
+    while (start < end && value.charCodeAt(end - 1) <= 32) end--
+    if (end - start === value.length) continue
+    raw[at] = value.slice(start, end)
+    const name = raw[at - 1]!
+    if (parsed[name] === value) parsed[name] = raw[at]
+    // Node has joined several values, or kept only the first.
+    else if (typeof parsed[name] === 'string') parsed[name] = parsed[name].trim()
+  }
 }
 
 /** Removes all headers of that name, and adds one unless `value` is null. */
@@ -49,10 +54,10 @@ export function replaceHeader(raw: RawHeaders, name: string, value: string | nul
   if (value !== null) raw.push(name, value)
 }
 
-/** Node takes trailers only as an object, and its parsed form joins repeated names. */
+/** Node takes trailers and interim heads only as an object, and has joined repeated names in `parsed`. */
 export function toTrailers(raw: RawHeaders, parsed: IncomingHttpHeaders): IncomingHttpHeaders {
   if (raw.length === 2 || 2 * Object.keys(parsed).length === raw.length) return parsed
-  return groupHeaders(raw)
+  return markSecrets(groupHeaders(raw), parsed)
 }
 
 export function groupHeaders(raw: RawHeaders): IncomingHttpHeaders {
