@@ -15,7 +15,10 @@ import { createFileWatch } from '../run/file-source.ts'
 import type { MeshSettings } from '../run/settings.ts'
 import type { ConfigSource } from '../run/source.ts'
 
-type Flags = Pick<MeshSettings, 'document-dir' | 'document-hosts' | 'document-log-dir' | 'check-every'>
+type Flags = Pick<
+  MeshSettings,
+  'document-dir' | 'document-hosts' | 'document-log-dir' | 'check-every'
+>
 
 export function documentSource(text: string, flags: Flags, clock: Clock): ConfigSource {
   const watch = createFileWatch()

@@ -189,7 +189,11 @@ test('a route that responds itself answers only a caller who has the right', asy
   const application = { ...inbound, services: [{ ...services[0], name: '127.0.0.1' }] }
   site.setRules({ contracts: { '127.0.0.1': { call: ['order'] } } }, 'web')
   const routes = [{ to: [], answer: { kind: 'respond', status: 200, body: 'own' } as const }]
-  const { port } = await startSidecar(t, { upstreams: {}, routes, application }, { access: site.access })
+  const { port } = await startSidecar(
+    t,
+    { upstreams: {}, routes, application },
+    { access: site.access },
+  )
   assert.equal(await get(await startOutbound(t, site, 'order', port)), '200 own')
   assert.match(await get(await startOutbound(t, site, 'mail', port)), /^403 SETTEE_ACCESS_DENIED/)
 })
