@@ -19,7 +19,8 @@ import { checkAddress } from './listener-address.ts'
 import { defaultLimits } from './model.ts'
 import type { Limits, ListenerConfig, MeshConfig, ServerTls } from './model.ts'
 import { isMosnDocument, translateMosn } from './mosn/servers.ts'
-import { defaultRouteKeys, readProtocols, readRoutes, type RouteScope } from './routes.ts'
+import { defaultRouteKeys, formatProtocols, protocolsOf, readProtocols } from './routes.ts'
+import { readRoutes, type RouteScope } from './routes.ts'
 import { readUpstream } from './upstreams.ts'
 
 export interface MeshDocument {
@@ -103,6 +104,8 @@ function readConfig(root: Field, files: Files): MeshConfig {
   const usedNames = new Set([...targets.map(({ upstream }) => upstream), ...calledNames])
   for (const field of keys.upstreams.entries()) {
     if (!usedNames.has(field.key)) field.refuseIfSet('no route names it; remove it')
+    if (upstreams.some((one) => one.name === field.key && one.bindsConnections))
+      checkBinding(field, listeners)
   }
   const config: MeshConfig = {
     listeners,
@@ -125,6 +128,7 @@ const listenerKeys = [
   'protocols',
   'tls',
   'intercept',
+  'ignoreHalfClose',
   'filters',
   'routes',
   'accessLog',
@@ -146,7 +150,27 @@ function readListener(
     accessLogs: keys.accessLog.optional((one) => readAccessLogs(one, files)),
     filters: keys.filters.list().map((one) => readFilter(one, files, scope.upstreams)),
   }
-  return { ...listener, routes: readRoutes(field, { ...scope, listener }) }
+  if (!listener.protocols.includes('http1'))
+    keys.ignoreHalfClose.refuseIfSet('the listener does not serve http')
+  return {
+    ...listener,
+    ...(keys.ignoreHalfClose.boolean(false) && { ignoresHalfClose: true }),
+    routes: readRoutes(field, { ...scope, listener }),
+  }
+}
+
+/** Other protocols share their connections, which the operator must not find out from a leak. */
+function checkBinding(field: Field, listeners: readonly ListenerConfig[]): void {
+  for (const { routes, protocols } of listeners) {
+    for (const { name, match, to } of routes) {
+      const shared = protocolsOf(match, protocols).filter((one) => one !== 'http1' && one !== 'tcp')
+      if (shared.length === 0 || !to.some(({ upstream }) => upstream === field.key)) continue
+      const problem = `the route "${name}" also serves ${formatProtocols(shared)}`
+      field
+        .get('bindConnections')
+        .refuse(`applies only to http, but ${problem}; give it or its listener protocols: http`)
+    }
+  }
 }
 
 function readServerTls(field: Field, files: Files): ServerTls {

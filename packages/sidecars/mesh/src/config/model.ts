@@ -33,6 +33,8 @@ export interface ListenerConfig {
   /** If set, only clients on loopback or in these networks may connect without TLS. */
   readonly plaintextNetworks?: readonly string[] | undefined
   readonly intercept?: 'redirect' | 'tproxy' | undefined
+  /** Whether the upstream is not told that an HTTP/1.1 client has closed its sending side. */
+  readonly ignoresHalfClose?: boolean | undefined
   /** Absolute paths of modules, in the order in which they see a request. */
   readonly filters: readonly FilterConfig[]
   /** The first route that matches is used. */
@@ -260,6 +262,8 @@ export interface UpstreamConfig {
   readonly idleTimeoutMs: number
   /** For each endpoint. */
   readonly maxPendingRequests: number
+  /** Whether each HTTP/1.1 connection serves only one client connection, and closes with it. */
+  readonly bindsConnections?: boolean | undefined
 }
 
 export type EndpointSource =

@@ -18,6 +18,7 @@ const upstreamKeys = [
   'connectTimeoutMs',
   'idleTimeoutMs',
   'maxPendingRequests',
+  'bindConnections',
 ] as const
 const discoveredSources = {
   registry: { kind: 'registry' },
@@ -43,6 +44,8 @@ export function readUpstream(field: Field, files: Files): UpstreamConfig {
   if (source.kind !== 'registry') keys.service.refuseIfSet('the upstream is not from a registry')
   else if (keys.service.isSet) source = { ...source, service: keys.service.nonEmptyText() }
   if (source.kind === 'original') keys.balancing.refuseIfSet('each request has one destination')
+  const bindsConnections = keys.bindConnections.boolean(false)
+  if (bindsConnections) keys.idleTimeoutMs.refuseIfSet('a bound connection closes with its client')
   return {
     name,
     source,
@@ -53,6 +56,7 @@ export function readUpstream(field: Field, files: Files): UpstreamConfig {
     connectTimeoutMs: keys.connectTimeoutMs.durationMs(1, defaults.connectTimeoutMs),
     idleTimeoutMs: keys.idleTimeoutMs.durationMs(1, defaults.idleTimeoutMs),
     maxPendingRequests: keys.maxPendingRequests.integer(1, 1e7, defaults.maxPendingRequests),
+    ...(bindsConnections && { bindsConnections }),
   }
 }
 

@@ -7,6 +7,7 @@ import type { LinkHandler } from '../net/link.ts'
 import { LinkDownstream, type Downstream } from '../proxy/downstream.ts'
 import type { ServeProtocol } from '../proxy/listener-state.ts'
 import { copyBytes } from '../proxy/tunnel.ts'
+import { Bindings, type Binding } from './bindings.ts'
 import { Http1Exchange, type Client } from './exchange.ts'
 import { writeFailure } from './output.ts'
 import type { UpstreamConnection } from './pool.ts'
@@ -20,6 +21,7 @@ const maxDrainedRequests = 100
 
 class Http1Downstream extends LinkDownstream implements Client {
   readonly protocol = 'http1'
+  bindings: Bindings | undefined
   readonly #parser = new HeadParser()
   readonly #body = new BodyDecoder(this.#parser)
   #exchange: Http1Exchange | undefined
@@ -34,7 +36,7 @@ class Http1Downstream extends LinkDownstream implements Client {
   #waitingSinceMs: number | undefined
 
   get mobility(): Downstream['mobility'] {
-    if (!this.link.canMove || this.#tunnel !== undefined) return 'never'
+    if (!this.link.canMove || this.#tunnel !== undefined || this.bindings) return 'never'
     return this.#exchange === undefined ? 'now' : 'later'
   }
 
@@ -61,8 +63,16 @@ class Http1Downstream extends LinkDownstream implements Client {
     )
   }
 
-  wantsClose(): boolean {
-    if (!this.#isDraining) return false
+  bind(binding: Binding): void {
+    this.bindings ??= new Bindings(() => {
+      if (this.#exchange === undefined && this.#tunnel === undefined) this.#close()
+    })
+    this.bindings.add(binding)
+  }
+
+  wantsClose(isSigningIn: boolean): boolean {
+    if (this.bindings?.isBroken) return true
+    if (!this.#isDraining || isSigningIn) return false
     return this.link.unreadBytes === 0 || ++this.#drainedCount > maxDrainedRequests
   }
 
@@ -73,7 +83,7 @@ class Http1Downstream extends LinkDownstream implements Client {
 
   onExchangeEnd(isPersistent: boolean): void {
     this.#exchange = undefined
-    if (!isPersistent) return this.#close()
+    if (!isPersistent || this.bindings?.isBroken) return this.#close()
     if (this.#isDraining) this.drain()
     this.proceed()
   }
@@ -121,6 +131,7 @@ class Http1Downstream extends LinkDownstream implements Client {
     this.#drainTimer?.cancel()
     this.#exchange?.cancel()
     this.#tunnel?.onClose(error)
+    this.bindings?.close()
     this.#tunnelLogEntry?.write()
   }
 
@@ -128,6 +139,8 @@ class Http1Downstream extends LinkDownstream implements Client {
     super.sweep(nowMs)
     const { link } = this
     if (link.isClosed || this.#tunnel !== undefined) return
+    this.bindings?.markUsed(nowMs)
+    if (this.bindings?.isOutdated && !this.#isDraining) this.drain()
     if (this.#exchange !== undefined) return this.#exchange.sweep(nowMs)
     const isWaiting = this.#isClosing ? link.backlogBytes === 0 : link.unreadBytes > 0
     if (!isWaiting || link.isPaused) return void (this.#waitingSinceMs = undefined)
@@ -165,14 +178,9 @@ class Http1Downstream extends LinkDownstream implements Client {
     return position
   }
 
-  /** A client that has only closed its sending side still gets its response. */
   #onInputEnd(): void {
-    const exchange = this.#exchange
-    if (exchange === undefined) this.#close()
-    else if (!this.#body.isDone || exchange.isEventStream) {
-      exchange.cancel()
-      this.onExchangeEnd(false)
-    }
+    if (this.#exchange === undefined) this.#close()
+    else this.#exchange.onClientEnd(this.#body.isDone)
   }
 
   #refuseInput(reason: string, httpStatus: number): void {

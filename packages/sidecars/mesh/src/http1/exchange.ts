@@ -2,26 +2,42 @@
 import { chunked, type BodySink, type Head } from '@settee/http1/internal'
 import { writeTrace, type Span } from '@settee/kit/internal'
 import { currentRoutingTag, hasStrictTag } from '@settee/rpc/internal/routing'
-import type { ByteCount } from '../access-log/entry.ts'
 import { createFailure, quote, type Cause, type Failure } from '../core/failure.ts'
 import { hostOf } from '../core/http-target.ts'
 import type { RequestHead } from '../core/request.ts'
 import type { Link } from '../net/link.ts'
 import type { Source } from '../proxy/listener-state.ts'
 import { Exchange } from '../proxy/exchange.ts'
-import { reset } from '../proxy/tunnel.ts'
+import type { Route } from '../proxy/route.ts'
+import type { Cluster } from '../upstream/cluster.ts'
 import type { Endpoint } from '../upstream/endpoint.ts'
-import { writeChunk, writeFailure, writeLastChunk, writeResponseHead } from './output.ts'
-import { discardingSink, poolOf, type Receiver, type UpstreamConnection } from './pool.ts'
+import type { Upstream } from '../upstream/upstream.ts'
+import type { Binding, Bindings } from './bindings.ts'
+import { ResponseWriter, writeChunk, writeFailure } from './output.ts'
+import { writeLastChunk, writeResponseHead } from './output.ts'
+import {
+  boundOption,
+  discardingSink,
+  poolOf,
+  type Receiver,
+  type UpstreamConnection,
+} from './pool.ts'
 import { isRefusal, markRefusal } from './refusal.ts'
 import { Request } from './request.ts'
+import { isChallenge } from './sign-in.ts'
+import { formatUpgrade, isAllowedSwitch } from './upgrade.ts'
 
 /** The client's connection. */
 export interface Client {
   readonly link: Link
   readonly source: Source
-  /** Whether the response that starts now should be the last. */
-  wantsClose(): boolean
+  readonly bindings: Bindings | undefined
+  bind(binding: Binding): void
+  /**
+   * Whether the response that starts now should be the last.
+   * @param isSigningIn whether the client must send its next request on this connection.
+   */
+  wantsClose(isSigningIn: boolean): boolean
   /** Continues to read. */
   proceed(): void
   onExchangeEnd(isPersistent: boolean): void
@@ -51,12 +67,18 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
   #trailers: Head | undefined
   /** The mirror, while the body is arriving. */
   #mirror: Endpoint | undefined
+  /** Set if an earlier request of the client has bound the connection that this one uses. */
+  #binding: Binding | undefined
+  /** Where the client has closed its sending side. */
+  #clientEnd: 'afterRequest' | 'inBody' | undefined
   #hasStarted = false
   /** Whether the upstream has sent 100 Continue, or the client has not waited for it. */
   #hasContinued = false
   /** 0 until the head of the response is forwarded. */
   #status = 0
   #framing: 'length' | 'chunks' | 'close' = 'length'
+  #isChallenge = false
+  #wasReset = false
   #hasResponseEnded = false
   #isStreaming = false
   #isPersistent = false
@@ -66,7 +88,7 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
   constructor(client: Client, head: Head) {
     super(client.source)
     this.client = client
-    this.request = new Request(head)
+    this.request = new Request(head, client.source)
     this.method = head.method
     this.path = this.request.path
   }
@@ -92,7 +114,7 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
   }
 
   protected get canResend(): boolean {
-    return this.#kept !== undefined && this.#status === 0
+    return this.#kept !== undefined && this.#status === 0 && this.#binding === undefined
   }
 
   header(name: string): string | undefined {
@@ -161,6 +183,21 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
     if (!hasEnded && !this.isDone && this.#isFull()) this.client.link.pause()
   }
 
+  /**
+   * The client has closed its sending side, or has left. The proxy cannot tell which, so it passes the
+   * close on, and the server decides whether it still answers.
+   */
+  onClientEnd(isRequestComplete: boolean): void {
+    if (this.isDone || this.#clientEnd !== undefined) return
+    if (this.source.listener.config.ignoresHalfClose === true) {
+      if (!isRequestComplete || this.isEventStream) this.#abandon()
+      return
+    }
+    if (!isRequestComplete && this.upstream === undefined) return this.#abandon()
+    this.#clientEnd = isRequestComplete ? 'afterRequest' : 'inBody'
+    this.#forwardClientEnd()
+  }
+
   /** Ends the request because its body is invalid or does not arrive. */
   refuseBody(message: string, httpStatus: number): void {
     const failure = createFailure('BAD_REQUEST', message, httpStatus)
@@ -182,7 +219,8 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
     const { link } = this.client
     const isOld = this.request.head.minorVersion === 0
     this.#progressMs = undefined
-    if (status === 101) return this.#switchProtocols(head)
+    const isConnected = this.method === 'CONNECT' && status >= 200 && status < 300
+    if (status === 101 || isConnected) return this.#startTunnel(head)
     if (status < 200) {
       this.#hasContinued ||= status === 100
       if (!isOld) writeResponseHead(link, head, '')
@@ -190,8 +228,13 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
       return
     }
     const verdict = isFailure(status) ? 'failed' : 'ok'
-    if (this.onResponse(isRefusal(head, this.upstream!.link) ? 'refused' : verdict, status))
-      this.forwardHead(head)
+    const upstream = this.upstream!
+    if (!this.onResponse(isRefusal(head, upstream.link) ? 'refused' : verdict, status)) return
+    this.#isChallenge = isChallenge(head)
+    if (this.#isChallenge) upstream.exclusivity ??= 'evident'
+    if (upstream.exclusivity !== undefined && this.#binding === undefined)
+      this.client.bind({ ...this.placement, connection: upstream })
+    this.forwardHead(head)
   }
 
   /** Sends the head of the final response to the client. */
@@ -201,17 +244,18 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
     this.#status = head.status
     if (head.bodyLength < 0) {
       this.#framing = isOld ? 'close' : 'chunks'
+      link.isUnframed = isOld
       this.isEventStream = /^text\/event-stream/i.test(head.get('content-type') ?? '')
     }
     this.logEntry?.onResponse(head.status, head)
     this.responseSink = new ResponseWriter(link, this.#framing === 'chunks', this.logEntry?.sent)
-    const coding = this.#framing === 'chunks' ? 'transfer-encoding: chunked\r\n' : ''
-    writeResponseHead(
-      link,
-      head,
-      coding + this.#decideConnection(),
-      this.route!.config.responseHeaders,
-    )
+    let lines = this.#framing === 'chunks' ? 'transfer-encoding: chunked\r\n' : ''
+    if (head.status === 426) lines += formatUpgrade(head.get('upgrade'))
+    // Without it, a browser does not send such credentials through a proxy (RFC 4559).
+    if (this.#isChallenge && this.request.isForProxy)
+      lines += 'Proxy-Support: Session-Based-Authentication\r\n'
+    lines += this.#decideConnection()
+    writeResponseHead(link, head, lines, this.route!.config.responseHeaders)
   }
 
   onPartialResponse(): void {
@@ -226,15 +270,19 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
     if (this.#framing === 'chunks') {
       writeLastChunk(this.client.link, (this.responseSink as ResponseWriter).trailers)
     }
-    // A server that accepts a request early still expects the rest of its body.
-    const wantsRest = this.#status < 300 && this.upstream!.isPersistent
-    if (this.hasRequestEnded || !wantsRest) this.#complete()
+    const { hasEnded, isClosed } = this.upstream!.link
+    if (this.hasRequestEnded || !this.#forwardsRest() || hasEnded || isClosed) this.#complete()
     else this.clearDeadline()
   }
 
   onLost(cause: Cause, problem: string, isStale: boolean): void {
+    const isCloseRequested = this.upstream?.isHalfClosed === true && cause === 'CONNECTION_LOST'
+    this.#wasReset = this.upstream?.link.hasFailed === true
     this.upstream = undefined
     if (this.#hasResponseEnded) return this.#complete()
+    // A client knows what to do when a connection that it has used before closes without a response.
+    const isBindingLost = this.#binding !== undefined && (isStale || cause === 'CONNECT_FAILED')
+    if (isCloseRequested || isBindingLost) return this.#abandon()
     // Even a GET may change data in a global transaction.
     this.failAttempt(cause, problem, isStale && safeMethods.has(this.method) && this.xid === '')
   }
@@ -246,6 +294,10 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
   }
 
   override cancel(): void {
+    if (this.client.link.hasFailed) {
+      this.upstream?.reset()
+      this.upstream = undefined
+    }
     super.cancel()
     this.#endMirror()
   }
@@ -281,19 +333,37 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
     }
   }
 
+  protected override findBoundUpstream({ config }: Route): Upstream | undefined {
+    return this.client.bindings?.findUpstream(config)
+  }
+
+  protected override findBoundCandidate(cluster: Cluster): Binding['candidate'] | undefined {
+    return (this.#binding = this.client.bindings?.find(cluster))?.candidate
+  }
+
   protected send(endpoint: Endpoint): void {
+    if (this.method === 'CONNECT' && !mayConnect(this.route!, endpoint)) {
+      const message = 'CONNECT needs a route with method: CONNECT, whose upstream is a proxy'
+      return this.fail(createFailure('BAD_REQUEST', message, 501))
+    }
     const target = this.request.targetFor(this.route!.config)
     if (target === undefined) {
       const message = `rewritePrefix would give the path ${quote(this.path)} a segment "." or ".."`
       return this.fail(createFailure('BAD_REQUEST', message))
     }
-    this.upstream = poolOf(endpoint).take(this)
+    const bound = this.#binding?.connection
+    if (bound?.link.isClosed) return this.#abandon()
+    this.upstream = bound?.begin(this) ?? poolOf(endpoint).take(this)
+    if (this.upstream.exclusivity !== 'announced')
+      this.upstream.exclusivity = this.request.exclusivity ?? this.upstream.exclusivity
     this.#writeRequest(this.upstream.link, target, endpoint)
+    this.#forwardClientEnd()
     this.onWritable()
   }
 
   protected sendCopy(endpoint: Endpoint): boolean | undefined {
-    if (this.request.isWebSocket || this.#keptLength > maxKeptBytes) return false
+    const { asksForTunnel, exclusivity } = this.request
+    if (asksForTunnel || exclusivity !== undefined || this.#keptLength > maxKeptBytes) return false
     if (!this.hasRequestEnded) return void (this.#mirror = endpoint)
     const target = this.#kept && this.request.targetFor(this.route!.config)
     if (target === undefined || endpoint.isRetired) return false
@@ -312,13 +382,36 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
     if (this.#status === 0) {
       const lines = markRefusal(failure, link, this.destination) + this.#decideConnection()
       writeFailure(link, failure, this.method, lines)
-    } else {
-      this.#isPersistent = false
-      // Only a reset shows such a client that the response is incomplete.
-      if (this.#framing === 'close' && !this.#hasResponseEnded) reset(link)
-    }
+    } else this.#cutOff()
     this.#endMirror()
     this.client.onExchangeEnd(this.#isPersistent)
+  }
+
+  /** Closes the client's connection without a response or without its rest. Nobody has failed. */
+  #abandon(): void {
+    this.cancel()
+    this.#cutOff()
+    this.client.onExchangeEnd(false)
+  }
+
+  #cutOff(): void {
+    this.#isPersistent = false
+    // Only a reset shows that a response which ends with the connection is incomplete.
+    const needsReset = this.#wasReset || this.#framing === 'close'
+    if (needsReset && !this.#hasResponseEnded) this.client.link.reset()
+  }
+
+  #forwardClientEnd(): void {
+    if (this.#clientEnd === undefined) return
+    if (this.hasRequestEnded || this.#clientEnd === 'inBody') this.upstream?.halfClose()
+  }
+
+  /**
+   * Whether the upstream gets the rest of a body that it has answered early. After a refusal, some
+   * servers would take that rest for the next request.
+   */
+  #forwardsRest(): boolean {
+    return this.#status > 0 && (this.#status < 300 || this.#isChallenge)
   }
 
   #begin(): void {
@@ -369,6 +462,7 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
 
   #endRequest(): void {
     if (this.upstream !== undefined) this.#writeEnd(this.upstream.link)
+    this.#forwardClientEnd()
     this.#endMirror()
     if (this.#hasResponseEnded) this.#complete()
   }
@@ -384,22 +478,36 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
   #decideConnection(): string {
     const { isPersistent, minorVersion } = this.request.head
     this.#isPersistent =
-      isPersistent && this.hasRequestEnded && this.#framing !== 'close' && !this.client.wantsClose()
+      isPersistent && this.#allowsNextRequest() && !this.client.wantsClose(this.#isChallenge)
+    if (this.client.bindings?.mustAnnounce)
+      return `connection: ${this.#isPersistent ? 'keep-alive' : 'close'}, ${boundOption}\r\n`
     if (!this.#isPersistent) return 'connection: close\r\n'
     return minorVersion === 0 ? 'connection: keep-alive\r\n' : ''
   }
 
-  #switchProtocols(head: Head): void {
-    if (!this.request.isWebSocket || head.get('upgrade')?.toLowerCase() !== 'websocket') {
+  #allowsNextRequest(): boolean {
+    const { upstream } = this
+    if (this.#framing === 'close') return false
+    // A server that closes may be about to move, and the client knows only its present address.
+    if (
+      upstream?.isPersistent === false &&
+      upstream.endpoint.upstream.config.source.kind === 'original'
+    )
+      return false
+    if (this.hasRequestEnded) return true
+    if (!this.#forwardsRest() || upstream?.isPersistent !== true) return false
+    // A client that has waited in vain for 100 Continue may never send its body.
+    return this.#isChallenge || this.#hasContinued || this.request.get('expect') === undefined
+  }
+
+  #startTunnel(head: Head): void {
+    const isSwitch = head.status === 101
+    if (isSwitch && (this.request.upgrade === undefined || !isAllowedSwitch(head))) {
       this.abortAttempt()
       return this.failAttempt('BAD_RESPONSE', 'switched to a protocol that was not requested')
     }
-    writeResponseHead(
-      this.client.link,
-      head,
-      'connection: upgrade\r\nupgrade: websocket\r\n',
-      this.route!.config.responseHeaders,
-    )
+    const lines = isSwitch ? formatUpgrade(head.get('upgrade')) : ''
+    writeResponseHead(this.client.link, head, lines, this.route!.config.responseHeaders)
     this.logEntry?.onResponse(head.status, head)
     this.logEntry?.startTunnel()
     this.finish(false)
@@ -408,39 +516,23 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
 
   #complete(): void {
     // After a refused upgrade, some servers no longer parse the connection as HTTP.
-    if (this.hasRequestEnded && !this.request.isWebSocket) this.upstream?.release()
+    const isStillHttp = !this.request.asksForTunnel || this.#isChallenge
+    if (this.hasRequestEnded && isStillHttp) this.upstream?.release()
     else this.upstream?.destroy()
     this.upstream = undefined
     this.finish(isFailure(this.#status))
     this.#endMirror()
-    this.client.onExchangeEnd(this.#isPersistent)
+    this.client.onExchangeEnd(this.#isPersistent && this.hasRequestEnded)
   }
+}
+
+/** A tunnel passes no route or filter, and some servers answer every method with 200. */
+function mayConnect({ config }: Route, { upstream }: Endpoint): boolean {
+  const { source } = upstream.config
+  return config.match.method === 'CONNECT' || (source.kind === 'original' && !source.isLocal)
 }
 
 /** Any other status is the application's own answer. */
 function isFailure(status: number): boolean {
   return status >= 502 && status <= 504
-}
-
-class ResponseWriter implements BodySink {
-  trailers: Head | undefined
-  readonly #link: Link
-  readonly #isChunked: boolean
-  readonly #count: ByteCount | undefined
-
-  constructor(link: Link, isChunked: boolean, count: ByteCount | undefined) {
-    this.#count = count
-    this.#link = link
-    this.#isChunked = isChunked
-  }
-
-  onContent(bytes: Buffer, start: number, end: number): void {
-    if (this.#count !== undefined) this.#count.bytes += end - start
-    if (this.#isChunked) writeChunk(this.#link, bytes, start, end)
-    else this.#link.write(bytes, start, end)
-  }
-
-  onTrailers(trailers: Head): void {
-    if (trailers.fieldCount > 0) this.trailers = trailers.detach()
-  }
 }

@@ -18,7 +18,7 @@ async function begin(t: TestContext, request: string) {
 }
 
 test('headers keep their bytes, and hop-by-hop headers are removed in both directions', async (t) => {
-  const hopByHop = ['Keep-Alive: 1', 'TE: gzip', 'Proxy-Authorization: x', 'X-Secret: 1']
+  const hopByHop = ['Keep-Alive: 1', 'TE: gzip', 'X-Secret: 1']
   const { client, upstream, head } = await begin(
     t,
     ask(
@@ -79,7 +79,7 @@ test('responses without a body leave both connections usable', async (t) => {
     ['HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n'],
     ['HTTP/1.1 304 X\r\nContent-Length: 9\r\n\r\n'],
     ['HTTP/1.1 304\r\nTransfer-Encoding: chunked\r\n\r\n', 'HTTP/1.1 304\r\n\r\n'],
-    ['HTTP/1.1 204 X\r\nContent-Length: 0\r\n\r\n', 'HTTP/1.1 204 X\r\n\r\n'],
+    ['HTTP/1.1 204 X\r\nContent-Length: 0\r\n\r\n'],
   ]) {
     upstream.send(sent!)
     assert.equal(await client.read(), expected)
@@ -148,12 +148,12 @@ test('after an early refusal, the rest of the body is not taken for a request', 
 })
 
 test('after an early success, the upstream still gets the whole body', async (t) => {
-  const { client, upstream } = await begin(t, `${ask('PUT /', 'Content-Length: 4')}ab`)
+  const { client, upstream, server } = await begin(t, `${ask('PUT /', 'Content-Length: 4')}ab`)
   upstream.send(answer(202))
-  await client.read()
-  client.send('cd')
-  assert.equal(await upstream.read('cd'), 'abcd')
-  assert.equal(await client.readAll(), '')
+  assert.equal(await client.read(), answer(202))
+  client.send(`cd${ask('GET /next')}`)
+  assert.equal(await upstream.readAll(), 'abcd')
+  assert.match(await (await server.accept()).read(), /^GET \/next /)
 })
 
 test('a bad chunk ends both connections, and the upstream never gets a whole request', async (t) => {
@@ -196,13 +196,14 @@ test('events pass one by one, and the stream ends when the client leaves', async
   }
   client.socket.end()
   await upstream.readAll()
+  await client.readAll()
   assert.equal(sidecar.proxy.runtime.pendingCount, 0)
 })
 
 test('a WebSocket becomes a tunnel, with the bytes that follow each head', async (t) => {
   const request = ask('GET /chat', 'Connection: keep-alive, Upgrade', 'Upgrade: WebSocket')
   const { client, upstream, sidecar, head } = await begin(t, `${request}early`)
-  const lines = 'connection: upgrade\r\nupgrade: websocket\r\n\r\n'
+  const lines = 'Connection: Upgrade\r\nUpgrade: WebSocket\r\n\r\n'
   assert.ok(head.endsWith(lines))
   assert.equal(upstream.received, '')
   upstream.send(`HTTP/1.1 101 X\r\n${lines}\x81\x00`)

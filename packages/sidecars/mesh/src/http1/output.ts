@@ -1,5 +1,6 @@
 /** Writes the parts of HTTP/1.1 messages into a link. */
-import { FieldKind, type Head } from '@settee/http1/internal'
+import { FieldKind, type BodySink, type Head } from '@settee/http1/internal'
+import type { ByteCount } from '../access-log/entry.ts'
 import type { HeaderChanges } from '../config/model.ts'
 import type { Failure } from '../core/failure.ts'
 import type { Link } from '../net/link.ts'
@@ -11,7 +12,10 @@ interface FieldFilter {
 const responseFilter: FieldFilter = {
   keepsField(head, index) {
     const kind = head.kindAt(index)
-    if (kind === FieldKind.contentLength) return head.status >= 200 && head.status !== 204
+    if (kind === FieldKind.contentLength) {
+      return head.status >= 200 && (head.status !== 204 || head.declaredLength === 0)
+    }
+    if (kind === FieldKind.hopByHop) return head.hasNameAt(index, 'proxy-authenticate')
     return kind === FieldKind.endToEnd || kind === FieldKind.host
   },
 }
@@ -72,6 +76,30 @@ export function writeLastChunk(link: Link, trailers: Head | undefined): void {
   if (trailers === undefined) return link.writeLatin1('0\r\n\r\n')
   link.writeLatin1('0\r\n')
   link.write(trailers.bytes, trailers.start, trailers.end)
+}
+
+/** Passes the body of a response to the client. */
+export class ResponseWriter implements BodySink {
+  trailers: Head | undefined
+  readonly #link: Link
+  readonly #isChunked: boolean
+  readonly #count: ByteCount | undefined
+
+  constructor(link: Link, isChunked: boolean, count: ByteCount | undefined) {
+    this.#count = count
+    this.#link = link
+    this.#isChunked = isChunked
+  }
+
+  onContent(bytes: Buffer, start: number, end: number): void {
+    if (this.#count !== undefined) this.#count.bytes += end - start
+    if (this.#isChunked) writeChunk(this.#link, bytes, start, end)
+    else this.#link.write(bytes, start, end)
+  }
+
+  onTrailers(trailers: Head): void {
+    if (trailers.fieldCount > 0) this.trailers = trailers.detach()
+  }
 }
 
 const reasons: Record<number, string> = {

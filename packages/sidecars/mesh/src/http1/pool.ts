@@ -4,6 +4,7 @@ import type { BodySink, Head } from '@settee/http1/internal'
 import type { Cause } from '../core/failure.ts'
 import type { Link, LinkHandler } from '../net/link.ts'
 import type { ConnectionPool, Endpoint } from '../upstream/endpoint.ts'
+import type { Exclusivity } from './sign-in.ts'
 
 /** Gets the response to one request. */
 export interface Receiver {
@@ -20,6 +21,12 @@ export interface Receiver {
   /** The connection has opened, or is no longer congested. */
   onWritable(): void
 }
+
+/**
+ * An option of Connection in a response. It tells the previous sidecar that the connection must serve
+ * only one client, and other clients ignore it. @format
+ */
+export const boundOption = 'settee-bound'
 
 const alpn = ['http/1.1']
 /** So that a mirror that does not answer cannot use up the descriptors. */
@@ -99,11 +106,17 @@ class Pool implements ConnectionPool {
 
 export class UpstreamConnection implements LinkHandler {
   readonly link: Link
+  /** Set if it must never serve another client. */
+  exclusivity: Exclusivity | undefined
+  /** Whether its sending side is closed, because the client has closed its own. */
+  isHalfClosed = false
   readonly #pool: Pool
   readonly #parser = new ResponseParser()
   readonly #body = new BodyDecoder(this.#parser, true)
   #receiver: Receiver | undefined
   #tunnel: LinkHandler | undefined
+  /** Set once it is bound to a client connection. */
+  #onBoundClose: (() => void) | undefined
   #state: 'silent' | 'head' | 'body' | 'bodyUntilClose' | 'done' = 'done'
   #isPersistent = false
   #requestCount = 0
@@ -115,6 +128,7 @@ export class UpstreamConnection implements LinkHandler {
     const { endpoint } = pool
     this.#pool = pool
     this.#idleTimeoutMs = endpoint.upstream.config.idleTimeoutMs
+    this.exclusivity = endpoint.upstream.config.bindsConnections ? 'announced' : undefined
     this.link = endpoint.connect(alpn)
     this.link.handler = this
     this.link.socket.once(endpoint.openEvent, () => this.onDrain())
@@ -123,7 +137,11 @@ export class UpstreamConnection implements LinkHandler {
 
   /** Whether the server goes on reading after its response. */
   get isPersistent(): boolean {
-    return this.#isPersistent
+    return this.#isPersistent && !this.isHalfClosed
+  }
+
+  get endpoint(): Endpoint {
+    return this.#pool.endpoint
   }
 
   isUsable(nowMs: number): boolean {
@@ -142,13 +160,30 @@ export class UpstreamConnection implements LinkHandler {
   /** Ends a request that was written completely and has its whole response. */
   release(): void {
     const { endpoint, idle } = this.#pool
-    if (!this.#isPersistent || endpoint.isRetired) return this.#close()
+    if (!this.isPersistent) return this.#close()
     this.#receiver = undefined
+    if (this.#onBoundClose !== undefined) return this.link.resume()
+    if (this.exclusivity !== undefined || endpoint.isRetired) return this.#close()
     this.#idleUntilMs = endpoint.upstream.runtime.clock.monotonic() + this.#idleTimeoutMs
     this.link.resume()
     // A server that has answered early may never read the rest of the request.
     if (this.link.backlogBytes > 0) this.#close()
     else idle.push(this)
+  }
+
+  /** Keeps the connection open and out of the pool after each request. */
+  bind(onClose: () => void): void {
+    this.#onBoundClose = onClose
+  }
+
+  closeIfIdle(): void {
+    const isIdle = this.#receiver === undefined && this.#tunnel === undefined
+    if (isIdle && !this.link.isClosed) this.#close()
+  }
+
+  halfClose(): void {
+    this.isHalfClosed = true
+    this.link.end()
   }
 
   /** Passes all further bytes and events to `handler`. */
@@ -161,6 +196,12 @@ export class UpstreamConnection implements LinkHandler {
   destroy(): void {
     this.#receiver = undefined
     this.link.destroy()
+  }
+
+  /** Like `destroy`, but the server gets the output and then a reset. */
+  reset(): void {
+    this.#receiver = undefined
+    this.link.reset()
   }
 
   /** An exchange enforces the limits for as long as it has the connection. */
@@ -207,6 +248,7 @@ export class UpstreamConnection implements LinkHandler {
     this.#pool.connections.delete(this)
     if (this.#tunnel !== undefined) this.#tunnel.onClose(error)
     else this.#loseConnection(error === undefined ? '' : `: ${error.message}`)
+    this.#onBoundClose?.()
   }
 
   #readResponse(receiver: Receiver, bytes: Buffer, end: number): number {
@@ -237,6 +279,7 @@ export class UpstreamConnection implements LinkHandler {
     this.#state = head.bodyLength === untilClose ? 'bodyUntilClose' : 'body'
     this.#isPersistent = head.isPersistent
     this.#body.start(head.bodyLength)
+    if (head.get('connection')?.includes(boundOption)) this.exclusivity = 'announced'
     if (this.#requestCount > 1) return
     const seconds = /\btimeout=(\d+)/i.exec(head.get('keep-alive') ?? '')?.[1]
     if (seconds === undefined) return
@@ -260,7 +303,7 @@ export class UpstreamConnection implements LinkHandler {
     const isStale =
       this.#receiver !== undefined && this.#state === 'silent' && this.#requestCount > 1
     // The other idle connections are probably closed too, and would use up the attempts.
-    if (isStale) this.#pool.closeIdle()
+    if (isStale && !this.isHalfClosed && this.exclusivity === undefined) this.#pool.closeIdle()
     if (link.writeCount === this.#earlierWriteCount) {
       return this.#lose('CONNECT_FAILED', `closed the connection before the request${detail}`)
     }

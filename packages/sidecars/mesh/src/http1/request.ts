@@ -4,6 +4,7 @@ import { readTrace } from '@settee/kit/internal'
 import type { RouteConfig } from '../config/model.ts'
 import { createFailure, quote, type Failure } from '../core/failure.ts'
 import {
+  hostOf,
   isAuthority,
   normalizePath,
   readPathLeniently,
@@ -12,12 +13,15 @@ import {
 import type { RequestHead } from '../core/request.ts'
 import type { Link } from '../net/link.ts'
 import type { Source } from '../proxy/listener-state.ts'
-import { writeFields } from './output.ts'
 import { isUnsampledParent, otherTraceHeaders } from '../proxy/spans.ts'
+import { writeFields } from './output.ts'
+import { namesConnectionScheme, type Exclusivity } from './sign-in.ts'
+import { formatUpgrade, readOffer } from './upgrade.ts'
 
 type TraceContext = ReturnType<typeof readTrace>
 
 const traceHeaders = ['traceparent', ...otherTraceHeaders]
+const credentialHeaders = ['authorization', 'proxy-authorization']
 const tagHeaders = ['baggage', 'rpc_req_baggage.routing-tag']
 /** These are forwarded even if Connection names them. */
 const contextHeader =
@@ -36,23 +40,40 @@ export class Request {
   path = ''
   /** Why the request must not be forwarded. */
   readonly failure: Failure | undefined
-  /** No other upgrade is forwarded, because `h2c` would carry requests past the routes. */
-  readonly isWebSocket: boolean
+  /** The protocols to which the client offers to change, if that offer is forwarded. */
+  readonly upgrade: string | undefined
+  /** Whether the client uses the sidecar as its HTTP proxy. */
+  isForProxy = false
+  /** Such as "http://", if the target is forwarded as an absolute URL. */
+  #scheme = ''
   /** With the question mark. */
   #query = ''
   /** By the name in lower case; null removes a header. */
   #changes: Map<string, string | null> | undefined
   #context: TraceContext | undefined
 
-  constructor(head: Head) {
+  constructor(head: Head, source: Source) {
     this.head = head.detach()
-    this.failure = this.#readTarget()
-    this.isWebSocket =
-      head.wantsUpgrade &&
-      head.method === 'GET' &&
-      head.minorVersion === 1 &&
-      head.bodyLength === 0 &&
-      head.get('upgrade')?.toLowerCase() === 'websocket'
+    this.failure = this.#readTarget(source)
+    this.upgrade = readOffer(head)
+  }
+
+  get isWebSocket(): boolean {
+    return this.upgrade?.toLowerCase() === 'websocket'
+  }
+
+  /** Whether the response may turn the connection into a tunnel. */
+  get asksForTunnel(): boolean {
+    return this.upgrade !== undefined || this.head.method === 'CONNECT'
+  }
+
+  /** Set if it carries a step of a sign-in that belongs to the connection. */
+  get exclusivity(): Exclusivity | undefined {
+    for (const name of credentialHeaders) {
+      if (!namesConnectionScheme(this.get(name))) continue
+      return this.#changes?.has(name) ? 'announced' : 'evident'
+    }
+    return undefined
   }
 
   /** The path and the query; or what the client has sent, if that is no path. */
@@ -124,6 +145,7 @@ export class Request {
 
   /** Returns the target to forward, or undefined if `rewritePrefix` gives an unsafe one. */
   targetFor({ match, rewritePrefix }: RouteConfig): string | undefined {
+    if (this.head.method === 'CONNECT') return this.head.target
     const wanted = match.path
     if (rewritePrefix === undefined || typeof wanted !== 'object' || !('prefix' in wanted)) {
       return this.sentPath + this.#query
@@ -135,14 +157,16 @@ export class Request {
   /** @param address is the host of a request that has none. */
   write(link: Link, target: string, address: string, { remoteAddress, tls }: Source): void {
     const { head } = this
-    link.writeLatin1(`${head.method} ${target} HTTP/1.1\r\n`)
+    const origin = this.#scheme && this.#scheme + this.get('host')
+    link.writeLatin1(`${head.method} ${origin}${target} HTTP/1.1\r\n`)
     writeFields(link, head, head.lineStartAt(0), this)
     const earlier = this.get('x-forwarded-for')
     let text = `x-forwarded-for: ${earlier ? `${earlier}, ` : ''}${remoteAddress}\r\n`
     if (!this.#has('x-forwarded-proto')) text += `x-forwarded-proto: http${tls ? 's' : ''}\r\n`
     if (head.minorVersion === 0 && !this.#has('host')) text += `host: ${address}\r\n`
     if (head.bodyLength === chunked) text += 'transfer-encoding: chunked\r\n'
-    if (this.isWebSocket) text += 'connection: upgrade\r\nupgrade: websocket\r\n'
+    if (this.upgrade !== undefined) text += formatUpgrade(this.upgrade)
+    if (head.get('te')?.toLowerCase().includes('trailers')) text += 'TE: trailers\r\n'
     if (this.#changes !== undefined) {
       for (const [name, value] of this.#changes) {
         if (value !== null && name !== 'x-forwarded-for') text += `${name}: ${value}\r\n`
@@ -154,14 +178,18 @@ export class Request {
   /** Whether a field is forwarded as it has arrived. */
   keepsField(head: Head, index: number): boolean {
     const kind = head.kindAt(index)
-    if (kind === FieldKind.listed ? this.#isListed(index) : kind > FieldKind.contentLength) {
-      return false
-    }
+    if (kind > FieldKind.contentLength && !this.#passesThisHop(index)) return false
     if (head.hasNameAt(index, 'x-forwarded-for')) return false
     if (head.minorVersion === 0 && head.hasNameAt(index, 'expect')) return false
     if (this.#changes === undefined) return true
     for (const name of this.#changes.keys()) if (head.hasNameAt(index, name)) return false
     return true
+  }
+
+  #passesThisHop(index: number): boolean {
+    const { head } = this
+    if (head.kindAt(index) === FieldKind.listed) return !this.#isListed(index)
+    return !this.isForProxy && head.hasNameAt(index, 'proxy-authorization')
   }
 
   #has(name: string): boolean {
@@ -196,25 +224,34 @@ export class Request {
     return headers
   }
 
-  #readTarget(): Failure | undefined {
-    const { method } = this.head
-    let { target } = this.head
-    if (method === 'CONNECT') {
-      const message = 'CONNECT is not supported; send a plain request, or use a TCP listener'
-      return createFailure('BAD_REQUEST', message, 501)
-    }
+  #readTarget(source: Source): Failure | undefined {
+    const { method, target, bodyLength } = this.head
     const host = this.head.get('host') ?? ''
     if (!isAuthority(host)) return createFailure('BAD_REQUEST', `${quote(host)} is not a host`)
-    if (!target.startsWith('/') && !(target === '*' && method === 'OPTIONS')) {
-      const [, authority, rest = ''] = /^http:\/\/([^/?]+)\/?(.*)$/i.exec(target) ?? []
-      if (authority === undefined || !isAuthority(authority)) {
-        const message = `the target ${quote(target)} is neither a path nor an http URL without a user`
-        return createFailure('BAD_REQUEST', message)
-      }
-      this.set('host', authority)
-      target = `/${rest}`
+    if (method === 'CONNECT') {
+      if (!isAuthority(target) || !/.:\d+$/.test(target) || bodyLength !== 0)
+        return createFailure('BAD_REQUEST', 'CONNECT needs a target host:port, and no body')
+      if (hostOf(target) !== hostOf(host)) this.set('host', target)
+      return undefined
     }
-    return this.#readPath(target)
+    if (target.startsWith('/') || (target === '*' && method === 'OPTIONS'))
+      return this.#readPath(target)
+    return this.#readUrl(target, host, source)
+  }
+
+  #readUrl(target: string, host: string, { destination, tls }: Source): Failure | undefined {
+    const [, scheme = '', authority, rest = ''] =
+      /^(https?:\/\/)([^/?]+)\/?(.*)$/i.exec(target) ?? []
+    // An intercepted client does not know of the sidecar, and may be calling a proxy of its own.
+    this.isForProxy = destination === ''
+    const wouldLoseTls = this.isForProxy && tls === undefined && /^https/i.test(scheme)
+    if (authority === undefined || !isAuthority(authority) || wouldLoseTls) {
+      const message = `the target ${quote(target)} is neither a path nor an http URL without a user`
+      return createFailure('BAD_REQUEST', message)
+    }
+    if (authority !== host) this.set('host', authority)
+    if (!this.isForProxy) this.#scheme = scheme
+    return this.#readPath(`/${rest}`)
   }
 
   #readPath(target: string): Failure | undefined {

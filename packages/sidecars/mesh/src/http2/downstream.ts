@@ -67,6 +67,7 @@ class Http2Downstream implements Downstream {
       streamResetRate: resetsPerSecond,
     }
     this.source = source
+    if (source.destination !== '') source.drain = () => this.drain()
     source.transport = { socket }
     this.#socket = socket.on('end', () => socket.destroy())
     socket.once('close', () => connections.delete(this))

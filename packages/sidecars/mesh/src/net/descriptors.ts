@@ -48,6 +48,25 @@ export function probeDescriptors(): DescriptorSupport {
   return (support ??= load())
 }
 
+/**
+ * Makes `destroy` reset the connection. Unlike `resetAndDestroy`, it also works with TLS, whose
+ * missing closing message is no error to many peers, including Node.
+ */
+export function resetOnDestroy(socket: Socket): void {
+  // Node never closes a socket that is reset while it shuts down, and then its data is complete.
+  if (socket.destroyed || socket.connecting || socket.writableEnded) return
+  const handle = (socket as { _handle?: TcpHandle | null })['_handle']
+  const tcp = handle?.['_parent'] ?? handle
+  if (tcp?.reset !== undefined) tcp.close = tcp.reset
+}
+
+/** The handle of a TLS socket has that of its connection as the parent. */
+interface TcpHandle {
+  readonly _parent?: TcpHandle
+  readonly reset?: (onClosed: () => void) => void
+  close: (onClosed: () => void) => void
+}
+
 type Ffi = typeof ffiModule
 type Libc = Record<keyof typeof signatures, (...values: unknown[]) => number | bigint>
 type WithHandle = { readonly _handle?: { fd: number; writeQueueSize: number } | null }

@@ -4,7 +4,6 @@ import { createServer } from 'node:net'
 import { test, type TestContext } from 'node:test'
 import { until } from '@settee/test-support/until'
 import { listenFor } from '../../test/support/sidecar.ts'
-import { reset } from '../proxy/tunnel.ts'
 import { Link } from './link.ts'
 
 async function open(t: TestContext) {
@@ -21,7 +20,7 @@ test('a link closes if it is reset in the turn in which it has ended its side', 
   const { link, closes } = await open(t)
   link.end()
   link.flush()
-  reset(link)
+  link.reset()
   await until(() => closes.length === 1)
 })
 

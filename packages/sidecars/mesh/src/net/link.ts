@@ -4,10 +4,11 @@
  * processed or sent. All plain sockets read into one shared buffer, and each writes once per turn
  * of the event loop.
  */
-import { closeSync, readSync } from 'node:fs'
+import { closeSync } from 'node:fs'
 import { Socket, type OnReadOpts, type SocketConstructorOpts } from 'node:net'
-import { probeDescriptors } from './descriptors.ts'
+import { probeDescriptors, resetOnDestroy } from './descriptors.ts'
 import { dialledEvent } from './dialled.ts'
+import { delayWriteError, hasEndedBefore, readRest } from './last-bytes.ts'
 import type { OpeningError } from './opening.ts'
 
 export interface LinkHandler {
@@ -37,6 +38,8 @@ const spareBuffers: Buffer[] = []
 const spareBytes = 16 * 1024
 const maxSpareCount = 256
 const congestionBytes = 256 * 1024
+/** A TLS socket needs up to this many turns of the event loop to pass its output to the kernel. */
+const tlsWriteTurns = 3
 let dirtyLinks: Link[] = []
 
 const ignoringHandler: LinkHandler = { onData: () => 0, onEnd() {}, onDrain() {}, onClose() {} }
@@ -74,6 +77,8 @@ export class Link {
   isShared = false
   /** Whether the process from which the connection came may still forward responses. */
   awaitsOutput = false
+  /** Whether the peer would take a close for the end of the data, so that `destroy` must reset. */
+  isUnframed = false
   #socket!: Socket
   /** Whether the socket reads into the shared buffer, and its descriptor can be taken. */
   #isDirect = false
@@ -94,6 +99,7 @@ export class Link {
   #isPaused = false
   #isFrozen = false
   #isEnding = false
+  #isResetting = false
   #isClosed = false
   /** The descriptor of a frozen link that has no socket. */
   #parkedFd = -1
@@ -148,6 +154,11 @@ export class Link {
 
   get isClosed(): boolean {
     return this.#isClosed
+  }
+
+  /** Whether the connection has ended with an error, such as a reset. */
+  get hasFailed(): boolean {
+    return this.#error !== undefined
   }
 
   get isPaused(): boolean {
@@ -216,7 +227,7 @@ export class Link {
       if (hasCallback) socket.write(bytes, () => this.#onWritten(socket, bytes))
       else socket.write(bytes)
       this.writeCount++
-      if (socket.errored !== null) return this.#readLastBytes()
+      if (socket.errored !== null) return this.#readLastBytes(socket.errored)
       this.#hasWritten = true
       if (socket.writableLength > 0) {
         this.#writing = bytes
@@ -243,7 +254,7 @@ export class Link {
 
   /** Continues to read. The unread bytes come again first, possibly within this call. */
   resume(): void {
-    if (!this.#isPaused) return
+    if (!this.#isPaused || this.#isResetting) return
     this.#isPaused = false
     if (!this.#isFrozen && !this.#isClosed) this.#socket.resume()
     this.redeliver()
@@ -257,9 +268,18 @@ export class Link {
 
   /** Sends the output and then closes this side. The link closes when the peer has closed too. */
   end(): void {
-    if (this.#isEnding) return
+    if (this.#isEnding || this.#isResetting) return
     this.#isEnding = true
     this.#flushSoon()
+  }
+
+  /** Sends as much of the output as the kernel takes at once, and then resets the connection. */
+  reset(): void {
+    if (this.#isClosed || this.#isResetting) return
+    this.#isResetting = this.isUnframed = true
+    this.#wasCongested = false
+    this.pause()
+    this.#destroyWhenSent('encrypted' in this.#socket ? tlsWriteTurns : 0)
   }
 
   destroy(error?: Error): void {
@@ -368,6 +388,7 @@ export class Link {
   #attach(socket: Socket): void {
     this.#socket = socket.setNoDelay(true)
     socket.allowHalfOpen = true
+    if ('encrypted' in socket) delayWriteError(socket, (error) => (this.#error ??= error))
     socket.on('error', this.#onError).on('end', this.#onEnd).on('close', this.#onClose)
   }
 
@@ -394,6 +415,7 @@ export class Link {
   }
 
   readonly #onEnd = (): void => {
+    if (this.#error !== undefined && !hasEndedBefore(this.#error)) return
     this.hasEnded = true
     if (!this.#isClosed && this.#socket.errored === null) this.handler.onEnd()
   }
@@ -425,16 +447,20 @@ export class Link {
     this.redeliver()
   }
 
-  /** Node closes a socket whose write has failed, although the peer's answer may be unread. */
-  #readLastBytes(): void {
-    const bytes = Buffer.allocUnsafe(spareBytes)
+  #readLastBytes(error: Error): void {
     this.#recycleOutput()
     if (this.#isDelivering || this.descriptor < 0) return
-    try {
-      this.#receive(bytes, readSync(this.descriptor, bytes))
-    } catch {
-      // Nothing was unread, and `onClose` reports the failed write.
-    }
+    const bytes = readRest(this.descriptor)
+    if (bytes.length > 0) this.#receive(bytes, bytes.length)
+    if (this.hasEnded || this.#isClosed || !hasEndedBefore(error)) return
+    this.hasEnded = true
+    this.handler.onEnd()
+  }
+
+  #destroyWhenSent(turnCount: number): void {
+    this.flush()
+    if (turnCount === 0 || this.backlogBytes === 0) this.destroy()
+    else setImmediate(() => this.#destroyWhenSent(turnCount - 1))
   }
 
   #keepUnread(bytes: Buffer, start: number, end: number): void {
@@ -502,6 +528,7 @@ export class Link {
   }
 
   #close(): void {
+    if (this.isUnframed) resetOnDestroy(this.#socket)
     if (this.#parkedFd < 0) return void this.#socket.destroy()
     this.#closeParked()
     queueMicrotask(() => this.handler.onClose(this.#error))

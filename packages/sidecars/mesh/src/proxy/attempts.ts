@@ -27,6 +27,13 @@ import { TimedRequest } from './timed-request.ts'
 /** What an attempt shows about its endpoint. One that is `abandoned` shows nothing. */
 export type AttemptOutcome = 'succeeded' | 'failed' | 'abandoned'
 
+/** Where an attempt runs. */
+export interface Placement {
+  readonly upstream: Upstream
+  readonly cluster: Cluster
+  readonly candidate: Candidate<Member>
+}
+
 /** How long a request waits for the first list of a registry. */
 const maxResolveMs = 3000
 /** The pause before an attempt at an endpoint that has already failed: 25 ms ± 50 %, doubling. */
@@ -95,6 +102,12 @@ export abstract class Attempts extends TimedRequest implements MeshRequest {
    */
   protected abstract abortAttempt(): void
 
+  /** Runs once. It returns the upstream to use if the client's connection is bound to one. */
+  protected findBoundUpstream?(route: Route): Upstream | undefined
+
+  /** Runs before each attempt. It returns the endpoint to which the client's connection is bound. */
+  protected findBoundCandidate?(cluster: Cluster): Candidate<Member> | undefined
+
   get destination(): string {
     return this.source.destination
   }
@@ -114,6 +127,11 @@ export abstract class Attempts extends TimedRequest implements MeshRequest {
 
   protected get attemptCount(): number {
     return this.#attemptCount
+  }
+
+  /** Only while an attempt is running. */
+  protected get placement(): Placement {
+    return { upstream: this.#upstream!, cluster: this.#cluster!, candidate: this.#candidate! }
   }
 
   protected get isAttemptRunning(): boolean {
@@ -153,6 +171,9 @@ export abstract class Attempts extends TimedRequest implements MeshRequest {
   failAttempt(cause: Cause, problem: string, isHarmless = false): void {
     if (this.#candidate === undefined) return
     const failure = this.#describe(cause, problem)
+    // Only on a new connection can the client resolve the name again, and find another address.
+    if (cause === 'CONNECT_FAILED' && this.#upstream!.config.source.kind === 'original')
+      this.source.drain?.()
     const mayRetry = this.#takeRetry(failure.mayHaveRun && !isHarmless)
     this.recordAttempt('failed')
     if (failure.mayHaveRun) this.#uncertainFailure ??= failure
@@ -241,7 +262,9 @@ export abstract class Attempts extends TimedRequest implements MeshRequest {
   }
 
   #chooseUpstream(): Upstream {
-    const upstream = (this.#upstream ??= this.route!.pickUpstream(this.runtime.random))
+    const route = this.route!
+    this.#upstream ??= this.findBoundUpstream?.(route) ?? route.pickUpstream(this.runtime.random)
+    const upstream = this.#upstream
     return upstream.isClosed ? this.#replaceUpstream(upstream) : upstream
   }
 
@@ -275,7 +298,7 @@ export abstract class Attempts extends TimedRequest implements MeshRequest {
     const route = this.route!
     const avoided = this.#failedEndpoints
     const preferences = readPreferences(this, route, cluster, this.isTagStrict, avoided)
-    const candidate = cluster.router.pick(nowMs, preferences)
+    const candidate = this.findBoundCandidate?.(cluster) ?? cluster.router.pick(nowMs, preferences)
     if (candidate === undefined)
       return this.fail(this.#lackOfEndpoints(explainNoEndpoint(this, this.#upstream!.config)))
     const { endpoint } = candidate

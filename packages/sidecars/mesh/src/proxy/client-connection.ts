@@ -5,6 +5,8 @@ export interface ClientConnection {
   readonly remoteAddress: string
   /** `host:port` that the client dialled, if the connection was intercepted; otherwise empty. */
   readonly destination: string
+  /** Set for an intercepted connection. It lets the running requests finish, and then closes. */
+  drain?: () => void
   /** What the interceptor knows of the client. */
   readonly peer?: object
   /** Undefined without TLS. */

@@ -90,7 +90,7 @@ class Detection extends LinkDownstream {
   }
 
   onEnd(): void {
-    if (this.#abort === undefined) this.link.destroy()
+    if (this.#abort === undefined && !this.#fallBackToTcp()) this.link.destroy()
   }
 
   onDrain(): void {}
@@ -105,6 +105,7 @@ class Detection extends LinkDownstream {
     if (this.link.unreadBytes === 0 && this.#abort === undefined) return
     const { headTimeoutMs } = this.source.listener.runtime.limits
     if (nowMs - (this.#waitingSinceMs ??= nowMs) < headTimeoutMs) return
+    if (this.#abort === undefined && this.#fallBackToTcp()) return
     const step = this.link.isClosed ? 'TLS handshake' : 'first message'
     this.#report(`its ${step} took more than ${headTimeoutMs} ms (limits.headTimeoutMs)`)
     this.destroy()
@@ -114,6 +115,17 @@ class Detection extends LinkDownstream {
     this.#isReported = true
     this.#abort?.()
     super.destroy()
+  }
+
+  /** Bytes that only begin like another protocol, such as "PING", are plain TCP if no more follow. */
+  #fallBackToTcp(): boolean {
+    const { listener, tls } = this.source
+    const needsTls = tls === undefined && listener.config.tls?.allowsPlaintext === false
+    if (needsTls || this.link.unreadBytes === 0 || !listener.config.protocols.includes('tcp'))
+      return false
+    this.#waitingSinceMs = undefined
+    this.passOn('tcp')
+    return true
   }
 
   /** The connection keeps counting, and stays under the time limit, until it closes or is served. */

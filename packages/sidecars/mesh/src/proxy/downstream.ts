@@ -41,6 +41,7 @@ export abstract class LinkDownstream implements Downstream, LinkHandler {
     this.link = link
     this.source = source
     link.handler = this
+    if (source.destination !== '') source.drain = () => this.drain()
     source.listener.runtime.connections.add(this)
   }
 

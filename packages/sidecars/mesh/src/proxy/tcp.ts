@@ -5,7 +5,7 @@ import type { Endpoint } from '../upstream/endpoint.ts'
 import { LinkDownstream } from './downstream.ts'
 import type { ServeProtocol, Source } from './listener-state.ts'
 import { Exchange } from './exchange.ts'
-import { copyBytes, reset } from './tunnel.ts'
+import { copyBytes } from './tunnel.ts'
 
 export const serveTcp: ServeProtocol = (link, source) => new TcpDownstream(link, source).start()
 
@@ -18,6 +18,7 @@ class TcpDownstream extends LinkDownstream {
   #upstream: Link | undefined
 
   start(): void {
+    this.link.isUnframed = true
     this.link.pause()
     this.#exchange.start(0)
   }
@@ -63,10 +64,6 @@ class TcpDownstream extends LinkDownstream {
 
   /** The proxy cannot know where a message ends, so the connection lives until the drain ends. */
   drain(): void {}
-
-  override destroy(): void {
-    reset(this.link)
-  }
 }
 
 class TcpExchange extends Exchange {
@@ -99,6 +96,7 @@ class TcpExchange extends Exchange {
 
   protected send(endpoint: Endpoint): void {
     const link = (this.#upstream = endpoint.connect([]))
+    link.isUnframed = true
     link.handler = {
       ...link.handler,
       onClose: (error) => {
