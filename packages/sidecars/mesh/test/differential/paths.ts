@@ -28,6 +28,7 @@ export const credentials = createAuthority('differential').issue('member')
 
 const serverTls = { ...credentials, allowsPlaintext: false }
 const clientTls = { ...credentials, serverName }
+const retry = { attempts: 1 }
 /** No time limit may end an exchange on a starved machine. */
 const neverMs = 3_600_000
 const limits = { defaultTimeoutMs: neverMs, headTimeoutMs: neverMs, stallTimeoutMs: neverMs }
@@ -56,7 +57,10 @@ function createSidecarPath(name: string, ...usesTls: boolean[]): Path {
           upstreams: {
             next: { endpoints: [nextPort], tls, ejectionMs: 0, idleTimeoutMs: neverMs },
           },
-          routes: [{ retry: { attempts: 1 } }],
+          routes: [
+            ...(protocol === 'http1' ? [{ match: { method: 'CONNECT' }, retry }] : []),
+            { retry },
+          ],
           listener: {
             tls: usesTls[index] ? serverTls : undefined,
             ...(protocol === 'tcp' && { protocols: ['tcp'] }),

@@ -1,0 +1,13 @@
+import { test } from 'node:test'
+import { assertTransparent, chooseSeeds } from './compare.ts'
+import { http1Suite } from './http1.ts'
+import { sidecarPaths as paths } from './paths.ts'
+import { tcpSuite } from './tcp.ts'
+
+const command = 'npm run test:system -- differential/http1-tcp'
+
+test('thousands of HTTP/1.1 connections are the same with and without sidecars', (t) =>
+  assertTransparent(t, http1Suite, { paths, seeds: chooseSeeds(4000), command }))
+
+test('thousands of TCP connections are the same with and without sidecars', (t) =>
+  assertTransparent(t, tcpSuite, { paths, seeds: chooseSeeds(2000), command }))
