@@ -19,6 +19,11 @@ export interface DataFile {
    * objects.
    */
   readonly fields: Readonly<Fields>
+  /**
+   * The top-level YAML keys `x-…` that define an anchor or are empty. They are not in `fields`,
+   * because they exist only so that other values can refer to them.
+   */
+  readonly anchorFields?: Readonly<Fields>
   /** `FILE:LINE:COLUMN` of a key of `fields`, or of an object inside it. */
   readonly positionOf: (fields: object, key: string) => string
 }
@@ -67,7 +72,8 @@ export function parseDataFile(
     const expected = format === 'json' ? 'JSON object' : 'YAML mapping, such as key: value'
     throw badFile(path, `it must hold one ${expected}`)
   }
-  return { fields, positionOf: (object, key) => source.positionOf(object, key) }
+  const { anchorFields } = source
+  return { fields, anchorFields, positionOf: (object, key) => source.positionOf(object, key) }
 }
 
 /**

@@ -84,12 +84,20 @@ export class Field {
 
   /** Refuses a setting that is present although it could have no effect. */
   refuseIfSet(reason: string): void {
-    if (this.isSet) this.refuse(`would have no effect, because ${reason}`)
+    if (this.isSet && this.value !== null) this.refuse(`would have no effect, because ${reason}`)
   }
 
   /** Returns undefined if the value is absent. */
   optional<Result>(read: (field: this) => Result): Result | undefined {
     return this.isSet ? read(this) : undefined
+  }
+
+  /**
+   * Like `optional`, but a section whose lines are all comments counts as absent. Do not use it
+   * where absence removes a protection, as with `tls`.
+   */
+  section<Result>(read: (field: this) => Result): Result | undefined {
+    return this.value === null ? undefined : this.optional(read)
   }
 
   /** Whether the mapping has this key, whatever its value is. */
@@ -109,7 +117,7 @@ export class Field {
     return this.#createChild(isAbsent ? undefined : fields[key], key)
   }
 
-  /** Refuses anything but a mapping. The other methods take an absent mapping as empty. */
+  /** Refuses anything but a mapping. The other methods take an absent or null one as empty. */
   mapping(): this {
     return isFields(this.value) ? this : this.expect(aMapping)
   }
@@ -132,10 +140,10 @@ export class Field {
     this.refuse(`is not a known key; ${advise(this.key, keys, longer)}`)
   }
 
-  /** A single value counts as a list of one. */
+  /** A single value counts as a list of one, and null as an empty list. */
   list(): this[] {
     if (Array.isArray(this.value)) return this.items()
-    return this.isSet ? [this] : []
+    return this.isSet && this.value !== null ? [this] : []
   }
 
   /** Like `list`, but refuses anything that is not a list. */
@@ -216,7 +224,7 @@ export class Field {
   }
 
   #fields(): Readonly<Record<string, unknown>> {
-    const { value = {} } = this
+    const value = this.value ?? {}
     return isFields(value) ? value : this.expect(aMapping)
   }
 

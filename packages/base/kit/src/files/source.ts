@@ -10,6 +10,8 @@ export type Fields = Record<string, unknown>
 /** A text that is being parsed. Its lines end with a line feed. */
 export class Source {
   readonly text: string
+  /** The top-level YAML keys `x-…` that exist to define anchors, with their values. */
+  readonly anchorFields: Fields = {}
   readonly #origin: string
   readonly #keyOffsets = new WeakMap<object, Map<string, number>>()
   #lineStarts: readonly number[] | undefined

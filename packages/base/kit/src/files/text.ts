@@ -32,15 +32,18 @@ export function badFile(position: string, problem: string): Error {
  * @throws SETTEE_CONFIG_BAD_FILE; if the file cannot be opened, its cause is the system's error.
  */
 export function readTextFile(path: string): string {
-  let bytes: Buffer
+  return decodeText(readBytesFile(path), path)
+}
+
+/** Like {@link readTextFile}, for a format that decodes its bytes itself. */
+export function readBytesFile(path: string): Buffer {
   try {
-    bytes = readBytes(path)
+    return readBytes(path)
   } catch (cause) {
     throw fileError('SETTEE_CONFIG_BAD_FILE', `${path} cannot be read: ${messageOf(cause)}`, {
       cause,
     })
   }
-  return decodeText(bytes, path)
 }
 
 /** Reads in chunks, because a pipe or a device reports no size. */

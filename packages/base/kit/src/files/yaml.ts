@@ -99,6 +99,7 @@ class ValueBuilder {
   /** The number of values and characters built so far, with aliases expanded. */
   #size = 0
   #aliasSize = 0
+  #anchorCount = 0
   /** The deepest level inside the node that is being built. */
   #maxDepth = 0
 
@@ -119,6 +120,7 @@ class ValueBuilder {
     const value = this.#buildContent(node, depth)
     const height = this.#maxDepth - depth + 1
     if (anchor !== undefined) {
+      this.#anchorCount++
       this.#anchors.set(anchor, { value, size: this.#size - sizeBefore, height })
     }
     this.#maxDepth = Math.max(this.#maxDepth, maxDepthBefore)
@@ -137,6 +139,7 @@ class ValueBuilder {
 
   #buildFields(node: Yaml.YAMLMap.Parsed, depth: number): Fields {
     const fields: Fields = {}
+    const anchorFields: Fields = {}
     const merges: { value: unknown; offset: number }[] = []
     for (const { key, value } of node.items) {
       const [offset] = key.range
@@ -146,10 +149,17 @@ class ValueBuilder {
       if (key.type === 'PLAIN' && /^\s/.test(key.source))
         this.#source.refuse(offset, unicodeSpaceMessage)
       this.build(key, depth + 1)
+      const anchorCount = this.#anchorCount
       const fieldValue = this.build(value, depth + 1)
+      const holdsAnchors = this.#anchorCount > anchorCount || fieldValue === null
+      if (depth === 1 && key.type === 'PLAIN' && key.source.startsWith('x-') && holdsAnchors) {
+        this.#source.addField(anchorFields, key.source, fieldValue, offset)
+        continue
+      }
       if (key.source === '<<' && key.type === 'PLAIN') merges.push({ value: fieldValue, offset })
       else this.#source.addField(fields, key.source, fieldValue, offset)
     }
+    Object.assign(this.#source.anchorFields, anchorFields)
     if (merges.length > 1) this.#source.refuse(merges[1]!.offset, '<< is given twice; use a list')
     for (const { value, offset } of merges) this.#merge(fields, value, offset)
     return fields

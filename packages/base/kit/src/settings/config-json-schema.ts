@@ -1,5 +1,6 @@
 /** Describes the settings as a JSON Schema. */
 import type { ConfigSchema, Setting } from './config.ts'
+import { durationPattern, sizePattern } from './units.ts'
 
 /** The JSON Schema (2020-12) of a configuration file, for editors. */
 export function configJsonSchema(schema: ConfigSchema): object {
@@ -41,8 +42,8 @@ function describeValue(setting: Setting): object {
     case 'port':
       return { type: 'integer', minimum: 0, maximum: 65_535, ...annotations }
     case 'durationMs':
-      return { type: ['integer', 'string'], pattern: '^[0-9]+(ms|s|m|h|d)?$', ...annotations }
+      return { type: ['integer', 'string'], pattern: durationPattern, ...annotations }
     case 'sizeBytes':
-      return { type: ['integer', 'string'], pattern: '^[0-9]+(B|KiB|MiB|GiB)?$', ...annotations }
+      return { type: ['integer', 'string'], pattern: sizePattern, ...annotations }
   }
 }

@@ -11,6 +11,8 @@ import { parseDataFile, parseExactJson } from '../files/data.ts'
 import { isFields, Literal, resolveLiterals } from '../files/literal.ts'
 import { nearestOf } from '../text/nearest.ts'
 import { Secret } from './secret.ts'
+import { durationMsOf, durationUnits, formatScaled, sizeBytesOf, sizeUnits } from './units.ts'
+import { readVariable, type Variables } from './variables.ts'
 import { describeEntries } from '../text/wrap-text.ts'
 
 /** The error codes of settings, each with its meaning and whether it is retryable. */
@@ -125,7 +127,7 @@ export function parseConfig<Schema extends ConfigSchema>(
   const fileValues = sources.file === undefined ? new Map() : readValues(schema, sources.file)
   for (const [key, setting] of Object.entries(schema)) {
     const name = environmentName(key)
-    const text = readVariable(name, setting, variables.get(name))
+    const text = readSettingVariable(name, setting, { [name]: variables.get(name) })
     const rawValue: unknown = fileValues.get(key)
     values[key] = isGiven(setting, text) ? parseSetting(name, setting, text) : rawValue
     if (isGiven(setting, text)) precedences.set(key, precedenceOf.variable)
@@ -214,15 +216,15 @@ function defaultOf(setting: Setting): unknown {
 /** The texts that scripts and templates write for a missing value. */
 const missingValueTexts: readonly string[] = ['null', 'undefined', '<nil>', '<no value>']
 
-/**
- * Returns the text of a variable, or undefined if it is empty. An empty variable counts as not
- * given, because `${NAME}` expands to the empty string when NAME is unset.
- */
-function readVariable(name: string, { type }: Setting, rawValue = ''): string | undefined {
-  const isText = type === 'string' || type === 'secret'
-  // An environment file with CRLF line ends leaves a carriage return after each value.
-  const text = isText ? rawValue.replace(/\r$/, '') : rawValue.trim()
-  if (text.trim() === '') return undefined
+/** Returns the text of a setting's variable, or undefined if it is not given. */
+function readSettingVariable(
+  name: string,
+  { type }: Setting,
+  variables: Variables,
+): string | undefined {
+  const written = readVariable(name, variables)
+  if (written === undefined) return undefined
+  const text = type === 'string' || type === 'secret' ? written : written.trim()
   if (type !== 'json' && missingValueTexts.includes(text.trim())) {
     const advice = 'give it a value, or leave it empty'
     throw badSetting(`${name} is "${text.trim()}", which indicates a missing value; ${advice}`)
@@ -260,6 +262,9 @@ function readValues(schema: ConfigSchema, { path, text }: ConfigFile): Map<strin
     }
   }
   visit(file.fields, '')
+  // A setting or a module may have a name that starts with `x-`.
+  for (const [name, value] of Object.entries(file.anchorFields ?? {}))
+    if (keys.some((key) => `${key}.`.startsWith(`${name}.`))) visit({ [name]: value }, '')
   return values
 }
 
@@ -371,14 +376,8 @@ const valueNames: Readonly<Record<string, string>> = { durationMs: 'DURATION', s
 /** Formats a default in the largest unit that divides it, as the option accepts it: `25s`. */
 function formatDefault({ type, default: defaultValue }: Setting): string {
   if (type === 'json') return JSON.stringify(defaultValue)
-  const scales = type === 'durationMs' ? durationUnits : type === 'sizeBytes' ? sizeUnits : {}
-  const largestUnit = Object.entries(scales).findLast(
-    ([unit, scale]) =>
-      unit !== '' && Number(defaultValue) >= scale && Number(defaultValue) % scale === 0,
-  )
-  return largestUnit === undefined
-    ? `${defaultValue}`
-    : `${Number(defaultValue) / largestUnit[1]}${largestUnit[0]}`
+  if (type === 'durationMs') return formatScaled(defaultValue, durationUnits)
+  return type === 'sizeBytes' ? formatScaled(defaultValue, sizeUnits) : `${defaultValue}`
 }
 
 function splitFlag(argument: string): [key: string, inline: string | undefined] {
@@ -428,13 +427,13 @@ function parseType(origin: string, setting: Setting, text: string): unknown {
       if (text === 'true' || text === 'false') return text === 'true'
       throw badValue(origin, text, 'true or false')
     case 'integer':
-      return parseScaled(origin, text, { '': 1 }, 'a whole number')
+      return parseWhole(origin, text, wholeNumberOf, 'a whole number')
     case 'durationMs':
       return parseDuration(origin, text)
     case 'sizeBytes':
-      return parseScaled(origin, text, sizeUnits, 'a size such as 4096, 64KiB or 8MiB')
+      return parseWhole(origin, text, sizeBytesOf, 'a size such as 4096, 64KiB or 8MiB')
     case 'port': {
-      const port = parseScaled(origin, text, { '': 1 }, 'a port from 0 to 65535')
+      const port = parseWhole(origin, text, wholeNumberOf, 'a port from 0 to 65535')
       if (port > 65_535) throw badValue(origin, text, 'a port from 0 to 65535')
       return port
     }
@@ -443,7 +442,7 @@ function parseType(origin: string, setting: Setting, text: string): unknown {
 
 /** Converts a duration such as `5m` to ms. Throws SETTEE_CONFIG_BAD_VALUE, which names `origin`. */
 export function parseDuration(origin: string, text: string): number {
-  return parseScaled(origin, text, durationUnits, 'a duration such as 500ms, 10s or 5m')
+  return parseWhole(origin, text, durationMsOf, 'a duration such as 500ms, 10s or 5m, in whole ms')
 }
 
 function parseUrls(origin: string, text: string): string {
@@ -464,34 +463,19 @@ function isHttpUrl(text: string): boolean {
   return /^https?:\/\//i.test(text) && URL.canParse(text)
 }
 
-const durationUnits: Readonly<Record<string, number>> = {
-  '': 1,
-  ms: 1,
-  s: 1000,
-  m: 60_000,
-  h: 3_600_000,
-  d: 86_400_000,
-}
-const sizeUnits: Readonly<Record<string, number>> = {
-  '': 1,
-  B: 1,
-  KiB: 2 ** 10,
-  MiB: 2 ** 20,
-  GiB: 2 ** 30,
+function wholeNumberOf(text: string): number | undefined {
+  return /^\d{1,15}$/.test(text) ? Number(text) : undefined
 }
 
-function parseScaled(
+function parseWhole(
   origin: string,
   text: string,
-  scales: Readonly<Record<string, number>>,
+  convert: (text: string) => number | undefined,
   expected: string,
 ): number {
-  const match = /^(\d{1,15})([a-zA-Z]*)$/.exec(text)
-  const unit = match?.[2] ?? ''
-  if (match === null || !Object.hasOwn(scales, unit)) throw badValue(origin, text, expected)
-  const value = Number(match[1]) * scales[unit]!
-  if (!Number.isSafeInteger(value)) throw badValue(origin, text, expected)
-  return value
+  const value = convert(text)
+  if (value !== undefined && Number.isSafeInteger(value)) return value
+  throw badValue(origin, text, expected)
 }
 
 function badValue(origin: string, text: string, expected: string): Error {

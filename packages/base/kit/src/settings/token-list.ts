@@ -21,7 +21,9 @@ export class TokenList extends Secret {
   readonly #tokens: readonly Secret[]
   readonly #usedTokens = new Set<Secret>()
 
-  constructor(fullText: Secret) {
+  constructor(written: Secret) {
+    // A header cannot carry the line end that a file or `echo` leaves after a token.
+    const fullText = new Secret(written.reveal().replace(/(?<=\S)[\r\n]{1,9}$/, ''))
     const parts = fullText
       .reveal()
       .split(',')
