@@ -53,6 +53,7 @@ export interface AdmissionRequest {
 /** The options of `https.request` that verify a server. They can be sent to a worker thread. */
 export interface Trust {
   readonly ca: string | undefined
+  readonly allowPartialTrustChain?: true
   readonly servername: string
   readonly rejectUnauthorized: true
 }

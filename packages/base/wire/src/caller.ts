@@ -37,14 +37,20 @@ const altNamePattern = /([^:,]+):("(?:[^"\\]|\\.)*"|[^,]*)(?:, |$)/g
 const callers = new WeakMap<PeerCertificate, Caller>()
 const watchedCredentials = new WeakMap<Socket, Set<string>>()
 
+/** Finds the SPIFFE ID among a certificate's alternative names. SPIFFE allows exactly one. */
+export function spiffeIdOf(altNames = ''): string | undefined {
+  const ids = [...altNames.matchAll(altNamePattern)].filter(
+    ([, type, value]) => type === 'URI' && value!.startsWith('spiffe://'),
+  )
+  return ids.length === 1 ? ids[0]![2] : undefined
+}
+
 /** Reads the name and fingerprint of a certificate that has been verified. */
 export function describeCertificate(certificate: TlsCertificate): PeerCertificate {
   const { subject, subjectaltname = '' } = certificate
-  const spiffeIds = [...subjectaltname.matchAll(altNamePattern)]
-    .filter(([, type, value]) => type === 'URI' && value!.startsWith('spiffe://'))
-    .map(([, , value]) => value!)
-  // SPIFFE allows exactly one ID in a certificate.
-  const name = spiffeIds.length === 1 ? spiffeIds[0]! : String(subject?.CN ?? subjectaltname)
+  const subjectName = String(subject?.CN ?? subjectaltname)
+  // A common name must not pose as a SPIFFE ID.
+  const name = spiffeIdOf(subjectaltname) ?? subjectName.replace(/^(?=spiffe:)/i, 'CN=')
   const equivalents = listEquivalents(certificate.raw).map((der) => hash('sha256', der))
   return { name, fingerprint: fingerprintOf(certificate), equivalents }
 }

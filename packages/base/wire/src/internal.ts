@@ -60,3 +60,4 @@ export {
   type RequestHeaders,
 } from './request-caller.ts'
 export { listEquivalents } from './equivalent-certificates.ts'
+export { spiffeIdOf } from './caller.ts'

@@ -1,5 +1,6 @@
 /** Selects the forward proxy for a URL from HTTP_PROXY, HTTPS_PROXY and NO_PROXY. */
 import { BlockList, isIP } from 'node:net'
+import { readVariable } from '@settee/kit/internal'
 import { badOption } from './errors.ts'
 import { isLoopback } from './listener.ts'
 
@@ -14,9 +15,10 @@ export type Environment = Readonly<Record<string, string | undefined>>
  */
 export function findProxy(url: URL, env: Environment): URL | undefined {
   const lowerName = url.protocol === 'https:' ? 'https_proxy' : 'http_proxy'
-  const name = env[lowerName] ? lowerName : lowerName.toUpperCase()
-  const text = env[name]?.trim() ?? ''
-  if (text === '' || isExempt(url, env['no_proxy'] || env['NO_PROXY'] || '')) return undefined
+  const name = readVariable(lowerName, env) ? lowerName : lowerName.toUpperCase()
+  const text = readVariable(name, env)?.trim() ?? ''
+  const exemptions = readVariable('no_proxy', env) ?? readVariable('NO_PROXY', env) ?? ''
+  if (text === '' || isExempt(url, exemptions)) return undefined
   const proxy = URL.parse(text.includes('://') ? text : `http://${text}`)
   if (proxy !== null && /^https?:$/.test(proxy.protocol)) return proxy
   // The value may contain a password, so the message does not quote it.

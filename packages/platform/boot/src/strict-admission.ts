@@ -92,7 +92,9 @@ function createRenewalInstance(
   const check = async (): Promise<void> => {
     const currentIncidents = []
     try {
-      if (await admission.renew())
+      if (
+        await admission.renew((problem) => log.warn(`the new TLS files are taken, but ${problem}`))
+      )
         log.info(`the TLS files were reloaded, and are valid until ${formatExpiry()}`)
       hasFailed = false
     } catch (error) {

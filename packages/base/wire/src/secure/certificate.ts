@@ -18,10 +18,14 @@ export interface CertificateOptions {
   readonly issuer?: Certificate
   /** Whether it may issue other certificates. Default false. */
   readonly isAuthority?: boolean
-  /** Host names, IPv4 addresses and URIs. Default: the certificate's name. */
+  /** Host names, IPv4 addresses and URIs. Default: the certificate's name; none for an authority. */
   readonly hosts?: readonly string[]
   /** In ms since 1970. Default: never. */
   readonly expiresAt?: number
+  /** In ms since 1970. Default 0. */
+  readonly validFrom?: number
+  /** The only role for which it is valid. Default: both. */
+  readonly role?: 'server' | 'client'
 }
 
 const tags = {
@@ -46,22 +50,28 @@ const ids = {
   name: '550403',
   subjectAltName: '551d11',
   basicConstraints: '551d13',
+  extendedKeyUsage: '551d25',
+  server: '2b06010505070301',
+  client: '2b06010505070302',
 }
 const noExpiry = Date.UTC(9999, 11, 31, 23, 59, 59)
 
 /** Creates a P-256 key and its certificate. */
 export function createCertificate(name: string, options: CertificateOptions = {}): Certificate {
-  const { issuer, isAuthority = false, hosts = [name], expiresAt = noExpiry } = options
+  const { issuer, isAuthority = false, validFrom = 0, expiresAt = noExpiry, role } = options
+  const { hosts = isAuthority ? [] : [name] } = options
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
-  const end = new Date(expiresAt).toISOString().replaceAll(/[-:T]|[.][0-9]+/g, '')
   const names = hosts.map((host) =>
     isIPv4(host)
       ? der('ip', Buffer.from(host.split('.').map(Number)))
       : der(host.includes('://') ? 'uri' : 'dnsName', host),
   )
-  const extension = isAuthority
-    ? entry('basicConstraints', der('bytes', der('sequence', der('boolean', Buffer.of(255)))))
-    : entry('subjectAltName', der('bytes', der('sequence', ...names)))
+  const extensions: Buffer[] = []
+  const extend = (id: keyof typeof ids, value: Buffer) =>
+    extensions.push(entry(id, der('bytes', value)))
+  if (isAuthority) extend('basicConstraints', der('sequence', der('boolean', Buffer.of(255))))
+  if (!isAuthority || names.length > 0) extend('subjectAltName', der('sequence', ...names))
+  if (role !== undefined) extend('extendedKeyUsage', entry(role))
   const algorithm = entry('ecdsaWithSha256')
   const signedPart = der(
     'sequence',
@@ -69,10 +79,14 @@ export function createCertificate(name: string, options: CertificateOptions = {}
     der('integer', Buffer.of(1), randomBytes(15)),
     algorithm,
     subjectOf(issuer?.name ?? name),
-    der('sequence', der('utcTime', '700101000000Z'), der('time', end)),
+    der(
+      'sequence',
+      der('utcTime', formatTime(validFrom).slice(2)),
+      der('time', formatTime(expiresAt)),
+    ),
     subjectOf(name),
     publicKey.export({ type: 'spki', format: 'der' }),
-    der('extensions', der('sequence', extension)),
+    der('extensions', der('sequence', ...extensions)),
   )
   const signature = der('bits', Buffer.of(0), sign('sha256', signedPart, issuer?.key ?? privateKey))
   return {
@@ -80,6 +94,10 @@ export function createCertificate(name: string, options: CertificateOptions = {}
     key: privateKey.export({ type: 'pkcs8', format: 'pem' }),
     cert: new X509Certificate(der('sequence', signedPart, algorithm, signature)).toString(),
   }
+}
+
+function formatTime(ms: number): string {
+  return new Date(ms).toISOString().replaceAll(/[-:T]|[.][0-9]+/g, '')
 }
 
 function subjectOf(name: string): Buffer {

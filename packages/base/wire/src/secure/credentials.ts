@@ -3,12 +3,15 @@
  * not watched, because Kubernetes swaps a symbolic link above them, which a watcher does not
  * notice.
  */
-import { createPrivateKey, hash, X509Certificate } from 'node:crypto'
+import { hash, type X509Certificate } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { isIP } from 'node:net'
 import { createSecureContext, type SecureContext } from 'node:tls'
-import { decodeText, messageOf, systemClock } from '@settee/kit/internal'
+import { longestTimerMs, messageOf, systemClock } from '@settee/kit/internal'
+import { createTrustOptions, decodePem, isIssuedBy } from '@settee/kit/internal/pem'
+import { parseCertificates, parsePrivateKey, type TrustOptions } from '@settee/kit/internal/pem'
 import { badOption } from '../errors.ts'
+import { tryTlsFiles, type TlsRole } from './tls-trial.ts'
 
 /** File paths; an empty path means not given. */
 export interface CredentialFiles {
@@ -39,8 +42,11 @@ export class Credentials {
   readonly overdueAt: number
   /** The fingerprint of the authority that issued {@link own}; empty if there is none. */
   readonly issuer: string
+  /** Fingerprints of the authorities between {@link own} and {@link issuer}. */
+  readonly intermediates: readonly string[]
   /** Fingerprints of all authorities. */
   readonly trusted: readonly string[]
+  readonly trust: TrustOptions
   readonly #files: CredentialFiles
   readonly #pem: Partial<CredentialFiles>
 
@@ -55,44 +61,41 @@ export class Credentials {
     try {
       const pem: Record<string, string> = {}
       for (const name of configuredKinds)
-        pem[name] = decodeText(await readFile(files[name]), files[name])
+        pem[name] = decodePem(await readFile(files[name]), files[name])
       const isSame =
         previous !== undefined && configuredKinds.every((name) => pem[name] === previous.#pem[name])
       return isSame ? previous : new Credentials(files, pem)
     } catch (error) {
-      const flags = configuredKinds.map((name) => `--tls.${name} ${files[name]}`).join(', ')
-      throw badOption(`the TLS files cannot be used (${flags}): ${messageOf(error)}`)
+      throw unusableFiles(files, error)
     }
   }
 
   private constructor(files: CredentialFiles, pem: Partial<CredentialFiles>) {
     const chain = parseCertificates(pem.cert)
     this.own = chain[0]
-    if (this.own?.checkPrivateKey(createPrivateKey(pem.key!)) === false) {
+    if (this.own?.checkPrivateKey(parsePrivateKey(pem.key!)) === false) {
       throw new Error('the key does not match the certificate')
     }
-    // A bundle may contain a former authority as well as the one that signed the certificate.
-    const [authorities, lastInChain] = [parseCertificates(pem.ca), chain.at(-1)]
-    const issuers = authorities
-      // The former and the current authority may have the same name, so the signature is verified
-      // too.
-      .filter(
-        (certificate) =>
-          lastInChain === undefined ||
-          (lastInChain.checkIssued(certificate) && lastInChain.verify(certificate.publicKey)),
-      )
-      .toSorted((certificate, other) => Number(other.validToDate) - Number(certificate.validToDate))
-    if (this.own !== undefined && issuers.length === 0) {
+    const authorities = parseCertificates(pem.ca)
+    // The chain may go on above a trusted intermediate authority.
+    const issuedIndex = chain.findLastIndex((one) => authorities.some((ca) => isIssuedBy(one, ca)))
+    if (this.own !== undefined && issuedIndex === -1) {
       throw new Error('none of the authorities has issued the certificate')
     }
+    // A bundle may contain a former authority as well as the one that signed the certificate.
+    const issuers = authorities
+      .filter((one) => this.own === undefined || isIssuedBy(chain[issuedIndex]!, one))
+      .toSorted((certificate, other) => Number(other.validToDate) - Number(certificate.validToDate))
     const validityPeriods = [...chain, ...issuers.slice(0, 1)].map(readValidityPeriod)
     this.expiresAt = Math.min(...validityPeriods.map(({ to }) => to))
     this.overdueAt = Math.min(
       ...validityPeriods.map(({ from, to }) => to - Math.min((to - from) / 5, maxNoticeMs)),
     )
-    this.issuer = lastInChain === undefined ? '' : fingerprintOf(issuers[0]!)
+    this.issuer = this.own === undefined ? '' : fingerprintOf(issuers[0]!)
+    this.intermediates = chain.slice(1, issuedIndex + 1).map(fingerprintOf)
     this.trusted = authorities.map(fingerprintOf)
-    this.context = createSecureContext(pem)
+    this.trust = createTrustOptions(pem.ca)
+    this.context = createSecureContext({ ...pem, ...this.trust })
     this.#files = files
     this.#pem = pem
   }
@@ -113,19 +116,25 @@ export class Credentials {
   reread(): Promise<Credentials> {
     return Credentials.read(this.#files, this)
   }
+
+  /**
+   * Tries these files in a handshake for each role, and returns the problems that `current` has too.
+   * @throws SETTEE_WIRE_BAD_OPTION if they fail in a role in which `current` works.
+   */
+  async tryAgainst(current: Credentials | undefined, roles: Iterable<TlsRole>): Promise<string[]> {
+    try {
+      return await tryTlsFiles(this.#pem, current?.reveal(), roles)
+    } catch (error) {
+      throw unusableFiles(this.#files, error)
+    }
+  }
 }
 
-/**
- * Throws if a certificate is unreadable or the file has none. OpenSSL would skip unreadable
- * certificates, and if no authority were left, Node would trust the public authorities.
- */
-export function parseCertificates(text: string | undefined): readonly X509Certificate[] {
-  if (text === undefined) return []
-  const blocks = text
-    .split(/(?=-----BEGIN CERT)/)
-    .filter((certificate) => certificate.includes('-BEGIN CERT'))
-  if (blocks.length === 0) throw new Error('a file holds no certificate')
-  return blocks.map((block) => new X509Certificate(block))
+function unusableFiles(files: CredentialFiles, cause: unknown): Error {
+  const flags = fileKinds
+    .filter((name) => files[name] !== '')
+    .map((name) => `--tls.${name} ${files[name]}`)
+  return badOption(`the TLS files cannot be used (${flags.join(', ')}): ${messageOf(cause)}`)
 }
 
 /** Hashes the public key, which stays the same when an authority renews only its certificate. */
@@ -145,4 +154,14 @@ export function readValidityPeriod(certificate: X509Certificate): { from: number
   throw new Error(
     `${certificate.subject} is valid from ${certificate.validFrom} to ${certificate.validTo}, and not now`,
   )
+}
+
+/**
+ * If `problem` says that a certificate is not yet valid, returns the time in ms until it is. A clock
+ * that is a little behind the authority's would otherwise make a process miss a renewal.
+ */
+export function findValidityDelayMs(problem: string): number | undefined {
+  const from = Date.parse(/ is valid from (.{1,30} GMT) to /.exec(problem)?.[1] ?? '')
+  const delayMs = from + 1000 - systemClock.now()
+  return delayMs > 0 ? Math.min(delayMs, longestTimerMs) : undefined
 }

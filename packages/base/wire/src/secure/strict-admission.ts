@@ -28,6 +28,7 @@ import { createAgent, fetchOver } from './fetch-over.ts'
 import { Networks } from './networks.ts'
 import { peekFirstByte } from '../peek.ts'
 import { proxyHeaderLength } from './proxy-header.ts'
+import type { TlsRole } from './tls-trial.ts'
 
 /** The reasons to refuse a connection, with the explanation for the log. "It" is the client. */
 export const refusals = {
@@ -106,6 +107,8 @@ const clusterListener = 'cluster'
  * a proxy, so one of them could otherwise lock out all others.
  */
 const publicListener = 'http-api'
+/** A process with one of these listeners dials its peers, also those that join later. */
+const peerListeners = [clusterListener, 'raft']
 
 /** Admission control with TLS, access checks and limits per client address. */
 export class StrictAdmission extends Admission {
@@ -128,6 +131,8 @@ export class StrictAdmission extends Admission {
     rejectUnauthorized: false,
     ALPNProtocols: ['http/1.1', 'h2'],
   })
+  /** The roles in which this process presents its certificate. */
+  readonly #roles = new Set<TlsRole>()
   #credentials: Credentials | undefined
 
   /** @throws SETTEE_WIRE_BAD_OPTION. */
@@ -162,20 +167,33 @@ export class StrictAdmission extends Admission {
     return this.#credentials?.own === undefined ? 'http' : 'https'
   }
 
+  /** Records a use of the certificate outside of this class, so that renewed files are tried for it. */
+  addRole(role: TlsRole): void {
+    this.#roles.add(role)
+  }
+
   /**
-   * Reloads the TLS files for new connections. Open connections are not affected.
+   * Reloads the TLS files for new connections, unless they fail in a role in which this process uses
+   * them and the current files work. Open connections are not affected.
+   * @param warn receives the problems of files that are taken.
    * @returns whether the files have changed.
    * @throws SETTEE_WIRE_BAD_OPTION; the previous credentials then stay in use.
    */
-  async renew(): Promise<boolean> {
+  async renew(warn: (problem: string) => void = ignore): Promise<boolean> {
     const newCredentials = await this.#credentials?.reread()
-    if (newCredentials === this.#credentials) return false
-    this.#applyCredentials(newCredentials!)
+    if (newCredentials === undefined || newCredentials === this.#credentials) return false
+    const unusedRoles = (['server', 'client'] as const).filter((role) => !this.#roles.has(role))
+    const problems = [
+      ...(await newCredentials.tryAgainst(this.#credentials, this.#roles)),
+      ...(await newCredentials.tryAgainst(undefined, unusedRoles)),
+    ]
+    this.#applyCredentials(newCredentials)
+    for (const problem of problems) warn(problem)
     return true
   }
 
   #applyCredentials(credentials: Credentials): void {
-    this.#tls.setSecureContext(credentials.reveal())
+    this.#tls.setSecureContext({ ...credentials.reveal(), ...credentials.trust })
     this.#credentials = credentials
     this.agent ??= createAgent(this)
   }
@@ -183,6 +201,8 @@ export class StrictAdmission extends Admission {
   override guard(server: Server, listenerName: string, host: string): void {
     assertMayBind(listenerName, host, this.scheme === 'https' || this.#networks.has(listenerName))
     super.guard(server, listenerName, host)
+    this.#roles.add('server')
+    if (peerListeners.includes(listenerName)) this.#roles.add('client')
     // A server that retries on another port is already guarded.
     if (Object.hasOwn(server, 'emit')) return
     const emit = server.emit.bind(server) as (event: string, ...values: unknown[]) => boolean
@@ -377,9 +397,8 @@ export class StrictAdmission extends Admission {
 
   override trustFor(host: string): Trust | undefined {
     if (this.#credentials === undefined) return undefined
-    const { ca } = this.#credentials.reveal()
     const servername = isIP(host) === 0 ? host : this.#options.name
-    return { ca, servername, rejectUnauthorized: true }
+    return { ...this.#credentials.trust, servername, rejectUnauthorized: true }
   }
 
   override connect(options: TcpNetConnectOpts, kind?: string): Socket {
@@ -388,6 +407,7 @@ export class StrictAdmission extends Admission {
     if (credentials === undefined || (kind !== undefined && this.#networks.names(kind, host))) {
       return super.connect(options)
     }
+    this.#roles.add('client')
     const isLocalHost = isLoopback(host) || host === '0.0.0.0' || host === '::'
     const socket = connect({
       ...options,

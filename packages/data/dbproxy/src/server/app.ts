@@ -111,6 +111,7 @@ function portOptions(
   const { admission } = ctx
   const plaintextNetworks = new Networks(String(ctx.settings.values['allow-plaintext']))
   const hasTls = admission instanceof StrictAdmission && admission.scheme === 'https'
+  if (hasTls) admission.addRole('server')
   return {
     host: settings.host,
     port: settings.port,

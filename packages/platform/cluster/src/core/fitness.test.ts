@@ -12,6 +12,9 @@ const node = (tokens: string, rest: Partial<Checks> = {}): Checks => ({
 })
 const signed = (issuer: string, trusted: string): Checks =>
   node('a', { certificate: { expiresAt: 0, issuer, trusted: trusted.split(',') } })
+const underRoot = node('a', {
+  certificate: { expiresAt: 0, issuer: 'root', intermediates: ['branch'], trusted: ['root'] },
+})
 
 test('each step of a rotation is fit, and a step that was left out is not', () => {
   const cases: [own: Checks, leader: Checks, problem?: RegExp][] = [
@@ -24,6 +27,8 @@ test('each step of a rotation is fit, and a step that was left out is not', () =
     [node(noToken), node('old'), /token is not the leader's/],
     [node('new'), node(noToken), /token is not the leader's/],
     [signed('old', 'old,new'), signed('old', 'old')],
+    [signed('branch', 'branch'), underRoot],
+    [underRoot, signed('sibling', 'sibling'), /does not trust/],
     [signed('new', 'old,new'), signed('old', 'old,new')],
     [signed('new', 'new'), signed('new', 'old,new')],
     [signed('new', 'old,new'), signed('old', 'old'), /leader does not trust/],

@@ -14,6 +14,8 @@ export interface Checks {
     /** In ms since the Unix epoch. */
     readonly expiresAt: number
     readonly issuer: string
+    /** The authorities between the certificate and `issuer`. Earlier releases report none. */
+    readonly intermediates?: readonly string[]
     /** The authorities of `--tls.ca`. */
     readonly trusted: readonly string[]
   } | null
@@ -52,11 +54,19 @@ export function findMismatch(
   }
   const [ownCertificate, leaderCertificate] = [ownChecks.certificate, leaderChecks?.certificate]
   if (!ownCertificate || !leaderCertificate) return undefined
-  if (!leaderCertificate.trusted.includes(ownCertificate.issuer)) {
+  if (!trusts(leaderCertificate, ownCertificate)) {
     return clusterCatalog.format('cluster.untrustedByLeader')
   }
-  if (!ownCertificate.trusted.includes(leaderCertificate.issuer)) {
+  if (!trusts(ownCertificate, leaderCertificate)) {
     return clusterCatalog.format('cluster.leaderUntrusted')
   }
   return undefined
+}
+
+type Certificate = NonNullable<Checks['certificate']>
+
+/** One node may trust a root, and the other only an intermediate authority below it. */
+function trusts(verifier: Certificate, { issuer, intermediates = [] }: Certificate): boolean {
+  const trusted = [...verifier.trusted, ...(verifier.intermediates ?? [])]
+  return [issuer, ...intermediates].some((one) => trusted.includes(one))
 }

@@ -79,6 +79,7 @@ export class FitnessWatch {
         ? {
             expiresAt: credentials.expiresAt,
             issuer: credentials.issuer,
+            intermediates: credentials.intermediates,
             trusted: credentials.trusted,
           }
         : null,

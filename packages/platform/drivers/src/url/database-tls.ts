@@ -1,6 +1,7 @@
 /** The TLS options in a database's URL, with the names and meanings of libpq and of MySQL's clients. */
 import tls, { checkServerIdentity, type ConnectionOptions } from 'node:tls'
-import { messageOf, readTextFile } from '@settee/kit/internal'
+import { messageOf } from '@settee/kit/internal'
+import { createTrustOptions, parsePrivateKey, readPemFile } from '@settee/kit/internal/pem'
 
 const fileOptions = { sslrootcert: 'ca', sslcert: 'cert', sslkey: 'key', sslcrl: 'crl' }
 const textOptions = { sslpassword: 'passphrase', ssl_min_protocol_version: 'minVersion' }
@@ -95,8 +96,12 @@ export function readTlsOptions(
         : [[option, name in fileOptions ? readPem(name, value) : value] as const]
     },
   )
+  const options: ConnectionOptions = Object.fromEntries(tlsEntries)
+  if (typeof options.key === 'string' && options.passphrase === undefined)
+    parsePrivateKey(options.key)
   return {
-    ...Object.fromEntries(tlsEntries),
+    ...options,
+    ...(typeof options.ca === 'string' && createTrustOptions(options.ca)),
     rejectUnauthorized: mode !== 'require' || searchParams.has('sslrootcert'),
     checkServerIdentity: (_name, certificate) =>
       mode === 'verify-full' ? checkServerIdentity(host, certificate) : undefined,
@@ -109,15 +114,11 @@ function readPem(name: string, path: string): string | string[] {
     // added.
     return [...tls.getCACertificates('default'), ...tls.getCACertificates('system')]
   }
-  let text: string
   try {
-    text = readTextFile(path)
+    return readPemFile(path)
   } catch (cause) {
     throw new Error(`the file of ${name} cannot be read: ${messageOf(cause)}`, { cause })
   }
-  // With an empty list of CA certificates, Node would fall back to the public CAs.
-  if (!text.includes('-----BEGIN')) throw new Error(`the file of ${name} is not PEM: ${path}`)
-  return text
 }
 
 export function withoutTls(url: URL): string {

@@ -1,7 +1,7 @@
 /** Listens and dials over TCP, with TLS if it is configured. */
 import { isIP, type Socket, type TcpNetConnectOpts } from 'node:net'
 import { checkServerIdentity, connect, createSecureContext, createServer } from 'node:tls'
-import type { SecureContext } from 'node:tls'
+import type { SecureContext, SecureContextOptions } from 'node:tls'
 import {
   causesOf,
   messageOf,
@@ -9,6 +9,7 @@ import {
   systemRandom,
   type SetteeError,
 } from '@settee/kit/internal'
+import { createTrustOptions, decodePem, parsePrivateKey } from '@settee/kit/internal/pem'
 import {
   Admission,
   Dialer,
@@ -30,15 +31,23 @@ const closeTimeoutMs = 500
 const tlsAdvice =
   'check `tls.ca`, `tls.serverName` and the certificates, and that both sides use TLS'
 
+function contextOptionsOf(tls: TlsOptions): SecureContextOptions {
+  const [cert, key, ca] = (['cert', 'key', 'ca'] as const).map((name) =>
+    tls[name] ? decodePem(tls[name], `tls.${name}`) : undefined,
+  )
+  if (key !== undefined) parsePrivateKey(key)
+  return { cert, key, ...createTrustOptions(ca) }
+}
+
 class TlsAdmission extends Admission {
   readonly #context: SecureContext
   readonly #serverName: string | undefined
 
-  constructor({ cert, key, ca, serverName }: TlsOptions) {
+  constructor(tls: TlsOptions) {
     super()
-    this.#serverName = serverName
+    this.#serverName = tls.serverName
     try {
-      this.#context = createSecureContext({ cert, key, ca })
+      this.#context = createSecureContext(contextOptionsOf(tls))
     } catch (error) {
       throw badOption(`tls needs a certificate and its key as PEM text: ${messageOf(error)}`)
     }
@@ -180,16 +189,15 @@ function checkExposure(host: string, options: NetworkOptions, { token }: Setting
 }
 
 function createTlsRoute(
-  { cert, key, ca, requireClientCertificate: requestCert = false }: TlsOptions,
+  tls: TlsOptions,
   sockets: Set<Socket>,
   onRefused: (ip: string, error: SetteeError) => void,
 ): (socket: Socket, serve: (socket: Socket) => void) => void {
+  const { requireClientCertificate: requestCert = false } = tls
   const handshakeTimeout = acceptTimeoutMs
   // The certificate is checked below, where the address of the peer is still known.
   const server = createServer({
-    cert,
-    key,
-    ca,
+    ...contextOptionsOf(tls),
     requestCert,
     rejectUnauthorized: false,
     handshakeTimeout,

@@ -31,7 +31,7 @@ test('an option that would make the connection less secure than requested is ref
     ['postgres', 'sslmode=prefer', /not one of these modes/],
     ['postgres', 'gssencmode=require', /gssencmode=require is not supported/],
     ['postgres', 'sslmode=require&sslrootcert=/no/such', /file of sslrootcert cannot be read/],
-    ['postgres', 'sslmode=verify-ca&sslrootcert=/dev/null', /file of sslrootcert is not PEM/],
+    ['postgres', 'sslmode=verify-ca&sslrootcert=/dev/null', /file of sslrootcert .* is not PEM/],
     ['mysql', 'useSSL=true', /useSSL is not supported/],
     ['mysql', 'ssl-mode=DISABLED&sslmode=require', /are the same option/],
   ] as const) {
