@@ -58,3 +58,17 @@ test('a changed certificate file is read, and its expiry and a missing link beco
   await until(() => bank.gateway.config.sites[0]!.ca === cert)
   assert.deepEqual(kindsOf(bank), ['gatewayLinkDown', 'gatewayCertificateExpiring'])
 })
+
+test('a renewed certificate must work in the role that the gateway has', async () => {
+  await using stack = new AsyncDisposableStack()
+  const { bank, shop } = await startLinkedSites(stack)
+  const issue = (role: 'server' | 'client') => {
+    const { cert, key } = createCertificate('gateway', { role })
+    return { tls: { cert, key } }
+  }
+  assert.match((await bank.update(issue('client')))!, /does not work for a TLS server/)
+  assert.match((await shop.update(issue('server')))!, /does not work for a TLS client/)
+  assert.deepEqual(kindsOf(bank), ['gatewayFileRefused'])
+  assert.equal(await bank.update(issue('server')), undefined)
+  assert.equal(await shop.update(issue('client')), undefined)
+})

@@ -3,11 +3,13 @@ import { defineModule } from '@settee/boot/internal'
 import type { AppContext, Incident, Module, ModuleInstance } from '@settee/boot/internal'
 import { messageOf, type Config, type ConfigSchema } from '@settee/kit/internal'
 import { FileWatch } from '@settee/kit/internal/file-watch'
+import { findValidityDelayMs } from '@settee/wire/internal/secure'
 import { registrySettings } from '@settee/rpc/internal/registry'
 import type { GatewayReport } from './api.ts'
 import { createAudit, type AuditLog } from './audit/audit.ts'
 import type { Calls } from './calls/calls.ts'
 import { createComponents } from './components.ts'
+import { tryCertificate } from './config/certificates.ts'
 import { readGatewayFile } from './config/file.ts'
 import type { GatewayConfig } from './config/model.ts'
 import { gatewayError } from './errors.ts'
@@ -83,6 +85,7 @@ export class Gateway implements ModuleInstance, GatewayContext {
   #lastChange: Promise<unknown> = Promise.resolve()
   /** Set while the gateway is running. */
   #stopWatching: (() => void) | undefined
+  #retryTimer: { cancel(): void } | undefined
   #closing: Promise<void> | undefined
 
   constructor(ctx: AppContext, settings: GatewaySettings, components: CreateComponents) {
@@ -116,6 +119,7 @@ export class Gateway implements ModuleInstance, GatewayContext {
   async start(): Promise<void> {
     try {
       await this.audit.start()
+      await this.#tryCertificate(this.config, undefined)
       await this.#apply(this.config)
     } catch (error) {
       await this.stop()
@@ -159,6 +163,7 @@ export class Gateway implements ModuleInstance, GatewayContext {
     this.#stopWatching?.()
     this.#stopWatching = undefined
     await this.#lastChange
+    this.#retryTimer?.cancel()
     this.links.withdraw()
     for (const component of this.components) {
       await component.close().catch((error: unknown) => {
@@ -175,9 +180,11 @@ export class Gateway implements ModuleInstance, GatewayContext {
     if (this.#stopWatching === undefined) return 'the gateway is not running'
     const { clock, log } = this.ctx
     const previous = this.config
+    this.#retryTimer?.cancel()
     try {
       const config = this.#read()
       checkChange(previous, config)
+      await this.#tryCertificate(config, previous)
       await this.#apply(config)
       this.appliedAt = clock.now()
       this.refusal = undefined
@@ -188,9 +195,16 @@ export class Gateway implements ModuleInstance, GatewayContext {
       log.error(
         `the new configuration is refused with its revocations, and the previous one stays in force: ${reason}`,
       )
+      const delayMs = findValidityDelayMs(reason)
+      if (delayMs !== undefined) this.#retryTimer = clock.after(delayMs, () => void this.reload())
       if (this.config !== previous) await this.#apply(previous).catch(this.ctx.fail)
     }
     return this.refusal?.reason
+  }
+
+  async #tryCertificate(config: GatewayConfig, current: GatewayConfig | undefined): Promise<void> {
+    for (const problem of await tryCertificate(config, current))
+      this.ctx.log.warn(`links are likely to fail with tls.cert: ${problem}`)
   }
 
   /** A revocation takes effect at once, and an export is offered only when it can be served. */

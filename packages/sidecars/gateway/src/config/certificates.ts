@@ -1,8 +1,10 @@
 /** Reads and checks the certificates that a gateway's file names. */
-import { createPrivateKey, type X509Certificate } from 'node:crypto'
+import type { X509Certificate } from 'node:crypto'
 import { messageOf } from '@settee/kit/internal'
+import { parsePrivateKey } from '@settee/kit/internal/pem'
 import type { Field, Files } from '@settee/mesh/internal/config-reader'
-import { parseCertificates, readValidityPeriod } from '@settee/wire/internal/secure'
+import { parseCertificates, readValidityPeriod, tryTlsFiles } from '@settee/wire/internal/secure'
+import { gatewayError } from '../errors.ts'
 import { createContext, keyFingerprintOf } from '../link/trust.ts'
 import type { GatewayConfig } from './model.ts'
 
@@ -11,11 +13,31 @@ export function readTls(field: Field, files: Files): GatewayConfig['tls'] {
   const { text: cert, certificates } = readCertificates(fields.cert, files)
   const key = files.pem(fields.key)
   attempt(fields.cert, () => certificates.map(readValidityPeriod))
-  if (key.includes('ENCRYPTED')) fields.key.refuse('is encrypted; store it without a passphrase')
-  if (!attempt(fields.key, () => certificates[0]!.checkPrivateKey(createPrivateKey(key))))
+  if (!attempt(fields.key, () => certificates[0]!.checkPrivateKey(parsePrivateKey(key))))
     fields.key.refuse('is not the key of the first certificate in tls.cert; replace both together')
   attempt(field, () => createContext({ cert, key }, cert))
   return { cert, key }
+}
+
+/**
+ * Tries a new certificate as a server if the gateway listens, and as a client if it dials.
+ * @returns the problems that the certificate in force has too.
+ * @throws SETTEE_GATEWAY_BAD_CONFIG if it fails where that one works.
+ */
+export async function tryCertificate(
+  { tls, listen, sites }: GatewayConfig,
+  current: GatewayConfig | undefined,
+): Promise<string[]> {
+  const isUsedAs = {
+    server: listen !== undefined,
+    client: sites.some(({ dial }) => dial.length > 0),
+  }
+  const roles = (['server', 'client'] as const).filter((role) => isUsedAs[role])
+  try {
+    return await tryTlsFiles(tls, current?.tls, roles)
+  } catch (error) {
+    throw gatewayError('SETTEE_GATEWAY_BAD_CONFIG', `tls.cert is unusable: ${messageOf(error)}`)
+  }
 }
 
 export function readCertificates(

@@ -2,6 +2,8 @@ import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { createTemporaryFolder } from '@settee/test-support/folder'
+import { checkSavings, yamlAnchors } from '@settee/test-support/savings'
 import { createCertificate } from '@settee/wire/internal/secure'
 import { TestSite } from '../testing/index.ts'
 import { readGatewayFile } from './file.ts'
@@ -95,4 +97,15 @@ test('a mistake is refused with its position, field and remedy', async () => {
     const path = shop.writeFile({ listen: 0, sites, ...fields })
     assert.throws(() => readGatewayFile(path), { code: 'SETTEE_GATEWAY_BAD_CONFIG', message })
   }
+})
+
+test('a file is read however it was saved, with anchors and empty sections', async (t) => {
+  const dir = createTemporaryFolder(t)
+  const { cert, key } = createCertificate('shop')
+  writeFileSync(join(dir, 'tls.pem'), cert + key)
+  await checkSavings(join(dir, 'a.yaml'), {
+    text: `${yamlAnchors}site: shop\ntls: { cert: tls.pem, key: tls.pem }\nexports:\nimports:\naudit: { dir: *shared, maxSize: 16Mi }\n`,
+    read: (path) => readGatewayFile(path).audit,
+    meant: '支付","maxBytes":16777216',
+  })
 })

@@ -24,7 +24,7 @@ export function readApplication(
   ])
   const names = listeners.map(({ name }) => name)
   const inbound = keys.inbound.optional((one) => listeners[names.indexOf(one.oneOf(names))])
-  const api = keys.api.optional((one) => one.address(0))
+  const api = keys.api.optional((one) => one.address(0, one.text().replace(/^:/, '')))
   if (api !== undefined && !isLoopback(api.host))
     keys.api.refuse('must be on loopback, because the sidecar API has no authentication')
   if (api !== undefined && inbound === undefined && !keys.outbound.isSet)
@@ -40,7 +40,7 @@ export function readApplication(
   const advertise = keys.advertise.optional((one) => one.nonEmptyText())
   return {
     address: address && formatAddress(address.host, address.port),
-    healthCheck: address && (keys.healthCheck.optional(readHealthCheck) ?? defaultHealthCheck),
+    healthCheck: address && (keys.healthCheck.section(readHealthCheck) ?? defaultHealthCheck),
     inbound: inbound?.name,
     outbound: keys.outbound.optional((one) => one.oneOf(names)),
     advertise,

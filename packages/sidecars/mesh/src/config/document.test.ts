@@ -2,6 +2,8 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { parseDataFile } from '@settee/kit'
+import { createTemporaryFolder } from '@settee/test-support/folder'
+import { checkSavings, yamlAnchors } from '@settee/test-support/savings'
 import { createCertificate } from '@settee/wire/internal/secure'
 import { createFolder } from '../../test/support/config-folder.ts'
 import { checkMeshDocument, readMeshFile } from './document.ts'
@@ -191,4 +193,34 @@ listeners:
   const module = write('f.ts', '')
   const { tls, filters } = readMeshFile(path).config.listeners[0]!
   assert.deepEqual([tls!.cert, tls!.key, filters], [cert, key, [{ module }]])
+})
+
+test('a file is read however it was saved, with anchors and empty sections', async (t) => {
+  await checkSavings(join(createTemporaryFolder(t), 'a.yaml'), {
+    text: `${yamlAnchors}listeners:
+  in:
+    address: :12220
+    to: *shared
+    timeoutMs: 0.5s
+    filters:
+    routes:
+    retry:
+    mirror:
+upstreams:
+  支付:
+    endpoints: :8080
+    healthCheck:
+application:
+rules:
+  flow:
+limits:
+  # maxFrameBytes: 16MB
+`,
+    read(path) {
+      const { listeners, upstreams } = readMeshFile(path).config
+      const [{ host, port, routes }] = listeners as [(typeof listeners)[0]]
+      return [host, port, routes[0]!.timeoutMs, upstreams[0]!.name, upstreams[0]!.source]
+    },
+    meant: '["0.0.0.0",12220,500,"支付",{"kind":"static","endpoints":["127.0.0.1:8080"]}]',
+  })
 })

@@ -110,9 +110,9 @@ function readConfig(root: Field, files: Files): MeshConfig {
   const config: MeshConfig = {
     listeners,
     upstreams,
-    application: keys.application.optional((one) => readApplication(one, listeners)),
+    application: keys.application.section((one) => readApplication(one, listeners)),
     limits: readLimits(keys.limits),
-    rules: keys.rules.optional((one) => readRules(one, [...routeNames])),
+    rules: keys.rules.section((one) => readRules(one, [...routeNames])),
     tracing: keys.tracing.oneOf(['failures', 'sampled', 'all'], 'sampled'),
   }
   try {
@@ -174,6 +174,7 @@ function checkBinding(field: Field, listeners: readonly ListenerConfig[]): void 
 }
 
 function readServerTls(field: Field, files: Files): ServerTls {
+  field.mapping()
   const { cert, key, ca, allowPlaintext } = field.keys(['cert', 'key', 'ca', 'allowPlaintext'])
   return {
     cert: files.pem(cert),
@@ -208,7 +209,7 @@ function readLimits(field: Field): Limits {
 function readRules(field: Field, routeNames: readonly string[]): WrittenRules {
   const keys = field.keys(['flow', 'degrade', 'system', 'adaptive'])
   for (const [kind, list] of Object.entries(keys)) {
-    if (list.isSet && !Array.isArray(list.value)) list.refuse('must be a list of rules')
+    if (!Array.isArray(list.value ?? [])) list.refuse('must be a list of rules')
     for (const rule of list.list()) {
       try {
         checkRules({ [kind]: [resolveLiterals(rule.value)] })
@@ -224,5 +225,6 @@ function readRules(field: Field, routeNames: readonly string[]): WrittenRules {
       }
     }
   }
-  return resolveLiterals(field.value) as WrittenRules
+  const given = field.entries().filter(({ value }) => value !== null)
+  return Object.fromEntries(given.map(({ key, value }) => [key, resolveLiterals(value)]))
 }

@@ -1,7 +1,8 @@
 /** The files that a configuration names: certificates, keys and filter modules. */
 import { existsSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { messageOf, readTextFile } from '@settee/kit/internal'
+import { messageOf } from '@settee/kit/internal'
+import { decodePem, readPemFile } from '@settee/kit/internal/pem'
 import type { Field } from './field.ts'
 
 export interface Files {
@@ -25,21 +26,16 @@ export function filesIn(dir: string, onPath: (path: string) => void = () => {}):
   return {
     pem(field: Field) {
       const written = field.nonEmptyText()
-      if (written.includes('-----BEGIN ')) return written
+      const isText = written.includes('-----BEGIN ')
       // A key without its first line would otherwise appear in the error as a path.
-      if (/\n|^[\w+/=]{100}/.test(written)) field.refuse('is neither a path nor PEM text')
-      const path = resolve(dir, written)
-      onPath(path)
-      let text: string
+      if (!isText && /\n|^[\w+/=]{100}/.test(written))
+        field.refuse('is neither a path nor PEM text')
+      if (!isText) onPath(resolve(dir, written))
       try {
-        text = readTextFile(path)
+        return isText ? decodePem(written, 'its text') : readPemFile(resolve(dir, written))
       } catch (error) {
-        field.refuse(`is unusable: ${messageOf(error)}`)
+        return field.refuse(`is unusable: ${messageOf(error)}`)
       }
-      const beginCount = text.split('-----BEGIN ').length - 1
-      // OpenSSL would ignore the unfinished last certificate of a chain.
-      if (beginCount > 0 && beginCount === text.match(/-----END [^-\n]+-----/g)?.length) return text
-      return field.refuse(`is unusable: ${path} is not a complete PEM file`)
     },
     logFile: (field, path = field.nonEmptyText()) => resolve(dir, path),
     module(field) {

@@ -152,7 +152,7 @@ export interface ClientTls {
   readonly ca?: string | undefined
   readonly cert?: string | undefined
   readonly key?: string | undefined
-  /** The name that the server's certificate must have. Default: the endpoint's host. */
+  /** The name or SPIFFE ID that the server's certificate must have. Default: the endpoint's host. */
   readonly serverName?: string | undefined
 }
 

@@ -244,7 +244,7 @@ function readForwarding(
     to,
     timeoutMs,
     retry: readRetry(route.get('retry'), timeoutMs, protocols),
-    mirror: route.get('mirror').optional((field) => readMirror(field, to, scope)),
+    mirror: route.get('mirror').section((field) => readMirror(field, to, scope)),
     hashHeader: hashHeader.optional((field) => field.nonEmptyText()),
     setHeaders: route.get('setHeaders').optional(readHeaderChanges),
     rewritePrefix: rewrite.optional((field) => field.text()),

@@ -52,7 +52,7 @@ export function readUpstream(field: Field, files: Files): UpstreamConfig {
     balancing: keys.balancing.oneOf(balancings, defaults.balancing),
     ejectionMs: keys.ejectionMs.durationMs(0, defaults.ejectionMs),
     tls: readClientTls(keys.tls, files),
-    healthCheck: keys.healthCheck.optional(readHealthCheck),
+    healthCheck: keys.healthCheck.section(readHealthCheck),
     connectTimeoutMs: keys.connectTimeoutMs.durationMs(1, defaults.connectTimeoutMs),
     idleTimeoutMs: keys.idleTimeoutMs.durationMs(1, defaults.idleTimeoutMs),
     maxPendingRequests: keys.maxPendingRequests.integer(1, 1e7, defaults.maxPendingRequests),
@@ -82,6 +82,7 @@ function readEndpoints(field: Field): EndpointSource {
 }
 
 function readClientTls(field: Field, files: Files): ClientTls | undefined {
+  if (field.value === null) field.refuse('is empty; write true for TLS, or remove it for plaintext')
   if (!isFields(field.value)) return field.boolean(false) ? {} : undefined
   const { ca, cert, key, serverName } = field.keys(['ca', 'cert', 'key', 'serverName'])
   if (cert.isSet !== key.isSet) field.refuse('needs both "cert" and "key", or neither')
@@ -90,8 +91,15 @@ function readClientTls(field: Field, files: Files): ClientTls | undefined {
     ca: ca.optional(readPem),
     cert: cert.optional(readPem),
     key: key.optional(readPem),
-    serverName: serverName.optional((one) => one.nonEmptyText()),
+    serverName: serverName.optional(readServerName),
   }
+}
+
+function readServerName(field: Field): string {
+  const name = field.nonEmptyText()
+  if (!/^spiffe:|\//i.test(name) || /^spiffe:\/\/[a-z\d._-]+(\/[^\s/*?#,]+)+$/.test(name))
+    return name
+  return field.expect('a host name, or a whole SPIFFE ID such as spiffe://shop.example/bank')
 }
 
 export const defaultHealthCheck: HealthCheckConfig = {

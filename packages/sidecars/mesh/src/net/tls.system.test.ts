@@ -158,7 +158,8 @@ test('files that cannot work are refused before they take effect', async (t) => 
   const cases: [Partial<ServerTls>, RegExp][] = [
     [{ key: shopTls.key }, /the key does not match the certificate/],
     [ours.issue('bank', { expiresAt: 1000 }), /CN=bank is valid from .* and not now/],
-    [{ ca: 'ca.crt' }, /holds no certificate/],
+    [{ ca: 'ca.crt' }, /is not PEM/],
+    [{ ca: shopTls.key }, /holds no certificate/],
   ]
   for (const [change, message] of cases) {
     const tls = { ...bankTls, ...change }

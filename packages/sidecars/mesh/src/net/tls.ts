@@ -5,15 +5,18 @@
  * sidecars the server sends one line first, which is empty or says why it refuses the client. The
  * client sends nothing before it, and can therefore repeat the request at another endpoint.
  */
-import { createPrivateKey } from 'node:crypto'
+import { constants } from 'node:crypto'
 import { isIP, type Socket } from 'node:net'
 import { checkServerIdentity, connect, createSecureContext, createServer } from 'node:tls'
 import type { PeerCertificate as VerifiedCertificate } from '@settee/kit/internal'
-import { describeCertificate } from '@settee/wire/internal'
-import type { PeerCertificate, TLSSocket } from 'node:tls'
-import { parseCertificates, readValidityPeriod } from '@settee/wire/internal/secure'
+import { createTrustOptions, decodePem } from '@settee/kit/internal/pem'
+import { parseCertificates, parsePrivateKey } from '@settee/kit/internal/pem'
+import { describeCertificate, spiffeIdOf } from '@settee/wire/internal'
+import type { DetailedPeerCertificate, TLSSocket } from 'node:tls'
+import { readValidityPeriod, type TlsFiles } from '@settee/wire/internal/secure'
 import type { ClientTls, ServerTls } from '../config/model.ts'
 import { sidecarAlpn, tlsOpenEvent, type OpeningError } from './opening.ts'
+import { TrustDomains } from './spiffe.ts'
 
 export interface TlsConnector {
   /** The socket emits {@link tlsOpenEvent} when it may be used; do not read before that. */
@@ -54,19 +57,23 @@ const certificateProblems: Record<string, string> = {
 
 /** @throws if a certificate or key is invalid. */
 export function createTlsConnector(config: ClientTls): TlsConnector {
-  const { ca, cert, key, serverName } = checkFiles(config)
-  const secureContext = createSecureContext({ ca, cert, key })
+  const { serverName } = config
+  const { ca, cert, key } = checkTlsFiles(config)
+  const secureContext = createSecureContext({ cert, key, ...createTrustOptions(ca) })
+  const domains = new TrustDomains(parseCertificates(ca))
   return {
     connect(host, port, alpn) {
       const name = serverName ?? host
+      const hostName = isSpiffeId(name) ? host : name
       const socket = connect({
         host,
         port,
         secureContext,
-        ...(isIP(name) === 0 && { servername: name }),
+        ...(isIP(hostName) === 0 && { servername: hostName }),
         // Plain TCP offers nothing, because a server may refuse a client with no common protocol.
         ...(alpn.length > 0 && { ALPNProtocols: [...new Set([sidecarAlpn, ...alpn])] }),
-        checkServerIdentity: (_host, peer) => checkName(name, peer),
+        checkServerIdentity: (_host, peer) =>
+          checkName(name, peer as DetailedPeerCertificate, domains),
       })
       socket.setNoDelay(true).on('error', (error: TlsError) => {
         explainToClient(error, socket)
@@ -88,7 +95,9 @@ export function createTlsConnector(config: ClientTls): TlsConnector {
  * @throws if a certificate or key is invalid.
  */
 export function createTlsAcceptor(config: ServerTls, alpn: readonly string[]): TlsAcceptor {
-  const { ca, cert, key } = checkFiles(config)
+  const { ca, cert, key } = checkTlsFiles(config)
+  const authorities = parseCertificates(ca)
+  const domains = new TrustDomains(authorities)
   const waiting = new Map<string, PromiseWithResolvers<TlsClient>>()
   // The server does not say which of the plain sockets a TLS socket belongs to.
   const keyOf = (socket: Socket): string =>
@@ -97,9 +106,11 @@ export function createTlsAcceptor(config: ServerTls, alpn: readonly string[]): T
   const ALPNCallback = ({ protocols }: { protocols: string[] }): string | undefined =>
     alpn.find((one) => protocols.includes(one)) ?? protocols[0]
   const server = createServer({
-    ca,
     cert,
     key,
+    ...createTrustOptions(ca),
+    // A resumed session lacks the chain that shows the trust domain.
+    ...(domains.isRestricted && { secureOptions: constants.SSL_OP_NO_TICKET }),
     requestCert: ca !== undefined,
     rejectUnauthorized: false,
     ...(alpn.length > 0 && { ALPNCallback }),
@@ -107,7 +118,8 @@ export function createTlsAcceptor(config: ServerTls, alpn: readonly string[]): T
   server.on('secureConnection', (socket) => {
     const result = waiting.get(keyOf(socket))
     if (result === undefined) return void socket.destroy()
-    const client = ca === undefined ? { subject: '', problem: undefined } : identify(socket)
+    const client =
+      ca === undefined ? { subject: '', problem: undefined } : identify(socket, domains)
     // A renegotiation could change the certificate, and costs a handshake that no limit counts.
     socket.on('error', () => socket.destroy()).disableRenegotiation()
     result.resolve({ socket, ...client })
@@ -119,7 +131,7 @@ export function createTlsAcceptor(config: ServerTls, alpn: readonly string[]): T
     socket.destroy()
   })
   return {
-    authorities: parseCertificates(ca).map(({ fingerprint256 }) => fingerprint256),
+    authorities: authorities.map(({ fingerprint256 }) => fingerprint256),
     accept(socket) {
       const result = Promise.withResolvers<TlsClient>()
       const id = keyOf(socket)
@@ -133,41 +145,57 @@ export function createTlsAcceptor(config: ServerTls, alpn: readonly string[]): T
   }
 }
 
-/** OpenSSL would accept all of these mistakes, and then fail each handshake or trust others. */
-function checkFiles<Files extends ClientTls>(files: Files): Files {
-  const { ca, cert, key } = files
+/**
+ * Returns the files as standard PEM. OpenSSL would accept all the mistakes for which this throws,
+ * and then fail each handshake or trust others.
+ */
+export function checkTlsFiles(files: TlsFiles): TlsFiles {
+  const [ca, cert, key] = (['ca', 'cert', 'key'] as const).map((name) => {
+    const text = files[name]
+    return text === undefined ? undefined : decodePem(text, `tls.${name}`)
+  })
   if ((cert === undefined) !== (key === undefined))
     throw new Error('cert and key are needed together')
   const chain = parseCertificates(cert)
   parseCertificates(ca)
   chain.forEach(readValidityPeriod)
-  if (chain[0]?.checkPrivateKey(createPrivateKey(key!)) !== false) return files
+  if (chain[0]?.checkPrivateKey(parsePrivateKey(key!)) !== false) return { ca, cert, key }
   throw new Error('the key does not match the certificate')
 }
 
 /** `authorized` is not enough, because a resumed session has it even without a certificate. */
-function identify(socket: TLSSocket): Omit<TlsClient, 'socket'> {
-  const peer = socket.getPeerCertificate() as Partial<PeerCertificate> | null
+function identify(socket: TLSSocket, domains: TrustDomains): Omit<TlsClient, 'socket'> {
+  const peer = socket.getPeerCertificate(domains.isRestricted) as DetailedPeerCertificate | null
   if (peer?.raw === undefined) return { subject: '', problem: 'the client has sent no certificate' }
   const subject = String(peer.subject?.CN ?? peer.subjectaltname ?? '')
-  if (socket.authorized)
-    return {
-      subject,
-      certificate: describeCertificate(peer as PeerCertificate),
-      problem: undefined,
-    }
   const code = String(socket.authorizationError)
-  const problem = certificateProblems[code] ?? 'is invalid'
-  const name = JSON.stringify(subject.slice(0, 100))
-  return { subject: '', problem: `the client's certificate ${name} ${problem} (${code})` }
+  const problem = socket.authorized
+    ? domains.findProblem(peer)
+    : `${certificateProblems[code] ?? 'is invalid'} (${code})`
+  if (problem === undefined) return { subject, certificate: describeCertificate(peer), problem }
+  const name = JSON.stringify((spiffeIdOf(peer.subjectaltname) ?? subject).slice(0, 100))
+  return { subject: '', problem: `the client's certificate ${name} ${problem}` }
 }
 
-function checkName(name: string, peer: PeerCertificate): Error | undefined {
-  if (checkServerIdentity(name, peer) === undefined) return undefined
+function isSpiffeId(name: string): boolean {
+  return name.startsWith('spiffe://')
+}
+
+function checkName(
+  name: string,
+  peer: DetailedPeerCertificate,
+  domains: TrustDomains,
+): Error | undefined {
+  const hasName = isSpiffeId(name)
+    ? spiffeIdOf(peer.subjectaltname) === name
+    : checkServerIdentity(name, peer) === undefined
   const names = String(peer.subjectaltname ?? peer.subject?.CN).slice(0, 200)
-  return new Error(
-    `TLS has failed: the server's certificate is for ${names}, not for "${name}"; set tls.serverName to one of its names`,
-  )
+  const problem = hasName
+    ? domains.findProblem(peer)
+    : `is for ${names}, not for "${name}"; set tls.serverName to one of its names`
+  return problem === undefined
+    ? undefined
+    : new Error(`TLS has failed: the server's certificate ${problem}`)
 }
 
 function explainToClient(error: TlsError, socket: TLSSocket): void {

@@ -6,7 +6,8 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { AppContext } from '@settee/boot/internal'
 import { checkHost, checkToken, readHost } from '@settee/boot/internal/access'
 import { isSetteeError, messageOf } from '@settee/kit/internal'
-import { isLoopback, parseAddress } from '@settee/wire/internal'
+import { isLoopback } from '@settee/wire/internal'
+import { parseWrittenAddress } from '../config/field.ts'
 import { badConfig } from '../errors.ts'
 import { compileNetworks } from '../net/plaintext-clients.ts'
 import type { Port } from '../net/ports.ts'
@@ -33,7 +34,7 @@ export class MetricsPort implements SidecarComponent {
   #isStopping = false
 
   constructor(ctx: AppContext, sidecar: Sidecar, address: string, status: () => Promise<unknown>) {
-    const parsed = parseAddress(/^\d+$/.test(address) ? `127.0.0.1:${address}` : address)
+    const parsed = parseWrittenAddress(address, true)
     if (parsed === undefined)
       throw badConfig(`--metrics-address is "${address}", but must be a port or host:port`)
     const flag = String(ctx.settings.values['allow-plaintext'])

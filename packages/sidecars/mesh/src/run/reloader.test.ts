@@ -119,3 +119,41 @@ test('a listener beyond loopback needs TLS, or serves only the networks of --all
   const addresses = ['10.1.2.3', '::ffff:10.1.2.3', '127.0.0.1', '10.2.0.1']
   assert.deepEqual(await Promise.all(addresses.map(readFrom)), ['hello', 'hello', 'hello', ''])
 })
+
+test('a certificate replaces a working one only if it works in its role, and is valid', async (t) => {
+  const { write } = createFolder(t)
+  const issue = (name: string, options: Parameters<typeof createCertificate>[1] = {}): void => {
+    const { cert, key } = createCertificate(name, options)
+    write(`${name}.pem`, cert + key)
+  }
+  issue('server')
+  issue('client')
+  const tlsOf = (name: string) => `tls: {cert: ${name}.pem, key: ${name}.pem}`
+  const upstreams = `upstreams: {a: {endpoints: 1, ${tlsOf('client')}}}`
+  const path = write(
+    'a.yaml',
+    `${upstreams}\nlisteners: {in: {address: 0, to: a, ${tlsOf('server')}}}`,
+  )
+  const clock = createManualClock()
+  const sidecar = new Sidecar({ name: 'test', log: silentLogger, clock })
+  t.after(() => sidecar.destroy())
+  const reloader = new Reloader(sidecar, fileSource(path, clock, 0), (config) => config)
+  await reloader.start()
+  for (const [name, otherRole] of [
+    ['server', 'client'],
+    ['client', 'server'],
+  ] as const) {
+    const { config } = sidecar
+    issue(name, { role: otherRole })
+    assert.match((await reloader.reload())!, new RegExp(`does not work for a TLS ${name}`))
+    assert.equal(sidecar.config, config)
+    issue(name, { role: name })
+    assert.equal(await reloader.reload(), undefined)
+  }
+  issue('server', { validFrom: Date.now() + 600_000 })
+  assert.match((await reloader.reload())!, /and not now/)
+  // Nothing watches the files, so only the retry at the start of the validity reads this one.
+  issue('server')
+  clock.advance(601_000)
+  await until(() => reloader.status.problem === '')
+})

@@ -1,9 +1,10 @@
 /** Keeps a sidecar at the newest valid configuration of its source. */
-import { messageOf } from '@settee/kit/internal'
+import { messageOf, type Timer } from '@settee/kit/internal'
 import type { MeshConfig } from '../config/model.ts'
 import { metrics } from '../metrics.ts'
 import type { Sidecar } from '../sidecar.ts'
 import type { ConfigSource } from './source.ts'
+import { tryCertificates } from './tls-trial.ts'
 
 export interface ConfigStatus {
   /** The name of the source. */
@@ -30,6 +31,9 @@ export class Reloader {
   readonly #complete: (config: MeshConfig) => MeshConfig
   #lastReload: Promise<unknown> = Promise.resolve()
   #stopWatching: (() => void) | undefined
+  /** The configuration in force. */
+  #config: MeshConfig | undefined
+  #retryTimer: Timer | undefined
 
   /** @param complete adds what depends on the settings of the process, or throws. */
   constructor(
@@ -97,6 +101,7 @@ export class Reloader {
   }
 
   stop(): void {
+    this.#retryTimer?.cancel()
     this.#stopWatching?.()
     this.#stopWatching = undefined
   }
@@ -113,8 +118,18 @@ export class Reloader {
       const problem = messageOf(error)
       this.#refuse(this.source, problem)
       log.error(`the new configuration is refused, and the previous one stays in force: ${problem}`)
+      await this.#retryWhenValid(problem)
       return problem
     }
+  }
+
+  /** A certificate becomes valid without a change of its file. */
+  async #retryWhenValid(problem: string): Promise<void> {
+    const { findValidityDelayMs } = await import('@settee/wire/internal/secure')
+    const delayMs = findValidityDelayMs(problem)
+    this.#retryTimer?.cancel()
+    if (delayMs === undefined || this.#stopWatching === undefined) return
+    this.#retryTimer = this.#sidecar.proxy.runtime.clock.after(delayMs, () => void this.reload())
   }
 
   #refuse(source: ConfigSource, reason: string): void {
@@ -127,8 +142,11 @@ export class Reloader {
   async #apply(source: ConfigSource, apply: (config: MeshConfig) => Promise<void>): Promise<void> {
     const { clock, log } = this.#sidecar.proxy.runtime
     const { config, notices } = await source.read()
-    await apply(this.#complete(config))
-    for (const notice of notices) log.warn(notice)
+    const completed = this.#complete(config)
+    const warnings = await tryCertificates(completed, this.#config)
+    await apply(completed)
+    this.#config = completed
+    for (const notice of [...notices, ...warnings]) log.warn(notice)
     this.source = source
     this.status = { source: source.name, appliedAt: clock.now(), problem: '' }
   }

@@ -42,6 +42,8 @@ export interface EndpointOptions {
 }
 
 const recoveryIntervalMs = 500
+/** With TLS 1.3, a server refuses the client's certificate within a round trip after the handshake. */
+const refusalWaitMs = 1000
 
 export class Endpoint implements RoutedEndpoint {
   readonly address: string
@@ -71,6 +73,10 @@ export class Endpoint implements RoutedEndpoint {
   readonly #problems = new Map<unknown, string>()
   #stopChecks: (() => void) | undefined
   #recoveryTimer: Timer | undefined
+  /** What the last connection has offered. A server may refuse other protocols. */
+  #alpn: readonly string[] = []
+  /** Whether the last failure came after the handshake, which then proves nothing. */
+  #isRefused = false
 
   constructor(upstream: EndpointOwner, host: string, port: number, options: EndpointOptions) {
     const { predecessor } = options
@@ -146,6 +152,7 @@ export class Endpoint implements RoutedEndpoint {
   /** The socket must not be used before it has emitted {@link openEvent}. */
   connectSocket(alpn: readonly string[]): Socket {
     const { host, port, upstream } = this
+    this.#alpn = alpn
     const socket =
       this.#dial(alpn) ??
       upstream.tls?.connect(host, port, alpn) ??
@@ -222,7 +229,8 @@ export class Endpoint implements RoutedEndpoint {
     )
   }
 
-  #watchOpening(socket: Socket, openEvent: string): void {
+  /** @param onAccepted is called when the connection shows that the endpoint is healthy. */
+  #watchOpening(socket: Socket, openEvent: string, onAccepted?: (open: Socket) => void): void {
     const { connectTimeoutMs } = this.upstream.config
     const timer = this.#runtime.clock.after(connectTimeoutMs, () =>
       // After a pause of this process, the connection may be open although no event has said so.
@@ -237,36 +245,63 @@ export class Endpoint implements RoutedEndpoint {
       timer.cancel()
       keepAlive(open)
       this.#hostName?.onConnected(socket.remoteAddress)
-      this.#onConnectResult(undefined)
+      this.#awaitAcceptance(open, () => {
+        this.#isRefused = false
+        this.#onConnectResult(undefined)
+        onAccepted?.(open)
+      })
     })
     socket.on('error', (error: OpeningError) => {
+      this.#isRefused ||= error.isRefusal === true
       if (!hasOpened || error.isRefusal === true) this.#onConnectResult(messageOf(error))
     })
     socket.once('close', () => timer.cancel())
   }
 
+  /** Calls `accept` when the server has sent something, or has had the time to refuse. */
+  #awaitAcceptance(socket: Socket, accept: () => void): void {
+    if (!this.#isRefused || socket.bytesRead > 0) return accept()
+    const onClose = (): void => {
+      timer.cancel()
+      if (socket.bytesRead > 0) accept()
+    }
+    const timer = this.#runtime.clock.after(refusalWaitMs, () => {
+      socket.off('close', onClose)
+      if (!socket.destroyed) accept()
+    })
+    socket.once('close', onClose)
+  }
+
   #onConnectResult(error: string | undefined): void {
     this.setProblem('connect', error && `a connection could not be opened: ${error}`)
-    if (error === undefined) {
-      this.#recoveryTimer?.cancel()
-      this.#recoveryTimer = undefined
-    } else if (!this.isRetired && this.upstream.config.source.kind !== 'original') {
-      this.#recoveryTimer ??= this.#runtime.clock.after(recoveryIntervalMs, () =>
-        this.#checkRecovery(),
-      )
-    }
+    if (error === undefined) this.#cancelRecovery()
+    else this.#planRecovery()
+  }
+
+  #cancelRecovery(): void {
+    this.#recoveryTimer?.cancel()
+    this.#recoveryTimer = undefined
+  }
+
+  #planRecovery(): void {
+    if (this.isRetired || this.upstream.config.source.kind === 'original') return
+    this.#recoveryTimer ??= this.#runtime.clock.after(recoveryIntervalMs, () =>
+      this.#checkRecovery(),
+    )
   }
 
   /** Finds out whether an endpoint that has refused a connection is back, without risking a request. */
   #checkRecovery(): void {
-    const socket = this.#dial([]) ?? connect({ host: this.host, port: this.port }).unref()
-    const openEvent = this.isDialled ? dialledEvent : 'connect'
-    // First, so that a failure starts the next timer, and no other failure does until then.
-    socket.once('error', () => {
-      this.#recoveryTimer?.cancel()
-      this.#recoveryTimer = undefined
+    const { host, port, upstream, openEvent } = this
+    const socket =
+      this.#dial([]) ??
+      (upstream.tls?.connect(host, port, this.#alpn) ?? connect({ host, port })).unref()
+    // Until this connection has closed, no other failure starts a timer.
+    socket.once('close', () => {
+      this.#cancelRecovery()
+      if (this.#problems.has('connect')) this.#planRecovery()
     })
-    this.#watchOpening(socket, openEvent)
-    socket.once(openEvent, (open: Socket = socket) => open.destroy())
+    this.#watchOpening(socket, openEvent, (open) => open.destroy())
+    socket.once(openEvent, (open: Socket = socket) => open.resume())
   }
 }

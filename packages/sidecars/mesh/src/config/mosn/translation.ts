@@ -2,7 +2,7 @@
  * Records what a translation from MOSN's format has used. Each key that it has not read is
  * unsupported, so a key that a later release of MOSN adds cannot be ignored by mistake.
  */
-import { isFields, longestTimerMs } from '@settee/kit/internal'
+import { durationMsOf, isDuration, isFields, longestTimerMs } from '@settee/kit/internal'
 import { badConfig } from '../../errors.ts'
 import { Field, type Origin } from '../field.ts'
 import type { Files } from '../files.ts'
@@ -82,17 +82,13 @@ export function isZero(value: unknown): boolean {
   return isFields(value) ? Object.values(value).every(isZero) : !value || value === '0s'
 }
 
-const unitsMs = { ns: 1e-6, us: 1e-3, µs: 1e-3, μs: 1e-3, ms: 1, s: 1000, m: 60_000, h: 3_600_000 }
-const durationPart = /(\d+(?:\.\d*)?|\.\d+)(ns|[uµμ]s|ms|s|m|h)/g
-
 /** Reads a duration of Go, such as `1m30s`, and rounds it up. 0 and absence give `fallbackMs`. */
 export function readGoDuration(field: Field, fallbackMs: number): number {
   const text = field.text('0')
   if (text === '0') return fallbackMs
-  let totalMs = 0
-  for (const [, count, unit] of text.matchAll(durationPart))
-    totalMs += Number(count) * unitsMs[unit as keyof typeof unitsMs]
-  if (text === '' || text.replaceAll(durationPart, '') !== '' || totalMs > longestTimerMs)
+  // Go needs a unit.
+  const totalMs = isDuration(text) ? durationMsOf(text) : undefined
+  if (totalMs === undefined || totalMs > longestTimerMs)
     field.refuse('must be a duration of less than 24 days, such as "500ms" or "1m30s"')
-  return Math.ceil(Number(totalMs.toFixed(6))) || fallbackMs
+  return Math.ceil(totalMs) || fallbackMs
 }
