@@ -5,6 +5,7 @@
 import type { AppContext } from '@settee/boot/internal'
 import { planOf, type ConsumeOptions } from './client/consume.ts'
 import { Consumer, type Handler } from './client/consumer.ts'
+import { chooseGroupAtStart } from './client/former-group.ts'
 import { FrameEngine } from './client/frame-engine.ts'
 import { linkOf } from './client/link.ts'
 import { decodeBody, topic } from './client/topic.ts'
@@ -38,6 +39,12 @@ export interface RelayedBody {
 
 export type Relay = Pick<Consumer<RelayedBody>, 'start' | 'stop'>
 
+export interface RelayOptions extends ConsumeOptions {
+  readonly group: string
+  /** Used in place of `group` if only this group exists. */
+  readonly formerGroup?: string
+}
+
 /**
  * Creates a consumer that the caller starts and stops at any time.
  * @throws SETTEE_MQ_BAD_OPTION.
@@ -45,7 +52,7 @@ export type Relay = Pick<Consumer<RelayedBody>, 'start' | 'stop'>
 export function createRelay(
   ctx: AppContext,
   topicName: string,
-  options: ConsumeOptions & { readonly group: string },
+  { formerGroup, ...options }: RelayOptions,
   handler: Handler<RelayedBody>,
   onReceiveError?: (error: unknown) => void,
 ): Relay {
@@ -56,6 +63,11 @@ export function createRelay(
     bytes: decodeBody(source, message) as Uint8Array,
     producer: message.producer,
   })
-  const plan = { ...planOf(options), group }
-  return new Consumer(ctx, { ...linkOf(ctx), decode, onReceiveError }, source, plan, handler)
+  const plan = planOf(options)
+  const link = { ...linkOf(ctx), decode, onReceiveError }
+  const create = (name: string): Relay =>
+    new Consumer(ctx, link, source, { ...plan, group: name }, handler)
+  if (formerGroup === undefined) return create(group)
+  const names = { topic: topicName, group, formerGroup }
+  return chooseGroupAtStart(ctx, link.engine, names, { create, onError: onReceiveError })
 }

@@ -1,6 +1,6 @@
 /** Turns documents of the kind `Component` into components, and resolves their references. */
 import { randomUUID } from 'node:crypto'
-import { isFields, type Field } from '@settee/kit/internal'
+import { readVariable, isFields, type Field } from '@settee/kit/internal'
 import { openSecretStore } from '../secrets/stores.ts'
 import { defaultComponents, supportedTypes } from './components.ts'
 import type { Document } from './document.ts'
@@ -85,14 +85,16 @@ function readComponent(document: Document, references: References): Component {
 function readValue(document: Document, item: Field, references: References): string {
   if (item.has('secretKeyRef')) return readSecret(document, item.get('secretKeyRef'), references)
   const { env, appId } = references
-  const readVariable = (name: string): string =>
-    env[name] ?? document.refuse(`the environment variable ${name} is not set`, item)
-  if (item.has('envRef')) return readVariable(item.get('envRef').nonEmptyText())
+  const requireVariable = (name: string): string =>
+    name in env
+      ? (readVariable(name, env) ?? '')
+      : document.refuse(`the environment variable ${name} is not set`, item)
+  if (item.has('envRef')) return requireVariable(item.get('envRef').nonEmptyText())
   const placeholders: Readonly<Record<string, () => string>> = {
     '{uuid}': randomUUID,
     '{appID}': () => appId,
-    '{podName}': () => readVariable('POD_NAME'),
-    '{namespace}': () => `${env['NAMESPACE'] ?? ''}.${appId}`,
+    '{podName}': () => requireVariable('POD_NAME'),
+    '{namespace}': () => `${readVariable('NAMESPACE', env) ?? ''}.${appId}`,
   }
   return item
     .get('value')

@@ -4,6 +4,8 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { untilExit } from '@settee/test-support/owner'
+import { checkSavings, yamlAnchors } from '@settee/test-support/savings'
+import { openSecretStore } from '../secrets/stores.ts'
 import { ComponentMap } from './components.ts'
 import { readResources } from './resources.ts'
 
@@ -120,4 +122,23 @@ test('if a file has replaced the default components, the error says how to get o
   const { components } = read({ 'a.yaml': component('statestore', 'state.settee') })
   const locks = new ComponentMap(components, 'lock', () => true)
   assert.throws(() => locks.get('lockstore', 'ERR'), /has none; declare it in --resources-path/)
+})
+
+test('a resource is read however it was saved, with anchors and empty sections', async (t) => {
+  await checkSavings(join(createTemporaryFolder(t), 'a.yaml'), {
+    text: `${yamlAnchors}apiVersion: dapr.io/v2alpha1\nkind: Subscription\nmetadata:\n  name: a\nspec:\n  topic: 1.10\n  route: *shared\n  metadata:\n`,
+    read: (path) => readResources([path], { appId: 'a', env: {}, warn: assert.fail }).resources,
+    meant: '{"topic":"1.10","route":"支付"}',
+  })
+})
+
+test('a file of secrets is read however it was saved', async (t) => {
+  await checkSavings(join(createTemporaryFolder(t), 'a.json'), {
+    text: '// a comment\n{\n"a": "支付",\n"b": 1.10,\n}\n',
+    read(path) {
+      const metadata = new Map([['secretsfile', path]])
+      return [...openSecretStore({ type: 'local.file', metadata } as never, {}).values()]
+    },
+    meant: '[{"a":"支付"},{"b":"1.10"}]',
+  })
 })

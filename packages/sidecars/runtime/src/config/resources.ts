@@ -1,13 +1,14 @@
 /** Reads the YAML files of `--resources-path`: Dapr's components, and the other kinds of resources. */
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { isFields, messageOf, readYamlDocuments, resolveLiterals } from '@settee/kit/internal'
+import { readVariable, isFields, messageOf, readYamlDocuments } from '@settee/kit/internal'
 import type { DataFile } from '@settee/kit/internal'
 import { badOption } from '../errors.ts'
 import { defaultComponents } from './components.ts'
 import { readComponents } from './read-components.ts'
 import { Document } from './document.ts'
 import type { Resource, RuntimeConfig } from './model.ts'
+import { resolveSpec } from './spec-values.ts'
 
 export interface ResourceOptions {
   readonly appId: string
@@ -39,7 +40,9 @@ export function readResources(
   const documents = files.flatMap((path) =>
     readYamlDocuments(path).map((file: DataFile) => new Document(path, file)),
   )
-  const own = documents.filter((one) => one.appliesTo(options.appId, options.env['NAMESPACE']))
+  const own = documents.filter((one) =>
+    one.appliesTo(options.appId, readVariable('NAMESPACE', options.env)),
+  )
   const seen = new Map<string, Document>()
   for (const document of own) {
     const key = `${document.kind} "${document.name}"`
@@ -92,6 +95,6 @@ function readResource(document: Document, { warn }: ResourceOptions): Resource {
       else setting.refuse('is not supported; remove it')
     }
   }
-  const spec = resolveLiterals(document.spec.value)
+  const spec = resolveSpec(document.spec.value)
   return { apiVersion, kind, name, path, spec: isFields(spec) ? spec : {} }
 }

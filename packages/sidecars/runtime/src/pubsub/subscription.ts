@@ -1,9 +1,10 @@
 /** Checks a subscription, whether it comes from the application, from a file or from a stream. */
 import { messageOf } from '@settee/kit/internal'
-import type { ConsumeOptions } from '@settee/mq/internal'
+import type { RelayOptions } from '@settee/mq/internal/relay'
 import * as v from 'valibot'
 import type { SubscriptionStatus } from '../block.ts'
 import type { ComponentMap } from '../config/components.ts'
+import { formerNameOf, numericName } from '../config/spec-values.ts'
 import { badOption } from '../errors.ts'
 import { readDurationMs } from '../protocol/times.ts'
 import { consumerOptionNames, toQueueName, type PubsubComponent } from './component.ts'
@@ -16,7 +17,7 @@ export interface Subscription extends SubscriptionStatus {
   readonly isRaw: boolean
   /** A failure of this attempt, or of a later one, sends the event to `deadLetterTopic`. */
   readonly lastAttempt: number
-  readonly options: ConsumeOptions & { readonly group: string }
+  readonly options: RelayOptions
 }
 
 const text = v.nullish(v.string(), '')
@@ -29,7 +30,10 @@ const fields = {
   route: text,
   routes: v.nullish(v.object({ rules: v.nullish(v.array(rule), []), default: text }), {}),
   deadLetterTopic: text,
-  metadata: v.nullish(v.record(v.string(), v.union([v.string(), v.number(), v.boolean()])), {}),
+  metadata: v.nullish(
+    v.record(v.string(), v.union([v.string(), v.number(), v.boolean(), numericName])),
+    {},
+  ),
   bulkSubscribe: v.nullish(v.object({ enabled: v.nullish(v.boolean()) }), {}),
 }
 /** SDKs add fields of their own, but an unknown field in a file is a typing error. */
@@ -89,7 +93,9 @@ function readOptions(
   hasDeadLetterTopic: boolean,
 ): Pick<Subscription, 'isRaw' | 'lastAttempt' | 'options'> {
   const given = new Map(component.metadata)
+  let formerGroup: string | undefined
   for (const [name, value] of Object.entries(metadata)) {
+    if (name.toLowerCase() === 'consumerid') formerGroup = formerNameOf(value)
     if (!optionNames.some((known) => known.toLowerCase() === name.toLowerCase()))
       throw badOption(`the metadata "${name}" is not one of ${optionNames.join(', ')}`)
     given.set(name.toLowerCase(), String(value))
@@ -108,6 +114,7 @@ function readOptions(
     lastAttempt,
     options: {
       group: toQueueName(group),
+      ...(formerGroup && { formerGroup: toQueueName(formerGroup) }),
       from: offset === 'newest' ? 'now' : 'oldest',
       ...(given.has('concurrency') && { concurrency: Number(given.get('concurrency')) }),
       ...(maxAttempts && { maxAttempts }),

@@ -11,7 +11,13 @@ import {
 import { handleOutputErrors, print, printError, usageError } from '@settee/boot/internal/cli'
 import { dynamicSettings } from '@settee/config/internal'
 import { guard } from '@settee/guard/internal/module'
-import { environmentName, isSetteeError, parseConfig, readTextFile } from '@settee/kit/internal'
+import {
+  readVariable,
+  environmentName,
+  isSetteeError,
+  parseConfig,
+  readTextFile,
+} from '@settee/kit/internal'
 import type { ConfigSchema } from '@settee/kit/internal'
 import { queueSettings } from '@settee/mq/internal'
 import { log } from '@settee/observe/internal/log'
@@ -53,7 +59,9 @@ export async function runRuntime(args: readonly string[]): Promise<void> {
   handleOutputErrors()
   const commandAt = args.includes('--') ? args.indexOf('--') : args.length
   for (const [name, key] of Object.entries(daprVariables)) {
-    if (process.env[name]) process.env[environmentName(`runtime.${key}`)] ||= process.env[name]
+    const ownName = environmentName(`runtime.${key}`)
+    const text = readVariable(ownName) ?? readVariable(name)
+    if (text !== undefined) process.env[ownName] = text
   }
   try {
     const argv = translateFlags(args.slice(0, commandAt))

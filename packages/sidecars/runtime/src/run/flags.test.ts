@@ -11,13 +11,6 @@ test('the flags of dapr run are translated', () => {
   )
 })
 
-test("a size may have Dapr's unit, and other values stay as they are", () => {
-  assert.equal(
-    translate('--max-body-size 16Mi --max-body-size=1Gi --max-body-size 2MiB --app-id 16Mi'),
-    '--runtime.max-body-size 16MiB --runtime.max-body-size=1GiB --runtime.max-body-size 2MiB --runtime.app-id 16Mi',
-  )
-})
-
 test('a flag of Dapr that has no equivalent is refused with an alternative', () => {
   assert.throws(() => translate('-f dapr.yaml'), /-f is not supported; start one/)
   assert.throws(() => translate('--app-health-check-path=/up'), /use --app-ready-path/)

@@ -34,12 +34,7 @@ const refusedFlags: readonly (readonly [RegExp, string])[] = [
  * @throws a usage error.
  */
 export function translateFlags(args: readonly string[]): readonly string[] {
-  return args.map((argument, index) => {
-    // Dapr writes sizes as Kubernetes does: 16Mi.
-    if (/^--max-body-size=\d+[KMG]i$/.test(argument)) return translateFlag(`${argument}B`)
-    if (args[index - 1] === '--max-body-size' && /^\d+[KMG]i$/.test(argument)) return `${argument}B`
-    return translateFlag(argument)
-  })
+  return args.map(translateFlag)
 }
 
 function translateFlag(argument: string): string {

@@ -2,6 +2,7 @@
 import { messageOf, parseDuration } from '@settee/kit/internal'
 import * as v from 'valibot'
 import type { Resource } from '../config/model.ts'
+import { formerNameOf, numericName } from '../config/spec-values.ts'
 import { readSpec, routeSchema } from '../transactions/resource-spec.ts'
 
 /** A unit is required, because a bare number could mean seconds or milliseconds. */
@@ -36,7 +37,7 @@ const step = v.strictObject({
 })
 
 const versionFields = {
-  version: v.optional(v.pipe(v.union([v.string(), v.number()]), v.transform(String)), '1'),
+  version: v.optional(v.union([v.string(), v.number(), numericName]), '1'),
   timeout: v.optional(duration),
   steps: v.pipe(v.array(step), v.nonEmpty('expected at least one step')),
 }
@@ -44,7 +45,8 @@ const version = v.strictObject(versionFields)
 const saga = v.strictObject({ ...versionFields, formerVersions: v.optional(v.array(version), []) })
 
 export type StepSpec = v.InferOutput<typeof step>
-export type VersionSpec = v.InferOutput<typeof version>
+type WrittenVersion = v.InferOutput<typeof version>
+export type VersionSpec = WrittenVersion & { version: string }
 
 export interface SagaSpec {
   readonly resource: Resource
@@ -58,6 +60,17 @@ export function readSagaSpecs(resources: readonly Resource[]): SagaSpec[] {
     .filter(({ kind }) => kind === 'Saga')
     .map((resource) => {
       const { formerVersions, ...current } = readSpec(resource, saga)
-      return { resource, versions: [current, ...formerVersions] }
+      return { resource, versions: nameVersions([current, ...formerVersions]) }
     })
+}
+
+/** Sagas that an earlier release has started in the version `1.10` are open under the name `1.1`. */
+function nameVersions(written: readonly WrittenVersion[]): VersionSpec[] {
+  const versions = written.map((one) => ({ ...one, version: String(one.version) }))
+  for (const one of written) {
+    const former = formerNameOf(one.version)
+    if (former !== undefined && !versions.some((other) => other.version === former))
+      versions.push({ ...one, version: former })
+  }
+  return versions
 }

@@ -1,9 +1,14 @@
 /** The secret stores: a JSON file, and the environment. No message contains a secret's value. */
-import { messageOf, readTextFile } from '@settee/kit/internal'
+import {
+  isFields,
+  messageOf,
+  parseDataFile,
+  readTextFile,
+  type Literal,
+} from '@settee/kit/internal'
 import { checkMetadataNames, describeComponent } from '../config/components.ts'
 import type { Component } from '../config/model.ts'
 import { badOption } from '../errors.ts'
-import { asJsonText, splitJsonArray, splitJsonObject } from '../protocol/json.ts'
 
 /** The values of one secret, by key. A single value has the secret's name as its key. */
 export type SecretValues = Readonly<Record<string, string>>
@@ -42,17 +47,13 @@ function readSecretsFile(component: Component): SecretStore {
   const multiValued = (metadata.get('multivalued') || 'false').toLowerCase()
   if (multiValued !== 'true' && multiValued !== 'false')
     refuse('the metadata "multiValued" must be true or false')
-  let text: string
+  let fields: ReadonlyMap<string, unknown>
   try {
-    text = readTextFile(path)
+    fields = membersOf(parseDataFile(readTextFile(path), path, 'json').fields)!
   } catch (error) {
     return refuse(messageOf(error))
   }
-  // The parser's own message would quote a part of the file.
-  const fields =
-    splitJsonObject(asJsonText(Buffer.from(text)) ?? '') ??
-    refuse(`${path} must contain one valid JSON object`)
-  const flatten = (members: ReadonlyMap<string, string>): Map<string, string> => {
+  const flatten = (members: ReadonlyMap<string, unknown>): Map<string, string> => {
     const values = new Map<string, string>()
     for (const [name, value] of listValues(members, '', separator)) {
       if (values.has(name)) refuse(`${path} has two values with the name "${name}"; rename one`)
@@ -63,29 +64,27 @@ function readSecretsFile(component: Component): SecretStore {
   if (multiValued === 'false')
     return new Map(Array.from(flatten(fields), ([name, value]) => [name, { [name]: value }]))
   return new Map(
-    Array.from(fields, ([name, json]) => [
+    Array.from(fields, ([name, value]) => [
       name,
-      Object.fromEntries(flatten(membersOf(json) ?? new Map([[name, json]]))),
+      Object.fromEntries(flatten(membersOf(value) ?? new Map([[name, value]]))),
     ]),
   )
 }
 
 /** Lists the values at any depth, with their joined names. Numbers keep their digits. */
 function* listValues(
-  members: ReadonlyMap<string, string>,
+  members: ReadonlyMap<string, unknown>,
   prefix: string,
   separator: string,
 ): Generator<readonly [string, string]> {
-  for (const [key, json] of members) {
-    const nested = membersOf(json)
+  for (const [key, value] of members) {
+    const nested = membersOf(value)
     if (nested !== undefined) yield* listValues(nested, prefix + key + separator, separator)
-    else if (json.startsWith('"')) yield [prefix + key, JSON.parse(json) as string]
-    else yield [prefix + key, json === 'null' ? '' : json]
+    else yield [prefix + key, String((value as string | Literal | null) ?? '')]
   }
 }
 
-/** Returns the fields of an object or the elements of an array, and undefined for other JSON. */
-function membersOf(json: string): ReadonlyMap<string, string> | undefined {
-  const elements = splitJsonArray(json)
-  return elements ? new Map(elements.map((one, at) => [String(at), one])) : splitJsonObject(json)
+/** Returns the fields of an object or the elements of an array, and undefined for other values. */
+function membersOf(value: unknown): ReadonlyMap<string, unknown> | undefined {
+  return isFields(value) || Array.isArray(value) ? new Map(Object.entries(value)) : undefined
 }

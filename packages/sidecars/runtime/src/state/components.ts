@@ -1,4 +1,6 @@
 /** Turns the metadata of a state, lock or sequencer component into the options of its store. */
+import { messageOf } from '@settee/kit/internal'
+import { decodePem } from '@settee/kit/internal/pem'
 import type { StoreOptions } from '@settee/state/internal'
 import { checkMetadataNames, describeComponent } from '../config/components.ts'
 import type { Component } from '../config/model.ts'
@@ -41,6 +43,15 @@ export class Metadata {
     if (text === undefined) return undefined
     if (/^-?\d+$/.test(text) && Number(text) >= min && Number(text) <= max) return Number(text)
     throw this.refuse(name, `a whole number from ${min} to ${max}`)
+  }
+
+  pem(name: string): string | undefined {
+    const text = this.text(name)
+    try {
+      return text && decodePem(text, `${name} of ${describeComponent(this.component)}`)
+    } catch (error) {
+      throw badOption(messageOf(error))
+    }
   }
 
   /** @param unitMs of a number without a unit. A negative number is read as 0. */
@@ -120,7 +131,7 @@ function readRedis(metadata: Metadata): StoreOptions {
   const [user, password] = ['redisUsername', 'redisPassword'].map((name) =>
     encodeURIComponent(metadata.text(name) ?? ''),
   )
-  const [cert, key] = [metadata.text('clientCert'), metadata.text('clientKey')]
+  const [cert, key] = [metadata.pem('clientCert'), metadata.pem('clientKey')]
   const usesTls = metadata.flag('enableTLS')
   if (!usesTls && (cert ?? key)) throw metadata.refuse('enableTLS', 'true to use clientCert')
   const tls = { cert, key, rejectUnauthorized: !metadata.flag('insecureSkipTLSVerify') }

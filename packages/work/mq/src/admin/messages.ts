@@ -1,7 +1,14 @@
 /** Reads messages for the admin API, without consuming them or evicting pages from the cache. */
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { createGunzip } from 'node:zlib'
-import { hash53, messageOf, parseDuration, readTrace, oneLine } from '@settee/kit/internal'
+import {
+  isDuration,
+  hash53,
+  messageOf,
+  parseDuration,
+  readTrace,
+  oneLine,
+} from '@settee/kit/internal'
 import type { GroupDelivery, MessageDetail, MessageList, MessageView } from '../api.ts'
 import type { Entry } from '../core/entry.ts'
 import type { Step } from '../core/history.ts'
@@ -42,7 +49,7 @@ export async function offsetOf(store: Store, topic: Topic, position: string): Pr
 
 function parseTime(position: string, now: number): number {
   if (position === 'start') return 0
-  if (/^\d+[smhd]$/.test(position)) return now - parseDuration('the time', position)
+  if (isDuration(position)) return now - parseDuration('the time', position)
   const at = /^\d{4}-.+T.+(Z|[+-]\d\d:\d\d)$/.test(position) ? Date.parse(position) : NaN
   if (!Number.isNaN(at)) return at
   throw badOption(

@@ -41,6 +41,10 @@ export class FrameEngine implements Engine {
     return promise.finally(() => timer.cancel())
   }
 
+  hasGroup(topic: string, group: string): Promise<boolean> {
+    return this.#caller.call(exchanges.hasGroup, { topic, group })
+  }
+
   recall(topic: string, recallHandle: string): Promise<boolean> {
     return this.#caller.call(exchanges.recall, { topic, recallHandle })
   }

@@ -19,6 +19,8 @@ export interface Engine {
   send(message: Envelope): Promise<Stored>
   /** Whether a send with this id would be a duplicate; false if the queue cannot answer now. */
   hasId?(topic: string, id: string): Promise<boolean>
+  /** Whether the group has subscribed to the topic. */
+  hasGroup?(topic: string, group: string): Promise<boolean>
   /** Returns false if it is too late to recall the message. */
   recall(topic: string, recallHandle: string): Promise<boolean>
   /**

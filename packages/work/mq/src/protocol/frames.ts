@@ -67,6 +67,8 @@ export const exchanges = {
   /** Releases up to 0.2.0 reject these two requests. */
   export: exchange('export', exportRequest, exportBatch),
   import: exchange('import', importRequest, position),
+  /** Releases up to 0.2.0 reject this request. */
+  hasGroup: exchange('hasGroup', struct(subscription), flag),
 }
 
 export const protocol = defineProtocol({

@@ -64,6 +64,10 @@ class ClientSession implements Visit<typeof exchanges> {
       this.#access.require('send', topic)
       return this.#broker.hasId(topic, id)
     },
+    hasGroup: async ({ topic, group }) => {
+      this.#access.require('consume', topic)
+      return this.#broker.state.subscriptionOf(topic, group) !== undefined
+    },
     recall: ({ topic, recallHandle }) => {
       this.#access.require('send', topic)
       return this.#broker.recall(topic, recallHandle)
