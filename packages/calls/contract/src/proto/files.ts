@@ -2,13 +2,14 @@
 import { existsSync, realpathSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { messageOf, readTextFile } from '@settee/kit/internal'
+import { messageOf } from '@settee/kit/internal'
 import protobuf, { type IParserResult, type ReflectionObject, type Root } from 'protobufjs'
 import { badInput } from '../errors.ts'
+import { readProtoText, withoutComments } from './source-text.ts'
 
 /** These files only declare options, which a contract does not need. */
 const optionFiles =
-  /^(google\/api\/(annotations|client|field_behavior|resource)|(buf\/)?validate\/validate|gogoproto\/gogo)\.proto$/
+  /^(google\/protobuf\/\w+_features|google\/api\/(annotations|client|field_behavior|resource)|(buf\/)?validate\/validate|gogoproto\/gogo)\.proto$/
 
 export class ProtoFiles {
   readonly root: Root = new protobuf.Root()
@@ -47,7 +48,7 @@ export class ProtoFiles {
   }
 
   #read(path: string): void {
-    const text = `${readTextFile(path).replace(/\r\n?/g, '\n')}\n`
+    const text = readProtoText(path)
     const realPath = existsSync(path) ? realpathSync(path) : path
     if (this.#realPaths.has(realPath)) return
     this.#realPaths.add(realPath)
@@ -100,7 +101,20 @@ export class ProtoFiles {
 
 function parse(path: string, text: string, root: Root): IParserResult {
   Object.assign(protobuf.parse, { filename: path })
-  return protobuf.parse(text, root, { keepCase: true, alternateCommentMode: true })
+  // The parser wraps `optional id` in a oneof `_id`, which may also be the name of a field. It has
+  // no option for that name, so the oneof is renamed as it is added.
+  const { prototype } = protobuf.Type
+  const add = Reflect.get(prototype, 'add')
+  prototype.add = function (this: protobuf.Type, member: ReflectionObject) {
+    if (member instanceof protobuf.OneOf && member.fieldsArray[0]?.getOption('proto3_optional'))
+      member.name += ' (optional)'
+    return add.call(this, member)
+  }
+  try {
+    return protobuf.parse(text, root, { keepCase: true, alternateCommentMode: true })
+  } finally {
+    prototype.add = add
+  }
 }
 
 function rewordSyntaxError(problem: string): string {
@@ -125,14 +139,6 @@ function findLine(path: string, text: string, message: string): string {
     else low = middle + 1
   }
   return low > lines.length ? '' : `:${low}`
-}
-
-/** Replaces comments with spaces, so that all offsets stay the same. */
-function withoutComments(text: string): string {
-  return text.replace(
-    /"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'|\/\/.*|\/\*[^]*?(?:\*\/|$)/g,
-    (part) => (part.startsWith('/') ? part.replace(/[^\n]/g, ' ') : part),
-  )
 }
 
 function lineAt(text: string, offset: number): number {

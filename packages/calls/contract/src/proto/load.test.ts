@@ -172,3 +172,29 @@ test('a problem in a file is reported with its line', () => {
     /no service "Stock"; the file has acme\.stock\.StockService$/,
   )
 })
+
+test('files that protoc compiles are read, although protobufjs alone refuses them', () => {
+  const service = 'service Stock { rpc Get(Item) returns (Item); }'
+  const item = 'message Item { string _id = 1; string id = 2; string package = 3; }'
+  const proto3 = 'syntax = "proto3";'
+  const files = [
+    [proto3, item, service, '// package other;', 'package', '  shop;'],
+    [proto3, 'package shop;', item.replace('string id', 'optional string id'), service],
+    [proto3, 'package shop;', item.replaceAll('string', 'optional string'), service],
+    ...['go', 'java', 'cpp'].map((language) => [
+      'edition = "2023";',
+      `import "google/protobuf/${language}_features.proto";`,
+      `option features.(pb.${language}).some_feature = ON;`,
+      'package shop;',
+      item,
+      service,
+    ]),
+  ]
+  for (const lines of files) {
+    const [contract] = loadProto(writeProto(...lines))
+    assert.equal(contract!.serviceName, 'shop.Stock:1.0')
+    const { request } = findProtoSignature(contract!.methods['get']!)!
+    const value = request.decode(Buffer.from('0a01611201621a0163', 'hex'))
+    assert.deepEqual(Object.values(value as object).toSorted(), ['a', 'b', 'c'])
+  }
+})
