@@ -12,13 +12,67 @@ const promptWriters: ReadonlySet<string> = new Set([
   'packages/product/settee/src/commands/apply.ts',
 ])
 
-/** Node's own decoding replaces invalid bytes without notice, and keeps a byte order mark. */
+interface OwnReader {
+  readonly pattern: RegExp
+  /** Continues a sentence that begins with the path. */
+  readonly problem: string
+  /** The files that may match. */
+  readonly exempt?: RegExp
+  /** Whether to search regular expressions and comments too. */
+  readonly isRaw?: boolean
+}
+
+/** The signs that a file reads users' input itself, and so by other rules than docs/reference/files.md. */
+const ownReaders: readonly OwnReader[] = [
+  {
+    // Node's own decoding replaces invalid bytes without notice, and keeps a byte order mark.
+    pattern: /(?<!#|decode(?:Text|Pem)\((?:await )?)\b(?:readFile|readFileSync|createReadStream)\(/,
+    problem: 'decodes a file itself: use readTextFile, readDataFile or readPemFile of kit',
+    // Binary files: classes, WebAssembly, and what Settee has stored.
+    exempt:
+      /\/(class-path|wasm)\/|\/(filter-module|hosted-function|recent-bodies|read-group|commit-watermark|process-group|raft\/folder)\.ts$/,
+  },
+  {
+    pattern:
+      /\b[eE]nv(?:\??\.)?\[[^\]\n]+\](?! =)|\bprocess\.env\.\w+\b(?! =)|\{(?![^{}]*\.\.\.)[^{}]*\} = process\.env/,
+    problem: 'reads a variable itself: use a setting, or readVariable of kit',
+    // They pass PATH on to a child process.
+    exempt: /\/(dev\/environment|application\/child)\.ts$/,
+  },
+  {
+    pattern:
+      /from '(?:yaml|js-yaml|jsonc-parser|json5)'|JSON\.parse\((?:readTextFile|decodeText)\(/,
+    problem: 'parses JSON or YAML itself: use readDataFile or parseExactJson of kit',
+    // A header of Triple, and a file that Raft has written.
+    exempt: /\/(grpc\/triple|storage\/identity-file)\.ts$/,
+  },
+  {
+    pattern:
+      /\b(?:X509Certificate|createPrivateKey)\((?![\w.]+\.raw\)|der\(|\{ key, format: 'der')/,
+    problem: 'parses PEM itself: use parseCertificates or parsePrivateKey of kit',
+  },
+  {
+    pattern: /\[smhdw?\]|\bms\|s\b|\b[KM]i?B\||\[KMG|\b(?:KiB|ms): (?:1|2 \*\*)/,
+    problem: 'parses a duration or a size itself: use parseDuration, parseSetting or Field of kit',
+    isRaw: true,
+    // Dapr's API has its own grammar, with ISO 8601.
+    exempt: /\/(settings\/units|runtime\/src\/protocol\/times)\.ts$/,
+  },
+]
+
 export function checkFileReaders(repository: Repository): Problem[] {
   return productCode(repository)
-    .filter(([path]) => !repository.read(path)!.includes(ownFilesMarker))
-    .filter(([path]) => !storageCode.test(path))
-    .filter(([, code]) => /\breadFile(Sync)?\(.*'utf-?8'/.test(code))
-    .map(([path]) => `${path} decodes a file itself: use readTextFile or readDataFile of kit`)
+    .filter(([path]) => !path.startsWith('packages/base/kit/src/files/'))
+    .flatMap(([path, code]) => {
+      const text = repository.read(path)!
+      const readsOwnFiles = storageCode.test(path) || text.includes(ownFilesMarker)
+      return ownReaders
+        .slice(readsOwnFiles ? 1 : 0)
+        .filter(
+          ({ pattern, exempt, isRaw }) => !exempt?.test(path) && pattern.test(isRaw ? text : code),
+        )
+        .map(({ problem }) => `${path} ${problem}`)
+    })
 }
 
 /** A file that writes to the terminal must use `printable`. */

@@ -235,7 +235,8 @@ export function readRpcConfig({ settings: { values }, identity }: AppContext): R
   if (config['prefer-zone'] && identity.zone === '') {
     throw badOption('--rpc.prefer-zone needs the zone of this instance; set --zone')
   }
-  const { host, port, advertise, sidecar, weight, tag } = config
+  const { host, port, advertise, weight, tag } = config
+  const sidecar = config.sidecar.replace(/^:(?=\d+$)/, '127.0.0.1:')
   if (sidecar !== '' && parseAddress(sidecar) === undefined) {
     throw badOption(`--rpc.sidecar must be host:port, not ${JSON.stringify(sidecar)}`)
   }

@@ -1,5 +1,5 @@
 /** `settee access`. Clients choose the names in the traffic, so each is printed on one line. */
-import { X509Certificate } from 'node:crypto'
+import type { X509Certificate } from 'node:crypto'
 import {
   describeOmitted,
   formatInstant,
@@ -9,7 +9,8 @@ import {
 } from '@settee/boot/internal/cli'
 import { quoteName, renderFields, renderKeyChanges, renderTable } from '@settee/boot/internal/cli'
 import { usageError, type Fields, type ModuleCli } from '@settee/boot/internal/cli'
-import { messageOf, printableLine, readTextFile } from '@settee/kit/internal'
+import { messageOf, printableLine } from '@settee/kit/internal'
+import { parseCertificates, readPemFile } from '@settee/kit/internal/pem'
 import { accessApi, fingerprintPattern, type InstanceRow, type TrafficRow } from './api.ts'
 import { listRules, pathOf, type RuleFile } from './core/rule-file.ts'
 
@@ -118,6 +119,13 @@ export const cli: ModuleCli<typeof accessApi.methods> = {
       render: (_all, { fingerprint }) => `The certificate ${fingerprint} is accepted again.`,
     },
   },
+  prepareFiles: {
+    // A section whose lines are all comments has no rules.
+    access: (fields) =>
+      Object.fromEntries(
+        Object.entries(fields).filter(([key, value]) => value !== null || key === 'mode'),
+      ),
+  },
 }
 
 /** Replaces the path of a PEM file with the fingerprint of its first certificate. */
@@ -130,7 +138,7 @@ function readFingerprint(request: Fields): Fields {
   if (fingerprintPattern.test(given)) return toRequest(given)
   let certificate: X509Certificate
   try {
-    certificate = new X509Certificate(readTextFile(given))
+    certificate = parseCertificates(readPemFile(given))[0]!
   } catch (error) {
     const forms = 'neither a SHA-256 fingerprint nor a PEM file with a certificate'
     throw usageError(`${quoteName(given)} is ${forms} (${messageOf(error)})`)

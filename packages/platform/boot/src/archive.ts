@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { journalError } from '@settee/journal/internal'
 import { Archive, type ArchiveOptions, type ArchivePage } from '@settee/journal/internal/archive'
-import { parseDuration, type Config, type SetteeError } from '@settee/kit/internal'
+import { isDuration, parseDuration, type Config, type SetteeError } from '@settee/kit/internal'
 import type { Incident, TimelineEvent } from './api.ts'
 import { formatArchiveStatus } from './cli/archive-status.ts'
 import { bootError } from './errors.ts'
@@ -128,7 +128,7 @@ export function parseTimeRange(
 
 /** A timestamp must have an offset, because the caller's time zone may differ from the server's. */
 function parseTime(name: string, text: string, now: number): number {
-  if (/^\d{1,7}[smhd]$/.test(text)) return now - parseDuration(name, text)
+  if (isDuration(text)) return now - parseDuration(name, text)
   const at = /^\d{4}-.+T.+(Z|[+-]\d\d:\d\d)$/.test(text) ? Date.parse(text) : NaN
   if (!Number.isNaN(at)) return at
   throw bootError(

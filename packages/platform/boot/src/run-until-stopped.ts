@@ -7,7 +7,13 @@
  */
 import { homedir } from 'node:os'
 import { isAbsolute, join } from 'node:path'
-import { describeConfig, isSetteeError, printable, type SetteeError } from '@settee/kit/internal'
+import {
+  readVariable,
+  describeConfig,
+  isSetteeError,
+  printable,
+  type SetteeError,
+} from '@settee/kit/internal'
 import type { App, RunningApp } from './app-types.ts'
 import { describeFailedHook } from './startup/failed-hooks.ts'
 import { onStopSignal } from './stop-signals.ts'
@@ -90,7 +96,7 @@ function explainFailure(
 /** Returns the folder for {@link App.run} to pass as `userDir`; null if there is none. */
 export function findUserDir(): string | null {
   try {
-    const base = process.env['XDG_STATE_HOME'] || join(homedir(), '.local', 'state')
+    const base = readVariable('XDG_STATE_HOME') ?? join(homedir(), '.local', 'state')
     return isAbsolute(base) ? join(base, 'settee') : null
   } catch {
     // A container may run as a user who has no home.

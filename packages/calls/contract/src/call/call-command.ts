@@ -6,7 +6,13 @@ import { createProver } from '@settee/access/internal'
 import { openAdmission } from '@settee/boot/internal'
 import { cliError, print, printError, usageError, write } from '@settee/boot/internal/cli'
 import { JavaException } from '@settee/hessian/internal'
-import { isSetteeError, maxXidLength, messageOf, parseExactJson } from '@settee/kit/internal'
+import {
+  readVariable,
+  isSetteeError,
+  maxXidLength,
+  messageOf,
+  parseExactJson,
+} from '@settee/kit/internal'
 import { decodeText, runWithContext, systemClock } from '@settee/kit/internal'
 import type { AnyMethod } from '@settee/kit/internal'
 import { createRpcClient, type CallOptions } from '@settee/rpc/internal'
@@ -43,7 +49,7 @@ export async function runCall(words: readonly string[], flags: CallFlags): Promi
   const tls = { 'tls.cert': cert, 'tls.key': key, 'tls.ca': ca, 'tls.name': name }
   // The URL is never called. Its scheme turns on TLS with the system's certificate authorities.
   const { admission } = await openAdmission({ ...tls, url: flags.tls ? 'https:' : '' }, systemClock)
-  const access = { proofFor: createProver(process.env['SETTEE_TOKEN'] ?? '') }
+  const access = { proofFor: createProver(readVariable('SETTEE_TOKEN') ?? '') }
   const settings = { admission, access, connectWaitMs, maxAttempts: 1 }
   const rpc = createRpcClient({ application: 'settee-cli', ...settings })
   try {

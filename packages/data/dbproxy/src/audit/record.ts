@@ -4,6 +4,7 @@
  * kill their workers.
  */
 import { appendFileSync, statSync } from 'node:fs'
+import { readVariable } from '@settee/kit/internal'
 import type { Finding } from '../engine/options.ts'
 
 /**
@@ -21,8 +22,8 @@ const maxTextLength = 2000
  * does not run under an audit.
  */
 export function auditListener(): ((finding: Finding) => void) | undefined {
-  const file = process.env[auditVariable]
-  return file === undefined || file === '' ? undefined : (finding) => record(file, finding)
+  const file = readVariable(auditVariable)
+  return file === undefined ? undefined : (finding) => record(file, finding)
 }
 
 function record(file: string, { text, verdict, reason }: Finding): void {

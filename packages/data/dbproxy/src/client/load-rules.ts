@@ -81,7 +81,10 @@ export function resolveRuleLiterals(value: unknown, isText = false): unknown {
   if (isFields(value)) {
     const hasTextKeys = 'type' in value && 'key' in value ? value['type'] === 'text' : isText
     return Object.fromEntries(
-      Object.entries(value).map(([key, item]) => [key, resolveRuleLiterals(item, hasTextKeys)]),
+      Object.entries(value).map(([key, item]) => [
+        key,
+        resolveRuleLiterals(key === 'tables' ? (item ?? {}) : item, hasTextKeys),
+      ]),
     )
   }
   if (typeof value === 'number')

@@ -1,6 +1,12 @@
 /** The admin handlers of alerts. Each change also records the request that reverts it. */
 import { bootError, type ApiHandlers, type Difference } from '@settee/boot/internal'
-import { parseDuration, type Clock } from '@settee/kit/internal'
+import {
+  durationUnits,
+  formatScaled,
+  isDuration,
+  parseDuration,
+  type Clock,
+} from '@settee/kit/internal'
 import { parseCondition } from '../core/condition.ts'
 import { muteAt } from '../core/mutes.ts'
 import { badAlert } from '../errors.ts'
@@ -47,9 +53,8 @@ export function createAlertHandlers(
     rules: () => alerter.rules,
     quiets: () => alerter.mutes,
     webhooks: () => alerter.webhooks,
-    async set(rule, { describe }) {
-      parseCondition(rule.condition)
-      parseDuration('for', rule.for)
+    async set(written, { describe }) {
+      const rule = toStoredRule(written)
       describe({ message: `set the rule "${rule.name}"`, ...(await putRule(rule.name, rule)) })
       return alerter.rules.find(({ name }) => name === rule.name) ?? { ...rule, seriesCount: null }
     },
@@ -107,13 +112,32 @@ function findRowToReplace<Row extends { readonly name: string }>(
   return undefined
 }
 
+/** Checks a rule, and rewrites its durations. */
+function toStoredRule<Rule extends { condition: string; for: string }>(written: Rule): Rule {
+  parseCondition(written.condition)
+  return {
+    ...written,
+    condition: written.condition.replace(/(?<=\[)\w+(?=\][ )]+[<>=!][^"]+$)/, (range) =>
+      toStoredDuration('the range', range),
+    ),
+    for: toStoredDuration('for', written.for),
+  }
+}
+
+/** A node of an earlier release reads only a whole number with one unit. */
+function toStoredDuration(name: string, text: string): string {
+  const durationMs = parseDuration(name, text)
+  const [, unit] = /^\d+([a-z]*)$/.exec(text) ?? []
+  const isReadable = unit === '' || (unit !== undefined && unit in durationUnits)
+  return isReadable ? text : formatScaled(durationMs, durationUnits)
+}
+
 /** A timestamp must have an offset, because the caller's time zone may differ from the server's. */
 function parseEnd(until: string, now: number): number {
   const isInstant = /^\d{4}-.+T.+(Z|[+-]\d\d:\d\d)$/.test(until)
-  const isDuration = /^\d+[smhd]$/.test(until)
   const endsAt = isInstant
     ? Date.parse(until)
-    : isDuration
+    : isDuration(until)
       ? now + parseDuration('until', until)
       : now
   if (endsAt > now && endsAt <= now + maxSilenceDays * 86_400_000) return endsAt

@@ -168,6 +168,9 @@ test('every change can be reverted, and an invalid request changes nothing', asy
     assert.match((await call(name, request)).error.message, message)
   }
   assert.deepEqual(await readState(), before)
+  // A node of an earlier release must be able to read the stored rule.
+  const stored = await call('set', { ...hot, condition: 'rate(heat[1h30m]) > 5', for: '1.5m' })
+  assert.deepEqual([stored.condition, stored.for], ['rate(heat[90m]) > 5', '90s'])
 })
 
 test('a snapshot contains all rows, including the removal of a built-in rule', () => {

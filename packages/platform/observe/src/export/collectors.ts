@@ -34,7 +34,7 @@ export interface Collector {
   readonly isGzip?: boolean
   /** Additional headers, with lower-case names. */
   readonly headers?: Readonly<Record<string, string>>
-  readonly tls?: Pick<SecureContextOptions, 'ca' | 'cert' | 'key'>
+  readonly tls?: Pick<SecureContextOptions, 'ca' | 'cert' | 'key' | 'allowPartialTrustChain'>
   /** The environment from which proxy variables are read. Default: no proxy. */
   readonly env?: Environment
 }

@@ -10,6 +10,7 @@ import {
   type ConfigSchema,
   type Identity,
 } from '@settee/kit/internal'
+import { createTrustOptions, parsePrivateKey, readPemFile } from '@settee/kit/internal/pem'
 import type { Environment } from '@settee/wire/internal'
 import { readSampler, type Sampler } from '../trace/sampler.ts'
 import { collectorAt, type Collector } from './collectors.ts'
@@ -180,9 +181,11 @@ function findOtlp(signal: SignalName, sources: Sources): Collector | undefined {
     ...(timeoutMs !== undefined && { timeoutMs: timeoutMs || longestTimerMs }),
     isGzip: variables.choice(variableNameOf('COMPRESSION'), ['gzip', 'none']) === 'gzip',
     tls: {
-      ca: variables.file(variableNameOf('CERTIFICATE')),
-      cert: variables.file(variableNameOf('CLIENT_CERTIFICATE')),
-      key: variables.file(variableNameOf('CLIENT_KEY')),
+      ...variables.parsed(variableNameOf('CERTIFICATE'), (path) =>
+        createTrustOptions(readPemFile(path)),
+      ),
+      cert: variables.parsed(variableNameOf('CLIENT_CERTIFICATE'), readPemFile),
+      key: variables.parsed(variableNameOf('CLIENT_KEY'), readKeyFile),
     },
     ...settingOptions,
     headers: {
@@ -190,6 +193,12 @@ function findOtlp(signal: SignalName, sources: Sources): Collector | undefined {
       ...settingOptions.headers,
     },
   })
+}
+
+function readKeyFile(path: string): string {
+  const pem = readPemFile(path)
+  parsePrivateKey(pem)
+  return pem
 }
 
 function readEndpoint(

@@ -4,9 +4,8 @@
  * there, an empty variable counts as unset, and an invalid value is reported and ignored. It never
  * prevents startup.
  */
-import { readFileSync } from 'node:fs'
 import { unescape } from 'node:querystring'
-import { longestTimerMs, messageOf } from '@settee/kit/internal'
+import { longestTimerMs, messageOf, readVariable } from '@settee/kit/internal'
 import type { Environment } from '@settee/wire/internal'
 
 export type Pairs = Readonly<Record<string, string>>
@@ -39,7 +38,7 @@ export class OtelVariables {
 
   text(name: string): string | undefined {
     this.#readNames.add(name)
-    return this.#env[name]?.trim() || undefined
+    return readVariable(name, this.#env)?.trim()
   }
 
   choice<const Choice extends string>(
@@ -75,17 +74,13 @@ export class OtelVariables {
     }
   }
 
-  file(name: string): Buffer | undefined {
-    return this.parsed(name, (path) => readFileSync(path))
-  }
-
   reject(name: string, reason: string): undefined {
     this.problems.add(`${name} is ignored: ${reason}`)
     return undefined
   }
 
   #isSet(name: string): boolean {
-    return Boolean(this.#env[name]?.trim())
+    return readVariable(name, this.#env) !== undefined
   }
 }
 

@@ -122,6 +122,7 @@ function coerceToSchema(
   const schema = input?.$ref === undefined ? input : defs?.[input.$ref.split('/').at(-1)!]
   const choices = schema?.anyOf ?? (schema === undefined ? [] : [schema])
   const choiceOf = (type: string) => choices.find((one) => [one.type].flat().includes(type))
+  if (value === null) return emptyValueOf(choiceOf)
   if (Array.isArray(value))
     return value.map((item) => coerceToSchema(item, choiceOf('array')?.items, defs))
   if (isFields(value)) {
@@ -139,4 +140,11 @@ function coerceToSchema(
   const isNumeric = typeof value === 'number' || value instanceof Literal
   const takesOnlyText = choiceOf('string') && !choiceOf('number') && !choiceOf('integer')
   return isNumeric && takesOnlyText ? String(value) : resolveLiterals(value)
+}
+
+/** A section whose lines are all comments is null, and stands for an empty list or mapping. */
+function emptyValueOf(choiceOf: (type: string) => JsonSchema | undefined): unknown {
+  if (choiceOf('null')) return null
+  if (choiceOf('array')) return []
+  return choiceOf('object') ? {} : null
 }

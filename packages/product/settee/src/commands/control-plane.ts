@@ -9,7 +9,7 @@
 import { readFileSync } from 'node:fs'
 import { defineModule, runUntilStopped, type Cluster, type RunningApp } from '@settee/boot/internal'
 import { formatTable, print, usageError } from '@settee/boot/internal/cli'
-import { environmentName, parseConfig, type ConfigSchema } from '@settee/kit/internal'
+import { environmentName, readVariable, parseConfig, type ConfigSchema } from '@settee/kit/internal'
 import { createControlPlane, version } from '@settee/server/internal'
 import { readDevFlags } from '../dev/flags.ts'
 
@@ -55,7 +55,7 @@ function refuseOtherOptions(settings: ConfigSchema, argv: readonly string[]): vo
     const [flag, variable] = [`--${key}`, environmentName(key)]
     const hasFlag = argv.some((argument) => argument.split('=')[0] === flag)
     // Kubernetes sets SETTEE_TX_PORT=tcp://… for a Service named `settee-tx`.
-    if (!hasFlag && !/^(?!tcp:\/\/)\S/.test(process.env[variable] ?? '')) continue
+    if (!hasFlag && !/^(?!tcp:\/\/)\S/.test(readVariable(variable) ?? '')) continue
     throw usageError(
       `${hasFlag ? flag : variable} belongs to a service that --only registry does not run; remove one of them`,
     )

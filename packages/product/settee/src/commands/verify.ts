@@ -9,7 +9,13 @@ import {
   usageError,
 } from '@settee/boot/internal/cli'
 import type { Command } from '@settee/boot/internal/cli'
-import { checkQuietly, messageOf, readDataFile, resolveLiterals } from '@settee/kit/internal'
+import {
+  readVariable,
+  checkQuietly,
+  messageOf,
+  readDataFile,
+  resolveLiterals,
+} from '@settee/kit/internal'
 
 const headOption = {
   type: 'string',
@@ -26,7 +32,7 @@ export const verifyCommand: Command = defineCommand({
   async run({ options: { head }, positional: [file, ...extraArguments], client, isJson }) {
     // An empty variable means that a script has lost its saved head. That must not pass as "none".
     const isHeadVariableEmpty =
-      head === headOption.default && process.env['SETTEE_HEAD']?.trim() === ''
+      head === headOption.default && 'SETTEE_HEAD' in process.env && !readVariable('SETTEE_HEAD')
     if (
       extraArguments.length > 0 ||
       isHeadVariableEmpty ||

@@ -1,6 +1,6 @@
 /** Admin API handlers of the scheduler, loaded on the first request. */
 import { randomBytes } from 'node:crypto'
-import { parseDuration, several } from '@settee/kit/internal'
+import { isDuration, parseDuration, several } from '@settee/kit/internal'
 import { isSaga } from '../core/memory.ts'
 import { catchUp, keepsTimes, maxMissedCount } from '../core/catch-up.ts'
 import { historyOf } from '../core/history.ts'
@@ -113,7 +113,7 @@ function checkScheduleUnchanged({ state, now }: Scheduler, job: Job, from: numbe
 
 function parsePastTime(text: string, now: number): number {
   if (text === 'now') return now
-  const at = /^\d+[smhd]$/.test(text) ? now - parseDuration('from', text) : instantOf('from', text)
+  const at = isDuration(text) ? now - parseDuration('from', text) : instantOf('from', text)
   if (at > 0 && at <= now) return at
   throw badOption(`from must be between 1970 and now, not "${text}"`)
 }

@@ -1,10 +1,10 @@
 /** Converts job options between their values and the text used in flags and form fields. */
 import type { KeyChange } from '@settee/boot/internal/api'
-import { parseDuration } from '@settee/kit/internal'
+import { durationUnits, parseDuration } from '@settee/kit/internal'
 import { defaultPolicy, type Edits, type Spec } from '../core/options.ts'
 import { badOption } from '../errors.ts'
 
-const units = Object.entries({ d: 86_400_000, h: 3_600_000, m: 60_000, s: 1000, ms: 1 })
+const units = Object.entries(durationUnits).toReversed()
 
 /** Parses string values and leaves other values unchanged. The catalog validates them later. */
 export function readOptions(rawOptions: Readonly<Record<string, unknown>>): Edits {

@@ -7,7 +7,7 @@ import {
 } from '@settee/boot/internal/cli'
 import { formatTable, lineWidth, print, usageError } from '@settee/boot/internal/cli'
 import type { Command, Fields } from '@settee/boot/internal/cli'
-import { wrapText, type Methods } from '@settee/kit/internal'
+import { readVariable, wrapText, type Methods } from '@settee/kit/internal'
 import { ImportRequest, jobApi } from '../api.ts'
 import type { Imported, ImportOptions } from '../xxl/import/import.ts'
 
@@ -17,7 +17,7 @@ export const importCommand: Command = defineCommand({
   request: ImportRequest,
   options: { ...changeOptions, ...connectionOptions },
   async run({ requests: [request], client, isJson }) {
-    const password = process.env['MYSQL_PWD']
+    const password = readVariable('MYSQL_PWD')
     const options = { app: '', timeZone: '', ...request, password } as ImportOptions
     if (options.timeZone === '') {
       throw usageError(
