@@ -42,10 +42,7 @@ export function chooseGroupAtStart(
       return !(await engine.hasGroup(topic, group)) && (await engine.hasGroup(topic, formerGroup))
     } catch (error) {
       // A queue of an earlier release. Its code is also that of a wrong token.
-      if (
-        isSetteeError(error, 'SETTEE_MQ_REFUSED') &&
-        /is unknown to this server/.test(error.message)
-      )
+      if (isSetteeError(error, 'SETTEE_MQ_REFUSED') && /hasGroup is unknown/.test(error.message))
         return true
       throw error
     }
