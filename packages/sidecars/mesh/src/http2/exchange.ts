@@ -264,8 +264,9 @@ export class Http2Exchange extends Http2Request implements StreamUser {
   }
 
   #endRequest(upstream: UpstreamStream): void {
-    if (!this.isGrpc || this.#requestTrailers === noTrailers) upstream.end()
-    else appendTrailers(upstream, this.#requestTrailers)
+    const trailers = this.#requestTrailers
+    if (this.isGrpc && Object.keys(trailers).length > 0) appendTrailers(upstream, trailers)
+    else upstream.end()
   }
 
   #keep(kept: Buffer[], chunk: Buffer): void {

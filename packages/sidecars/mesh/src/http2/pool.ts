@@ -214,6 +214,8 @@ export class UpstreamConnection {
     const options = {
       ...shared,
       settings: { ...shared.settings, enablePush: false },
+      // Node counts empty DATA frames, which are legal, over the whole life of a connection.
+      maxSessionInvalidFrames: 2 ** 32 - 1,
       createConnection: () => this.#socket,
     }
     // Each request has its own `:scheme` and `:authority`, so this URL is never used.

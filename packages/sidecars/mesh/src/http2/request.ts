@@ -9,7 +9,8 @@ import type { Source } from '../proxy/listener-state.ts'
 import { Exchange } from '../proxy/exchange.ts'
 import { isUnsampledParent, otherTraceHeaders } from '../proxy/spans.ts'
 import { isSameAuthority, listHosts, readHost } from './authority.ts'
-import { replaceHeader, toSendable, trimValues, type RawHeaders } from './streams.ts'
+import { cleanConnectionHeaders, replaceHeader, toSendable, trimValues } from './streams.ts'
+import type { RawHeaders } from './streams.ts'
 
 /** Each host in an authority is matched against the routes. */
 const maxHosts = 256
@@ -35,9 +36,7 @@ export abstract class Http2Request extends Exchange {
     this.isGrpc = type.startsWith('application/grpc') && type[16] !== '-'
     this.headers = headers
     this.rawHeaders = rawHeaders
-    // Node accepts these two, but refuses to send them.
-    if ('http2-settings' in headers) this.replace('http2-settings', null)
-    if ((headers['te'] ?? 'trailers') !== 'trailers') this.replace('te', 'trailers')
+    cleanConnectionHeaders(rawHeaders, headers)
     const target = headers[':path'] ?? ''
     const queryAt = target.indexOf('?')
     this.path = queryAt < 0 ? target : target.slice(0, queryAt)

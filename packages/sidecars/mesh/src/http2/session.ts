@@ -30,6 +30,7 @@ export function sessionOptions(limits: Limits, maxStreams: number) {
 /** Keeps the windows of an open connection at the configured sizes. */
 export class Windows {
   readonly #session: Http2Session
+  #limits: Limits
   #streamBytes: number
   #connectionBytes = 0
   #isAwaitingAck = false
@@ -37,11 +38,13 @@ export class Windows {
   /** @param limits those of the session's options. */
   constructor(session: Http2Session, limits: Limits) {
     this.#session = session
+    this.#limits = limits
     this.#streamBytes = streamWindowOf(limits)
   }
 
   apply(limits: Limits): void {
     const session = this.#session
+    this.#limits = limits
     if (session.destroyed) return
     const connectionBytes =
       limits.http2ConnectionWindowBytes ?? defaultLimits.http2ConnectionWindowBytes!
@@ -51,7 +54,10 @@ export class Windows {
     if (streamWindowOf(limits) === this.#streamBytes || this.#isAwaitingAck) return
     this.#streamBytes = streamWindowOf(limits)
     this.#isAwaitingAck = true
-    session.settings({ initialWindowSize: this.#streamBytes }, () => (this.#isAwaitingAck = false))
+    session.settings({ initialWindowSize: this.#streamBytes }, () => {
+      this.#isAwaitingAck = false
+      this.apply(this.#limits)
+    })
   }
 }
 

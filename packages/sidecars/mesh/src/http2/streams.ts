@@ -17,13 +17,22 @@ export function toSendable(raw: RawHeaders, parsed: IncomingHttpHeaders): never 
 /** Like {@link toSendable}, for the head of a response. It may change `raw`. */
 export function toResponseHead(raw: RawHeaders, parsed: IncomingHttpHeaders): never {
   const status = Number(parsed[':status'])
-  if ('http2-settings' in parsed) replaceHeader(raw, 'http2-settings', null)
-  if (parsed['te'] !== undefined) replaceHeader(raw, 'te', 'trailers')
+  cleanConnectionHeaders(raw, parsed)
   if (status > 599 || bodilessStatuses.has(status)) {
     // Node checks the number and sends the text. It would refuse or end this response.
     raw[raw.indexOf(':status') + 1] = { valueOf: () => 200, toString: () => `${status}` } as never
   }
   return toSendable(raw, parsed)
+}
+
+/** Node accepts `http2-settings` and `te: Trailers`, but refuses to send them. */
+export function cleanConnectionHeaders(raw: RawHeaders, parsed: IncomingHttpHeaders): void {
+  if ('http2-settings' in parsed) {
+    replaceHeader(raw, 'http2-settings', null)
+    delete parsed['http2-settings']
+  }
+  if ((parsed['te'] ?? 'trailers') === 'trailers') return
+  for (let at = 0; at < raw.length; at += 2) if (raw[at] === 'te') raw[at + 1] = 'trailers'
 }
 
 function markSecrets<Headers extends object>(headers: Headers, parsed: object): Headers {
