@@ -106,6 +106,14 @@ test('the name of a route survives a new order and new weights, and holds no hea
   ])
 })
 
+test('the settings for HTTP/1.1 connections are read', () => {
+  const listener = 'to: a, protocols: http, ignoreHalfClose: true'
+  const { listeners, upstreams } = check(
+    documentOf(listener, 'a: {endpoints: 1, bindConnections: true}'),
+  )
+  assert.deepEqual([listeners[0]!.ignoresHalfClose, upstreams[0]!.bindsConnections], [true, true])
+})
+
 const route = (text: string): string => `routes: [{to: a, ${text}}]`
 const refusals: [document: string, message: RegExp][] = [
   ['{}', /^listeners must contain at least one/],
@@ -126,6 +134,11 @@ const refusals: [document: string, message: RegExp][] = [
   [documentOf('to: a', 'a: {endpoints: 1, tls: {cert: c}}'), /both "cert" and "key"/],
   [documentOf('to: a', 'a: {endpoints: 1, balancing: consistentHash}'), /needs "hashHeader"/],
   [documentOf('to: a, hashHeader: u'), /hashHeader would have no effect/],
+  [
+    documentOf('to: a', 'a: {endpoints: 1, bindConnections: true}'),
+    /also serves bolt, dubbo, grpc/,
+  ],
+  [documentOf('to: a, protocols: tcp, ignoreHalfClose: true'), /does not serve http/],
   [documentOf('to: a, mirror: a'), /execute requests twice/],
   [documentOf('to: a, retry: {attemptTimeoutMs: 5}'), /not idempotent/],
   [documentOf('to: a, setHeaders: {Content-Length: 1}'), /frames the message/],

@@ -83,8 +83,10 @@ test('the host comes from an absolute target or else from Host', async (t) => {
     const request = `${line} HTTP/1.1\r\nHost: ${host}\r\n\r\n`
     assert.equal((await call(t, port, request)).status, status, request)
   }
-  const { url, headers } = await call(t, port, 'GET http://shop:81?a HTTP/1.1\r\nHost: b\r\n\r\n')
+  const request = 'GET http://shop:81?a HTTP/1.1\r\nHost: b\r\nProxy-Authorization: a\r\n\r\n'
+  const { url, headers } = await call(t, port, request)
   assert.deepEqual([url, headers!['host']], ['/?a', 'shop:81'])
+  assert.equal(headers!['proxy-authorization'], undefined)
 })
 
 test('a client with HTTP_PROXY reaches the upstream', async (t) => {

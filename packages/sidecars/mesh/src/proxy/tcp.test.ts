@@ -4,7 +4,9 @@ import { once } from 'node:events'
 import { connect, createServer } from 'node:net'
 import { buffer, text } from 'node:stream/consumers'
 import { test } from 'node:test'
+import { createManualClock } from '@settee/kit'
 import { until } from '@settee/test-support/until'
+import { dial } from '../../test/support/http1.ts'
 import { listenFor, startSidecar, testConfig } from '../../test/support/sidecar.ts'
 
 const listener = { protocols: ['tcp'] } as const
@@ -83,4 +85,18 @@ test('a stream that the upstream has reset does not look complete to the client'
   await once(socket, 'data')
   socket.write('more')
   await assert.rejects(text(socket), { code: 'ECONNRESET' })
+})
+
+test('bytes that only begin like HTTP are plain TCP when no more follow', async (t) => {
+  const server = createServer({ allowHalfOpen: true }, (socket) => socket.pipe(socket))
+  const clock = createManualClock()
+  const config = { upstreams: { echo: [await listenFor(t, server)] } }
+  const both = { protocols: ['http1', 'tcp'] } as const
+  const { port, sidecar } = await startSidecar(t, { ...config, listener: both }, { clock })
+  assert.equal(await text(connect(port, '127.0.0.1').end('PING')), 'PING')
+  const client = dial(t, port, 'PING')
+  const { connections } = sidecar.proxy.runtime
+  await until(() => [...connections].some(({ link }) => link!.unreadBytes === 4))
+  clock.advance(12_000)
+  await client.read('PING')
 })

@@ -160,10 +160,9 @@ function generateResponse(
   call: Pick<Call, 'method' | 'timing'> & { isOld: boolean; mayClose: boolean },
 ): Pick<Call, 'response' | 'closes'> {
   const { method, timing, isOld, mayClose } = call
-  const isEarly = timing === 'early' || timing === 'duplex'
   const [status, ...lines] = generateStatus(dice, timing)
   // After a refusal that closes, the rest of the body is not forwarded.
-  const mayEnd = mayClose && !(isEarly && lines.length > 0)
+  const mayEnd = mayClose && (timing === 'usual' || lines.length === 0)
   const mayStream = mayEnd && timing !== 'early'
   const framing = dice.pick(['length', isOld ? 'length' : 'chunks', mayStream ? 'none' : 'length'])
   const isIrregular = dice.chance(0.2)
