@@ -2,7 +2,8 @@
  * Creates certificates (RFC 5280, DER), because Node can read certificates but cannot create them.
  * For tests, and for clients that do not verify the server.
  */
-import { generateKeyPairSync, randomBytes, sign, X509Certificate } from 'node:crypto'
+import { createPublicKey, generateKeyPairSync, hash, randomBytes, sign } from 'node:crypto'
+import { X509Certificate, type KeyObject } from 'node:crypto'
 import { isIPv4 } from 'node:net'
 
 /** A certificate and its key, as PEM. */
@@ -39,6 +40,7 @@ const tags = {
   time: 24,
   sequence: 48,
   set: 49,
+  keyId: 128,
   dnsName: 130,
   uri: 134,
   ip: 135,
@@ -48,6 +50,8 @@ const tags = {
 const ids = {
   ecdsaWithSha256: '2a8648ce3d040302',
   name: '550403',
+  subjectKeyId: '551d0e',
+  authorityKeyId: '551d23',
   subjectAltName: '551d11',
   basicConstraints: '551d13',
   extendedKeyUsage: '551d25',
@@ -72,6 +76,10 @@ export function createCertificate(name: string, options: CertificateOptions = {}
   if (isAuthority) extend('basicConstraints', der('sequence', der('boolean', Buffer.of(255))))
   if (!isAuthority || names.length > 0) extend('subjectAltName', der('sequence', ...names))
   if (role !== undefined) extend('extendedKeyUsage', entry(role))
+  // Without these, OpenSSL cannot tell two authorities of the same name apart.
+  if (isAuthority) extend('subjectKeyId', der('bytes', keyIdOf(publicKey)))
+  if (issuer !== undefined)
+    extend('authorityKeyId', der('sequence', der('keyId', keyIdOf(createPublicKey(issuer.key)))))
   const algorithm = entry('ecdsaWithSha256')
   const signedPart = der(
     'sequence',
@@ -94,6 +102,10 @@ export function createCertificate(name: string, options: CertificateOptions = {}
     key: privateKey.export({ type: 'pkcs8', format: 'pem' }),
     cert: new X509Certificate(der('sequence', signedPart, algorithm, signature)).toString(),
   }
+}
+
+function keyIdOf(publicKey: KeyObject): Buffer {
+  return hash('sha256', publicKey.export({ type: 'spki', format: 'der' }), 'buffer').subarray(0, 20)
 }
 
 function formatTime(ms: number): string {

@@ -61,7 +61,9 @@ export async function findRoleProblem(files: TlsFiles, role: TlsRole): Promise<s
   const advice =
     failure === 'INVALID_PURPOSE'
       ? `; have it issued with ${role}Auth in extendedKeyUsage and digitalSignature in keyUsage`
-      : ''
+      : failure === 'CERT_SIGNATURE_FAILURE'
+        ? '; if two authorities have the same name, their certificates need key identifiers'
+        : ''
   return `the certificate does not work for a TLS ${role} (${failure})${advice}`
 }
 
