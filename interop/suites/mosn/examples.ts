@@ -14,7 +14,7 @@ import type { MeshConfig } from '../../../packages/sidecars/mesh/src/config/mode
 import { Sidecar } from '../../../packages/sidecars/mesh/src/sidecar.ts'
 
 /** Of the 61 examples in MOSN's commit 707d635b. */
-const minimums = { withFiles: 26, withoutFiles: 30 }
+const minimums = { withFiles: 27, withoutFiles: 31 }
 
 export async function runTestSet(report: Report, { suites }: TestSetOptions): Promise<void> {
   const clone = join(suites, 'mosn')

@@ -145,9 +145,13 @@ export interface ServerTls {
   readonly ca?: string | undefined
   /** Whether the port also serves clients without TLS, for a migration. */
   readonly allowsPlaintext: boolean
+  /** The curves for the key exchange, as OpenSSL lists them. Default: those of Node. */
+  readonly ecdhCurve?: string
 }
 
 export interface ClientTls {
+  /** The curves for the key exchange, as OpenSSL lists them. Default: those of Node. */
+  readonly ecdhCurve?: string
   /** Default: the system's authorities. */
   readonly ca?: string | undefined
   readonly cert?: string | undefined

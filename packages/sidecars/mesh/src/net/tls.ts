@@ -57,9 +57,9 @@ const certificateProblems: Record<string, string> = {
 
 /** @throws if a certificate or key is invalid. */
 export function createTlsConnector(config: ClientTls): TlsConnector {
-  const { serverName } = config
+  const { serverName, ecdhCurve } = config
   const { ca, cert, key } = checkTlsFiles(config)
-  const secureContext = createSecureContext({ cert, key, ...createTrustOptions(ca) })
+  const secureContext = createSecureContext({ cert, key, ecdhCurve, ...createTrustOptions(ca) })
   const domains = new TrustDomains(parseCertificates(ca))
   return {
     connect(host, port, alpn) {
@@ -108,6 +108,7 @@ export function createTlsAcceptor(config: ServerTls, alpn: readonly string[]): T
   const server = createServer({
     cert,
     key,
+    ecdhCurve: config.ecdhCurve,
     ...createTrustOptions(ca),
     // A resumed session lacks the chain that shows the trust domain.
     ...(domains.isRestricted && { secureOptions: constants.SSL_OP_NO_TICKET }),

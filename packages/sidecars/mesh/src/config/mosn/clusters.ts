@@ -17,6 +17,7 @@ const balancers = new Map<string, readonly [Balancing, isWeighted: boolean]>([
   ['LB_MAGLEV', ['consistentHash', false]],
   ['LB_ORIGINAL_DST', ['random', false]],
 ])
+const curves = { x25519: 'X25519', p256: 'P-256', p384: 'P-384', p521: 'P-521' } as const
 const maxHostWeight = 128
 
 export function translateCluster(cluster: Field, mosn: Translation): UpstreamConfig {
@@ -79,6 +80,15 @@ export function findTlsContext(parent: Field, mosn: Translation): Field | undefi
   return undefined
 }
 
+export function translateCurves(context: Field, mosn: Translation): { ecdhCurve?: string } {
+  const field = context.get('ecdh_curves')
+  if (field.text('') === '') return {}
+  const names = [...new Set(field.text().toLowerCase().split(','))] as (keyof typeof curves)[]
+  if (!names.every((name) => Object.hasOwn(curves, name)))
+    mosn.reject(field, 'must list x25519, p256, p384 or p521, separated by commas')
+  return { ecdhCurve: names.map((name) => curves[name]).join(':') }
+}
+
 function translateTls(parent: Field, mosn: Translation): ClientTls | undefined {
   const context = findTlsContext(parent, mosn)
   if (context === undefined) return undefined
@@ -89,7 +99,13 @@ function translateTls(parent: Field, mosn: Translation): ClientTls | undefined {
   })
   if ((cert === undefined) !== (key === undefined))
     mosn.reject(context, 'needs both cert_chain and private_key, or neither')
-  return { ca, cert, key, serverName: context.get('server_name').text('') || undefined }
+  return {
+    ca,
+    cert,
+    key,
+    serverName: context.get('server_name').text('') || undefined,
+    ...translateCurves(context, mosn),
+  }
 }
 
 function translateHealthCheck(health: Field, mosn: Translation): HealthCheckConfig | undefined {

@@ -9,6 +9,7 @@ import { createFolder } from '../../../test/support/config-folder.ts'
 import { startDocument } from '../../../test/support/document.ts'
 import { causeOf, loadBolt, openClient, wires } from '../../../test/support/frames.ts'
 import { ask, dial } from '../../../test/support/http1.ts'
+import { createAuthority } from '../../../test/support/tls.ts'
 import { compileClients } from '../../net/client-networks.ts'
 import { checkMeshDocument } from '../document.ts'
 
@@ -219,4 +220,24 @@ test('a setting of these filters that the sidecar could not follow is refused by
   ]
   for (const [parts, message] of cases)
     assert.throws(() => checkMeshDocument(documentOf(parts)), message)
+})
+
+test('ecdh_curves limits the key exchange of a listener and of a cluster', async (t) => {
+  const { ca, cert, key } = createAuthority('ca').issue('shop', { hosts: ['127.0.0.1'] })
+  const files = { status: true, ca_cert: ca, cert_chain: cert, private_key: key }
+  const document = documentOf({})
+  const [chain] = document.servers[0]!.listeners[0]!.filter_chains
+  Object.assign(chain!, { tls_context: { ...files, ecdh_curves: 'P384' } })
+  const hosts = [{ address: `127.0.0.1:${(await startDocument(t, document)).port}` }]
+  const getWith = async (ecdh_curves: string) => {
+    const clusters = [{ name: 'c', hosts, tls_context: { ...files, ecdh_curves } }]
+    const routes = [{ route: { cluster_name: 'c' } }]
+    const { port } = await startDocument(
+      t,
+      documentOf({ routes, root: { cluster_manager: { clusters } } }),
+    )
+    return (await getAll(t, port, '/'))[0]!
+  }
+  assert.equal(await getWith('x25519,P384'), '200 hello')
+  assert.match(await getWith('P256'), /^503 /)
 })

@@ -7,7 +7,7 @@ import { checkAddress } from '../listener-address.ts'
 import { defaultLimits } from '../model.ts'
 import type { ListenerConfig, MeshConfig, Protocol, RouteConfig, ServerTls } from '../model.ts'
 import { translateAccessLogs } from './access-logs.ts'
-import { findTlsContext, translateCluster } from './clusters.ts'
+import { findTlsContext, translateCluster, translateCurves } from './clusters.ts'
 import { translateFlowRules, type FlowControl } from './flow-control.ts'
 import { findCluster, mosnAttempts, translateRouter, type RouterScope } from './routers.ts'
 import { rejectFilter, translateStreamFilters } from './stream-filters.ts'
@@ -181,6 +181,7 @@ function translateTls(
     key: mosn.files.pem(context.get('private_key')),
     ca: verifies ? mosn.files.pem(context.get('ca_cert')) : undefined,
     allowsPlaintext: hasInspector,
+    ...translateCurves(context, mosn),
   }
 }
 
