@@ -43,7 +43,7 @@ export interface JavaType<Value = unknown> {
   readonly key?: JavaType
   /** True for a map that is a plain object in TypeScript. */
   readonly isPlainObject?: boolean
-  /** The constants of an enum. */
+  /** The constants of an enum, also of a `java.enumObject()`. */
   readonly names?: readonly string[]
   /** The fields of a bean or an exception, including inherited fields. */
   readonly fields?: JavaFields
@@ -95,6 +95,11 @@ export interface JavaObject {
 /** Returns the type that `type` stands for, without `nullable` and `lazy`. */
 export function resolveJavaType(type: JavaType): JavaType {
   return type.inner === undefined ? type : resolveJavaType(type.inner)
+}
+
+/** The member of a type with subclasses that a value's `$class` names. Default: the base class. */
+export function findJavaMember(type: JavaType, className: unknown): JavaType | undefined {
+  return type.members?.find((member) => member.className === (className ?? type.className))
 }
 
 /** Whether `null` is a value of the type. */

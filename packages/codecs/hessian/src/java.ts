@@ -1,6 +1,7 @@
 /** `java`, with which an application describes Java types. */
-import { BeanCodec, enumCodec, subclassesCodec } from './codecs/beans.ts'
-import { listCodec, mapCodec, setCodec } from './codecs/collections.ts'
+import { BeanCodec, enumCodec, enumObjectCodec, subclassesCodec } from './codecs/beans.ts'
+import { listCodec } from './codecs/collections.ts'
+import { ListCodec, MapCodec, SetCodec } from './codecs/declared-collections.ts'
 import { enumSetClass, enumSetCodec } from './codecs/enum-set.ts'
 import { nullableCodec } from './codecs/scalars.ts'
 import { throwableCodec, untypedCodec } from './codecs/untyped.ts'
@@ -48,7 +49,7 @@ export interface JavaTypes extends SimpleTypes {
     element: JavaType<Item>,
     className?: string,
   ): JavaType<Map<Key, Item>>
-  /** A `Map<String, Item>` as a plain object. */
+  /** A `Map<String, Item>` as a plain object. A null key from Java is the property `null`. */
   stringMap<Item>(element: JavaType<Item>, className?: string): JavaType<Record<string, Item>>
   /** For `byte[]` and `char[]`, use `java.bytes` and `java.chars`. */
   array<Item>(element: JavaType<Item>): JavaType<Item[]>
@@ -63,6 +64,16 @@ export interface JavaTypes extends SimpleTypes {
     className: string,
     members: readonly Member[] | (() => readonly Member[]),
   ): JavaType<SubclassOf<Member>>
+  /** A class that is not abstract. Only the values of its subclasses have `$class`. */
+  withSubclasses<Value, Name extends string, Member extends JavaType>(
+    base: JavaBeanType<Value, Name>,
+    members: readonly Member[] | (() => readonly Member[]),
+  ): JavaType<({ $class?: Name } & Value) | SubclassOf<Member>>
+  /** An enum whose constants are objects, so that it can be a member of `java.subclasses()`. */
+  enumObject<const Name extends string, Constant extends string>(
+    className: Name,
+    type: JavaType<Constant>,
+  ): JavaBeanType<{ name: Constant }, Name>
   /** An exception class, with the types of the fields that it adds to Throwable. */
   exception<Fields extends JavaFields = {}>(
     className: string,
@@ -82,24 +93,6 @@ const primitives: Readonly<Record<string, readonly [descriptor: string, box: Jav
   double: ['D', simpleTypes.Double],
   char: ['C', simpleTypes.Character],
 }
-
-/** The class that is sent for a declared interface. An empty name means ArrayList or HashMap. */
-const implementations = new Map([
-  ['java.lang.Iterable', ''],
-  ['java.util.Collection', ''],
-  ['java.util.List', ''],
-  ['java.util.ArrayList', ''],
-  ['java.util.Queue', 'java.util.LinkedList'],
-  ['java.util.Deque', 'java.util.LinkedList'],
-  ['java.util.Set', 'java.util.HashSet'],
-  ['java.util.SortedSet', 'java.util.TreeSet'],
-  ['java.util.NavigableSet', 'java.util.TreeSet'],
-  ['java.util.Map', ''],
-  ['java.util.HashMap', ''],
-  ['java.util.SortedMap', 'java.util.TreeMap'],
-  ['java.util.NavigableMap', 'java.util.TreeMap'],
-  ['java.util.concurrent.ConcurrentMap', 'java.util.concurrent.ConcurrentHashMap'],
-])
 
 /** Hessian's names for the items of an array, where they are not the class name. */
 const itemNames = new Map([
@@ -133,10 +126,6 @@ function checkFields<Fields extends JavaFields>(className: string, fields: Field
 function boxed(type: JavaType, functionName: string): JavaType {
   const { kind } = checkType(type, `the argument of java.${functionName}()`)
   return kind === 'primitive' ? (primitives[type.className]?.[1] ?? type) : type
-}
-
-function wireNameOf(className: string): string {
-  return implementations.get(className) ?? checkClassName(className)
 }
 
 function deferredCodec(create: () => Codec): Codec {
@@ -193,29 +182,33 @@ function mapType<Value>(
   className: string,
   isPlainObject: boolean,
 ): JavaType<Value> {
-  const codecs = { key: key.codec, element: element.codec }
-  const codec = mapCodec(wireNameOf(className), codecs, isPlainObject)
+  const keyCodec = isPlainObject ? nullableCodec(key.codec) : key.codec
+  const codecs = { key: keyCodec, element: element.codec }
+  const codec = new MapCodec(checkClassName(className), codecs, isPlainObject)
   return { kind: 'map', className, key, element, isPlainObject, codec }
 }
 
 function subclassesType<Value>(
   className: string,
-  list: () => readonly JavaType[],
+  declared: readonly JavaType[] | (() => readonly JavaType[]),
+  base?: JavaType,
 ): JavaType<Value> {
+  const list = typeof declared === 'function' ? declared : () => declared
   const resolve = (): readonly JavaType[] =>
-    list().flatMap((member) => {
+    [...(base === undefined ? [] : [base]), ...list()].flatMap((member) => {
       const type = resolveJavaType(checkType(member, `each subclass of ${quote(className)}`))
       if (type.kind === 'subclasses') return type.members ?? []
       if (type.kind === 'bean') return [type]
       throw badOption(`each subclass of ${quote(className)} must be a java.bean()`)
     })
   let members: readonly JavaType[] | undefined
+  const listMembers = (): readonly JavaType[] => (members ??= resolve())
   return {
     kind: 'subclasses',
     className: checkClassName(className),
-    codec: subclassesCodec(className, resolve),
+    codec: subclassesCodec(className, listMembers, base?.codec),
     get members() {
-      return (members ??= resolve())
+      return listMembers()
     },
   }
 }
@@ -252,7 +245,7 @@ export const java: JavaTypes = {
   },
   list(type, className = 'java.util.List') {
     const element = boxed(type, 'list')
-    const codec = listCodec(wireNameOf(className), element.codec)
+    const codec = new ListCodec(checkClassName(className), element.codec)
     return { kind: 'list', className, element, codec }
   },
   set(type, className = 'java.util.Set') {
@@ -260,7 +253,7 @@ export const java: JavaTypes = {
     const codec =
       className === enumSetClass
         ? enumSetCodec(element)
-        : setCodec(wireNameOf(className), element.codec)
+        : new SetCodec(checkClassName(className), element.codec)
     return { kind: 'set', className, element, codec }
   },
   map: (key, element, className = 'java.util.Map') =>
@@ -275,8 +268,19 @@ export const java: JavaTypes = {
     const codec = new BeanCodec(checkClassName(className), checkFields(className, fields), 'plain')
     return { kind: 'bean', className, fields, codec }
   },
-  subclasses: (className, members) =>
-    subclassesType(className, typeof members === 'function' ? members : () => members),
+  subclasses: (className, members) => subclassesType(className, members),
+  withSubclasses(base, members) {
+    const what = 'the first argument of java.withSubclasses()'
+    if (checkType(base, what).kind !== 'bean') throw badOption(`${what} must be a java.bean()`)
+    return subclassesType(base.className, members, base)
+  },
+  enumObject(className, type) {
+    const what = 'the second argument of java.enumObject()'
+    const { names } = resolveJavaType(checkType(type, what))
+    if (names === undefined) throw badOption(`${what} must be a java.enum()`)
+    const codec = enumObjectCodec(checkClassName(className), names, false)
+    return { kind: 'bean', className, names, fields: { name: simpleTypes.string }, codec }
+  },
   exception(className, declaredFields) {
     const fields = checkFields(checkClassName(className), declaredFields ?? {})
     return { kind: 'exception', className, fields, codec: throwableCodec([{ className, fields }]) }

@@ -206,7 +206,6 @@ test('a Java value that its declared type cannot hold is refused with its path',
       java.map(java.long, java.int),
       /twice/,
     ],
-    [{ $class: 'java.util.Date', $: 2n ** 63n - 1n }, java.date, /JavaScript Date/],
     [{ $class: 'java.time.LocalDate' }, java.localDate, /compact mode/],
   ]
   for (const [value, type, message] of cases)

@@ -5,7 +5,9 @@
 import {
   decodeHessian,
   encodeHessian,
+  findJavaMember,
   HessianReader,
+  listJavaEntries,
   resolveJavaType,
   type JavaType,
 } from '@settee/hessian/internal'
@@ -44,7 +46,7 @@ function convert(value: unknown, declaredType: JavaType, beans: Map<unknown, unk
   }
   const convertItem = (item: unknown): unknown => convert(item, element, beans)
   if (key !== undefined) {
-    const entries = value instanceof Map ? [...value] : Object.entries(value)
+    const entries = value instanceof Map ? [...value] : listJavaEntries(value)
     return new Map(entries.map(([name, item]) => [convert(name, key, beans), convertItem(item)]))
   }
   const items = Array.from(value as Iterable<unknown>, convertItem)
@@ -57,8 +59,7 @@ type Bean = Readonly<Record<string, unknown>>
 
 function convertBean(bean: Bean, type: JavaType, beans: Map<unknown, unknown>): unknown {
   if (beans.has(bean)) return beans.get(bean)
-  const { className, fields = {} } =
-    type.members?.find((member) => member.className === bean['$class']) ?? type
+  const { className, fields = {} } = findJavaMember(type, bean['$class']) ?? type
   const map = new Map<string, unknown>([['class', className]])
   beans.set(bean, map)
   for (const [name, field] of Object.entries(fields))

@@ -3,23 +3,38 @@
  * decoding would not do that: it turns a date in `java.plain` into a string, for example.
  */
 import { types } from 'node:util'
+import { copyJavaOrigin, findJavaMember, identifyJavaBean } from '@settee/hessian/internal'
 import { java, resolveJavaType, type JavaType } from '@settee/hessian/internal'
 
 type Fields = Record<string, unknown>
 
 /** Keeps shared objects and cycles. What does not fit its type is left for the encoder to refuse. */
 export class ValueCopier {
-  readonly #copies = new Map<JavaType, Map<object, unknown>>()
+  readonly #copies = new Map<JavaType, Map<object, object>>()
 
   copy(value: unknown, declaredType: JavaType = java.object): unknown {
     if (typeof value !== 'object' || value === null) return value
-    if (types.isDate(value)) return new Date(value)
     if (types.isUint8Array(value)) return Buffer.from(value)
-    const type = resolveJavaType(declaredType)
-    const copies = this.#copies.get(type) ?? new Map<object, unknown>()
+    const resolved = resolveJavaType(declaredType)
+    const { $class } = value as Fields
+    const type = (resolved.kind === 'subclasses' && findJavaMember(resolved, $class)) || resolved
+    if (type.kind !== 'bean') return this.#copyOnce(value, type)
+    // One copy serves every place of a bean, and some of these places need its `$class`.
+    const copy = this.#copyOnce(identifyJavaBean(value), type)
+    return $class === undefined || copy === value ? copy : Object.assign(copy, { $class })
+  }
+
+  #copyOnce(value: object, type: JavaType): object {
+    const copies = this.#copies.get(type) ?? new Map<object, object>()
     this.#copies.set(type, copies)
-    if (copies.has(value)) return copies.get(value)
-    const remember = <Copy>(copy: Copy): Copy => {
+    if (copies.has(value)) return copies.get(value)!
+    const copy = types.isDate(value) ? new Date(value) : this.#copyParts(value, type, copies)
+    copyJavaOrigin(value, copy)
+    return copy
+  }
+
+  #copyParts(value: object, type: JavaType, copies: Map<object, object>): object {
+    const remember = <Copy extends object>(copy: Copy): Copy => {
       copies.set(value, copy)
       return copy
     }
@@ -53,11 +68,9 @@ type Entry = readonly [name: string, value: unknown, type: JavaType | undefined]
 /** Returns undefined for an object that only the encoder understands, such as an exception. */
 function listFields(object: Fields, type: JavaType): Entry[] | undefined {
   if (Object.prototype.toString.call(object) !== '[object Object]') return undefined
-  const { $class } = object
-  const bean = type.members?.find(({ className }) => className === $class) ?? type
-  if (bean.kind === 'bean') {
+  if (type.kind === 'bean') {
     // The fields of an instance may be getters of its class.
-    return Object.entries({ ...bean.fields, $class: java.string })
+    return Object.entries(type.fields ?? {})
       .filter(([name]) => !(name in Object.prototype) || Object.hasOwn(object, name))
       .map(([name, fieldType]) => [name, object[name], fieldType])
   }

@@ -19,6 +19,7 @@ import {
   type Field,
   type FieldAccess,
 } from './field-access.ts'
+import { addOrigin, identifyJavaBean } from './origins.ts'
 import { stringCodec } from './scalars.ts'
 
 /**
@@ -34,21 +35,32 @@ export function missingField(name: string): unknown {
 }
 
 export class BeanCodec implements Codec {
-  readonly #class: OutputClass
+  #class: OutputClass
   readonly #types: JavaFields
-  readonly #isTagged: boolean
+  #isTagged = false
+  /** The codec of the same class with `$class`, or without it if this one is tagged. */
+  #counterpart: BeanCodec | undefined
   #fields: readonly Field[] = []
   /** Created on first use, when lazy types can be resolved. */
   #access: FieldAccess | undefined
   /** Whether other classes with the same fields are accepted, as they may be subclasses. */
   readonly #isOpen: boolean
 
-  /** A `tagged` bean has `$class`. A `final` bean has no subclasses, and needs all its fields. */
-  constructor(className: string, types: JavaFields, mode: 'plain' | 'tagged' | 'final') {
-    this.#class = new OutputClass(className, Object.keys(types))
-    this.#types = types
-    this.#isTagged = mode === 'tagged'
+  /** A `final` bean has no subclasses, and needs all its fields. */
+  constructor(className: string, fieldTypes: JavaFields, mode: 'plain' | 'final') {
+    this.#class = new OutputClass(className, Object.keys(fieldTypes))
+    this.#types = fieldTypes
     this.#isOpen = mode !== 'final'
+  }
+
+  /** Returns the codec whose beans have `$class`. */
+  toTagged(): BeanCodec {
+    if (this.#counterpart !== undefined) return this.#counterpart
+    const tagged = new BeanCodec(this.#class.className, this.#types, 'plain')
+    tagged.#class = this.#class
+    tagged.#isTagged = true
+    tagged.#counterpart = this
+    return (this.#counterpart = tagged)
   }
 
   #compile(): FieldAccess {
@@ -71,6 +83,8 @@ export class BeanCodec implements Codec {
     const definition = input.openObject()
     const plan = definition.planOwner === this ? definition.plan : this.#plan(input, definition)
     const bean = access.create()
+    const first = this.#counterpart && input.findValue(input.slot, this.#counterpart)
+    if (first !== undefined) addOrigin(bean, { firstReading: first as Bean })
     input.remember(input.slot, this, bean)
     access.read(input, plan, bean)
     input.close()
@@ -125,7 +139,8 @@ export class BeanCodec implements Codec {
       const reason = `the type is ${quote(this.#class.className)}; use java.subclasses()`
       throw within(refuse(value.$class, reason), '$class')
     }
-    if (!output.writeShared(value, this)) this.writeUnshared(output, value)
+    const identity = this.#counterpart === undefined ? value : identifyJavaBean(value)
+    if (!output.writeShared(identity, this.#class)) this.writeUnshared(output, value)
   }
 
   /** Writes a bean to which nothing else can refer. */
@@ -143,29 +158,59 @@ function isBean(value: unknown): value is Bean {
   return value.constructor === Object || Object.prototype.toString.call(value) === '[object Object]'
 }
 
-export function subclassesCodec(baseName: string, members: () => readonly JavaType[]): Codec {
-  let codecs: ReadonlyMap<unknown, BeanCodec> | undefined
-  const find = (className: unknown): BeanCodec => {
-    codecs ??= new Map(
-      members().map(({ className: name, fields = {} }) => [
-        name,
-        new BeanCodec(name, fields, 'tagged'),
-      ]),
-    )
-    const codec = codecs.get(className)
-    if (codec !== undefined) return codec
-    const reason = `the declared classes of ${quote(baseName)} are ${[...codecs.keys()].join(', ')}`
-    throw within(refuse(className, reason), '$class')
+/** @param base the codec of values without `$class`, and of classes that are not members. */
+export function subclassesCodec(
+  baseName: string,
+  members: () => readonly JavaType[],
+  base?: Codec,
+): Codec {
+  let codecs: ReadonlyMap<unknown, Codec> | undefined
+  const listCodecs = (): ReadonlyMap<unknown, Codec> =>
+    (codecs ??= new Map(members().map((member) => [member.className, createMemberCodec(member)])))
+  const createMemberCodec = ({ className, codec, names }: JavaType): Codec => {
+    if (names !== undefined) return enumObjectCodec(className, names, true)
+    return codec === base ? codec : (codec as BeanCodec).toTagged()
+  }
+  const unknownClass = (className: unknown): unknown => {
+    const names = [...listCodecs().keys()].join(', ')
+    const reason = `the declared classes of ${quote(baseName)} are ${names}`
+    return within(refuse(className, reason), '$class')
+  }
+  /** sofa-hessian 3.x names the anonymous class of an enum constant that has a body. */
+  const findEnum = (className: unknown): Codec | undefined => {
+    const enumName = String(className).replace(/\$\d+$/, '')
+    const isEnum = members().some((one) => one.className === enumName && one.names !== undefined)
+    return isEnum ? listCodecs().get(enumName) : undefined
   }
   return {
     read(input) {
       const className = input.peekClass()?.className ?? peekClassOfMap(input)
+      const codec = listCodecs().get(className) ?? findEnum(className) ?? base
+      if (codec !== undefined) return codec.read(input)
       if (className === undefined) throw input.mismatch(`an object of class ${quote(baseName)}`)
-      return find(className).read(input)
+      throw unknownClass(className)
     },
     write(output, value) {
       if (!isBean(value)) throw refuse(value, `a ${quote(baseName)} is an object`)
-      find(value.$class).write(output, value)
+      const codec = value.$class === undefined ? base : listCodecs().get(value.$class)
+      if (codec === undefined) throw unknownClass(value.$class)
+      codec.write(output, value)
+    },
+  }
+}
+
+/** The codec of an enum constant as `{ name }`. A tagged one also has `$class`. */
+export function enumObjectCodec(
+  className: string,
+  names: readonly string[],
+  isTagged: boolean,
+): Codec {
+  const constant = enumCodec(className, names)
+  return {
+    read: (input) => ({ ...(isTagged && { $class: className }), name: constant.read(input) }),
+    write(output, value) {
+      if (!isBean(value)) throw refuse(value, `a ${quote(className)} is an object with a name`)
+      constant.write(output, value.name)
     },
   }
 }
@@ -173,7 +218,7 @@ export function subclassesCodec(baseName: string, members: () => readonly JavaTy
 /** Dubbo's generic calls send a bean as a map with the key `class`. */
 const classKeyCodec = new BeanCodec(
   'java.util.Map',
-  { class: { kind: 'value', className: 'java.lang.String', codec: stringCodec } },
+  { class: { kind: 'nullable', className: 'java.lang.String', codec: stringCodec } },
   'plain',
 )
 

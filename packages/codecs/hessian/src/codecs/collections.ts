@@ -1,10 +1,10 @@
-/** The codecs of lists, arrays, sets and maps, and the loops that untyped values share with them. */
-import { types } from 'node:util'
+/** The codec of arrays, and the loops that all lists, sets and maps share. */
 import { refuse, Refusal, within } from '../errors.ts'
 import { isPlainObject, setProperty, type Codec } from '../java-type.ts'
 import { Token } from '../stream/dialect.ts'
 import { unknownLength, type Input } from '../stream/input.ts'
 import type { Output } from '../stream/output.ts'
+import { addOrigin } from './origins.ts'
 
 /** Reads the rest of a list that was just opened. */
 export function readItems(input: Input, length: number, element: Codec, items: unknown[]): void {
@@ -59,39 +59,12 @@ export function listCodec(typeName: string, element: Codec): Codec {
   return codec
 }
 
-export function setCodec(typeName: string, element: Codec): Codec {
-  const codec: Codec = {
-    read(input) {
-      const token = input.peek()
-      const shared = input.readShared(token, codec)
-      if (shared !== undefined) return shared
-      if (token !== Token.list) throw input.mismatch('a Java Set')
-      const length = input.openList()
-      const set = new Set<unknown>()
-      const items: unknown[] = []
-      input.remember(input.slot, codec, set)
-      readItems(input, length, element, items)
-      for (const [index, item] of items.entries()) {
-        if (set.add(item).size === index)
-          throw within(refuse(item, 'the set already has it'), index)
-      }
-      return set
-    },
-    write(output, value) {
-      if (!types.isSet(value)) throw refuse(value, 'a Java Set is a Set')
-      if (!output.writeShared(value, codec)) writeItems(output, typeName, element, [...value])
-    },
-  }
-  return codec
-}
-
 export interface EntryCodecs {
   readonly key: Codec
   readonly element: Codec
 }
 
 const unreadKey = Symbol('unread key')
-const duplicateKey = 'occurs twice in the map'
 
 /** A path names an entry by its key if that is simple, and otherwise by its position. */
 function withinEntry(error: unknown, key: unknown, index: number): unknown {
@@ -100,22 +73,34 @@ function withinEntry(error: unknown, key: unknown, index: number): unknown {
   return within(within(error, index), key === unreadKey ? 'keys' : 'values')
 }
 
-/** Reads the rest of a map that was just opened. */
+export type MapTarget = Map<unknown, unknown> | Record<string, unknown>
+
+/** In a plain object, Java's null key is `null` as a string. */
+export function addEntry(target: MapTarget, key: unknown, value: unknown): void {
+  if (target instanceof Map) {
+    if (target.size < target.set(key, value).size) return
+  } else {
+    const name = (key ?? 'null') as string
+    if (key === null) addOrigin(target, { hasNullKey: true })
+    if (!Object.hasOwn(target, name)) return setProperty(target, name, value)
+  }
+  throw new Refusal('occurs twice in the map')
+}
+
+/** Reads the rest of a map that was just opened. `keys` gets the keys in their order. */
 export function readEntries(
   input: Input,
   codecs: EntryCodecs,
-  target: Map<unknown, unknown> | Record<string, unknown>,
+  target: MapTarget,
+  keys?: unknown[],
 ): void {
   let key: unknown = unreadKey
   let index = 0
   try {
     for (; input.hasNext(); index++, key = unreadKey) {
       key = codecs.key.read(input)
-      const value = codecs.element.read(input)
-      if (target instanceof Map) {
-        if (target.set(key, value).size === index) throw new Refusal(duplicateKey)
-      } else if (Object.hasOwn(target, key as string)) throw new Refusal(duplicateKey)
-      else setProperty(target, key as string, value)
+      addEntry(target, key, codecs.element.read(input))
+      keys?.push(key)
     }
   } catch (error) {
     throw withinEntry(error, key, index)
@@ -147,27 +132,4 @@ export function writeEntries(
     throw withinEntry(error, writtenKey, index)
   }
   output.closeMap()
-}
-
-export function mapCodec(typeName: string, codecs: EntryCodecs, readsObject: boolean): Codec {
-  const codec: Codec = {
-    read(input) {
-      const token = input.peek()
-      const shared = input.readShared(token, codec)
-      if (shared !== undefined) return shared
-      if (token !== Token.map) throw input.mismatch('a Java Map')
-      input.openMap()
-      const target = readsObject ? {} : new Map<unknown, unknown>()
-      input.remember(input.slot, codec, target)
-      readEntries(input, codecs, target)
-      return target
-    },
-    write(output, value) {
-      if (!isPlainObject(value) && !types.isMap(value)) {
-        throw refuse(value, 'a Java Map is a Map or a plain object')
-      }
-      if (!output.writeShared(value, codec)) writeEntries(output, typeName, codecs, value)
-    },
-  }
-  return codec
 }

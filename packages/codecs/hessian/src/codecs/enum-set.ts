@@ -3,7 +3,8 @@ import { types } from 'node:util'
 import { refuse } from '../errors.ts'
 import type { Codec, JavaType } from '../java-type.ts'
 import { simpleTypes } from '../simple-types.ts'
-import { listCodec, setCodec } from './collections.ts'
+import { listCodec } from './collections.ts'
+import { SetCodec } from './declared-collections.ts'
 import { convertedCodec, valueType } from './value-classes.ts'
 
 export const enumSetClass = 'java.util.EnumSet'
@@ -25,7 +26,7 @@ export function enumSetCodec(element: JavaType): Codec {
       },
     )
   const codecs = {
-    sofa3: setCodec('java.util.RegularEnumSet', element.codec),
+    sofa3: new SetCodec('java.util.RegularEnumSet', element.codec),
     sofa4: replacement(
       `${enumSetClass}$SerializationProxy`,
       'elementType',

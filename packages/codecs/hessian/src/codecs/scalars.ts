@@ -4,6 +4,7 @@ import { refuse } from '../errors.ts'
 import type { Codec } from '../java-type.ts'
 import { Token } from '../stream/dialect.ts'
 import type { Input } from '../stream/input.ts'
+import { createDistantDate, findDistantTime } from './origins.ts'
 
 /** Classes that hold nothing but one number or one date. */
 const numberHolder = /^(com\.alibaba\.)?com\.caucho\.hessian\.io\.(Byte|Short|Float)Handle$/
@@ -176,13 +177,14 @@ export const dateCodec: Codec = {
   read(input) {
     if (input.peek() !== Token.date) return readHeld(input, dateHolder, dateCodec, 'a Java Date')
     const timeMs = input.readDate()
-    if (typeof timeMs === 'number') return new Date(timeMs)
-    throw refuse(timeMs, 'a JavaScript Date is at most 8.64e15 ms away from 1970')
+    return typeof timeMs === 'number' ? new Date(timeMs) : createDistantDate(timeMs)
   },
   write(output, value) {
     const timeMs = value instanceof Date || types.isDate(value) ? value.getTime() : Number.NaN
     if (Number.isNaN(timeMs)) throw refuse(value, 'a Java Date is a valid Date')
-    output.writeDate(timeMs)
+    const distantMs = findDistantTime(value as Date)
+    if (distantMs === undefined) output.writeDate(timeMs)
+    else output.writeDistantDate(distantMs)
   },
 }
 

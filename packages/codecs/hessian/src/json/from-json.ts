@@ -1,9 +1,11 @@
 /** Parses JSON text as a Java value. Numbers are converted from their digits, never through a double. */
 import { isFields, Literal, messageOf, nearestOf, parseExactJson } from '@settee/kit/internal'
 import { fallbackOf } from '../codecs/beans.ts'
+import { createDistantDate, findDistantTime } from '../codecs/origins.ts'
 import { hessianError, quote, refuse, Refusal, toPublicError, within } from '../errors.ts'
 import { exceptionFromWire, type JavaException } from '../java-exception.ts'
 import {
+  findJavaMember,
   resolveJavaType,
   setProperty,
   type JavaFields,
@@ -81,8 +83,11 @@ function fromJson(json: unknown, declared: JavaType): unknown {
   }
   if (!isFields(json)) return scalarFromJson(json, type.className)
   if (kind === 'bean') return beanFromJson(json, type)
-  const member = (type.members ?? [type]).find(({ className }) => className === json['$class'])
-  if (kind === 'exception') return exceptionFromJson(json, member?.fields)
+  if (kind === 'exception') {
+    const declared = (type.members ?? [type]).find((one) => one.className === json['$class'])
+    return exceptionFromJson(json, declared?.fields)
+  }
+  const member = findJavaMember(type, json['$class'])
   return member === undefined ? json : beanFromJson(json, member)
 }
 
@@ -107,9 +112,10 @@ function scalarFromJson(json: unknown, className: string): unknown {
   throw new Refusal(`is ${text.slice(0, 100)}, but a Java ${className} cannot hold all its digits`)
 }
 
-function dateFromJson(text: string): Date | bigint {
-  if (/^-?\d{1,19}$/.test(text)) {
-    return Math.abs(Number(text)) <= 8.64e15 ? new Date(Number(text)) : BigInt(text)
+function dateFromJson(text: string): Date {
+  if (/^-?\d{1,19}$/.test(text) && BigInt.asIntN(64, BigInt(text)) === BigInt(text)) {
+    const isInRange = Math.abs(Number(text)) <= 8.64e15
+    return isInRange ? new Date(Number(text)) : createDistantDate(BigInt(text))
   }
   // `Date` would move 30 February to March, drop microseconds, and use the local time zone.
   const day = dateText.exec(text)?.[1]
@@ -209,6 +215,10 @@ function taggedFromJson(className: string, content: unknown): unknown {
     )
   }
   const value = scalarFromJson(content, className)
+  const distantMs = value instanceof Date ? findDistantTime(value) : undefined
+  if (distantMs !== undefined && className === 'java.util.Date') {
+    return { $class: className, $: distantMs }
+  }
   const isBare =
     (className === 'long' && typeof value === 'bigint') ||
     (className === 'double' && typeof value === 'number' && (value | 0) !== value) ||

@@ -1,8 +1,10 @@
 /** Prints a Java value as JSON from which `javaValueFromJson` restores it. */
 import { types } from 'node:util'
+import { findDistantTime, listJavaEntries } from '../codecs/origins.ts'
 import { toPublicError } from '../errors.ts'
 import { exceptionToWire, JavaException } from '../java-exception.ts'
-import { isPlainObject, resolveJavaType, type JavaFields, type JavaType } from '../java-type.ts'
+import { findJavaMember, isPlainObject, resolveJavaType } from '../java-type.ts'
+import type { JavaFields, JavaType } from '../java-type.ts'
 import { java } from '../java.ts'
 import type { HessianLimits } from '../limits.ts'
 import { decodeHessian } from '../reader.ts'
@@ -51,8 +53,9 @@ function convert(value: {}, type: JavaType, traversal: Traversal): unknown {
   if (kind === 'object') return untypedToJson(value, traversal)
   if (kind === 'bean') return beanToJson(object, type, traversal)
   if (kind === 'subclasses') {
-    const member = type.members?.find(({ className }) => className === object['$class']) as JavaType
-    return { $class: member.className, ...beanToJson(object, member, traversal) }
+    const { $class } = object
+    const fields = beanToJson(object, findJavaMember(type, $class) as JavaType, traversal)
+    return $class === undefined ? fields : { $class, ...fields }
   }
   if (kind === 'map') return mapToJson(value, key, element, traversal)
   if (type.element === undefined) return scalarToJson(value)
@@ -63,7 +66,7 @@ function scalarToJson(value: unknown): unknown {
   if (typeof value === 'bigint') return String(value)
   if (Object.is(value, -0)) return '-0'
   if (typeof value === 'number' && !Number.isFinite(value)) return String(value)
-  if (types.isDate(value)) return value.toISOString()
+  if (types.isDate(value)) return findDistantTime(value)?.toString() ?? value.toISOString()
   return types.isUint8Array(value) ? toBase64(value) : value
 }
 
@@ -93,9 +96,7 @@ function exceptionToJson(exception: JavaException, type: JavaType, traversal: Tr
 
 /** Returns an object if that keeps the keys and their order, and otherwise an array of pairs. */
 function mapToJson(map: {}, key: JavaType, element: JavaType, traversal: Traversal): unknown {
-  const entries = types.isMap(map)
-    ? [...map]
-    : Object.entries(map).filter(([, value]) => value !== undefined)
+  const entries = types.isMap(map) ? [...map] : listJavaEntries(map)
   if (entries.every(([name]) => typeof name === 'string' && !/^(\d+|\$.*)$/s.test(name))) {
     const fields = entries as [string, unknown][]
     return traversal.mapFields(fields, (value) => toJson(value, element, traversal))

@@ -1,10 +1,13 @@
 /** Converts an untyped Java value for code that expects what `JSON.parse` returns. */
 import { types } from 'node:util'
+import { ListCodec, MapCodec } from '../codecs/declared-collections.ts'
+import { findDistantTime } from '../codecs/origins.ts'
+import { findReplacedKind } from '../codecs/replaced-collections.ts'
 import { plainWriter, untypedCodec } from '../codecs/untyped.ts'
 import { refuse, toPublicError } from '../errors.ts'
 import { JavaException } from '../java-exception.ts'
 import { isPlainObject, type Codec, type JavaObject, type JavaType } from '../java-type.ts'
-import { resolveLimits, type HessianLimits } from '../limits.ts'
+import type { HessianLimits } from '../limits.ts'
 import { findSimpleJavaType, simpleTypes } from '../simple-types.ts'
 import { Input } from '../stream/input.ts'
 import { encodeHessian } from '../writer.ts'
@@ -53,23 +56,43 @@ function convert(value: unknown, traversal: Traversal): unknown {
   }
   if (typeof value !== 'object' || value === null) return value
   if (Array.isArray(value)) return mapItems(value, convertPart)
-  if (types.isDate(value)) return value.toISOString()
+  if (types.isDate(value)) {
+    const distantMs = findDistantTime(value)
+    return distantMs === undefined ? value.toISOString() : formatDistant(distantMs, traversal)
+  }
   if (types.isUint8Array(value)) return toBase64(value)
   if (types.isMap(value)) return traversal.mapFields(toNamedEntries(value), convertPart)
   if (value instanceof JavaException) {
     return convert({ ...value.fields, message: value.javaMessage }, traversal)
   }
-  if (isPlainObject(value) && Object.hasOwn(value, '$')) return convert(value['$'], traversal)
   const { $class: className = '', ...fields } = value as Partial<JavaObject>
-  const type = findValueClass(className)
-  if (type === undefined) return traversal.mapFields(Object.entries(fields), convertPart)
-  return convert(readAs(type, value, traversal), traversal)
+  if (isPlainObject(value) && Object.hasOwn(value, '$')) {
+    const content = value['$']
+    const isDistantDate = className === 'java.util.Date' && typeof content === 'bigint'
+    return isDistantDate ? formatDistant(content, traversal) : convert(content, traversal)
+  }
+  const replacedKind = findReplacedKind(className)
+  const codec = replacedKind ? collectionCodecs[replacedKind] : findValueClass(className)?.codec
+  if (codec === undefined) return traversal.mapFields(Object.entries(fields), convertPart)
+  return convert(readAs(codec, value, traversal), traversal)
 }
 
-function readAs(type: JavaType, value: object, traversal: Traversal): unknown {
-  const bytes = encodeHessian(value, 'sofa4')
+const collectionCodecs = {
+  list: new ListCodec('java.util.List', untypedCodec),
+  map: new MapCodec('java.util.Map', { key: untypedCodec, element: untypedCodec }, false),
+}
+
+/** An `Instant` has the range that a `Date` lacks. */
+function formatDistant(timeMs: bigint, traversal: Traversal): unknown {
+  const millis = ((timeMs % 1000n) + 1000n) % 1000n
+  const fields = { seconds: (timeMs - millis) / 1000n, nanos: Number(millis) * 1e6 }
+  return convert({ $class: 'com.caucho.hessian.io.java8.InstantHandle', ...fields }, traversal)
+}
+
+function readAs(codec: Codec, value: object, traversal: Traversal): unknown {
+  const bytes = encodeHessian(value, 'sofa4', undefined, traversal.limits)
   traversal.countBytes(bytes.length)
-  return type.codec.read(new Input(bytes, 0, bytes.length, 'sofa4', resolveLimits(undefined)))
+  return codec.read(new Input(bytes, 0, bytes.length, 'sofa4', traversal.limits))
 }
 
 function findValueClass(className: string): JavaType | undefined {
@@ -82,8 +105,8 @@ function findValueClass(className: string): JavaType | undefined {
 function toNamedEntries(map: ReadonlyMap<unknown, unknown>): Map<string, unknown> {
   const entries = new Map<string, unknown>()
   for (const [key, value] of map) {
-    const name =
-      typeof key === 'object' ? undefined : String(key as string | number | bigint | boolean)
+    const isScalar = typeof key !== 'object' || key === null
+    const name = isScalar ? String(key as string | number | bigint | boolean | null) : undefined
     if (name === undefined || entries.has(name)) {
       throw refuse(map, 'one of its keys cannot be the name of a property; declare the Java type')
     }

@@ -4,18 +4,18 @@ import { setProperty } from '../java-type.ts'
 import { limitExceeded, resolveLimits, type HessianLimits, type Limits } from '../limits.ts'
 
 export class Traversal {
-  readonly #limits: Limits
+  readonly limits: Limits
   readonly #ancestors = new Set<object>()
   #elements = 0
   #bytes = 0
 
   constructor(limits: HessianLimits | undefined) {
-    this.#limits = resolveLimits(limits)
+    this.limits = resolveLimits(limits)
   }
 
   /** Counts `value`, and calls `convert` while `value` is an ancestor. */
   visit(value: unknown, convert: () => unknown): unknown {
-    const limits = this.#limits
+    const limits = this.limits
     if (++this.#elements > limits.maxElements) throw limitExceeded(limits, 'maxElements')
     if (typeof value !== 'object' || value === null) return this.#count(convert())
     if (this.#ancestors.has(value)) throw new Refusal('contains itself, which JSON cannot express')
@@ -36,7 +36,7 @@ export class Traversal {
 
   countBytes(size: number): void {
     this.#bytes += size
-    if (this.#bytes > this.#limits.maxBytes) throw limitExceeded(this.#limits, 'maxBytes')
+    if (this.#bytes > this.limits.maxBytes) throw limitExceeded(this.limits, 'maxBytes')
   }
 
   #count<Result>(result: Result): Result {

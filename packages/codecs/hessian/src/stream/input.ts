@@ -109,10 +109,10 @@ export class Input extends ScalarInput {
   readShared(token: number, decoder: Decoder): unknown {
     if (token === Token.reference) {
       const slot = this.#readReference()
-      return this.#findValue(slot, decoder) ?? this.#replay(slot, decoder)
+      return this.findValue(slot, decoder) ?? this.#replay(slot, decoder)
     }
     if (this.#nextSlot === this.#references.length || token < Token.list) return undefined
-    const value = this.#findValue(this.#nextSlot, decoder)
+    const value = this.findValue(this.#nextSlot, decoder)
     if (value !== undefined) this.skip()
     return value
   }
@@ -128,7 +128,8 @@ export class Input extends ScalarInput {
     return index * 3
   }
 
-  #findValue(slot: number, decoder: Decoder): unknown {
+  /** The value that `decoder` has stored with {@link remember}, if any. */
+  findValue(slot: number, decoder: Decoder): unknown {
     if (this.#references[slot + 1] === decoder) return this.#references[slot + 2]
     return this.#otherValues?.get(decoder)?.get(slot)
   }
