@@ -1,4 +1,4 @@
-// covers: rpc bolt dubbo grpc hessian protobuf java/dubbo java/hessian java/shared java/sofarpc java/transactions
+// covers: rpc bolt dubbo grpc hessian protobuf java/dubbo java/hessian java/libraries java/shared java/sofarpc java/transactions
 /** `npm run interop -- rpc`: calls in both directions with SOFARPC, Dubbo and gRPC. */
 import type { Suite } from '@settee/interop/suite'
 
@@ -9,11 +9,15 @@ export const testSets: Suite['testSets'] = {
   triple: () => import('./rpc/triple/test-set.ts'),
   grpc: () => import('./rpc/grpc/run.ts'),
   contract: () => import('./rpc/contract/run.ts'),
+  libraries: () => import('./rpc/contract/libraries.ts'),
   dubbo: () => import('./rpc/dubbo/run.ts'),
   transactions: () => import('@settee/interop/rpc-transactions'),
 }
 
-/** `.ci/run` has its own step for the shop, because its purchases time out beside other JVMs. */
+/**
+ * `.ci/run` has its own step for the shop, because its purchases time out beside other JVMs.
+ * `npm test` replays the bytes that `libraries` has recorded.
+ */
 export const shortTestSets: readonly string[] = Object.keys(testSets).filter(
-  (name) => name !== 'shop',
+  (name) => name !== 'shop' && name !== 'libraries',
 )

@@ -34,11 +34,14 @@ export const shopContract = defineContract('shop.api.Shop', {
   chat: javaMethod({ parameters: [text], returns: java.Long, streams: 'both' }),
 })
 
-// An import would read neither the subclasses of a concrete class nor the fields of a returned exception.
+// An import would give other types for these, such as an untyped returned exception.
 const base = java.bean('shop.Event', { id: java.long })
 const events = java.subclasses('shop.Event', [base, java.bean('shop.Paid', { ...base.fields, text })])
+const reason = java.enum('shop.StockReason', ['SOLD_OUT'])
+const reasons = java.subclasses('shop.Reason', [java.enumObject('shop.StockReason', reason)])
 export const unimportedContract = defineContract('Events', {
   fail: javaMethod({ parameters: [events], returns: java.exception('shop.SoldOut', { text }) }),
+  explain: javaMethod({ parameters: [reason, java.withSubclasses(base, [])], returns: reasons }),
 })
 `
 

@@ -4,7 +4,7 @@ import { dirname } from 'node:path'
 import { print } from '@settee/boot/internal/cli'
 import { messageOf, readTextFile } from '@settee/kit/internal'
 import { contractToolError } from './errors.ts'
-import { generatedMark } from './source-text.ts'
+import { generatedMark, remarkMark } from './source-text.ts'
 
 /** Undefined if the file does not exist. A file that is unreadable is an error. */
 export function readEarlier(path: string): string | undefined {
@@ -15,7 +15,7 @@ export function readEarlier(path: string): string | undefined {
 export function updateFiles(texts: ReadonlyMap<string, string>, isCheck: boolean): void {
   const changes = [...texts]
     .map(([path, text]) => ({ path, text, earlier: readEarlier(path) }))
-    .filter(({ text, earlier }) => earlier === undefined || toTokens(earlier) !== toTokens(text))
+    .filter(({ text, earlier }) => earlier === undefined || !isSame(earlier, text, isCheck))
   if (changes.length === 0) {
     return print(`${texts.size === 1 ? [...texts.keys()].join() : 'Each file'} is up to date.`)
   }
@@ -42,6 +42,13 @@ export function updateFiles(texts: ReadonlyMap<string, string>, isCheck: boolean
     }
     print(`Wrote ${path}`)
   }
+}
+
+/** A check accepts a file that has no remarks at all, because its contract is the same. */
+function isSame(earlier: string, text: string, isCheck: boolean): boolean {
+  const ignoresRemarks = isCheck && !earlier.includes(remarkMark)
+  const lines = text.split('\n').filter((line) => !(ignoresRemarks && line.startsWith(remarkMark)))
+  return toTokens(earlier) === toTokens(lines.join('\n'))
 }
 
 /** Drops what a formatter or a checkout on Windows changes: spaces, quotes and separators. */

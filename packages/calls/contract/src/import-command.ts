@@ -13,7 +13,15 @@ import { splitList, type importOptions } from './options.ts'
 
 type Options = Config<typeof importOptions>
 
-const javaOptions = ['non-null', 'methods', 'untyped', 'idempotent', 'service-version', 'unique-id']
+const javaOptions = [
+  'non-null',
+  'exact-maps',
+  'methods',
+  'untyped',
+  'idempotent',
+  'service-version',
+  'unique-id',
+]
 
 export async function runImport(words: readonly string[], options: Options): Promise<void> {
   const isPath = (word: string, index: number): boolean =>
@@ -75,6 +83,7 @@ function generateFromJava(
   using classPath = new ClassPath(paths)
   const model = readServices(classPath, names, {
     isNonNull: options['non-null'],
+    hasExactMaps: options['exact-maps'],
     untyped: splitList(options.untyped),
     ...(options.methods !== '' && { methods: splitList(options.methods) }),
   })
@@ -82,7 +91,8 @@ function generateFromJava(
   const methodNames = model.services.flatMap(({ methods }) => methods.map(({ name }) => name))
   const unknownName = idempotent.find((name) => !methodNames.includes(name))
   if (unknownName !== undefined) throw usageError(`--idempotent: "${unknownName}" is not a method`)
-  for (const remark of model.remarks) printError(remark)
+  // A check compares the remarks with those in the file.
+  if (!options.check) for (const remark of model.remarks) printError(remark)
   return writeTypeScript(model, { version, uniqueId, idempotent, earlierSource })
 }
 

@@ -17,11 +17,12 @@ const include = textOption('Folders with the imports of a .proto file, comma-sep
 
 export const importOptions: Options<
   'out' | 'methods' | 'untyped' | 'idempotent' | 'service-version' | 'unique-id' | 'include',
-  'check' | 'non-null'
+  'check' | 'non-null' | 'exact-maps'
 > = {
   out: textOption('The file to write, or - to print it. Default: named after the input.'),
   check,
   'non-null': booleanOption('Do not allow null for Java types that have no annotation.'),
+  'exact-maps': booleanOption('Import a Java map with string keys as a Map, not as an object.'),
   methods: textOption('The Java methods to import, comma-separated. Default: all.'),
   untyped,
   idempotent: textOption('The Java methods that may be retried, comma-separated.'),

@@ -116,10 +116,10 @@ test('import and export replace only generated files, and keep the keys of metho
   const path = project.write('src/orders.ts', 'export const mine = 1\n')
   await assertFails(project.settee(words), 1, /Settee did not generate it/)
   project.write('src/orders.ts', '')
-  await assertPrints(project.settee(words), 'Wrote src/orders.ts\n')
+  assert.equal((await project.settee(words)).stdout, 'Wrote src/orders.ts\n')
   project.write('src/orders.ts', readFileSync(path, 'utf8').replace('count_void:', 'countAll:'))
   const options = ['--service-version', '2.0', '--unique-id', 'blue', '--idempotent', 'count']
-  await assertPrints(project.settee([...words, ...options]), 'Wrote src/orders.ts\n')
+  assert.equal((await project.settee([...words, ...options])).stdout, 'Wrote src/orders.ts\n')
   const pattern =
     /countAll: javaMethod\({[^}]*isIdempotent: true.*version: '2\.0', uniqueId: 'blue'/s
   assert.match(readFileSync(path, 'utf8'), pattern)

@@ -1,5 +1,5 @@
 /** The Java types that need no declaration: primitives, boxes and the value classes of the JDK. */
-import { utilDateCodec } from './codecs/dates.ts'
+import { declaredDateCodec } from './codecs/dates.ts'
 import * as scalars from './codecs/scalars.ts'
 import { timeTypes, type TimeTypes } from './codecs/time.ts'
 import {
@@ -58,7 +58,7 @@ export const simpleTypes: SimpleTypes = {
   string: stringType,
   chars: valueType('[C', scalars.stringCodec),
   bytes: valueType('[B', scalars.bytesCodec),
-  date: valueType('java.util.Date', utilDateCodec),
+  date: valueType('java.util.Date', declaredDateCodec),
   sqlDate: holder('java.sql.Date', 'value', scalars.dateCodec),
   sqlTime: holder('java.sql.Time', 'value', scalars.dateCodec),
   sqlTimestamp: holder('java.sql.Timestamp', 'value', scalars.dateCodec),

@@ -6,6 +6,7 @@ import type { Signature, TypeParameter, TypeUse } from './signature.ts'
 export const accessFlags = {
   public: 0x1,
   static: 0x8,
+  final: 0x10,
   /** On a field. */
   transient: 0x80,
   interface: 0x200,

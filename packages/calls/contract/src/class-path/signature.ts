@@ -9,6 +9,8 @@ export interface TypeUse {
   readonly parts: readonly TypeUse[]
   /** Undefined unless an annotation declares it. */
   isNullable?: boolean
+  /** What Java says about the type beyond this description. */
+  readonly loss?: 'lowerBound' | 'furtherBounds' | 'recursiveBound' | 'outerVariable'
 }
 
 export interface TypeParameter {
@@ -61,9 +63,10 @@ export function parseSignature(text: string): Signature {
     if (skip('L')) return readClass(depth)
     if (skip('[')) return { kind: 'array', name: '', parts: [readType(depth + 1)] }
     if (skip('+')) return { kind: 'wildcard', name: '', parts: [readType(depth + 1)] }
+    if (skip('*')) return { kind: 'wildcard', name: '', parts: [] }
     // A lower bound does not limit the values that Java may send.
-    if (skip('*') || (skip('-') && readType(depth + 1))) {
-      return { kind: 'wildcard', name: '', parts: [] }
+    if (skip('-') && readType(depth + 1)) {
+      return { kind: 'wildcard', name: '', parts: [], loss: 'lowerBound' }
     }
     const isVariable = skip('T')
     const name = isVariable ? readName() : primitiveByLetter.get(text[at] ?? '')
@@ -77,7 +80,11 @@ export function parseSignature(text: string): Signature {
       const name = readName()
       const bounds: TypeUse[] = []
       while (skip(':')) if (text[at] !== ':') bounds.push(readType(0))
-      typeParameters.push({ name, bound: bounds[0] ?? classUse('java.lang.Object') })
+      const bound = bounds[0] ?? classUse('java.lang.Object')
+      typeParameters.push({
+        name,
+        bound: bounds.length > 1 ? { ...bound, loss: 'furtherBounds' } : bound,
+      })
     }
   }
   const parameters: TypeUse[] = []

@@ -97,8 +97,8 @@ function collectClasses(signatures: readonly JavaSignature[]): Map<string, JavaT
   for (const [className, all] of typesByClass) {
     // A base class may also be one of its own subclasses.
     const others = all.filter(({ kind }) => kind !== 'subclasses' || !all.some((one) => one.fields))
-    const describe = ({ kind, fields = {}, names = [] }: JavaType): string =>
-      [kind, ...Object.keys(fields).toSorted(), ...names].join()
+    const describe = ({ kind, fields = {}, names }: JavaType): string =>
+      (names === undefined ? [kind, ...Object.keys(fields).toSorted()] : ['enum', ...names]).join()
     if (new Set(others.map(describe)).size > 1) throw conflict(className)
   }
   return typesByClass
@@ -114,15 +114,9 @@ function writeClass(
   typesByClass: ReadonlyMap<string, readonly JavaType[]>,
 ): string[] {
   const column = types.filter(({ fields }) => fields !== undefined)
-  const { kind, className, names = [] } = column[0] ?? types[0]!
+  const { kind, className, names } = column[0] ?? types[0]!
   const { simpleName } = file
   if (kind === 'exception') return writeException(file, column)
-  if (kind === 'enum') {
-    const constants = names.map(
-      (name) => `  ${checkJavaName(name, `a constant of "${className}"`)},`,
-    )
-    return [`public enum ${simpleName} {`, ...constants, '}']
-  }
   if (kind in collectionParents) {
     const variables = kind === 'map' ? '<K, E>' : '<E>'
     const parent = file.name(collectionParents[kind]!) + variables
@@ -140,6 +134,13 @@ function writeClass(
     .map((all) => all[0]!.className)
     .filter((name) => name !== superclass?.className)
     .map((name) => file.name(name))
+  if (names !== undefined) {
+    const constants = names.map(
+      (name) => `  ${checkJavaName(name, `a constant of "${className}"`)},`,
+    )
+    const implemented = interfaces.length === 0 ? '' : ` implements ${interfaces.join(', ')}`
+    return [`public enum ${simpleName}${implemented} {`, ...constants, '}']
+  }
   const extension = superclass === undefined ? '' : ` extends ${file.name(superclass.className)}`
   const parents = `${extension} implements ${[...interfaces, serializable].join(', ')}`
   return [

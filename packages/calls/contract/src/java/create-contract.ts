@@ -2,6 +2,7 @@
 import {
   findSimpleJavaType,
   java,
+  type JavaBeanType,
   type JavaException,
   type JavaType,
 } from '@settee/hessian/internal'
@@ -40,10 +41,20 @@ export function createContract(model: JavaModel, service: ServiceModel): Contrac
     if (kind === 'array') return java.array(first)
     return java.lazy(() => declaredTypes.get(keyOf(shape))!)
   }
-  const declare = ({ declaration, fields }: Instance): JavaType => {
-    const { kind, className, constants, subclasses } = declaration
+  const createMember = (shape: Shape): JavaType => {
+    const type = declaredTypes.get(keyOf(shape))!
+    return type.kind === 'enum' ? java.enumObject(shape.name, type as JavaType<string>) : type
+  }
+  const declare = ({ declaration, fields, subclasses }: Instance): JavaType => {
+    const { kind, className, constants } = declaration
     if (kind === 'enum') return java.enum(className, constants)
-    if (kind === 'subclasses') return java.subclasses(className, () => subclasses.map(createType))
+    if (kind === 'subclasses') return java.subclasses(className, () => subclasses.map(createMember))
+    if (kind === 'withSubclasses') {
+      return java.lazy(() => {
+        const [base, ...members] = subclasses.map(createMember)
+        return java.withSubclasses(base as JavaBeanType, members)
+      })
+    }
     const entries = fields.map(({ name, shape }) => [name, createType(shape)] as const)
     if (kind === 'exception') return java.exception(className, Object.fromEntries(entries))
     return java.bean(className, Object.fromEntries(entries))

@@ -3,6 +3,7 @@ import type { ClassFile } from '../class-path/class-file.ts'
 import { classUse, type TypeParameter, type TypeUse } from '../class-path/signature.ts'
 
 export type Bindings = ReadonlyMap<string, TypeUse>
+export type FindClass = (name: string) => ClassFile | undefined
 
 /** A class or one of its parents, with the types that its variables have in that class. */
 export interface Ancestor {
@@ -13,13 +14,25 @@ export interface Ancestor {
 }
 
 export const objectUse: TypeUse = classUse('java.lang.Object')
+const recursiveUse: TypeUse = { ...objectUse, loss: 'recursiveBound' }
+
+/** The class with its own variables as arguments, such as `Page<T>`. */
+export function toGenericUse({ name, typeParameters }: ClassFile): TypeUse {
+  const toVariable = (one: TypeParameter): TypeUse => ({
+    kind: 'variable',
+    name: one.name,
+    parts: [],
+  })
+  return classUse(name, ...typeParameters.map(toVariable))
+}
 
 /** A variable without a binding, such as one of an enclosing class, becomes `Object`. */
 export function substitute(use: TypeUse, bindings: Bindings): TypeUse {
   if (use.kind !== 'variable') {
     return { ...use, parts: use.parts.map((part) => substitute(part, bindings)) }
   }
-  const { isNullable: isArgumentNullable, ...argument } = bindings.get(use.name) ?? objectUse
+  const bound = bindings.get(use.name) ?? { ...objectUse, loss: 'outerVariable' }
+  const { isNullable: isArgumentNullable, ...argument } = bound
   const isNullable = use.isNullable ?? isArgumentNullable
   return isNullable === undefined ? argument : { ...argument, isNullable }
 }
@@ -38,8 +51,11 @@ export function bind(
   for (const [index, { name, bound }] of parameters.entries()) {
     const given = typeArguments[index]
     const argument = given?.kind === 'wildcard' ? given.parts[0] : given
-    // A bound that refers to these parameters, as in `T extends Node<T>`, has no finite form.
-    bindings.set(name, argument ?? (mentions(bound, names) ? objectUse : substitute(bound, outer)))
+    // A bound that refers to its own parameter, as in `T extends Node<T>`, has no finite form.
+    const isRecursive = mentions(bound, names.slice(index))
+    const upperBound = isRecursive ? recursiveUse : substitute(bound, bindings)
+    const lostBound = given?.loss === undefined ? upperBound : { ...upperBound, loss: given.loss }
+    bindings.set(name, argument ?? lostBound)
   }
   return bindings
 }
@@ -58,10 +74,7 @@ export function erase(use: TypeUse, parameters: readonly TypeParameter[] = []): 
 }
 
 /** Lists a class and all its parents, each once, and the nearest first. */
-export function listAncestors(
-  start: TypeUse,
-  findClass: (name: string) => ClassFile | undefined,
-): Ancestor[] {
+export function listAncestors(start: TypeUse, findClass: FindClass): Ancestor[] {
   const uses = new Map([[start.name, start]])
   const ancestors: Ancestor[] = []
   for (const use of uses.values()) {

@@ -31,7 +31,11 @@ test('an interface becomes the recorded contract', () => {
 
 test('the source declares what the run-time contract has, also with reserved names', async () => {
   using project = new Project()
-  for (const model of [read('OrderService'), read('Names', { isNonNull: true })]) {
+  for (const model of [
+    read('OrderService'),
+    read('Names', { isNonNull: true }),
+    read('Generics'),
+  ]) {
     const path = project.write(`${model.services[0]!.className}.ts`, writeTypeScript(model))
     assert.deepEqual(describeContract((await loadContracts(path))[0]!), describe(model))
   }
@@ -62,6 +66,49 @@ test('a declared exception has typed fields, or only its name if its class is mi
   const model = read('OrderService', {}, project.write('api.jar', writeZip(classes)))
   assert.match(describeAll(model), /OutOfStockException$/m)
   assert.match(model.remarks.join(), /fields of "com\.acme\.OutOfStockException" are untyped/)
+})
+
+test('type arguments reach the subclasses of an interface, in any order', () => {
+  const { slice, bounded } = describe(read('Generics', { isNonNull: true }))
+  const item = 'com.acme.Generics$Item<price: java.math.BigDecimal>'
+  assert.ok(slice!.includes(`LastChunk<items: java.util.List<${item}>, previous: `))
+  assert.ok(slice!.includes(`Swapped<entries: java.util.Map<java.lang.Long, ${item}>>`))
+  assert.equal(bounded, `bounded(): java.util.List<${item}>`)
+})
+
+test('a map is a Map if its class has an order, and its keys allow null if its class does', () => {
+  const describeKeys = (options: ReadOptions): string[] =>
+    describe(read('Generics', options))['maps']!.match(/(?<=<)[\w.?]+/g)!
+  const others = ['java.lang.String?', 'java.lang.String', 'java.lang.Long?']
+  assert.deepEqual(describeKeys({}), ['plain', ...others])
+  assert.deepEqual(describeKeys({ hasExactMaps: true }), ['java.lang.String?', ...others])
+})
+
+test('what an import drops is named by member, in its remarks and in the source', () => {
+  const model = read('Generics')
+  const members = model.remarks.map((remark) =>
+    remark
+      .split('\n  ')
+      .slice(1)
+      .map((line) => /^com\.acme\.Generics(\S+)/.exec(line)![1])
+      .join(),
+  )
+  assert.deepEqual(members, [
+    '$CodeList,$Exotic',
+    '$Account.parent',
+    ...Array.from({ length: 3 }, () => '.replaced'),
+    '.intersected',
+    '.node',
+    '$Outer$Inner.value',
+    '$Nested',
+    '.replaced',
+    '.maps',
+  ])
+  const source = writeTypeScript(model)
+  for (const line of model.remarks.join('\n').split('\n')) {
+    assert.ok(source.includes(`// NOTE ${line}\n`), line)
+  }
+  assert.deepEqual(read('Generics', { methods: ['bounded'] }).remarks, [])
 })
 
 test('a Java source file is refused with what to give instead', () => {
@@ -133,7 +180,7 @@ test('a wrong name is answered with the right ones', () => {
   using classPath = new ClassPath([fixtureJar])
   assert.deepEqual(
     listInterfaces(classPath).map(({ name }) => name.replace('com.acme.', '')),
-    ['Difficult', 'Names', 'OrderService', 'Paged', 'Repository'],
+    ['Difficult', 'Generics', 'Names', 'OrderService', 'Paged', 'Repository'],
   )
   assert.throws(() => readServices(classPath, ['OrderService']), /mean com\.acme\.OrderService\?/)
   assert.throws(() => read('Order'), /it is a class, not an interface/)

@@ -8,6 +8,18 @@ export const untypedJdkClasses: readonly string[] = [
   'java.io.Serializable',
 ]
 
+/** The constants of the JDK's enums that appear in service interfaces. */
+export const jdkEnums: ReadonlyMap<string, readonly string[]> = new Map(
+  Object.entries({
+    'java.math.RoundingMode': 'UP DOWN CEILING FLOOR HALF_UP HALF_DOWN HALF_EVEN UNNECESSARY',
+    'java.time.DayOfWeek': 'MONDAY TUESDAY WEDNESDAY THURSDAY FRIDAY SATURDAY SUNDAY',
+    'java.time.Month':
+      'JANUARY FEBRUARY MARCH APRIL MAY JUNE JULY AUGUST SEPTEMBER OCTOBER NOVEMBER DECEMBER',
+    'java.util.concurrent.TimeUnit':
+      'NANOSECONDS MICROSECONDS MILLISECONDS SECONDS MINUTES HOURS DAYS',
+  }).map(([className, constants]) => [className, constants.split(' ')]),
+)
+
 /** Dubbo's callback for the messages of a stream. */
 export const streamObserver = 'org.apache.dubbo.common.stream.StreamObserver'
 /** With SOFARPC's counterpart. */

@@ -20,6 +20,8 @@ export interface Shape {
   readonly parts: readonly Shape[]
   /** Undefined if the default applies. */
   readonly isNullable: boolean | undefined
+  /** True for a class that is not abstract, together with its subclasses. */
+  readonly hasSubclasses?: boolean
 }
 
 export interface Field {
@@ -30,10 +32,11 @@ export interface Field {
 
 /** A class that the contract declares. */
 export interface Declaration {
-  readonly kind: 'bean' | 'enum' | 'subclasses' | 'exception'
+  /** The first subclass of a `withSubclasses` is the class itself. */
+  readonly kind: 'bean' | 'enum' | 'subclasses' | 'withSubclasses' | 'exception'
   readonly className: string
   readonly isDeprecated: boolean
-  /** Only those that a field uses. */
+  /** Only those that a field uses, also of a subclass. */
   readonly variables: readonly string[]
   readonly fields: Field[]
   readonly constants: readonly string[]
@@ -46,6 +49,8 @@ export interface Instance {
   readonly declaration: Declaration
   /** Without variables. */
   readonly fields: readonly Field[]
+  /** Without variables. */
+  readonly subclasses: readonly Shape[]
 }
 
 export interface MethodModel {
@@ -78,13 +83,19 @@ export interface JavaModel {
   /** By {@link keyOf}. Each comes after those that it uses, except in a cycle. */
   readonly instances: ReadonlyMap<string, Instance>
   readonly isNullableByDefault: boolean
-  /** What was left out, for the user. */
+  /** What was left out, for the user. A remark may have several lines. */
   readonly remarks: readonly string[]
 }
 
 /** Identifies an instance. The nullability of the instance itself is not part of it. */
-export function keyOf({ kind, name, parts }: Shape): string {
-  return `${kind} ${name}<${parts.map((part) => `${part.isNullable} ${keyOf(part)}`).join()}>`
+export function keyOf(shape: Shape): string {
+  const parts = shape.parts.map((part) => `${part.isNullable} ${keyOf(part)}`)
+  return `${shape.kind} ${declarationKeyOf(shape)}<${parts.join()}>`
+}
+
+/** Identifies the declaration of a declared class. No class name has a semicolon. */
+export function declarationKeyOf(shape: Pick<Shape, 'name' | 'hasSubclasses'>): string {
+  return shape.hasSubclasses === true ? `${shape.name};subclasses` : shape.name
 }
 
 /** Whether the type needs `java.nullable`. `java.object` includes null by itself. */

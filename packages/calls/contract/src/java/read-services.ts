@@ -16,6 +16,8 @@ export interface ReadOptions {
   readonly isNonNull?: boolean
   /** Classes whose values are read and written without a type. Default: none. */
   readonly untyped?: readonly string[]
+  /** Whether a map with string keys is a `Map`, not a plain object. Default false. */
+  readonly hasExactMaps?: boolean
   /** The Java names of the methods to read. Default: all. */
   readonly methods?: readonly string[]
 }
@@ -32,16 +34,34 @@ export function readServices(
   interfaceNames: readonly string[],
   options: ReadOptions = {},
 ): JavaModel {
-  const types = new TypeReader(classPath, options.untyped ?? [])
-  const remarks: string[] = []
+  const { untyped = [], hasExactMaps = false } = options
+  const omittedSubclasses = new Map<string, string>()
+  for (;;) {
+    const omittedCount = omittedSubclasses.size
+    const types = new TypeReader(classPath, { untyped, hasExactMaps, omittedSubclasses })
+    const model = readModel(classPath, interfaceNames, options, types)
+    if (omittedSubclasses.size > omittedCount) continue
+    if (types.problems.size > 0) throw describeProblems(types.problems)
+    return model
+  }
+}
+
+function readModel(
+  classPath: ClassPath,
+  interfaceNames: readonly string[],
+  options: ReadOptions,
+  types: TypeReader,
+): JavaModel {
   const allNames = new Set<string>()
   const services = interfaceNames.map((name): ServiceModel => {
     const { name: className, isDeprecated } = findInterface(classPath, name)
     const methods = new Map<string, MethodModel>()
     for (const { use, file, bindings } of listNearestFirst(classPath, className)) {
       if (file === undefined && !isJdkClass(use.name)) types.reportMissing(use.name, className)
-      else if (file === undefined && !methodlessParents.test(use.name)) {
-        remarks.push(`the methods that "${className}" inherits from "${use.name}" are left out`)
+      if (file === undefined && !methodlessParents.test(use.name)) {
+        types.remarks.addMessage(
+          `the methods that "${className}" inherits from "${use.name}" are left out`,
+        )
       }
       for (const method of file?.methods.filter(isCallable) ?? []) {
         allNames.add(method.name)
@@ -55,13 +75,12 @@ export function readServices(
     }
     return { className, isDeprecated, methods: [...methods.values()] }
   })
-  if (types.problems.size > 0) throw describeProblems(types.problems)
   const unknownName = options.methods?.find((name) => !allNames.has(name))
-  if (unknownName !== undefined) {
+  if (unknownName !== undefined && types.problems.size === 0) {
     const problem = `there is no method "${unknownName}"; the methods are ${[...allNames].join(', ')}`
     throw badInput(interfaceNames.join(', '), problem)
   }
-  remarks.push(...types.remarks)
+  const remarks = types.remarks.list()
   const isNullableByDefault = options.isNonNull !== true
   return { services, instances: types.instances, isNullableByDefault, remarks }
 }

@@ -1,9 +1,9 @@
 /** Writes the TypeScript source of the contracts of Java interfaces. */
 import { findSimpleJavaType, java } from '@settee/hessian/internal'
 import { simpleNameOf } from '../class-path/signature.ts'
-import { generatedMark, NameScope, quote, toIdentifier } from '../source-text.ts'
+import { generatedMark, NameScope, quote, remarkMark, toIdentifier } from '../source-text.ts'
 import { chooseKeys } from './method-keys.ts'
-import { isWrappedAsNullable, keyOf } from './model.ts'
+import { declarationKeyOf, isWrappedAsNullable, keyOf } from './model.ts'
 import type { Declaration, Instance, JavaModel, MethodModel, ServiceModel, Shape } from './model.ts'
 
 export interface TypeScriptOptions {
@@ -45,11 +45,12 @@ class TypeScriptWriter {
     'Date JavaBeanType JavaException JavaType Record Set java javaMethod'.split(' '),
   )
   readonly #instancesByDeclaration: Map<Declaration, Instance[]>
-  /** By class name. */
+  /** By {@link declarationKeyOf}. */
   readonly #typeNames = new Map<string, string>()
   /** By the key of the instance. */
   readonly #constantNames = new Map<string, string>()
   readonly #subclassNames: ReadonlySet<string>
+  readonly #enumNames = new Set<string>()
   readonly #writtenKeys = new Set<string>()
   readonly #imports = new Set<string>()
 
@@ -60,9 +61,15 @@ class TypeScriptWriter {
     const declarations = [...this.#instancesByDeclaration.keys()]
     // A class must not have the name of a type variable, which would hide it.
     for (const name of new Set(declarations.flatMap((one) => one.variables))) this.#scope.take(name)
-    const classNames = declarations.map(({ className }) => className).toSorted()
+    const classNames = [...new Set(declarations.map(({ className }) => className))].toSorted()
     for (const [name, shortName] of shortenClassNames(classNames)) {
       this.#typeNames.set(name, this.#scope.take(shortName))
+    }
+    for (const { kind, className: name } of declarations) {
+      if (kind === 'enum') this.#enumNames.add(name)
+      if (kind !== 'withSubclasses') continue
+      const typeName = this.#scope.take(`Any${this.#typeNames.get(name)}`)
+      this.#typeNames.set(declarationKeyOf({ name, hasSubclasses: true }), typeName)
     }
     this.#subclassNames = new Set(
       declarations.flatMap((one) => one.subclasses).map(({ name }) => name),
@@ -79,8 +86,13 @@ class TypeScriptWriter {
       ...this.#model.services.map((service) => this.#writeService(service)),
     ]
     const imports = [...this.#imports].toSorted()
+    // Both JavaScript line separators would end a comment.
+    const remarks = this.#model.remarks
+      .flatMap((remark) => remark.split('\n'))
+      .map((line) => `${remarkMark} ${line.replaceAll(/[\u2028\u2029]/g, ' ')}`)
     const head = [
       `// ${generatedMark} import from Java class files. Edit only the keys of methods.`,
+      ...remarks,
       "import { defineContract } from 'settee/rpc'",
       ...(imports.length === 0 ? [] : [writeList('import {', imports, "} from 'settee/rpc/java'")]),
     ]
@@ -88,23 +100,25 @@ class TypeScriptWriter {
   }
 
   /** Such as `PageOfOrder`. */
-  #describe({ kind, name, parts }: Shape): string {
-    const word =
-      kind === 'declared' ? this.#typeNames.get(name)! : name.replace(/^\[.*|^$/, 'Array')
+  #describe(shape: Shape): string {
+    const { kind, name, parts } = shape
+    const word = kind === 'declared' ? this.#nameOf(shape) : name.replace(/^\[.*|^$/, 'Array')
     const partWords = parts.map((part) => this.#describe(part)).join('And')
     return upperFirst(simpleNameOf(word)) + (partWords && `Of${partWords}`)
   }
 
+  #nameOf(shape: Shape): string {
+    return this.#typeNames.get(declarationKeyOf(shape))!
+  }
+
   #writeDeclaration(declaration: Declaration, instances: readonly Instance[]): string {
-    const { kind, className, variables, isDeprecated } = declaration
-    const name = this.#typeNames.get(className)!
+    const { kind, className, isDeprecated } = declaration
+    const name = this.#nameOf(instances[0]!.shape) + writeTypeParameters(declaration)
     const comment = writeComment(className, isDeprecated, '')
-    if (kind === 'enum' || kind === 'subclasses') {
+    if (kind !== 'bean' && kind !== 'exception') {
       const members = [
         ...declaration.constants.map(quote),
-        ...declaration.subclasses.map(
-          (shape) => `({ $class: ${quote(shape.name)} } & ${this.#writeValueType(shape)})`,
-        ),
+        ...declaration.subclasses.map((shape) => this.#writeMemberValueType(shape, className)),
       ]
       const line = `export type ${name} = ${members.join(' | ') || 'never'}`
       if (line.length <= lineWidth) return comment + line
@@ -118,17 +132,16 @@ class TypeScriptWriter {
       const deprecation = more.isDeprecated ? '  /** @deprecated */\n' : ''
       return `\n${deprecation}  ${key}: ${this.#writeValueType(shape)}`
     })
-    // The compiler accepts an unused variable, as that of a `Class<T>` is, only with an underscore.
-    const shapes = new Set(declaration.fields.map(({ shape }) => shape))
-    for (const { parts } of shapes) for (const part of parts) shapes.add(part)
-    const isUsed = (variable: string): boolean =>
-      shapes.values().some((shape) => shape.kind === 'variable' && shape.name === variable)
-    const names = variables.map((one) => (isUsed(one) ? '' : '_') + toIdentifier(one))
-    const parameters = names.length === 0 ? '' : `<${names.join(', ')}>`
     const body = fields.length === 0 ? '' : `${fields.join('')}\n`
-    if (kind === 'bean') return `${comment}export interface ${name}${parameters} {${body}}`
+    if (kind === 'bean') return `${comment}export interface ${name} {${body}}`
     const head = `export interface ${name} extends ${this.#addImport('type JavaException')}`
     return `${comment}${head} {\n  readonly fields: {${body.replaceAll('\n', '\n  ')}}\n}`
+  }
+
+  #writeMemberValueType(shape: Shape, baseName: string): string {
+    const tag = `$class${shape.name === baseName ? '?' : ''}: ${quote(shape.name)}`
+    const type = this.#writeValueType(shape)
+    return this.#enumNames.has(shape.name) ? `{ ${tag}; name: ${type} }` : `({ ${tag} } & ${type})`
   }
 
   #writeValueType(shape: Shape, isNullable = isWrappedAsNullable(shape, this.#model)): string {
@@ -146,27 +159,39 @@ class TypeScriptWriter {
         this.#writeValueType(part, kind === 'declared' ? !!part.isNullable : undefined),
       )
       .join(', ')
-    if (kind === 'declared') return this.#typeNames.get(name)! + (parts && `<${parts}>`)
+    if (kind === 'declared') return this.#nameOf(shape) + (parts && `<${parts}>`)
     if (kind === 'stringMap') return `Record<string, ${parts}>`
     if (kind === 'set' || kind === 'map') return `${upperFirst(kind)}<${parts}>`
     return parts.endsWith(' | null') ? `(${parts})[]` : `${parts}[]`
   }
 
-  #writeInstance(key: string, { shape, declaration, fields }: Instance): string {
-    const { kind, className, constants, subclasses } = declaration
+  #writeInstance(key: string, { shape, declaration, fields, subclasses }: Instance): string {
+    const { kind, className, constants } = declaration
     const valueType = this.#writeValueType(shape, false)
     // `java.subclasses` takes the value of `$class` from the type of each member.
-    const annotation = this.#subclassNames.has(className)
-      ? `${this.#addImport('type JavaBeanType')}<${valueType}, ${quote(className)}>`
-      : `${this.#addImport('type JavaType')}<${valueType}>`
-    const call = `${this.#addImport('java')}.${kind}(${quote(className)}, `
+    const annotation =
+      kind === 'bean' && this.#subclassNames.has(className)
+        ? `${this.#addImport('type JavaBeanType')}<${valueType}, ${quote(className)}>`
+        : `${this.#addImport('type JavaType')}<${valueType}>`
     const start = `export const ${this.#constantNames.get(key)}: ${annotation} =`
-    const members = subclasses.map((one) => this.#constantNames.get(keyOf(one))!)
+    const members = subclasses.map((one) => {
+      const constant = this.#constantNames.get(keyOf(one))!
+      return this.#enumNames.has(one.name)
+        ? `java.enumObject(${quote(one.name)}, ${constant})`
+        : constant
+    })
+    let call = `${this.#addImport('java')}.${kind}(${quote(className)}, `
+    let end = '])'
+    if (kind === 'withSubclasses') {
+      const isBaseWritten = this.#writtenKeys.has(keyOf(subclasses[0]!))
+      call = `${isBaseWritten ? '' : 'java.lazy(() => '}java.${kind}(${members.shift()}, `
+      if (!isBaseWritten) end += ')'
+    }
     const entries = fields.map((one) => `${writeKey(one.name)}: ${this.#writeJavaType(one.shape)}`)
     this.#writtenKeys.add(key)
     const writeCall = (head: string): string => {
       if (kind === 'enum') return writeList(`${head}[`, constants.map(quote), '])')
-      if (kind === 'subclasses') return writeList(`${head}() => [`, members, '])')
+      if (subclasses.length > 0) return writeList(`${head}() => [`, members, end)
       return writeList(`${head}{`, entries, '})')
     }
     const isLong = start.length + call.length + 2 > lineWidth
@@ -237,6 +262,16 @@ class TypeScriptWriter {
     this.#imports.add(specifier)
     return specifier.replace('type ', '')
   }
+}
+
+/** The compiler accepts an unused variable, as that of a `Class<T>` is, only with an underscore. */
+function writeTypeParameters({ variables, fields, subclasses }: Declaration): string {
+  const shapes = new Set([...fields.map(({ shape }) => shape), ...subclasses])
+  for (const { parts } of shapes) for (const part of parts) shapes.add(part)
+  const isUsed = (variable: string): boolean =>
+    shapes.values().some((shape) => shape.kind === 'variable' && shape.name === variable)
+  const names = variables.map((one) => (isUsed(one) ? '' : '_') + toIdentifier(one))
+  return names.length === 0 ? '' : `<${names.join(', ')}>`
 }
 
 /** For each class, the fewest last parts that tell it from the others, such as `BillingOrder`. */

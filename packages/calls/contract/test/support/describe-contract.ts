@@ -23,7 +23,9 @@ function describe(declared: JavaType, enclosing: readonly string[]): string {
   const { kind, className, key, element, fields = {}, ...type } = resolveJavaType(declared)
   const head = className + (isNullableJavaType(declared) ? '?' : '')
   if (kind === 'bean' && enclosing.includes(className)) return head
-  const inner = (part: JavaType): string => describe(part, [...enclosing, className])
+  // A class with subclasses is also one of its own members.
+  const path = kind === 'bean' ? [...enclosing, className] : enclosing
+  const inner = (part: JavaType): string => describe(part, path)
   const parts = [
     ...(type.isPlainObject === true ? ['plain'] : []),
     ...(type.names ?? []),

@@ -12,7 +12,7 @@ const subclassCodecs = new Map(
   ]),
 )
 
-export const utilDateCodec: Codec = {
+export const declaredDateCodec: Codec = {
   read(input) {
     if (input.peek() === Token.date) return dateCodec.read(input)
     const className = input.peekClass()?.className ?? ''
