@@ -11,7 +11,18 @@ const hostCalls = {
   get_buffer_bytes: 5,
   set_buffer_bytes: 5,
   send_local_response: 8,
+  add_header_map_value: 5,
+  get_header_map_pairs: 3,
+  get_property: 4,
+  set_property: 4,
+  set_effective_context: 1,
+  continue_stream: 1,
+  set_tick_period_milliseconds: 1,
+  define_metric: 4,
   register_shared_queue: 3,
+  enqueue_shared_queue: 3,
+  dequeue_shared_queue: 3,
+  grpc_call: 12,
 }
 
 /** The address and size that a host call has stored at `into`. */
@@ -20,7 +31,7 @@ export const into = '#0 #4'
 
 /**
  * @param callbacks by name without `proxy_on_`, a body that leaves the return value. `#7` is a
- * constant, and `$last` is the third parameter.
+ * constant, `$last` is the third parameter, and `$count` is a global.
  */
 export function assembleFilter(callbacks: Record<string, string>, abi = '0_2_1'): Uint8Array {
   const data: string[] = []
@@ -43,6 +54,9 @@ export function assembleFilter(callbacks: Record<string, string>, abi = '0_2_1')
       .join('\n')}
     ${declare('wasi_unstable', 'fd_write', 4)}
     ${declare('wasi_snapshot_preview1', 'sock_accept', 3)}
+    ${declare('wasi_snapshot_preview1', 'random_get', 2)}
+    (import "env" "proxy_record_metric" (func $record_metric (param i32 i64) (result i32)))
+    (global $count (mut i32) (i32.const 0))
     (memory (export "memory") 2)
     (func (export "proxy_abi_version_${abi}"))
     (func (export "malloc") (param i32) (result i32) (i32.const 4096))

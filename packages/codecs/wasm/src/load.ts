@@ -7,15 +7,22 @@ export interface LoadOptions {
   readonly name: string
   /** The size to which the module's memory may grow. It is rounded down to pages of 64 KiB. */
   readonly maxMemoryBytes: number
+  /** Needed for the option `undoesTraps` of an instance. */
+  readonly exportsGlobals?: boolean
 }
 
 export const wasmPageBytes = 65_536
+/** Each global is exported with this prefix and its index, so that a host can save its value. */
+export const globalPrefix = 'settee.global.'
 
 /** The limit for all tables of a module together. Compilers need one entry for each function pointer. */
 const maxTableEntries = 250_000
+/** V8 allows 100,000 exports. */
+const maxGlobalCount = 50_000
 const maxPages = 65_536
 const header = Buffer.from([0x00, 0x61, 0x73, 0x6d, 0x01, 0x00, 0x00, 0x00])
-const sectionIds = { type: 1, table: 4, memory: 5 }
+const sectionIds = { type: 1, table: 4, memory: 5, global: 6, export: 7 }
+const globalKind = 3
 
 /**
  * Compiles a module whose instances cannot grow beyond `maxMemoryBytes`: `memory.grow` fails there.
@@ -23,7 +30,7 @@ const sectionIds = { type: 1, table: 4, memory: 5 }
  */
 export async function loadModule(bytes: Uint8Array, options: LoadOptions): Promise<WasmModule> {
   try {
-    const module = await webAssembly.compile(withLimits(bytes, options.maxMemoryBytes))
+    const module = await webAssembly.compile(withLimits(bytes, options))
     for (const { module: from, name, kind } of webAssembly.Module.imports(module)) {
       if (kind === 'function') continue
       const imported = JSON.stringify(`${from}.${name}`)
@@ -40,7 +47,8 @@ export async function loadModule(bytes: Uint8Array, options: LoadOptions): Promi
   }
 }
 
-function withLimits(bytes: Uint8Array, maxMemoryBytes: number): Uint8Array<ArrayBuffer> {
+function withLimits(bytes: Uint8Array, options: LoadOptions): Uint8Array<ArrayBuffer> {
+  const { maxMemoryBytes, exportsGlobals = false } = options
   if (!header.subarray(0, 4).equals(bytes.subarray(0, 4))) {
     throw new Error('the file is not WebAssembly')
   }
@@ -49,12 +57,15 @@ function withLimits(bytes: Uint8Array, maxMemoryBytes: number): Uint8Array<Array
     throw new Error('the file is a component or has an unknown version; build a core module')
   }
   const parts: Uint8Array[] = [header]
+  let globalCount = 0
   while (!file.done) {
     const id = file.byte()
     let content = file.take(file.unsigned())
     if (id === sectionIds.type) checkTypes(new Reader(content))
     if (id === sectionIds.table) content = limitTables(new Reader(content))
     if (id === sectionIds.memory) content = limitMemory(new Reader(content), maxMemoryBytes)
+    if (id === sectionIds.global && exportsGlobals) globalCount = new Reader(content).unsigned()
+    if (id === sectionIds.export) content = exportGlobals(new Reader(content), globalCount)
     parts.push(Uint8Array.from([id, ...encodeUnsigned(content.length)]), content)
   }
   return Buffer.concat(parts)
@@ -103,6 +114,16 @@ function limitTables(section: Reader): Uint8Array {
   return Uint8Array.from(content)
 }
 
+function exportGlobals(section: Reader, globalCount: number): Uint8Array {
+  if (globalCount > maxGlobalCount) throw new Error(`it has more than ${maxGlobalCount} globals`)
+  const count = Uint8Array.from(encodeUnsigned(section.unsigned() + globalCount))
+  const added = Array.from({ length: globalCount }, (_, index) => {
+    const name = Buffer.from(globalPrefix + index)
+    return Uint8Array.of(name.length, ...name, globalKind, ...encodeUnsigned(index))
+  })
+  return Buffer.concat([count, section.rest(), ...added])
+}
+
 function readLimits(section: Reader, kind: string): { initial: number; maximum: number } {
   const flags = section.byte()
   if (flags > 1) throw new Error(`it has a shared or 64-bit ${kind}, which is not supported`)
@@ -135,6 +156,10 @@ class Reader {
     if (length > this.#bytes.length - this.#offset) throw new Error('the file is incomplete')
     this.#offset += length
     return this.#bytes.subarray(this.#offset - length, this.#offset)
+  }
+
+  rest(): Uint8Array {
+    return this.take(this.#bytes.length - this.#offset)
   }
 
   byte(): number {

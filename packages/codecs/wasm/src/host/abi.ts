@@ -9,6 +9,7 @@ export const hostStatus = {
   notFound: 1,
   badArgument: 2,
   invalidMemoryAccess: 6,
+  empty: 7,
   casMismatch: 8,
   internalFailure: 10,
   unimplemented: 12,

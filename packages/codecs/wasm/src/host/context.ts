@@ -34,8 +34,19 @@ export class HeaderList implements HeaderMap {
   }
 
   set(name: string, value: string | undefined): void {
-    const others = this.#pairs.filter((pair) => pair[0] !== name)
-    this.#replace(value === undefined ? others : [...others, [name, value]])
+    const at = this.#pairs.findIndex((pair) => pair[0] === name)
+    const pairs = this.#pairs.filter((pair) => pair[0] !== name)
+    if (value !== undefined) pairs.splice(at < 0 ? pairs.length : at, 0, [name, value])
+    if (pairs.length !== this.#pairs.length || value !== this.#pairs[at]?.[1]) this.#replace(pairs)
+  }
+
+  /** Returns what takes back all further changes. */
+  save(): () => void {
+    const [pairs, isChanged] = [this.#pairs, this.isChanged]
+    return () => {
+      this.#pairs = pairs
+      this.isChanged = isChanged
+    }
   }
 
   #replace(pairs: HeaderPair[]): void {

@@ -22,6 +22,14 @@ export interface InstanceOptions {
   readonly maxBufferBytes?: number
   /** Returns milliseconds since 1970. Default: `Date.now`. */
   readonly now?: () => number
+  /**
+   * If true, a callback that traps still throws, but the module is afterwards as it was before that
+   * callback, and `failure` stays undefined. It needs a module loaded with `exportsGlobals`, and
+   * keeps a copy of its memory.
+   */
+  readonly undoesTraps?: boolean
+  /** The host calls whose failure has been logged. Instances that share it log each only once. */
+  readonly reportedCalls?: Set<string>
   /** The root context, if it needs more buffers or other behaviour. */
   readonly root?: HostContext
   /** More imports of the module `env`. They replace built-in calls of the same name. */
@@ -39,6 +47,8 @@ export interface ProxyWasmInstance {
   readonly current: HostContext
   /** Why the instance has stopped. It then runs nothing more, and must be replaced. */
   readonly failure: Error | undefined
+  /** How many host calls the module has made. */
+  readonly hostCallCount: number
   /** Whether the module exports this function. */
   has(name: string): boolean
   /** Calls an export with `context` as the current one. Returns undefined if it is absent. */

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { loadModule } from '../load.ts'
 import { decodePairs, encodePairs, HeaderList, HostContext, startInstance } from './index.ts'
 
 const { assemble } = await import('@settee/test-support/assemble')
@@ -67,6 +68,39 @@ test('an instance that has trapped runs nothing more', () => {
   assert.throws(run, expected)
   assert.throws(run, expected)
   assert.deepEqual(logs, ['info ran'])
+})
+
+test('a trap is undone: the memory and the globals are as before, and no host call is repeated', async () => {
+  const increment = '(global.set $count (i32.add (global.get $count) #1))'
+  const address = '(i32.add #8192 (i32.rem_u (global.get $count) #9000))'
+  const bytes = assembleFilter({
+    run: `${increment} (drop (call $random_get ${address} #4)) (drop (memory.grow (local.get 0)))
+      (drop (call $get_buffer_bytes #0 #0 #-1 ${into})) (drop (call $log #2 'ran'))
+      (if (local.get 1) (then unreachable)) (global.get $count)`,
+  })
+  const module = await loadModule(bytes, {
+    name: 'a',
+    maxMemoryBytes: 2 ** 20,
+    exportsGlobals: true,
+  })
+  let logCount = 0
+  const instance = startInstance(module, { subject: 'a', undoesTraps: true, log: () => logCount++ })
+  const context = new HostContext()
+  const run = (pageCount = 0, traps = 0) => {
+    context.buffers[0] = Buffer.alloc(traps ? 60_000 : 100 + (logCount % 7) * 5000, logCount)
+    return instance.call(context, 'proxy_on_run', pageCount, traps)
+  }
+  const readMemory = () => instance.memory.readBytes(0, instance.memory.sizeBytes)
+  let count = 0
+  // The longer series exceed the record, so that the state is copied in between.
+  for (const length of [0, 1, 3, 0, 50, 17, 18, 19]) {
+    for (let index = 0; index < length; index++) assert.equal(run(Number(index === 2)), ++count)
+    const [before, logsBefore] = [readMemory(), logCount]
+    assert.throws(() => run(1, 1), { code: 'SETTEE_WASM_TRAPPED' })
+    assert.ok(readMemory().equals(before))
+    assert.deepEqual([instance.failure, logCount], [undefined, logsBefore + 1])
+  }
+  assert.equal(run(), count + 1)
 })
 
 test('a module that cannot be a filter is refused with the reason', () => {

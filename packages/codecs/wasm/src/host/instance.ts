@@ -12,6 +12,7 @@ import {
   type ModuleLogLevel,
 } from './abi.ts'
 import { HostContext } from './context.ts'
+import { History, type ModuleExports } from './history.ts'
 import { createHostCalls } from './host-calls.ts'
 import type { HostCalls, InstanceOptions, ProxyWasmInstance } from './host-types.ts'
 import { ModuleMemory } from './memory.ts'
@@ -24,35 +25,34 @@ const rootId = 1
 
 class Instance implements ProxyWasmInstance {
   readonly abiVersion: AbiVersion
-  readonly memory: ModuleMemory
+  memory!: ModuleMemory
   readonly root: HostContext
   current: HostContext
   failure: Error | undefined
+  hostCallCount = 0
   readonly #options: InstanceOptions
-  readonly #exports: Record<string, unknown>
+  readonly #module: WasmModule
+  readonly #imports: WasmImports
+  #exports!: ModuleExports
+  #allocate!: (sizeBytes: number) => number
+  #history: History | undefined
   readonly #contexts = new Map<number, HostContext>()
-  readonly #reported = new Set<string>()
+  readonly #reported: Set<string>
   #lastId = rootId
 
   constructor(module: WasmModule, options: InstanceOptions) {
     this.#options = options
+    this.#module = module
+    this.#reported = options.reportedCalls ?? new Set()
     this.current = this.root = options.root ?? new HostContext()
     this.#contexts.set((this.root.id = rootId), this.root)
     this.abiVersion =
       findAbiVersion(module) ??
       this.#refuse('exports no proxy_abi_version_0_1_0, _0_2_0 or _0_2_1. Use a proxy-wasm SDK')
-    const imports = this.#link(module)
-    try {
-      this.#exports = new webAssembly.Instance(module, imports).exports
-    } catch (error) {
-      this.#refuse(`cannot be instantiated: ${messageOf(error)}`)
-    }
-    const { memory, proxy_on_memory_allocate: allocate = this.#exports['malloc'] } = this.#exports
-    if (!(memory instanceof webAssembly.Memory)) this.#refuse('does not export "memory"')
-    if (typeof allocate !== 'function')
-      this.#refuse('exports neither "proxy_on_memory_allocate" nor "malloc"')
-    this.memory = new ModuleMemory(memory, allocate as (sizeBytes: number) => number)
+    this.#imports = this.#link(module)
+    this.#instantiate()
     this.#start()
+    if (options.undoesTraps) this.memory.recorder = this.#history = new History(this.#exports)
   }
 
   has(name: string): boolean {
@@ -61,14 +61,21 @@ class Instance implements ProxyWasmInstance {
 
   call(context: HostContext, name: string, ...values: number[]): number | undefined {
     if (this.failure !== undefined) throw this.failure
+    const callback = this.#exports[name] as ModuleFunction | undefined
+    if (callback === undefined) return undefined
     this.current = context
+    this.#history?.begin(name, values)
     try {
-      return (this.#exports[name] as ModuleFunction | undefined)?.(...values)
+      const result = callback(...values)
+      this.#history?.commit()
+      return result
     } catch (cause) {
       if (name === '_start' && cause instanceof ModuleExit && cause.exitCode === 0) return undefined
       const sizeMiB = Math.ceil(this.memory.sizeBytes / 2 ** 20)
       const message = `${this.#options.subject} has trapped in ${name}, with ${sizeMiB} MiB of memory: ${messageOf(cause)}`
-      throw (this.failure = wasmError('SETTEE_WASM_TRAPPED', message, { cause }))
+      const error = wasmError('SETTEE_WASM_TRAPPED', message, { cause })
+      if (!this.#undoTrap()) this.failure = error
+      throw error
     } finally {
       this.current = this.root
     }
@@ -78,16 +85,28 @@ class Instance implements ProxyWasmInstance {
     do this.#lastId = (this.#lastId % 0x7fff_ffff) + 1
     while (this.#contexts.has(this.#lastId))
     this.#contexts.set((context.id = this.#lastId), context)
-    this.call(context, 'proxy_on_context_create', context.id, rootId)
+    try {
+      this.call(context, 'proxy_on_context_create', context.id, rootId)
+    } catch (error) {
+      this.#contexts.delete(context.id)
+      throw error
+    }
   }
 
   close(context: HostContext): void {
-    if (this.failure === undefined && this.#contexts.get(context.id) === context) {
-      this.call(context, 'proxy_on_done', context.id)
-      if (context !== this.root) this.call(context, 'proxy_on_log', context.id)
-      this.call(context, 'proxy_on_delete', context.id)
+    if (this.#contexts.get(context.id) !== context) return
+    const call = (name: string): unknown => this.failure ?? this.call(context, name, context.id)
+    try {
+      call('proxy_on_done')
+      if (context !== this.root) call('proxy_on_log')
+    } finally {
+      // After a trap that was undone, the module must still free the context.
+      try {
+        call('proxy_on_delete')
+      } finally {
+        this.#contexts.delete(context.id)
+      }
     }
-    this.#contexts.delete(context.id)
   }
 
   select(contextId: number): boolean {
@@ -102,6 +121,35 @@ class Instance implements ProxyWasmInstance {
 
   nowNs(): bigint {
     return BigInt(Math.floor((this.#options.now ?? Date.now)())) * 1_000_000n
+  }
+
+  #instantiate(): void {
+    try {
+      this.#exports = new webAssembly.Instance(this.#module, this.#imports).exports
+    } catch (error) {
+      this.#refuse(`cannot be instantiated: ${messageOf(error)}`)
+    }
+    const { memory, proxy_on_memory_allocate: allocate = this.#exports['malloc'] } = this.#exports
+    if (!(memory instanceof webAssembly.Memory)) this.#refuse('does not export "memory"')
+    if (typeof allocate !== 'function')
+      this.#refuse('exports neither "proxy_on_memory_allocate" nor "malloc"')
+    this.#allocate = allocate as (sizeBytes: number) => number
+    this.memory = new ModuleMemory(memory, this.#allocate)
+  }
+
+  /** Returns false if the state before the trap cannot be restored. */
+  #undoTrap(): boolean {
+    const history = this.#history
+    if (history === undefined) return false
+    try {
+      this.#instantiate()
+      history.restore(this.#exports)
+    } catch (error) {
+      this.#options.log('warn', `its state cannot be restored after a trap: ${messageOf(error)}`)
+      return false
+    }
+    this.memory.recorder = history
+    return true
   }
 
   #start(): void {
@@ -136,9 +184,19 @@ class Instance implements ProxyWasmInstance {
       if (kind !== 'function' || !(isWasi || isKnown))
         this.#refuse(`imports the ${kind} ${JSON.stringify(`${from}.${name}`)}, which is unknown`)
       imports[from] ??= Object.create(null) as HostCalls
-      imports[from][name] = this.#wrap(name, call, isWasi)
+      imports[from][name] = this.#record(this.#wrap(name, call, isWasi))
     }
     return imports
+  }
+
+  #record(call: HostCalls[string]): HostCalls[string] {
+    return (...values) => {
+      if (this.#history?.isReplaying) return this.#history.replayHostCall(this.#allocate)
+      this.hostCallCount++
+      const status = call(...values)
+      this.#history?.onReturn(status)
+      return status
+    }
   }
 
   #wrap(name: string, call: HostCalls[string] | undefined, isWasi: boolean): HostCalls[string] {

@@ -2,7 +2,14 @@
 import type { WasmMemory } from '../engine.ts'
 import { HostCallError, hostStatus } from './abi.ts'
 
+/** Learns of everything that the host does to a module's memory. */
+export interface MemoryRecorder {
+  onAllocate(sizeBytes: number): void
+  onWrite(memory: Buffer, start: number, sizeBytes: number): void
+}
+
 export class ModuleMemory {
+  recorder: MemoryRecorder | undefined
   readonly #memory: WasmMemory
   readonly #allocate: (sizeBytes: number) => number
   #bytes: Buffer
@@ -17,7 +24,7 @@ export class ModuleMemory {
     return this.#memory.buffer.byteLength
   }
 
-  /** Returns the bytes in place. They are valid only until the module runs again. */
+  /** Returns the bytes in place, for reading. They are valid only until the module runs again. */
   view(pointer: number, sizeBytes: number): Buffer {
     const start = pointer >>> 0
     return this.#check(start, sizeBytes >>> 0).subarray(start, start + (sizeBytes >>> 0))
@@ -39,10 +46,18 @@ export class ModuleMemory {
 
   writeU32(pointer: number, value: number): void {
     this.#check(pointer >>> 0, 4).writeUInt32LE(value, pointer >>> 0)
+    this.recorder?.onWrite(this.#bytes, pointer >>> 0, 4)
   }
 
   writeU64(pointer: number, value: bigint): void {
     this.#check(pointer >>> 0, 8).writeBigUInt64LE(BigInt.asUintN(64, value), pointer >>> 0)
+    this.recorder?.onWrite(this.#bytes, pointer >>> 0, 8)
+  }
+
+  /** Lets `fill` write the bytes in place. */
+  write(pointer: number, sizeBytes: number, fill: (bytes: Buffer) => unknown): void {
+    fill(this.view(pointer, sizeBytes))
+    this.recorder?.onWrite(this.#bytes, pointer >>> 0, sizeBytes >>> 0)
   }
 
   /**
@@ -52,10 +67,12 @@ export class ModuleMemory {
   returnBytes(bytes: Uint8Array, addressPointer: number, sizePointer: number): number {
     let address = 0
     if (bytes.length > 0) {
+      this.recorder?.onAllocate(bytes.length)
       address = this.#allocate(bytes.length) >>> 0
       if (address === 0)
         throw new HostCallError(hostStatus.invalidMemoryAccess, 'the allocation has failed')
       this.#check(address, bytes.length).set(bytes, address)
+      this.recorder?.onWrite(this.#bytes, address, bytes.length)
     }
     this.writeU32(addressPointer, address)
     this.writeU32(sizePointer, bytes.length)

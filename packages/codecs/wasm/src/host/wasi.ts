@@ -7,6 +7,9 @@ export const errno = { ok: 0, badDescriptor: 8, fault: 21, invalid: 28, unsuppor
 /** Longer output without a line break is logged in parts, and one call writes at most this. */
 const maxLineBytes = 16_384
 
+/** 0 is the time of day. The monotonic clock also serves as the two clocks of CPU time. */
+const lastClockId = 3
+
 /** Unwinds the module's stack after `proc_exit`. */
 export class ModuleExit extends Error {
   readonly exitCode: number
@@ -44,6 +47,8 @@ export function createWasiCalls(host: ProxyWasmInstance): HostCalls {
     host.memory.writeU32(sizePointer, 0)
     return errno.ok
   }
+  const acceptStandard = (descriptor: number): number =>
+    descriptor >>> 0 > 2 ? errno.badDescriptor : errno.ok
   return {
     args_sizes_get: writeNoEntries,
     environ_sizes_get: writeNoEntries,
@@ -51,25 +56,36 @@ export function createWasiCalls(host: ProxyWasmInstance): HostCalls {
     environ_get: () => errno.ok,
     sched_yield: () => errno.ok,
     clock_time_get(clockId: number, _precision: bigint, pointer: number) {
-      if (clockId !== 0 && clockId !== 1) return errno.invalid
+      if (clockId >>> 0 > lastClockId) return errno.invalid
       host.memory.writeU64(pointer, clockId === 0 ? host.nowNs() : process.hrtime.bigint())
       return errno.ok
     },
+    clock_res_get(clockId: number, pointer: number) {
+      if (clockId >>> 0 > lastClockId) return errno.invalid
+      host.memory.writeU64(pointer, clockId === 0 ? 1_000_000n : 1n)
+      return errno.ok
+    },
     random_get(pointer: number, sizeBytes: number) {
-      randomFillSync(host.memory.view(pointer, sizeBytes))
+      host.memory.write(pointer, sizeBytes, randomFillSync)
       return errno.ok
     },
     fd_write: createOutput(host),
+    // The standard input is empty.
+    fd_read(descriptor: number, _vectors: number, _count: number, readPointer: number) {
+      if (descriptor !== 0) return errno.badDescriptor
+      host.memory.writeU32(readPointer, 0)
+      return errno.ok
+    },
+    fd_close: acceptStandard,
     // The C library and Go look for opened directories until they get this answer.
     fd_prestat_get: () => errno.badDescriptor,
     fd_fdstat_get(descriptor: number, pointer: number) {
       if (descriptor >>> 0 > 2) return errno.badDescriptor
       const characterDevice = 2
-      host.memory.view(pointer, 24).fill(0)[0] = characterDevice
+      host.memory.write(pointer, 24, (bytes) => bytes.fill(0).writeUInt8(characterDevice))
       return errno.ok
     },
-    fd_fdstat_set_flags: (descriptor: number) =>
-      descriptor >>> 0 > 2 ? errno.badDescriptor : errno.ok,
+    fd_fdstat_set_flags: acceptStandard,
     // Go's scheduler ends the program if this fails. No event is reported, and nothing waits.
     poll_oneoff(_subscriptions: number, _events: number, _count: number, countPointer: number) {
       host.memory.writeU32(countPointer, 0)
