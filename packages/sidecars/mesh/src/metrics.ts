@@ -39,6 +39,11 @@ export const metrics = defineMetrics({
     summary: 'A counter or gauge that a WebAssembly filter has defined.',
     labels: ['filter', 'name'],
   },
+  settee_mesh_filter_histogram: {
+    type: 'histogram',
+    summary: 'A histogram that a WebAssembly filter has defined, in the unit of that filter.',
+    labels: ['filter', 'name'],
+  },
   settee_mesh_config_refused: {
     type: 'gauge',
     summary: '1 while the newest configuration is refused and an earlier one is in force.',

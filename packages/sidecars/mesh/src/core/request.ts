@@ -41,4 +41,6 @@ export interface RequestHead {
   /** With the question mark. */
   readonly query: string
   readonly hasBody: boolean
+  /** By name, all values of a header, where `header` may return only the first. */
+  readonly values?: ReadonlyMap<string, string>
 }

@@ -137,10 +137,15 @@ export class Request {
 
   /** For a body that filters have begun to read, and whose size they may have changed. */
   setBodyLength(length: number): void {
-    const changes = (this.#changes ??= new Map<string, string | null>()).set('expect', null)
     if (length === this.head.bodyLength) return
     this.head.bodyLength = length
-    changes.set('content-length', length === chunked ? null : String(length))
+    const value = length === chunked ? null : String(length)
+    this.#changes = (this.#changes ?? new Map()).set('content-length', value)
+  }
+
+  /** For a request to which the sidecar itself has sent 100 Continue. */
+  removeExpectation(): void {
+    this.#changes = (this.#changes ?? new Map()).set('expect', null)
   }
 
   /** Returns the target to forward, or undefined if `rewritePrefix` gives an unsafe one. */

@@ -35,7 +35,7 @@ export class ListenerState {
   accessLog?: ListenerLog | undefined = undefined
   /** These replace the usual classes if the listener has a proxy-wasm filter. */
   http1Exchange: ExchangeClass | undefined = undefined
-  http2Exchange?: ExchangeClass | undefined = undefined
+  http2Exchange?: Pick<ExchangeClass, 'name'> | undefined = undefined
   tls: TlsAcceptor | undefined
   /** Whether `--allow-plaintext` lets the client with this IP address connect without TLS. */
   admitsPlaintext: (ip: string) => boolean = () => true

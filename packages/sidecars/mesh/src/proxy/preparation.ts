@@ -16,7 +16,7 @@ import type { Runtime } from './runtime.ts'
 
 type PreparedListener = Pick<
   ListenerState,
-  'tls' | 'admitsPlaintext' | 'filters' | 'http1Exchange' | 'accessLog'
+  'tls' | 'admitsPlaintext' | 'filters' | 'http1Exchange' | 'http2Exchange' | 'accessLog'
 >
 
 export interface Prepared {
@@ -86,12 +86,15 @@ async function prepareListener(
       (await import('../net/tls.ts')).createTlsAcceptor(tls, alpn),
     ))
   const filters: MeshFilter[] = []
-  let http1Exchange: PreparedListener['http1Exchange']
+  let classes: Pick<PreparedListener, 'http1Exchange' | 'http2Exchange'> = {
+    http1Exchange: undefined,
+    http2Exchange: undefined,
+  }
   for (const filter of config.filters) {
     if (filter.wasm !== undefined) {
-      const { prepareWasmFilter, FilteredHttp1Exchange } = await import('../wasm/preparation.ts')
+      const { prepareWasmFilter, loadExchangeClasses } = await import('../wasm/preparation.ts')
       const wasmFilter = await prepareWasmFilter(filter, config, runtime, reuse)
-      if (wasmFilter.seesAll) http1Exchange = FilteredHttp1Exchange
+      classes = await loadExchangeClasses(config)
       wasmFilters.set(wasmFilter, config)
       filters.push(wasmFilter)
       continue
@@ -103,7 +106,7 @@ async function prepareListener(
   }
   const admitsPlaintext = await compileNetworks(config.plaintextNetworks)
   const accessLog = config.accessLogs?.length ? await prepareLog(config, runtime) : undefined
-  return { tls: acceptor, admitsPlaintext, filters, http1Exchange, accessLog }
+  return { tls: acceptor, admitsPlaintext, filters, ...classes, accessLog }
 }
 
 async function prepareLog(config: ListenerConfig, runtime: Runtime) {

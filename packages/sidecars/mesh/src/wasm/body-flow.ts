@@ -1,9 +1,16 @@
-/** Passes one body through proxy-wasm filters. A filter that pauses keeps what it has been shown. */
-import { bufferTypes } from '@settee/wasm/internal/host'
+/**
+ * Passes one body and its trailers through proxy-wasm filters. A filter that pauses keeps what it
+ * has been shown.
+ */
+import { bufferTypes, HeaderList, mapTypes, type HeaderPair } from '@settee/wasm/internal/host'
 import type { Direction, FilterStream } from './stream.ts'
 
+/** Undefined for every part of a body but the last. Empty if the message ends without trailers. */
+export type Trailers = readonly HeaderPair[] | undefined
+
 export interface BodyOutput {
-  write(bytes: Buffer, isLast: boolean): void
+  /** The first call also means that the head may be sent, so `bytes` may be empty. */
+  write(bytes: Buffer, trailers: Trailers): void
   /** Called when the filter has paused and holds `sizeBytes`. */
   onHeld(stream: FilterStream, sizeBytes: number): void
 }
@@ -13,10 +20,17 @@ const maxQueuedBytes = 64 * 1024
 const noBytes = Buffer.alloc(0)
 
 export class BodyFlow {
-  /** Whether the whole body has arrived. */
+  /** Whether the whole message has arrived. */
   hasEnded = false
+  /** Whether the filters have been shown a part of the body. */
+  hasBegun = false
+  /** Whether the end of the message has passed all filters. */
+  hasPassed = false
+  /** As they have arrived. */
+  trailers: readonly HeaderPair[] = []
   readonly #direction: Direction
   readonly #type: number
+  readonly #trailersType: number
   readonly #output: BodyOutput
   /** Undefined until the headers have passed. */
   #streams: readonly FilterStream[] | undefined
@@ -28,7 +42,8 @@ export class BodyFlow {
 
   constructor(direction: Direction, output: BodyOutput) {
     this.#direction = direction
-    this.#type = direction === 'request' ? bufferTypes.requestBody : bufferTypes.responseBody
+    this.#type = bufferTypes[`${direction}Body`]
+    this.#trailersType = mapTypes[`${direction}Trailers`]
     this.#output = output
   }
 
@@ -36,18 +51,15 @@ export class BodyFlow {
     return this.#queuedBytes > maxQueuedBytes
   }
 
-  /** Whether the headers have passed, and no filter holds a part of the body. */
-  get isClear(): boolean {
-    return this.#streams?.every(({ buffers }) => buffers[this.#type] === undefined) === true
+  get isOpen(): boolean {
+    return this.#streams !== undefined
   }
 
-  onContent(bytes: Buffer, start: number, end: number): void {
-    this.#queue.push(Buffer.from(bytes.subarray(start, end)))
-    this.#queuedBytes += end - start
+  /** Keeps `bytes`, which must not change. */
+  add(bytes: Buffer): void {
+    this.#queue.push(bytes)
+    this.#queuedBytes += bytes.length
   }
-
-  /** Trailers are dropped, because the filters have not seen them. */
-  onTrailers(): void {}
 
   open(streams: readonly FilterStream[]): void {
     this.#streams = streams
@@ -58,31 +70,83 @@ export class BodyFlow {
   flush(hasEnded: boolean): void {
     this.hasEnded = hasEnded
     if (this.#streams === undefined || this.#hasSentEnd) return
+    if (this.#queuedBytes === 0 && !hasEnded) return
     const bytes = this.#queue.length === 1 ? this.#queue[0]! : Buffer.concat(this.#queue)
     this.#queue = []
     this.#queuedBytes = 0
     this.#hasSentEnd = hasEnded
-    this.#pass(0, bytes, hasEnded)
+    this.hasBegun = true
+    this.#pass(0, bytes, hasEnded ? this.trailers : undefined)
   }
 
-  #pass(index: number, bytes: Uint8Array, isLast: boolean): void {
-    if (bytes.length === 0 && !isLast) return
+  /**
+   * Shows the filters an empty part of a body that has not begun. A filter that buffers bodies
+   * pauses it, and so keeps the head back. If none does, the head can be sent.
+   */
+  probe(): void {
+    if (this.hasBegun || this.#streams === undefined) return
+    this.hasBegun = true
+    this.#pass(0, noBytes, undefined, true)
+  }
+
+  #pass(index: number, bytes: Uint8Array, trailers: Trailers, isProbe = false): void {
+    if (bytes.length === 0 && trailers === undefined && !isProbe) return
     const stream = this.#streams![index]
-    if (stream === undefined) return this.#output.write(bytes as Buffer, isLast)
-    const { buffers } = stream
+    if (stream === undefined) {
+      this.hasPassed = trailers !== undefined
+      return this.#output.write(bytes as Buffer, trailers)
+    }
+    const { buffers, headers } = stream
     const { length } = (buffers[this.#type] = this.#append(index, buffers[this.#type], bytes))
-    stream.show(this.#direction, 'body', [length, isLast], () => {
-      const passed = buffers[this.#type] ?? noBytes
-      buffers[this.#type] = this.#storage[index] = undefined
-      this.#pass(index + 1, passed, isLast)
-    })
+    const next = (): void => {
+      const left = trailers && headers[this.#trailersType]!.pairs()
+      this.#pass(index + 1, this.#take(index), left, isProbe)
+    }
+    if (trailers !== undefined && trailers.length > 0)
+      this.#showTrailers(index, bytes.length > 0, trailers)
+    else stream.show(this.#direction, 'body', [length, trailers !== undefined], next)
     const held = buffers[this.#type]
     if (held !== undefined) this.#output.onHeld(stream, held.length)
   }
 
+  /**
+   * As in Envoy, the body callback does not announce the end if trailers follow. A filter that waits
+   * for that end in order to judge the body could be bypassed with a trailer, so it gets one more
+   * body callback unless its trailer callback has taken over.
+   */
+  #showTrailers(index: number, hasNewBytes: boolean, trailers: readonly HeaderPair[]): void {
+    const stream = this.#streams![index]!
+    const { buffers, instance } = stream
+    const [direction, type] = [this.#direction, this.#type]
+    // The last part waits for the trailers, so that a head which is still held can make room for them.
+    let passed: Uint8Array = noBytes
+    if (hasNewBytes)
+      stream.show(direction, 'body', [buffers[type]!.length, false], () => {
+        passed = this.#take(index)
+      })
+    const held = (buffers[type] ??= noBytes)
+    const added = stream.headers[this.#trailersType]!.pairs()
+    const list = (stream.headers[this.#trailersType] = new HeaderList([...trailers, ...added]))
+    const finish = (): void =>
+      this.#pass(index + 1, Buffer.concat([passed, this.#take(index)]), list.pairs())
+    const { hostCallCount } = instance
+    stream.show(direction, 'trailers', [list.pairs().length, true], () => {
+      const isIgnored = instance.hostCallCount === hostCallCount
+      if (!isIgnored && (held.length === 0 || buffers[type] !== held)) return finish()
+      stream.show(direction, 'body', [held.length, true], finish)
+    })
+  }
+
+  #take(index: number): Uint8Array {
+    const { buffers } = this.#streams![index]!
+    const bytes = buffers[this.#type] ?? noBytes
+    buffers[this.#type] = this.#storage[index] = undefined
+    return bytes
+  }
+
   /** Doubles the storage, so that a body in many small parts is not copied for each part. */
   #append(index: number, held: Uint8Array | undefined, bytes: Uint8Array): Uint8Array {
-    if (held === undefined) return bytes
+    if (held === undefined || held.length === 0) return bytes
     const length = held.length + bytes.length
     let storage = this.#storage[index]
     if (storage?.buffer !== held.buffer || storage.length < length) {

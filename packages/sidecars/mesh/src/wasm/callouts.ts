@@ -8,11 +8,16 @@ import {
   HostCallError,
 } from '@settee/wasm/internal/host'
 import { hostStatus, mapTypes } from '@settee/wasm/internal/host'
-import type { HeaderPair, HostCalls, ProxyWasmInstance } from '@settee/wasm/internal/host'
+import type {
+  HeaderPair,
+  HostCalls,
+  HostContext,
+  ProxyWasmInstance,
+} from '@settee/wasm/internal/host'
 import { defaultRetry, type ListenerConfig } from '../config/model.ts'
 import { quote, type Cause, type Failure } from '../core/failure.ts'
 import { hostOf } from '../core/http-target.ts'
-import { formatFields, readResponseFields } from '../http1/output.ts'
+import { formatFields, readResponseFields, writeChunk } from '../http1/output.ts'
 import { poolOf, type Receiver, type UpstreamConnection } from '../http1/pool.ts'
 import { Exchange } from '../proxy/exchange.ts'
 import { ListenerState } from '../proxy/listener-state.ts'
@@ -21,13 +26,20 @@ import { Route, RouteStatistics } from '../proxy/route.ts'
 import type { Endpoint } from '../upstream/endpoint.ts'
 import type { Upstream } from '../upstream/upstream.ts'
 import type { FilterHost } from './filter-host.ts'
-import { withoutFraming } from './stream.ts'
+import { withoutFraming } from './header-lists.ts'
 
 interface Call {
   readonly headers: HeaderList
   readonly body: Buffer
+  readonly trailers: readonly HeaderPair[]
   readonly maxResponseBytes: number
-  onResult(headers: readonly HeaderPair[], body: Buffer): void
+  onResult(result: CallResult): void
+}
+
+interface CallResult {
+  readonly headers: readonly HeaderPair[]
+  readonly body: Buffer
+  readonly trailers: readonly HeaderPair[]
 }
 
 export class Callouts {
@@ -60,7 +72,7 @@ export class Callouts {
       throw new HostCallError(hostStatus.badArgument, problem)
     }
     const call = (name: number, nameSize: number, ...values: number[]): number => {
-      const { memory } = instance
+      const { memory, current: owner } = instance
       const [pairs, body, trailers] = [0, 2, 4].map((at) =>
         memory.readBytes(values[at]!, values[at + 1]!),
       )
@@ -72,29 +84,49 @@ export class Callouts {
         ![':method', ':path', ':authority'].every((one) => /^[!-~]+$/.test(headers.get(one) ?? ''))
       )
         refuse('a call needs :method, :path and :authority, without spaces')
-      if (decodePairs(trailers!).length > 0) refuse('trailers are not supported')
       const token = (this.#lastToken = (this.#lastToken % 0x7fff_ffff) + 1)
       memory.writeU32(values[7]!, token)
-      const onResult: Call['onResult'] = (...result) => this.#deliver(instance, token, ...result)
-      const request = { headers, body: body!, maxResponseBytes: config.maxBodyBytes, onResult }
-      const start = (): void =>
+      const request: Call = {
+        headers,
+        body: body!,
+        trailers: withoutFraming(decodePairs(trailers!).map(checkHeader)),
+        maxResponseBytes: config.maxBodyBytes,
+        onResult: (result) => this.#deliver(instance, owner, token, result),
+      }
+      // After a trap, the module has forgotten the call.
+      let isUndone = false
+      this.#filter.undoSteps.push(() => (isUndone = true))
+      const start = (): void => {
+        if (isUndone) return
         new Callout(this.#listeners.get(upstream)!, request).start(values[6]! >>> 0, body!.length)
+      }
       // The result must not arrive during this host call, and a filter that repeats a failed call
       // must not block the thread.
       void this.#activation.promise.then(() => setImmediate(start))
       return hostStatus.ok
     }
-    return { proxy_http_call: call }
+    const getStatus = (codePointer: number, ...message: [number, number]): number => {
+      const status = instance.root.headers[mapTypes.callHeaders]?.get(':status')
+      instance.memory.writeU32(codePointer, Number(status ?? 0))
+      return instance.memory.returnBytes(new Uint8Array(), ...message)
+    }
+    return { proxy_http_call: call, proxy_get_status: getStatus }
   }
 
-  #deliver(instance: ProxyWasmInstance, token: number, pairs: readonly HeaderPair[], body: Buffer) {
+  #deliver(instance: ProxyWasmInstance, owner: HostContext, token: number, result: CallResult) {
+    const { headers, body, trailers } = result
     const { root } = instance
-    this.#filter.run(instance, () => {
-      root.headers[mapTypes.callHeaders] = new HeaderList(pairs)
+    this.#filter.run(instance, owner, () => {
+      root.headers[mapTypes.callHeaders] = new HeaderList(headers)
+      root.headers[mapTypes.callTrailers] = new HeaderList(trailers)
       root.buffers[bufferTypes.callBody] = body
-      const sizes = [pairs.length, body.length, 0]
-      instance.call(root, 'proxy_on_http_call_response', root.id, token, ...sizes)
-      root.headers[mapTypes.callHeaders] = root.buffers[bufferTypes.callBody] = undefined
+      const sizes = [headers.length, body.length, trailers.length]
+      try {
+        instance.call(root, 'proxy_on_http_call_response', root.id, token, ...sizes)
+      } finally {
+        root.headers[mapTypes.callHeaders] = root.headers[mapTypes.callTrailers] = undefined
+        root.buffers[bufferTypes.callBody] = undefined
+      }
     })
   }
 }
@@ -115,6 +147,7 @@ class Callout extends Exchange implements Receiver, BodySink {
   readonly #parts: Buffer[] = []
   #sizeBytes = 0
   #head: HeaderPair[] = []
+  #trailers: HeaderPair[] = []
   #connection: UpstreamConnection | undefined
 
   constructor(listener: ListenerState, call: Call) {
@@ -149,15 +182,22 @@ class Callout extends Exchange implements Receiver, BodySink {
     if (this.isDone) return
     this.#connection!.release()
     this.finish(/^50[234]$/.test(this.#head[0]![1]))
-    this.#call.onResult(this.#head, Buffer.concat(this.#parts))
+    this.#call.onResult({
+      headers: this.#head,
+      body: Buffer.concat(this.#parts),
+      trailers: this.#trailers,
+    })
   }
 
   onLost(cause: Cause, problem: string, isStale: boolean): void {
     this.failAttempt(cause, problem, isStale && this.method === 'GET')
   }
 
+  onTrailers(trailers: Head): void {
+    this.#trailers = readResponseFields(trailers)
+  }
+
   setHeader(): void {}
-  onTrailers(): void {}
   onPartialResponse(): void {}
   onWritable(): void {}
   protected readSpan(): undefined {}
@@ -165,12 +205,16 @@ class Callout extends Exchange implements Receiver, BodySink {
   protected sendCopy(): undefined {}
 
   protected send(endpoint: Endpoint): void {
-    const { headers, body } = this.#call
+    const { headers, body, trailers } = this.#call
     const fields = withoutFraming(headers.pairs()).filter(([name]) => name !== 'host')
-    fields.push(['host', headers.get(':authority')!], ['content-length', String(body.length)])
+    fields.push(['host', headers.get(':authority')!])
+    if (trailers.length > 0) fields.push(['transfer-encoding', 'chunked'])
+    else fields.push(['content-length', String(body.length)])
     const { link } = (this.#connection = poolOf(endpoint).take(this))
     link.writeLatin1(`${this.method} ${this.path} HTTP/1.1\r\n${formatFields(fields)}\r\n`)
-    link.write(body)
+    if (trailers.length === 0) return void link.write(body)
+    if (body.length > 0) writeChunk(link, body, 0, body.length)
+    link.writeLatin1(`0\r\n${formatFields(trailers)}\r\n`)
   }
 
   protected abortAttempt(): void {
@@ -179,7 +223,8 @@ class Callout extends Exchange implements Receiver, BodySink {
 
   /** As in Envoy, the filter gets the proxy's own failure as a response. */
   protected respond({ httpStatus, code }: Failure): void {
-    this.#call.onResult([[':status', String(httpStatus)]], Buffer.from(code))
+    const headers = [[':status', String(httpStatus)] as const]
+    this.#call.onResult({ headers, body: Buffer.from(code), trailers: [] })
   }
 
   #giveUp(problem: string): void {

@@ -1,5 +1,5 @@
 /** What the streams and the callouts of a proxy-wasm filter need of their `WasmFilter`. */
-import type { ProxyWasmInstance } from '@settee/wasm/internal/host'
+import type { HostContext, ProxyWasmInstance } from '@settee/wasm/internal/host'
 import type { WasmFilterConfig } from '../config/model.ts'
 import type { Runtime } from '../proxy/runtime.ts'
 
@@ -11,5 +11,8 @@ export interface FilterHost {
   readonly seesAll: boolean
   /** The streams on which the running callback has acted. `run` settles them afterwards. */
   readonly touched: Set<{ settle(): void }>
-  run(instance: ProxyWasmInstance, work: () => void): void
+  /** What takes back the effects of the running callback, if it traps. */
+  readonly undoSteps: (() => void)[]
+  /** @param owner the context for which the callback runs. Its request fails if it traps. */
+  run(instance: ProxyWasmInstance, owner: HostContext, work: () => void): void
 }

@@ -1,49 +1,19 @@
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { test, type TestContext } from 'node:test'
-import { createManualClock } from '@settee/kit'
+import { test } from 'node:test'
 import { until } from '@settee/test-support/until'
-import { createFolder } from '../../test/support/config-folder.ts'
 import { causeOf, openClient, startServer, wires } from '../../test/support/frames.ts'
-import { answer, ask, dial, startManualServer } from '../../test/support/http1.ts'
+import { answer, ask } from '../../test/support/http1.ts'
 import { answerOk, dialHttp2, startManualHttp2 } from '../../test/support/http2.ts'
-import { startSidecar, testConfig, type TestConfig } from '../../test/support/sidecar.ts'
-import { wasmFilterDefaults, type Protocol, type WasmFilterConfig } from '../config/model.ts'
+import { startSidecar, testConfig } from '../../test/support/sidecar.ts'
+import type { Protocol } from '../config/model.ts'
 
-const { assembleFilter, into, result } = await import('@settee/test-support/wasm-filter')
+const { assembleFilter, result } = await import('@settee/test-support/wasm-filter')
+const { buffer, describe, hasToken, refuse, start } = await import('../../test/support/wasm.ts')
 
-const refuse = `(drop (call $send_local_response #401 #0 #0 'no token' #0 #0 #-1))`
-const hasToken = `(i32.eqz (call $get_header_map_value #0 'token' ${into}))`
 const setUser = (value: string) => `(drop (call $replace_header_map_value #0 'user' ${value}))`
 /** It returns "continue" also after its refusal. */
 const authorize = `(if ${hasToken} (then ${setUser(result)}) (else ${refuse})) #0`
-const buffer = '(i32.eqz (local.get $last))'
-
-function describe(
-  t: TestContext,
-  callbacks: Record<string, string>,
-  port: number,
-  { protocols = ['http1'], ...wasm }: Partial<WasmFilterConfig> & { protocols?: Protocol[] } = {},
-): TestConfig {
-  const module = join(createFolder(t).dir, 'f.wasm')
-  writeFileSync(module, assembleFilter(callbacks))
-  const filters = [{ module, wasm: { ...wasmFilterDefaults, maxBodyBytes: 1024, ...wasm } }]
-  return { upstreams: { shop: [port] }, listener: { protocols, filters } }
-}
-
-async function start(t: TestContext, callbacks: Record<string, string>) {
-  const [server, clock] = [await startManualServer(t), createManualClock()]
-  const config = describe(t, callbacks, server.port)
-  const { sidecar, port } = await startSidecar(t, config, { clock })
-  const send = (data: string) => dial(t, port, data)
-  const accept = async () => {
-    const peer = await server.accept()
-    await peer.read()
-    return peer
-  }
-  return { server, clock, sidecar, config, send, accept, runtime: sidecar.proxy.runtime }
-}
 
 test('a refused request is not forwarded, and its connection serves the next', async (t) => {
   const { server, send } = await start(t, { request_headers: authorize, response_headers: '#0' })
@@ -86,30 +56,13 @@ test('gRPC, Bolt and Dubbo show their request headers, and carry a refusal', asy
 
 test('a filter is refused where requests would bypass it', async (t) => {
   for (const [callback, options, problem] of [
-    ['request_body', { protocols: ['http1', 'bolt'] }, /run only in HTTP\/1.1/],
+    ['request_body', { protocols: ['http1', 'bolt'] }, /run only in HTTP and gRPC/],
     ['request_headers', { protocols: ['tcp'] }, /plain TCP/],
     ['request_body', { requestHeadersOnly: true }, /no callback that the sidecar would call/],
   ] as const) {
     const config = describe(t, { [callback]: '#0' }, 1, options as never)
     await assert.rejects(startSidecar(t, config), problem)
   }
-  const { send } = await start(t, { request_body: '#0' })
-  const client = send(ask('GET /', 'Connection: upgrade', 'Upgrade: websocket'))
-  await client.read('cannot see the messages of a WebSocket')
-})
-
-test('a trap fails the requests of its instance, and a new instance serves the next', async (t) => {
-  const hoard = '(loop (br_if 0 (i32.ne (memory.grow #16) #-1))) unreachable'
-  const callbacks = { request_headers: `(if ${hasToken} (then ${hoard})) #0`, response_body: '#0' }
-  const { send, accept, runtime } = await start(t, callbacks)
-  const forwarded = send(ask('GET /'))
-  await accept()
-  assert.match(await send(ask('GET /', 'Token: a')).read('log'), /500 .*FILTER_FAILED.*trapped/s)
-  assert.match(await forwarded.read('log'), /502 .*FILTER_ABORTED.*"main\/f.wasm" has trapped/s)
-  const next = send(ask('GET /'))
-  ;(await accept()).send(answer(200, 'fine'))
-  await next.read('fine')
-  assert.deepEqual([runtime.pendingCount, runtime.heldBytes], [0, 0])
 })
 
 test('a message that is never resumed fails', async (t) => {

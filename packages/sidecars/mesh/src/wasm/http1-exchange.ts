@@ -1,252 +1,327 @@
 /**
- * An HTTP/1.1 request whose bodies and response pass proxy-wasm filters. The base class gets each
- * message as the filters have left it. A head waits for the first part of its body, so that a body
- * which a filter has buffered gets its exact length.
+ * An HTTP/1.1 request on a listener with proxy-wasm filters. The base class gets each message as the
+ * filters have left it.
  */
-import { chunked, HeadParser, type BodySink, type Head } from '@settee/http1/internal'
+import { chunked, type BodySink, type Head } from '@settee/http1/internal'
 import { messageOf } from '@settee/kit/internal'
-import { HeaderList, mapTypes } from '@settee/wasm/internal/host'
-import { createFailure, type Failure } from '../core/failure.ts'
+import { HeaderList, type HeaderPair } from '@settee/wasm/internal/host'
+import type { Failure } from '../core/failure.ts'
+import type { RequestHead } from '../core/request.ts'
 import { Http1Exchange, type Client } from '../http1/exchange.ts'
-import { formatFields, readResponseFields } from '../http1/output.ts'
-import { BodyFlow } from './body-flow.ts'
-import { WasmFilter } from './filter.ts'
-import { withoutFraming, type Direction, type FilterStream } from './stream.ts'
+import { readResponseFields } from '../http1/output.ts'
+import { discardingSink } from '../http1/pool.ts'
+import type { Endpoint } from '../upstream/endpoint.ts'
+import type { Trailers } from './body-flow.ts'
+import { withoutFraming } from './header-lists.ts'
+import { rebuildHead, rebuildTrailers } from './http1-heads.ts'
+import { Pipeline } from './pipeline.ts'
+import { checkMethod } from './request-headers.ts'
+import type { Direction } from './stream.ts'
 
 const noBytes = Buffer.alloc(0)
-const statusPattern = /^[2-5]\d\d$/
-const parser = new HeadParser(2 ** 20)
+const upgradeNames = ['connection', 'upgrade']
+const lengthAdvice = 'its head has been sent with content-length. Remove that header in the filter'
 
 export class FilteredHttp1Exchange extends Http1Exchange {
-  readonly #filters: readonly WasmFilter[]
-  readonly #requestBody = this.#createFlow('request')
-  readonly #responseBody = this.#createFlow('response')
-  /** What remains of the length that the forwarded head has declared; negative if it has none. */
-  readonly #remainingBytes = { request: 0, response: 0 }
-  readonly #heldBytes = new Map<FilterStream, number>()
+  /** The one that is forwarded. */
+  declare method: string
+  readonly #clientMethod: string
+  readonly #pipeline: Pipeline
+  readonly #trailers: Partial<Record<Direction, Head>> = {}
+  #isLengthKept = true
   #hasBegun = false
   #findRoute: (() => void) | undefined
-  #response: { statusLine: string; bodyLength: number; headers: HeaderList } | undefined
+  #response: Head | undefined
   #isResponseOpen = false
   /** Undefined until the head of the response has been forwarded. */
   #writer: BodySink | undefined
+  /** Why the forwarded response cannot have trailers. */
+  #trailersProblem: string | undefined
+  readonly #responseReader: BodySink = {
+    onContent: (bytes, start, end) =>
+      this.#pipeline.response.add(Buffer.from(bytes.subarray(start, end))),
+    onTrailers: (trailers) => this.#keepTrailers('response', trailers),
+  }
 
   constructor(client: Client, head: Head) {
     super(client, head)
-    this.#remainingBytes.request = head.bodyLength
-    this.#filters = client.source.listener.filters.filter(
-      (filter): filter is WasmFilter => filter instanceof WasmFilter && filter.seesAll,
-    )
+    this.#clientMethod = head.method
+    this.#pipeline = new Pipeline(this, `HTTP/1.${head.minorVersion}`, {
+      request: (bytes, trailers) => this.#writeRequest(bytes, trailers),
+      response: (bytes, trailers) => this.#writeResponse(bytes, trailers),
+    })
   }
 
   protected override get canResend(): boolean {
     return this.#response === undefined && super.canResend
   }
 
-  get #streams(): FilterStream[] {
-    return this.#filters.flatMap(({ streams }) => streams.get(this) ?? [])
+  /** A filter must be able to refuse an upgrade, because it does not see what follows. */
+  override describeHead(): RequestHead {
+    const head = super.describeHead()
+    const upgrade = this.request.upgrade === undefined ? [] : upgradeNames
+    return { ...head, names: [...head.names, ...upgrade, 'proxy-authorization'] }
   }
 
   /** A filter that will change the size of the body removes or changes Content-Length. */
   override setHeader(name: string, value: string | null): void {
-    if (name === 'content-length') this.#remainingBytes.request = chunked
+    if (name === 'content-length') this.#isLengthKept = false
+    else if (name === ':method' && this.method !== 'CONNECT')
+      this.method = this.request.head.method = checkMethod(value)
     else super.setHeader(name, value)
   }
 
   override onContent(bytes: Buffer, start: number, end: number): void {
-    if (!this.isDone) this.#requestBody.onContent(bytes, start, end)
+    if (this.isDone) return
+    this.#pipeline.record.bodyBytes.request += end - start
+    this.#pipeline.request.add(Buffer.from(bytes.subarray(start, end)))
   }
 
-  override onTrailers(): void {}
+  override onTrailers(trailers: Head): void {
+    this.#keepTrailers('request', trailers)
+  }
 
   override onRequestProgress(hasEnded: boolean): void {
-    this.#requestBody.flush(hasEnded)
+    const body = this.#pipeline.request
+    body.flush(hasEnded)
     if (!this.#hasBegun) {
       this.#hasBegun = true
       super.onRequestProgress(false)
     } else this.restartDeadline()
-    if (!hasEnded && !this.isDone && this.#requestBody.isFull) this.client.link.pause()
+    if (!hasEnded && !this.isDone && body.isFull) this.client.link.pause()
   }
 
   /** The request's headers have passed all filters. */
   override afterFilters(findRoute: () => void): void {
-    const { head, isWebSocket } = this.request
-    if (isWebSocket) return this.#streams[0]!.fail('cannot see the messages of a WebSocket')
-    if (head.minorVersion === 1 && !this.#requestBody.hasEnded && this.header('expect'))
-      this.client.link.writeLatin1('HTTP/1.1 100 Continue\r\n\r\n')
+    const { head } = this.request
+    const body = this.#pipeline.request
     this.#findRoute = findRoute
-    this.#requestBody.open(head.bodyLength === 0 ? [] : this.#streams)
+    this.#pipeline.openRequest(head.bodyLength !== 0)
+    if (head.minorVersion === 1 && !body.hasEnded && this.header('expect')) {
+      body.probe()
+      // A filter keeps the head back, so the upstream cannot ask for the body.
+      if (this.#findRoute !== undefined && !this.isDone) {
+        this.client.link.writeLatin1('HTTP/1.1 100 Continue\r\n\r\n')
+        this.request.removeExpectation()
+      }
+    }
+    this.#pipeline.awaitBody(body)
     if (!this.isDone) this.onWritable()
   }
 
+  override onHead(head: Head): void {
+    const { status } = head
+    const isSwitch = status === 101 || (this.method === 'CONNECT' && status >= 200 && status < 300)
+    if (isSwitch && this.request.asksForTunnel) this.#filterUpgrade(head.detach())
+    else super.onHead(head)
+  }
+
+  override onClientEnd(isRequestComplete: boolean): void {
+    if (!this.isDone) this.#pipeline.request.probe()
+    super.onClientEnd(isRequestComplete)
+  }
+
   override onPartialResponse(): void {
+    const body = this.#pipeline.response
     this.#isResponseOpen = true
-    this.#responseBody.flush(false)
+    body.flush(false)
     if (this.isDone) return
-    if (this.#responseBody.isFull) this.upstream!.link.pause()
+    if (body.isFull) this.upstream!.link.pause()
     else if (this.#writer !== undefined) super.onPartialResponse()
+    else if (this.#response!.bodyLength >= 0) this.#pipeline.awaitBody(body)
     // The body of an event stream may begin much later than its head.
-    else if (this.#response!.bodyLength < 0 && this.#responseBody.isClear)
-      this.#writeResponse(noBytes, false)
+    else if (body.isOpen && !body.hasBegun) this.#writeResponse(noBytes, undefined)
   }
 
   override onResponseEnd(): void {
-    this.#responseBody.flush(true)
+    this.#pipeline.response.flush(true)
   }
 
   override onLost(...loss: Parameters<Http1Exchange['onLost']>): void {
+    const body = this.#pipeline.response
     // A filter still holds a complete response, which does not need the connection.
-    if (!this.#responseBody.hasEnded || this.#isAnswered) super.onLost(...loss)
+    if (body.hasEnded && !body.hasPassed) return
+    body.probe()
+    if (!this.isDone) super.onLost(...loss)
   }
 
   override expire(): void {
     const isFiltering = this.route === undefined || this.#response !== undefined
-    const paused = this.#streams.find(({ pausedAtMs }) => pausedAtMs !== undefined)
-    if (paused !== undefined && (isFiltering || this.upstream !== undefined))
-      return paused.fail('has paused the message, and has not resumed it in time')
+    const isWaiting = isFiltering || this.upstream !== undefined
+    if (isWaiting && this.#pipeline.checkPause(Infinity, 0)) return
     if (this.#findRoute === undefined) return super.expire()
     this.refuseBody('the body of the request has not arrived within limits.defaultTimeoutMs', 408)
   }
 
   override sweep(nowMs: number): void {
-    const paused = this.#streams.find(({ pausedAtMs }) => pausedAtMs !== undefined)
-    const limitMs = this.runtime.limits.defaultTimeoutMs
-    if (paused === undefined) super.sweep(nowMs)
-    else if (nowMs - paused.pausedAtMs! >= limitMs)
-      paused.fail('has paused the message, and has not resumed it in time')
+    if (!this.#pipeline.checkPause(nowMs, this.runtime.limits.defaultTimeoutMs)) super.sweep(nowMs)
   }
 
-  /** As in Envoy, a filter's own answer passes the response callbacks of the filters so far. */
   override fail(failure: Failure): void {
-    const { response, httpStatus } = failure
-    if (response === undefined || this.#response !== undefined) return super.fail(failure)
-    const headers = new HeaderList([[':status', String(httpStatus)], ...response.headers])
-    this.#response = { statusLine: '', bodyLength: 0, headers }
-    let { body } = response
-    for (const stream of this.#streams.toReversed())
-      body = stream.showAnswer(headers, body) as Buffer
-    const status = headers.get(':status') ?? ''
-    if (!statusPattern.test(status)) return this.#failFilters('left an invalid status')
-    const filtered = { ...response, headers: withoutFraming(headers.pairs()), body }
-    super.fail({ ...failure, httpStatus: Number(status), response: filtered })
+    if (!this.isDone) super.fail(this.#pipeline.filterFailure(failure))
+  }
+
+  protected override send(endpoint: Endpoint): void {
+    this.#pipeline.record.addAttempt(endpoint)
+    super.send(endpoint)
   }
 
   protected override respond(failure: Failure): void {
     // The connection can carry another request if this one has been read completely.
-    if (this.route === undefined) this.hasRequestEnded = this.#requestBody.hasEnded
+    if (this.route === undefined) this.hasRequestEnded = this.#pipeline.request.hasEnded
+    this.method = this.#clientMethod
     super.respond(failure)
   }
 
   protected override forwardHead(head: Head): void {
-    const headers = new HeaderList([[':status', String(head.status)], ...readResponseFields(head)])
-    const statusLine = head.bytes.toString('latin1', head.start, head.lineStartAt(0))
-    const { bodyLength } = head
-    this.#response = { statusLine, bodyLength, headers }
-    this.responseSink = this.#responseBody
-    const streams = this.#streams.toReversed()
-    const show = (index: number): void => {
-      const stream = streams[index]
-      if (stream !== undefined) {
-        stream.headers[mapTypes.responseHeaders] = headers
-        const sizes = [headers.pairs().length, bodyLength === 0] as const
-        return stream.show('response', 'headers', sizes, () => show(index + 1))
-      }
-      this.#responseBody.open(bodyLength === 0 ? [] : streams)
-      if (this.isDone || !this.#isResponseOpen || this.#responseBody.hasEnded) return
+    const body = this.#pipeline.response
+    this.#response = head.detach()
+    this.responseSink = this.#responseReader
+    this.#pipeline.openResponse(new HeaderList(listHeaders(head)), head.bodyLength !== 0, () => {
+      if (!this.#isResponseOpen || body.hasEnded) return
       this.onPartialResponse()
       if (!this.client.link.isCongested) this.onClientDrain()
-    }
-    show(0)
-  }
-
-  get #isAnswered(): boolean {
-    return this.#writer !== undefined && this.#responseBody.isClear
-  }
-
-  #createFlow(direction: Direction): BodyFlow {
-    return new BodyFlow(direction, {
-      write: (bytes, isLast) => {
-        if (this.isDone) return
-        if (direction === 'request') this.#writeRequest(bytes, isLast)
-        else this.#writeResponse(bytes, isLast)
-      },
-      onHeld: (stream, sizeBytes) => this.#limitHeld(stream, sizeBytes, direction),
     })
   }
 
-  #limitHeld(stream: FilterStream, sizeBytes: number, direction: Direction): void {
-    if (this.isDone) return
-    const { subject, config } = stream.filter
-    const problem = `buffers more than ${config.maxBodyBytes} bytes of the ${direction} (maxBodyBytes)`
-    const counted = this.#heldBytes.get(stream) ?? 0
-    if (sizeBytes > config.maxBodyBytes) {
-      if (direction === 'request') this.refuseBody(`${subject} ${problem}`, 413)
-      else stream.fail(problem)
-    } else if (this.hold(Math.max(sizeBytes - counted, 0)))
-      this.#heldBytes.set(stream, Math.max(sizeBytes, counted))
-    else if (this.route !== undefined) stream.fail('buffers more than limits.maxHeldBytes allows')
-    else this.fail(createFailure('OVERLOADED', 'the pending requests exceed limits.maxHeldBytes'))
+  /** The filters see the head of the switch. What follows it is not HTTP, and passes unseen. */
+  #filterUpgrade(head: Head): void {
+    const upstream = this.upstream!
+    const status = String(head.status)
+    const upgrade = listUpgrade(head)
+    const headers = new HeaderList([...listHeaders(head), ...upgrade])
+    /** What has followed the head while a filter was pausing it. */
+    const early: Buffer[] = []
+    let hasPassed = false
+    let wasPaused = false
+    this.#response = head
+    this.#pipeline.openResponse(headers, false, () => {
+      hasPassed = true
+      if (headers.get(':status') !== status)
+        return this.#pipeline.fail(`changed the status ${status}`)
+      const fields = [...withoutFraming(headers.pairs()), ...upgrade]
+      try {
+        super.onHead(headers.isChanged ? rebuildHead(head, status, fields, this.method) : head)
+      } catch (error) {
+        return this.#pipeline.fail(`left an invalid response: ${messageOf(error)}`)
+      }
+      if (!wasPaused || upstream.link.isClosed) return
+      for (const bytes of early) upstream.onData(bytes, bytes.length)
+      upstream.link.resume()
+      if (upstream.link.hasEnded) upstream.onEnd()
+    })
+    if (hasPassed || this.isDone) return
+    wasPaused = true
+    upstream.link.pause()
+    upstream.tunnel({
+      onData: (bytes, end) => (early.push(Buffer.from(bytes.subarray(0, end))), end),
+      onEnd() {},
+      onDrain() {},
+      onClose: () => this.onLost('CONNECTION_LOST', 'closed the connection', false),
+    })
   }
 
-  #writeRequest(bytes: Buffer, isLast: boolean): void {
-    const findRoute = this.#findRoute
-    this.#findRoute = undefined
-    if (findRoute !== undefined) {
-      if (isLast) this.#remainingBytes.request = bytes.length
-      this.request.setBodyLength(this.#remainingBytes.request)
+  #keepTrailers(direction: Direction, trailers: Head): void {
+    this.#trailers[direction] = trailers.detach()
+    this.#pipeline[direction].trailers = readResponseFields(trailers)
+  }
+
+  /** Returns false if the request has failed. */
+  #writeTrailers(direction: Direction, pairs: readonly HeaderPair[], sink: BodySink): boolean {
+    try {
+      const trailers = rebuildTrailers(this.#trailers[direction], pairs)
+      if (trailers !== undefined) sink.onTrailers(trailers)
+    } catch (error) {
+      this.#pipeline.fail(`left invalid trailers: ${messageOf(error)}`)
     }
-    if (!this.#checkLength('request', bytes, isLast)) return
+    return !this.isDone
+  }
+
+  #writeRequest(bytes: Buffer, trailers: Trailers): void {
+    const pipeline = this.#pipeline
+    const { head } = this.request
+    const findRoute = this.#findRoute
+    const isLast = trailers !== undefined
+    const hasTrailers = isLast && trailers.length > 0
+    this.#findRoute = undefined
+    if (findRoute !== undefined && head.bodyLength !== chunked) {
+      const kept = this.#isLengthKept ? head.bodyLength : undefined
+      const exact = isLast ? bytes.length : undefined
+      const length = hasTrailers ? undefined : pipeline.declareLength('request', kept, exact)
+      this.request.setBodyLength(length ?? chunked)
+    }
+    if (!pipeline.checkLength('request', bytes, isLast)) return
+    if (hasTrailers) {
+      if (head.bodyLength !== chunked) pipeline.reportDroppedTrailers('request', lengthAdvice)
+      const sink = { ...discardingSink, onTrailers: (one: Head) => super.onTrailers(one) }
+      if (!this.#writeTrailers('request', trailers, sink)) return
+    }
     if (bytes.length > 0) super.onContent(bytes, 0, bytes.length)
     super.onRequestProgress(isLast)
     if (!this.isDone) findRoute?.()
   }
 
-  #writeResponse(bytes: Buffer, isLast: boolean): void {
+  #writeResponse(bytes: Buffer, trailers: Trailers): void {
+    const pipeline = this.#pipeline
+    const isLast = trailers !== undefined
+    const hasTrailers = isLast && trailers.length > 0
     try {
-      if (this.#writer === undefined) this.#writeHead(isLast ? bytes.length : undefined)
+      if (this.#writer === undefined)
+        this.#writeHead(isLast ? bytes.length : undefined, hasTrailers)
     } catch (error) {
-      return this.#failFilters(`left an invalid response: ${messageOf(error)}`)
+      return pipeline.fail(`left an invalid response: ${messageOf(error)}`)
     }
-    if (!this.#checkLength('response', bytes, isLast)) return
+    if (!pipeline.checkLength('response', bytes, isLast)) return
     if (bytes.length > 0) this.#writer!.onContent(bytes, 0, bytes.length)
-    if (isLast) super.onResponseEnd()
-    else super.onPartialResponse()
+    if (!isLast) return super.onPartialResponse()
+    if (hasTrailers && this.#trailersProblem !== undefined)
+      pipeline.reportDroppedTrailers('response', this.#trailersProblem)
+    if (!this.#writeTrailers('response', trailers, this.#writer!)) return
+    this.responseSink = this.#writer!
+    super.onResponseEnd()
   }
 
   /** @param exactLength the size of the body, if it is complete. */
-  #writeHead(exactLength: number | undefined): void {
-    const { statusLine, bodyLength, headers } = this.#response!
-    const status = headers.get(':status') ?? ''
-    if (!statusPattern.test(status)) throw new Error('its status is not from 200 to 599')
-    const stated = headers.get('content-length')
-    const streamedLength = stated === String(bodyLength) ? stated : undefined
-    const length =
-      this.method === 'HEAD' || status === '304' ? stated : (exactLength ?? streamedLength)
-    const fields = withoutFraming(headers.pairs())
-    if (length !== undefined) fields.push(['content-length', String(length)])
-    const line = statusLine.startsWith(status, 9) ? statusLine : `HTTP/1.1 ${status} \r\n`
-    const bytes = Buffer.from(`${line}${formatFields(fields)}\r\n`, 'latin1')
-    const head = parser.parseResponse(bytes, 0, bytes.length, this.method)!
-    const hasBody = head.bodyLength !== 0
-    this.#remainingBytes.response = hasBody ? head.bodyLength : chunked
+  #writeHead(exactLength: number | undefined, hasTrailers: boolean): void {
+    const original = this.#response!
+    const method = this.#clientMethod
+    // Only a chunked body can have trailers.
+    const declaredLength =
+      hasTrailers || original.bodyLength < 0 ? undefined : original.declaredLength
+    const changed = this.#pipeline.completeResponseHead(listHeaders(original), {
+      method,
+      declaredLength,
+      exactLength,
+    })
+    const isKept = changed === undefined && method === this.method
+    const status = changed?.status ?? String(original.status)
+    const head = isKept
+      ? original
+      : rebuildHead(
+          original,
+          status,
+          [...(changed?.fields ?? readResponseFields(original)), ...listUpgrade(original)],
+          method,
+        )
+    if (head.bodyLength >= 0)
+      this.#trailersProblem = head.bodyLength === 0 ? 'it has no body' : lengthAdvice
     super.forwardHead(head)
-    this.#writer = hasBody ? this.responseSink : { onContent() {}, onTrailers() {} }
-    this.responseSink = this.#responseBody
+    this.#writer = head.bodyLength === 0 ? discardingSink : this.responseSink
+    this.responseSink = this.#responseReader
   }
+}
 
-  /** The receiver must never take a cut body as complete, or its rest as another message. */
-  #checkLength(direction: Direction, { length }: Buffer, isLast: boolean): boolean {
-    const remainingBytes = this.#remainingBytes[direction]
-    if (remainingBytes < 0) return true
-    this.#remainingBytes[direction] -= length
-    if (isLast ? length === remainingBytes : length < remainingBytes) return true
-    this.#failFilters(`changed the size of the ${direction}, and has not removed content-length`)
-    return false
-  }
+/** The base class reads these from a head, and decides whether to forward them. */
+function listUpgrade(head: Head): HeaderPair[] {
+  const protocols = head.get('upgrade')
+  return protocols === undefined
+    ? []
+    : [
+        ['connection', 'upgrade'],
+        ['upgrade', protocols],
+      ]
+}
 
-  #failFilters(problem: string): void {
-    const cause = this.route === undefined ? 'FILTER_FAILED' : 'FILTER_ABORTED'
-    const subject = this.#filters.map((filter) => filter.subject).join(' or ')
-    this.fail(createFailure(cause, `${subject} has ${problem}`))
-  }
+function listHeaders(head: Head): HeaderPair[] {
+  return [[':status', String(head.status)], ...readResponseFields(head)]
 }

@@ -6,11 +6,19 @@ import { messageOf } from '@settee/kit/internal'
 import { loadModule, webAssembly } from '@settee/wasm/internal'
 import type { FilterConfig, ListenerConfig } from '../config/model.ts'
 import { badConfig } from '../errors.ts'
+import type { ListenerState } from '../proxy/listener-state.ts'
 import type { Reuse } from '../proxy/reuse.ts'
 import type { Runtime } from '../proxy/runtime.ts'
 import { laterCallbacks, WasmFilter } from './filter.ts'
+import { FilteredHttp1Exchange } from './http1-exchange.ts'
 
-export { FilteredHttp1Exchange } from './http1-exchange.ts'
+/** Returns the classes for the HTTP requests of a listener with proxy-wasm filters. */
+export async function loadExchangeClasses({
+  protocols,
+}: ListenerConfig): Promise<Pick<ListenerState, 'http1Exchange' | 'http2Exchange'>> {
+  const http2 = protocols.includes('http2') ? await import('./http2-exchange.ts') : undefined
+  return { http1Exchange: FilteredHttp1Exchange, http2Exchange: http2?.FilteredHttp2Exchange }
+}
 
 export async function prepareWasmFilter(
   entry: FilterConfig,
@@ -34,7 +42,11 @@ export async function prepareWasmFilter(
   if (config.md5 !== undefined && hash('md5', bytes) !== config.md5)
     throw refuse(`its MD5 checksum is not ${config.md5}`)
   const filter = await reuse(subject, [name, config, hash('sha256', bytes)], async () => {
-    const module = await loadModule(bytes, { name, maxMemoryBytes: config.maxMemoryBytes })
+    const module = await loadModule(bytes, {
+      name,
+      maxMemoryBytes: config.maxMemoryBytes,
+      exportsGlobals: true,
+    })
     const wanted = [
       'proxy_on_request_headers',
       ...(config.requestHeadersOnly ? [] : laterCallbacks),
@@ -47,10 +59,10 @@ export async function prepareWasmFilter(
     throw refuse(
       'the listener serves plain TCP, which has no requests; remove "tcp" from protocols',
     )
-  if (filter.seesAll && listener.protocols.some((protocol) => protocol !== 'http1'))
+  if (filter.seesAll && listener.protocols.some((one) => one !== 'http1' && one !== 'http2'))
     throw refuse(
-      'it has callbacks for bodies or responses, which run only in HTTP/1.1. Give the listener ' +
-        '"protocols: http", or give the filter "requestHeadersOnly: true" if it needs no others',
+      'it has callbacks for bodies or responses, which run only in HTTP and gRPC. Give the listener ' +
+        '"protocols: [http, grpc]", or give the filter "requestHeadersOnly: true" if it needs no others',
     )
   return filter
 }

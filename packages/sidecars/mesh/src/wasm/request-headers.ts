@@ -3,29 +3,38 @@ import { HeaderList, type HeaderPair } from '@settee/wasm/internal/host'
 import { quote } from '../core/failure.ts'
 import type { RequestHead } from '../core/request.ts'
 import type { Exchange } from '../proxy/exchange.ts'
+import { joinValues } from './header-lists.ts'
 
 /** Bolt and Dubbo have Unicode text, and a filter has bytes. */
 const toBytes = (text: string): string => Buffer.from(text).toString('latin1')
 const toText = (bytes: string): string => Buffer.from(bytes, 'latin1').toString()
 const isFramed = ({ protocol }: Exchange): boolean => protocol === 'bolt' || protocol === 'dubbo'
 
-function readPairs(request: Exchange, { names, query }: RequestHead): HeaderPair[] {
+function readPairs(request: Exchange, head: RequestHead): HeaderPair[] {
   const isFrame = isFramed(request)
   const values = new Map([
     [':authority', isFrame ? '' : (request.header('host') ?? '')],
-    [':path', isFrame ? `/${request.service}/${request.method}` : request.path + query],
+    [':path', isFrame ? `/${request.service}/${request.method}` : request.readTarget!()],
     [':method', isFrame ? 'POST' : (request.header(':method') ?? request.method)],
     [':scheme', request.source.tls === undefined ? 'http' : 'https'],
   ])
-  for (const anyName of names) {
-    const [name, value] = [anyName.toLowerCase(), request.header(anyName)]
-    if (value === undefined || name.startsWith(':') || (name === 'host' && !isFrame)) continue
+  for (const anyName of head.names) {
+    const name = anyName.toLowerCase()
+    const value = head.values?.get(name) ?? request.header(anyName)
+    const isPseudo = name.startsWith(':') && (isFrame || name !== ':protocol')
+    if (value === undefined || isPseudo || (name === 'host' && !isFrame)) continue
     // The filter would check one value, and the server might read the other.
     if ((values.get(name) ?? value) !== value)
       throw new Error(`the request has the header ${quote(name)} in two spellings`)
     values.set(name, value)
   }
   return [...values].map((pair) => (isFrame ? [toBytes(pair[0]), toBytes(pair[1])] : pair))
+}
+
+/** Returns the method that a filter has chosen. Throws if a request cannot have it. */
+export function checkMethod(method: string | null): string {
+  if (method !== null && /^[A-Z][A-Z_-]*$/.test(method) && method !== 'CONNECT') return method
+  throw new TypeError(`${quote(method ?? '')} is not a method in upper case, or opens a tunnel`)
 }
 
 export class RequestHeaders extends HeaderList {
@@ -62,13 +71,4 @@ export class RequestHeaders extends HeaderList {
     for (const spelling of spellings.length > 0 ? spellings : [text])
       request.setHeader(spelling, value && toText(value))
   }
-}
-
-function joinValues(pairs: readonly HeaderPair[]): Map<string, string> {
-  const values = new Map<string, string>()
-  for (const [name, value] of pairs) {
-    const separator = name === 'cookie' ? '; ' : ', '
-    values.set(name, values.has(name) ? values.get(name) + separator + value : value)
-  }
-  return values
 }

@@ -1,82 +1,142 @@
-/** A filter's shared data and metrics. They outlive its instances, and belong to one thread. */
+/** A filter's shared data, queues and metrics. They outlive its instances, and belong to one thread. */
 import { HostCallError, hostStatus, type HostCalls } from '@settee/wasm/internal/host'
 import type { ProxyWasmInstance } from '@settee/wasm/internal/host'
-import { metrics } from '../metrics.ts'
 import type { Runtime } from '../proxy/runtime.ts'
+import { FilterMetrics } from './filter-metrics.ts'
 
-const { ok, notFound, badArgument, casMismatch, internalFailure, unimplemented } = hostStatus
-const maxDataBytes = 16 * 2 ** 20
-const maxMetricCount = 200
+const { ok, notFound, empty, casMismatch, internalFailure } = hostStatus
+/** For the data and the queues of one filter together. */
+const maxStoredBytes = 16 * 2 ** 20
 /** What an entry counts besides its key and value. */
 const entryBytes = 128
-const metricTypes = { counter: 0, gauge: 1 }
 
-class Store {
-  readonly data = new Map<string, { value: Buffer; version: number }>()
-  dataBytes = 0
-  readonly metrics: { name: string; type: number; value: bigint }[] = []
+interface Queue {
+  readonly id: number
+  readonly store: Store
+  /** A set, because taking the first item of a long array is slow. */
+  readonly items: Set<Buffer>
 }
 
-/** By the filter's name. */
-const stores = new WeakMap<Runtime, Map<string, Store>>()
+/** The stores of one thread by the filter's name, and all their queues by id. */
+interface Stores {
+  readonly byFilter: Map<string, Store>
+  readonly queues: Queue[]
+}
 
-export function createStoreCalls(
-  host: ProxyWasmInstance,
-  filter: string,
-  runtime: Runtime,
-): HostCalls {
-  const byName = stores.get(runtime) ?? new Map<string, Store>()
-  const store = byName.get(filter) ?? new Store()
-  stores.set(runtime, byName.set(filter, store))
-  const withMetric = (id: number, work: (metric: Store['metrics'][number]) => unknown): number => {
-    const metric = store.metrics[id - 1]
-    if (metric !== undefined) work(metric)
-    return metric === undefined ? notFound : ok
+const storesByRuntime = new WeakMap<Runtime, Stores>()
+
+export function storeOf(filter: string, runtime: Runtime): Store {
+  const stores: Stores = storesByRuntime.get(runtime) ?? { byFilter: new Map(), queues: [] }
+  storesByRuntime.set(runtime, stores)
+  const store = stores.byFilter.get(filter) ?? new Store(stores, new FilterMetrics(filter, runtime))
+  stores.byFilter.set(filter, store)
+  return store
+}
+
+export class Store {
+  readonly #stores: Stores
+  readonly #metrics: FilterMetrics
+  readonly #data = new Map<string, { value: Buffer; version: number }>()
+  readonly #queues = new Map<string, Queue>()
+  #storedBytes = 0
+  #onQueueReady: ((queueId: number) => void) | undefined
+
+  constructor(stores: Stores, metrics: FilterMetrics) {
+    this.#stores = stores
+    this.#metrics = metrics
   }
-  return {
-    proxy_get_shared_data(key: number, keySize: number, ...to: [number, number, number]) {
-      const entry = store.data.get(host.memory.readText(key, keySize, 'latin1'))
-      if (entry === undefined) return notFound
-      host.memory.writeU32(to[2], entry.version)
-      return host.memory.returnBytes(entry.value, to[0], to[1])
-    },
-    proxy_set_shared_data(key: number, keySize: number, at: number, size: number, cas: number) {
-      const name = host.memory.readText(key, keySize, 'latin1')
-      const [old, value] = [store.data.get(name), host.memory.readBytes(at, size)]
-      if (old !== undefined && cas !== 0 && cas !== old.version) return casMismatch
-      const addedBytes = value.length - (old?.value.length ?? -name.length - entryBytes)
-      if (store.dataBytes + addedBytes > maxDataBytes)
-        throw new HostCallError(internalFailure, `the shared data exceeds ${maxDataBytes} bytes`)
-      store.dataBytes += addedBytes
-      store.data.set(name, { value, version: ((old?.version ?? 0) % 0x7fff_ffff) + 1 })
-      return ok
-    },
-    proxy_define_metric(type: number, at: number, size: number, idPointer: number) {
-      const name = host.memory.readText(at, size)
-      if (type !== metricTypes.counter && type !== metricTypes.gauge)
-        throw new HostCallError(unimplemented, 'only counters and gauges are supported')
-      let id = store.metrics.findIndex((one) => one.name === name) + 1
-      if (id === 0) {
-        if (store.metrics.length >= maxMetricCount || name.length > 200)
-          throw new HostCallError(
-            badArgument,
-            `the limit is ${maxMetricCount} names of 200 characters`,
-          )
-        const metric = { name, type, value: 0n }
-        id = store.metrics.push(metric)
-        const readers = { settee_mesh_filter_value: () => Number(metric.value) }
-        metrics.register(runtime.meter, readers, { filter, name })
-      }
-      host.memory.writeU32(idPointer, id)
-      return ok
-    },
-    proxy_increment_metric: (id: number, amount: bigint) =>
-      withMetric(id, (metric) => (metric.value += amount)),
-    proxy_record_metric: (id: number, value: bigint) =>
-      withMetric(id, (metric) => {
-        metric.value = metric.type === metricTypes.counter ? metric.value + value : value
-      }),
-    proxy_get_metric: (id: number, pointer: number) =>
-      withMetric(id, ({ value }) => host.memory.writeU64(pointer, value)),
+
+  /** Announces each item of this store's queues, starting with those that are waiting. */
+  watchQueues(onQueueReady: (queueId: number) => void): void {
+    if (this.#onQueueReady === onQueueReady) return
+    this.#onQueueReady = onQueueReady
+    for (const { id, items } of this.#queues.values()) items.forEach(() => this.#announce(id))
+  }
+
+  createCalls(host: ProxyWasmInstance): HostCalls {
+    return {
+      ...this.#metrics.createCalls(host),
+      ...this.#createDataCalls(host),
+      ...this.#createQueueCalls(host),
+    }
+  }
+
+  #createDataCalls(host: ProxyWasmInstance): HostCalls {
+    return {
+      proxy_get_shared_data: (key: number, keySize: number, ...to: [number, number, number]) => {
+        const entry = this.#data.get(host.memory.readText(key, keySize, 'latin1'))
+        if (entry === undefined) return notFound
+        host.memory.writeU32(to[2], entry.version)
+        return host.memory.returnBytes(entry.value, to[0], to[1])
+      },
+      proxy_set_shared_data: (key: number, keySize: number, ...rest: [number, number, number]) => {
+        const [at, size, cas] = rest
+        const name = host.memory.readText(key, keySize, 'latin1')
+        const [old, value] = [this.#data.get(name), host.memory.readBytes(at, size)]
+        if (old !== undefined && cas !== 0 && cas !== old.version) return casMismatch
+        this.#count(value.length - (old?.value.length ?? -name.length - entryBytes))
+        this.#data.set(name, { value, version: ((old?.version ?? 0) % 0x7fff_ffff) + 1 })
+        return ok
+      },
+    }
+  }
+
+  #createQueueCalls(host: ProxyWasmInstance): HostCalls {
+    const { queues, byFilter } = this.#stores
+    return {
+      proxy_register_shared_queue: (at: number, size: number, idPointer: number) => {
+        const name = host.memory.readText(at, size, 'latin1')
+        if (!this.#queues.has(name)) {
+          this.#count(name.length + entryBytes)
+          queues.push({ id: queues.length + 1, store: this, items: new Set() })
+          this.#queues.set(name, queues.at(-1)!)
+        }
+        host.memory.writeU32(idPointer, this.#queues.get(name)!.id)
+        return ok
+      },
+      // Filters have no VM id, so the name alone finds a queue: the filter's own, or another's.
+      proxy_resolve_shared_queue: (
+        _vm: number,
+        _size: number,
+        ...rest: [number, number, number]
+      ) => {
+        const name = host.memory.readText(rest[0], rest[1], 'latin1')
+        const owner = [this, ...byFilter.values()].find((store) => store.#queues.has(name))
+        if (owner === undefined) return notFound
+        host.memory.writeU32(rest[2], owner.#queues.get(name)!.id)
+        return ok
+      },
+      proxy_enqueue_shared_queue(id: number, at: number, size: number) {
+        const queue = queues[id - 1]
+        if (queue === undefined) return notFound
+        const item = host.memory.readBytes(at, size)
+        queue.store.#count(item.length + entryBytes)
+        queue.items.add(item)
+        queue.store.#announce(id)
+        return ok
+      },
+      proxy_dequeue_shared_queue(id: number, ...to: [number, number]) {
+        const queue = queues[id - 1]
+        if (queue === undefined) return notFound
+        const [item] = queue.items
+        if (item === undefined) return empty
+        queue.items.delete(item)
+        queue.store.#count(-item.length - entryBytes)
+        return host.memory.returnBytes(item, ...to)
+      },
+    }
+  }
+
+  /** The module must not be called during a host call. */
+  #announce(queueId: number): void {
+    setImmediate(() => this.#onQueueReady?.(queueId))
+  }
+
+  #count(addedBytes: number): void {
+    if (this.#storedBytes + addedBytes > maxStoredBytes) {
+      const message = `the shared data and queues would exceed ${maxStoredBytes} bytes`
+      throw new HostCallError(internalFailure, message)
+    }
+    this.#storedBytes += addedBytes
   }
 }

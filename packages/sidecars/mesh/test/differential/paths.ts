@@ -45,6 +45,15 @@ export function createDirectPath(hasTlsEnds: boolean): Path {
 
 /** @param usesTls for each connection of the path, starting with the client's. */
 function createSidecarPath(name: string, ...usesTls: boolean[]): Path {
+  return createPath(name, usesTls, {})
+}
+
+/** One sidecar without TLS, whose listener has these settings. */
+export function createListenerPath(name: string, listener: TestConfig['listener']): Path {
+  return createPath(name, [false, false], listener)
+}
+
+function createPath(name: string, usesTls: boolean[], listener: TestConfig['listener']): Path {
   return {
     name,
     proxyCount: usesTls.length - 1,
@@ -64,6 +73,7 @@ function createSidecarPath(name: string, ...usesTls: boolean[]): Path {
           listener: {
             tls: usesTls[index] ? serverTls : undefined,
             ...(protocol === 'tcp' && { protocols: ['tcp'] }),
+            ...listener,
           },
           limits,
         })
