@@ -157,14 +157,16 @@ function checkTestsAreFound({ files }: Repository): string[] {
     .map((file) => `no tier runs ${file}`)
 }
 
+/** Each checker resolves the shared types again, so more than two cost more than they save. */
 function checkTypes(project: string): string {
-  return runTool(toolCommand('tsc', 'typescript'), ['-p', project, '--noEmit'])
+  return runTool(toolCommand('tsc', 'typescript'), ['-p', project, '--noEmit', '--checkers', '2'])
 }
 
 function runTool([command, ...first]: readonly [string, ...string[]], rest: string[]): string {
   const result = spawnSync(command, [...first, ...rest], {
     cwd: rootDirectory,
-    env: sourceEnvironment(),
+    // The compiler and the type-aware linter are Go programs, which then collect garbage less often.
+    env: { GOGC: '250', ...sourceEnvironment() },
     encoding: 'utf8',
     maxBuffer: 64 * 2 ** 20,
   })

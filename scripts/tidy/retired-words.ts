@@ -53,7 +53,15 @@ export function checkRetiredWords(repository: Repository): Problem[] {
   return [...inPaths, ...inCode]
 }
 
+/** Most names occur many times. */
+const findingsByName = new Map<string, readonly string[]>()
+
 function judge(path: string, name: string): Problem[] {
+  if (!findingsByName.has(name)) findingsByName.set(name, findRetiredWords(name))
+  return findingsByName.get(name)!.map((finding) => `${path}: ${finding}`)
+}
+
+function findRetiredWords(name: string): string[] {
   const words = name
     .replaceAll(/([a-z0-9])([A-Z])/g, '$1 $2')
     .toLowerCase()
@@ -61,7 +69,7 @@ function judge(path: string, name: string): Problem[] {
     .trim()
   return patterns.flatMap(([pattern, term]) => {
     const word = pattern.exec(words)?.[0]
-    return word === undefined ? [] : `${path}: "${name}" has the word "${word}"; use ${term}`
+    return word === undefined ? [] : `"${name}" has the word "${word}"; use ${term}`
   })
 }
 
@@ -111,7 +119,12 @@ function namesIn(node: Node): string[] {
 
 function childrenOf(node: Node, keys: readonly string[] = []): Node[] {
   const fields = node as unknown as Record<string, Node | (Node | null)[] | null | undefined>
-  return keys.flatMap((key) => fields[key] ?? []).filter((child) => child !== null)
+  const children: Node[] = []
+  for (const key of keys) {
+    const field = fields[key]
+    for (const child of Array.isArray(field) ? field : [field]) if (child) children.push(child)
+  }
+  return children
 }
 
 function isExempting({ value }: Comment): boolean {

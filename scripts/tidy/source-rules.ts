@@ -58,7 +58,10 @@ export function checkIdentifiers(repository: Repository): Problem[] {
   return problems
 }
 
+const anyBannedWord = new RegExp(bannedWords.join('|'), 'i')
+
 function bannedWordIn(name: string): string | undefined {
+  if (!anyBannedWord.test(name)) return undefined
   const words = name
     .replaceAll(/([a-z0-9])([A-Z])/g, '$1 $2')
     .toLowerCase()

@@ -61,7 +61,11 @@ test('the installation is under 60 MB, and has no Node, driver, tool or test', (
 })
 
 test('settee demo --once kills processes and passes its audit', async () => {
-  assert.deepEqual(await assertDemoPasses(project), ['account', 'server', 'shipping'])
+  assert.deepEqual(await assertDemoPasses(project, '--purchases=150'), [
+    'account',
+    'server',
+    'shipping',
+  ])
 })
 
 test('settee demo serves the console until it is interrupted', async () => {
