@@ -6,12 +6,16 @@ import type { MemberState } from './member-state.ts'
 const stepTimeouts = 0.5
 const maxRank = 2
 
+/** The time that a candidate gets to ask for the votes after its pre-vote, in election timeouts. */
+const postponementTimeouts = 0.25
+
 export class ElectionTimer {
   /** Whether the leader has stopped its heartbeats because the group is idle. */
   isIdle = false
   readonly #state: MemberState
   #startMs: number
   #extraMs = 0
+  #mayPostpone = true
   #leaderContactMs: number
 
   constructor(state: MemberState, nowMs: number) {
@@ -36,6 +40,7 @@ export class ElectionTimer {
   onLeaderContact(atMs: number): void {
     this.#leaderContactMs = Math.max(this.#leaderContactMs, atMs)
     this.#startMs = this.#leaderContactMs
+    this.#mayPostpone = true
     this.isIdle = false
   }
 
@@ -47,7 +52,19 @@ export class ElectionTimer {
   restart(nowMs: number): void {
     this.#startMs = nowMs
     this.isIdle = false
+    this.#mayPostpone = true
     this.draw()
+  }
+
+  /**
+   * Gives another candidate time to finish. This works once for each wait, or a member that can send
+   * but not receive could prevent every election.
+   */
+  postpone(nowMs: number): void {
+    const earliestMs = nowMs + postponementTimeouts * this.#state.options.electionTimeoutMs
+    if (!this.#mayPostpone || this.deadlineMs >= earliestMs) return
+    this.#mayPostpone = false
+    this.#startMs += earliestMs - this.deadlineMs
   }
 
   /** Shortens the wait to its random part, as far as the lease allows. */

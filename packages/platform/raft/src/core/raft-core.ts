@@ -5,7 +5,7 @@
  *     follower ── timeout ──▶ pre-vote ── majority ──▶ candidate ── majority ──▶ leader
  *         ▲──────────── a leader, a higher term, or no majority for a timeout ──────┘
  */
-import { hasQuorum, isVoter } from './configuration.ts'
+import { hasQuorum, isVoter, priorityOf } from './configuration.ts'
 import { ElectionTimer } from './election-timer.ts'
 import { Follower } from './follower.ts'
 import { Leader } from './leader.ts'
@@ -364,6 +364,23 @@ class Core implements RaftCore {
       state.setVote(term, from)
       this.#timer.restart(this.#nowMs)
     }
+    if (isGranted && isPreVote) this.#avoidSplitVote(from, request)
     state.send(from, { type: 'vote', isPreVote, isGranted }, isGranted ? term : this.term)
+  }
+
+  /**
+   * Two members that both pass their pre-votes split the vote, which costs another timeout. So a
+   * member that has granted a pre-vote does not start one at once, and if two have crossed, the
+   * member with the shorter log, the lower priority or the later id withdraws.
+   */
+  #avoidSplitVote(other: MemberId, request: VoteRequest): void {
+    const { log, options } = this.#state
+    this.#timer.postpone(this.#nowMs)
+    if (this.role.kind !== 'candidate' || !this.role.isPreVote) return
+    const lead =
+      request.lastTerm - log.lastTerm ||
+      request.lastIndex - log.lastIndex ||
+      priorityOf(log.configuration, other) - priorityOf(log.configuration, options.id)
+    if (lead > 0 || (lead === 0 && other < options.id)) this.#becomeFollower(this.term)
   }
 }
