@@ -4,7 +4,7 @@
  * connection closes too, and the client starts again as it would without a proxy.
  */
 import type { RouteConfig } from '../config/model.ts'
-import type { Placement } from '../proxy/attempts.ts'
+import { findTargetAmong, type Placement } from '../proxy/placement.ts'
 import type { Cluster } from '../upstream/cluster.ts'
 import type { Upstream } from '../upstream/upstream.ts'
 import type { UpstreamConnection } from './pool.ts'
@@ -46,11 +46,8 @@ export class Bindings {
     binding.connection.bind(this.#onClose)
   }
 
-  /** Keeps a route with weights at the upstream that it has chosen before. */
-  findUpstream({ to }: RouteConfig): Upstream | undefined {
-    const isTarget = ({ config, isClosed }: Upstream): boolean =>
-      !isClosed && to.some(({ upstream, weight }) => upstream === config.name && weight > 0)
-    return this.#all.find(({ upstream }) => isTarget(upstream))?.upstream
+  findUpstream(route: RouteConfig): Upstream | undefined {
+    return findTargetAmong(this.#all, route)
   }
 
   find(cluster: Cluster): Binding | undefined {

@@ -70,7 +70,7 @@ class Http1Downstream extends LinkDownstream implements Client {
     this.bindings.add(binding)
   }
 
-  wantsClose(isSigningIn: boolean): boolean {
+  wantsClose(isSigningIn = false): boolean {
     if (this.bindings?.isBroken) return true
     if (!this.#isDraining || isSigningIn) return false
     return this.link.unreadBytes === 0 || ++this.#drainedCount > maxDrainedRequests

@@ -5,6 +5,7 @@ import { currentRoutingTag, hasStrictTag } from '@settee/rpc/internal/routing'
 import { createFailure, quote, type Cause, type Failure } from '../core/failure.ts'
 import { hostOf } from '../core/http-target.ts'
 import type { RequestHead } from '../core/request.ts'
+import { isChallenge } from '../core/sign-in.ts'
 import type { Link } from '../net/link.ts'
 import type { Source } from '../proxy/listener-state.ts'
 import { Exchange } from '../proxy/exchange.ts'
@@ -24,7 +25,6 @@ import {
 } from './pool.ts'
 import { isRefusal, markRefusal } from './refusal.ts'
 import { Request } from './request.ts'
-import { isChallenge } from './sign-in.ts'
 import { formatUpgrade, isAllowedSwitch } from './upgrade.ts'
 
 /** The client's connection. */
@@ -37,7 +37,7 @@ export interface Client {
    * Whether the response that starts now should be the last.
    * @param isSigningIn whether the client must send its next request on this connection.
    */
-  wantsClose(isSigningIn: boolean): boolean
+  wantsClose(isSigningIn?: boolean): boolean
   /** Continues to read. */
   proceed(): void
   onExchangeEnd(isPersistent: boolean): void

@@ -4,7 +4,6 @@ import type { BodySink, Head } from '@settee/http1/internal'
 import type { Cause } from '../core/failure.ts'
 import type { Link, LinkHandler } from '../net/link.ts'
 import type { ConnectionPool, Endpoint } from '../upstream/endpoint.ts'
-import type { Exclusivity } from './sign-in.ts'
 
 /** Gets the response to one request. */
 export interface Receiver {
@@ -21,6 +20,12 @@ export interface Receiver {
   /** The connection has opened, or is no longer congested. */
   onWritable(): void
 }
+
+/**
+ * Why an upstream connection must serve only one client. A previous sidecar sees an `evident` reason
+ * in the messages. It must be told of an `announced` one: a setting, or credentials added here.
+ */
+export type Exclusivity = 'evident' | 'announced'
 
 /**
  * An option of Connection in a response. It tells the previous sidecar that the connection must serve

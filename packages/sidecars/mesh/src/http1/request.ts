@@ -11,17 +11,17 @@ import {
   replacePrefix,
 } from '../core/http-target.ts'
 import type { RequestHead } from '../core/request.ts'
+import { credentialHeaders, namesConnectionScheme } from '../core/sign-in.ts'
 import type { Link } from '../net/link.ts'
 import type { Source } from '../proxy/listener-state.ts'
 import { isUnsampledParent, otherTraceHeaders } from '../proxy/spans.ts'
 import { writeFields } from './output.ts'
-import { namesConnectionScheme, type Exclusivity } from './sign-in.ts'
+import type { Exclusivity } from './pool.ts'
 import { formatUpgrade, readOffer } from './upgrade.ts'
 
 type TraceContext = ReturnType<typeof readTrace>
 
 const traceHeaders = ['traceparent', ...otherTraceHeaders]
-const credentialHeaders = ['authorization', 'proxy-authorization']
 const tagHeaders = ['baggage', 'rpc_req_baggage.routing-tag']
 /** These are forwarded even if Connection names them. */
 const contextHeader =

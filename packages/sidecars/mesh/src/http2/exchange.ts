@@ -13,11 +13,11 @@ import type { RequestHead } from '../core/request.ts'
 import { changeRawHeaders } from '../core/response-headers.ts'
 import type { Source } from '../proxy/listener-state.ts'
 import type { Endpoint } from '../upstream/endpoint.ts'
+import { BindableRequest } from './bindings.ts'
 import { appendTrailers, cancelStream, resetAfterResponse, resetStream } from './endings.ts'
 import { sendTrailers } from './endings.ts'
 import { sendToMirror } from './mirror.ts'
-import { poolOf, type Http2Pool, type StreamUser, type UpstreamConnection } from './pool.ts'
-import { Http2Request } from './request.ts'
+import type { Http2Pool, StreamUser, UpstreamConnection } from './pool.ts'
 import { describeInGrpc, grpcStatus, headersOf, judge } from './status.ts'
 import { groupHeaders, ignore, replaceHeader } from './streams.ts'
 import { toResponseHead, toSendable, toTrailers } from './streams.ts'
@@ -40,9 +40,9 @@ type Owned = { [owner]?: Http2Exchange | undefined }
 type ClientStream = ServerHttp2Stream & Owned
 type UpstreamStream = ClientHttp2Stream & Owned & { connection: UpstreamConnection }
 
-export class Http2Exchange extends Http2Request implements StreamUser {
+export class Http2Exchange extends BindableRequest implements StreamUser {
+  protected readonly clientSession: Http2Session
   readonly #client: ClientStream
-  readonly #clientSession: Http2Session
   /** The exchanges of the client's connection. This one leaves when the client's stream closes. */
   readonly #siblings: PendingCalls<Http2Exchange>
   readonly #siblingId: number
@@ -79,7 +79,7 @@ export class Http2Exchange extends Http2Request implements StreamUser {
   ) {
     super(source, headers, rawHeaders)
     this.#client = client
-    this.#clientSession = client.session!
+    this.clientSession = client.session!
     this.#siblings = siblings
     this.#siblingId = siblings.add(this)
     this.#hasRequestEnded = client.endAfterHeaders
@@ -157,7 +157,7 @@ export class Http2Exchange extends Http2Request implements StreamUser {
   protected send(endpoint: Endpoint): void {
     this.#resetCode = NGHTTP2_NO_ERROR
     this.#hasResponseEnded = false
-    this.#pool = poolOf(endpoint)
+    this.#pool = this.choosePool(endpoint)
     this.#pool.acquire(this)
   }
 
@@ -207,7 +207,7 @@ export class Http2Exchange extends Http2Request implements StreamUser {
     if (upstream === undefined) return
     this.#upstream = upstream[owner] = undefined
     // Node takes a reset without an error code for the end of the body.
-    const code = this.#clientSession.destroyed ? NGHTTP2_CANCEL : this.#client.rstCode
+    const code = this.clientSession.destroyed ? NGHTTP2_CANCEL : this.#client.rstCode
     upstream.connection.cancel(upstream, code || NGHTTP2_CANCEL)
   }
 
@@ -291,6 +291,7 @@ export class Http2Exchange extends Http2Request implements StreamUser {
   #endMirroring(isComplete: boolean): void {
     const mirror = this.#mirror!
     let isSent = isComplete && !this.#mustDropKept && this.#requestTrailers === noTrailers
+    isSent &&= !this.signsIn()
     this.#mirror = undefined
     try {
       const timeoutMs = Math.min(this.remainingMs, this.runtime.limits.defaultTimeoutMs)

@@ -3,7 +3,7 @@
  * SETTINGS have arrived. Until then nothing has been sent, so every failure allows a retry.
  */
 import { connect, constants } from 'node:http2'
-import type { ClientHttp2Session, ClientHttp2Stream, Settings } from 'node:http2'
+import type { ClientHttp2Session, ClientHttp2Stream, Http2Session, Settings } from 'node:http2'
 import type { Socket } from 'node:net'
 import { messageOf } from '@settee/kit/internal'
 import type { ConnectionPool, Endpoint } from '../upstream/endpoint.ts'
@@ -37,14 +37,30 @@ export class Http2Pool implements ConnectionPool {
   /** A user that gives up removes itself. */
   readonly waiting: Set<StreamUser> = new Set()
 
+  readonly #maxConnections: number
+  /** Each serves only the client that has this session. */
+  readonly #privatePools = new Map<Http2Pool, Http2Session>()
   #isSuspected = false
 
-  constructor(endpoint: Endpoint) {
+  constructor(endpoint: Endpoint, connectionLimit: number = maxConnections) {
     this.endpoint = endpoint
+    this.#maxConnections = connectionLimit
   }
 
   get connectionCount(): number {
-    return this.connections.size
+    const pools = this.#privatePools.keys()
+    return pools.reduce((sum, { connections }) => sum + connections.size, this.connections.size)
+  }
+
+  get hasUsableConnection(): boolean {
+    return this.connections.values().some(({ isRetired }) => !isRetired)
+  }
+
+  /** The pool has one connection, which closes after `client` has. Use it at once. */
+  createPrivatePool(client: Http2Session): Http2Pool {
+    const pool = new Http2Pool(this.endpoint, 1)
+    this.#privatePools.set(pool, client)
+    return pool
   }
 
   acquire(user: StreamUser): void {
@@ -82,9 +98,19 @@ export class Http2Pool implements ConnectionPool {
   sweep(nowMs: number): void {
     for (const connection of this.connections) connection.sweep(nowMs)
     if (this.#isSuspected && !this.endpoint.isRetired) this.#addConnection()
+    for (const [pool, client] of this.#privatePools) {
+      for (const connection of pool.connections) {
+        connection.isRetired ||= client.destroyed
+        connection.sweep(nowMs)
+      }
+      if (pool.connections.size > 0) continue
+      pool.setSilence(undefined)
+      this.#privatePools.delete(pool)
+    }
   }
 
   destroy(): void {
+    for (const pool of this.#privatePools.keys()) pool.destroy()
     this.failWaiting('not been reached before the sidecar stopped')
     for (const connection of this.connections) connection.destroy('the sidecar has stopped')
   }
@@ -96,7 +122,7 @@ export class Http2Pool implements ConnectionPool {
 
   #addConnection(): void {
     const usable = [...this.connections].filter(({ isRetired }) => !isRetired)
-    if (usable.length >= maxConnections || usable.some(({ isReady }) => !isReady)) return
+    if (usable.length >= this.#maxConnections || usable.some(({ isReady }) => !isReady)) return
     this.connections.add(new UpstreamConnection(this))
   }
 }

@@ -21,18 +21,12 @@ import type { Upstream } from '../upstream/upstream.ts'
 import { chooseMirrorEndpoint, readPreferences } from './endpoint-choice.ts'
 import { explainNoEndpoint } from './explanations.ts'
 import type { Source } from './listener-state.ts'
+import type { Placement } from './placement.ts'
 import type { Route } from './route.ts'
 import { TimedRequest } from './timed-request.ts'
 
 /** What an attempt shows about its endpoint. One that is `abandoned` shows nothing. */
 export type AttemptOutcome = 'succeeded' | 'failed' | 'abandoned'
-
-/** Where an attempt runs. */
-export interface Placement {
-  readonly upstream: Upstream
-  readonly cluster: Cluster
-  readonly candidate: Candidate<Member>
-}
 
 /** How long a request waits for the first list of a registry. */
 const maxResolveMs = 3000
