@@ -56,14 +56,13 @@ const portableFunctions = `abs acos ascii asin atan atan2 bit_length ceil ceilin
   replace reverse right round rpad rtrim sign sin sqrt substr substring tan upper date`
 
 /** The OIDs of PostgreSQL's types. */
-const postgresTypes = {
-  // int8, int2, int4, float8, numeric
-  numbers: [20, 21, 23, 701, 1700],
-  // bool, bytea, name, text, float4, inet, char, varchar, date, time, timestamp, timestamptz, uuid, jsonb
-  others: [16, 17, 19, 25, 700, 869, 1042, 1043, 1082, 1083, 1114, 1184, 2950, 3802],
-  float4: 700,
+export const postgresTypes = {
+  // int8, int2, int4, float4, float8, money, interval, numeric
+  numbers: [20, 21, 23, 700, 701, 790, 1186, 1700],
+  // bool, bytea, name, text, inet, char, varchar, date, time, timestamp, timestamptz, uuid, jsonb
+  others: [16, 17, 19, 25, 869, 1042, 1043, 1082, 1083, 1114, 1184, 2950, 3802],
+  float8: 701,
   money: 790,
-  interval: 1186,
   /**
    * OIDs from this value on belong to enums and extension types, which a server sorts for the
    * merge.
@@ -104,12 +103,9 @@ const postgres: FastPathSupport = {
   windows,
   merged: setOf('count sum avg min max bool_and bool_or every bit_and bit_or bit_xor'),
   hasType({ type }, use) {
-    const { numbers, others, float4, money, interval, firstUserOid } = postgresTypes
+    const { numbers, others, firstUserOid } = postgresTypes
     if (numbers.includes(type)) return true
-    // float4 cannot be averaged: PostgreSQL computes the average in float8, but the shards would
-    // compute their partial sums in float4.
-    if (use === 'averaged') return type === interval
-    if (use === 'summed') return type === interval || type === money || type === float4
+    if (use === 'summed' || use === 'averaged') return false
     return others.includes(type) || type >= firstUserOid
   },
 }
@@ -123,6 +119,7 @@ const mysqlTypes = {
   numbers: [0, 1, 2, 3, 8, 9, 246],
   // TIMESTAMP, DATE, TIME, DATETIME; then the strings
   others: [7, 10, 11, 12, 14, 15, 249, 250, 251, 252, 253, 254],
+  float: 4,
   double: 5,
   fixedString: 254,
   freeDecimals: 31,
@@ -160,19 +157,27 @@ const mysql: FastPathSupport = {
   randomFunctions: setOf('rand'),
   windows,
   merged: setOf('count sum avg min max bit_and bit_or bit_xor'),
-  hasType({ type, flags = 0, decimals }, use) {
-    const { numbers, others, double, fixedString, freeDecimals, flags: flag } = mysqlTypes
+  hasType(column, use) {
+    const { type, flags = 0 } = column
+    const { numbers, others, double, fixedString, flags: flag } = mysqlTypes
     if ((flags & flag.zerofill) !== 0) return false
     if (numbers.includes(type)) return true
-    // A DOUBLE with fixed decimals, such as DOUBLE(10, 2), is not supported, because the server
-    // sends it rounded.
-    if (type === double) return (decimals ?? freeDecimals) >= freeDecimals
-    if (use === 'summed' || use === 'averaged' || !others.includes(type)) return false
+    const isSum = use === 'summed' || use === 'averaged'
+    // The server rounds a float with fixed decimals. merged-sums.ts restores the digits of a sum.
+    if (hasFixedDecimals(column)) return isSum
+    if (type === double) return true
+    if (isSum || !others.includes(type)) return false
     // Values of ENUM, SET, UUID and INET6 do not sort in the order of their text. MariaDB sends
     // UUID and INET6 as strings with the unsigned flag.
     const customOrderFlags = flag.enumOrSet | (type === fixedString ? flag.unsigned : 0)
     return use === 'grouped' || (flags & customOrderFlags) === 0
   },
+}
+
+/** Whether the column is a float of MySQL with fixed decimals, such as DOUBLE(10, 2). */
+export function hasFixedDecimals({ type, decimals = Infinity }: ColumnType): boolean {
+  const { float, double, freeDecimals } = mysqlTypes
+  return (type === float || type === double) && decimals < freeDecimals
 }
 
 export const fastPathSupport: Readonly<Record<'postgres' | 'mysql', FastPathSupport>> = {

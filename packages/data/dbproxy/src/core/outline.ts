@@ -158,6 +158,8 @@ export interface FunctionCall extends Range {
   readonly isDistinct: boolean
   /** Set if there is exactly one argument, and neither ORDER BY nor FILTER. */
   readonly argument: Expression | undefined
+  /** PostgreSQL: the only argument, without ALL or DISTINCT before it and ORDER BY after it. */
+  readonly operand?: Range | undefined
 }
 
 /** The clauses of the outermost SELECT, from which the planner builds new statements. */

@@ -11,7 +11,7 @@ import { commas, compose, isWithin, replace, type Piece, type Sql } from './comp
 import { isAggregate, type ColumnType } from './context.ts'
 import { createTimeCheck } from './local-time.ts'
 import { exactName } from './outline.ts'
-import type { Expression, FunctionCall, Item, Source } from './outline.ts'
+import type { Expression, FunctionCall, Item } from './outline.ts'
 import { wordsIn } from './plan-schema.ts'
 import { aliasOf, checkNotConstant, directionOf, expose, resolveGroupKey } from './plan-stream.ts'
 import {
@@ -22,7 +22,9 @@ import {
   notOnFastPath,
   windowOf,
 } from './plan-stream.ts'
-import { fastPathSupport, type TypeUse } from './fast-path-support.ts'
+import { hasFixedDecimals, type TypeUse } from './fast-path-support.ts'
+import { checkNoDivision, checkShape, isDistinctAdditive } from './gather-checks.ts'
+import { buildAverage, buildFixedDouble, buildWideSum, needsConversion } from './merged-sums.ts'
 import type { Range } from './ranges.ts'
 import type { GeneralPlan, Select, SortKey, Window } from './select-plans.ts'
 
@@ -46,6 +48,8 @@ export interface GatherPlan extends Window {
   readonly uses: readonly TypeUse[]
   /** The plan to use if the fast path does not support one of the column types. */
   readonly fallback: () => GeneralPlan
+  /** Returns the plan that replaces this one, if a sum of these types needs other partial columns. */
+  convert?(types: readonly ColumnType[]): GatherPlan | undefined
   /**
    * Builds the statement of the final aggregation.
    *
@@ -61,13 +65,14 @@ export interface GatherPlan extends Window {
   ): Sql
 }
 
-const additiveAggregates = /^(?:count|sum|avg)$/
+/** The types of the partial columns that the shards must convert, by the columns' identities. */
+type Conversions = ReadonlyMap<string, ColumnType>
 
-export function planGather(select: Select): GatherPlan {
+export function planGather(select: Select, conversions: Conversions = new Map()): GatherPlan {
   const { shards, sql, outline, clauses } = select
   checkShape(select)
   const window = windowOf(select)
-  const builder = new GatherQueryBuilder(select, [])
+  const builder = new GatherQueryBuilder(select, [], conversions)
   const partial = builder.partial()
   const { groups, keys, uses } = builder
   return {
@@ -82,39 +87,19 @@ export function planGather(select: Select): GatherPlan {
       : undefined,
     fallback: () => select.general('the fast path cannot merge values of one of the column types'),
     partial: compose(sql, outline, builder.exposed(partial)),
+    convert(types) {
+      if (conversions.size > 0 || select.context.grammar.name !== 'mysql') return undefined
+      const needed = builder.findConversions(types)
+      return needed.size === 0 ? undefined : planGather(select, needed)
+    },
     finish(types, rows, isBatch, names) {
       const limitClause = isBatch ? limitOf(window) : buildFinalLimit(window)
       return compose(sql, outline, [
-        new GatherQueryBuilder(select, types).final(partial, rows, isBatch, names),
+        new GatherQueryBuilder(select, types, conversions).final(partial, rows, isBatch, names),
         limitClause,
       ])
     },
   }
-}
-
-function checkShape({ clauses, query, analysis, context }: Select): void {
-  const { selectStart, items, calls, having, groupBy } = clauses
-  const aggregates = calls.filter(({ name }) => isAggregate(context, name))
-  const unmergeableCall = aggregates.find((call) => !isMergeable(call, context))
-  const reasons = [
-    clauses.singleShardFeature,
-    clauses.lock && 'a locking clause',
-    query.windows.length > 0 && 'a window function',
-    clauses.subqueries.length > 0 && 'a subquery',
-    items.some(({ name }) => name === undefined) && '* in the select list',
-    items.length === 0 && 'an empty select list',
-    having !== undefined &&
-      groupBy.length + aggregates.length === 0 &&
-      'HAVING without GROUP BY or an aggregate',
-    analysis.isAggregated && groupBy.length + aggregates.length === 0 && 'a misplaced aggregate',
-    unmergeableCall && `${unmergeableCall.name}()`,
-  ]
-  const unsupportedFeature = reasons.find((one) => typeof one === 'string')
-  if (unsupportedFeature !== undefined)
-    throw notOnFastPath(
-      selectStart,
-      `the statement uses ${unsupportedFeature} on rows of several shards`,
-    )
 }
 
 function buildFinalLimit({ count, offset }: Window): string {
@@ -150,16 +135,20 @@ class GatherQueryBuilder {
   readonly keys: readonly SortKey[]
   readonly #select: Select
   readonly #types: readonly ColumnType[]
+  readonly #conversions: Conversions
+  /** The identities of the partial sums, and of the operands of DISTINCT sums. */
+  readonly #addends = new Set<string>()
   readonly #columns: PartialColumn[] = []
   readonly #aggregates: readonly FunctionCall[]
   readonly #items: readonly Piece[]
   readonly #having: Piece | undefined
   readonly #order: readonly Piece[]
 
-  constructor(select: Select, types: readonly ColumnType[]) {
+  constructor(select: Select, types: readonly ColumnType[], conversions: Conversions) {
     const { clauses, context, analysis } = select
     this.#select = select
     this.#types = types
+    this.#conversions = conversions
     this.#aggregates = clauses.calls.filter(({ name }) => isAggregate(context, name))
     for (const key of analysis.isAggregated ? clauses.groupBy : clauses.items) {
       const expression = analysis.isAggregated ? this.#groupKeyOf(key) : key
@@ -192,6 +181,16 @@ class GatherQueryBuilder {
 
   get uses(): TypeUse[] {
     return this.#columns.map(({ use }) => use)
+  }
+
+  findConversions(types: readonly ColumnType[]): Conversions {
+    return new Map(
+      this.#columns.flatMap(({ identity, use }, at) =>
+        this.#addends.has(identity) && needsConversion(types[at]!, use)
+          ? [[identity, types[at]!]]
+          : [],
+      ),
+    )
   }
 
   partial(): Piece {
@@ -412,37 +411,78 @@ class GatherQueryBuilder {
     // further.
     const spansShards = (one: FunctionCall): boolean =>
       isDistinctAdditive(one) && analysis.keyOf(one.argument!) === undefined
-    if (isDistinctAdditive(call) && this.#aggregates.some(spansShards)) {
-      const identity = this.#identityOf(argument!)
-      return replace(call, [
-        [argument!, this.#addColumn(identity, argument!, 'carried', 'compared')],
-      ])
-    }
-    const argumentRange = { start: call.nameEnd, end: call.end }
-    const isSum = additiveAggregates.test(name) || name.startsWith('bit_')
-    const use = name === 'avg' ? 'averaged' : isSum ? 'summed' : 'compared'
-    const partialColumn = (aggregateName: string): string =>
-      this.#addColumn(
-        aggregateName + this.#identityOf(argumentRange),
-        argumentRange,
-        'aggregate',
-        use,
-        aggregateName,
-      )
-    if (name === 'count') return context.grammar.totalCount(partialColumn(name))
-    if (name === 'avg')
-      return `(sum(${partialColumn('sum')}) / nullif(sum(${partialColumn('count')}), 0))`
-    const column = partialColumn(name)
-    if (name !== 'sum') return `${name}(${column})`
-    return context.grammar.totalSum(column, this.#types[Number(column.slice('settee_c'.length))])
+    if (isDistinctAdditive(call) && this.#aggregates.some(spansShards))
+      return this.#mergeDistinct(call, argument!)
+    if (name === 'count') return context.grammar.totalCount(this.#addPartial(call, name, 'summed'))
+    if (name === 'sum' || name === 'avg') return this.#mergeSum(call)
+    return `${name}(${this.#addPartial(call, name, name.startsWith('bit_') ? 'summed' : 'compared')})`
   }
 
-  /** @param prefix the name of the aggregate, if `range` covers its arguments. */
-  #addColumn(identity: string, range: Range, role: Role, use: TypeUse, prefix = ''): string {
+  #mergeSum(call: FunctionCall): Piece {
+    const { grammar } = this.#select.context
+    const isAverage = call.name === 'avg'
+    const range = { start: call.nameEnd, end: call.end }
+    const identity = `sum${this.#identityOf(range)}`
+    this.#addends.add(identity)
+    const sums =
+      isAverage && grammar.name === 'postgres'
+        ? this.#addColumn(`wide ${identity}`, range, 'aggregate', 'averaged', buildWideSum(call))
+        : this.#addPartial(call, 'sum', isAverage ? 'averaged' : 'summed')
+    const count = isAverage ? `sum(${this.#addPartial(call, 'count', 'summed')})` : undefined
+    const fixedType = this.#conversions.get(identity)
+    if (fixedType !== undefined) {
+      const piece = ['sum', range, ' + 0e0']
+      const exact = this.#addColumn(`exact ${identity}`, range, 'aggregate', 'summed', piece)
+      return buildFixedDouble(`sum(${sums})`, `sum(${exact})`, fixedType.decimals!, count)
+    }
+    const type = this.#types[Number(sums.slice('settee_c'.length))]
+    return count === undefined
+      ? grammar.totalSum(sums, type)
+      : buildAverage(sums, count, type?.type)
+  }
+
+  /** The shards return each distinct value of the operand once per group. */
+  #mergeDistinct(call: FunctionCall, operand: Expression): Piece {
+    const identity = this.#identityOf(operand)
+    if (call.name !== 'count') this.#addends.add(identity)
+    const type = call.name === 'count' ? undefined : this.#conversions.get(identity)
+    if (type === undefined)
+      return replace(call, [[operand, this.#addColumn(identity, operand, 'carried', 'compared')]])
+    const addNumber = (suffix: string): string =>
+      this.#addColumn(`number ${suffix}${identity}`, operand, 'carried', 'summed', [
+        '(',
+        operand,
+        `)${suffix}`,
+      ])
+    if (!hasFixedDecimals(type)) return replace(call, [[operand, addNumber(' + 0')]])
+    const [numbers, exact] = [addNumber(''), addNumber(' + 0e0')]
+    const count = call.name === 'avg' ? `count(DISTINCT ${exact})` : undefined
+    return buildFixedDouble(
+      `sum(DISTINCT ${numbers})`,
+      `sum(DISTINCT ${exact})`,
+      type.decimals!,
+      count,
+    )
+  }
+
+  /** Adds the column in which each shard applies the aggregate `name` to the arguments of `call`. */
+  #addPartial({ nameEnd, end }: FunctionCall, name: string, use: TypeUse): string {
+    const range = { start: nameEnd, end }
+    return this.#addColumn(name + this.#identityOf(range), range, 'aggregate', use, [name, range])
+  }
+
+  /** @param piece what the shards select, if that is not just `range`. */
+  #addColumn(
+    identity: string,
+    range: Range,
+    role: Role,
+    use: TypeUse,
+    piece: Piece = range,
+  ): string {
     const existingColumn = this.#columns[this.#findColumnIndex(identity)]
     if (existingColumn === undefined) {
       checkNoDivision(range, this.#select)
-      this.#columns.push({ identity, range, piece: [prefix, range], role, use })
+      this.#columns.push({ identity, range, piece, role, use })
     } else if (existingColumn.use === 'grouped' || use === 'averaged') existingColumn.use = use
     return `settee_c${this.#findColumnIndex(identity)}`
   }
@@ -457,41 +497,4 @@ class GatherQueryBuilder {
     const table = this.#select.analysis.bindings.length > 1 ? (column.table ?? '') : ''
     return `.${table}.${exactName(column)}`
   }
-}
-
-/**
- * Rejects a division on MySQL. The server computes with more digits of a quotient than a shard
- * would send, so the merged result could differ.
- */
-function checkNoDivision(
-  range: Range,
-  { structure, outline, query, context, clauses }: Select,
-): void {
-  if (context.grammar.name !== 'mysql') return
-  const isDerived = (source: Source): boolean =>
-    'on' in source ? isDerived(source.left) || isDerived(source.right) : source.kind !== 'table'
-  const hasDerivedTables = query.with.length > 0 || query.from.some(isDerived)
-  const sources = { start: clauses.itemsEnd, end: clauses.whereEnd }
-  const quotient = [...structure.constructs, ...outline.calls].find(
-    (one) =>
-      (one.name === 'division' || one.name === 'avg') &&
-      (isWithin(one, range) ||
-        (hasDerivedTables && (one.start < clauses.selectStart || isWithin(one, sources)))),
-  )
-  if (quotient !== undefined)
-    throw notOnFastPath(quotient.start, 'the shards would round the result of a division')
-}
-
-function isDistinctAdditive({ name, isDistinct }: FunctionCall): boolean {
-  return isDistinct && additiveAggregates.test(name)
-}
-
-function isMergeable(
-  { name, isDistinct, argument }: FunctionCall,
-  context: Select['context'],
-): boolean {
-  if (!fastPathSupport[context.grammar.name].merged.has(name)) return false
-  return (
-    !isDistinct || (additiveAggregates.test(name) ? argument !== undefined : name !== 'bit_xor')
-  )
 }

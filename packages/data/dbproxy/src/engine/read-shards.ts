@@ -1,10 +1,11 @@
 /** Runs the plans of a SELECT over several shards. */
 import type { Sql } from '../core/compose.ts'
 import { ambiguousTimeMarker } from '../core/local-time.ts'
+import { hasClippedSum } from '../core/merged-sums.ts'
 import type { GatherPlan } from '../core/plan-gather.ts'
 import { fastPathSupport, type TypeUse } from '../core/fast-path-support.ts'
 import type { StreamPlan, Window } from '../core/select-plans.ts'
-import { dbproxyError } from '../errors.ts'
+import { dbproxyError, refuse } from '../errors.ts'
 import type { EngineContext } from './engine-context.ts'
 import { openOn, readAll, settleAll, sizeOf, tooLarge, type HeldLink, type Links } from './links.ts'
 import { exposedOf, Merger, Sorter, type Row } from './merge.ts'
@@ -94,12 +95,21 @@ export async function readGathered(
   const readers = await openAll(heldLinks, plan.partial, undefined)
   const columns = readers[0]!.hiddenColumns
   const types = columns.filter((_, index) => index % dialect.expose.length === 0)
-  const buildFinalSql = (rows: readonly Row[], isBatch: boolean): Sql => {
-    const literalsOf = (row: Row): string[] =>
-      types.map((_, index) => dialect.literalOf(exposedOf(dialect, columns, row, index)))
-    return plan.finish(types, rows.map(literalsOf), isBatch, names)
+  /** Returns undefined if a shard could not send all digits of a sum. */
+  const buildFinalSql = (rows: readonly Row[], isBatch: boolean): Sql | undefined => {
+    const literals = rows.map((row) =>
+      types.map((_, index) => dialect.literalOf(exposedOf(dialect, columns, row, index))),
+    )
+    const isClipped =
+      dialect.name === 'mysql' && literals.some((row) => hasClippedSum(row, plan.uses))
+    return isClipped ? undefined : plan.finish(types, literals, isBatch, names)
   }
   try {
+    const convertedPlan = plan.convert?.(types)
+    if (convertedPlan !== undefined) {
+      await discardAll(readers)
+      return await readGathered(convertedPlan, readContext)
+    }
     if (!areSupported(engine, columns, plan.uses)) {
       return await closeAll(readers, transaction).then(() => undefined)
     }
@@ -117,10 +127,9 @@ export async function readGathered(
     if (rows !== undefined) {
       await closeAll(readers)
       if (dialect.name === 'mysql' && rows.some(hasAmbiguousLocalTime)) return undefined
-      const finalReader = await openOn(heldLinks[0]!, buildFinalSql(rows, false), {
-        form,
-        hiddenCount: 0,
-      })
+      const finalSql = buildFinalSql(rows, false)
+      if (finalSql === undefined) return undefined
+      const finalReader = await openOn(heldLinks[0]!, finalSql, { form, hiddenCount: 0 })
       return readUnlimited(finalReader, transaction)
     }
     if (!canBatch) {
@@ -132,7 +141,10 @@ export async function readGathered(
     const sorter = new Sorter(dialect, plan.groups, columns, heldLinks[0]!.server)
     const nextBatch = async (): Promise<Sql | undefined> => {
       const batch = await merger.next(sorter, limits.maxMergeBytes)
-      return batch.length === 0 ? undefined : buildFinalSql(batch, true)
+      if (batch.length === 0) return undefined
+      const finalSql = buildFinalSql(batch, true)
+      if (finalSql !== undefined) return finalSql
+      throw refuse(0, 'a sum has more than 65 digits', 'cast its operand to DOUBLE')
     }
     return await readInBatches(plan, readContext, nextBatch, readers)
   } catch (error) {
@@ -233,6 +245,15 @@ async function closeAll(readers: readonly AnyReader[], transaction?: Transaction
     await reader.close()
   })
   await Promise.all(closing)
+}
+
+/** Reads the results to their end, so that the connections can run another statement. */
+async function discardAll(readers: readonly AnyReader[]): Promise<void> {
+  const reading = readers.map(async (reader) => {
+    for (let isDone = false; !isDone;) isDone = (await reader.read()).length === 0
+  })
+  await settleAll(reading)
+  await closeAll(readers)
 }
 
 /** Applies OFFSET and LIMIT, and releases the connections at the end. */

@@ -1,4 +1,5 @@
 /** The SQL dialect of MySQL and MariaDB. */
+import { hasFixedDecimals } from '../core/fast-path-support.ts'
 import { ambiguousTimeMarker } from '../core/local-time.ts'
 import type { Comparable, Dialect, ExposedValue } from '../engine/dialect.ts'
 import { refuse } from '../errors.ts'
@@ -57,6 +58,8 @@ function literalOf(value: ExposedValue): string {
   const isUnsigned = exactTypes.has(type) && !decimalTypes.has(type) && (flags & unsignedFlag) !== 0
   if (isUnsigned) return `CAST(${textOf(value)} AS UNSIGNED)`
   if (exactTypes.has(type)) return textOf(value)
+  // With an exponent, the column of the UNION would lose its fixed decimals.
+  if (hasFixedDecimals(value.column)) return textOf(value)
   if (floatingTypes.has(type)) return textOf(value).replace(/^[^e]*$/, '$&e0')
   const kind = temporalTypes[type]
   if (kind !== undefined) {

@@ -180,6 +180,8 @@ function callOf(kind: string, node: Fields, reader: QueryReader): FunctionCall[]
     ? { ...text.range(open + (isDistinct ? 2 : 1), close), ...reader.term(args[0]) }
     : undefined
   const nameEnd = text.tokens[open]!.start
+  const operandStart = open + (isDistinct || text.wordAt(open + 1) === 'ALL' ? 2 : 1)
+  const operandEnd = 'agg_order' in node ? findOrderBy(text, operandStart, close) : close
   return [
     {
       ...text.range(firstToken, end),
@@ -188,6 +190,15 @@ function callOf(kind: string, node: Fields, reader: QueryReader): FunctionCall[]
       nameEnd,
       isDistinct,
       argument,
+      operand: args.length === 1 ? text.range(operandStart, operandEnd) : undefined,
     },
   ]
+}
+
+/** Returns the token ORDER among the arguments of a call, or `close`. */
+function findOrderBy(text: Text, firstToken: number, close: number): number {
+  let at = firstToken
+  while (at < close && `${text.wordAt(at)} ${text.wordAt(at + 1)}` !== 'ORDER BY')
+    at = (text.wordAt(at) === '(' ? text.closing(at) : at) + 1
+  return at
 }

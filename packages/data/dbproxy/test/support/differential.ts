@@ -15,6 +15,8 @@ import { RandomSql, type Drawn } from './random-sql.ts'
 
 export interface QueryResult {
   readonly names?: readonly string[]
+  /** The type of each column, with its scale in MySQL. Only with the option `hasTypes`. */
+  readonly types?: readonly string[]
   readonly rows?: readonly (readonly unknown[])[]
   readonly count?: number | null
   readonly insertId?: unknown
@@ -36,6 +38,7 @@ export async function openSqlClient(
   cluster: TestCluster,
   options: Options | undefined,
   url = '',
+  hasTypes = false,
 ): Promise<SqlClient> {
   const poolsOf = <Pool>(open: (url: string) => Pool): Record<string, Pool> =>
     Object.fromEntries(options!.rules.shards.map((name) => [name, open(cluster.urls[name]!)]))
@@ -55,7 +58,8 @@ export async function openSqlClient(
         values: [...values],
         rowMode: 'array',
       })
-      return { rows, names: fields.map(({ name }) => name), count: rowCount }
+      const types = hasTypes && { types: fields.map(({ dataTypeID }) => String(dataTypeID)) }
+      return { rows, names: fields.map(({ name }) => name), count: rowCount, ...types }
     }
     return {
       runQuery: (text, values = []) => answer(runQuery(text, values)),
@@ -70,8 +74,10 @@ export async function openSqlClient(
     const [rows, fields] = await (values.length === 0
       ? connection.query(text)
       : connection.execute(text, values as string[]))
-    if (Array.isArray(rows))
-      return { rows: rows as unknown[][], names: fields.map(({ name }) => name) }
+    if (Array.isArray(rows)) {
+      const types = hasTypes && { types: fields.map((one) => `${one.columnType}.${one.decimals}`) }
+      return { rows: rows as unknown[][], names: fields.map(({ name }) => name), ...types }
+    }
     return {
       count: (rows as mysql.ResultSetHeader).affectedRows,
       insertId: (rows as mysql.ResultSetHeader).insertId,

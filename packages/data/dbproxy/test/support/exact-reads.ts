@@ -8,6 +8,7 @@ import type { DialectName } from '../../src/engine/ports.ts'
 import { defineRules } from '../../src/index.ts'
 import { openSqlClient, type SqlClient } from './differential.ts'
 import { startTestCluster, type TestCluster } from './cluster.ts'
+import { checkSums, sumsRule } from './sums.ts'
 
 const shards = ['s0', 's1', 's2', 's3'] as const
 const rules = defineRules({
@@ -19,6 +20,7 @@ const rules = defineRules({
     odd: { key: 'id', type: 'integer', list: { s0: [0], s1: [1], s2: [2] } },
     typed: { key: 'id', type: 'integer', hash: shards },
     event: { key: 'id', type: 'integer', list: { s0: [0], s1: [1], s2: [2], s3: [3, 4] } },
+    sums: sumsRule,
     far: { shard: 's3' },
   },
 })
@@ -170,6 +172,21 @@ export function testExactReads(kind: DialectName): void {
     for (const text of [...ofBoth, ...own.reads]) test(text, () => compare(text))
     testSessions(marked)
     testFunctions(own.scalars)
+    test('sums and averages of every numeric type gather no rows', async () => {
+      await using whole = await openSqlClient(
+        cluster,
+        undefined,
+        await cluster.createDatabase(),
+        true,
+      )
+      await using few = await openSqlClient(
+        cluster,
+        { rules, tx: cluster.tx, maxGatherRows: 1 },
+        '',
+        true,
+      )
+      await checkSums(kind, whole, few)
+    })
     if (kind === 'mysql') testMysql()
     if (kind === 'mysql') testLossyValues()
   })
@@ -327,6 +344,12 @@ function testMysql(): void {
     await compare(
       `SELECT ${names.map((name) => `HEX(CONCAT(${name})), ${name} = 1`).join()} ${gathered}`,
     )
+  })
+
+  test('a sum of more than 65 digits on one shard keeps its digits', async () => {
+    for (const text of ['BEGIN', 'INSERT INTO orders (id) VALUES (4)']) await compare(text)
+    await compare(`SELECT SUM(${'9'.repeat(65)} - id), AVG(${'9'.repeat(65)} - id) FROM orders`)
+    await compare('ROLLBACK')
   })
 
   test('a write to several shards adds a text parameter as a decimal', async () => {
