@@ -41,7 +41,7 @@ import {
 } from './tidy/source-rules.ts'
 import { checkLicenses, checkRegistry } from './tidy/supply-rules.ts'
 import { checkTestImports, checkTestOwners } from './tidy/test-rules.ts'
-import { checkFileReaders, checkTerminalWriters } from './tidy/text-rules.ts'
+import { checkErrorTexts, checkFileReaders, checkTerminalWriters } from './tidy/text-rules.ts'
 import { rootDirectory, sourceEnvironment, toolCommand } from './tool.ts'
 
 interface Step {
@@ -108,6 +108,7 @@ const steps: readonly Step[] = [
     checkFileReaders,
   ),
   tidy('terminal output', "users' text must not control a terminal", checkTerminalWriters),
+  tidy('error texts', "a statement's values must not reach logs or incidents", checkErrorTexts),
   tidy('links', 'change the link or the heading', checkLinks),
   tidy('translations', 'a translation has the headings of its original', checkTranslations),
   tidy('manual', 'see tools/docs/README.md', checkManual),

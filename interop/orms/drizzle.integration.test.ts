@@ -47,6 +47,7 @@ testOrm('Drizzle', {
             .set({ money: sql`${pgAccount.money} + ${amount}` })
             .where(eq(pgAccount.owner, 'Ann')),
       } satisfies BusyOrm<Pick<typeof db, 'execute' | 'update'>>,
+      statements: { insert: async (row) => db.insert(pgAccount).values(row) },
       change: () =>
         db.transaction(async (local) => {
           await local.insert(pgAccount).values(rows)
@@ -70,6 +71,7 @@ testOrm('Drizzle', {
             .set({ money: sql`${mysqlAccount.money} + ${amount}` })
             .where(eq(mysqlAccount.owner, 'Ann')),
       } satisfies BusyOrm<Pick<typeof db, 'execute' | 'update'>>,
+      statements: { insert: async (row) => db.insert(mysqlAccount).values(row) },
       change: () =>
         db.transaction(async (local) => {
           await local.insert(mysqlAccount).values(rows).$returningId()

@@ -6,6 +6,7 @@ import { testOrm, type OpenOrm } from './scenario.ts'
 function openKnex(client: unknown, connection: object): OpenOrm {
   const db = knex({ client: client as typeof Knex.Client, connection })
   return {
+    statements: { insert: async (row) => db('account').insert(row) },
     change: () =>
       db.transaction(async (local) => {
         await local('account').insert([

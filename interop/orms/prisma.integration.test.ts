@@ -55,6 +55,13 @@ async function openPrisma(provider: 'postgresql' | 'mysql', adapter: object): Pr
       add: (local, amount) =>
         local.account.update({ where: { owner: 'Ann' }, data: { money: { increment: amount } } }),
     } satisfies BusyOrm<GeneratedClient>,
+    statements: {
+      insert: (data) => prisma.account.create({ data }),
+      others: (value) => [
+        [() => prisma.account.create({ data: { owner: value } }), /`money` is missing/],
+        [() => prisma.$queryRawUnsafe(`SELECT '${value}'`), /syntax/],
+      ],
+    },
     change: () =>
       prisma.$transaction(async (local) => {
         await local.account.create({ data: { owner: 'Cy', money: '30.10' } })

@@ -18,6 +18,7 @@ import {
   type TestDatabases,
 } from '../src/harness-databases.ts'
 import { checkBusyRow, type BusyOrm } from './busy-row.ts'
+import { checkFailedStatements, type Statements } from './failed-statements.ts'
 import { accessOne, accessShards, rules, type Accesses } from './access.ts'
 
 /** An ORM on one database. Ids are given by the database. */
@@ -26,6 +27,8 @@ export interface OpenOrm {
   change(): Promise<void>
   /** The ORM's own transaction, and a statement in it: what a barrier takes. See busy-row.ts. */
   readonly local?: BusyOrm
+  /** Statements that the database or the ORM may refuse. See failed-statements.ts. */
+  readonly statements?: Statements
   close(): Promise<void>
 }
 
@@ -97,6 +100,9 @@ export function testOrm(name: string, openers: Openers): void {
         await checkRollback(tx, orm, [database])
         await tx.run({ name: 'succeeds' }, () => orm.change())
         await checkChanged([database])
+        const { statements } = orm
+        if (statements !== undefined)
+          await t.test('a failed statement', () => checkFailedStatements(statements))
         if (orm.local === undefined) return
         await database.query(kind === 'postgres' ? postgresBarrierDdl() : mysqlBarrierDdl())
         const other = connect(coordinator, stack)

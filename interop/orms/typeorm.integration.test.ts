@@ -30,6 +30,10 @@ async function openTypeorm(options: object): Promise<OpenOrm> {
       rowsOf: (manager, text) => manager.query(text),
       add: (manager, amount) => manager.increment(account, { owner: 'Ann' }, 'money', amount),
     } satisfies BusyOrm<EntityManager>,
+    statements: {
+      insert: (row) => source.manager.insert(account, row),
+      others: (note) => [[() => source.manager.findOneByOrFail(account, { note }), /"account"/]],
+    },
     change: () =>
       source.transaction(async (manager) => {
         const accounts = manager.getRepository(account)

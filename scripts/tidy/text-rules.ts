@@ -1,4 +1,4 @@
-/** Rules about users' text: it is read with kit's file reader, and printed through `printable`. */
+/** Rules about users' text: kit reads it from files, takes it from errors, and makes it printable. */
 import { isTestFile, packageFiles, type Problem, type Repository } from './repository.ts'
 import { blankNonCode } from './source-text.ts'
 
@@ -82,6 +82,26 @@ export function checkTerminalWriters(repository: Repository): Problem[] {
     .filter(([, code]) => /\bstd(out|err)\.write\((?!'')|\bconsole\.(log|warn|error)\(/.test(code))
     .filter(([path]) => !/\bprintable\(/.test(repository.read(path)!))
     .map(([path]) => `${path} writes to the terminal itself: pass the text through printable`)
+}
+
+/** The line after this comment reads an error that cannot come from users' code or a driver. */
+const ownErrorMarker = "// tidy: an error of Settee's own code"
+/** The ways to get text from a value of the type `unknown`. */
+const rawErrorText =
+  /as Error\)\??\.(message|stack)\b|instanceof Error \? \w+\.(message|stack)\b|\b(String|inspect|stringify)\((error|cause|thrown)[,)]/
+
+/** The message, stack and properties of a driver's or an ORM's error contain a statement's values. */
+export function checkErrorTexts(repository: Repository): Problem[] {
+  return productCode(repository)
+    .filter(([path]) => path !== 'packages/base/kit/src/errors.ts')
+    .flatMap(([path]) => {
+      const lines = repository.read(path)!.split('\n')
+      return lines.flatMap((line, at) =>
+        rawErrorText.test(line) && !lines[at - 1]?.includes(ownErrorMarker)
+          ? `${path}:${at + 1} turns an error into text itself: use describeError or messageOf of kit`
+          : [],
+      )
+    })
 }
 
 function productCode(repository: Repository): (readonly [path: string, code: string])[] {

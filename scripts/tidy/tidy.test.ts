@@ -21,7 +21,7 @@ import {
 import { blankNonCode, importsOf } from './source-text.ts'
 import { checkLicenses, checkRegistry, isAllowedLicense } from './supply-rules.ts'
 import { checkTestImports } from './test-rules.ts'
-import { checkFileReaders, checkTerminalWriters } from './text-rules.ts'
+import { checkErrorTexts, checkFileReaders, checkTerminalWriters } from './text-rules.ts'
 
 function fakeRepository(texts: Readonly<Record<string, string>>): Repository {
   const root = { name: 'root', version: '1.0.0', devDependencies: { 'fast-check': '4' } }
@@ -309,6 +309,19 @@ const cases: readonly Case[] = [
     problems: [/a\.ts writes to the terminal itself/],
   },
   {
+    title: 'only kit turns an error into text',
+    rule: checkErrorTexts,
+    texts: {
+      'packages/transactions/tx/src/a.ts':
+        'log(`failed: ${String(error)}`)\nlog((error as Error).stack)',
+      'packages/transactions/tx/src/b.ts':
+        "const text = cause instanceof Error ? cause.message : ''",
+      'packages/transactions/tx/src/c.ts': "// tidy: an error of Settee's own code\nString(error)",
+      'packages/transactions/tx/src/d.ts': 'log(describeError(error))',
+    },
+    problems: [/a\.ts:1 /, /a\.ts:2 /, /b\.ts:1 /],
+  },
+  {
     title: 'an error code has one owner',
     rule: checkErrorCodes,
     texts: {
@@ -437,6 +450,7 @@ test('the rules about published code see the files of a package that has a manif
       "console.log(readFileSync(path, 'utf8'), pool._clients, meter.counter('a'))",
       '  SETTEE_A: {},',
       '  SETTEE_A: {},',
+      'String(error)',
     ].join('\n'),
   })
   for (const rule of [
@@ -445,6 +459,7 @@ test('the rules about published code see the files of a package that has a manif
     checkMetricTables,
     checkPrivateMembers,
     checkTerminalWriters,
+    checkErrorTexts,
   ]) {
     assert.equal(rule(repository).length, 1, rule.name)
   }

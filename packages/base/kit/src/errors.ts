@@ -5,6 +5,7 @@
  * the error, `retryable` says whether the same call may succeed later, and the message says what
  * happened, with which values, and what to do.
  */
+import { hasStatement, hideValues, type ErrorFields } from './text/statement-values.ts'
 
 /** The definition of an error code. */
 export interface ErrorSpec {
@@ -130,19 +131,92 @@ export function isExpectedError({ code, retryable }: SetteeError): boolean {
   return !retryable && !code.startsWith('SETTEE_')
 }
 
-/** The message of anything that was thrown, for logs and for wrapping. Never throws itself. */
+/** The most errors that are read of one that was thrown. */
+const maxErrors = 1000
+
+/** Returns the errors that `error` wraps directly. Never throws. */
+export function innerErrorsOf(error: unknown): unknown[] {
+  try {
+    const { name, errors, error: last, suppressed, meta } = error as ErrorFields
+    if (name === 'SuppressedError') return [suppressed, last]
+    const prismaCause = (meta as { driverAdapterError?: Error } | null)?.driverAdapterError?.cause
+    const isAggregate = error instanceof AggregateError || name === 'AggregateError'
+    const members = isAggregate ? (errors as unknown[]).slice(0, maxErrors) : []
+    return [...members, causeOf(error!) ?? prismaCause].filter((one) => one !== undefined)
+  } catch {
+    return []
+  }
+}
+
+/**
+ * Maps `error` and each error within it, the outermost first, to the errors that it wraps. Each
+ * error occurs once. A cause without a message is data, and is left out.
+ */
+export function errorsWithin(
+  error: unknown,
+  isLast?: (error: unknown) => boolean,
+): Map<unknown, unknown[]> {
+  const errors = new Map<unknown, unknown[]>([[error, []]])
+  for (const [outer, inner] of errors) {
+    for (const one of isLast?.(outer) ? [] : innerErrorsOf(outer)) {
+      const isData = ownMessageOf(one) === undefined && !(outer instanceof AggregateError)
+      if (isData || errors.size === maxErrors || errors.has(one)) continue
+      inner.push(one)
+      errors.set(one, [])
+    }
+  }
+  return errors
+}
+
+function ownMessageOf(error: unknown): string | undefined {
+  try {
+    // Errors of another realm are not instances of this realm's Error.
+    const { message, originalCode, originalMessage } = error as ErrorFields
+    const text = typeof error === 'string' ? error : originalCode ? originalMessage : undefined
+    return [text, message].find((one) => typeof one === 'string')
+  } catch {
+    return undefined
+  }
+}
+
+/**
+ * The message of anything that was thrown, for logs and for wrapping. For a failed SQL statement,
+ * that is the database's message without the statement and its values. Never throws itself.
+ */
 export function messageOf(error: unknown): string {
   try {
-    if (error instanceof AggregateError && error.message === '') {
-      return error.errors.map(messageOf).join('; ')
+    if (typeof error !== 'object' || error === null) return hideValues(String(error), {})
+    const texts = new Map<unknown, string>()
+    // A wrapper often repeats the message of its cause.
+    const changes: (readonly [string, string])[] = []
+    for (const [one, inner] of [...errorsWithin(error)].toReversed()) {
+      const message = ownMessageOf(one) ?? jsonOf(one)
+      const causeText = inner.map((cause) => texts.get(cause)).join('; ')
+      let text = changes.reduce((rest, [from, to]) => rest.replaceAll(from, () => to), message)
+      text = text === '' ? causeText : withoutValues(text, one as ErrorFields, causeText)
+      if (message !== '' && text !== message) changes.unshift([message, text])
+      texts.set(one, text)
     }
-    if (typeof error !== 'object' || error === null) return String(error)
-    // Errors of another realm are not instances of this realm's Error.
-    const { message } = error as { readonly message?: unknown }
-    if (typeof message === 'string') return message
-    // This file also runs in browsers, so it cannot use `util.inspect`.
-    return JSON.stringify(error).slice(0, 1000)
+    return texts.get(error)!
   } catch {
     return 'the thrown value cannot be read'
   }
+}
+
+function withoutValues(text: string, error: ErrorFields, causeText = ''): string {
+  try {
+    // Knex puts the statement before the message, also that of a SetteeError.
+    const original = error[brand]
+    if (typeof original === 'string' && text.endsWith(` - ${original}`)) return original
+    return hideValues(text, error, causeText || undefined)
+  } catch {
+    return hideValues(text, {})
+  }
+}
+
+/** This file also runs in browsers, so it cannot use `util.inspect`. */
+function jsonOf(thrown: unknown): string {
+  const replace = (_: string, value: ErrorFields | null): unknown =>
+    value instanceof Error && hasStatement(value) ? withoutValues(value.message, value) : value
+  return String(JSON.stringify(thrown, replace)).slice(0, 1000)
 }

@@ -1,4 +1,5 @@
 /** Checks a WebAssembly file, writes size limits into its memory and tables, and compiles it. */
+import { messageOf } from '@settee/kit/internal'
 import { webAssembly, type WasmModule } from './engine.ts'
 import { wasmError } from './errors.ts'
 
@@ -38,7 +39,7 @@ export async function loadModule(bytes: Uint8Array, options: LoadOptions): Promi
     }
     return module
   } catch (cause) {
-    const reason = (cause as Error).message.replace('WebAssembly.compile(): ', '')
+    const reason = messageOf(cause).replace('WebAssembly.compile(): ', '')
     throw wasmError(
       'SETTEE_WASM_BAD_MODULE',
       `The WebAssembly module "${options.name}" cannot be loaded: ${reason}.`,

@@ -1,5 +1,5 @@
 /** Resources that the handlers of an application share, such as a database pool. */
-import { checkOptionNames, messageOf, type OptionNames } from '@settee/kit/internal'
+import { checkOptionNames, describeError, type OptionNames } from '@settee/kit/internal'
 import { badOption, bootError } from './errors.ts'
 import {
   applicationContext,
@@ -140,7 +140,7 @@ function createShared<Value>(
     } catch (cause) {
       throw bootError(
         'SETTEE_BOOT_START_FAILED',
-        `resource "${name}" failed to start: ${messageOf(cause)}; fix the cause, and start again`,
+        `resource "${name}" failed to start: ${describeError(cause)}; fix the cause, and start again`,
         { cause, details: { resource: name } },
       )
     }

@@ -2,8 +2,8 @@
 import type { JournalGroup, StateMachine } from '@settee/journal/internal'
 import { createReplica } from '@settee/journal/internal/in-memory'
 import {
+  describeError,
   isSetteeError,
-  messageOf,
   openAccess,
   openGuard,
   processLogger,
@@ -401,7 +401,7 @@ function readNotReadyReason(instance: ModuleInstance): string | undefined {
   try {
     return instance.notReadyReason?.()
   } catch (error) {
-    return `notReadyReason() failed: ${messageOf(error)}`
+    return `notReadyReason() failed: ${describeError(error)}`
   }
 }
 

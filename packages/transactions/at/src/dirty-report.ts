@@ -7,7 +7,7 @@
  * `{"dirty": DirtyRows}`. The operator's choice arrives with the next branch rollback request.
  * Seata only logs the row (SQLUndoDirtyException).
  */
-import { isSetteeError, messageOf, type SetteeError } from '@settee/kit/internal'
+import { describeError, isSetteeError, type SetteeError } from '@settee/kit/internal'
 import { BranchStatus, BranchType, txError, txMessageCatalog } from '@settee/tx/internal/resource'
 import type {
   BranchPort,
@@ -273,7 +273,7 @@ export function dirtyReportOf(branch: BranchKey, error: unknown): DirtyReport | 
 export function undoFailure(cause: unknown): SetteeError {
   return txError(
     'SETTEE_TX_DIRTY_DATA',
-    txMessageCatalog.format('at.branchNotUndone', { error: messageOf(cause) }),
+    txMessageCatalog.format('at.branchNotUndone', { error: describeError(cause) }),
     { cause },
   )
 }

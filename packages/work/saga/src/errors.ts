@@ -43,3 +43,6 @@ export const sagaError: ErrorFactory<SagaErrorCode> = defineErrors(sagaErrors)
 export function badOption(message: string): SetteeError {
   return sagaError('SETTEE_SAGA_BAD_OPTION', message)
 }
+
+/** The longest text of a step's error in a saga's log, in characters. */
+export const maxErrorLength = 500

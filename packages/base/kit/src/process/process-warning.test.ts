@@ -23,7 +23,7 @@ test('a warning has the message, and its cause as the detail', async (t) => {
   createProcessWarning('TestWarning')(new Error('book failed', { cause }))
   const [warning] = await warnings()
   assert.equal(warning?.message, 'book failed')
-  assert.match(warning.detail ?? '', /duplicate key[^]*process-warning\.test[^]*query: 'INSERT'/)
+  assert.match(warning.detail ?? '', /duplicate key[^]*query: 'INSERT'[^]*process-warning\.test/)
 })
 
 test('a burst is limited to ten warnings per second, and the omitted count follows', async (t) => {

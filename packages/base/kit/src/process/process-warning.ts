@@ -4,8 +4,7 @@
  */
 import { inspect } from 'node:util'
 import { systemClock, type Clock } from '../time/clock.ts'
-import { messageOf } from '../errors.ts'
-import { hideSecrets } from '../telemetry/log-fields.ts'
+import { describeEntry } from '../telemetry/log-fields.ts'
 import { printable } from '../text/printable.ts'
 
 /**
@@ -35,13 +34,17 @@ export function createProcessWarning(
       startMs = nowMs
       count = 1
     }
-    const message = printable(hideSecrets(messageOf(error).slice(0, maxLength)))
+    const entry = describeEntry(error, fields)
+    const message = printable(entry.message.slice(0, maxLength))
     const omittedNote =
       isNewSecond && omittedCount > 0 ? ` (${omittedCount} earlier warnings were omitted)` : ''
-    const detailValues = [error instanceof Error ? error.cause : undefined, fields]
-    // Includes the stack and all properties of the cause, because only the operator sees this text.
-    const texts = detailValues.filter((one) => one !== undefined).map((one) => inspect(one))
-    const detail = printable(hideSecrets(texts.join('\n').slice(0, maxLength)))
+    const { error: described, ...values } = entry.fields as { error?: { cause?: unknown } }
+    const detailValues = [error instanceof Error ? described?.cause : described, values]
+    // The copy has ordinary prototypes, which `inspect` does not print.
+    const texts = structuredClone(detailValues)
+      .filter((one) => Object.keys(one ?? {}).length > 0)
+      .map((one) => inspect(one, { depth: null }))
+    const detail = printable(texts.join('\n').slice(0, maxLength))
     process.emitWarning(message + omittedNote, { type, ...(detail !== '' && { detail }) })
   }
 }

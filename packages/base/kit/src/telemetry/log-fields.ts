@@ -2,10 +2,12 @@
  * Formats values and errors for a log line, with secrets masked and sizes limited.
  *
  *     expected (a SetteeError, a system error)   code, message, cause
+ *     a failed SQL statement                     also its stack, and the names in the schema
  *     any other error                            also its stack and its own properties
  */
-import { isSetteeError, messageOf } from '../errors.ts'
+import { innerErrorsOf, isSetteeError, messageOf } from '../errors.ts'
 import { remember } from '../collections/remember.ts'
+import { hasStatement, isDatabaseError, type ErrorFields } from '../text/statement-values.ts'
 
 /** Longest text of one value, and of all values of a line together, in characters. */
 const maxTextLength = 8192
@@ -105,6 +107,8 @@ interface FieldName {
   readonly text: string
   readonly hidesNumber: boolean
   readonly hidesText: boolean
+  /** Whether a text of this name may be the message of an error. */
+  readonly isOfError: boolean
 }
 
 const maxCachedNames = 1024
@@ -117,6 +121,7 @@ function classifyName(name: string): FieldName {
     text: hideSecrets(name.slice(0, maxSecretLength)).slice(0, maxNameLength),
     hidesNumber: secretNumberNamePattern.test(name),
     hidesText: secretNamePattern.test(name),
+    isOfError: /err|cause|reason|failure/i.test(name),
   }
   if (name.length <= maxNameLength) remember(fieldNames, maxCachedNames, name, fieldName)
   return fieldName
@@ -158,7 +163,8 @@ class FieldReader {
       const [name, value] = entries[i]!
       const fieldName = classifyName(name)
       this.#remainingLength -= fieldName.text.length
-      values[fieldName.text] = hidesValue(fieldName, value) ? mask : this.value(value, depth)
+      const shown = fieldName.isOfError && typeof value === 'string' ? messageOf(value) : value
+      values[fieldName.text] = hidesValue(fieldName, value) ? mask : this.value(shown, depth)
     }
     return values
   }
@@ -197,22 +203,24 @@ class FieldReader {
   }
 
   error(error: Error, depth: number): Record<string, unknown> {
-    const { code, name, stack, cause, syscall, details } = error as Error & {
+    const { code, name, syscall, details } = error as Error & {
       readonly [key in 'code' | 'syscall' | 'details']?: unknown
     }
     const isSettee = isSetteeError(error)
     const isExpected = isSettee || syscall !== undefined
-    const extraProperties = isExpected
-      ? []
-      : Object.entries(error).filter(([key]) => !standardErrorKeys.has(key))
+    const isStatement = hasStatement(error as Error & ErrorFields)
+    const isShown = (key: string): boolean =>
+      isStatement ? schemaKeyPattern.test(key) : !standardErrorKeys.has(key)
+    const extraProperties = isExpected ? [] : Object.entries(error).filter(([key]) => isShown(key))
+    const inner = depth < maxDepth ? innerErrorsOf(error).map(asError) : []
     const properties: (readonly [string, unknown])[] = [
       ['code', code],
       ['type', isExpected ? undefined : name],
       ['message', messageOf(error)],
       ['details', isSettee && Object.keys(details ?? {}).length > 0 ? details : undefined],
       ...extraProperties,
-      ['stack', isExpected ? undefined : framesOf(stack)],
-      ['cause', depth < maxDepth ? cause : undefined],
+      ['stack', isExpected ? undefined : framesOf(error)],
+      inner.length > 1 ? ['errors', inner] : ['cause', inner[0]],
     ]
     return this.entries(
       properties.filter(([, value]) => value !== undefined),
@@ -222,14 +230,24 @@ class FieldReader {
 }
 
 const standardErrorKeys = new Set(['code', 'name', 'message', 'stack', 'cause'])
+/** The properties of a database's error that never contain a value. */
+const schemaKeyPattern = /^(?:errno|sqlState|(?:schema|table|column|constraint)(?:_name)?)$/
+
+/** Prisma has the database's error as a plain object, whose other properties contain values. */
+function asError(cause: unknown): unknown {
+  const fields = Object(cause) as ErrorFields
+  if (isError(cause) || !isDatabaseError(fields)) return cause
+  return { code: fields['originalCode'] ?? fields['code'], message: messageOf(cause) }
+}
 
 function withStringKey([key, value]: readonly [unknown, unknown]): readonly [string, unknown] {
   return [String(key), value]
 }
 
 /** Returns a stack without its message, which is logged separately. */
-function framesOf(stack: unknown): string | undefined {
+function framesOf({ stack, message }: Error): string | undefined {
   if (typeof stack !== 'string') return undefined
-  const start = stack.search(/^ {4}at /m)
-  return start < 0 ? undefined : stack.slice(start).replaceAll(/^ {4}/gm, '')
+  // The message may have lines that look like frames.
+  const frames = stack.replace(`: ${message}`, '').match(/(?<=^ {4})at .*/gm)
+  return frames?.join('\n')
 }

@@ -297,7 +297,8 @@ async function findRelaxedMode(
 
 /** JSON_TABLE rejects some values that a table can hold, such as the date 0000-00-00. */
 function explainError(error: unknown, tables: readonly DescribedTable[]): unknown {
-  const [, index, at] = /settee_c(\d+)_(\d+)/.exec((error as Error).message ?? '') ?? []
+  const { message = '' } = error as Partial<Error>
+  const [, index, at] = /settee_c(\d+)_(\d+)/.exec(message) ?? []
   const describedTable = tables[Number(index)]
   const column = describedTable?.columns[Number(at)]
   if (column === undefined) return error

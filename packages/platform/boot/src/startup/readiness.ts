@@ -2,7 +2,13 @@
  * Runs the readiness checks of a process, and remembers their results. It uses real time, because
  * the checks wait for other systems, and a manual clock does not advance during the start.
  */
-import { messageOf, retry, runWithContext, systemClock, type Logger } from '@settee/kit/internal'
+import {
+  describeError,
+  retry,
+  runWithContext,
+  systemClock,
+  type Logger,
+} from '@settee/kit/internal'
 import { bootError } from '../errors.ts'
 import type { StartupRecorder } from './recorder.ts'
 
@@ -139,7 +145,7 @@ function resultOf(
   failure?: { readonly error: unknown },
 ): CheckResult {
   if (failure === undefined) return { name, isRequired, status: 'passed', problem: '' }
-  const problem = messageOf(failure.error).slice(0, maxProblemLength) || 'an error without message'
+  const problem = describeError(failure.error, maxProblemLength) || 'an error without message'
   return { name, isRequired, status: 'failed', problem }
 }
 

@@ -10,7 +10,7 @@ import {
   type Traffic,
 } from '@settee/boot/internal'
 import type { Lineage, SettingsHooks, SettingsUpdate } from '@settee/boot/internal'
-import { messageOf } from '@settee/kit/internal'
+import { describeError } from '@settee/kit/internal'
 import { addTraffic, noTraffic } from '../core/traffic.ts'
 import type { MessageHandlers, Request, Response, State } from '../protocol/messages.ts'
 
@@ -137,7 +137,7 @@ export class SettingsReceiver implements MessageHandlers {
     try {
       await work()
     } catch (error) {
-      refusal = messageOf(error) || 'a change listener threw an error'
+      refusal = describeError(error) || 'a change listener threw an error'
       // Redacts secrets, because the error of a change listener may quote them.
       for (const [key, text] of [texts, this.read()].flatMap((one) => Object.entries(one))) {
         const isSecret = this.#ctx.settings.schema[key]?.type === 'secret' && text !== ''

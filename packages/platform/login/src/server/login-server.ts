@@ -84,7 +84,7 @@ class LoginServer implements Login {
         error_description: description,
       } = error as Record<string, unknown>
       const reason =
-        cause instanceof Error ? cause.message : [code, description].filter(Boolean).join(': ')
+        cause instanceof Error ? messageOf(cause) : [code, description].filter(Boolean).join(': ')
       const detail = JSON.stringify(reason.slice(0, 400))
       this.#auth.ctx.log.warn(
         `a login through OpenID Connect has failed: ${messageOf(error)} ${detail}`,

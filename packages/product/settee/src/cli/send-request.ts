@@ -7,7 +7,7 @@ import {
   type AppContext,
 } from '@settee/boot/internal'
 import { cliError } from '@settee/boot/internal/cli'
-import { systemClock, type Secret } from '@settee/kit/internal'
+import { messageOf, systemClock, type Secret } from '@settee/kit/internal'
 
 export interface Target {
   readonly urls: string
@@ -63,7 +63,7 @@ export async function sendRequest(
     } catch (error) {
       const { cause, name, message } = error as Error
       const summary = name === 'TimeoutError' ? `no answer within ${timeoutMs} ms` : message
-      const reason = `${url}: ${cause instanceof Error ? cause.message || String(cause) : summary}`
+      const reason = `${url}: ${cause instanceof Error ? messageOf(cause) || cause.name : summary}`
       if (verb !== 'GET' && !wasNeverSent(cause)) throw unansweredError(reason)
       failures.push(reason)
       continue

@@ -125,6 +125,7 @@ export class Runtime<
 
   /** A bug that one connection triggers closes that connection, and must not end the process. */
   reportBug(error: unknown): void {
+    // tidy: an error of Settee's own code
     const text = error instanceof Error ? error.stack : String(error)
     this.warnRarely('bug', `a connection was closed after an internal error: ${text}`)
   }

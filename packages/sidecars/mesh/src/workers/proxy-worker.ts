@@ -1,7 +1,7 @@
 /** The entry point of a worker thread, which runs one proxy. */
 import { parentPort, workerData } from 'node:worker_threads'
 import { ThreadAccess } from '@settee/access/internal/threads'
-import { openAccess, silentTracer } from '@settee/kit/internal'
+import { messageOf, openAccess, silentTracer } from '@settee/kit/internal'
 import { createThreadTracer } from '@settee/observe/internal/threads'
 import { probeDescriptors } from '../net/descriptors.ts'
 import { MeshProxy } from '../proxy/proxy.ts'
@@ -24,7 +24,7 @@ const handlers: WorkerCalls = {
     try {
       proxy.accept(fd, arrival)
     } catch (error) {
-      log.warn(`the listener "${arrival.listener}" has lost a connection: ${String(error)}`)
+      log.warn(`the listener "${arrival.listener}" has lost a connection: ${messageOf(error)}`)
     }
   },
   hasConnections: (listenerNames) => proxy.hasConnections(listenerNames),

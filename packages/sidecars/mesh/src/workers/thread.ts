@@ -67,6 +67,7 @@ export function startThread(host: ThreadHost): Thread {
   let reason: string | undefined
   const onExit = (code: number): void => host.onEnd(reason ?? `its exit code is ${code}`)
   worker.on('message', peer.receive).on('exit', onExit)
+  // tidy: an error of Settee's own code
   worker.on('error', (error: unknown) => (reason = (error as Error)?.stack ?? messageOf(error)))
   const close = (): void => {
     worker.off('exit', onExit).unref()

@@ -11,8 +11,8 @@
  * cannot encode the response, and its coordinator never receives it.
  */
 import {
+  describeError,
   isSetteeError,
-  messageOf,
   parseSpan,
   Queue,
   runWithContext,
@@ -38,6 +38,7 @@ import {
 } from '../protocol/index.ts'
 import { decodeRepair } from '../protocol/repair.ts'
 import type { Resource } from './resource.ts'
+import { maxReasonLength } from './rollback-reason.ts'
 
 export type BranchEndRequest = BranchCommitRequest | BranchRollbackRequest
 export type BranchEndResponse = BranchCommitResponse | BranchRollbackResponse
@@ -277,7 +278,7 @@ async function endBranch(
   } catch (error) {
     span?.end(error)
     if (!isSetteeError(error, 'SETTEE_TX_HEURISTIC'))
-      return buildRetryResponse(request, messageOf(error))
+      return buildRetryResponse(request, describeError(error, maxReasonLength))
     return request.type === MessageType.BranchCommit
       ? buildResponse(request, BranchStatus.PhaseTwo_CommitFailed_Unretryable, error.message)
       : buildResponse(request, BranchStatus.PhaseTwo_RollbackFailed_Unretryable, error.message)

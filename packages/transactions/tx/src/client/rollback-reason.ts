@@ -1,25 +1,13 @@
 /** The text that operators see as the reason for a rollback. */
-import { causesOf, findSetteeError, messageOf } from '@settee/kit/internal'
-import { txMessageCatalog } from '../message-catalog.ts'
+import { describeError, findSetteeError } from '@settee/kit/internal'
 
 /**
- * Returns the reason for the transaction's timeline. ORMs put the statement and its values into
- * their error messages. Such messages belong only in the application's log, so they are not used.
+ * The maximum length of a rollback reason, in UTF-16 units. The coordinator truncates longer
+ * reasons.
  */
-export function describeRollbackReason(error: unknown): string {
-  const setteeError = findSetteeError(error)
-  if (setteeError !== undefined) return setteeError.message
-  if (!quotesStatement(error)) return messageOf(error)
-  const cause = causesOf(error).find((one) => !quotesStatement(one))
-  return cause === undefined ? txMessageCatalog.format('tx.queryFailed') : messageOf(cause)
-}
+export const maxReasonLength = 1000
 
-function quotesStatement(error: unknown): boolean {
-  const message = messageOf(error)
-  try {
-    const { query, sql } = error as { readonly query?: unknown; readonly sql?: unknown }
-    return [query, sql].some((text) => typeof text === 'string' && message.includes(text))
-  } catch {
-    return false
-  }
+/** Returns the reason for the transaction's timeline. */
+export function describeRollbackReason(error: unknown): string {
+  return describeError(findSetteeError(error) ?? error, maxReasonLength)
 }

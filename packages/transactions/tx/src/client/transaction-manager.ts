@@ -21,6 +21,7 @@ import { GlobalStatus, MessageType, ResultCode } from '../protocol/index.ts'
 import { callWithRetry } from './call-with-retry.ts'
 import type { CoordinatorLink } from './coordinator-link.ts'
 import { findCommitError, findRollbackError, findUndecidedError } from './global-outcome.ts'
+import { maxReasonLength } from './rollback-reason.ts'
 
 export interface TransactionManagerOptions {
   /** Longest wait for one response of the coordinator, in ms. Default 15,000. */
@@ -36,12 +37,6 @@ const limitTable: NumberOptionTable<keyof TransactionManagerOptions> = {
   beginTimeoutMs: [10_000, durationRange],
   endTimeoutMs: [60_000, durationRange],
 }
-
-/**
- * The maximum length of a rollback reason, in UTF-16 units. The coordinator truncates longer
- * reasons.
- */
-const maxReasonLength = 1000
 
 export class TransactionManager {
   readonly #link: CoordinatorLink

@@ -122,6 +122,23 @@ test('an invalid body is rejected or becomes a dead letter immediately, and bloc
   assert.match(unreadable!.reason, /cannot be read as json/)
 })
 
+test("a dead letter has the root cause, and none of a statement's values", async (t) => {
+  const { send, start, until, broker } = await startQueueFixture(t)
+  const cause = new Error('Failed query: insert into t values ($1)\nparams: 4111', {
+    cause: new Error('duplicate key'),
+  })
+  let hasRun = false
+  const store = (): never => {
+    hasRun = true
+    throw new Error('not stored', { cause })
+  }
+  await start('mail', consume(orders, store, { maxAttempts: 1 }))
+  await send(orders, 1)
+  const deadLetters = () => [...broker.subscriptionOf('orders', 'mail').leases.dead.values()]
+  await until(() => hasRun && deadLetters().length > 0)
+  assert.equal(deadLetters()[0]!.reason, 'not stored: duplicate key')
+})
+
 test('a handler has the business key of its own message, and no transaction', async (t) => {
   const { send, start, until, ctx } = await startQueueFixture(t)
   const seen: unknown[] = []

@@ -14,6 +14,7 @@ import {
   backoffMs,
   bindWork,
   currentWork,
+  describeError,
   HandlerQueue,
   isSetteeError,
   messageOf,
@@ -23,7 +24,7 @@ import {
 import type { BackoffOptions, RequestContext, Timer } from '@settee/kit/internal'
 import { mqError } from '../errors.ts'
 import { metrics } from '../metrics.ts'
-import { ack, overdueReason, release } from '../protocol/engine.ts'
+import { ack, maxReasonLength, overdueReason, release } from '../protocol/engine.ts'
 import type { Delivery, Engine, Outcome, ReceiveRequest } from '../protocol/engine.ts'
 import type { Envelope } from '../protocol/message.ts'
 import { contextOf } from './spans.ts'
@@ -339,7 +340,7 @@ export class Consumer<Body> {
     return {
       kind: isPermanent || (maxAttempts > 0 && attempt >= maxAttempts) ? 'dead' : 'retry',
       afterMs: Math.ceil(backoffMs(attempt, backoff, this.#ctx.random)),
-      reason: messageOf(error),
+      reason: describeError(error, maxReasonLength),
     }
   }
 

@@ -7,9 +7,9 @@ import {
   backoffOption,
   checkOptionNames,
   countRange,
+  describeError,
   durationRange,
   findSetteeError,
-  messageOf,
 } from '@settee/kit/internal'
 import {
   numberOption,
@@ -19,7 +19,7 @@ import {
 } from '@settee/kit/internal'
 import type { StandardSchema } from '@settee/kit/internal'
 import type { Action, Flow, Graph, State, Task } from '../core/graph.ts'
-import { badOption } from '../errors.ts'
+import { badOption, maxErrorLength } from '../errors.ts'
 import { checkEventData } from './check-event.ts'
 import { readsOf } from './reads.ts'
 import type { Step } from './step.ts'
@@ -321,7 +321,7 @@ function buildTask(name: string, options: AnyStep): Task {
   const backoff = backoffOption('backoff', options.backoff, defaultBackoff, badOption)
   const judge: Action['judge'] = (outcome, _, earlierAttempts) => {
     if ('result' in outcome) return { status: 'succeeded', writes: { [name]: outcome.result } }
-    const error = messageOf(outcome.error)
+    const error = describeError(outcome.error, maxErrorLength)
     if (findSetteeError(outcome.error)?.code === 'SETTEE_SAGA_REFUSED') {
       // A refusal proves that the step had no effect only if no earlier attempt may have had an
       // effect. For example, "not enough money" may be caused by an earlier attempt that debited
@@ -348,7 +348,7 @@ function buildTask(name: string, options: AnyStep): Task {
     judge: (outcome) =>
       'result' in outcome
         ? { status: 'succeeded' }
-        : { status: 'unknown', error: messageOf(outcome.error) },
+        : { status: 'unknown', error: describeError(outcome.error, maxErrorLength) },
   }
   return {
     type: 'task',

@@ -170,3 +170,15 @@ it('a saga with an entry of a newer release runs no step, and waits with the rea
   }
   assert.throws(() => unpackOutline('#settee-v2 more'), { code: 'SETTEE_FORMAT_NEWER' })
 })
+
+it("a failed step has the root cause, and none of a statement's values", async () => {
+  const cause = new Error('Failed query: insert into t values ($1)\nparams: 4111', {
+    cause: new Error('duplicate key'),
+  })
+  const run = () => Promise.reject(new Error('not stored', { cause }))
+  const { api, pass, ended } = runnerOf(defineSaga('pay').step('store', { kind: 'pivot', run }))
+  await pass(60_000)
+  const log = JSON.stringify([await ended, api.saved])
+  assert.match(log, /not stored: duplicate key/)
+  assert.doesNotMatch(log, /4111/)
+})

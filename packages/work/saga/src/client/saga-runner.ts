@@ -12,9 +12,8 @@ import {
   backoffMs,
   currentContext,
   currentWork,
-  describeEntry,
+  describeError,
   isSetteeError,
-  messageOf,
   runWithContext,
   sleep,
 } from '@settee/kit/internal'
@@ -37,7 +36,7 @@ import type { Ending, Graph, Outcome, Variables, Wait } from '../core/graph.ts'
 import { SagaLog, undoSuffix, type Signal } from '../core/saga-log.ts'
 import type { Call, Problem } from '../core/pass.ts'
 import { decideUnrecorded } from '../core/unrecorded.ts'
-import { sagaError } from '../errors.ts'
+import { maxErrorLength, sagaError } from '../errors.ts'
 import { messageCatalog } from '../message-catalog.ts'
 import { readEntries } from './read-entries.ts'
 import { RunningStep } from './running-step.ts'
@@ -59,7 +58,6 @@ const signalPollIntervalMs = 1000
  * tried again, because during a rollout the next process may have the matching definition.
  */
 const mismatchPauseMs = 10_000
-const maxErrorLength = 500
 
 export class SagaRunner {
   readonly #options: RunnerOptions
@@ -342,8 +340,7 @@ export class SagaRunner {
     try {
       const { earlier } = this.#sagaLog.slots.get(key)!
       const ending = step.amend(action.judge(outcome, variables, earlier))
-      const error =
-        ending.error && describeEntry(ending.error, undefined).message.slice(0, maxErrorLength)
+      const error = ending.error && describeError(ending.error, maxErrorLength)
       const text = writeValue(error === undefined ? ending : { ...ending, error })!
       if (isTooLarge(text + key + ' '.repeat(100)))
         throw new Error(`it exceeds ${maxEntryBytes} bytes`)
@@ -363,7 +360,7 @@ export class SagaRunner {
       return {
         status: 'unknown',
         isHopeless: true,
-        error: `the result of the step cannot be stored: ${messageOf(error).slice(0, maxErrorLength)}`,
+        error: `the result of the step cannot be stored: ${describeError(error, maxErrorLength)}`,
       }
     }
   }

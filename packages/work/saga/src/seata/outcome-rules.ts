@@ -2,8 +2,9 @@
  * Applies a state's Status, Output, Retry and Catch rules to its outcome, in the same way as
  * Seata's ServiceTaskHandlerInterceptor and SpringBeanServiceInvoker.
  */
-import { messageOf } from '@settee/kit/internal'
+import { describeError } from '@settee/kit/internal'
 import type { Ending, Outcome, Status } from '../core/graph.ts'
+import { maxErrorLength } from '../errors.ts'
 import type { StateJson } from './definition.ts'
 import {
   EngineExecutionException,
@@ -84,7 +85,7 @@ export class OutcomeRules {
         result === null ? [] : this.#outputs.map(([key, get]) => [key, get(result)] as const)
       return { status: status ?? 'succeeded', writes: Object.fromEntries(writes) }
     } catch (error) {
-      return { status: this.#fallbackStatus, error: messageOf(error) }
+      return { status: this.#fallbackStatus, error: describeError(error, maxErrorLength) }
     }
   }
 
@@ -98,7 +99,11 @@ export class OutcomeRules {
     const status =
       (matchedStatus === 'failed' ? this.#matchStatusRule({ error }, true) : matchedStatus) ??
       this.#fallbackStatus
-    return { status, error: messageOf(error), ...(catchRule && { next: catchRule.Next }) }
+    return {
+      status,
+      error: describeError(error, maxErrorLength),
+      ...(catchRule && { next: catchRule.Next }),
+    }
   }
 
   /**

@@ -111,6 +111,18 @@ it('the list shows what is late and why, and a problem that lasts a minute becom
   )
 })
 
+it("a dead firing has the root cause, and none of a statement's values", async () => {
+  const { cluster, ask, lines } = await open()
+  const cause = new Error('Failed query: insert into t values ($1)\nparams: 4111', {
+    cause: new Error('duplicate key'),
+  })
+  const pay = () => Promise.reject(new Error('not stored', { cause }))
+  await cluster.addWorker('a', { pay: [{ maxAttempts: 1 }, pay] })
+  const firing = await cluster.call('pay', { id: 'first' })
+  assert.deepEqual(await lines(), ['pay dead: attempt 1 of 1 failed: not stored: duplicate key'])
+  assert.doesNotMatch(JSON.stringify(await ask('log', { job: 'pay', firing })), /4111/)
+})
+
 it('a dead firing can be found by its keys and retried, and reports when its log is gone', async () => {
   const { cluster, ask, lines, incidents, handlers } = await open()
   let isFrozen = true

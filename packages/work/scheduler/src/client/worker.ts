@@ -6,7 +6,7 @@
 import type { AppContext } from '@settee/boot/internal'
 import {
   backoffMs,
-  describeEntry,
+  describeError,
   HandlerQueue,
   isSetteeError,
   messageOf,
@@ -308,7 +308,7 @@ export class Worker {
     } catch (thrown) {
       error = attempt.stopReason ?? thrown ?? 'the handler failed without a reason'
       kind = hasReturned ? 'hopeless' : classifyFailure(attempt, error)
-      text = describeEntry(error, undefined).message.slice(0, maxReasonLength)
+      text = describeError(error, maxReasonLength)
       if (kind !== 'released') attempt.writeLog('warn', error)
     }
     const durationMs = this.#ctx.clock.monotonic() - startedMs

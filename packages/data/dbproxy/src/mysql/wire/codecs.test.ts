@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
-import { decodeError, encodeError, errorKind, ServerError } from './error-packet.ts'
+import { decodeError, encodeError, errorKind, ServerError, toServerError } from './error-packet.ts'
 import { decodeOk, encodeOk, encodePackets, Joiner, packetLength } from './packets.ts'
 import { encodeExecute } from './parameters.ts'
 import { decodeText, encodeText } from './text.ts'
@@ -73,4 +73,10 @@ test('parameters are forwarded with their types and bytes', () => {
     encodeExecute(7, values).toString('hex'),
     ['17', '07000000', '00', '01000000', '02', '01', 'fd0006000180', '03302e32', 'ff'].join(''),
   )
+})
+
+test("a client gets a driver's message with its values", () => {
+  const message = "Duplicate entry 'ann' for key 'owner'"
+  const error = Object.assign(new Error(message), { errno: 1062, sqlState: '23000' })
+  assert.equal(toServerError(error)?.message, message)
 })

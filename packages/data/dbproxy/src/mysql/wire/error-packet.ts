@@ -1,5 +1,5 @@
 /** Errors in the protocol's format: a number, an SQLSTATE and a message. */
-import { causesOf, isSetteeError, messageOf } from '@settee/kit/internal'
+import { causesOf, isSetteeError } from '@settee/kit/internal'
 import { messageForClient } from '../../errors.ts'
 import { encodeUint, Fields, marker } from './packets.ts'
 import { decodeText, encodeText } from './text.ts'
@@ -74,9 +74,10 @@ export function toServerError(error: unknown): ServerError | undefined {
         `${cause.code}: ${messageForClient(cause)}`,
       )
     }
-    const { errno, sqlState } = cause as Partial<ServerError>
+    const { errno, sqlState, message = '' } = cause as Partial<ServerError>
     if (errno !== undefined && sqlState?.length === 5) {
-      return new ServerError([errno, sqlState], messageOf(cause))
+      // The client gets the server's message with its values, as on a direct connection.
+      return new ServerError([errno, sqlState], message)
     }
   }
   return undefined
