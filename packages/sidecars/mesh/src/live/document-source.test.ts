@@ -8,7 +8,7 @@ import { documentSource } from './document-source.ts'
 
 test('a document stays within the folder and the hosts that the flags allow', async (t) => {
   const { dir, write } = createFolder(t)
-  const pem = '-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----'
+  const pem = '-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n'
   for (const name of ['allowed/..data/a', 'allowed-not/a']) write(name, pem)
   symlinkSync('..data/a', join(dir, 'allowed/inside'))
   symlinkSync('../allowed-not/a', join(dir, 'allowed/outside'))
