@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net'
 import { messageOf, type Clock } from '@settee/kit/internal'
 import { formatAddress } from '@settee/wire/internal'
-import type { ListenerConfig } from '../config/model.ts'
+import type { AccessLogConfig, ListenerConfig } from '../config/model.ts'
 import { badConfig } from '../errors.ts'
 import { checkDestination, createDestination } from './destinations.ts'
 import { LogEntry, type EntryOwner, type LoggedConnection, type LoggedRequest } from './entry.ts'
@@ -32,8 +32,9 @@ export class ListenerLog implements EntryOwner {
     this.responseHeaderNames = accessLogs
       .flatMap(({ format }) => fieldsOf(format))
       .flatMap((field) => (field.name === 'responseHeader' ? field.header.toLowerCase() : []))
-    this.#outputs = accessLogs.map(({ to, format, maxBufferBytes }) => {
-      const writer = findWriter(to, name, host)
+    this.#outputs = accessLogs.map((config) => {
+      const { format, maxBufferBytes } = config
+      const writer = findWriter(config, name, host)
       const render = compileFormat(format)
       return (entry) => writer.add(render(entry), maxBufferBytes)
     })
@@ -73,14 +74,18 @@ export async function finishLogs(host: WriterHost): Promise<void> {
   await Promise.all(writers.map((writer) => writer.finish(finishTimeoutMs)))
 }
 
-function findWriter(to: string, listener: string, host: WriterHost): LineWriter {
+function findWriter(
+  { to, isOptional }: AccessLogConfig,
+  listener: string,
+  host: WriterHost,
+): LineWriter {
   const writers = writersByHost.get(host) ?? new Map<string, LineWriter>()
   writersByHost.set(host, writers)
   // A disk that has failed since must not keep a new configuration or certificate out.
   const known = writers.get(to)
   if (known !== undefined) return known
   try {
-    checkDestination(to)
+    if (isOptional !== true) checkDestination(to)
   } catch (error) {
     const subject = `the access log ${to} of the listener "${listener}"`
     throw badConfig(`${subject} cannot be written: ${messageOf(error)}`)

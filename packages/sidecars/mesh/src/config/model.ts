@@ -48,6 +48,8 @@ export interface AccessLogConfig {
   readonly format: AccessLogFormat
   /** Of the lines that wait for the destination. Further ones are dropped. */
   readonly maxBufferBytes: number
+  /** Whether the sidecar starts even if it cannot write there. It then reports the dropped lines. */
+  readonly isOptional?: boolean
 }
 
 export const defaultLogBufferBytes: number = 4 * 2 ** 20

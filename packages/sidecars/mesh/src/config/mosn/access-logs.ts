@@ -1,4 +1,5 @@
 /** Translates the `access_logs` of a listener of MOSN. */
+import { isSetteeError } from '@settee/kit/internal'
 import { checkFormatSize, isSecretHeader } from '../access-logs.ts'
 import type { Field } from '../field.ts'
 import { defaultLogBufferBytes } from '../model.ts'
@@ -58,13 +59,30 @@ export function translateAccessLogs(
   name: string,
   mosn: Translation,
 ): AccessLogConfig[] | undefined {
+  mosn.skip(listener, 'access_logs')
   const logs = listener.get('access_logs').list()
-  if (logs.length === 0) return undefined
-  return logs.map((log) => ({
-    to: translateDestination(log.get('log_path'), name, mosn),
-    format: translateFormat(log.get('log_format'), mosn),
-    maxBufferBytes: defaultLogBufferBytes,
-  }))
+  const translated = logs.flatMap((log) => translateLog(log, name, mosn) ?? [])
+  return translated.length === 0 ? undefined : translated
+}
+
+/** Release 0.2.0 runs a file with any access logs, so a log must never stop the sidecar. */
+function translateLog(
+  log: Field,
+  listener: string,
+  mosn: Translation,
+): AccessLogConfig | undefined {
+  try {
+    return {
+      to: translateDestination(log.get('log_path'), listener, mosn),
+      format: translateFormat(log.get('log_format'), mosn),
+      maxBufferBytes: defaultLogBufferBytes,
+      isOptional: true,
+    }
+  } catch (error) {
+    if (!isSetteeError(error)) throw error
+    mosn.differ(`an access log is not written: ${error.message}`)
+    return undefined
+  }
 }
 
 function translateDestination(field: Field, listener: string, mosn: Translation): string {
@@ -72,7 +90,7 @@ function translateDestination(field: Field, listener: string, mosn: Translation)
   const path = field.text('') || `../logs/${listener}_access.log`
   const stream = /^(?:\/dev\/)?(stdout|stderr)$/.exec(path)?.[1]
   if (stream !== undefined) return stream
-  if (/^syslog($|:|\+)/.test(path)) mosn.reject(field, 'names syslog, which is not supported')
+  if (/^syslog($|:|\+)/.test(path)) field.refuse('names syslog, which is not supported')
   mosn.differ('the sidecar does not rotate an access log; use a tool such as logrotate')
   return mosn.files.logFile?.(field, path) ?? field.refuse('must be stdout or stderr')
 }
@@ -81,7 +99,7 @@ function translateFormat(field: Field, mosn: Translation): AccessLogFormat {
   const template = field.text('') || defaultColumns.map((one) => one && `%${one}%`).join(' ')
   // Texts and variables alternate. A sign after a backslash is text, and so is the backslash.
   const parts = template.replace(/\n$/, '').split(/(?<!\\)%/)
-  if (parts.length % 2 === 0) mosn.reject(field, 'has a variable without its closing "%"')
+  if (parts.length % 2 === 0) field.refuse('has a variable without its closing "%"')
   const texts = ['']
   const fields: AccessLogField[] = []
   for (const [at, part] of parts.entries()) {
@@ -102,7 +120,7 @@ function translateVariable(
   field: Field,
   mosn: Translation,
 ): AccessLogField | '-' {
-  if (variable === '') mosn.reject(field, 'has a variable without a name')
+  if (variable === '') field.refuse('has a variable without a name')
   if (variable.startsWith('upstream_') && fieldNames.has(variable))
     mosn.differ("an access log names a host by its address, and a failure by Settee's error code")
   const name = fieldNames.get(variable)

@@ -183,6 +183,17 @@ test("access_logs have MOSN's columns and notation", async (t) => {
   assert.ok(notices.includes('an access log has "-" in place of %future%'))
 })
 
+test('an access log that cannot be written does not stop the sidecar, and is named', async (t) => {
+  const access_logs = [
+    { log_path: 'syslog://a' },
+    { log_format: '%duration' },
+    { log_path: `${import.meta.filename}/a.log` },
+  ]
+  const { port, notices } = await startDocument(t, documentOf({ listener: { access_logs } }))
+  assert.deepEqual(await getAll(t, port, '/'), ['200 hello'])
+  assert.match(notices.join('\n'), /not written: .*syslog[^]*not written: .*closing "%"/)
+})
+
 test('ip_access refuses a client by the first list that has it', async (t) => {
   const ips = [
     { action: 'deny', addrs: ['10.1.0.7'] },
@@ -215,8 +226,6 @@ test('a setting of these filters that the sidecar could not follow is refused by
     [flow({ rules: [{ resource: '/', statIntervalInMs: 5000 }] }), /statIntervalInMs must be 1000/],
     [{ routes: [{ redirect: { scheme_redirect: 'https' } }] }, /any host that a request names/],
     [{ protocol: 'Auto', host: { response_headers_to_remove: ['a'] } }, /Bolt or Dubbo responses/],
-    [{ listener: { access_logs: [{ log_path: 'syslog://a' }] } }, /syslog/],
-    [{ listener: { access_logs: [{ log_format: '%duration' }] } }, /closing "%"/],
   ]
   for (const [parts, message] of cases)
     assert.throws(() => checkMeshDocument(documentOf(parts)), message)
