@@ -18,7 +18,8 @@ import {
 import { homedir } from 'node:os'
 import { dirname, join, relative } from 'node:path'
 import { lockCheckout } from '../../scripts/checkout-lock.ts'
-import { rootDirectory } from '../../scripts/tool.ts'
+
+const rootDirectory = join(import.meta.dirname, '../..')
 
 /** The first build downloads the jars. */
 const buildTimeoutMs = 10 * 60_000
