@@ -4,7 +4,8 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
+import { createServer as createHttp2Server } from 'node:http2'
+import type { AddressInfo, Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { buildRustModule, envoyVersion, installEnvoyIn } from '@settee/interop/install'
@@ -12,7 +13,15 @@ import { eventually, type Report } from '@settee/interop/report'
 import { resolveMeshDocument } from '../../../../packages/sidecars/mesh/src/config/document.ts'
 import { Sidecar } from '../../../../packages/sidecars/mesh/src/sidecar.ts'
 import { silentLogger } from '../../../../packages/sidecars/mesh/test/support/sidecar.ts'
-import { cases, send, serveUpstream } from './requests.ts'
+import {
+  cases,
+  type Case,
+  send,
+  sendInHttp2,
+  sendUpgrade,
+  serveUpgrade,
+  serveUpstream,
+} from './requests.ts'
 
 const target = join(import.meta.dirname, '../../../target/mesh')
 const filterNames = ['x-first', 'x-second']
@@ -21,46 +30,77 @@ const filterNames = ['x-first', 'x-second']
 type Ports = Readonly<Record<string, number>>
 
 export async function runTestSet(report: Report): Promise<void> {
-  await using stack = new AsyncDisposableStack()
   const module = await buildRustModule(target, join(import.meta.dirname, 'filter'), 'test_filter')
-  const received: unknown[] = []
+  report.peer('Envoy', envoyVersion)
+  for (const isHttp2 of [false, true]) {
+    await using stack = new AsyncDisposableStack()
+    const received: unknown[] = []
+    const ports = await startUpstreams(stack, received, isHttp2)
+    const envoyPort = await startEnvoy(stack, describeEnvoy(module, ports, isHttp2))
+    const sidecarPort = await startSidecar(stack, module, ports)
+    const group = report.group(isHttp2 ? 'wasm in HTTP/2' : 'wasm')
+    const compare = async (run: (port: number) => ReturnType<typeof send>, one?: Case) => {
+      received.length = 0
+      const expected = { response: await run(envoyPort), received: received.splice(0) }
+      const actual = { response: await run(sidecarPort), received: received.splice(0) }
+      assert.equal(expected.response.status, one?.status ?? 101)
+      // The filter returns the proxy's description of the failure.
+      if (one?.headers?.['authorization'] === 'close') expected.response.body = actual.response.body
+      assert.deepEqual(actual, expected)
+    }
+    for (const one of cases) {
+      const run = (port: number) => (isHttp2 ? sendInHttp2(port, one) : send(port, one))
+      await group.check(one.name, () => compare(run, one))
+    }
+    if (isHttp2) continue
+    await group.check('a WebSocket passes the header callbacks', () => compare(sendUpgrade))
+    for (const mode of ['trap', 'grpc-call'])
+      await group.check(`a panic (${mode}) fails only its own request`, () =>
+        checkPanic(sidecarPort, mode),
+      )
+  }
+}
+
+/** Other requests are paused in the same instance, at every step of their way. */
+async function checkPanic(port: number, mode: string): Promise<void> {
+  const body = 'x'.repeat(100_000)
+  const modes = ['wait', 'wait-body', mode, 'wrap', 'queue']
+  const all = Array.from({ length: 100 }, (_, index) => modes[index % modes.length]!)
+  const responses = await Promise.all(all.map((one) => send(port, { modes: [one], body })))
+  for (const [index, { status, body: text }] of responses.entries()) {
+    assert.equal(status, all[index] === mode ? 500 : 200, `${all[index]}: ${text}`)
+    if (status === 500) assert.match(text, /the filter "main\/test_filter.wasm" has trapped/)
+  }
+}
+
+/** A filter's own calls, to `auth`, always use HTTP/1.1. */
+async function startUpstreams(stack: AsyncDisposableStack, received: unknown[], isHttp2: boolean) {
   const ports: Record<string, number> = {}
   for (const name of ['shop', 'other', 'auth']) {
-    const server = createServer(serveUpstream(name, received)).listen(0, '127.0.0.1')
-    stack.defer(() => server.close().closeAllConnections())
+    const serve = serveUpstream(name, received)
+    const server: Server =
+      isHttp2 && name !== 'auth'
+        ? createHttp2Server(serve as never)
+        : createServer(serve).on('upgrade', serveUpgrade(received))
+    server
+      .listen(0, '127.0.0.1')
+      .on('connection', (socket) => stack.defer(() => void socket.destroy()))
+    stack.defer(() => void server.close())
     await once(server, 'listening')
     ports[name] = (server.address() as AddressInfo).port
   }
-  const envoyPort = await startEnvoy(stack, module, ports)
-  const sidecarPort = await startSidecar(stack, module, ports)
-  report.peer('Envoy', envoyVersion)
-  const group = report.group('wasm')
-  for (const one of cases) {
-    await group.check(one.name, async () => {
-      received.length = 0
-      const expected = { response: await send(envoyPort, one), received: received.splice(0) }
-      const actual = { response: await send(sidecarPort, one), received: received.splice(0) }
-      assert.equal(expected.response.status, one.status)
-      // The filter returns the proxy's description of the failure.
-      if (one.headers?.['authorization'] === 'close') expected.response.body = actual.response.body
-      assert.deepEqual(actual, expected)
-    })
-  }
-  await group.check('after a panic, a new instance serves the next request', async () => {
-    received.length = 0
-    const { status, body } = await send(sidecarPort, { modes: ['trap'] })
-    assert.deepEqual([status, received], [500, []])
-    assert.match(body, /the filter "main\/test_filter.wasm" has trapped/)
-    assert.equal((await send(sidecarPort, { modes: ['wait'] })).status, 200)
-  })
+  return ports
 }
 
 async function startSidecar(stack: AsyncDisposableStack, module: string, ports: Ports) {
   const main = {
     address: '127.0.0.1:0',
-    protocols: 'http',
+    protocols: ['http', 'grpc'],
     filters: filterNames.map((configuration) => ({ module, configuration, upstreams: 'auth' })),
-    routes: [{ path: { prefix: '/other' }, to: 'other' }, { to: 'shop' }],
+    routes: [
+      { name: 'others', path: { prefix: '/other' }, to: 'other' },
+      { name: 'rest', to: 'shop' },
+    ],
   }
   const upstreams = Object.fromEntries(
     Object.entries(ports).map(([name, port]) => [name, { endpoints: [`127.0.0.1:${port}`] }]),
@@ -71,10 +111,10 @@ async function startSidecar(stack: AsyncDisposableStack, module: string, ports: 
   return sidecar.listeners.portOf('main')!
 }
 
-async function startEnvoy(stack: AsyncDisposableStack, module: string, ports: Ports) {
+async function startEnvoy(stack: AsyncDisposableStack, config: object) {
   const { path: dir } = stack.use(mkdtempDisposableSync(join(tmpdir(), 'settee-envoy-')))
   const [configPath, addressPath] = [join(dir, 'envoy.json'), join(dir, 'admin')]
-  writeFileSync(configPath, JSON.stringify(describeEnvoy(module, ports)))
+  writeFileSync(configPath, JSON.stringify(config))
   const words = ['-c', configPath, '--admin-address-path', addressPath, '--disable-hot-restart']
   const envoy = spawn(
     await installEnvoyIn(target),
@@ -91,13 +131,14 @@ async function startEnvoy(stack: AsyncDisposableStack, module: string, ports: Po
   return Number(/:(\d+)\s*$/.exec(await (await ask('/listeners')).text())![1])
 }
 
+const httpOptions = 'envoy.extensions.upstreams.http.v3.HttpProtocolOptions'
 const addressOf = (port: number) => ({ socket_address: { address: '127.0.0.1', port_value: port } })
 const extension = (type: string, fields: object = {}) => ({
   name: type,
   typed_config: { '@type': `type.googleapis.com/envoy.extensions.filters.${type}`, ...fields },
 })
 
-function describeEnvoy(filename: string, ports: Ports): object {
+function describeEnvoy(filename: string, ports: Ports, isHttp2: boolean): object {
   const filters = filterNames.map((name) =>
     extension('http.wasm.v3.Wasm', {
       config: {
@@ -108,16 +149,27 @@ function describeEnvoy(filename: string, ports: Ports): object {
     }),
   )
   const routes = [
-    { match: { prefix: '/other' }, route: { cluster: 'other' } },
-    { match: { prefix: '/' }, route: { cluster: 'shop' } },
+    { name: 'others', match: { prefix: '/other' }, route: { cluster: 'other' } },
+    { name: 'rest', match: { prefix: '/' }, route: { cluster: 'shop' } },
   ]
   const manager = extension('network.http_connection_manager.v3.HttpConnectionManager', {
     stat_prefix: 'main',
+    http_protocol_options: { enable_trailers: true },
+    upgrade_configs: [{ upgrade_type: 'websocket' }],
     route_config: { virtual_hosts: [{ name: 'all', domains: ['*'], routes }] },
     http_filters: [...filters, extension('http.router.v3.Router')],
   })
   const clusters = Object.entries(ports).map(([name, port]) => ({
     name,
+    typed_extension_protocol_options: {
+      [httpOptions]: {
+        '@type': `type.googleapis.com/${httpOptions}`,
+        explicit_http_config:
+          isHttp2 && name !== 'auth'
+            ? { http2_protocol_options: {} }
+            : { http_protocol_options: { enable_trailers: true } },
+      },
+    },
     load_assignment: {
       cluster_name: name,
       endpoints: [{ lb_endpoints: [{ endpoint: { address: addressOf(port) } }] }],
@@ -126,5 +178,9 @@ function describeEnvoy(filename: string, ports: Ports): object {
   const listeners = [
     { name: 'main', address: addressOf(0), filter_chains: [{ filters: [manager] }] },
   ]
-  return { admin: { address: addressOf(0) }, static_resources: { listeners, clusters } }
+  return {
+    node: { id: 'test' },
+    admin: { address: addressOf(0) },
+    static_resources: { listeners, clusters },
+  }
 }

@@ -14,6 +14,22 @@ thread_local! {
     static WAITING: RefCell<Vec<(u32, bool)>> = const { RefCell::new(Vec::new()) };
 }
 
+const REQUEST_PROPERTIES: &[&str] = &[
+    "request.path", "request.url_path", "request.query", "request.host", "request.scheme",
+    "request.method", "request.protocol", "request.useragent", "request.referer", "request.size",
+    "request.headers.x-test-a", "request.headers.absent", "response.code", "connection.mtls",
+    "connection.tls_version", "upstream.address", "xds.cluster_name", "xds.route_name",
+    "xds.listener_direction", "xds.node.id", "plugin_root_id", "tenant",
+];
+const VARYING_PROPERTIES: &[&str] = &[
+    "request.time", "request.duration", "request.total_size", "request.headers", "source.address",
+    "source.port", "destination.address", "destination.port", "connection.id", "plugin_name",
+];
+const RESPONSE_PROPERTIES: &[&str] = &[
+    "response.code", "response.code_details", "response.flags", "response.headers.x-internal",
+    "upstream.address", "upstream.port", "upstream.request_attempt_count", "xds.cluster_name",
+];
+
 struct Root {
     name: String,
     metric: u32,
@@ -25,6 +41,7 @@ impl RootContext for Root {
     fn on_configure(&mut self, _: usize) -> bool {
         self.name = String::from_utf8(self.get_plugin_configuration().unwrap_or_default()).unwrap();
         self.metric = hostcalls::define_metric(MetricType::Counter, &self.name).unwrap();
+        hostcalls::register_shared_queue("events").unwrap();
         self.set_tick_period(Duration::from_millis(20));
         !self.name.is_empty()
     }
@@ -39,6 +56,13 @@ impl RootContext for Root {
             } else {
                 hostcalls::resume_http_request().unwrap();
             }
+        }
+    }
+
+    fn on_queue_ready(&mut self, queue: u32) {
+        while let Some(item) = self.dequeue_shared_queue(queue).unwrap() {
+            let id = u32::from_le_bytes(item.try_into().unwrap());
+            WAITING.with_borrow_mut(|all| all.push((id, false)));
         }
     }
 
@@ -83,6 +107,16 @@ impl Stream {
             ["path", "url_path", "host", "method"].map(|key| property(vec!["request", key])),
             property(vec!["no", "such"]),
         )
+    }
+
+    /// Each value is shown as its bytes. Of the `varying` ones, only the presence is shown.
+    fn show_properties(&self, paths: &[&str], varying: &[&str]) -> String {
+        let read = |path: &str| self.get_property(path.split('.').collect());
+        let values = paths.iter().map(|path| {
+            format!("{path}={:?}", read(path).map(|bytes| bytes.escape_ascii().to_string()))
+        });
+        let presence = varying.iter().map(|path| format!("{path}:{}", read(path).is_some()));
+        values.chain(presence).collect::<Vec<_>>().join(" ")
     }
 
     fn count(&self) -> String {
@@ -134,6 +168,29 @@ impl HttpContext for Stream {
             "ask" => return self.ask("auth"),
             "ask-unknown" => return self.ask("unknown"),
             "trap" => panic!("as requested"),
+            "grpc-call" => {
+                let timeout = Duration::from_secs(1);
+                let _ = self.dispatch_grpc_call("auth", "Auth", "Check", vec![], None, timeout);
+            }
+            "queue" => {
+                let queue = self.resolve_shared_queue(&self.name, "events").unwrap();
+                self.enqueue_shared_queue(queue, Some(&self.id.to_le_bytes())).unwrap();
+                return Action::Pause;
+            }
+            "histogram" => {
+                let id = hostcalls::define_metric(MetricType::Histogram, "sizes").unwrap();
+                hostcalls::record_metric(id, 70).unwrap();
+            }
+            "set-property" => self.set_property(vec!["tenant"], Some(b"east")),
+            "properties" => {
+                let text = self.show_properties(REQUEST_PROPERTIES, VARYING_PROPERTIES);
+                self.set_http_request_header("x-properties", Some(&text));
+            }
+            "method" => self.set_http_request_header(":method", Some("PUT")),
+            "query" => {
+                let path = self.get_http_request_header(":path").unwrap();
+                self.set_http_request_header(":path", Some(&format!("{path}?t=1")));
+            }
             "path" => self.set_http_request_header(":path", Some("/other/new?from=filter")),
             "host" => self.set_http_request_header(":authority", Some("new.example")),
             "wrap" => self.set_http_request_header("content-length", None),
@@ -160,8 +217,25 @@ impl HttpContext for Stream {
             "wrap" => self.set_http_request_body(0, size, &wrap(&self.name, &body)),
             "inspect" if body.ends_with(b"forbidden") => return self.refuse(422, "bad body"),
             "wait-body" => return self.wait(false),
+            "trailers" if is_last => self.add_http_request_trailer("x-added", &self.name),
             "upper" => self.set_http_request_body(0, size, &body.to_ascii_uppercase()),
             _ => {}
+        }
+        Action::Continue
+    }
+
+    fn on_http_request_trailers(&mut self, count: usize) -> Action {
+        let seen = format!("{count} {:?}", sorted(self.get_http_request_trailers()));
+        if self.mode == "trailers" {
+            self.set_http_request_trailer("x-sum", Some(&seen));
+        }
+        Action::Continue
+    }
+
+    fn on_http_response_trailers(&mut self, count: usize) -> Action {
+        let seen = format!("{count} {:?}", sorted(self.get_http_response_trailers()));
+        if self.mode == "trailers" {
+            self.set_http_response_trailer("x-sum", Some(&seen));
         }
         Action::Continue
     }
@@ -172,6 +246,10 @@ impl HttpContext for Stream {
             "wait" => return self.wait(true),
             "replace" => return self.refuse(409, "replaced"),
             "wrap" => self.set_http_response_header("content-length", None),
+            "properties" => {
+                let text = self.show_properties(RESPONSE_PROPERTIES, &[]);
+                self.set_http_response_header("x-properties", Some(&text));
+            }
             "status" => self.set_http_response_header(":status", Some("202")),
             "headers" => {
                 let status = self.get_http_response_header(":status").unwrap();
@@ -190,11 +268,18 @@ impl HttpContext for Stream {
             "wrap" | "wait-body" if !is_last => return Action::Pause,
             "wrap" => self.set_http_response_body(0, size, &wrap(&self.name, &body)),
             "wait-body" => return self.wait(true),
+            "trailers" if is_last => self.add_http_response_trailer("x-added", &self.name),
             "upper" => self.set_http_response_body(0, size, &body.to_ascii_uppercase()),
             _ => {}
         }
         Action::Continue
     }
+}
+
+/// Envoy moves a replaced field to the end, and the sidecar leaves it in its place.
+fn sorted(mut fields: Vec<(String, String)>) -> Vec<(String, String)> {
+    fields.sort();
+    fields
 }
 
 fn wrap(name: &str, body: &[u8]) -> Vec<u8> {
