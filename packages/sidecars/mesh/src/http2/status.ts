@@ -48,7 +48,8 @@ export function describeInGrpc(failure: Failure): Record<string, string> {
   const { cause, code, message, httpStatus, response } = failure
   const refusal =
     cause === 'FILTER_REFUSED' || cause === 'DENIED' ? statusByRefusal[httpStatus] : undefined
-  const chosen = cause === 'FILTER_REFUSED' ? (response?.grpcStatus ?? -1) : -1
+  const isOwn = cause === 'FILTER_REFUSED' || cause === 'FILTER_ABORTED'
+  const chosen = isOwn ? (response?.grpcStatus ?? -1) : -1
   const text = `${code}: ${message.slice(0, maxMessageLength)}`.toWellFormed().trim()
   return {
     'grpc-status': chosen > 0 ? String(chosen) : (refusal ?? statusByCause[cause]),

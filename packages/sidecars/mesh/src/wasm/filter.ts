@@ -23,7 +23,7 @@ export const laterCallbacks: readonly string[] = [
   'response_trailers',
 ].map((name) => `proxy_on_${name}`)
 const logMethods = { trace: 'debug', critical: 'error' } as const
-/** If this many requests in a row trap, the cause is probably the state of the instance. */
+/** If this many requests or ticks in a row trap, the cause is probably the state of the instance. */
 const maxTrapsInRow = 3
 /** A replaced instance lives until its last request has ended. */
 const maxInstanceCount = 4
@@ -62,7 +62,7 @@ export class WasmFilter implements MeshFilter {
   #instance: ProxyWasmInstance | undefined
   /** The context that the running callback has selected last. */
   #selected: HostContext | undefined
-  #trapsInRow = 0
+  readonly #trapsInRow = { requests: 0, ticks: 0 }
   #isActive = false
   #tickPeriodMs = 0
   #tickTimer: Timer | undefined
@@ -119,7 +119,7 @@ export class WasmFilter implements MeshFilter {
     this.#countStreams(instance, -1)
     record.outcome = outcome
     record.headTimer?.cancel()
-    if (!stream.hasTrapped) this.#trapsInRow = 0
+    if (!stream.hasTrapped) this.#trapsInRow.requests = 0
     this.run(instance, stream, () => instance.close(stream))
     if (!this.#isActive) this.retire()
   }
@@ -149,7 +149,7 @@ export class WasmFilter implements MeshFilter {
       (one): one is FilterStream =>
         one instanceof FilterStream && one.instance === instance && one.needsModule,
     )
-    if (failed.length > 0) this.#trapsInRow++
+    if (failed.length > 0) this.#trapsInRow.requests++
     const isReplaced = instance === this.#instance && (isLost || this.#isWornOut(instance))
     if (isReplaced) this.#instance = undefined
     const result = isReplaced ? 'A new instance replaces it' : 'That callback was undone'
@@ -162,7 +162,11 @@ export class WasmFilter implements MeshFilter {
   /** Undoing a callback does not help a module that has leaked its memory or spoilt its state. */
   #isWornOut({ memory }: ProxyWasmInstance): boolean {
     if (this.#streamCounts.size >= maxInstanceCount) return false
-    return this.#trapsInRow >= maxTrapsInRow || memory.sizeBytes > this.config.maxMemoryBytes / 2
+    const { requests, ticks } = this.#trapsInRow
+    return (
+      Math.max(requests, ticks) >= maxTrapsInRow ||
+      memory.sizeBytes > this.config.maxMemoryBytes / 2
+    )
   }
 
   #countStreams(instance: ProxyWasmInstance, change: number): void {
@@ -174,7 +178,7 @@ export class WasmFilter implements MeshFilter {
   #liveInstance(): ProxyWasmInstance {
     if (this.#instance !== undefined) return this.#instance
     const { name, subject, config, runtime } = this
-    this.#trapsInRow = 0
+    this.#trapsInRow.requests = this.#trapsInRow.ticks = 0
     this.#instance = startInstance(this.#module, {
       subject,
       configuration: config.configuration,
@@ -207,8 +211,8 @@ export class WasmFilter implements MeshFilter {
         return hostStatus.ok
       },
       proxy_set_effective_context: (id: number) => {
-        if (!instance.select(id)) return hostStatus.badArgument
-        const context = (this.#selected = instance.current)
+        const context = (this.#selected = instance.select(id) ? instance.current : undefined)
+        if (context === undefined) return hostStatus.badArgument
         if (context instanceof FilterStream) this.undoSteps.push(context.save())
         return hostStatus.ok
       },
@@ -239,7 +243,12 @@ export class WasmFilter implements MeshFilter {
     try {
       const instance = chosen ?? this.#liveInstance()
       const { root } = instance
-      this.run(instance, root, () => instance.call(root, callback, root.id, ...values))
+      const isCounted = chosen === undefined && callback === 'proxy_on_tick'
+      this.run(instance, root, () => {
+        if (isCounted) this.#trapsInRow.ticks++
+        instance.call(root, callback, root.id, ...values)
+        if (isCounted) this.#trapsInRow.ticks = 0
+      })
     } catch (error) {
       this.runtime.warnRarely(this.subject, messageOf(error))
     }

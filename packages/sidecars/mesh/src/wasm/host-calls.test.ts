@@ -1,11 +1,15 @@
 import assert from 'node:assert/strict'
+import { hash, X509Certificate } from 'node:crypto'
 import { test } from 'node:test'
+import { connect } from 'node:tls'
 import { createMetrics } from '@settee/observe'
 import { until } from '@settee/test-support/until'
-import { answer, ask } from '../../test/support/http1.ts'
+import { answer, ask, Peer } from '../../test/support/http1.ts'
+import { startSidecar } from '../../test/support/sidecar.ts'
+import { createAuthority } from '../../test/support/tls.ts'
 
 const { into, result } = await import('@settee/test-support/wasm-filter')
-const { hasToken, must, start } = await import('../../test/support/wasm.ts')
+const { describe, hasToken, must, start } = await import('../../test/support/wasm.ts')
 
 const grpcCall = `grpc_call${' #0'.repeat(12)}`
 /** The lowest byte of `$count`, as a letter from "a". */
@@ -61,6 +65,24 @@ test('a tick that traps fails the request that it has selected last, and release
   assert.ok(runtime.endpoints.values().every(({ pools }) => pools.http1 === undefined))
   clock.advance(10)
   assert.match((await accept()).head, /ticks: \+\r\n/)
+})
+
+test('an instance whose ticks keep trapping is replaced', async (t) => {
+  const { send, accept, clock, runtime } = await start(t, {
+    configure: `${must('set_tick_period_milliseconds #10')} #1`,
+    request_headers: '(global.set $count (i32.or (global.get $count) (local.get 0))) #1',
+    tick: `(if (global.get $count) (then ${must('set_effective_context (global.get $count)')}
+      ${must('continue_stream #0')} (global.set $count #0))) #0`,
+  })
+  const gone = send(ask('GET /'))
+  await until(() => runtime.pendingCount === 1)
+  gone.socket.resetAndDestroy()
+  await until(() => runtime.pendingCount === 0)
+  for (let count = 0; count < 3; count++) clock.advance(10)
+  send(ask('GET /next'))
+  await until(() => runtime.pendingCount === 1)
+  clock.advance(10)
+  assert.match((await accept()).head, /^GET \/next /)
 })
 
 test('a trap after the end of a request fails none', async (t) => {
@@ -145,6 +167,32 @@ test("properties have Envoy's names and encodings, and later filters read what e
       value === undefined ? 'none' : spell(value),
     ]),
   )
+})
+
+test('the properties of a TLS connection describe both certificates', async (t) => {
+  const authority = createAuthority('shop')
+  const [own, peer] = [authority.issue('sidecar'), authority.issue('ann')]
+  const request_headers = `${must(`get_header_map_value #0 'name' ${into}`)}
+    ${must(`get_property ${result} ${into}`)}
+    ${must(`send_local_response #200 #0 #0 ${result} #0 #0 #-1`)} #1`
+  const config = describe(t, { request_headers }, 1)
+  const listener = { ...config.listener, tls: { ...own, allowsPlaintext: false } }
+  const { port } = await startSidecar(t, { ...config, listener })
+  const client = new Peer(connect({ ...peer, port, host: '127.0.0.1', servername: 'member' }))
+  t.after(() => client.socket.destroy())
+  for (const [name, value] of Object.entries({
+    mtls: '\x01',
+    tls_version: 'TLSv1.3',
+    requested_server_name: 'member',
+    subject_local_certificate: 'CN=sidecar',
+    subject_peer_certificate: 'CN=ann',
+    dns_san_local_certificate: 'member',
+    sha256_peer_certificate_digest: hash('sha256', new X509Certificate(peer.cert).raw),
+  })) {
+    const head = await client.send(ask('GET /', `Name: connection.${name}`)).read()
+    assert.ok(head.includes(`content-length: ${value.length}\r`), `${name}: ${head}`)
+    assert.equal(await client.read(value), value)
+  }
 })
 
 test('a histogram is exported, and metrics beyond the limit fail no request', async (t) => {

@@ -135,6 +135,14 @@ test('an HTTP/2 body is buffered and changed, and a refused one is not forwarded
   assert.deepEqual([(await outcome)['content-length'], (await outcome)['body']], ['2', '>c'])
 })
 
+test('a filter that refuses a gRPC response chooses the status', async (t) => {
+  const response_headers = `${must('send_local_response #200 #0 #0 #0 #0 #0 #0 #7')} #0`
+  const { server, ask: call } = await startHttp2(t, { response_headers })
+  const outcome = call()
+  answerOk(await server.accept(), 'secret')
+  assert.deepEqual([(await outcome)['grpc-status'], (await outcome)['body']], ['7', ''])
+})
+
 test('the upstream may answer a head before the body, unless a filter buffers that body', async (t) => {
   const { send, accept, clock, runtime } = await start(t, { request_body: '#0' })
   const expecting = send(ask('PUT /', 'Content-Length: 1', 'Expect: 100-continue'))
