@@ -9,6 +9,7 @@ import { isChallenge } from '../core/sign-in.ts'
 import type { Link } from '../net/link.ts'
 import type { Source } from '../proxy/listener-state.ts'
 import { Exchange } from '../proxy/exchange.ts'
+import { refuseConnect } from '../proxy/connect.ts'
 import type { Route } from '../proxy/route.ts'
 import type { Cluster } from '../upstream/cluster.ts'
 import type { Endpoint } from '../upstream/endpoint.ts'
@@ -342,10 +343,8 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
   }
 
   protected send(endpoint: Endpoint): void {
-    if (this.method === 'CONNECT' && !mayConnect(this.route!, endpoint)) {
-      const message = 'CONNECT needs a route with method: CONNECT, whose upstream is a proxy'
-      return this.fail(createFailure('BAD_REQUEST', message, 501))
-    }
+    const refusal = this.method === 'CONNECT' ? refuseConnect(this.route!, endpoint) : undefined
+    if (refusal !== undefined) return this.fail(refusal)
     const target = this.request.targetFor(this.route!.config)
     if (target === undefined) {
       const message = `rewritePrefix would give the path ${quote(this.path)} a segment "." or ".."`
@@ -524,12 +523,6 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
     this.#endMirror()
     this.client.onExchangeEnd(this.#isPersistent && this.hasRequestEnded)
   }
-}
-
-/** A tunnel passes no route or filter, and some servers answer every method with 200. */
-function mayConnect({ config }: Route, { upstream }: Endpoint): boolean {
-  const { source } = upstream.config
-  return config.match.method === 'CONNECT' || (source.kind === 'original' && !source.isLocal)
 }
 
 /** Any other status is the application's own answer. */

@@ -11,6 +11,7 @@ import { createFailure, type Failure } from '../core/failure.ts'
 import { isWorthRepeating, notExecutedHeader } from '../core/failure.ts'
 import type { RequestHead } from '../core/request.ts'
 import { changeRawHeaders } from '../core/response-headers.ts'
+import { refuseConnect } from '../proxy/connect.ts'
 import type { Source } from '../proxy/listener-state.ts'
 import type { Endpoint } from '../upstream/endpoint.ts'
 import { BindableRequest } from './bindings.ts'
@@ -155,6 +156,9 @@ export class Http2Exchange extends BindableRequest implements StreamUser {
   }
 
   protected send(endpoint: Endpoint): void {
+    // Only CONNECT has no path. Extended CONNECT has one.
+    const refusal = ':path' in this.headers ? undefined : refuseConnect(this.route!, endpoint)
+    if (refusal !== undefined) return this.fail(refusal)
     this.#resetCode = NGHTTP2_NO_ERROR
     this.#hasResponseEnded = false
     this.#pool = this.choosePool(endpoint)

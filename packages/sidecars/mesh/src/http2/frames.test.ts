@@ -82,6 +82,16 @@ test('a WebSocket is sent back to HTTP/1.1 if the upstream has no extended CONNE
   assert.deepEqual([client.abort, server], [constants.NGHTTP2_HTTP_1_1_REQUIRED, undefined])
 })
 
+test('CONNECT needs a route that names it', async (t) => {
+  const routes = [{ match: { method: 'CONNECT', host: 'bank' } }, {}]
+  const { open } = await start(t, { routes })
+  const head = { ':method': 'CONNECT', ':scheme': undefined, ':path': undefined }
+  const refused = await open({ ...head, ':authority': 'shop:443' })
+  assert.equal(valueOf(refused.client.received.head, ':status'), '501')
+  const { server } = await open({ ...head, ':authority': 'bank:443' })
+  assert.equal(valueOf(server.received.head, ':authority'), 'bank:443')
+})
+
 test('an upload that is reset after an early response does not look complete', async (t) => {
   const { ends, peer, open } = await start(t)
   const { client, server } = await open()

@@ -16,11 +16,12 @@ export function toSendable(raw: RawHeaders, parsed: IncomingHttpHeaders): never 
 
 /** Like {@link toSendable}, for the head of a response. It may change `raw`. */
 export function toResponseHead(raw: RawHeaders, parsed: IncomingHttpHeaders): never {
-  const status = Number(parsed[':status'])
   cleanConnectionHeaders(raw, parsed)
+  const statusAt = raw.indexOf(':status') + 1
+  const status = Number(raw[statusAt])
   if (status > 599 || bodilessStatuses.has(status)) {
     // Node checks the number and sends the text. It would refuse or end this response.
-    raw[raw.indexOf(':status') + 1] = { valueOf: () => 200, toString: () => `${status}` } as never
+    raw[statusAt] = { valueOf: () => 200, toString: () => `${status}` } as never
   }
   return toSendable(raw, parsed)
 }

@@ -67,7 +67,7 @@ function createPath(name: string, usesTls: boolean[], listener: TestConfig['list
             next: { endpoints: [nextPort], tls, ejectionMs: 0, idleTimeoutMs: neverMs },
           },
           routes: [
-            ...(protocol === 'http1' ? [{ match: { method: 'CONNECT' }, retry }] : []),
+            ...(protocol !== 'tcp' ? [{ match: { method: 'CONNECT' }, retry }] : []),
             { retry },
           ],
           listener: {

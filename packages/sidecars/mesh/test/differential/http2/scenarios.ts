@@ -59,7 +59,7 @@ function generateScript(dice: Dice, isAlone: boolean): Script {
   const kind = dice.pick(kinds)
   const head = generateRequestHead(dice, kind)
   const isTunnel = valueOf(head, ':method') === 'CONNECT'
-  const trailers = !isTunnel && dice.chance(0.25) ? generateFields(dice, 0) : undefined
+  const trailers = !isTunnel && dice.chance(0.25) ? generateFields(dice) : undefined
   const parts = {
     client: generateMessage(dice, { head, trailers, hasBody: true, mayHaveLength: !isTunnel }),
     server: generateResponse(dice, kind, valueOf(head, ':method') === 'HEAD'),
@@ -69,7 +69,12 @@ function generateScript(dice: Dice, isAlone: boolean): Script {
   while (parts.client.length + parts.server.length > 0) {
     const isServers = parts.server.length > 0 && (!parts.client.length || dice.chance(earlyChance))
     const by = isServers ? 'server' : 'client'
-    const noise = dice.pick(['ping', 'priority', 'unknown frame', isAlone ? 'goaway' : 'ping'])
+    const noise = dice.pick([
+      'ping',
+      'priority',
+      'unknown frame',
+      isAlone ? 'goaway' : 'ping',
+    ] as const)
     const actions = [...(dice.chance(0.1) ? [{ type: noise }] : []), ...parts[by].shift()!]
     steps.push({ by, actions, waits: dice.chance(0.5) })
   }
@@ -91,8 +96,8 @@ function generateResponse(dice: Dice, kind: Kind, isForHead: boolean): Action[][
       const fields = [...head, ...generateGrpcStatus(dice)]
       return [...interim, [{ type: 'fields', fields, endsStream: true }]]
     }
-    trailers = dice.shuffle([...generateGrpcStatus(dice), ...generateFields(dice, 0)])
-  } else if (kind === 'plain' && !isForHead && dice.chance(0.3)) trailers = generateFields(dice, 0)
+    trailers = dice.shuffle([...generateGrpcStatus(dice), ...generateFields(dice)])
+  } else if (kind === 'plain' && !isForHead && dice.chance(0.3)) trailers = generateFields(dice)
   if (isForHead && status === '200') head.push(createField('content-length', '1234'))
   const parts = generateMessage(dice, { head, trailers, hasBody, mayHaveLength })
   // The sidecar ends a response to HEAD with its head.
