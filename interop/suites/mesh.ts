@@ -7,6 +7,9 @@ export const testSets: Suite['testSets'] = {
   java: () => import('@settee/interop/mesh-java'),
   upgrade: () => import('./mesh/upgrade/run.ts'),
   'upgrade-faults': () => import('./mesh/upgrade/faults.ts'),
+  envoy: () => import('./mesh/envoy/run.ts'),
+  h2spec: () => import('./mesh/go/h2spec.ts'),
+  'grpc-go': () => import('./mesh/go/grpc.ts'),
   wasm: () => import('./mesh/wasm/run.ts'),
 }
 

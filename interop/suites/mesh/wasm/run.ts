@@ -1,18 +1,16 @@
 /** Runs one Rust filter in Envoy and in the sidecar, and compares what clients and upstreams get. */
 import assert from 'node:assert/strict'
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { createServer as createHttp2Server } from 'node:http2'
 import type { AddressInfo, Server } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { buildRustModule, envoyVersion, installEnvoyIn } from '@settee/interop/install'
-import { eventually, type Report } from '@settee/interop/report'
+import { buildRustModule, envoyVersion } from '@settee/interop/install'
+import type { Report } from '@settee/interop/report'
 import { resolveMeshDocument } from '../../../../packages/sidecars/mesh/src/config/document.ts'
 import { Sidecar } from '../../../../packages/sidecars/mesh/src/sidecar.ts'
 import { silentLogger } from '../../../../packages/sidecars/mesh/test/support/sidecar.ts'
+import { describeCluster, describeListener, extension, startEnvoy } from '../envoy/process.ts'
 import {
   cases,
   type Case,
@@ -111,36 +109,11 @@ async function startSidecar(stack: AsyncDisposableStack, module: string, ports: 
   return sidecar.listeners.portOf('main')!
 }
 
-async function startEnvoy(stack: AsyncDisposableStack, config: object) {
-  const { path: dir } = stack.use(mkdtempDisposableSync(join(tmpdir(), 'settee-envoy-')))
-  const [configPath, addressPath] = [join(dir, 'envoy.json'), join(dir, 'admin')]
-  writeFileSync(configPath, JSON.stringify(config))
-  const words = ['-c', configPath, '--admin-address-path', addressPath, '--disable-hot-restart']
-  const envoy = spawn(
-    await installEnvoyIn(target),
-    [...words, '--concurrency', '1', '-l', 'error'],
-    {
-      stdio: ['ignore', 'ignore', 'inherit'],
-    },
-  )
-  stack.defer(() => void envoy.kill('SIGKILL'))
-  const readAddress = (): string =>
-    existsSync(addressPath) ? readFileSync(addressPath, 'utf8') : ''
-  const ask = (path: string) => fetch(`http://${readAddress()}${path}`)
-  await eventually('Envoy', async () => readAddress() !== '' && (await ask('/ready')).ok, 60_000)
-  return Number(/:(\d+)\s*$/.exec(await (await ask('/listeners')).text())![1])
-}
-
 const httpOptions = 'envoy.extensions.upstreams.http.v3.HttpProtocolOptions'
-const addressOf = (port: number) => ({ socket_address: { address: '127.0.0.1', port_value: port } })
-const extension = (type: string, fields: object = {}) => ({
-  name: type,
-  typed_config: { '@type': `type.googleapis.com/envoy.extensions.filters.${type}`, ...fields },
-})
 
 function describeEnvoy(filename: string, ports: Ports, isHttp2: boolean): object {
   const filters = filterNames.map((name) =>
-    extension('http.wasm.v3.Wasm', {
+    extension('filters.http.wasm.v3.Wasm', {
       config: {
         name,
         configuration: { '@type': 'type.googleapis.com/google.protobuf.StringValue', value: name },
@@ -152,15 +125,15 @@ function describeEnvoy(filename: string, ports: Ports, isHttp2: boolean): object
     { name: 'others', match: { prefix: '/other' }, route: { cluster: 'other' } },
     { name: 'rest', match: { prefix: '/' }, route: { cluster: 'shop' } },
   ]
-  const manager = extension('network.http_connection_manager.v3.HttpConnectionManager', {
+  const manager = extension('filters.network.http_connection_manager.v3.HttpConnectionManager', {
     stat_prefix: 'main',
     http_protocol_options: { enable_trailers: true },
     upgrade_configs: [{ upgrade_type: 'websocket' }],
     route_config: { virtual_hosts: [{ name: 'all', domains: ['*'], routes }] },
-    http_filters: [...filters, extension('http.router.v3.Router')],
+    http_filters: [...filters, extension('filters.http.router.v3.Router')],
   })
   const clusters = Object.entries(ports).map(([name, port]) => ({
-    name,
+    ...describeCluster(name, port),
     typed_extension_protocol_options: {
       [httpOptions]: {
         '@type': `type.googleapis.com/${httpOptions}`,
@@ -170,17 +143,10 @@ function describeEnvoy(filename: string, ports: Ports, isHttp2: boolean): object
             : { http_protocol_options: { enable_trailers: true } },
       },
     },
-    load_assignment: {
-      cluster_name: name,
-      endpoints: [{ lb_endpoints: [{ endpoint: { address: addressOf(port) } }] }],
-    },
   }))
-  const listeners = [
-    { name: 'main', address: addressOf(0), filter_chains: [{ filters: [manager] }] },
-  ]
+  const listeners = [describeListener(manager)]
   return {
     node: { id: 'test' },
-    admin: { address: addressOf(0) },
     static_resources: { listeners, clusters },
   }
 }

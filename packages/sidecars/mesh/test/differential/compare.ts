@@ -23,6 +23,8 @@ export type Runner<Scenario> = (scenario: Scenario) => Promise<unknown>
 export interface Difference {
   readonly seed: number
   readonly path: string
+  /** The name of the path with which it was compared. */
+  readonly baseline: string
   readonly scenario: unknown
   /** Such as `client.responses.0.status`. */
   readonly place: string
@@ -33,6 +35,8 @@ export interface Difference {
 export interface Comparison {
   readonly paths: readonly Path[]
   readonly seeds: readonly number[]
+  /** The path with which they are compared. Default: the direct one. */
+  readonly baseline?: Path
   /** After this time an exchange counts as hanging. */
   readonly timeoutMs?: number
 }
@@ -48,7 +52,7 @@ export function chooseSeeds(usualCount: number): number[] {
 export async function* findDifferences<Scenario>(
   owner: Owner,
   suite: Suite<Scenario>,
-  { paths, seeds, timeoutMs = 60_000 }: Comparison,
+  { paths, seeds, baseline, timeoutMs = 60_000 }: Comparison,
 ): AsyncGenerator<Difference> {
   const directPaths = [createDirectPath(false), createDirectPath(true)] as const
   const runners = new Map<Path, Runner<Scenario>>()
@@ -70,10 +74,11 @@ export async function* findDifferences<Scenario>(
     const scenario = suite.generate(new Dice(seed))
     const expected = new Map<Path, unknown>()
     for (const path of paths) {
-      const direct = directPaths[path.hasTlsEnds ? 1 : 0]
+      const direct = baseline ?? directPaths[path.hasTlsEnds ? 1 : 0]
       if (!expected.has(direct)) expected.set(direct, await observe(direct, scenario))
       const difference = compare(expected.get(direct), await observe(path, scenario), [])
-      if (difference !== undefined) yield { seed, path: path.name, scenario, ...difference }
+      if (difference === undefined) continue
+      yield { seed, path: path.name, baseline: direct.name, scenario, ...difference }
     }
   }
 }
@@ -96,8 +101,8 @@ export function describeDifference(difference: Difference): string {
     inspect(value, { depth: 8, maxStringLength: 300, breakLength: 160 })
   return [
     `Seed ${seed} differs on the path "${path}" at ${place || 'the top'}.`,
-    `Directly: ${show(direct)}`,
-    `Through the path: ${show(proxied)}`,
+    `On the path "${difference.baseline}": ${show(direct)}`,
+    `On the path "${path}": ${show(proxied)}`,
     `Scenario: ${show(scenario)}`,
   ].join('\n')
 }
