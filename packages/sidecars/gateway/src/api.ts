@@ -2,6 +2,7 @@
 import type { ShownBy } from '@settee/boot/internal/api'
 import { defineContract, method } from '@settee/kit/internal/contract'
 import * as v from 'valibot'
+import { Attempts, SitesRequest, SitesResponse } from './sites/protocol.ts'
 
 /** A gateway shortens its report to these limits, and the control plane refuses a longer one. */
 export const reportLimits = { maxTextLength: 500, maxRows: 200, maxShortRows: 20 } as const
@@ -162,5 +163,20 @@ export const gatewayApi = defineContract('settee.Gateway', {
     }),
     /** At most 10. */
     response: v.object({ gateways: v.array(GatewayView), omittedCount: count }),
+  }),
+  identifySites: method({
+    http: 'POST /sites',
+    role: 'service',
+    summary: "Assign an id to each site of a gateway's file. Gateways call this themselves.",
+    request: SitesRequest,
+    response: SitesResponse,
+    maxBodyBytes: 2 ** 20,
+  }),
+  listAttempts: method({
+    http: 'GET /attempts',
+    role: 'service',
+    summary: 'List the branches of a try that has been retried. Gateways call this themselves.',
+    request: v.object({ xid: text, callId: text }),
+    response: Attempts,
   }),
 })

@@ -31,6 +31,11 @@ const check: UnparsedCommand = {
 
 export const cli: ModuleCli<typeof gatewayApi.methods> = {
   summary: 'Gateways: calls and messages between sites.',
-  methods: { list: { render: renderList }, show: { render: renderGateways } },
+  methods: {
+    list: { render: renderList },
+    show: { render: renderGateways },
+    identifySites: false,
+    listAttempts: false,
+  },
   commands: [run, check, auditCommand],
 }

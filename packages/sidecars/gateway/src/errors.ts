@@ -56,7 +56,7 @@ export const gatewayErrors = {
   SETTEE_GATEWAY_UNAVAILABLE: {
     retryable: true,
     summary:
-      'There is no link to the other site, or a gateway cannot write its audit log. The call has not run.',
+      'There is no link to the other site, or a gateway cannot use its audit log or control plane. The call has not run.',
   },
   SETTEE_GATEWAY_ACTION_REFUSED: {
     retryable: false,
@@ -66,6 +66,11 @@ export const gatewayErrors = {
   SETTEE_GATEWAY_ACTION_NOT_EXPORTED: {
     retryable: false,
     summary: 'A pending TCC action is no longer exported, so it cannot be confirmed or cancelled.',
+  },
+  SETTEE_GATEWAY_ACTION_MISPLACED: {
+    retryable: false,
+    summary:
+      'A pending TCC action was tried under a name that the gateways cannot assign to one of the linked sites.',
   },
   SETTEE_GATEWAY_ACTION_FAILED: {
     retryable: false,

@@ -12,7 +12,7 @@ import { transactionCodec } from './admin/archive-codec.ts'
 import { listFinished, type TransactionArchive } from './admin/archive.ts'
 import { createHandlers } from './admin/handlers.ts'
 import { measureCoordinator } from './metrics.ts'
-import { createTxServer } from './server.ts'
+import { createTxServer, type TxServer } from './server.ts'
 import { describeOrphans, findStoppedRollbacks } from './admin/incidents.ts'
 import { findTimelineEvents } from './admin/timeline.ts'
 import { findStuckIncidents } from './admin/stuck-branches.ts'
@@ -107,6 +107,7 @@ export const tx: Module = defineModule({
         throughput.stop()
         await server.stop()
       },
+      server,
       get advertisedAddress() {
         return advertise || server.address
       },
@@ -128,6 +129,12 @@ export const tx: Module = defineModule({
     }
   },
 })
+
+/** Returns this node's coordinator; undefined if the process does not run the module. */
+export function findCoordinator({ modules }: AppContext): TxServer | undefined {
+  const instance = modules.find(({ module }) => module === tx)?.instance
+  return instance !== undefined && 'server' in instance ? (instance.server as TxServer) : undefined
+}
 
 /** Returns the `host:port` at which clients reach this node's coordinator, once it has started. */
 export function coordinatorAddressOf({ modules }: AppContext): string {

@@ -31,6 +31,7 @@ export type {
   UndoLogKey,
 } from './client/resource.ts'
 export { runInNewBranch } from './client/tcc.ts'
+export { instantOf } from './core/id-sequence.ts'
 export { badOption, txError } from './errors.ts'
 export { txMessageCatalog } from './message-catalog.ts'
 export { longOf } from './protocol/fields.ts'

@@ -139,6 +139,8 @@ export interface TxServer extends Service {
   /** Increases with every change of {@link state}. */
   readonly version: number
   stats(): ReplicaStats
+  /** Whether an id of this time, in ms since the Unix epoch, belongs to a state that a restore has lost. */
+  hasSkipped?(instant: number): boolean
   /** The registrations that wait for locks, with the holders, in order of arrival. */
   lockWaits(limit?: number): readonly LockWaitView[]
   /**
@@ -296,6 +298,9 @@ class SeataTxServer implements TxServer {
   }
   get state(): CoordinatorState {
     return this.#shell.state
+  }
+  hasSkipped(instant: number): boolean {
+    return this.#shell.hasSkipped(instant)
   }
   get schedule(): PhaseTwo {
     return this.#shell.schedule

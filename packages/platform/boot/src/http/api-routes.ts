@@ -214,6 +214,9 @@ async function handleRequest(
     const request = await validateRequest(method, fields)
     return context.json((await serve(request, { client })) as object)
   }
+  // A viewer ranks above a service, but must not change anything.
+  const caller = callerOf(context.env)
+  if (method.role === 'service' && caller?.role === 'viewer') checkRole(caller, 'operator')
   const { by, why, ...fields } = await readJsonBody(context.req.raw.body, method.maxBodyBytes)
   const request = (await validateRequest(method, { ...fields, ...pathFields })) as Record<
     string,

@@ -10,6 +10,7 @@ export interface RuleContext {
   traceId: string
   xid: string
   errorCode: string | undefined
+  idempotencyKey: string
   hasLostKey: boolean
 }
 
@@ -47,7 +48,15 @@ const passTraceParent: Rule = (value, call) => {
 
 const removeXid: Rule = (value, call) => void (call.xid ||= value.split(',', 1)[0]!)
 
-const removeKey: Rule = (_value, call) => void (call.hasLostKey = true)
+const passKey: Rule = (value, call) => (call.idempotencyKey = value)
+
+const removeKeyHeader: Rule = (value, call) => void (call.idempotencyKey = value)
+
+const removeKey: Rule = (value, call) => {
+  call.idempotencyKey = value
+  call.hasLostKey = true
+  return undefined
+}
 
 export const noRules: Rules = new Map()
 
@@ -96,8 +105,16 @@ export class AllowList {
     const lowerName = name.toLowerCase()
     if (xidPattern.test(lowerName)) return removeXid
     const key = baggagePattern.exec(lowerName)?.[1]
-    if (key === idempotencyKeyName && !this.#baggage.has(key)) return removeKey
+    if (key === idempotencyKeyName) return this.#baggage.has(key) ? passKey : removeKey
+    if (lowerName === idempotencyKeyName)
+      return this.#headers.has(lowerName) ? passKey : removeKeyHeader
     return (key === undefined ? this.#headers.has(lowerName) : this.#baggage.has(key)) || undefined
+  }
+
+  /** Whether the file lists a header, so that it passes with any value. */
+  isListed(name: string): boolean {
+    const rule = this.ruleOf(noRules, name)
+    return rule === true || rule === passKey
   }
 
   /** Returns the value that passes, or undefined. */
@@ -110,6 +127,8 @@ export class AllowList {
     return text.split(separator).filter((entry) => {
       const name = entry.slice(0, Math.max(entry.indexOf('='), 0))
       const key = name.trim().toLowerCase()
+      if (key === idempotencyKeyName)
+        call.idempotencyKey = decodeEntry(entry.slice(name.length + 1))
       if (alsoKept?.test(entry) === true || this.#baggage.has(key)) return true
       if (key === idempotencyKeyName) call.hasLostKey = true
       return false
@@ -125,6 +144,15 @@ export class AllowList {
     const span = [...this.#filter(text, '&', call, spanFieldPattern), ''].join('&')
     call.traceId = /(?:^|&)tcid=([\w-]{1,64})/.exec(span)?.[1] ?? call.traceId
     return span
+  }
+}
+
+/** Baggage is percent-encoded in a list, and plain in a header of its own. */
+function decodeEntry(text: string): string {
+  try {
+    return decodeURIComponent(text.trim())
+  } catch {
+    return text
   }
 }
 

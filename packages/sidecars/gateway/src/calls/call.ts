@@ -18,6 +18,8 @@ export class Call {
   allowList: AllowList | undefined
   /** An xid that has been removed from the request or the response. */
   xid = ''
+  /** The caller's idempotency key, whether or not it crosses. */
+  idempotencyKey = ''
   /** Whether an idempotency key has been removed. */
   hasLostKey = false
   /** The end of a streamed request so far, in which an xid may begin. */

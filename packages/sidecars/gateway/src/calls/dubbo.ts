@@ -33,6 +33,8 @@ interface Cleaned {
   readonly map: Buffer
   readonly xid: string
   readonly traceId: string
+  readonly idempotencyKey: string
+  readonly hasLostKey: boolean
 }
 
 const genericDescriptor = formatDescriptor([
@@ -89,12 +91,15 @@ export const dubboInspector: Inspector<DubboCall> = {
       const kept = filter(original, requestRules, call).set('interface', request.head.interfaceName)
       for (let at = 0; at < added.length; at += 2) kept.set(added[at]!, added[at + 1]!)
       const attachments = toAttachments(kept)
-      const { xid, traceId } = call
-      cleaned = { original, allowList, added, attachments, map: encode(kept), xid, traceId }
+      const { xid, traceId, idempotencyKey, hasLostKey } = call
+      const noted = { xid, traceId, idempotencyKey, hasLostKey }
+      cleaned = { original, allowList, added, attachments, map: encode(kept), ...noted }
       lastCleaned.set(source, cleaned)
     }
     call.xid = cleaned!.xid
     call.traceId = cleaned!.traceId
+    call.idempotencyKey = cleaned!.idempotencyKey
+    call.hasLostKey = cleaned!.hasLostKey
     request.replaceAttachments(cleaned!.attachments, cleaned!.map)
   },
 }

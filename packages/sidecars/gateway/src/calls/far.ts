@@ -7,7 +7,7 @@ import type { Dial, Exchange, Failure, FrameCall, Resolver } from '@settee/mesh/
 import { parseEndpoint } from '@settee/registry/internal'
 import { proofContractHeader, type Admission, type RequestHeaders } from '@settee/wire/internal'
 import type { ServiceExport, SiteConfig } from '../config/model.ts'
-import { actionKeyHeader, type GatewayContext, type SiteLink } from '../types.ts'
+import { actionFlagsHeader, actionKeyHeader, type GatewayContext, type SiteLink } from '../types.ts'
 import { AllowList } from './allow-list.ts'
 import type { Call, Inspector } from './call.ts'
 import { refuse, toFailure } from './failures.ts'
@@ -118,6 +118,8 @@ export class FarSide extends Side {
       const key = this.#mapKey(call, found, inspector)
       if (typeof key === 'object') return key
       if (key !== undefined) added.push(actionKeyHeader, key)
+      // The other flags are this gateway's own.
+      if (headers.header(actionFlagsHeader) === 'repeat') added.push(actionFlagsHeader, 'repeat')
     }
     inspector.cleanRequest(request, call, added)
     return undefined

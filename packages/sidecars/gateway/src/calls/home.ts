@@ -11,7 +11,7 @@ import {
   ProofWaiter,
 } from '@settee/wire/internal'
 import type { ConnectionCallers, RequestHeaders } from '@settee/wire/internal'
-import { actionKeyHeader, type GatewayContext } from '../types.ts'
+import { actionFlagsHeader, actionKeyHeader, type GatewayContext } from '../types.ts'
 import type { Call, Inspector } from './call.ts'
 import { refuse, toFailure } from './failures.ts'
 import type { Import, Imports } from './imports.ts'
@@ -120,9 +120,11 @@ export class HomeSide extends Side {
     if (this.tcc === undefined || (request as Partial<FrameCall>).isOneway === true) {
       return refuse('SETTEE_GATEWAY_ACTION_REFUSED', 'the call cannot be the try of a TCC action')
     }
-    const { xid, site, caller, method } = call
-    call.step = () =>
-      this.#register(request, { xid, site, caller, service: tryOf, method, protocol })
+    const { xid, site, caller, method, idempotencyKey: id, hasLostKey } = call
+    const named = { xid, site, caller, service: tryOf, method, protocol, id, hasLostKey }
+    // The key of the action takes the place of the idempotency key.
+    call.hasLostKey = false
+    call.step = () => this.#register(request, named)
     return undefined
   }
 
@@ -183,7 +185,9 @@ export class HomeSide extends Side {
       return toFailure(error)
     }
     call.key = call.branch.key
-    if (!request.isDone) request.setHeader(actionKeyHeader, call.key)
+    if (request.isDone) return undefined
+    request.setHeader(actionKeyHeader, call.key)
+    if (call.branch.isRepeat === true) request.setHeader(actionFlagsHeader, 'repeat')
     return undefined
   }
 }

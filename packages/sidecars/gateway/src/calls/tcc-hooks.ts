@@ -25,6 +25,10 @@ interface Try {
 
 export interface OutgoingTry extends Try {
   readonly xid: string
+  /** The caller's idempotency key, which is the same in each attempt; empty if it has sent none. */
+  readonly id?: string
+  /** Whether that key has been removed from the request, so that the provider cannot use it. */
+  readonly hasLostKey?: boolean
   /** The gateway's span of the call, if its trace is sampled. */
   readonly span: Span | undefined
 }
@@ -37,6 +41,8 @@ export interface IncomingTry extends Try {
 export interface RegisteredTry {
   /** The value of `actionKeyHeader`. */
   readonly key: string
+  /** Whether an earlier attempt of the call has had this key. */
+  readonly isRepeat?: boolean
   /** Called if the try has returned without an error. If it rejects, the caller gets its error. */
   reportSuccess(): Promise<void>
 }

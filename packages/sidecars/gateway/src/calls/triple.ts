@@ -1,6 +1,7 @@
 /** Inspects and cleans the headers of Triple and gRPC calls. Their messages are not changed. */
+import { idempotencyKeyName } from '@settee/kit/internal'
 import type { Http2Exchange } from '@settee/mesh/internal/embed'
-import { noRules, passAll, type Rule, type RuleContext, type Rules } from './allow-list.ts'
+import { passAll, type Rule, type RuleContext, type Rules } from './allow-list.ts'
 import { exceptionCode, findErrorCode, type Call, type Inspector } from './call.ts'
 
 /** Without escapes and further segments, every server reads a path alike. */
@@ -92,8 +93,7 @@ function noteCode(value: string, call: RuleContext): string {
 function filterSpellings(text: string, call: RuleContext): string | undefined {
   const json = filterObject(
     () => decodeURIComponent(text),
-    (name, spelling) =>
-      spelling.toLowerCase() === name && call.allowList!.ruleOf(noRules, name) === true,
+    (name, spelling) => spelling.toLowerCase() === name && call.allowList!.isListed(name),
   )
   return json && encodeURIComponent(json)
 }
@@ -102,7 +102,10 @@ function filterSpellings(text: string, call: RuleContext): string | undefined {
 function filterAttachments(text: string, call: RuleContext): string | undefined {
   const json = filterObject(
     () => Buffer.from(text, 'base64').toString(),
-    (name) => call.allowList!.ruleOf(noRules, name) === true,
+    (name, value) => {
+      if (name.toLowerCase() === idempotencyKeyName) call.idempotencyKey = value
+      return call.allowList!.isListed(name)
+    },
   )
   return json && Buffer.from(json).toString('base64')
 }

@@ -32,6 +32,8 @@ export interface GatewayConfig {
 /** Another site. */
 export interface SiteConfig {
   readonly name: string
+  /** The id that the file states for it. Without one, the control plane assigns it. */
+  readonly id?: string | undefined
   /** The authorities of that site, as PEM text. They are trusted for this site only. */
   readonly ca: string
   /** The SPIFFE ID or common name that the certificate of that site's gateways must have. */

@@ -2,14 +2,23 @@
 import type { Field, Files } from '@settee/mesh/internal/config-reader'
 import { formatAddress } from '@settee/wire/internal'
 import { keyFingerprintOf } from '../link/trust.ts'
+import { maxSites } from '../sites/protocol.ts'
 import { readCertificates, readRevoked } from './certificates.ts'
 import type { Quota, SiteConfig } from './model.ts'
 import { isReservedHeader } from './names.ts'
 import { readList, readName } from './values.ts'
 
-const maxSites = 200
 const maxRate = 10_000_000
-const keys = ['ca', 'certificateName', 'revoked', 'dial', 'baggage', 'headers', 'quota'] as const
+const keys = [
+  'id',
+  'ca',
+  'certificateName',
+  'revoked',
+  'dial',
+  'baggage',
+  'headers',
+  'quota',
+] as const
 
 export function readSites(
   section: Field,
@@ -20,10 +29,14 @@ export function readSites(
   if (entries.length > maxSites) section.refuse(`has more than ${maxSites} sites`)
   /** The sites by the key of an authority and the certificate name. */
   const identities = new Map<string, string>()
+  const ids = new Set<string>()
   return entries.map((field) => {
     const name = readName(field, 'site', field.key)
     if (name === own.site) field.refuse('is the name of this site; list only the other sites')
     const fields = field.keys(keys)
+    const id = fields.id.optional((one) => readName(one, 'site'))
+    if (id !== undefined && ids.has(id)) fields.id.refuse('is also the id of another site')
+    if (id !== undefined) ids.add(id)
     const { text: ca, certificates } = readCertificates(fields.ca, files)
     if (!certificates.some((one) => one.ca))
       fields.ca.refuse("holds no authority; use the certificate that has issued that site's")
@@ -46,6 +59,7 @@ export function readSites(
       field.refuse('has no way to connect; add dial to it, or set listen so that it can dial')
     return {
       name,
+      id,
       ca,
       certificateName,
       revoked: fields.revoked.list().map((item) => readRevoked(item, files)),

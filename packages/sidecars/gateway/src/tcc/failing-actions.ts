@@ -16,11 +16,12 @@ interface Failure {
 }
 
 const maxFailuresPerSite = 1000
-/** A missing export is an incident at once, because only an operator can restore it. */
+/** A missing export or an unknown name is an incident at once, because it needs an operator. */
 const incidentAfterMs = 60_000
 /** Longer than the coordinator's longest pause. Another gateway may have ended the action. */
 const expiryMs = 10 * 60_000
 const notExported = 'SETTEE_GATEWAY_ACTION_NOT_EXPORTED'
+export const misplaced = 'SETTEE_GATEWAY_ACTION_MISPLACED'
 
 export class FailingActions {
   readonly #direction: 'in' | 'out'
@@ -51,9 +52,9 @@ export class FailingActions {
         if (nowMs - lastMs > expiryMs) failures.delete(key)
       }
       const lasting = [...failures.values()].filter(
-        ({ code, firstMs }) => code === notExported || nowMs - firstMs >= incidentAfterMs,
+        ({ code, firstMs }) => causeOf(code) !== 'Failing' || nowMs - firstMs >= incidentAfterMs,
       )
-      const groups = Map.groupBy(lasting, ({ code }) => code === notExported)
+      const groups = Map.groupBy(lasting, ({ code }) => causeOf(code))
       return Array.from(groups.values(), (group) => this.#describe(site, group))
     })
   }
@@ -61,13 +62,14 @@ export class FailingActions {
   #describe(site: string, failures: readonly Failure[]): Omit<Incident, 'module'> {
     const { action, key, code, since } = failures[0]!
     const isIncoming = this.#direction === 'in'
-    const kind = `${isIncoming ? 'exported' : 'imported'}Action${code === notExported ? 'Withdrawn' : 'Failing'}`
+    const kind = `${isIncoming ? 'exported' : 'imported'}Action${causeOf(code)}`
     const count = failures.length
     const subject = `${count} TCC actions ${isIncoming ? 'of' : 'at'} the site "${site}" cannot be confirmed or cancelled, such as ${key} of "${action}"`
-    const remedy =
-      code === notExported
-        ? `it is not exported; ${isIncoming ? 'list' : 'ask that site to list'} it under "tcc" again until they have ended`
-        : `it fails with ${code}; check ${isIncoming ? 'its provider' : 'the link and that site'}`
+    const remedy = {
+      Withdrawn: `it is not exported; ${isIncoming ? 'list' : 'ask that site to list'} it under "tcc" again until they have ended`,
+      Misplaced: `it was tried when one of the sites had another name; ${isIncoming ? 'set' : 'upgrade the gateways of that site, or set'} "id" in the entry of the renamed site to its former name`,
+      Failing: `it fails with ${code}; check ${isIncoming ? 'its provider' : 'the link and that site'}`,
+    }[causeOf(code)]
     return {
       id: `gateway:${kind}:${site}`,
       kind,
@@ -77,4 +79,9 @@ export class FailingActions {
       page: isIncoming ? '/gateways' : '/transactions?state=retrying',
     }
   }
+}
+
+function causeOf(code: string): 'Withdrawn' | 'Misplaced' | 'Failing' {
+  if (code === notExported) return 'Withdrawn'
+  return code === misplaced ? 'Misplaced' : 'Failing'
 }

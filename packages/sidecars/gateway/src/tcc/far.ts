@@ -18,13 +18,23 @@ import { importMarker } from '../calls/imports.ts'
 import type { TccExport } from '../config/model.ts'
 import { serviceKeyOf } from '../config/names.ts'
 import { gatewayError } from '../errors.ts'
-import { actionKeyHeader, type AuditEntry, type GatewayContext } from '../types.ts'
-import { FailingActions } from './failing-actions.ts'
+import type { SiteDirectory } from '../sites/directory.ts'
+import { actionFlagsHeader, actionKeyHeader } from '../types.ts'
+import type { ActionFlag, AuditEntry, GatewayContext } from '../types.ts'
+import { FailingActions, misplaced } from './failing-actions.ts'
 import { scopeKey } from './keys.ts'
+import { findOwner } from './other-owner.ts'
 import { decodePhaseTwo, toAuditEntry, type PhaseTwoRequest } from './phase-two.ts'
 
 type EndMethod = ClientOf<{ end: Method<string, unknown> }>['end']
 type ExportedAction = TccExport & { readonly service: string }
+
+interface KeyUse {
+  readonly site: string
+  /** The name in the provider's key. */
+  readonly owner: string
+  readonly flags: readonly ActionFlag[]
+}
 
 const providerTimeoutMs = 10_000
 const maxRunningPerSite = 256
@@ -32,13 +42,15 @@ const maxRunningPerSite = 256
 export class FarActions {
   readonly failing: FailingActions
   readonly #gateway: GatewayContext
+  readonly #directory: SiteDirectory
   readonly #rpc: RpcClient
   /** By service and method. Only the gateway's own file adds entries. */
   readonly #methods = new Map<string, EndMethod>()
   readonly #runningBySite = new Map<string, Set<Promise<unknown>>>()
 
-  constructor(gateway: GatewayContext) {
+  constructor(gateway: GatewayContext, directory: SiteDirectory) {
     this.#gateway = gateway
+    this.#directory = directory
     this.#rpc = createProviderClient(gateway)
     this.failing = new FailingActions('in', gateway.ctx.clock)
   }
@@ -59,14 +71,14 @@ export class FarActions {
         throw gatewayError('SETTEE_GATEWAY_OVERLOADED', message)
       }
       outcome = 'failed'
-      const call = this.#callProvider(site, request, action)
+      const call = this.#endAction(site, request, action)
       running.add(call)
       await call.finally(() => running.delete(call))
       outcome = 'ok'
       return new Uint8Array()
     } catch (error) {
       code = isSetteeError(error) ? error.code : 'SETTEE_GATEWAY_ACTION_FAILED'
-      if (outcome === 'refused') throw error
+      if (outcome === 'refused' || code === misplaced) throw error
       // The provider's message may name local addresses and data, so it stays in this site's log.
       ctx.log.warn(`the ${request.phase} of ${request.key} for "${site}": ${messageOf(error)}`)
       throw gatewayError('SETTEE_GATEWAY_ACTION_FAILED', `its provider has failed with ${code}`)
@@ -93,20 +105,64 @@ export class FarActions {
     throw gatewayError('SETTEE_GATEWAY_ACTION_NOT_EXPORTED', message)
   }
 
+  /** The provider's key has the name that the site had at the try. */
+  async #endAction(site: string, request: PhaseTwoRequest, action: ExportedAction): Promise<void> {
+    const { from = site, isGuess = true, phase } = request
+    const call = (owner: string, flags: readonly ActionFlag[] = []): Promise<void> =>
+      this.#callProvider({ site, owner, flags }, request, action)
+    if (from === site && !isGuess) return call(site)
+    const { names } = await this.#directory.require(site)
+    this.#checkName(site, from)
+    if (!isGuess) return call(from)
+    try {
+      await call(from, ['search'])
+    } catch (error) {
+      const owner = findOwner(error)
+      if (owner === undefined) throw error
+      // A site that states no name must not learn that its key is another site's.
+      if (
+        request.from === undefined &&
+        phase === 'cancel' &&
+        !this.#directory.mayUseName(site, owner)
+      )
+        return this.failing.record(owner, request, misplaced)
+      this.#checkName(site, owner)
+      return call(owner)
+    }
+    // Only `gatewayTcc` can search. Any other provider takes all but one of these for empty rollbacks.
+    if (phase === 'cancel') for (const name of names) if (name !== from) await call(name)
+  }
+
+  #checkName(site: string, name: string): void {
+    if (this.#directory.mayUseName(site, name)) return
+    const message = `site "${this.#gateway.config.site}" does not know "${site}" by the name of the try`
+    throw gatewayError(misplaced, message)
+  }
+
   async #callProvider(
-    site: string,
+    { site, owner, flags }: KeyUse,
     request: PhaseTwoRequest,
     action: ExportedAction,
   ): Promise<void> {
     const { phase, method, caller, span } = request
     const { service, [phase]: name } = action
-    const key = scopeKey({ site, service, method }, request.key)
-    const context = forwardCaller(span ? { span } : {}, `${caller}@${site}`, {
+    const key = scopeKey({ site: owner, service, method }, request.key)
+    const allFlags = owner === site ? flags : [...flags, 'renamed']
+    const attachments = {
       [actionKeyHeader]: key,
-    })
+      ...(allFlags.length > 0 && { [actionFlagsHeader]: allFlags.join() }),
+    }
     // The empty context keeps the client's connections from holding on to this request.
     const end = runWithContext({}, () => this.#methodOf(service, name))
-    const result = await runWithContext(context, () => end(key))
+    const callAs = (siteName: string): Promise<unknown> => {
+      const context = forwardCaller(span ? { span } : {}, `${caller}@${siteName}`, attachments)
+      return runWithContext(context, () => end(key))
+    }
+    const result = await callAs(site).catch((error: unknown) => {
+      // `gatewayTcc` of release 0.2.0 accepts a key only from a caller with the name in that key.
+      if (owner === site || !isSetteeError(error, 'SETTEE_GATEWAY_ACTION_REFUSED')) throw error
+      return callAs(owner)
+    })
     // Seata's convention: a confirm or cancel that returns false has failed.
     if (result === false) throw new Error(`${service}.${name} has returned false`)
   }

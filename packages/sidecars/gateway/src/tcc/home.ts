@@ -2,8 +2,9 @@
  * The home side of TCC actions: the gateway is the resource manager of their branches. A branch
  * stores all that phase two needs, so imports do not matter for it.
  *
- * Each site is one resource, which a gateway serves only while it has a link to that site. The
- * coordinator therefore picks a gateway that can reach the site, and retries as soon as there is one.
+ * Each name that a site has had is one resource, which a gateway serves only while it has a link to
+ * that site. The coordinator therefore picks a gateway that can reach the site, and retries as soon as
+ * there is one.
  */
 import { randomBytes } from 'node:crypto'
 import {
@@ -19,22 +20,21 @@ import {
   BranchStatus,
   BranchType,
   defineBranch,
+  instantOf,
   type BranchKey,
   type JoinOptions,
 } from '@settee/tx/internal/resource'
 import type { OutgoingTry, RegisteredTry } from '../calls/tcc-hooks.ts'
 import { gatewayError } from '../errors.ts'
+import { credentialsOf } from '../sites/credentials.ts'
+import type { SiteDirectory } from '../sites/directory.ts'
 import type { GatewayContext } from '../types.ts'
+import { hashCallId, listAttemptsUntil, type Attempt } from './attempts.ts'
 import { FailingActions } from './failing-actions.ts'
-import { deriveKey, type ActionName } from './keys.ts'
-import { encodePhaseTwo, phaseTwoHandler, toAuditEntry } from './phase-two.ts'
-
-/** The `actionContext` of a branch. It has no arguments, so its size does not depend on the call. @format */
-interface StoredAction extends ActionName {
-  readonly version: number
-  readonly caller: string
-  readonly salt: string
-}
+import { deriveKey } from './keys.ts'
+import { encodePhaseTwo, phaseTwoHandler, renamedHandler, toAuditEntry } from './phase-two.ts'
+import type { PhaseTwoRequest } from './phase-two.ts'
+import { repeatVersion, resourcePrefix, type StoredAction } from './stored-action.ts'
 
 interface SiteResource {
   readonly tx: Tx
@@ -43,86 +43,111 @@ interface SiteResource {
 
 /** The same for all gateways of a site, so that each can end the branches of the others. @format */
 const applicationId = 'settee-gateway'
-const storedVersion = 1
 /** Below the 15 s that the coordinator waits, and above the far gateway's wait for the provider. */
 const requestTimeoutMs = 12_000
 
 export class HomeActions {
   readonly failing: FailingActions
   readonly #gateway: GatewayContext
-  readonly #resourcesBySite = new Map<string, SiteResource>()
-  readonly #stopFollowing: () => void
+  readonly #directory: SiteDirectory
+  /** By the current or former name of a site. */
+  readonly #resources = new Map<string, SiteResource>()
+  readonly #stopFollowing: readonly (() => void)[]
 
-  constructor(gateway: GatewayContext) {
+  constructor(gateway: GatewayContext, directory: SiteDirectory) {
     this.#gateway = gateway
+    this.#directory = directory
     this.failing = new FailingActions('out', gateway.ctx.clock)
-    this.#stopFollowing = gateway.links.onChange(() =>
-      runWithContext({}, () => this.#followLinks()),
-    )
+    const follow = (): void => runWithContext({}, () => this.#followLinks())
+    this.#stopFollowing = [gateway.links.onChange(follow), directory.onChange(follow)]
   }
 
   /** Registers the branch of a try, which must not leave before this has resolved. */
-  async register({
-    site,
-    service,
-    method,
-    caller,
-    xid,
-    span,
-  }: OutgoingTry): Promise<RegisteredTry> {
+  async register(call: OutgoingTry): Promise<RegisteredTry> {
+    const { site, service, method, xid, span } = call
     if (xid === '') {
       const message = `"${service}.${method}" is the try of a TCC action; call it in a global transaction`
       throw gatewayError('SETTEE_GATEWAY_ACTION_REFUSED', message)
     }
-    const resource = this.#resourcesBySite.get(site)
+    const action = await this.#createAction(call)
+    const resource = this.#resources.get(site)
     if (resource === undefined) {
       const message = `there is no link to the site "${site}"; the call was not executed`
       throw gatewayError('SETTEE_GATEWAY_UNAVAILABLE', message)
     }
     // A call from within another try gets a branch too, because that try's cancel cannot undo it.
     const context = { xid, ...(span && { span }) }
-    const salt = randomBytes(16).toString('base64url')
-    const action = { version: storedVersion, site, service, method, caller, salt }
     const options = { reportsPhaseOne: true, lane: site, summary: `${service}.${method}` }
     const { branchId } = await runWithContext(context, () => resource.join(action, options))
-    const report = {
-      branchId,
-      branchType: BranchType.TCC,
-      resourceId: resourceIdOf(site),
-      status: BranchStatus.PhaseOne_Done,
-      actionContext: action,
-    }
+    this.#directory.noteTry(site, instantOf(Number(branchId)))
+    const own = { branchId, action }
+    const attempts = action.callId ? await listAttemptsUntil(this.#gateway.ctx, xid, own) : [own]
+    const first = attempts[0]!
+    if (attempts.length > 1) await this.#checkPlaces(first.action, action)
     return {
-      key: deriveKey(xid, branchId, salt),
-      reportSuccess: () =>
-        runWithContext(context, () => resource.tx.resources.port.reportBranch(xid, report)),
+      key: deriveKey(xid, first.branchId, first.action.salt),
+      isRepeat: attempts.length > 1,
+      reportSuccess: () => runWithContext(context, () => report(resource.tx, xid, attempts)),
     }
   }
 
   async close(): Promise<void> {
-    this.#stopFollowing()
-    await Promise.all(Array.from(this.#resourcesBySite.values(), ({ tx }) => tx.close()))
+    for (const stop of this.#stopFollowing) stop()
+    await Promise.all(Array.from(this.#resources.values(), ({ tx }) => tx.close()))
+  }
+
+  async #createAction(call: OutgoingTry): Promise<StoredAction> {
+    const { site, service, method, caller, id } = call
+    const { config } = this.#gateway
+    // The name must be stored before a branch uses it, so that it is still served after a rename.
+    await this.#directory.require(site)
+    const entry = config.sites.find(({ name }) => name === site)
+    if (entry === undefined || config !== this.#gateway.config) {
+      const message = 'the configuration has changed; the call was not executed'
+      throw gatewayError('SETTEE_GATEWAY_UNAVAILABLE', message)
+    }
+    const { isStored } = this.#directory
+    if (call.hasLostKey === true && !isStored) {
+      const message = `a retry would pay again, because the control plane cannot recognise it; upgrade the control plane, or list idempotency-key in sites.${site}.baggage`
+      throw gatewayError('SETTEE_GATEWAY_BAD_CALL', message)
+    }
+    const credential = credentialsOf(entry)[0]!
+    const salt = randomBytes(16).toString('base64url')
+    const names = { site, service, method, caller, from: config.site, credential }
+    return { version: 1, ...names, salt, ...(id && isStored && { callId: hashCallId(call, id) }) }
+  }
+
+  /** The provider would get another key than in the first attempt, and reserve again. */
+  async #checkPlaces(first: StoredAction, own: StoredAction): Promise<void> {
+    const site = await this.#directory.findName(first.site, first.credential)
+    if (first.from === own.from && site === own.site) return
+    const message = `the try was first sent from "${first.from}" to "${first.site}", and cannot be repeated from "${own.from}" to "${own.site}"; roll the transaction back`
+    throw gatewayError('SETTEE_GATEWAY_ACTION_REFUSED', message)
   }
 
   #followLinks(): void {
     const { config, links } = this.#gateway
-    for (const [site, { tx }] of this.#resourcesBySite) {
-      if (links.of(site).length > 0) continue
-      this.#resourcesBySite.delete(site)
+    const linked = config.sites.filter(({ name }) => links.of(name).length > 0)
+    // An entry that has just changed keeps its resource, so that running tries can still report.
+    const namesOf = (name: string): readonly string[] =>
+      this.#directory.find(name)?.names ?? (this.#resources.has(name) ? [name] : [])
+    const names = new Set(linked.flatMap(({ name }) => namesOf(name)))
+    for (const [name, { tx }] of this.#resources) {
+      if (names.has(name)) continue
+      this.#resources.delete(name)
       void tx.close()
     }
-    for (const { name } of config.sites) {
-      if (links.of(name).length === 0 || this.#resourcesBySite.has(name)) continue
-      this.#resourcesBySite.set(name, this.#serve(name))
+    for (const name of names) {
+      if (!this.#resources.has(name)) this.#resources.set(name, this.#serve(name))
     }
   }
 
-  #serve(site: string): SiteResource {
+  #serve(name: string): SiteResource {
     const { clock, random, tracer, meter, log, controlPlane } = this.#gateway.ctx
     const ports = { clock, random, tracer, meter, log: log.component('tx') }
     const tx = createTx({ applicationId, address: controlPlane.addressOf('tx'), ...ports })
     const join = defineBranch<StoredAction>(tx, {
-      name: resourceIdOf(site),
+      name: resourcePrefix + name,
       confirm: (action, branch) => this.#end('confirm', action, branch),
       cancel: (action, branch) => this.#end('cancel', action, branch),
     })
@@ -130,19 +155,23 @@ export class HomeActions {
   }
 
   async #end(phase: 'confirm' | 'cancel', action: StoredAction, branch: BranchKey): Promise<void> {
-    refuseNewerVersion('the branch of a gateway', action.version, storedVersion)
-    const { ctx, links, audit } = this.#gateway
-    const { site, service, method, caller } = action
+    refuseNewerVersion('the branch of a gateway', action.version, repeatVersion)
+    if (action.version === repeatVersion) return
+    const { ctx, audit } = this.#gateway
+    const { service, method, caller } = action
+    const name = await this.#directory.findName(action.site, action.credential)
+    const site = name ?? action.site
     const key = deriveKey(branch.xid, branch.branchId, action.salt)
     const request = { phase, service, method, key, caller, span: currentContext().span }
-    // The choice is random, so that one broken gateway of that site cannot block a branch.
-    const candidates = links.of(site)
-    const link = candidates[ctx.random.below(candidates.length)]
+    const isLinked = name !== undefined && this.#gateway.links.of(name).length > 0
     const startMs = ctx.clock.monotonic()
     let code = ''
     try {
-      if (link === undefined) throw gatewayError('SETTEE_GATEWAY_LINK_DOWN', 'there is no link')
-      await link.request(phaseTwoHandler, encodePhaseTwo(request), requestTimeoutMs)
+      if (name === undefined) {
+        const message = 'the site that had this name is not in the file, or not yet identified'
+        throw gatewayError('SETTEE_GATEWAY_ACTION_MISPLACED', message)
+      }
+      await this.#send(name, request, action.from)
     } catch (cause) {
       code = isSetteeError(cause) ? cause.code : 'SETTEE_GATEWAY_REMOTE_FAILED'
       // Always a new error, because the other site could choose a code that ends the retries.
@@ -152,13 +181,46 @@ export class HomeActions {
     } finally {
       this.failing.record(site, request, code)
       const durationMs = ctx.clock.monotonic() - startMs
-      const outcome = code === '' ? 'ok' : link === undefined ? 'refused' : 'failed'
+      const outcome = code === '' ? 'ok' : isLinked ? 'failed' : 'refused'
       audit.record(toAuditEntry(request, { direction: 'out', site, outcome, code, durationMs }))
     }
   }
+
+  /** @param storedName this site's name at the try; absent in a branch of release 0.2.0. */
+  async #send(
+    site: string,
+    request: PhaseTwoRequest,
+    storedName: string | undefined,
+  ): Promise<void> {
+    const { ctx, links, config } = this.#gateway
+    // The choice is random, so that one broken gateway of that site cannot block a branch.
+    const candidates = links.of(site)
+    const link = candidates[ctx.random.below(candidates.length)]
+    if (link === undefined) throw gatewayError('SETTEE_GATEWAY_LINK_DOWN', 'there is no link')
+    const from = storedName ?? this.#directory.find(site)!.firstOwnName
+    const body = encodePhaseTwo({ ...request, from, isGuess: storedName === undefined })
+    if (from === config.site)
+      return void (await link.request(phaseTwoHandler, body, requestTimeoutMs))
+    await link.request(renamedHandler, body, requestTimeoutMs).catch((cause: unknown) => {
+      if (!isSetteeError(cause, 'SETTEE_GATEWAY_BAD_MESSAGE')) throw cause
+      const message = `it was tried under the name "${from}", which a gateway of release 0.2.0 cannot end under the name "${config.site}"`
+      throw gatewayError('SETTEE_GATEWAY_ACTION_MISPLACED', message, { cause })
+    })
+  }
 }
 
-/** @format */
-function resourceIdOf(site: string): string {
-  return `gateway:${site}`
+/**
+ * One success counts for all attempts, because they have the same key. The latest is reported last:
+ * until then it keeps the transaction from committing.
+ */
+async function report(tx: Tx, xid: string, attempts: readonly Attempt[]): Promise<void> {
+  for (const [index, { branchId, action }] of attempts.entries()) {
+    await tx.resources.port.reportBranch(xid, {
+      branchId,
+      branchType: BranchType.TCC,
+      resourceId: resourcePrefix + action.site,
+      status: BranchStatus.PhaseOne_Done,
+      actionContext: index === 0 ? action : { ...action, version: repeatVersion },
+    })
+  }
 }

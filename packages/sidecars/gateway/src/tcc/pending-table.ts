@@ -2,6 +2,7 @@
  * The table `settee_pending_action`, which holds the request and the result of each try until its
  * confirm or cancel. Drivers differ in their syntax for parameters, so values are written in Base64.
  */
+import { isDeepStrictEqual } from 'node:util'
 import { readValue, writeValue } from '@settee/bolt/internal'
 import { refuseNewerMarker } from '@settee/kit/internal'
 import type { BarrierDatabase } from '@settee/tx/internal/client'
@@ -65,6 +66,17 @@ export class PendingTable {
     return readValue(Buffer.from(content, 'base64').toString()) as TriedAction
   }
 
+  /** Returns the key of the same try under another site's name, if `key` itself is not pending. */
+  async findOtherKey(connection: unknown, key: string): Promise<string | undefined> {
+    const find = async (condition: string): Promise<string | undefined> => {
+      const sql = `SELECT action_key FROM ${table} WHERE action_key ${condition}`
+      const [row] = (await this.#run(connection, sql)) as readonly object[]
+      return row && String(Object.values(row)[0])
+    }
+    if ((await find(`= '${key}'`)) !== undefined) return undefined
+    return find(`LIKE '%${key.slice(key.indexOf(':'))}'`)
+  }
+
   async delete(connection: unknown, key: string): Promise<void> {
     await this.#run(connection, `DELETE FROM ${table} WHERE action_key = '${key}'`)
   }
@@ -79,4 +91,10 @@ export class PendingTable {
       throw gatewayError('SETTEE_GATEWAY_ACTION_FAILED', message, { cause })
     }
   }
+}
+
+/** Whether two requests are equal as the table stores them. */
+export function isSameRequest(stored: unknown, arrived: unknown): boolean {
+  const { request } = readValue(writeValue({ request: arrived })!) as TriedAction
+  return isDeepStrictEqual(stored, request)
 }

@@ -1,11 +1,14 @@
 /** The request with which one gateway confirms or cancels an action at another, as JSON. */
 import { parseSpan, refuseNewerVersion, type Span } from '@settee/kit/internal'
+import { nameForms } from '../config/names.ts'
 import { gatewayError } from '../errors.ts'
 import type { AuditEntry } from '../types.ts'
 import { isLinkKey } from './keys.ts'
 
 /** @format */
 export const phaseTwoHandler = 'tcc.end'
+/** For a try under a former name. Release 0.2.0 does not know it, and would ignore `from`. @format */
+export const renamedHandler = 'tcc.endRenamed'
 
 /** It has no arguments of the try, so a site cannot cancel more than it has reserved. @format */
 export interface PhaseTwoRequest {
@@ -18,6 +21,10 @@ export interface PhaseTwoRequest {
   readonly caller: string
   /** Only its position in the trace crosses, and none of its baggage. */
   readonly span: Span | undefined
+  /** The name of the requesting site at the try. Release 0.2.0 omits it. */
+  readonly from?: string
+  /** Whether `from` is only the oldest name known, because release 0.2.0 has made the try. */
+  readonly isGuess?: boolean
 }
 
 const version = 1
@@ -32,18 +39,22 @@ export function encodePhaseTwo({ span, ...fields }: PhaseTwoRequest): Buffer {
 export function decodePhaseTwo(body: Buffer): PhaseTwoRequest {
   const fields = parseObject(body)
   refuseNewerVersion('the confirm or cancel', Number(fields['version']), version)
-  const { phase, service, method, key, caller, trace } = fields
+  const { phase, service, method, key, caller, trace, from, isGuess } = fields
+  const hasOwner = typeof from === 'string' && nameForms.site.pattern.test(from)
   const isValid =
     (phase === 'confirm' || phase === 'cancel') &&
     isLinkKey(key) &&
     isName(service) &&
     isName(method) &&
-    isName(caller)
+    isName(caller) &&
+    (hasOwner || from === undefined)
   if (!isValid) {
     throw gatewayError('SETTEE_GATEWAY_BAD_MESSAGE', 'the confirm or cancel is malformed')
   }
   const hasTrace = typeof trace === 'string' && /^tcid=[^&]+&spid=[^&]+&sample=\w+$/.test(trace)
-  return { phase, service, method, key, caller, span: hasTrace ? parseSpan(trace) : undefined }
+  const span = hasTrace ? parseSpan(trace) : undefined
+  const owner = hasOwner && { from, isGuess: isGuess === true }
+  return { phase, service, method, key, caller, span, ...owner }
 }
 
 export function toAuditEntry(

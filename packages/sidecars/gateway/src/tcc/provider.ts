@@ -7,9 +7,10 @@ import {
   type BarrierDriver,
 } from '@settee/tx/internal/resource'
 import { gatewayError } from '../errors.ts'
-import { actionKeyHeader } from '../types.ts'
+import { actionFlagsHeader, actionKeyHeader, type ActionFlag } from '../types.ts'
 import { siteOfKey } from './keys.ts'
-import { PendingTable } from './pending-table.ts'
+import { otherOwnerError } from './other-owner.ts'
+import { isSameRequest, PendingTable, type TriedAction } from './pending-table.ts'
 
 /** The second argument of try, confirm and cancel. */
 export interface GatewayTccStep<Connection> {
@@ -17,7 +18,7 @@ export interface GatewayTccStep<Connection> {
   readonly db: Connection
   /** The same in try, confirm and cancel. It ends with the key in the audit logs of both sites. */
   readonly key: string
-  /** The site whose transaction the action has joined. */
+  /** The site whose transaction the action has joined, by the name that it had at the try. */
   readonly site: string
 }
 
@@ -88,13 +89,27 @@ export function gatewayTcc<
       result = await definition.try(request, { db, key, site })
       await pending.insert(db, key, { request: arrived, result })
     })
-    if (!hasRun)
-      await sql.transaction(async (db) => void ({ result } = await pending.read(db, key)))
-    return result as Result
+    if (hasRun) return result as Result
+    let first!: TriedAction
+    await sql.transaction(async (db) => void (first = await pending.read(db, key)))
+    if (!hasFlag(call, 'repeat') || isSameRequest(first.request, arrived))
+      return first.result as Result
+    throw gatewayError(
+      'SETTEE_GATEWAY_ACTION_REFUSED',
+      'an earlier try of this transaction had the same idempotency key and another request; give each call its own key',
+    )
+  }
+
+  /** The cancel of a try under another name would otherwise count as an empty rollback. */
+  async function checkOwner(key: string): Promise<void> {
+    let otherKey: string | undefined
+    await sql.transaction(async (db) => void (otherKey = await pending.findOtherKey(db, key)))
+    if (otherKey !== undefined) throw otherOwnerError(siteOfKey(otherKey)!)
   }
 
   async function end(phase: 'confirm' | 'cancel', call: ArrivedCall): Promise<void> {
     const { key, site } = readKey(ctx.access, call)
+    if (hasFlag(call, 'search')) await checkOwner(key)
     const follows = phase === 'confirm' ? { confirms: key } : { undoes: key }
     await once({ idempotencyKey: `${key}:${phase}`, ...follows }, async (db) => {
       const { request } = await pending.read(db, key)
@@ -110,9 +125,13 @@ export function gatewayTcc<
   }
 }
 
-/** Once the rules name a proxy, only a proxy can present a key, and only for the key's site. */
-function readKey(access: Access, { attachments }: ArrivedCall): { key: string; site: string } {
-  const key = attachments[actionKeyHeader] ?? ''
+function hasFlag({ attachments }: ArrivedCall, flag: ActionFlag): boolean {
+  return attachments[actionFlagsHeader]?.split(',').includes(flag) === true
+}
+
+/** Once the rules name a proxy, only a proxy can present a key, and only for the key's site or its successor. */
+function readKey(access: Access, call: ArrivedCall): { key: string; site: string } {
+  const key = call.attachments[actionKeyHeader] ?? ''
   const site = siteOfKey(key)
   if (site === undefined) {
     throw gatewayError(
@@ -123,7 +142,9 @@ function readKey(access: Access, { attachments }: ArrivedCall): { key: string; s
   }
   const caller = currentCaller()
   const isAllowed =
-    caller?.verifiedBy === 'proxy' ? caller.name.endsWith(`@${site}`) : access.hasProxies !== true
+    caller?.verifiedBy === 'proxy'
+      ? caller.name.endsWith(`@${site}`) || hasFlag(call, 'renamed')
+      : access.hasProxies !== true
   if (isAllowed) return { key, site }
   throw gatewayError(
     'SETTEE_GATEWAY_ACTION_REFUSED',

@@ -8,16 +8,22 @@
  */
 import type { IncomingTry, TccCalls } from '../calls/tcc-hooks.ts'
 import { gatewayError } from '../errors.ts'
+import type { SiteDirectory } from '../sites/directory.ts'
 import type { GatewayComponent, GatewayContext } from '../types.ts'
 import { FarActions } from './far.ts'
 import { HomeActions } from './home.ts'
 import { isLinkKey, scopeKey } from './keys.ts'
-import { phaseTwoHandler } from './phase-two.ts'
+import { phaseTwoHandler, renamedHandler } from './phase-two.ts'
 
-export function createTcc(gateway: GatewayContext, calls: TccCalls): GatewayComponent {
-  const home = new HomeActions(gateway)
-  const far = new FarActions(gateway)
-  gateway.links.handle(phaseTwoHandler, (body, link) => far.end(body, link.site))
+export function createTcc(
+  gateway: GatewayContext,
+  calls: TccCalls,
+  directory: SiteDirectory,
+): GatewayComponent {
+  const home = new HomeActions(gateway, directory)
+  const far = new FarActions(gateway, directory)
+  for (const name of [phaseTwoHandler, renamedHandler])
+    gateway.links.handle(name, (body, link) => far.end(body, link.site))
   calls.useTcc({ onOutgoingTry: (call) => home.register(call), onIncomingTry: readProviderKey })
   return {
     // Both sides read the configuration for each request.

@@ -44,7 +44,7 @@ export function decode<Value>(field: Field<Value>, bytes: Buffer): Value {
   }
 }
 
-type Filter = Pick<SiteConfig, 'name' | 'baggage' | 'headers'>
+type Filter = Pick<SiteConfig, 'baggage' | 'headers'> & { readonly id: string }
 
 const maxIdLength = 128
 
@@ -53,16 +53,16 @@ export function toExported(message: Envelope, site: Filter): Envelope | undefine
   return message.producer === producerOf(site) ? undefined : filter(message, site)
 }
 
-/** The id gets the site's name, so that it cannot equal a local id or idempotency key. */
+/** The id gets the site's id, so that it cannot equal a local id or idempotency key. */
 export function toImported(message: Envelope, site: Filter, topic: string): Envelope {
-  const isShort = message.id.length + site.name.length < maxIdLength
-  const id = `${isShort ? message.id : hash('sha256', message.id)}@${site.name}`
+  const isShort = message.id.length + site.id.length < maxIdLength
+  const id = `${isShort ? message.id : hash('sha256', message.id)}@${site.id}`
   return { ...filter(message, site), topic, id, producer: producerOf(site) }
 }
 
 /** @format */
-function producerOf({ name }: Filter): string {
-  return `site:${name}`
+function producerOf({ id }: Filter): string {
+  return `site:${id}`
 }
 
 function filter(message: Envelope, site: Filter): Envelope {

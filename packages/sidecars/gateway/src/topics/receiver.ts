@@ -4,6 +4,7 @@ import { checkEnvelope, isSamePosition, position, transfersOf } from '@settee/mq
 import type { Position, TransferItem } from '@settee/mq/internal/relay'
 import type { SiteConfig } from '../config/model.ts'
 import { gatewayError } from '../errors.ts'
+import type { SiteDirectory } from '../sites/directory.ts'
 import type { GatewayContext } from '../types.ts'
 import { auditEntryOf, batchField, decode, encode, toImported, type Batch } from './batch.ts'
 import type { Problem } from './sender.ts'
@@ -20,11 +21,13 @@ export class TopicReceiver {
   readonly #problems = new Map<string, ImportProblem & { readonly untilMs: number }>()
   readonly #waitEnders = new Set<() => void>()
   readonly #gateway: GatewayContext
+  readonly #directory: SiteDirectory
   readonly #running = new Map<string, Promise<unknown>>()
   #isClosed = false
 
-  constructor(gateway: GatewayContext) {
+  constructor(gateway: GatewayContext, directory: SiteDirectory) {
     this.#gateway = gateway
+    this.#directory = directory
   }
 
   async receive(body: Buffer, site: string): Promise<Uint8Array> {
@@ -75,21 +78,25 @@ export class TopicReceiver {
       throw gatewayError('SETTEE_GATEWAY_TOPIC_REFUSED', `site "${config.site}" does not import it`)
     if (audit.problem !== undefined) throw new Error(audit.problem)
     const queue = transfersOf(ctx)
+    const { id } = await this.#directory.require(siteName)
+    // The name may have passed to another site meanwhile.
+    if (this.#gateway.config !== config)
+      throw gatewayError('SETTEE_GATEWAY_TOPIC_DELAYED', 'the configuration has changed')
     const marks = offered.map(({ mark }) => mark)
-    const request = { topic, source: sourceOf(siteName, name), expected, items: [], marks }
+    const request = { topic, source: sourceOf(id, name), expected, items: [], marks }
     if (marks.some((mark) => !/^[\w-]{1,64}$/.test(mark)))
       throw gatewayError('SETTEE_GATEWAY_TOPIC_REFUSED', 'a message has an invalid mark')
     // Ask first, so that a batch that is already stored uses no quota.
     const before = await queue.importMessages(request)
     if (offered.length === 0 || !isSamePosition(before, expected)) return before
-    const items = selectItems(offered, site, topic)
+    const items = selectItems(offered, { ...site, id }, topic)
     const waitMs = quotas.takeMessages(siteName, items.length, ctx.clock.monotonic())
     if (waitMs > 0) await this.#wait(waitMs)
     if (this.#isClosed) return before
     const after = await queue.importMessages({ ...request, items })
     const stored = items.slice(0, Math.max(after.serial - expected.serial, 0))
     if (stored.length > 0) record(stored)
-    this.#problems.delete(request.source)
+    this.#problems.delete(sourceOf(siteName, name))
     return after
   }
 
@@ -133,7 +140,11 @@ export class TopicReceiver {
  * Returns at most one second of the quota, up to the first message that is not acceptable.
  * @throws SETTEE_GATEWAY_TOPIC_REFUSED if that is the first one.
  */
-function selectItems(offered: Batch['items'], site: SiteConfig, topic: string): TransferItem[] {
+function selectItems(
+  offered: Batch['items'],
+  site: SiteConfig & { readonly id: string },
+  topic: string,
+): TransferItem[] {
   const { messagesPerSecond, maxRequestBytes } = site.quota
   const items: TransferItem[] = []
   for (const item of offered.slice(0, messagesPerSecond)) {

@@ -9,6 +9,7 @@ import { backoffMs, findSetteeError, messageOf } from '@settee/kit/internal'
 import { isSamePosition, noPosition, position, transfersOf } from '@settee/mq/internal/relay'
 import type { ExportBatch, Position } from '@settee/mq/internal/relay'
 import { gatewayError } from '../errors.ts'
+import type { SiteDirectory } from '../sites/directory.ts'
 import type { GatewayContext, SiteLink } from '../types.ts'
 import { auditEntryOf, batchField, batchRequest, decode, encode, toExported } from './batch.ts'
 
@@ -28,6 +29,8 @@ const patienceMs = 30_000
 export class TopicSender {
   readonly site: string
   readonly topic: string
+  /** The id of the site, which names its group; empty until it is known. */
+  siteId = ''
   /** As of the last response of the queue. */
   backlog = 0
   /** Set while an error keeps the topic from crossing. A missing link is not such an error. */
@@ -35,6 +38,7 @@ export class TopicSender {
   /** The last time that the two queues disagreed about what has crossed. */
   discontinuity: (Problem & { readonly kind: 'diverged' | 'gap' }) | undefined
   readonly #gateway: GatewayContext
+  readonly #directory: SiteDirectory
   #confirmed = noPosition
   #reported = noPosition
   #failureCount = 0
@@ -43,14 +47,15 @@ export class TopicSender {
   #sending: Promise<unknown> | undefined
   #endPause = (): void => {}
 
-  constructor(gateway: GatewayContext, site: string, topic: string) {
+  constructor(gateway: GatewayContext, directory: SiteDirectory, site: string, topic: string) {
     this.#gateway = gateway
+    this.#directory = directory
     this.site = site
     this.topic = topic
     void this.#run()
   }
 
-  /** Retries now, because a link or the configuration has changed. */
+  /** Retries now, because a link, an id or the configuration has changed. */
   wake(): void {
     this.#endPause()
   }
@@ -66,11 +71,17 @@ export class TopicSender {
     const { ctx, links } = this.#gateway
     while (!this.#isStopped) {
       try {
+        if (!this.#followId()) {
+          await this.#pause(pollMs)
+          continue
+        }
         // Ask the queue also without a link, so that the group exists and the backlog is known.
         const hasLink = links.of(this.site).length > 0
         const batch = await this.#read(hasLink ? pollMs : 0)
         const open = links.of(this.site)
         if (this.#isStopped) return
+        // The name may have passed to another site during the wait.
+        if (this.#directory.find(this.site)?.id !== this.siteId) continue
         if (open.length === 0 && this.problem === undefined) this.#failureCount = 0
         if (open.length === 0) await this.#pause(pollMs)
         else await (this.#sending = this.#send(open[this.#failureCount % open.length]!, batch))
@@ -82,11 +93,24 @@ export class TopicSender {
     }
   }
 
+  /** Returns false while the site is not identified. */
+  #followId(): boolean {
+    // A process that uses RocketMQ reports that at once.
+    transfersOf(this.#gateway.ctx)
+    const id = this.#directory.find(this.site)?.id
+    if (id === undefined || id === this.siteId) return id !== undefined
+    this.siteId = id
+    this.#confirmed = this.#reported = noPosition
+    this.discontinuity = undefined
+    return true
+  }
+
   async #read(waitMs: number): Promise<ExportBatch> {
     const { ctx } = this.#gateway
     const { site, topic } = this
     const positions = { confirmed: this.#confirmed, reported: this.#reported }
-    const batch = await transfersOf(ctx).exportMessages({ topic, site, waitMs, ...positions })
+    const request = { topic, site: this.siteId, waitMs, ...positions }
+    const batch = await transfersOf(ctx).exportMessages(request)
     if (!isSamePosition(batch.confirmed, this.#confirmed)) this.#onProgress()
     this.#confirmed = this.#reported = batch.confirmed
     this.backlog = batch.backlog
@@ -112,7 +136,8 @@ export class TopicSender {
     if (audit.problem !== undefined)
       throw gatewayError('SETTEE_GATEWAY_TOPIC_DELAYED', audit.problem)
     const expected = batch.confirmed
-    const items = batch.items.map((one) => ({ ...one, message: toExported(one.message!, site) }))
+    const filter = { ...site, id: this.siteId }
+    const items = batch.items.map((one) => ({ ...one, message: toExported(one.message!, filter) }))
     const startMs = ctx.clock.monotonic()
     const body = encode(batchField, { format: 1, topic: this.topic, expected, items })
     const reported = decode(position, await link.request(batchRequest, body, requestTimeoutMs))

@@ -2,6 +2,7 @@
 import type { Incident } from '@settee/boot/internal'
 import { siteGroupPrefix, transfersOf } from '@settee/mq/internal/relay'
 import { metrics } from '../metrics.ts'
+import type { SiteDirectory } from '../sites/directory.ts'
 import type { GatewayComponent, GatewayContext, TopicStatus } from '../types.ts'
 import { batchRequest } from './batch.ts'
 import { TopicReceiver } from './receiver.ts'
@@ -10,10 +11,10 @@ import { TopicSender, type Problem } from './sender.ts'
 /** How long a disagreement of the two queues stays an incident. */
 const discontinuityShownMs = 24 * 3_600_000
 
-export function createTopics(gateway: GatewayContext): GatewayComponent {
+export function createTopics(gateway: GatewayContext, directory: SiteDirectory): GatewayComponent {
   const { ctx, links } = gateway
   const senders = new Map<string, TopicSender>()
-  const receiver = new TopicReceiver(gateway)
+  const receiver = new TopicReceiver(gateway, directory)
   try {
     // The connection to the queue must be created before the process starts.
     transfersOf(ctx)
@@ -21,10 +22,11 @@ export function createTopics(gateway: GatewayContext): GatewayComponent {
     // Each exported or imported topic reports the error.
   }
   links.handle(batchRequest, (body, link) => receiver.receive(body, link.site))
-  const stopListening = links.onChange(() => senders.forEach((sender) => sender.wake()))
+  const wake = (): void => senders.forEach((sender) => sender.wake())
+  const stopListening = [links.onChange(wake), directory.onChange(wake)]
 
   function addSender(key: string, site: string, topic: string): void {
-    senders.set(key, new TopicSender(gateway, site, topic))
+    senders.set(key, new TopicSender(gateway, directory, site, topic))
     const readers = {
       settee_gateway_topic_backlog: () => senders.get(key)?.backlog ?? 0,
       settee_gateway_topic_stopped: () => Number(senders.get(key)?.problem !== undefined),
@@ -45,14 +47,11 @@ export function createTopics(gateway: GatewayContext): GatewayComponent {
       for (const [key, sender] of unwanted) {
         senders.delete(key)
         void sender.stop()
-        ctx.log.warn(
-          `topic "${sender.topic}" is no longer exported to site "${sender.site}", but the queue keeps its ` +
-            `messages for that site until you run: settee mq unsubscribe ${groupArguments(sender)}`,
-        )
+        void warnOfUnusedGroup(gateway, directory, sender)
       }
     },
     async close() {
-      stopListening()
+      for (const stop of stopListening) stop()
       await Promise.all([receiver.close(), ...senders.values().map((sender) => sender.stop())])
     },
     topicStatus: () =>
@@ -69,7 +68,22 @@ export function createTopics(gateway: GatewayContext): GatewayComponent {
   }
 }
 
-type Subject = Pick<TopicStatus, 'site' | 'topic'>
+/** A site that has only been renamed goes on using its group. */
+async function warnOfUnusedGroup(
+  { ctx, config }: GatewayContext,
+  directory: SiteDirectory,
+  sender: TopicSender,
+): Promise<void> {
+  const sites = config.exports.topics.find(({ name }) => name === sender.topic)?.to ?? []
+  const records = await Promise.all(sites.map((site) => directory.require(site).catch(() => {})))
+  if (records.some((record) => record === undefined || record.id === sender.siteId)) return
+  ctx.log.warn(
+    `topic "${sender.topic}" is no longer exported to site "${sender.site}", but the queue keeps its ` +
+      `messages for that site until you run: settee mq unsubscribe ${groupArguments(sender)}`,
+  )
+}
+
+type Subject = Pick<TopicStatus, 'site' | 'topic'> & { readonly siteId?: string }
 type TopicIncident = Omit<Incident, 'module'>
 
 function* incidentsOf(sender: TopicSender, now: number): Generator<TopicIncident> {
@@ -90,12 +104,12 @@ function incidentOf(kind: string, subject: Subject, cause: Problem, remedy = '')
     id: `gateway:${kind}:${site}/${topic}`,
     kind,
     message: cause.message + remedy,
-    values: { site, topic, problem: cause.message },
+    values: { site, siteId: subject.siteId || site, topic, problem: cause.message },
     since: cause.since,
     page: '/gateways',
   }
 }
 
-function groupArguments({ site, topic }: Subject): string {
-  return `${topic} ${siteGroupPrefix}${site}`
+function groupArguments({ site, siteId, topic }: TopicSender): string {
+  return `${topic} ${siteGroupPrefix}${siteId || site}`
 }

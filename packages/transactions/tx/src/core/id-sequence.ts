@@ -19,18 +19,29 @@ const idsPerMs = 4096
 const maxIdByClock = 2 ** 53 - 2 ** 46
 
 export class IdSequence {
+  readonly #recoveredId: number
+  #firstId = Infinity
   #lastId: number
 
   /** @param lastId the highest id issued so far; 0 at the first start. */
   constructor(lastId: number) {
-    this.#lastId = lastId
+    this.#recoveredId = this.#lastId = lastId
   }
 
   /** A new id. @param now wall time in ms. */
   next(now: number): number {
     const idFromClock = (now - firstInstantMs) * idsPerMs
     this.#lastId = Math.max(this.#lastId + 1, idFromClock > maxIdByClock ? 0 : idFromClock)
+    this.#firstId = Math.min(this.#firstId, this.#lastId)
     return this.#lastId
+  }
+
+  /**
+   * Whether an instant lies between the recovered ids and the new ones. An id of that instant was
+   * issued from a state that has been lost, as by a restore.
+   */
+  hasSkipped(instant: number): boolean {
+    return instant > instantOf(this.#recoveredId) && instant < instantOf(this.#firstId)
   }
 }
 

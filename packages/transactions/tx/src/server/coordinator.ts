@@ -354,6 +354,11 @@ export class CoordinatorShell implements Service {
     this.#runDueWork()
   }
 
+  /** See {@link IdSequence.hasSkipped}. */
+  hasSkipped(instant: number): boolean {
+    return this.#isLeading && this.#ids.hasSkipped(instant)
+  }
+
   /** Called when the state is recovered and this process becomes the leader. */
   #resume(): void {
     this.#ids = new IdSequence(this.state.lastId)

@@ -27,14 +27,14 @@ export async function importMessages(broker: Host, request: ImportRequest): Prom
   checkText('client', source)
   const key = importKeyOf(source)
   const topic = broker.openTopic(request.topic)
-  const repeats = await findRepeats(broker, topic, items)
+  const repeats = await findRepeats(broker, topic, request)
   const advance = (serial: number, { next, mark }: Omit<Position, 'serial'>) => {
     checkRange('the length of a mark', mark.length, 1, 64)
     if (!positions.has(key))
       checkCount(positions.size, 2 * store.limits.maxSubscriptions, 'transfers between sites')
     return { format: 1, key, topic: topic.name, serial, next, mark }
   }
-  const other = findOtherName(positions, key, request)
+  const other = findOtherName(positions, key, request) ?? findRestored(positions, key, request)
   if (other !== undefined) store.append('tick', { position: advance(other.serial, other) })
   if (isSamePosition(expected, positions.get(key) ?? noPosition)) {
     for (const [i, item] of items.entries()) {
@@ -72,6 +72,36 @@ function findOtherName(
   return furthest
 }
 
+/**
+ * Finds the position of a source that was renamed after the backup from which this queue is restored.
+ * Its sender has confirmed more than any position here, and checks the mark before it goes back.
+ */
+function findRestored(
+  positions: ReadonlyMap<string, StoredPosition>,
+  key: string,
+  request: ImportRequest,
+): StoredPosition | undefined {
+  if (positions.has(key) || request.expected.next === 0) return undefined
+  return listFormerSources(positions, request).toSorted((a, b) => b.next - a.next)[0]
+}
+
+/** The imports of a topic of the same name into the same local topic, under other names of sites. */
+function listFormerSources(
+  positions: ReadonlyMap<string, StoredPosition>,
+  { topic, source }: ImportRequest,
+): StoredPosition[] {
+  const [key, suffix] = [importKeyOf(source), source.slice(source.indexOf('/'))]
+  return [...positions.values()].filter(
+    (one) => one.topic === topic && one.key !== key && one.key.endsWith(suffix),
+  )
+}
+
+/** An imported id ends with `@SITE`. Returns the ids that the message has under each of `sites`. */
+function listIds(id: string, sites: readonly string[]): string[] {
+  const at = id.lastIndexOf('@')
+  return at < 0 ? [id] : [id, ...sites.map((site) => `${id.slice(0, at)}@${site}`)]
+}
+
 function check(topic: Topic, message: Envelope): Envelope {
   checkEnvelope(message)
   const { deliverAt, delayMs, xid, originTopic } = message
@@ -82,23 +112,30 @@ function check(topic: Topic, message: Envelope): Envelope {
 
 /**
  * Finds the messages that are already stored, because the exporting queue has been restored or its
- * group replayed. A known id is not enough, because a new message may reuse it.
+ * group replayed, or because they have come under another name of its site. A known id is not enough, because a new message may reuse it.
  */
 async function findRepeats(
   { store, state }: Host,
   topic: Topic,
-  items: readonly TransferItem[],
+  request: ImportRequest,
 ): Promise<Set<TransferItem>> {
   const repeats = new Set<TransferItem>()
-  for (const item of items) {
+  if (request.items.length === 0) return repeats
+  const sites = listFormerSources(state.positions, request).map(({ key }) =>
+    key.slice(importKeyOf('').length, key.indexOf('/')),
+  )
+  for (const item of request.items) {
     const { message } = item
-    const offset = message && state.recent.get(nameOf(topic, message.id))
-    if (message === undefined || offset === undefined || offset < 0) continue
-    await store.durable()
-    const [stored] = await store.messagesAt(topic, [offset])
-    if (stored instanceof Error || stored?.id !== message.id) continue
-    if (stored.bornAt === message.bornAt && Buffer.compare(stored.body, message.body) === 0)
-      repeats.add(item)
+    if (message === undefined) continue
+    for (const id of listIds(message.id, sites)) {
+      const offset = state.recent.get(nameOf(topic, id))
+      if (offset === undefined || offset < 0) continue
+      await store.durable()
+      const [stored] = await store.messagesAt(topic, [offset])
+      if (stored instanceof Error || stored?.id !== id) continue
+      if (stored.bornAt === message.bornAt && Buffer.compare(stored.body, message.body) === 0)
+        repeats.add(item)
+    }
   }
   return repeats
 }

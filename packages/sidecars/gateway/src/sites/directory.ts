@@ -1,0 +1,295 @@
+/**
+ * The ids of the sites in a gateway's file. The control plane assigns and stores them, so all gateways
+ * of a site agree, and a backup holds them together with the branches and positions that use them.
+ */
+import type { Incident } from '@settee/boot/internal'
+import { isSetteeError, messageOf, runWithContext, type Timer } from '@settee/kit/internal'
+import * as v from 'valibot'
+import type { SiteConfig } from '../config/model.ts'
+import { gatewayError } from '../errors.ts'
+import type { GatewayComponent, GatewayContext, SiteLink } from '../types.ts'
+import { askControlPlane } from './control-plane.ts'
+import { credentialsOf } from './credentials.ts'
+import { decodeGreeting, encodeGreeting, greetingRequest } from './greeting.ts'
+import { listSiteIncidents } from './incidents.ts'
+import { maxCheckedTries, SitesResponse } from './protocol.ts'
+import type { KnownSite, SiteEntry, SiteRecord } from './protocol.ts'
+
+/** What is known of the holder of some credentials, under any name. */
+interface Peer {
+  uid: string | undefined
+  /** The control plane's last answer, and the name and id that the file had then. */
+  answer:
+    | { readonly known: KnownSite; readonly name: string; readonly id?: string | undefined }
+    | undefined
+  theirTryAt: number
+  ownTryAt: number
+  /** The tries that the control plane has yet to check. */
+  readonly uncheckedTries: Set<number>
+  isGreeting: boolean
+}
+
+const pollMs = 5000
+/** The pause after a failure, and the shortest one between two rounds that tries cause. */
+const retryMs = 500
+const greetingTimeoutMs = 10_000
+
+export class SiteDirectory implements GatewayComponent {
+  /** False if the control plane is of release 0.2.0. Each id is then the site's current name. */
+  isStored = true
+  readonly #gateway: GatewayContext
+  /** By credentials. */
+  readonly #peers = new Map<string, Peer>()
+  readonly #listeners = new Set<() => void>()
+  readonly #closing = new AbortController()
+  readonly #stopFollowing: () => void
+  #last: SitesResponse | undefined
+  #failure: { readonly reason: string; readonly since: number } | undefined
+  #running: Promise<void> = Promise.resolve()
+  #lastRoundMs = -Infinity
+  #queued: Promise<void> | undefined
+  #timer: { readonly timer: Timer; readonly dueMs: number } | undefined
+
+  constructor(gateway: GatewayContext) {
+    this.#gateway = gateway
+    gateway.links.handle(greetingRequest, (body, link) => this.#answerGreeting(body, link))
+    this.#stopFollowing = gateway.links.onChange(() => this.#greetAll())
+  }
+
+  /** Returns undefined for a name that is not in the file, or whose site is not yet identified. */
+  find(name: string): SiteRecord | undefined {
+    const site = this.#siteOf(name)
+    return site && this.#knownOf(site)?.record
+  }
+
+  /** Like `find`, but asks the control plane if necessary. @throws SETTEE_GATEWAY_UNAVAILABLE. */
+  async require(name: string): Promise<SiteRecord> {
+    if (this.find(name) === undefined) await this.#refresh()
+    const record = this.find(name)
+    if (record !== undefined) return record
+    const message = `site "${this.#gateway.config.site}" has not yet identified the site "${name}"`
+    throw gatewayError('SETTEE_GATEWAY_UNAVAILABLE', message)
+  }
+
+  /**
+   * Returns the current name of the site at which a try was made; undefined if it has left the file.
+   * @param credential absent in a branch of release 0.2.0, which has only the name.
+   */
+  async findName(formerName: string, credential: string | undefined): Promise<string | undefined> {
+    const name = this.#findKnownName(formerName, credential)
+    if (name !== undefined) return name
+    await this.#refresh()
+    return this.#findKnownName(formerName, credential)
+  }
+
+  #findKnownName(formerName: string, credential: string | undefined): string | undefined {
+    const nameOf = (matches: (record: SiteRecord) => boolean): string | undefined =>
+      this.#gateway.config.sites.find((site) => {
+        const record = this.#knownOf(site)?.record
+        return record !== undefined && matches(record)
+      })?.name
+    if (credential !== undefined) return nameOf((one) => one.credentials.includes(credential))
+    if (this.#last?.otherIds.includes(formerName) === true) return undefined
+    return (
+      nameOf(({ id }) => id === formerName) ?? nameOf(({ names }) => names.includes(formerName))
+    )
+  }
+
+  /** Whether `site` may end actions that were tried under `name`. The key must still be known to it. */
+  mayUseName(site: string, name: string): boolean {
+    if (site === name || this.find(site)?.names.includes(name) === true) return true
+    // After a restore, the records may lack the name. It must then belong to no other site.
+    return this.#gateway.config.sites.every(
+      (one) => one.name !== name && this.find(one.name)?.names.includes(name) === false,
+    )
+  }
+
+  /** Lets the other site remember a try, so that a restore of this site to an earlier time is noticed. */
+  noteTry(name: string, at: number): void {
+    const site = this.#siteOf(name)
+    if (site === undefined) return
+    const peer = this.#peerOf(site)
+    peer.ownTryAt = Math.max(peer.ownTryAt, at)
+    this.#scheduleSoon()
+  }
+
+  /** Calls `listener` when an id or a name has changed. */
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener)
+    return () => void this.#listeners.delete(listener)
+  }
+
+  async configure(): Promise<void> {
+    const keys = new Set(this.#gateway.config.sites.map((site) => credentialsOf(site).join()))
+    for (const key of this.#peers.keys()) if (!keys.has(key)) this.#peers.delete(key)
+    // A gateway starts without its control plane too.
+    void this.#refresh()
+  }
+
+  async close(): Promise<void> {
+    this.#stopFollowing()
+    this.#closing.abort()
+    this.#timer?.timer.cancel()
+    await this.#running
+  }
+
+  incidents(): readonly Omit<Incident, 'module'>[] {
+    const { ctx, config } = this.#gateway
+    const sites = config.sites.map((site) => ({ site, known: this.#knownOf(site) }))
+    const unknownNames = this.#last?.unknownNames ?? []
+    return listSiteIncidents({ sites, unknownNames, failure: this.#failure }, ctx.clock.now())
+  }
+
+  #siteOf(name: string): SiteConfig | undefined {
+    return this.#gateway.config.sites.find((site) => site.name === name)
+  }
+
+  #knownOf(site: SiteConfig): KnownSite | undefined {
+    const { answer } = this.#peerOf(site)
+    return answer?.name === site.name && answer.id === site.id ? answer.known : undefined
+  }
+
+  #peerOf(site: SiteConfig): Peer {
+    const key = credentialsOf(site).join()
+    let peer = this.#peers.get(key)
+    if (peer !== undefined) return peer
+    const tries = { theirTryAt: 0, ownTryAt: 0, uncheckedTries: new Set<number>() }
+    peer = { uid: undefined, answer: undefined, isGreeting: false, ...tries }
+    this.#peers.set(key, peer)
+    return peer
+  }
+
+  #scheduleSoon(): void {
+    this.#schedule(Math.max(this.#lastRoundMs + retryMs - this.#gateway.ctx.clock.monotonic(), 0))
+  }
+
+  #schedule(delayMs: number): void {
+    const { clock } = this.#gateway.ctx
+    const dueMs = clock.monotonic() + delayMs
+    if (this.#closing.signal.aborted || (this.#timer?.dueMs ?? Infinity) <= dueMs) return
+    this.#timer?.timer.cancel()
+    const run = (): void => {
+      this.#timer = undefined
+      void this.#refresh()
+    }
+    this.#timer = { dueMs, timer: runWithContext({}, () => clock.after(delayMs, run)) }
+  }
+
+  /** Resolves after a round that has begun after this call. It never rejects. */
+  #refresh(): Promise<void> {
+    return (this.#queued ??= this.#running =
+      runWithContext({}, () => this.#running.then(() => this.#runRound())))
+  }
+
+  async #runRound(): Promise<void> {
+    const { clock } = this.#gateway.ctx
+    this.#queued = undefined
+    this.#lastRoundMs = clock.monotonic()
+    if (this.#closing.signal.aborted) return
+    try {
+      await this.#askForIds()
+      this.#failure = undefined
+    } catch (error) {
+      this.#failure = { reason: messageOf(error), since: this.#failure?.since ?? clock.now() }
+    }
+    if (this.#closing.signal.aborted) return
+    this.#greetAll()
+    this.#schedule(this.#failure === undefined ? pollMs : retryMs)
+  }
+
+  async #askForIds(): Promise<void> {
+    const { ctx, config } = this.#gateway
+    const peers = config.sites.map((site) => this.#peerOf(site))
+    const entries = config.sites.map((site, i) => toEntry(site, peers[i]!, this.isStored))
+    const body = { site: config.site, uid: this.#last?.uid ?? '', entries }
+    const fields = await askControlPlane(ctx, '/sites', { body, signal: this.#closing.signal })
+    this.isStored = fields !== undefined
+    this.#last = this.isStored ? v.parse(SitesResponse, fields) : useNames(config.site, entries)
+    const before = JSON.stringify(peers.map(({ answer }) => answer))
+    for (const [i, { name, id, ownTriesAt }] of entries.entries()) {
+      const [peer, known] = [peers[i]!, this.#last.sites[i]]
+      peer.answer = known ? { known: { ...known, theirTryAt: 0 }, name, id } : undefined
+      peer.theirTryAt = Math.max(peer.theirTryAt, known?.theirTryAt ?? 0)
+      if (known) for (const at of ownTriesAt) peer.uncheckedTries.delete(at)
+    }
+    if (before === JSON.stringify(peers.map(({ answer }) => answer))) return
+    for (const listener of this.#listeners) listener()
+  }
+
+  #greetAll(): void {
+    const { config, links, ctx } = this.#gateway
+    if (this.#last === undefined) return
+    for (const site of config.sites) {
+      const [peer, open] = [this.#peerOf(site), links.of(site.name)]
+      if (open.length === 0 || peer.isGreeting) continue
+      const link = open[ctx.random.below(open.length)]!
+      void runWithContext({}, () => this.#greet(link, peer, this.#last!.uid))
+    }
+  }
+
+  async #greet(link: SiteLink, peer: Peer, uid: string): Promise<void> {
+    const tryAt = peer.ownTryAt
+    peer.isGreeting = true
+    try {
+      const body = encodeGreeting({ uid, tryAt })
+      const response = decodeGreeting(await link.request(greetingRequest, body, greetingTimeoutMs))
+      this.#noteUid(peer, response.uid)
+      if (response.tryAt > 0 && peer.uncheckedTries.size < maxCheckedTries - 1)
+        peer.uncheckedTries.add(response.tryAt)
+      // This gateway has not made that try, so the coordinator may have lost it.
+      if (response.tryAt > tryAt) {
+        peer.ownTryAt = Math.max(peer.ownTryAt, response.tryAt)
+        this.#scheduleSoon()
+      }
+    } catch (error) {
+      if (isSetteeError(error, 'SETTEE_GATEWAY_BAD_MESSAGE')) this.#noteUid(peer, '')
+      else this.#schedule(retryMs)
+    } finally {
+      peer.isGreeting = false
+    }
+  }
+
+  async #answerGreeting(body: Buffer, link: SiteLink): Promise<Uint8Array> {
+    const { uid, tryAt } = decodeGreeting(body)
+    const site = this.#siteOf(link.site)
+    const peer = site && this.#peerOf(site)
+    if (peer !== undefined) this.#noteUid(peer, uid)
+    // The stored time of that site's last try comes with the id.
+    await this.require(link.site)
+    const response = encodeGreeting({ uid: this.#last!.uid, tryAt: peer!.theirTryAt })
+    if (tryAt > peer!.theirTryAt) this.#scheduleSoon()
+    peer!.theirTryAt = Math.max(peer!.theirTryAt, tryAt)
+    return response
+  }
+
+  #noteUid(peer: Peer, uid: string): void {
+    if (peer.uid === uid) return
+    const isFirst = peer.uid === undefined
+    peer.uid = uid
+    // Only the first is urgent, so another site cannot make this gateway flood its control plane.
+    if (isFirst) void this.#refresh()
+  }
+}
+
+function toEntry(site: SiteConfig, peer: Peer, isStored: boolean): SiteEntry {
+  const { uid, theirTryAt, ownTryAt, uncheckedTries, answer } = peer
+  const record = isStored ? answer?.known.record : undefined
+  return {
+    name: site.name,
+    credentials: [...credentialsOf(site)],
+    id: site.id,
+    uid,
+    remembered: record && { id: record.id, names: record.names, firstOwnName: record.firstOwnName },
+    theirTryAt,
+    ownTriesAt: [...uncheckedTries, ...(ownTryAt > 0 ? [ownTryAt] : [])],
+  }
+}
+
+/** The answer for a control plane that stores no ids. */
+function useNames(firstOwnName: string, entries: readonly SiteEntry[]): SitesResponse {
+  const sites = entries.map(({ name, credentials, id = name }) => ({
+    record: { id, names: [...new Set([id, name])], credentials, uids: [], firstOwnName },
+    theirTryAt: 0,
+  }))
+  return { uid: '', sites, otherIds: [], unknownNames: [] }
+}
