@@ -4,7 +4,6 @@ import { differenceOf, type KeyChange } from '@settee/boot/internal/api'
 import type { accessApi, FileRow, TokenRow } from '../api.ts'
 import { draftRules } from '../core/draft.ts'
 import { warnOfLostProxies, warnOfTypos } from '../core/mistakes.ts'
-import { updateFor } from '../core/policy.ts'
 import { findProblems, listRules, pathOf, type RuleFile } from '../core/rule-file.ts'
 import { describeDecision, RuleSet } from '../core/rule-set.ts'
 import type { AccessState, Change, StoredFile, StoredToken } from '../core/state.ts'
@@ -80,7 +79,7 @@ export function createHandlers(components: Components): Handlers {
       describe({ message: 'published the access rules and revocations again' })
       return instances()
     },
-    policy: (stamps) => ({ ...updateFor(stamps, state.policy, state.findLost(stamps)) }),
+    policy: (stamps) => ({ ...state.updateFor(stamps) }),
   }
 }
 

@@ -10,14 +10,21 @@ import {
   type Secret,
   type Timer,
 } from '@settee/kit/internal'
-import { applyUpdate, emptyPolicy, policyFormat, stampsOf } from '../core/policy.ts'
-import type { Policy, PolicyUpdate } from '../core/policy.ts'
+import {
+  applyUpdate,
+  emptyPolicy,
+  isOfOtherControlPlane,
+  policyFormat,
+  stampsOf,
+} from '../core/policy.ts'
+import type { CachedPolicy, Policy, PolicyUpdate } from '../core/policy.ts'
 import { findProblems, maxNameLength } from '../core/rule-file.ts'
 import { measureAccess } from '../metrics.ts'
 import { PolicyAccess } from '../policy-access.ts'
 import type { Report } from '../server/reports.ts'
+import { describeToken } from '../tokens.ts'
 import { fetchPolicy } from './fetch-policy.ts'
-import { findPolicyCache } from './policy-cache.ts'
+import { findPolicyCache, keepCopy } from './policy-cache.ts'
 
 export interface AccessClientOptions {
   readonly 'without-rules': string
@@ -29,6 +36,7 @@ const maxBatchRows = 400
 /** For a process without a connection for settings. */
 const pollMs = 2000
 const retryMs = 100
+const loadingReason = 'the process is loading its access rules; try again'
 /** So many reports without a response suggest a control plane of an earlier release. */
 const silentReportCount = 3
 
@@ -36,7 +44,7 @@ export class AccessClient implements ModuleInstance<{}> {
   readonly access: PolicyAccess
   readonly #ctx: AppContext
   readonly #options: AccessClientOptions
-  readonly #cache: FileCache<Policy> | undefined
+  readonly #cache: FileCache<CachedPolicy> | undefined
   readonly #reporterId = randomUUID()
   readonly #stopController = new AbortController()
   /** The batches that the control plane has not confirmed. */
@@ -47,6 +55,12 @@ export class AccessClient implements ModuleInstance<{}> {
   #needsCache: boolean
   #isKnown = false
   #isAhead = false
+  /** The origin of the control plane from which the policy has come. */
+  #origin: number | undefined
+  /** The cached policy, until a control plane has answered that may be the one that has sent it. */
+  #unconfirmed: CachedPolicy | undefined
+  /** Set from the removal of another control plane's policy until the right one has arrived. */
+  #removal: Promise<void> | undefined
   /** Why the last update was refused; empty if it was not. */
   #problem = ''
   #timer: Timer | undefined
@@ -62,8 +76,7 @@ export class AccessClient implements ModuleInstance<{}> {
       token: token.reveal(),
       onError: (e) => ctx.log.warn(e),
     })
-    if (options['without-rules'] !== 'allow')
-      this.access.permissions.unknownReason = 'the process is loading its access rules; try again'
+    if (options['without-rules'] !== 'allow') this.access.permissions.unknownReason = loadingReason
     ctx.admission.followRevocations(this.access)
     measureAccess(ctx.meter, this.access)
   }
@@ -71,7 +84,7 @@ export class AccessClient implements ModuleInstance<{}> {
   async start(): Promise<void> {
     const cacheProblem = await this.#readCache()
     const problem = await runWithContext({}, () => this.#fetchAtStart())
-    if (problem !== '') this.#startWithoutControlPlane(problem, cacheProblem)
+    if (problem !== '') this.#startWithoutControlPlane(problem, cacheProblem || this.#checkToken())
     this.#schedulePoll()
   }
 
@@ -91,7 +104,9 @@ export class AccessClient implements ModuleInstance<{}> {
       const policy = await this.#cache?.read()
       if (policy === undefined) return ''
       checkRules(policy.rules)
-      this.access.setPolicy(policy)
+      this.access.setPolicy({ rules: policy.rules, credentials: policy.credentials })
+      this.#unconfirmed = policy
+      this.#origin = policy.origin
       this.#isKnown = this.#needsCache = true
       return ''
     } catch (error) {
@@ -111,6 +126,7 @@ export class AccessClient implements ModuleInstance<{}> {
     for (;;) {
       try {
         await this.#fetch(signal)
+        if (this.#removal !== undefined) await this.#removal.then(() => this.#fetch(signal))
         return this.#problem
       } catch (error) {
         // These mean a control plane that is running, but overloaded or electing a leader.
@@ -119,6 +135,51 @@ export class AccessClient implements ModuleInstance<{}> {
         await sleep(retryMs)
       }
     }
+  }
+
+  /** Without a control plane, only the token shows whose cache it is. @returns why it was dropped. */
+  #checkToken(): string {
+    const isService = isServiceToken(this.#ctx.token.reveal())
+    if (this.#unconfirmed === undefined || !isService || this.#knowsOwnToken(this.#unconfirmed))
+      return ''
+    this.#dropCachedPolicy()
+    return `the cache ${this.#cache!.path} does not know the token of this process, so it is out of date or of another control plane`
+  }
+
+  #knowsOwnToken({ credentials: { keys, revoked } }: Policy): boolean {
+    const token = this.#ctx.token.reveal()
+    if (!isServiceToken(token)) return false
+    const { id } = describeToken(token)
+    return keys.some((key) => key.id === id) || revoked.includes(id)
+  }
+
+  #dropCachedPolicy(): void {
+    this.#unconfirmed = this.#origin = undefined
+    this.#isKnown = false
+    this.access.setPolicy(emptyPolicy)
+  }
+
+  /** Returns false if `update` answers the stamps of another control plane's cache, and so has no use. */
+  #checkOrigin(update: PolicyUpdate): boolean {
+    if (this.#removal !== undefined) return !isLost(update)
+    const cached = this.#unconfirmed
+    this.#unconfirmed = undefined
+    // A process belongs to the control plane that has issued its token, also if that has lost its data.
+    if (
+      cached === undefined ||
+      !isOfOtherControlPlane(cached, update) ||
+      this.#knowsOwnToken(cached)
+    )
+      return true
+    this.#dropCachedPolicy()
+    if (this.#options['without-rules'] !== 'allow')
+      this.access.permissions.unknownReason = loadingReason
+    this.#removal = keepCopy(this.#cache!).then((note) =>
+      this.#ctx.log.warn(
+        `the cache of the access rules is not used, because it is of another control plane, or this one has lost all its rules and tokens; ${note}`,
+      ),
+    )
+    return false
   }
 
   #startWithoutControlPlane(problem: string, cacheProblem: string): void {
@@ -202,6 +263,7 @@ export class AccessClient implements ModuleInstance<{}> {
   }
 
   #apply(update: PolicyUpdate): void {
+    if (!this.#checkOrigin(update)) return
     const { policy } = this.access
     try {
       refuseNewerVersion("the control plane's response", update.format, policyFormat)
@@ -209,16 +271,16 @@ export class AccessClient implements ModuleInstance<{}> {
       // Revocations apply even if the rules are refused.
       if (credentials !== policy.credentials) this.access.setPolicy({ ...policy, credentials })
       if (rules !== policy.rules) checkRules(rules)
-      this.#accept({ rules, credentials }, policy)
+      this.#accept({ rules, credentials }, policy, isLost(update) ? this.#origin : update.origin)
     } catch (error) {
       const problem = `${messageOf(error)}; upgrade this process`
       if (problem !== this.#problem) this.#ctx.log.warn(`the access rules are refused: ${problem}`)
       this.#problem = problem
-      if (this.#isKnown && policy !== this.access.policy) void this.#cache?.save(this.access.policy)
+      if (this.#isKnown && policy !== this.access.policy) this.#save(this.access.policy)
       return
     }
     const wasAhead = this.#isAhead
-    this.#isAhead = update.lost?.rules === true || update.lost?.credentials === true
+    this.#isAhead = isLost(update)
     if (this.#isAhead && !wasAhead) {
       this.#ctx.log.warn(
         'the control plane has lost access rules or revocations, so this process keeps its own; see settee incidents',
@@ -226,15 +288,26 @@ export class AccessClient implements ModuleInstance<{}> {
     }
   }
 
-  #accept(policy: Policy, previous = this.access.policy): void {
+  #accept(policy: Policy, previous = this.access.policy, origin?: number): void {
     const isChanged = policy.rules !== previous.rules || policy.credentials !== previous.credentials
     this.access.permissions.unknownReason = undefined
     this.#problem = ''
     if (isChanged) this.access.setPolicy(policy)
     // A site that uses neither rules nor tokens gets no file.
-    if (isChanged || (!this.#isKnown && this.#needsCache)) void this.#cache?.save(policy)
+    const hasNewOrigin = (origin ?? 0) !== (this.#origin ?? 0)
+    this.#origin = origin
+    if (isChanged || hasNewOrigin || (!this.#isKnown && this.#needsCache)) this.#save(policy)
     this.#isKnown = true
+    this.#unconfirmed = this.#removal = undefined
   }
+
+  #save(policy: Policy): void {
+    void this.#cache?.save({ ...policy, origin: this.#origin })
+  }
+}
+
+function isLost({ lost }: PolicyUpdate): boolean {
+  return lost?.rules === true || lost?.credentials === true
 }
 
 /** A newer release may have kinds of rules that this one would silently not enforce. */

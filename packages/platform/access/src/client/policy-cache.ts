@@ -1,4 +1,5 @@
 /** The last policy on disk, so that a process can start without the control plane. It has no secret. */
+import { copyFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import {
   createVersionedLayout,
@@ -7,12 +8,12 @@ import {
   type AppContext,
 } from '@settee/boot/internal'
 import { hashText, messageOf } from '@settee/kit/internal'
-import { policyFormat, type Policy } from '../core/policy.ts'
+import { policyFormat, type CachedPolicy } from '../core/policy.ts'
 
 const layout = createVersionedLayout({ field: 'policy', version: policyFormat })
 
 /** Returns undefined if the process has no cache folder. */
-export function findPolicyCache(ctx: AppContext): FileCache<Policy> | undefined {
+export function findPolicyCache(ctx: AppContext): FileCache<CachedPolicy> | undefined {
   const folder = findCopyFolder(ctx)
   if (folder === undefined) return undefined
   const { dir, isShared } = folder
@@ -29,4 +30,13 @@ export function findPolicyCache(ctx: AppContext): FileCache<Policy> | undefined 
       if (!isRepeated) ctx.log.warn(message)
     },
   })
+}
+
+/** Copies the file, whose revocations an operator may need. Returns a sentence about the copy. */
+export async function keepCopy({ path }: FileCache<CachedPolicy>): Promise<string> {
+  const copyPath = `${path}.other`
+  return copyFile(path, copyPath).then(
+    () => `a copy is in "${copyPath}"`,
+    (error: unknown) => `it could not be copied (${messageOf(error)})`,
+  )
 }

@@ -27,6 +27,12 @@ export interface Policy {
   }
 }
 
+/** The content of the cache file. @format */
+export interface CachedPolicy extends Policy {
+  /** See {@link PolicyUpdate}. Absent if release 0.2.0 has sent the policy or written the file. */
+  readonly origin?: number | undefined
+}
+
 /** What every process may know of a service token. @format */
 export interface PublicToken {
   readonly id: string
@@ -55,6 +61,11 @@ export type Lost = Readonly<Record<keyof Policy, boolean>>
 export interface PolicyUpdate extends Partial<Policy>, Stamps {
   readonly format: number
   readonly lost?: Lost
+  /**
+   * The stamp of the control plane's first change, or 0 before it. It tells control planes apart, and
+   * stays the same after a restore. Release 0.2.0 omits it.
+   */
+  readonly origin?: number
   /** The sequence number of the last batch of traffic that has been counted. */
   readonly sequence?: number | undefined
 }
@@ -92,6 +103,16 @@ export function applyUpdate(own: Policy, update: PolicyUpdate): Policy {
   const keys = [...keysById.values()].filter(({ id }) => !revoked.has(id))
   const credentials = { ...kept, keys, revoked: [...revoked], mergedStamp: offered.stamp }
   return { rules, credentials }
+}
+
+/** Whether a cached policy has no change in common with the control plane that has sent `update`. */
+export function isOfOtherControlPlane(
+  cached: CachedPolicy,
+  { origin, lost }: PolicyUpdate,
+): boolean {
+  if (origin === undefined || !(lost?.rules === true || lost?.credentials === true)) return false
+  if (cached.origin !== undefined) return cached.origin !== origin
+  return origin === 0 || origin > Math.max(cached.rules.stamp, cached.credentials.stamp)
 }
 
 /** Whether `one` has a change that `other` lacks. */

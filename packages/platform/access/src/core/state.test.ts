@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { applyUpdate, stampsOf, updateFor, type Policy } from './policy.ts'
+import { applyUpdate, isOfOtherControlPlane, stampsOf, updateFor, type Policy } from './policy.ts'
 import { AccessState, limits, type Change } from './state.ts'
 
 const apply = (state: AccessState, change: Change) => state.apply({ ...change, at: 5, stamp: 5 })
@@ -60,4 +60,17 @@ test('changes after a restore remove no lost rule or revocation, even if no proc
 
   change({ kind: 'publish' })
   assert.deepEqual(applyUpdate(kept, updateOf(kept)), restored.policy)
+})
+
+test('a restored control plane is not taken for another one, also after a publish', () => {
+  const [state, restored, other] = [new AccessState(), new AccessState(), new AccessState()]
+  const change = (one: AccessState, stamp: number) => one.apply({ kind: 'publish', at: 0, stamp })
+  change(other, 5)
+  change(state, 10)
+  restored.restore(structuredClone(state.toSnapshot()))
+  change(state, 20)
+  const cached = { ...state.policy, origin: state.origin }
+  const isOther = (one: AccessState) =>
+    isOfOtherControlPlane(cached, one.updateFor(stampsOf(cached)))
+  assert.deepEqual([state, restored, other].map(isOther), [false, false, true])
 })

@@ -1,6 +1,7 @@
 /** The state machine of rule files, service tokens and revoked certificates. It has no secrets. */
 import { refuseNewerVersion, refuseUnknownKind } from '@settee/kit/internal'
-import { emptyPolicy, type Lost, type Policy, type PublicToken, type Stamps } from './policy.ts'
+import { emptyPolicy, updateFor, type Lost, type Policy, type PolicyUpdate } from './policy.ts'
+import type { PublicToken, Stamps } from './policy.ts'
 import type { RuleFile } from './rule-file.ts'
 
 /** @format */
@@ -69,6 +70,14 @@ export class AccessState {
   /** The stamps that each part has had since the last `publish`, in ascending order. */
   stamps: Record<keyof Policy, number[]> = { rules: [0], credentials: [0] }
 
+  /** See `PolicyUpdate`. */
+  origin = 0
+
+  /** The response to a process that has these stamps. */
+  updateFor(known: Stamps): PolicyUpdate {
+    return { ...updateFor(known, this.policy, this.findLost(known)), origin: this.origin }
+  }
+
   /** A stamp that this state has never had comes from a change that a restore has removed. */
   findLost({ rulesStamp, credentialsStamp }: Stamps): Lost {
     const isLost = (stamps: readonly number[], stamp: number): boolean =>
@@ -113,6 +122,7 @@ export class AccessState {
         this.stamps[part],
         Math.max(command.stamp, this.policy[part].stamp + 1),
       ]
+      this.origin ||= stamp
       if (command.kind === 'publish') stamps.length = 0
       if (stamps.push(stamp) > limits.maxStamps) stamps.shift()
       return stamp
@@ -169,6 +179,7 @@ export class AccessState {
       rulesStamp: this.policy.rules.stamp,
       credentialsStamp: this.policy.credentials.stamp,
       stamps: this.stamps,
+      ...(this.origin > 0 && { origin: this.origin }),
       files: [...this.files.values()],
       tokens: [...this.tokens.values()],
       certificates: [...this.certificates],
@@ -180,6 +191,9 @@ export class AccessState {
     this.files = new Map(snapshot.files.map((file) => [file.name, file]))
     this.tokens = new Map(snapshot.tokens.map((token) => [token.id, token]))
     this.stamps = snapshot.stamps
+    // Release 0.2.0 stores no origin.
+    const oldest = Object.values(this.stamps).flatMap((list) => list.find((one) => one > 0) ?? [])
+    this.origin = snapshot.origin ?? (oldest.length === 0 ? 0 : Math.min(...oldest))
     this.certificates = new Map(snapshot.certificates)
     this.#publishRules(snapshot.rulesStamp, snapshot.version)
     this.#publishCredentials(snapshot.credentialsStamp)

@@ -3,7 +3,7 @@ import type { AppContext, Instance, ShownBy } from '@settee/boot/internal'
 import { connectedProcessesOf } from '@settee/boot/internal/reports'
 import * as v from 'valibot'
 import type { InstanceRow } from '../api.ts'
-import { isAhead, stampsOf, updateFor, type PolicyUpdate } from '../core/policy.ts'
+import { isAhead, stampsOf, type PolicyUpdate } from '../core/policy.ts'
 import { maxNameLength } from '../core/rule-file.ts'
 import type { AccessState } from '../core/state.ts'
 import { TrafficTable, type CountedAttempt } from '../core/traffic.ts'
@@ -85,7 +85,7 @@ export class Reports {
       const batch = { overflowCount, rows: calls }
       this.#traffic.add(batch, from.caller?.name ?? from.name, this.#ctx.clock.now())
     }
-    const update = updateFor(report, this.#access.policy, this.#state.findLost(report))
+    const update = this.#state.updateFor(report)
     return { ...update, sequence: this.#sequences.get(key) }
   }
 

@@ -10,6 +10,7 @@ import { accessApi, type InstanceRow, type TrafficRow } from '@settee/access/int
 import { access } from '@settee/access/internal/module'
 import { createApp as createBareApp, http, jsonSchemaOf } from '@settee/boot'
 import type { Change, Incident, RunningApp } from '@settee/boot'
+import { createVersionedLayout } from '@settee/boot/internal'
 import { ask } from '@settee/boot/internal/testing'
 import { dynamicSettings } from '@settee/config'
 import { freePort } from '@settee/databases/free-port'
@@ -172,6 +173,46 @@ describe('access', { concurrency: true }, () => {
     await empty.post('/access/publish')
     await until(() => callAnonymously(app) === undefined)
     assert.deepEqual([isRevoked(lost.id), isRevoked(id)], [false, true])
+  })
+
+  test('a cache is not taken to another control plane at the same URL', async (t) => {
+    const [argv, dir] = [[`--http.port=${await freePort()}`], createTemporaryFolder(untilExit)]
+    const tryCall = async (site: AccessSite, token = sharedToken) => {
+      const app = await site.startApp(payment, token, { argv: [`--config.copy-dir=${dir}`] })
+      const result = [callAnonymously(app), app.context.access.isRevoked(revoked.id)]
+      await app.stop()
+      return result
+    }
+    const first = await startSite(t, { argv })
+    await first.applyRules(rules)
+    const [own, revoked] = [await first.createToken('payment'), await first.createToken('order')]
+    await first.post(`/access/tokens/${revoked.id}/revoke`)
+    assert.deepEqual(await tryCall(first), [denied, true])
+    await first.controlPlane.stop()
+    const path = join(
+      dir,
+      (await readdir(dir)).find((name) => name.startsWith('access-'))!,
+    )
+    const cache = await readFile(path, 'utf8')
+    const { origin: _origin, ...policy } = JSON.parse(cache).policy
+    const cacheOf020 = createVersionedLayout({ field: 'policy', version: 1 }).wrap(policy)
+
+    const other = await startSite(t, { argv, token: '' })
+    for (const isEmpty of [true, false]) {
+      if (!isEmpty) await other.applyRules({ contracts: { Payment: { call: ['anonymous'] } } })
+      for (const text of [cache, cacheOf020]) {
+        await writeFile(path, text)
+        assert.deepEqual(await tryCall(other, ''), [undefined, false])
+        assert.equal(await readFile(`${path}.other`, 'utf8'), text)
+      }
+    }
+    const { token } = await other.createToken('payment')
+    await other.controlPlane.stop()
+    for (const text of [cache, cacheOf020]) {
+      await writeFile(path, text)
+      assert.deepEqual(await tryCall(other, token), [unknown, false])
+      assert.deepEqual(await tryCall(other, own.token), [denied, true])
+    }
   })
 
   test("a control plane without the module means no rules, but a proxy's 404 does not", async (t) => {
