@@ -165,7 +165,7 @@ export async function listen(
   admission?.guard(server, name, host)
   await new Promise<void>((resolve, reject) => {
     const onError = (error: NodeJS.ErrnoException): void => {
-      const options = { cause: error, details: { listener: name } }
+      const options = { cause: error, details: { listener: name, host, port } }
       reject(
         wireError(
           'SETTEE_WIRE_LISTEN_FAILED',

@@ -262,18 +262,24 @@ the last entries may be printed again, with the same indexes.`,
     }
     await (
       await import('./follow.ts')
-    ).follow({
-      group,
-      address,
-      dir: positional[0]!,
-      transport: options.transport as Transport,
-      registerWith: peers === '' ? undefined : splitList(peers),
-      host: bind === '' ? undefined : bind,
-      allowRemote: options['allow-remote'],
-      refreshBytes: options['refresh-bytes'],
-      maxMessageBytes: options['max-message-bytes'],
-      maxSnapshotBytes: options['max-snapshot-bytes'],
-    })
+    )
+      .follow({
+        group,
+        address,
+        dir: positional[0]!,
+        transport: options.transport as Transport,
+        registerWith: peers === '' ? undefined : splitList(peers),
+        host: bind === '' ? undefined : bind,
+        allowRemote: options['allow-remote'],
+        refreshBytes: options['refresh-bytes'],
+        maxMessageBytes: options['max-message-bytes'],
+        maxSnapshotBytes: options['max-snapshot-bytes'],
+      })
+      .catch(async (error: unknown) => {
+        const { nameAddressSettings } = await import('@settee/boot/internal')
+        const flags = { host: '--bind', port: '--address', allowRemote: '--allow-remote' }
+        throw nameAddressSettings(error, flags)
+      })
   },
 })
 

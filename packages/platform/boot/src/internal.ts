@@ -2,3 +2,4 @@
 export * from './index.ts'
 export { FileCache } from './cache/file-cache.ts'
 export { createVersionedLayout, flatLayout } from './cache/layouts.ts'
+export { nameAddressSettings } from './name-flags.ts'

@@ -249,7 +249,7 @@ export class RunningProcess implements RunningApp {
         this.#onFailedStart?.(stopped, error)
         await stopped
       }
-      throw rewriteWithFlagNames(error)
+      throw rewriteWithFlagNames(error, this.#settings.values)
     }
   }
 

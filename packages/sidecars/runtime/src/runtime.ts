@@ -1,7 +1,7 @@
 /** One application's runtime: its two ports, its building blocks, and their lifecycle. */
-import type { AppContext } from '@settee/boot/internal'
+import { nameAddressSettings, type AppContext } from '@settee/boot/internal'
 import type { GrpcServer } from '@settee/grpc/internal/server'
-import { isSetteeError, messageOf, SetteeError } from '@settee/kit/internal'
+import { messageOf } from '@settee/kit/internal'
 import { assertMayBind } from '@settee/wire/internal'
 import { createGrpcApi, type RequestCounts } from './api/grpc-api.ts'
 import { HttpApi } from './api/http-api.ts'
@@ -117,12 +117,9 @@ export class Runtime implements BlockHost {
   }
 }
 
-/** Without this, the error would name `--runtime.port` and `--runtime.host`, which do not exist. */
+/** The runtime has two ports, and its flags are those of `settee runtime run`. */
 function nameFlags(portFlag: string): (error: unknown) => never {
   return (error) => {
-    if (!isSetteeError(error, 'SETTEE_WIRE_LISTEN_FAILED')) throw error
-    const { code, retryable, details } = error
-    const message = error.message.replace('`port`', portFlag).replace('`host`', '--api-host')
-    throw new SetteeError(code, retryable, message, { cause: error, details })
+    throw nameAddressSettings(error, { host: '--api-host', port: portFlag })
   }
 }

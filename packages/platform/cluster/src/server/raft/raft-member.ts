@@ -248,6 +248,7 @@ function nameFlags(error: unknown): Error {
   if (!isSetteeError(error)) return error as Error
   error.message = error.message
     .replaceAll(/\b(join|replace): true/g, '--cluster.$1')
+    .replace('another with `host`', 'another with --cluster.host')
     .replace(/use recoverCluster on another member/, 'restore a backup into new folders')
   return error
 }
