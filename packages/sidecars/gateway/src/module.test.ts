@@ -72,3 +72,13 @@ test('a renewed certificate must work in the role that the gateway has', async (
   assert.equal(await bank.update(issue('server')), undefined)
   assert.equal(await shop.update(issue('client')), undefined)
 })
+
+test('a port in use is explained with the key of the file', async () => {
+  await using stack = new AsyncDisposableStack()
+  const site = new TestSite(stack, 'bank')
+  const listen = (await site.startGateway({ listen: 0 })).gateway.links.address
+  await assert.rejects(
+    site.startGateway({ listen }),
+    /another port with "listen" in the gateway's file/,
+  )
+})

@@ -121,7 +121,8 @@ test('a call whose idempotency key would be removed is refused', async (t) => {
   const { shop, far, provider, callerFor } = await startCallSites(t, { atShop: listed })
   const pay = (protocol: (typeof protocols)[number]) =>
     withIdempotencyKey('order-1', () => callerFor(protocol).pay('a'))
-  for (const protocol of protocols)
+  // The second call of a connection may take what the first one has left in a cache.
+  for (const protocol of [...protocols, ...protocols])
     await failsWith(pay(protocol), 'SETTEE_GATEWAY_BAD_CALL', /"bank" must list idempotency-key/)
   await far.update({ sites: { shop: shop.site.entry(listed) } })
   for (const protocol of protocols) await pay(protocol)

@@ -44,11 +44,16 @@ interface Names {
   readonly site?: string
   readonly source?: string
   readonly topic?: string
+  readonly hasSiteInIds?: boolean
 }
 
 function store(to: BrokerFixture, batch: ExportBatch, names: Names = {}): Promise<Position> {
   const { source = 'shop/orders', topic = 'orders' } = names
-  const items = batch.items.map((one) => ({ ...one, message: { ...one.message!, topic } }))
+  const suffix = names.hasSiteInIds === true ? `@${source.split('/')[0]}` : ''
+  const items = batch.items.map(({ message, ...item }) => ({
+    ...item,
+    message: { ...message!, topic, id: message!.id + suffix },
+  }))
   const marks = items.map(({ mark }) => mark)
   return importMessages(to.broker, { topic, source, expected: batch.confirmed, items, marks })
 }
@@ -214,6 +219,28 @@ test('a site that changes its name back and forth doubles nothing, and reports n
     await sender.drain(from, to, { source: `shop${i % 2}/orders` })
   }
   assert.deepEqual([(await idsIn(to)).join(''), sender.discontinuities], ['abcdefghijkl', []])
+})
+
+test('a batch that arrives late under another name of its site is not stored again', async () => {
+  const [from, to, sender] = [await startBroker(), await startBroker(), new Sender()]
+  await from.send('ab')
+  const delayed = await sender.read(from)
+  await from.send('c')
+  await sender.drain(from, to, { source: 'store/orders', hasSiteInIds: true })
+  await store(to, delayed, { hasSiteInIds: true })
+  assert.deepEqual(await idsIn(to), ['a@store', 'b@store', 'c@store'])
+})
+
+test('an importer that is restored to a time before a rename gets the rest again', async () => {
+  const [from, to, sender] = await startBoth()
+  const [backup, names] = [await startBroker(), { source: 'store/orders' }]
+  await from.send('ab')
+  await store(backup, await sender.read(from))
+  await from.send('cd')
+  await sender.drain(from, to, names)
+  await from.send('e')
+  await sender.drain(from, backup, names)
+  assert.deepEqual([(await idsIn(backup)).join(''), sender.discontinuities], ['abcde', []])
 })
 
 test('a gap is still known after more messages and a restart', async () => {

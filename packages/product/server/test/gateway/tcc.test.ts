@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { actionKeyHeader, type AuditEntry } from '@settee/gateway'
 import { TestSite, type TestGateway } from '@settee/gateway/internal/testing'
-import { currentContext, runWithContext, Span } from '@settee/kit'
+import { currentContext, runWithContext, Span, withIdempotencyKey } from '@settee/kit'
 import { client, type ClientOf } from '@settee/rpc'
 import { until } from '@settee/test-support/until'
 import { transactions, type Tx } from '@settee/tx'
@@ -146,6 +146,33 @@ test('a failed try turns the commit into a rollback, even after a successful ret
   assert.deepEqual(await bank.stepsOf('retried'), ['try 6', 'cancel 6'])
 })
 
+test('attempts with one id pay once, and equal calls with other ids or none pay each', async () => {
+  const charge = (order: string, id?: string, cents = 3) =>
+    id === undefined
+      ? account.charge({ order, cents })
+      : withIdempotencyKey(id, () => account.charge({ order, cents }))
+  await purchase(async () => {
+    await assert.rejects(charge('once', 'a', -1))
+    const keys = [
+      ...(await Promise.all([charge('once', 'a'), charge('once', 'a')])),
+      await charge('once', 'a'),
+    ]
+    assert.equal(new Set(keys).size, 1)
+    for (const id of ['b', 'c', undefined, undefined]) await charge('each', id)
+  })
+  await untilEnded()
+  assert.deepEqual(await bank.stepsOf('once'), ['try 3', 'confirm 3'])
+  assert.deepEqual(await bank.stepsOf('each'), [
+    ...Array(4).fill('try 3'),
+    ...Array(4).fill('confirm 3'),
+  ])
+
+  const reuseId = () => charge('reused', 'a').then(() => charge('reused', 'a', 4))
+  await assert.rejects(purchase(reuseId), { code: 'SETTEE_GATEWAY_ACTION_REFUSED' })
+  await untilEnded()
+  assert.deepEqual(await bank.stepsOf('reused'), ['try 3', 'cancel 3'])
+})
+
 test('a try that arrives after its cancel is refused', async (t) => {
   const arrived = Promise.withResolvers<() => Promise<string>>()
   const response = Promise.withResolvers<string>()
@@ -213,6 +240,10 @@ test('only the transaction of a try can end it', async (t) => {
       await assert.rejects(cashier.cancelCharge(key, options), refused)
       const action = { service: 'bank.Account', method: 'charge', caller: 'order' }
       const cancel = { version: 1, phase: 'cancel', key: key.slice(-32), ...action }
+      const asShop = Buffer.from(JSON.stringify({ ...cancel, from: 'shop' }))
+      await assert.rejects(link.request('tcc.endRenamed', asShop, 30_000), {
+        code: 'SETTEE_GATEWAY_ACTION_MISPLACED',
+      })
       await link.request('tcc.end', Buffer.from(JSON.stringify(cancel)), 30_000)
     })
   })

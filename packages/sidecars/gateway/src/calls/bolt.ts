@@ -22,7 +22,7 @@ import { callerProofHeader, forwardedCallerHeader } from '@settee/kit/internal'
 import { quote, type BoltCall } from '@settee/mesh/internal/embed'
 import { dialectAt, errorHeader, writeHeader } from '@settee/rpc/internal/frames'
 import { ByteWriter, callerHeaders, type RequestHeaders } from '@settee/wire/internal'
-import { actionFlagsHeader, actionKeyHeader } from '../types.ts'
+import { actionFlagsHeader, actionKeyHeader, actionTimeHeader } from '../types.ts'
 import { passAll, type Rule, type RuleContext, type Rules } from './allow-list.ts'
 import { exceptionCode, findErrorCode, requireSame, type Call, type Inspector } from './call.ts'
 import { limitsFor } from './hessian-limits.ts'
@@ -59,7 +59,7 @@ const responseRules: Rules = new Map<string, Rule>([
 ])
 
 const ownKeys = new Map(
-  [...callerHeaders, actionKeyHeader, actionFlagsHeader].map((name) => [
+  [...callerHeaders, actionKeyHeader, actionFlagsHeader, actionTimeHeader].map((name) => [
     name,
     createHeaderKey(name),
   ]),

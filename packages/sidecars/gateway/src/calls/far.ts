@@ -7,7 +7,13 @@ import type { Dial, Exchange, Failure, FrameCall, Resolver } from '@settee/mesh/
 import { parseEndpoint } from '@settee/registry/internal'
 import { proofContractHeader, type Admission, type RequestHeaders } from '@settee/wire/internal'
 import type { ServiceExport, SiteConfig } from '../config/model.ts'
-import { actionFlagsHeader, actionKeyHeader, type GatewayContext, type SiteLink } from '../types.ts'
+import {
+  actionFlagsHeader,
+  actionKeyHeader,
+  actionTimeHeader,
+  type GatewayContext,
+  type SiteLink,
+} from '../types.ts'
 import { AllowList } from './allow-list.ts'
 import type { Call, Inspector } from './call.ts'
 import { refuse, toFailure } from './failures.ts'
@@ -115,7 +121,7 @@ export class FarSide extends Side {
     if (proof !== undefined && inspector.protocol !== 'bolt')
       added.push(proofContractHeader, found.contract)
     if (call.key !== undefined || found.tries.has(call.method)) {
-      const key = this.#mapKey(call, found, inspector)
+      const key = this.#mapKey(call, found, inspector, headers.header(actionTimeHeader))
       if (typeof key === 'object') return key
       if (key !== undefined) added.push(actionKeyHeader, key)
       // The other flags are this gateway's own.
@@ -142,14 +148,27 @@ export class FarSide extends Side {
   }
 
   /** A key for another method is refused, because that method would run without a barrier. */
-  #mapKey(call: Call, found: Export, { protocol }: Inspector): string | Failure | undefined {
+  #mapKey(
+    call: Call,
+    found: Export,
+    { protocol }: Inspector,
+    at: string | undefined,
+  ): string | Failure | undefined {
     const { site, caller, service, method, key } = call
     if (this.tcc === undefined || !found.tries.has(method)) {
       const message = `"${service}.${method}" is not exported as the try of a TCC action`
       return refuse('SETTEE_GATEWAY_ACTION_REFUSED', message)
     }
     try {
-      return this.tcc.onIncomingTry({ site, caller, service, method, protocol, key })
+      return this.tcc.onIncomingTry({
+        site,
+        caller,
+        service,
+        method,
+        protocol,
+        key,
+        ...(at && { at }),
+      })
     } catch (error) {
       return toFailure(error)
     }

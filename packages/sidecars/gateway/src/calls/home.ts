@@ -1,5 +1,6 @@
 /** The home side of calls: accepts local callers, checks their right, and sends the call over a link. */
 import { createServer, type AddressInfo, type Socket } from 'node:net'
+import { nameAddressSettings } from '@settee/boot/internal'
 import { forwardedCallerHeader, type Permission } from '@settee/kit/internal'
 import { keepAlive, quote } from '@settee/mesh/internal/embed'
 import type { Exchange, Failure, FrameCall } from '@settee/mesh/internal/embed'
@@ -11,7 +12,12 @@ import {
   ProofWaiter,
 } from '@settee/wire/internal'
 import type { ConnectionCallers, RequestHeaders } from '@settee/wire/internal'
-import { actionFlagsHeader, actionKeyHeader, type GatewayContext } from '../types.ts'
+import {
+  actionFlagsHeader,
+  actionKeyHeader,
+  actionTimeHeader,
+  type GatewayContext,
+} from '../types.ts'
 import type { Call, Inspector } from './call.ts'
 import { refuse, toFailure } from './failures.ts'
 import type { Import, Imports } from './imports.ts'
@@ -47,8 +53,13 @@ export class HomeSide extends Side {
     const { host, port, advertise } = config.local
     if (!this.#server.listening) {
       if (config.imports.services.length === 0) return
-      assertMayBind(listenerName, host, ctx.allowRemote)
-      await listen(this.#server, listenerName, host, port, ctx.admission)
+      try {
+        assertMayBind(listenerName, host, ctx.allowRemote)
+        await listen(this.#server, listenerName, host, port, ctx.admission)
+      } catch (error) {
+        const setting = `"local.listen" in the gateway's file`
+        throw nameAddressSettings(error, { host: setting, port: setting })
+      }
     }
     this.#imports.configure({ host, port: this.port!, advertise })
   }
@@ -187,6 +198,7 @@ export class HomeSide extends Side {
     call.key = call.branch.key
     if (request.isDone) return undefined
     request.setHeader(actionKeyHeader, call.key)
+    if (call.branch.at !== undefined) request.setHeader(actionTimeHeader, String(call.branch.at))
     if (call.branch.isRepeat === true) request.setHeader(actionFlagsHeader, 'repeat')
     return undefined
   }

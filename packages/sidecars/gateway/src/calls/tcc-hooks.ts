@@ -36,11 +36,15 @@ export interface OutgoingTry extends Try {
 export interface IncomingTry extends Try {
   /** What the other site has sent in `actionKeyHeader`. It has not been validated. */
   readonly key: string | undefined
+  /** The same for `actionTimeHeader`. */
+  readonly at?: string | undefined
 }
 
 export interface RegisteredTry {
   /** The value of `actionKeyHeader`. */
   readonly key: string
+  /** The time of its branch, in ms since the Unix epoch. */
+  readonly at?: number
   /** Whether an earlier attempt of the call has had this key. */
   readonly isRepeat?: boolean
   /** Called if the try has returned without an error. If it rejects, the caller gets its error. */

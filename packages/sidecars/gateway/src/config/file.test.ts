@@ -67,6 +67,15 @@ test('a mistake is refused with its position, field and remedy', async () => {
   const expired = createCertificate('old', { expiresAt: 1000 })
   const cases: [object, RegExp][] = [
     [{ export: {} }, /json:1:\d+: export is not a known key; did you mean "exports"/],
+    [
+      {
+        sites: {
+          bank: bank.entry({ id: 'a' }),
+          post: bank.entry({ id: 'a', certificateName: 'post' }),
+        },
+      },
+      /post.id is also the id of another site/,
+    ],
     [{ site: 'Shop' }, /site has the invalid site name/],
     [{ tls: { cert: shop.certificate.cert, key: bank.certificate.key } }, /tls.key is not the key/],
     [{ tls: { cert: expired.cert, key: expired.key } }, /tls.cert is unusable.*not now/],

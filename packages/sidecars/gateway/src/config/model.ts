@@ -34,6 +34,8 @@ export interface SiteConfig {
   readonly name: string
   /** The id that the file states for it. Without one, the control plane assigns it. */
   readonly id?: string | undefined
+  /** Names that it has had, for a control plane that has lost them. */
+  readonly formerNames?: readonly string[]
   /** The authorities of that site, as PEM text. They are trusted for this site only. */
   readonly ca: string
   /** The SPIFFE ID or common name that the certificate of that site's gateways must have. */

@@ -2,7 +2,7 @@
 import type { Field, Files } from '@settee/mesh/internal/config-reader'
 import { formatAddress } from '@settee/wire/internal'
 import { keyFingerprintOf } from '../link/trust.ts'
-import { maxSites } from '../sites/protocol.ts'
+import { maxFormerNames, maxSites } from '../sites/protocol.ts'
 import { readCertificates, readRevoked } from './certificates.ts'
 import type { Quota, SiteConfig } from './model.ts'
 import { isReservedHeader } from './names.ts'
@@ -11,6 +11,7 @@ import { readList, readName } from './values.ts'
 const maxRate = 10_000_000
 const keys = [
   'id',
+  'formerNames',
   'ca',
   'certificateName',
   'revoked',
@@ -37,6 +38,9 @@ export function readSites(
     const id = fields.id.optional((one) => readName(one, 'site'))
     if (id !== undefined && ids.has(id)) fields.id.refuse('is also the id of another site')
     if (id !== undefined) ids.add(id)
+    const formerNames = readList(fields.formerNames, (one) => readName(one, 'site'))
+    if (formerNames.length > maxFormerNames)
+      fields.formerNames.refuse(`has more than ${maxFormerNames} names`)
     const { text: ca, certificates } = readCertificates(fields.ca, files)
     if (!certificates.some((one) => one.ca))
       fields.ca.refuse("holds no authority; use the certificate that has issued that site's")
@@ -60,6 +64,7 @@ export function readSites(
     return {
       name,
       id,
+      formerNames,
       ca,
       certificateName,
       revoked: fields.revoked.list().map((item) => readRevoked(item, files)),

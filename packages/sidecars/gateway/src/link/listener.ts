@@ -1,6 +1,7 @@
 /** The port for links. It limits the connections that have not yet proved their site. */
 import type { AddressInfo, Socket } from 'node:net'
 import { createServer, type SecureContext, type Server, type TLSSocket } from 'node:tls'
+import { nameAddressSettings } from '@settee/boot/internal'
 import type { Clock } from '@settee/kit/internal'
 import { formatAddress, listen } from '@settee/wire/internal'
 import { siteOfServerName } from './trust.ts'
@@ -49,7 +50,10 @@ export class LinkListener {
 
   /** Resolves to the bound `host:port`. */
   async start(host: string, port: number): Promise<string> {
-    await listen(this.#server, 'the links of the gateway', host, port)
+    await listen(this.#server, 'the links of the gateway', host, port).catch((error: unknown) => {
+      const setting = `"listen" in the gateway's file`
+      throw nameAddressSettings(error, { host: setting, port: setting })
+    })
     // A failure to accept one connection does not affect the others.
     this.#server.on('error', () => {})
     return formatAddress(host, (this.#server.address() as AddressInfo).port)

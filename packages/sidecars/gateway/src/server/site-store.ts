@@ -42,7 +42,8 @@ export class SiteStore {
     return response
   }
 
-  async #identifyNow({ site, uid: knownUid, entries }: SitesRequest): Promise<SitesResponse> {
+  async #identifyNow(request: SitesRequest): Promise<SitesResponse> {
+    const { site, uid: knownUid, entries } = request
     const ctx = this.#ctx
     const { value: stored, version } = this.#read('sites', SitesDocument)
     const uid = stored?.uid ?? (knownUid || randomUUID())
@@ -56,7 +57,7 @@ export class SiteStore {
       const options = { by, why: 'the sites of a gateway', type: 'json', ifVersion: version }
       await documentsOf(ctx).write(keyOf('sites'), JSON.stringify(next, null, 2), options)
     }
-    const tries = await this.#storeTries(ids, entries)
+    const tries = await this.#storeTries(ids, request)
     const isKnown = (name: string): boolean => records.some(({ names }) => names.includes(name))
     return {
       uid,
@@ -82,7 +83,7 @@ export class SiteStore {
   /** Gateways repeat the times, so one that is not written now is written later. */
   async #storeTries(
     ids: readonly (string | undefined)[],
-    entries: SitesRequest['entries'],
+    { entries, isLast }: SitesRequest,
   ): Promise<ReadonlyMap<string, number>> {
     const { value, version: ifVersion } = this.#read('tries', TriesDocument)
     const tries = new Map(Object.entries(value?.tries ?? {}))
@@ -93,7 +94,8 @@ export class SiteStore {
       isChanged = true
     }
     const nowMs = this.#ctx.clock.monotonic()
-    if (!isChanged || nowMs - this.#triesWrittenMs < triesWriteEveryMs) return tries
+    const isDue = isLast || nowMs - this.#triesWrittenMs >= triesWriteEveryMs
+    if (!isChanged || !isDue) return tries
     this.#triesWrittenMs = nowMs
     const { instance } = this.#ctx.modules.find(({ module }) => module === config)!
     const { publish } = instance.handlers as unknown as ApiHandlers<typeof configApi.methods>

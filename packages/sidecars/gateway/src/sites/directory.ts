@@ -26,13 +26,15 @@ interface Peer {
   ownTryAt: number
   /** The tries that the control plane has yet to check. */
   readonly uncheckedTries: Set<number>
-  isGreeting: boolean
+  /** Set while a greeting is in progress. */
+  greeting: Promise<void> | undefined
+  hasGreeted: boolean
 }
 
 const pollMs = 5000
-/** The pause after a failure, and the shortest one between two rounds that tries cause. */
 const retryMs = 500
-const greetingTimeoutMs = 10_000
+const greetingTimeoutMs = 2000
+const lastRoundTimeoutMs = 1000
 
 export class SiteDirectory implements GatewayComponent {
   /** False if the control plane is of release 0.2.0. Each id is then the site's current name. */
@@ -46,7 +48,6 @@ export class SiteDirectory implements GatewayComponent {
   #last: SitesResponse | undefined
   #failure: { readonly reason: string; readonly since: number } | undefined
   #running: Promise<void> = Promise.resolve()
-  #lastRoundMs = -Infinity
   #queued: Promise<void> | undefined
   #timer: { readonly timer: Timer; readonly dueMs: number } | undefined
 
@@ -58,7 +59,7 @@ export class SiteDirectory implements GatewayComponent {
 
   /** Returns undefined for a name that is not in the file, or whose site is not yet identified. */
   find(name: string): SiteRecord | undefined {
-    const site = this.#siteOf(name)
+    const site = this.#gateway.config.sites.find((one) => one.name === name)
     return site && this.#knownOf(site)?.record
   }
 
@@ -104,13 +105,26 @@ export class SiteDirectory implements GatewayComponent {
     )
   }
 
-  /** Lets the other site remember a try, so that a restore of this site to an earlier time is noticed. */
-  noteTry(name: string, at: number): void {
-    const site = this.#siteOf(name)
-    if (site === undefined) return
-    const peer = this.#peerOf(site)
-    peer.ownTryAt = Math.max(peer.ownTryAt, at)
-    this.#scheduleSoon()
+  /**
+   * Resolves when a try may leave. The site's name is then stored, so that it is still served after a
+   * rename, and that site has said which try it has seen last. @throws SETTEE_GATEWAY_UNAVAILABLE.
+   */
+  async prepareTry(name: string): Promise<void> {
+    await this.require(name)
+    const peer = this.#findPeer(name)
+    if (peer?.hasGreeted === false) await peer.greeting
+  }
+
+  /** Notes the time of a try at a site, which a restore of this site may lose. */
+  noteOwnTry(name: string, at: number): void {
+    const peer = this.#findPeer(name)
+    if (peer !== undefined) addOwnTry(peer, at)
+  }
+
+  /** Remembers the time of a site's try, so that this site can show that it has been restored. */
+  noteTheirTry(name: string, at: number): void {
+    const peer = this.#findPeer(name)
+    if (peer !== undefined) peer.theirTryAt = Math.max(peer.theirTryAt, at)
   }
 
   /** Calls `listener` when an id or a name has changed. */
@@ -131,6 +145,9 @@ export class SiteDirectory implements GatewayComponent {
     this.#closing.abort()
     this.#timer?.timer.cancel()
     await this.#running
+    if (!this.isStored || this.#peers.values().every(({ theirTryAt }) => theirTryAt === 0)) return
+    // A failure only loses the times of the last tries.
+    await this.#askForIds(AbortSignal.timeout(lastRoundTimeoutMs)).catch(() => {})
   }
 
   incidents(): readonly Omit<Incident, 'module'>[] {
@@ -140,8 +157,9 @@ export class SiteDirectory implements GatewayComponent {
     return listSiteIncidents({ sites, unknownNames, failure: this.#failure }, ctx.clock.now())
   }
 
-  #siteOf(name: string): SiteConfig | undefined {
-    return this.#gateway.config.sites.find((site) => site.name === name)
+  #findPeer(name: string): Peer | undefined {
+    const site = this.#gateway.config.sites.find((one) => one.name === name)
+    return site && this.#peerOf(site)
   }
 
   #knownOf(site: SiteConfig): KnownSite | undefined {
@@ -154,13 +172,9 @@ export class SiteDirectory implements GatewayComponent {
     let peer = this.#peers.get(key)
     if (peer !== undefined) return peer
     const tries = { theirTryAt: 0, ownTryAt: 0, uncheckedTries: new Set<number>() }
-    peer = { uid: undefined, answer: undefined, isGreeting: false, ...tries }
+    peer = { uid: undefined, answer: undefined, greeting: undefined, hasGreeted: false, ...tries }
     this.#peers.set(key, peer)
     return peer
-  }
-
-  #scheduleSoon(): void {
-    this.#schedule(Math.max(this.#lastRoundMs + retryMs - this.#gateway.ctx.clock.monotonic(), 0))
   }
 
   #schedule(delayMs: number): void {
@@ -184,10 +198,9 @@ export class SiteDirectory implements GatewayComponent {
   async #runRound(): Promise<void> {
     const { clock } = this.#gateway.ctx
     this.#queued = undefined
-    this.#lastRoundMs = clock.monotonic()
     if (this.#closing.signal.aborted) return
     try {
-      await this.#askForIds()
+      await this.#askForIds(this.#closing.signal)
       this.#failure = undefined
     } catch (error) {
       this.#failure = { reason: messageOf(error), since: this.#failure?.since ?? clock.now() }
@@ -197,12 +210,13 @@ export class SiteDirectory implements GatewayComponent {
     this.#schedule(this.#failure === undefined ? pollMs : retryMs)
   }
 
-  async #askForIds(): Promise<void> {
+  async #askForIds(signal: AbortSignal): Promise<void> {
     const { ctx, config } = this.#gateway
     const peers = config.sites.map((site) => this.#peerOf(site))
     const entries = config.sites.map((site, i) => toEntry(site, peers[i]!, this.isStored))
-    const body = { site: config.site, uid: this.#last?.uid ?? '', entries }
-    const fields = await askControlPlane(ctx, '/sites', { body, signal: this.#closing.signal })
+    const isLast = this.#closing.signal.aborted
+    const body = { site: config.site, uid: this.#last?.uid ?? '', entries, isLast }
+    const fields = await askControlPlane(ctx, '/sites', { body, signal })
     this.isStored = fields !== undefined
     this.#last = this.isStored ? v.parse(SitesResponse, fields) : useNames(config.site, entries)
     const before = JSON.stringify(peers.map(({ answer }) => answer))
@@ -221,45 +235,38 @@ export class SiteDirectory implements GatewayComponent {
     if (this.#last === undefined) return
     for (const site of config.sites) {
       const [peer, open] = [this.#peerOf(site), links.of(site.name)]
-      if (open.length === 0 || peer.isGreeting) continue
+      if (open.length === 0 || peer.greeting !== undefined) continue
       const link = open[ctx.random.below(open.length)]!
-      void runWithContext({}, () => this.#greet(link, peer, this.#last!.uid))
+      const greeting = runWithContext({}, () => this.#greet(link, peer))
+      peer.greeting = greeting.finally(() => (peer.greeting = undefined))
     }
   }
 
-  async #greet(link: SiteLink, peer: Peer, uid: string): Promise<void> {
-    const tryAt = peer.ownTryAt
-    peer.isGreeting = true
+  async #greet(link: SiteLink, peer: Peer): Promise<void> {
     try {
-      const body = encodeGreeting({ uid, tryAt })
-      const response = decodeGreeting(await link.request(greetingRequest, body, greetingTimeoutMs))
-      this.#noteUid(peer, response.uid)
-      if (response.tryAt > 0 && peer.uncheckedTries.size < maxCheckedTries - 1)
-        peer.uncheckedTries.add(response.tryAt)
+      const body = encodeGreeting({ uid: this.#last!.uid, tryAt: peer.theirTryAt })
+      const { uid, tryAt } = decodeGreeting(
+        await link.request(greetingRequest, body, greetingTimeoutMs),
+      )
+      this.#noteUid(peer, uid)
       // This gateway has not made that try, so the coordinator may have lost it.
-      if (response.tryAt > tryAt) {
-        peer.ownTryAt = Math.max(peer.ownTryAt, response.tryAt)
-        this.#scheduleSoon()
-      }
+      if (tryAt > peer.ownTryAt) this.#schedule(peer.hasGreeted ? retryMs : 0)
+      addOwnTry(peer, tryAt)
+      peer.hasGreeted = true
     } catch (error) {
-      if (isSetteeError(error, 'SETTEE_GATEWAY_BAD_MESSAGE')) this.#noteUid(peer, '')
-      else this.#schedule(retryMs)
-    } finally {
-      peer.isGreeting = false
+      if (!isSetteeError(error, 'SETTEE_GATEWAY_BAD_MESSAGE')) return this.#schedule(retryMs)
+      this.#noteUid(peer, '')
+      peer.hasGreeted = true
     }
   }
 
   async #answerGreeting(body: Buffer, link: SiteLink): Promise<Uint8Array> {
-    const { uid, tryAt } = decodeGreeting(body)
-    const site = this.#siteOf(link.site)
-    const peer = site && this.#peerOf(site)
-    if (peer !== undefined) this.#noteUid(peer, uid)
-    // The stored time of that site's last try comes with the id.
-    await this.require(link.site)
-    const response = encodeGreeting({ uid: this.#last!.uid, tryAt: peer!.theirTryAt })
-    if (tryAt > peer!.theirTryAt) this.#scheduleSoon()
-    peer!.theirTryAt = Math.max(peer!.theirTryAt, tryAt)
-    return response
+    const peer = this.#findPeer(link.site)
+    if (peer === undefined) throw gatewayError('SETTEE_GATEWAY_UNAVAILABLE', 'the site is unknown')
+    this.#noteUid(peer, decodeGreeting(body).uid)
+    // The stored time of that site's last try comes with its id.
+    if (peer.answer === undefined) await this.require(link.site)
+    return encodeGreeting({ uid: this.#last!.uid, tryAt: peer.theirTryAt })
   }
 
   #noteUid(peer: Peer, uid: string): void {
@@ -271,6 +278,11 @@ export class SiteDirectory implements GatewayComponent {
   }
 }
 
+function addOwnTry(peer: Peer, at: number): void {
+  if (at > 0 && peer.uncheckedTries.size < maxCheckedTries - 1) peer.uncheckedTries.add(at)
+  peer.ownTryAt = Math.max(peer.ownTryAt, at)
+}
+
 function toEntry(site: SiteConfig, peer: Peer, isStored: boolean): SiteEntry {
   const { uid, theirTryAt, ownTryAt, uncheckedTries, answer } = peer
   const record = isStored ? answer?.known.record : undefined
@@ -278,6 +290,7 @@ function toEntry(site: SiteConfig, peer: Peer, isStored: boolean): SiteEntry {
     name: site.name,
     credentials: [...credentialsOf(site)],
     id: site.id,
+    formerNames: site.formerNames?.slice(),
     uid,
     remembered: record && { id: record.id, names: record.names, firstOwnName: record.firstOwnName },
     theirTryAt,
@@ -287,8 +300,14 @@ function toEntry(site: SiteConfig, peer: Peer, isStored: boolean): SiteEntry {
 
 /** The answer for a control plane that stores no ids. */
 function useNames(firstOwnName: string, entries: readonly SiteEntry[]): SitesResponse {
-  const sites = entries.map(({ name, credentials, id = name }) => ({
-    record: { id, names: [...new Set([id, name])], credentials, uids: [], firstOwnName },
+  const sites = entries.map(({ name, credentials, id = name, formerNames = [] }) => ({
+    record: {
+      id,
+      names: [...new Set([id, ...formerNames, name])],
+      credentials,
+      uids: [],
+      firstOwnName,
+    },
     theirTryAt: 0,
   }))
   return { uid: '', sites, otherIds: [], unknownNames: [] }

@@ -10,8 +10,8 @@ export interface Greeting {
   /** Empty if the site's control plane keeps none. */
   readonly uid: string
   /**
-   * The time of the requester's latest try at the responder's site, or 0. The response has the time
-   * that the responder knew before, by which the requester notices that it has been restored.
+   * The time of the latest try that has come from the receiver's site, or 0. A site whose coordinator
+   * has never had that try has been restored.
    */
   readonly tryAt: number
 }
@@ -20,10 +20,13 @@ export function encodeGreeting(greeting: Greeting): Buffer {
   return Buffer.from(JSON.stringify(greeting))
 }
 
+export function isTryTime(value: unknown): value is number {
+  return typeof value === 'number' && Number.isInteger(value) && value >= 0 && value <= 1e15
+}
+
 /** @throws SETTEE_GATEWAY_BAD_MESSAGE. */
 export function decodeGreeting(bytes: Buffer): Greeting {
   const { uid, tryAt } = decodeObject(bytes, 'the greeting')
-  const isTime = typeof tryAt === 'number' && Number.isInteger(tryAt) && tryAt >= 0 && tryAt <= 1e15
-  if (isTime && typeof uid === 'string' && uidPattern.test(uid)) return { uid, tryAt }
+  if (isTryTime(tryAt) && typeof uid === 'string' && uidPattern.test(uid)) return { uid, tryAt }
   throw badMessage('the greeting is malformed')
 }

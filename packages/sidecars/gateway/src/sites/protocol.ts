@@ -6,6 +6,7 @@ import { nameForms } from '../config/names.ts'
 export const maxSites = 200
 /** A site with more authorities is recognised by the first ones. */
 export const maxCredentials = 16
+export const maxFormerNames = 16
 export const maxCheckedTries = 8
 export const uidPattern: RegExp = /^[\w-]{0,64}$/
 
@@ -38,6 +39,7 @@ export const SiteEntry = v.object({
   credentials: v.pipe(v.array(credential), v.minLength(1), v.maxLength(maxCredentials)),
   /** Set if the file states it. */
   id: v.optional(name),
+  formerNames: v.optional(v.pipe(v.array(name), v.maxLength(maxFormerNames))),
   /** Absent until the other site has stated it; empty if that site has none. */
   uid: v.optional(uid),
   /** The gateway's last answer, which a restored control plane may have lost. */
@@ -54,6 +56,8 @@ export const SitesRequest = v.object({
   /** From the gateway's last answer; empty before the first one. */
   uid,
   entries: v.pipe(v.array(SiteEntry), v.maxLength(maxSites)),
+  /** Whether the gateway is stopping, and so cannot repeat the times of tries. */
+  isLast: v.optional(v.boolean(), false),
 })
 export type SitesRequest = ShownBy<typeof SitesRequest>
 

@@ -101,6 +101,7 @@ function addEntry(
   const names = unite(
     before?.names,
     remembered?.names,
+    entry.formerNames,
     entry.id === undefined ? [] : [id],
     merged.flatMap((one) => one.names),
     [name],

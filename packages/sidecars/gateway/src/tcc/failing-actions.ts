@@ -67,7 +67,9 @@ export class FailingActions {
     const subject = `${count} TCC actions ${isIncoming ? 'of' : 'at'} the site "${site}" cannot be confirmed or cancelled, such as ${key} of "${action}"`
     const remedy = {
       Withdrawn: `it is not exported; ${isIncoming ? 'list' : 'ask that site to list'} it under "tcc" again until they have ended`,
-      Misplaced: `it was tried when one of the sites had another name; ${isIncoming ? 'set' : 'upgrade the gateways of that site, or set'} "id" in the entry of the renamed site to its former name`,
+      Misplaced: isIncoming
+        ? 'it was tried under the name of another site; if this site had that name, which the log shows, add it to "formerNames" in its entry'
+        : 'its site is not in the file, or does not accept a former name of this site; list that site, or ask it to upgrade its gateways or to set "formerNames"',
       Failing: `it fails with ${code}; check ${isIncoming ? 'its provider' : 'the link and that site'}`,
     }[causeOf(code)]
     return {

@@ -135,7 +135,11 @@ export class FarActions {
 
   #checkName(site: string, name: string): void {
     if (this.#directory.mayUseName(site, name)) return
-    const message = `site "${this.#gateway.config.site}" does not know "${site}" by the name of the try`
+    const { ctx, config } = this.#gateway
+    ctx.log.warn(
+      `site "${site}" wants to end an action of "${name}", which is not one of its names`,
+    )
+    const message = `site "${config.site}" does not know "${site}" by the name of the try`
     throw gatewayError(misplaced, message)
   }
 

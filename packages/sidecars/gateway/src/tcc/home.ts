@@ -79,13 +79,15 @@ export class HomeActions {
     const context = { xid, ...(span && { span }) }
     const options = { reportsPhaseOne: true, lane: site, summary: `${service}.${method}` }
     const { branchId } = await runWithContext(context, () => resource.join(action, options))
-    this.#directory.noteTry(site, instantOf(Number(branchId)))
+    const at = instantOf(Number(branchId))
+    this.#directory.noteOwnTry(site, at)
     const own = { branchId, action }
     const attempts = action.callId ? await listAttemptsUntil(this.#gateway.ctx, xid, own) : [own]
     const first = attempts[0]!
     if (attempts.length > 1) await this.#checkPlaces(first.action, action)
     return {
       key: deriveKey(xid, first.branchId, first.action.salt),
+      at,
       isRepeat: attempts.length > 1,
       reportSuccess: () => runWithContext(context, () => report(resource.tx, xid, attempts)),
     }
@@ -99,8 +101,7 @@ export class HomeActions {
   async #createAction(call: OutgoingTry): Promise<StoredAction> {
     const { site, service, method, caller, id } = call
     const { config } = this.#gateway
-    // The name must be stored before a branch uses it, so that it is still served after a rename.
-    await this.#directory.require(site)
+    await this.#directory.prepareTry(site)
     const entry = config.sites.find(({ name }) => name === site)
     if (entry === undefined || config !== this.#gateway.config) {
       const message = 'the configuration has changed; the call was not executed'

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { DatabaseSync } from 'node:sqlite'
 import { test } from 'node:test'
 import { openAccess, runWithContext, type Access, type Caller } from '@settee/kit'
-import { actionKeyHeader } from '../types.ts'
+import { actionFlagsHeader, actionKeyHeader } from '../types.ts'
 import { deriveKey, scopeKey } from './keys.ts'
 import { pendingActionDdl } from './pending-table.ts'
 import { gatewayTcc } from './provider.ts'
@@ -96,4 +96,33 @@ test('a key must be well-formed, and come from a proxy for its site once the rul
   await assert.rejects(tryAs('order@mall', 'proxy'), refused)
   assert.deepEqual(steps, [])
   assert.deepEqual(await tryAs('order@shop', 'proxy'), { held: 1n })
+})
+
+test('a retry gets the first result, and another request under the same id is refused', async () => {
+  const { charge, steps } = provide()
+  const retry = { attachments: { ...call.attachments, [actionFlagsHeader]: 'repeat' } }
+  const note = new Map([[new Date(5), undefined]])
+  await charge.try({ cents: 1n, note }, call)
+  assert.deepEqual(await charge.try({ cents: 1n, note }, retry), { held: 1n })
+  await assert.rejects(charge.try({ cents: 2n, note }, retry), {
+    code: 'SETTEE_GATEWAY_ACTION_REFUSED',
+  })
+  assert.equal(steps.length, 1)
+})
+
+test('a cancel under a guessed name reports the name of its try, and is no empty rollback', async () => {
+  const { charge, countPending } = provide({ ...openAccess, hasProxies: true })
+  const caller = (name: string) =>
+    ({ caller: { name, verifiedBy: 'proxy', credential: '' } }) as const
+  await runWithContext(caller('order@shop'), () => charge.try({ cents: 1n }, call))
+  const cancel = (text: string, flags: string) =>
+    runWithContext(caller('order@store'), () =>
+      charge.cancel(text, { attachments: { [actionKeyHeader]: text, [actionFlagsHeader]: flags } }),
+    )
+  await assert.rejects(cancel(key.replace('shop', 'store'), 'search'), {
+    code: 'SETTEE_GATEWAY_ACTION_MISPLACED',
+    message: /"shop"/,
+  })
+  await cancel(key, 'search,renamed')
+  assert.equal(countPending(), 0)
 })

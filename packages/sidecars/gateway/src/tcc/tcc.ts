@@ -9,6 +9,7 @@
 import type { IncomingTry, TccCalls } from '../calls/tcc-hooks.ts'
 import { gatewayError } from '../errors.ts'
 import type { SiteDirectory } from '../sites/directory.ts'
+import { isTryTime } from '../sites/greeting.ts'
 import type { GatewayComponent, GatewayContext } from '../types.ts'
 import { FarActions } from './far.ts'
 import { HomeActions } from './home.ts'
@@ -24,7 +25,14 @@ export function createTcc(
   const far = new FarActions(gateway, directory)
   for (const name of [phaseTwoHandler, renamedHandler])
     gateway.links.handle(name, (body, link) => far.end(body, link.site))
-  calls.useTcc({ onOutgoingTry: (call) => home.register(call), onIncomingTry: readProviderKey })
+  calls.useTcc({
+    onOutgoingTry: (call) => home.register(call),
+    onIncomingTry(call) {
+      const at = Number(call.at)
+      if (isTryTime(at)) directory.noteTheirTry(call.site, at)
+      return readProviderKey(call)
+    },
+  })
   return {
     // Both sides read the configuration for each request.
     configure: async () => {},

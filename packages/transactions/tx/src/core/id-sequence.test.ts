@@ -37,3 +37,12 @@ it('no id by the clock comes so near to 2^53 that counting on would leave the sa
   const ids = new IdSequence(0)
   assert.equal(ids.next(instantOf(2 ** 53 - 2 ** 45)), 1)
 })
+
+it('only the instants between the recovered ids and the new ones count as skipped', () => {
+  const start = 1_800_000_000_000
+  const ids = new IdSequence(new IdSequence(0).next(start))
+  const listSkipped = () => [0, 1, 9, 10, 11].filter((ms) => ids.hasSkipped(start + ms))
+  assert.deepEqual(listSkipped(), [1, 9, 10, 11])
+  for (const ms of [10, 20]) ids.next(start + ms)
+  assert.deepEqual(listSkipped(), [1, 9])
+})

@@ -1,0 +1,64 @@
+/** A name that passes from one site to another. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { TestSite } from '@settee/gateway/internal/testing'
+import { until } from '@settee/test-support/until'
+import { NetworkSite, SiteNetwork } from '../support/site-network.ts'
+import { startSinglePlane } from '../support/site-planes.ts'
+
+test('a new site with the name of a removed one gets none of its work, which ends when it returns', async () => {
+  await using stack = new AsyncDisposableStack()
+  const start = async (label: string) => {
+    const site = new NetworkSite(stack, label, await startSinglePlane(stack))
+    await site.startApplication(stack)
+    return site
+  }
+  const [shop, bank, fund] = [await start('shop'), await start('bank'), await start('fund')]
+  const network = new SiteNetwork([shop, bank], [[shop, bank]])
+  stack.defer(() =>
+    Promise.all([shop, bank, fund].map(async (one) => one.running?.app.stop())).then(() => {}),
+  )
+  await network.restart(shop, bank)
+  const xid = await shop.begin()
+  await shop.reserve(bank, xid, 'order')
+  await shop.send('first')
+  await until(async () => (await bank.received(shop)).length === 1)
+  await bank.running!.app.stop()
+
+  fund.name = 'bank'
+  fund.holder = new TestSite(stack, 'bank')
+  Object.assign(network, { sites: [shop, fund], routes: [[shop, fund]] })
+  await network.restart(fund)
+  await shop.send('second')
+  await shop.end(xid, 'rollback')
+  const expected = ['gatewaySiteAmbiguous bank', 'importedActionMisplaced bank']
+  await until(
+    async () =>
+      (await shop.stateOf(xid)) && expected.every((one) => shop.incidents().includes(one)),
+    { intervalMs: 50 },
+  )
+  await until(async () => (await fund.received(shop)).length === 2)
+  assert.deepEqual([await shop.stateOf(xid), bank.stepsOf('order')], ['retrying', 'try'])
+
+  // It returns with another name and other certificates, so the operator states its id.
+  Object.assign(bank, {
+    name: 'old-bank',
+    holder: new TestSite(stack, 'old-bank'),
+    entry: { id: 'bank' },
+  })
+  Object.assign(network, {
+    sites: [shop, bank, fund],
+    routes: [
+      [shop, bank],
+      [shop, fund],
+    ],
+  })
+  await network.restart(bank)
+  await until(async () => (await shop.stateOf(xid)) === 'rolledBack', { intervalMs: 50 })
+  assert.equal(bank.stepsOf('order'), 'try cancel')
+  await until(async () => (await bank.received(shop)).length >= 2)
+  assert.deepEqual(
+    (await bank.received(shop)).map(({ id }) => id),
+    ['first@shop', 'second@shop'],
+  )
+})
