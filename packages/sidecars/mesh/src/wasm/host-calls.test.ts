@@ -70,7 +70,8 @@ test('a tick that traps fails the request that it has selected last, and release
 test('an instance whose ticks keep trapping is replaced', async (t) => {
   const { send, accept, clock, runtime } = await start(t, {
     configure: `${must('set_tick_period_milliseconds #10')} #1`,
-    request_headers: '(global.set $count (i32.or (global.get $count) (local.get 0))) #1',
+    request_headers:
+      '(if (i32.eqz (global.get $count)) (then (global.set $count (local.get 0)))) #1',
     tick: `(if (global.get $count) (then ${must('set_effective_context (global.get $count)')}
       ${must('continue_stream #0')} (global.set $count #0))) #0`,
   })
