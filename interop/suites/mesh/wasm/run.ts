@@ -94,7 +94,12 @@ async function startSidecar(stack: AsyncDisposableStack, module: string, ports: 
   const main = {
     address: '127.0.0.1:0',
     protocols: ['http', 'grpc'],
-    filters: filterNames.map((configuration) => ({ module, configuration, upstreams: 'auth' })),
+    filters: filterNames.map((configuration) => ({
+      module,
+      configuration,
+      upstreams: 'auth',
+      pathAsSent: true,
+    })),
     routes: [
       { name: 'others', path: { prefix: '/other' }, to: 'other' },
       { name: 'rest', to: 'shop' },

@@ -29,6 +29,7 @@ export function readFilter(
     vmConfiguration: keys.vmConfiguration.text(''),
     rootId: keys.rootId.text(''),
     requestHeadersOnly: keys.requestHeadersOnly.boolean(false),
+    pathAsSent: keys.pathAsSent.boolean(false),
     maxMemoryBytes: keys.maxMemoryBytes.sizeBytes(2 ** 16, 2 ** 31, defaults.maxMemoryBytes),
     maxBodyBytes: keys.maxBodyBytes.sizeBytes(1024, 2 ** 30, defaults.maxBodyBytes),
     upstreams: keys.upstreams.list().map((one) => {

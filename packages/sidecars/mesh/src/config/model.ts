@@ -122,6 +122,8 @@ export interface WasmFilterConfig {
   readonly rootId: string
   /** The operator's statement that the filter needs neither bodies nor responses. */
   readonly requestHeadersOnly: boolean
+  /** Whether `:path` is spelt as the client has sent it, instead of as routes read it. */
+  readonly pathAsSent?: boolean
   readonly maxMemoryBytes: number
   /** How much of one body the filter may buffer. */
   readonly maxBodyBytes: number
@@ -134,6 +136,7 @@ export const wasmFilterDefaults: WasmFilterConfig = {
   vmConfiguration: '',
   rootId: '',
   requestHeadersOnly: false,
+  pathAsSent: false,
   maxMemoryBytes: 64 * 2 ** 20,
   maxBodyBytes: 2 ** 20,
   upstreams: [],

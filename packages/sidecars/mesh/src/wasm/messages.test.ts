@@ -21,7 +21,7 @@ const trailerFilter = {
   response_trailers: `${read(3, 'grpc-status')} ${write(3, 'copy', result)} #0`,
 }
 
-test('a filter sees the path as it was sent, and what it has not touched is forwarded so', async (t) => {
+test('what a filter has not touched in a path is forwarded as it was sent', async (t) => {
   const append = `(i32.store (i32.add #4096 (i32.load #4)) #${Buffer.from('&z-1').readInt32LE()})`
   const longer = '#4096 (i32.add (i32.load #4) #4)'
   const callbacks = {
@@ -33,6 +33,22 @@ test('a filter sees the path as it was sent, and what it has not touched is forw
     assert.equal((await http1.accept()).head.split(' ')[1], `${path}&z-1`)
     http2.open({ ':path': path }).end()
     assert.equal((await http2.server.accept()).headers[':path'], `${path}&z-1`)
+  }
+})
+
+test('a filter sees the path that routes see, or with pathAsSent its spelling', async (t) => {
+  const callbacks = { request_headers: `${read(0, ':path')} ${write(0, 'seen', result)} #0` }
+  const sent = '//%61dmin%2Fx?a'
+  for (const [pathAsSent, seen] of [
+    [false, '/admin/x?a'],
+    [true, sent],
+  ] as const) {
+    const http1 = await start(t, callbacks, {}, { pathAsSent })
+    http1.send(ask(`GET ${sent}`))
+    assert.ok((await http1.accept()).head.includes(`seen: ${seen}\r\n`))
+    const http2 = await startHttp2(t, callbacks, { pathAsSent })
+    http2.open({ ':path': sent }).end()
+    assert.equal((await http2.server.accept()).headers['seen'], seen)
   }
 })
 

@@ -1,6 +1,7 @@
 /** The headers of a request in any protocol, in the form of HTTP/2 that proxy-wasm filters expect. */
 import { HeaderList, type HeaderPair } from '@settee/wasm/internal/host'
 import { quote } from '../core/failure.ts'
+import { applyTargetEdit, readTargetLeniently } from '../core/path-edit.ts'
 import type { RequestHead } from '../core/request.ts'
 import type { Exchange } from '../proxy/exchange.ts'
 import { joinValues } from './header-lists.ts'
@@ -10,11 +11,16 @@ const toBytes = (text: string): string => Buffer.from(text).toString('latin1')
 const toText = (bytes: string): string => Buffer.from(bytes, 'latin1').toString()
 const isFramed = ({ protocol }: Exchange): boolean => protocol === 'bolt' || protocol === 'dubbo'
 
-function readPairs(request: Exchange, head: RequestHead): HeaderPair[] {
+function readPath(request: Exchange, pathAsSent: boolean): string {
+  if (isFramed(request)) return `/${request.service}/${request.method}`
+  return pathAsSent ? request.readTarget!() : readTargetLeniently(request.readTarget!())
+}
+
+function readPairs(request: Exchange, head: RequestHead, pathAsSent: boolean): HeaderPair[] {
   const isFrame = isFramed(request)
   const values = new Map([
     [':authority', isFrame ? '' : (request.header('host') ?? '')],
-    [':path', isFrame ? `/${request.service}/${request.method}` : request.readTarget!()],
+    [':path', readPath(request, pathAsSent)],
     [':method', isFrame ? 'POST' : (request.header(':method') ?? request.method)],
     [':scheme', request.source.tls === undefined ? 'http' : 'https'],
   ])
@@ -41,10 +47,12 @@ export class RequestHeaders extends HeaderList {
   readonly hasBody: boolean
   readonly isRpc: boolean
   readonly #request: Exchange
+  readonly #pathAsSent: boolean
   #applied: readonly HeaderPair[]
 
-  constructor(request: Exchange, head: RequestHead = request.describeHead!()) {
-    super(readPairs(request, head))
+  constructor(request: Exchange, pathAsSent = false, head: RequestHead = request.describeHead!()) {
+    super(readPairs(request, head, pathAsSent))
+    this.#pathAsSent = pathAsSent
     this.hasBody = head.hasBody
     this.isRpc = isFramed(request) || request.service !== ''
     this.#request = request
@@ -61,9 +69,18 @@ export class RequestHeaders extends HeaderList {
       if (before.get(name) !== after.get(name)) this.#write(name, after.get(name) ?? null)
   }
 
+  #writePath(edited: string): void {
+    const sent = this.#request.readTarget!()
+    const target = this.#pathAsSent ? edited : applyTargetEdit(sent, edited)
+    if (target !== undefined) return this.#request.setTarget!(target)
+    throw new Error(
+      `changing ${quote(sent)} to ${quote(edited)} may name another resource; set pathAsSent for a filter that edits such paths`,
+    )
+  }
+
   #write(name: string, value: string | null): void {
     const request = this.#request
-    if (name === ':path' && request.setTarget !== undefined) return request.setTarget(value ?? '')
+    if (name === ':path' && request.setTarget !== undefined) return this.#writePath(value ?? '')
     if (!isFramed(request)) return request.setHeader(name === ':authority' ? 'host' : name, value)
     if (name.startsWith(':')) throw new Error(`${quote(name)} is fixed in ${request.protocol}`)
     const text = toText(name)

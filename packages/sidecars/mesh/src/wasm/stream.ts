@@ -35,7 +35,8 @@ export class FilterStream extends HostContext {
     this.filter = filter
     this.instance = instance
     this.request = request
-    this.headers[mapTypes.requestHeaders] = this.requestHeaders = new RequestHeaders(request)
+    this.requestHeaders = new RequestHeaders(request, filter.config.pathAsSent)
+    this.headers[mapTypes.requestHeaders] = this.requestHeaders
     if (filter.seesAll) this.headers[mapTypes.requestTrailers] = new HeaderList()
     this.record = recordOf(request)
     readConnectionProperties(request.source)

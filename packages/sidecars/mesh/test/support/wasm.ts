@@ -41,9 +41,10 @@ export async function start(
   t: TestContext,
   callbacks: Callbacks | Callbacks[],
   options: Parameters<typeof startSidecar>[2] = {},
+  wasm: Partial<WasmFilterConfig> = {},
 ) {
   const [server, clock] = [await startManualServer(t), createManualClock()]
-  const config = describe(t, callbacks, server.port)
+  const config = describe(t, callbacks, server.port, wasm)
   const { sidecar, port } = await startSidecar(t, config, { clock, ...options })
   const send = (data: string) => dial(t, port, data)
   /** Returns the next connection, and the head that has arrived on it. */
@@ -54,9 +55,13 @@ export async function start(
   return { server, clock, sidecar, port, config, send, accept, runtime: sidecar.proxy.runtime }
 }
 
-export async function startHttp2(t: TestContext, callbacks: Callbacks | Callbacks[]) {
+export async function startHttp2(
+  t: TestContext,
+  callbacks: Callbacks | Callbacks[],
+  wasm: Partial<WasmFilterConfig> = {},
+) {
   const server = await startManualHttp2(t)
-  const config = describe(t, callbacks, server.port, { protocols: ['http2'] })
+  const config = describe(t, callbacks, server.port, { ...wasm, protocols: ['http2'] })
   const { sidecar, port } = await startSidecar(t, config)
   return { server, sidecar, ...dialHttp2(t, port) }
 }
