@@ -58,6 +58,7 @@ export class Request {
     this.upgrade = readOffer(head)
   }
 
+  /** @deprecated Use `upgrade`. A released type reaches this member. */
   get isWebSocket(): boolean {
     return this.upgrade?.toLowerCase() === 'websocket'
   }

@@ -170,18 +170,18 @@ function generateResponse(
   const body = status!.startsWith('204')
     ? { lines: dice.pick([[], ['Content-Length: 0']]), text: '' }
     : generateBody(dice, framing, isIrregular)
-  const saysClose = mayEnd && dice.chance(0.2)
-  if (saysClose) lines.push('Connection: close')
+  const announcesClose = mayEnd && dice.chance(0.2)
+  if (announcesClose) lines.push('Connection: close')
   if (dice.chance(0.2)) lines.push(...dice.pick(hopByHop))
   if (isIrregular) lines.push(dice.pick(['Folded: a\r\n\t b\r\n c', 'Spaced : a', 'Plain: a']))
   const fields = dice.shuffle([...lines, ...body.lines, ...generateFields(dice, 5)])
-  const version = framing !== 'chunks' && saysClose && dice.chance(0.5) ? '1.0' : '1.1'
+  const version = framing !== 'chunks' && announcesClose && dice.chance(0.5) ? '1.0' : '1.1'
   const lineEnd = isIrregular && dice.chance(0.5) ? '\n' : '\r\n'
   const head = [`HTTP/${version} ${status}`, ...fields, '', ''].join(lineEnd)
   const text = isEmpty ? '' : framing === 'none' ? generateText(dice) : body.text
   return {
     response: { head, body: text, pauses: generatePauses(dice, head) },
-    closes: saysClose || (framing === 'none' && !isEmpty),
+    closes: announcesClose || (framing === 'none' && !isEmpty),
   }
 }
 
