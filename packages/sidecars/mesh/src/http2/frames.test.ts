@@ -105,6 +105,18 @@ test('an upload that is reset after an early response does not look complete', a
   assert.deepEqual([server.received.hasEnded, server.abort], [false, constants.NGHTTP2_CANCEL])
 })
 
+test('a gRPC request may have trailers, also empty, repeated and never-indexed ones', async (t) => {
+  const { ends, peer, open } = await start(t)
+  const secret = (value: string) => ({ name: 'x-secret', value, isNeverIndexed: true })
+  for (const trailers of [[], [secret('a'), secret('b')]]) {
+    const { client, server } = await open({ 'content-type': 'application/grpc' })
+    client.sendFields(trailers, { endsStream: true })
+    peer.flush()
+    await ends.until(() => server.received.hasEnded || server.isClosed)
+    assert.deepEqual([server.received.hasEnded, server.received.trailers ?? []], [true, trailers])
+  }
+})
+
 test('the empty DATA frames of a server do not use up its connection', async (t) => {
   const { ends, open } = await start(t)
   const { client, server } = await open()
