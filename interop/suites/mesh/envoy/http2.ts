@@ -84,6 +84,10 @@ export const http2Differences: readonly Difference[] = [
     ),
   },
   {
+    subject: 'Many headers',
+    avoid: changeFields((all) => all.filter(({ name }) => !/^x-\d+$/.test(name))),
+  },
+  {
     subject: 'Empty DATA frames',
     avoid: changeActions((one) =>
       one.type === 'data' && !one.bytes.length && !one.endsStream ? [] : [one],

@@ -19,7 +19,6 @@ const http1Options = {
     ),
   },
 }
-const commonOptions = { max_headers_count: 1000 }
 const http2Options = { allow_connect: true }
 
 function describeEnvoy({ port, protocol }: Target): object {
@@ -29,7 +28,6 @@ function describeEnvoy({ port, protocol }: Target): object {
       : { http_protocol_options: http1Options }
   const options = extension('upstreams.http.v3.HttpProtocolOptions', {
     explicit_http_config: explicit,
-    common_http_protocol_options: commonOptions,
   })
   const cluster = {
     ...describeCluster('app', port),
@@ -61,7 +59,6 @@ function describeManager(): object {
     proxy_100_continue: true,
     upgrade_configs: upgrades.map((type) => ({ upgrade_type: type })),
     max_request_headers_kb: 64,
-    common_http_protocol_options: commonOptions,
     http_protocol_options: {
       ...http1Options,
       accept_http_10: true,

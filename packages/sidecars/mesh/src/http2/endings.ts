@@ -1,7 +1,6 @@
 /** The ways to end a stream that `node:http2` does not offer directly. */
 import { constants, type Http2Stream, type IncomingHttpHeaders } from 'node:http2'
 import { addAbortSignal } from 'node:stream'
-import { ignore } from './streams.ts'
 
 const abortedSignal = AbortSignal.abort()
 const noBytes = Buffer.alloc(0)
@@ -17,7 +16,8 @@ export function cancelStream(stream: Http2Stream): void {
 /** Like {@link cancelStream}, with any code but NO_ERROR. */
 export function resetStream(stream: Http2Stream, code: number): void {
   if (code === constants.NGHTTP2_CANCEL || stream.closed) return cancelStream(stream)
-  stream._final = ignore
+  // `close` calls it, which could send END_STREAM before the reset.
+  stream.end = () => stream
   stream.close(code)
   stream.destroy()
 }
