@@ -28,6 +28,8 @@ const credentials = { name: 'admin', password: adminPassword }
 const serviceRoutes = new Set([
   'GET /system/overview',
   'GET /access/policy',
+  'POST /gateway/sites',
+  'GET /gateway/attempts',
   'GET /sharding/rules/x',
   'GET /discovery/services',
   'GET /discovery/services/x',
@@ -61,6 +63,7 @@ test('every method refuses lower roles, also as a stream, and accepts its requir
   for (const path of ['mq/topics/x/messages', 'tx/orphans', 'tx/transactions/x']) {
     assert.equal(await viewer.status(`v1/${path}`), 403)
   }
+  assert.equal(await viewer.status('v1/gateway/sites', {}), 403)
   assert.equal(await operator.status('v1/backup/file', {}), 403)
   assert.equal((await ask(url, '/metrics', { headers: service.headers })).status, 200)
   assert.equal((await ask(url, '/metrics')).status, 401)

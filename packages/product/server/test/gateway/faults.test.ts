@@ -1,9 +1,10 @@
 // covers: gateway
-/** A few faults between sites. The long test has more seeds and steps. */
+/** A few faults between sites, among them a rename, a swap and two restores. The long test has more. */
 import { test } from 'node:test'
 import { runFaults } from '../support/site-faults.ts'
 
-for (const seed of [1, 3]) {
-  test(`pending work survives the first faults of seed ${seed}`, () =>
-    runFaults({ seed, stepCount: 3 }, 'npm run test:system -- gateway/faults'))
+for (const seed of [5, 6]) {
+  test(`pending work survives the first faults of seed ${seed}`, async (t) => {
+    t.diagnostic(await runFaults({ seed, stepCount: 2 }, 'npm run test:system -- gateway/faults'))
+  })
 }

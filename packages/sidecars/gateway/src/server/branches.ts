@@ -23,7 +23,11 @@ export function listAttempts(ctx: AppContext, xid: string, callId: string): Atte
       resourceId.startsWith(resourcePrefix) && parseAction(applicationData)?.callId === callId,
   )
   return {
-    branches: attempts.map(({ branchId, applicationData }) => ({ branchId, applicationData })),
+    branches: attempts.map(({ branchId, applicationData }) => ({
+      branchId,
+      // The rest has the caller's trace, whose baggage may be business data.
+      applicationData: JSON.stringify({ actionContext: parseAction(applicationData) }),
+    })),
   }
 }
 

@@ -3,7 +3,13 @@
  * of a site agree, and a backup holds them together with the branches and positions that use them.
  */
 import type { Incident } from '@settee/boot/internal'
-import { isSetteeError, messageOf, runWithContext, type Timer } from '@settee/kit/internal'
+import {
+  backoffMs,
+  isSetteeError,
+  messageOf,
+  runWithContext,
+  type Timer,
+} from '@settee/kit/internal'
 import * as v from 'valibot'
 import type { SiteConfig } from '../config/model.ts'
 import { gatewayError } from '../errors.ts'
@@ -33,6 +39,7 @@ interface Peer {
 
 const pollMs = 5000
 const retryMs = 500
+const backoff = { minMs: 200, maxMs: 3000 }
 const greetingTimeoutMs = 2000
 const lastRoundTimeoutMs = 1000
 
@@ -48,6 +55,7 @@ export class SiteDirectory implements GatewayComponent {
   #last: SitesResponse | undefined
   #failure: { readonly reason: string; readonly since: number } | undefined
   #running: Promise<void> = Promise.resolve()
+  #failureCount = 0
   #queued: Promise<void> | undefined
   #timer: { readonly timer: Timer; readonly dueMs: number } | undefined
 
@@ -196,18 +204,21 @@ export class SiteDirectory implements GatewayComponent {
   }
 
   async #runRound(): Promise<void> {
-    const { clock } = this.#gateway.ctx
+    const { clock, random } = this.#gateway.ctx
     this.#queued = undefined
     if (this.#closing.signal.aborted) return
     try {
       await this.#askForIds(this.#closing.signal)
       this.#failure = undefined
+      this.#failureCount = 0
     } catch (error) {
       this.#failure = { reason: messageOf(error), since: this.#failure?.since ?? clock.now() }
     }
     if (this.#closing.signal.aborted) return
     this.#greetAll()
-    this.#schedule(this.#failure === undefined ? pollMs : retryMs)
+    this.#schedule(
+      this.#failure === undefined ? pollMs : backoffMs(++this.#failureCount, backoff, random),
+    )
   }
 
   async #askForIds(signal: AbortSignal): Promise<void> {
