@@ -6,10 +6,12 @@
  * With words, only the files whose path contains one of them run. A word that matches no unit or
  * smoke test selects system tests.
  *
- * `--processes N` runs N test processes at a time; the default is one per core, at most 8.
+ * `--processes N` runs N test processes at a time; the default is one per core, at most 8, and one
+ * more for system and integration tests, which often wait for a timer or another process.
  * `--record` stores the durations of this run, by which later runs start the longest files first.
  */
 import './answer-help.ts'
+import { readFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
@@ -31,8 +33,9 @@ const { values: flags, positionals: words } = parseArgs({
   allowPositionals: true,
 })
 
+const spareProcesses = ['system', 'integration'].includes(flags.tier) ? 1 : 0
 const processLimit = Number(
-  flags.processes ?? Math.min(availableParallelism(), maxDefaultProcesses),
+  flags.processes ?? Math.min(availableParallelism(), maxDefaultProcesses) + spareProcesses,
 )
 if (!Number.isInteger(processLimit) || processLimit < 1) {
   refuse(`--processes must be a whole number from 1 on, not "${flags.processes}"`)
@@ -53,7 +56,9 @@ const { ServerProvider } = await import('@settee/databases/shared')
 const databases = new ServerProvider()
 const ended: FileResult[] = []
 try {
-  await runJobs(planJobs(files, readDurations()))
+  await runJobs(
+    planJobs(files, readDurations(), (file) => readFileSync(join(rootDirectory, file), 'utf8')),
+  )
   await databases.stop()
   if (flags.record) recordDurations(ended, allFiles)
   process.exitCode = summarize(ended)

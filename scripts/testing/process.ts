@@ -3,16 +3,20 @@
  *
  * The runner of `node --test` is not used: without isolation, it lets a file that throws while
  * loading pass, and it runs a file's top-level hooks around the tests of all other files. A suite
- * avoids both.
+ * avoids both. A file loads when the one before it has ended, because loading starts its fixtures.
  */
+import { once } from 'node:events'
 import { suite } from 'node:test'
 import { pathToFileURL } from 'node:url'
 import { importSources } from './import-sources.ts'
+import { files, send } from './reporter.ts'
 
 // The runner has ended, so this process and its children are no longer needed.
 process.once('disconnect', () => process.exit(1))
 process.channel?.unref()
 
 for (const file of process.argv.slice(2)) {
+  await send({ type: 'start', file })
   suite(file, () => importSources(pathToFileURL(file).href))
+  await once(files, 'end')
 }

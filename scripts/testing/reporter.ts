@@ -4,6 +4,7 @@
  * A test whose subtests failed is neither passed nor failed: its subtests are counted. A suite
  * counts only when it failed by itself, in a hook or while its file loaded.
  */
+import { EventEmitter } from 'node:events'
 import type { EventData } from 'node:test'
 import type { TestEvent } from 'node:test/reporters'
 import { inspect } from 'node:util'
@@ -27,6 +28,9 @@ const stopCode = 'SETTEE_DATABASE_NOT_STARTED'
 /** The time after the last file until the process reports what keeps it alive, in ms. */
 const lingerMs = 4000
 
+/** Emits `end` when a file has ended, with its hooks, and that has been reported. */
+export const files: EventEmitter<{ end: [] }> = new EventEmitter()
+
 export default async function* reporter(source: AsyncIterable<TestEvent>): AsyncGenerator<never> {
   const paths = new Map<number, string>()
   for await (const event of source) {
@@ -36,8 +40,7 @@ export default async function* reporter(source: AsyncIterable<TestEvent>): Async
       paths.set(testId, parent === undefined ? name : `${parent} > ${name}`)
     } else if (event.type === 'test:dequeue') {
       const { nesting, name, testId } = event.data
-      if (nesting === 0) await send({ type: 'start', file: name })
-      else await send({ type: 'begin', path: paths.get(testId) ?? name })
+      if (nesting > 0) await send({ type: 'begin', path: paths.get(testId) ?? name })
     } else if (event.type === 'test:pass' || event.type === 'test:fail') {
       const path = paths.get(event.data.testId) ?? event.data.name
       const message = event.type === 'test:pass' ? passOf(event.data) : failOf(event.data, path)
@@ -68,13 +71,14 @@ function failOf(data: EventData.TestFail, path: string): TestMessage | undefined
 
 async function endFile(data: EventData.TestPass | EventData.TestFail): Promise<void> {
   await send({ type: 'end', file: data.name, durationMs: data.details.duration_ms })
+  files.emit('end')
   setTimeout(() => {
     void send({ type: 'open', resources: process.getActiveResourcesInfo() })
   }, lingerMs).unref()
 }
 
 /** Resolves when the message has left, because the process may end right after its last test. */
-function send(message: TestMessage): Promise<void> {
+export function send(message: TestMessage): Promise<void> {
   return new Promise((resolve) => {
     process.send!(message, undefined, undefined, () => resolve())
   })

@@ -2,13 +2,13 @@
  * Divides test files into jobs, one process each, and orders the jobs longest first, so that no
  * core is idle at the end of a run.
  *
- * The expected durations are in `durations.json`, which `--record` rewrites. They decide only the
- * order: a missing or outdated entry can make a run longer, and never changes its result.
+ * The expected durations are in `durations.json`, which `--record` rewrites. A missing or outdated
+ * entry can make a run longer.
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { FileResult } from './test-run.ts'
-import { sharedProcessOf, type SharedProcess } from './tiers.ts'
+import { sharedProcessOf } from './tiers.ts'
 
 /** Seconds by file. */
 export type Durations = Readonly<Record<string, number>>
@@ -19,30 +19,35 @@ const durationsFile = join(import.meta.dirname, 'durations.json')
 const minRecordedSeconds = 2
 
 /** The assumed duration of a file that is not recorded, in seconds. */
-const defaultSeconds = { unit: 0.2, other: minRecordedSeconds } as const
+const defaultSeconds = { unit: 0.2, other: 1 } as const
 
 /**
  * The length in seconds after which a shared process gets no further file. Shorter jobs repeat
  * their set-up more often, and longer ones leave a core idle at the end.
  */
-const sharedJobSeconds: Readonly<Record<SharedProcess, number>> = {
-  unit: 20,
-  browser: 120,
-  install: 600,
-}
+const sharedJobSeconds: Readonly<Record<string, number>> = { unit: 20, browser: 90, install: 600 }
+const packageJobSeconds = 60
 
 interface Job {
   readonly files: string[]
   seconds: number
 }
 
-export function planJobs(files: readonly string[], durations: Durations): string[][] {
+export function planJobs(
+  files: readonly string[],
+  durations: Durations,
+  readText: (file: string) => string,
+): string[][] {
   const jobs: Job[] = []
-  const open = new Map<SharedProcess | undefined, Job>()
+  const open = new Map<string | undefined, Job>()
   for (const file of files) {
-    const kind = sharedProcessOf(file)
+    const kind = sharedProcessOf(file, readText(file))
     let job = open.get(kind)
-    if (kind === undefined || job === undefined || job.seconds >= sharedJobSeconds[kind]) {
+    if (
+      kind === undefined ||
+      job === undefined ||
+      job.seconds >= (sharedJobSeconds[kind] ?? packageJobSeconds)
+    ) {
       job = { files: [], seconds: 0 }
       jobs.push(job)
       open.set(kind, job)

@@ -69,6 +69,22 @@ test('a failed hook fails its tests', async () => {
   assert.match(result!.reports.join('\n'), /no hook/)
 })
 
+test('a file loads after the last hook of the file before it, also if that hook fails', async () => {
+  const results = await runSources(
+    `import { after } from 'node:test'
+     test('a', () => {})
+     after(() => { globalThis.hasEnded = true; throw new Error('boom') })`,
+    `if (!globalThis.hasEnded) throw new Error('too early'); test('b', () => {})`,
+  )
+  assert.deepEqual(
+    results.map(({ passed, failed }) => [passed, failed]),
+    [
+      [1, 1],
+      [1, 0],
+    ],
+  )
+})
+
 test('a file without a test fails', async () => {
   const [result] = await runSources('')
   assert.deepEqual(countsOf([result!]), [[0, 1, 0]])

@@ -51,8 +51,7 @@ export async function runTestFiles(
     results.push(...done)
     const rest = waiting.filter((file) => !done.some((result) => result.file === file))
     if (done.length === 0) {
-      // All files load before the first one runs, and one of them ended the process. Run each alone
-      // to find it.
+      // The process ended before it had reported a file. Run each alone to find the cause.
       for (const file of rest) {
         results.push(...(await runTestFiles([file], onFile, limits, onProcess)))
       }

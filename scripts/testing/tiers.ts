@@ -21,17 +21,18 @@ export function tierOf(file: string): Tier {
 }
 
 /**
- * Files of one kind share processes, and with them what is costly to set up: the loaded modules,
- * Chromium, or the packed product.
+ * Files with the same result share processes, and with them what is costly to set up: the loaded and
+ * optimized modules, Chromium, or the packed product. The result is `unit`, `browser`, `install` or
+ * the folder of a package, and undefined for a file that gets its own process.
  */
-export type SharedProcess = 'unit' | 'browser' | 'install'
-
-/** Undefined for a file that gets its own process. */
-export function sharedProcessOf(file: string): SharedProcess | undefined {
+export function sharedProcessOf(file: string, text: string): string | undefined {
   const tier = tierOf(file)
-  if (tier === 'unit') return file.endsWith('.smoke.test.ts') ? undefined : 'unit'
-  if (tier === 'integration' && file.includes('/test/browser/')) return 'browser'
-  return tier === 'system' && file.includes('/test/install/') ? 'install' : undefined
+  if (tier === 'long' || file.endsWith('.smoke.test.ts')) return undefined
+  if (/^\/\/ Needs its own process: /m.test(text)) return undefined
+  if (tier === 'unit') return 'unit'
+  if (file.includes('/test/browser/')) return 'browser'
+  if (file.includes('/test/install/')) return 'install'
+  return /^(packages\/[^/]+\/)?[^/]+/.exec(file)![0]
 }
 
 /** The test files of all tiers, relative to the root of the repository. */

@@ -1,3 +1,4 @@
+// Needs its own process: it sets variables.
 /** What only one of the frameworks can do. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

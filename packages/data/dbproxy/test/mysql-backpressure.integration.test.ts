@@ -1,3 +1,4 @@
+// Needs its own process: it measures the memory.
 /**
  * Large results through the MySQL proxy. Uses MariaDB, whose sequence tables generate rows without
  * storing them.

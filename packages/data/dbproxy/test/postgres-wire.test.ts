@@ -1,3 +1,4 @@
+// Needs its own process: it measures the memory.
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'

@@ -1,3 +1,4 @@
+// Needs its own process: it counts the open sockets.
 /** AT mode's own connections, and the internal queries that it sends. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
