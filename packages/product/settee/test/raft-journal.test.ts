@@ -7,6 +7,9 @@ import { writeFile } from 'node:fs/promises'
 import { after, test } from 'node:test'
 import { sharePostgres } from '@settee/databases/shared'
 import { restoreBackup, takeOffline } from '@settee/server/internal/backup'
+import { createControlPlane } from '@settee/server'
+import { startControlPlane } from '@settee/test-support/control-plane'
+import { createTemporaryFolder } from '@settee/test-support/folder'
 import { runSettee } from './process.ts'
 import {
   ask,
@@ -71,4 +74,27 @@ test('state moves from PostgreSQL to Raft and back, and no change of --journal s
     await ask((await Promise.all(kept))[0]!, '/config/documents/two?group=g'),
     /kept two/,
   )
+})
+
+test('a leader without a majority stops after --stop-limit, and reports no failure', async (t) => {
+  const failures: Error[] = []
+  const journal = await createRaftUrl('ab')
+  const start = (name: string) =>
+    startControlPlane(t, createControlPlane(), {
+      argv: [
+        `--journal=${journal}`,
+        `--data=${createTemporaryFolder(t)}`,
+        `--cluster.name=${name}`,
+        '--mq.min-free=0',
+        '--stop-limit=1ms',
+      ],
+      onFailed: (error) => void failures.push(error),
+    })
+  const members = await Promise.all(['a', 'b'].map(start))
+  const leader = await findLeader(members)
+  await members.find((one) => one !== leader)!.stop()
+  const confirmed = new Promise((resolve) => leader.context.journal.confirm(resolve))
+  await leader.stop()
+  assert.ok((await confirmed) instanceof Error)
+  assert.deepEqual(failures, [])
 })

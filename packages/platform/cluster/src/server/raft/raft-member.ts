@@ -17,7 +17,7 @@ import { assertMayBind } from '@settee/wire/internal'
 import type { RaftView } from '../../api.ts'
 import { readCut, writeRows } from '../journal/cut.ts'
 import { RaftState, type Command } from '../../core/raft-state.ts'
-import { isEngineUnavailable } from '../../core/reading.ts'
+import { isEngineUnavailable, outdated } from '../../core/reading.ts'
 import { clusterError, refused } from '../../errors.ts'
 import { decodeCommand, encodeCommand } from '../../protocol/raft-frames.ts'
 import { encodeSnapshot, restoreSnapshot } from '../../protocol/raft-frames.ts'
@@ -48,6 +48,7 @@ export class RaftMember implements CommandLog {
   /** What the state machine has thrown. */
   #failure: Error | undefined
   #nextTransferMs = -Infinity
+  #isClosed = false
 
   /** @throws SETTEE_CLUSTER_BAD_OPTION. */
   constructor(ctx: RaftContext, url: string, settings: ClusterSettings) {
@@ -70,6 +71,7 @@ export class RaftMember implements CommandLog {
   /** Transfers the Raft leadership, and releases the port and the folder. */
   async close(): Promise<void> {
     await this.#started?.catch(() => {})
+    this.#isClosed = true
     await this.#node?.close()
   }
 
@@ -190,6 +192,8 @@ export class RaftMember implements CommandLog {
   /** Every error that can pass counts as in doubt, even if Raft knows that nothing was written. */
   readonly #translate = (error: unknown): never => {
     if (this.#failure !== undefined) throw this.#failure
+    // The journal is still open if the stop of the process has exceeded its limit.
+    if (this.#isClosed) throw outdated('this node has stopped')
     // This ends the process. Its next start repairs the member, or reports why it cannot.
     if (this.#group!.status().role === 'stopped') throw nameFlags(error)
     throw this.#away(this.describe().problem || messageOf(error), error)
