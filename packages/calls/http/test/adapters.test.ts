@@ -1,3 +1,4 @@
+// Needs its own process: its support starts a control plane when it loads.
 /** One list of scenarios, on each real framework. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

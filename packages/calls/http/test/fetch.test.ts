@@ -1,3 +1,4 @@
+// Needs its own process: its support starts a control plane when it loads.
 /** The global `fetch` with a context, against servers that report what they receive. */
 import assert from 'node:assert/strict'
 import { createServer } from 'node:http'

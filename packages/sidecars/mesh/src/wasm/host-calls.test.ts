@@ -144,10 +144,15 @@ test("properties have Envoy's names and encodings, and later filters read what e
           (i32.shl (i32.and (i32.load8_u (i32.add #4096 (i32.load #8))) #15) #8))))
         (i32.store #8 (i32.add (i32.load #8) #1)) (br 1))))
       (drop (call $log #2 #8192 (i32.shl (i32.load #4) #1)))))`
-  setup = await start(t, [
-    { request_headers: `${must(`set_property 'tenant' 'east'`)} #0` },
-    { request_headers: '#0', log: `${names.map(show).join('\n')} #0` },
-  ])
+  setup = await start(
+    t,
+    [
+      { request_headers: `${must(`set_property 'tenant' 'east'`)} #0` },
+      { request_headers: '#0', log: `${names.map(show).join('\n')} #0` },
+    ],
+    {},
+    { pathAsSent: true },
+  )
   const info = t.mock.method(setup.runtime.log, 'info')
   const headers = ['User-Agent: curl', 'X.y: z', 'Content-Length: 2']
   const client = setup.send(`${ask('POST /a%2Fb?c=d', ...headers)}ab`)
