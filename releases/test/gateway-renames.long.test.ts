@@ -15,7 +15,7 @@ import {
   startSites,
 } from '../src/gateway/sites.ts'
 import type { GatewayRecord, Site } from '../src/gateway/sites.ts'
-import { eventually } from '../src/processes.ts'
+import { anyPorts, createApi, eventually, startControlPlane } from '../src/processes.ts'
 import { createTemporaryFolder, readRecord, snapshotFiles, unpackFixture } from '../src/releases.ts'
 
 const earlier = await checkOut('3092112f')
@@ -129,3 +129,32 @@ for (const earlierSite of ['shop', 'bank']) {
     assert.ok(file.prepare("SELECT 1 FROM steps WHERE step = 'cancel order-1 1'").get())
   })
 }
+
+test('with control planes of 0.2.0, a renamed shop ends its action, and a try with an id is refused', async () => {
+  await using stack = new AsyncDisposableStack()
+  const folder = stack.use(createTemporaryFolder()).path
+  const startPlane = async (name: string): Promise<Site> => {
+    const args = ['server', `--data=${join(folder, name)}`, '--mq.min-free=64MiB', ...anyPorts]
+    const server = stack.use(await startControlPlane(args, { root: earlier.path }))
+    return { ...server, api: createApi(server.url) }
+  }
+  const [from, to] = await Promise.all([startPlane('shop'), startPlane('bank')])
+  const file = await startProvider(stack, folder, to, false)
+  const context = await startApplication(stack, settee.createApp({ name: 'order' }), from)
+  const { shop, bank, shopFile, bankFile } = await createPair(stack)
+  const far = await bank.startGateway(bankFile('bank', 'shop'), to)
+  const home = await shop.startGateway(shopFile('shop', 'bank'), from)
+  const { xid, rollBack } = await reserve(context, 'order-1')
+  const charge = () =>
+    settee.client(context, accountContract).charge({ order: 'order-2', cents: 1n })
+  await assert.rejects(
+    runWithContext({ xid }, () => settee.withIdempotencyKey('a', charge)),
+    /upgrade the control plane/,
+  )
+  await home.app.stop()
+  await far.update(bankFile('bank', 'store'))
+  await shop.startGateway(shopFile('store', 'bank'), from)
+  rollBack()
+  await untilState(from, xid, 'rolledBack')
+  assert.ok(file.prepare("SELECT 1 FROM steps WHERE step = 'cancel order-1 1'").get())
+})

@@ -1,4 +1,4 @@
-/** A name that passes from one site to another. */
+/** Names that pass from one site to another, where an operator has to decide. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { TestSite } from '@settee/gateway/internal/testing'
@@ -61,4 +61,37 @@ test('a new site with the name of a removed one gets none of its work, which end
     (await bank.received(shop)).map(({ id }) => id),
     ['first@shop', 'second@shop'],
   )
+})
+
+test('a swap of names that a restore has removed is an incident, until the file states the former name', async () => {
+  await using stack = new AsyncDisposableStack()
+  const sites: NetworkSite[] = []
+  for (const label of ['shop', 'post', 'bank'])
+    sites.push(new NetworkSite(stack, label, await startSinglePlane(stack)))
+  const [shop, post, bank] = sites as [NetworkSite, NetworkSite, NetworkSite]
+  const restore = await bank.plane.backUp!()
+  for (const site of sites) await site.startApplication(stack)
+  const network = new SiteNetwork(sites, [
+    [shop, bank],
+    [post, bank],
+  ])
+  stack.defer(() => network.stopGateways())
+  await network.restart(...sites)
+  const xid = await shop.begin()
+  await shop.reserve(bank, xid, 'order')
+  await network.swapNames(shop, post)
+  await bank.running!.app.stop()
+  await restore()
+  await network.restart(bank)
+
+  await shop.end(xid, 'rollback')
+  const isReported = async () =>
+    (await shop.stateOf(xid)) === 'retrying' &&
+    bank.incidents().includes('exportedActionMisplaced post')
+  await until(isReported, { intervalMs: 50 })
+  assert.equal(bank.stepsOf('order'), 'try')
+  shop.entry = { formerNames: ['shop'] }
+  await network.restart()
+  await until(async () => (await shop.stateOf(xid)) === 'rolledBack', { intervalMs: 50 })
+  assert.equal(bank.stepsOf('order'), 'try cancel')
 })

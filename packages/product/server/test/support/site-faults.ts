@@ -112,8 +112,10 @@ class FaultScenario {
     for (const [from] of [route, this.#pick(this.network.routes)]) await this.#send(from)
     const open = this.#purchases.filter((one) => one.outcome === undefined && !one.isForgotten)
     const [purchase, dice] = [this.#pick(open), this.#random.below(4)]
-    if (dice < 2) await this.#end(purchase, dice === 0 ? 'commit' : 'rollback')
-    await this.#causeFault(this.#pick(this.network.sites))
+    // The new purchase stays pending during the fault.
+    if (dice < 3 && purchase.step < step)
+      await this.#end(purchase, dice === 0 ? 'commit' : 'rollback')
+    await this.#causeFault(this.#pick(route))
   }
 
   async check(): Promise<void> {
