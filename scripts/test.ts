@@ -33,7 +33,8 @@ const { values: flags, positionals: words } = parseArgs({
   allowPositionals: true,
 })
 
-const spareProcesses = ['system', 'integration'].includes(flags.tier) ? 1 : 0
+const isSlowerTier = ['system', 'integration'].includes(flags.tier)
+const spareProcesses = isSlowerTier ? 1 : 0
 const processLimit = Number(
   flags.processes ?? Math.min(availableParallelism(), maxDefaultProcesses) + spareProcesses,
 )
@@ -51,6 +52,10 @@ if (files.length === 0) refuse(`the tier "${flags.tier}" has no test file`)
 useTemporaryFolder()
 // Tests start hundreds of processes, each of which would strip the types of the same files.
 process.env['NODE_COMPILE_CACHE'] ??= join(rootDirectory, 'node_modules', '.cache', 'node')
+if (isSlowerTier) {
+  const { mergeCommand } = await import('./testing/merge-command.ts')
+  process.env['MERGED_COMMAND'] = await mergeCommand()
+}
 // Loaded here because the module reads the variables that useTemporaryFolder sets.
 const { ServerProvider } = await import('@settee/databases/shared')
 const databases = new ServerProvider()

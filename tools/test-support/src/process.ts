@@ -4,6 +4,14 @@ import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 import { onCleanUp, type Owner, type untilExit } from './owner.ts'
 
+/**
+ * The main file of the `settee` command. The runner of the system and integration tests merges the
+ * command's sources into few files, which start three times as fast.
+ */
+export const commandFile: string =
+  process.env['MERGED_COMMAND'] ??
+  fileURLToPath(new URL('../../../packages/product/settee/bin/settee.js', import.meta.url))
+
 export interface ProcessResult {
   /** Null if a signal has ended the process. */
   readonly code: number | null

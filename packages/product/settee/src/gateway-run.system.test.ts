@@ -5,13 +5,11 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { TestSite } from '@settee/gateway/internal/testing'
 import { startTestEnvironment } from '@settee/server/internal/testing'
-import { startNode } from '@settee/test-support/process'
+import { commandFile, startNode } from '@settee/test-support/process'
 import { until } from '@settee/test-support/until'
 
-const launcher = join(import.meta.dirname, '../bin/settee.js')
-
 function spawnGateway(stack: AsyncDisposableStack, { dir }: TestSite, args: readonly string[]) {
-  return startNode(stack, [launcher, 'gateway', ...args], {
+  return startNode(stack, [commandFile, 'gateway', ...args], {
     env: { ...process.env, XDG_STATE_HOME: dir },
   })
 }

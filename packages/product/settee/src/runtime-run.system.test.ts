@@ -8,10 +8,9 @@ import { freePort } from '@settee/databases/free-port'
 import { startTestEnvironment } from '@settee/server/internal/testing'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { untilExit } from '@settee/test-support/owner'
-import { startNode } from '@settee/test-support/process'
+import { commandFile, startNode } from '@settee/test-support/process'
 import { until } from '@settee/test-support/until'
 
-const launcher = join(import.meta.dirname, '../bin/settee.js')
 const environment = await startTestEnvironment()
 const dir = createTemporaryFolder(untilExit)
 after(async () => {
@@ -38,7 +37,7 @@ writeFileSync(join(dir, 'app.mjs'), application)
 
 function run(t: TestContext, args: readonly string[], variables = {}) {
   const env = { ...process.env, XDG_STATE_HOME: dir, SETTEE_URL: environment.url, ...variables }
-  const runtime = startNode(t, [launcher, 'runtime', 'run', ...args], { cwd: dir, env })
+  const runtime = startNode(t, [commandFile, 'runtime', 'run', ...args], { cwd: dir, env })
   return {
     child: runtime.child,
     exitCode: runtime.ended.then(({ code }) => code),

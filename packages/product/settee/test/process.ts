@@ -1,10 +1,12 @@
 /** Runs the command as a real process, and collects its output. */
 import type { SpawnOptions } from 'node:child_process'
-import { fileURLToPath } from 'node:url'
 import { untilExit } from '@settee/test-support/owner'
-import { startProcess, type TestProcess, type ProcessResult } from '@settee/test-support/process'
-
-const launcher = fileURLToPath(new URL('../bin/settee.js', import.meta.url))
+import {
+  commandFile,
+  startProcess,
+  type TestProcess,
+  type ProcessResult,
+} from '@settee/test-support/process'
 
 /** Flags that make a control plane use free ports. */
 export const anyPorts: readonly string[] = [
@@ -24,7 +26,7 @@ export type Running = TestProcess
 
 /** Runs `settee ARGS` from the sources, regardless of the environment. */
 export function startSettee(args: readonly string[], options: SpawnOptions = {}): Running {
-  return start(process.execPath, ['--conditions=@settee/source', launcher, ...args], options)
+  return start(process.execPath, ['--conditions=@settee/source', commandFile, ...args], options)
 }
 
 /** Runs a program with the environment of a user. The test must end it, or wait for its end. */

@@ -3,7 +3,7 @@ import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { createTemporaryFolder } from '@settee/test-support/folder'
 import { untilExit } from '@settee/test-support/owner'
-import { startProcess } from '@settee/test-support/process'
+import { commandFile, startProcess } from '@settee/test-support/process'
 
 const root = join(import.meta.dirname, '../../../../..')
 export const fixtures: string = join(import.meta.dirname, '../fixtures')
@@ -47,10 +47,7 @@ export class Project implements Disposable {
   }
 
   settee(words: readonly string[], input?: string): Promise<Outcome> {
-    const command = [
-      '--conditions=@settee/source',
-      join(root, 'packages/product/settee/src/bin.ts'),
-    ]
+    const command = ['--conditions=@settee/source', commandFile]
     return this.run(process.execPath, [...command, ...words], input)
   }
 

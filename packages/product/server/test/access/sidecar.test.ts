@@ -9,14 +9,11 @@ import { test } from 'node:test'
 import { promisify } from 'node:util'
 import { createRpcClient, createRpcServer, defineContract, method } from '@settee/rpc'
 import { createTemporaryFolder } from '@settee/test-support/folder'
-import { startProcess } from '@settee/test-support/process'
+import { commandFile, startProcess } from '@settee/test-support/process'
 import { until } from '@settee/test-support/until'
 import { AccessSite } from '../support/access-site.ts'
 
-const settee = [
-  '--conditions=@settee/source',
-  join(import.meta.dirname, '../../../settee/bin/settee.js'),
-]
+const settee = ['--conditions=@settee/source', commandFile]
 const patience = { timeoutMs: 60_000 }
 const bank = defineContract('shop.Bank', { pay: method<string, string>(patience) })
 

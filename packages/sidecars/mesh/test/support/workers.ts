@@ -4,14 +4,13 @@ import { createServer, get } from 'node:http'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import type { TestContext } from 'node:test'
-import { startNode } from '@settee/test-support/process'
+import { commandFile, startNode } from '@settee/test-support/process'
 import { until } from '@settee/test-support/until'
 import { Traffic } from './upgrade-traffic.ts'
 import type { SidecarStatus } from '../../src/sidecar.ts'
 import { createFolder } from './config-folder.ts'
 import { listenFor } from './sidecar.ts'
 
-const launcher = join(import.meta.dirname, '../../../../product/settee/bin/settee.js')
 export const patience = { timeoutMs: 60_000 }
 const filter = `import { threadId } from 'node:worker_threads'
 export function createFilter({ badThread }, log) {
@@ -79,7 +78,7 @@ export async function setUpWorkers(t: TestContext) {
   }
   const run = (flags: string[], nodeFlags: string[] = []) => {
     const words = ['mesh', 'run', ...own, '--metrics-address=127.0.0.1:0', ...flags]
-    const one = startNode(t, [...nodeFlags, launcher, ...words], { cwd: dir, env })
+    const one = startNode(t, [...nodeFlags, commandFile, ...words], { cwd: dir, env })
     return Object.assign(one, { exitCode: one.ended.then(({ code }) => code) })
   }
   const start = async (...flags: string[]) => {
