@@ -1,3 +1,4 @@
+// Needs its own process: it changes variables and the umask.
 import { createConnection } from 'mysql2/promise'
 import { startMariadb } from '../src/mariadb.ts'
 import { checkServer } from './support/server.ts'

@@ -1,3 +1,4 @@
+// Needs its own process: it changes variables and the umask.
 // CI repeats this file without a locale and in a time zone far from UTC.
 import { Client } from 'pg'
 import { startPostgres } from '../src/postgres.ts'

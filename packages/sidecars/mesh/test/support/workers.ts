@@ -1,7 +1,6 @@
 /** Runs the real command with `--workers`, in front of the upstreams of the upgrade tests. */
 import assert from 'node:assert/strict'
 import { createServer, get } from 'node:http'
-import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import type { TestContext } from 'node:test'
 import { commandFile, startNode } from '@settee/test-support/process'
