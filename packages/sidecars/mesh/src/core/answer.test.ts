@@ -46,6 +46,16 @@ test('a route answers in HTTP/1.1 and HTTP/2, within its rate limit', async (t) 
   })
 })
 
+test("an added content type replaces that of the route's answer (Envoy 33113)", async (t) => {
+  const responseHeaders = { add: { 'Content-Type': 'text/html' } }
+  const route = { path: '/', respond: { status: 404, body: '<p>' }, responseHeaders }
+  const { port } = await startDocument(t, documentOf(route))
+  const head = await dial(t, port, ask('GET /')).read()
+  assert.deepEqual(head.match(/^content-type.*/gim), ['content-type: text/html'])
+  const outcome = await dialHttp2(t, port).ask({ ...plain, ':path': '/' })
+  assert.equal(outcome['content-type'], 'text/html')
+})
+
 test('a status from 400 is an error with the body as its message for every kind of call', async (t) => {
   const { port } = await startDocument(t, documentOf({ respond: { status: 403, body: 'use v2' } }))
   assertFailure(await dialHttp2(t, port).ask(), '7', /answers with 403: use v2$/)

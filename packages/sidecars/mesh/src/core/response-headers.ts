@@ -17,6 +17,9 @@ export function changeFailureHeaders(failure: Failure, { removed, added }: Heade
   const { response } = failure
   if (response === undefined)
     return { ...failure, addedHeaders: added.filter(([name]) => !failureHeader.test(name)) }
-  const kept = response.headers.filter(([name]) => !removed.includes(name.toLowerCase()))
+  // A response has one media type, so an added one replaces that of the answer.
+  const replaced = added.some(([name]) => name === 'content-type') ? ['content-type'] : []
+  const dropped = new Set([...removed, ...replaced])
+  const kept = response.headers.filter(([name]) => !dropped.has(name.toLowerCase()))
   return { ...failure, response: { ...response, headers: [...kept, ...added] } }
 }
