@@ -170,6 +170,26 @@ test("a client's text stays inside its field, in text and in JSON", async (t) =>
   assert.ok(text[1]!.length < 4096 && json[1]!.length < 4096)
 })
 
+test('both versions of HTTP log the same text and the same X-Forwarded-For (Envoy 22996, 3757)', async (t) => {
+  const fields = ['host', 'city', 'old', 'x-forwarded-for'].map((name) => `header.${name}`)
+  const accessLog = { to: 'a.log', fields: ['path', 'query', ...fields] }
+  const { port, readLines } = await startDocument(t, {
+    listeners: { main: { address: 0, protocols: ['http', 'grpc'], respond: 204, accessLog } },
+  })
+  const toBytes = (text: string) => Buffer.from(text).toString('latin1')
+  const target = toBytes('/café?李')
+  const headers = { city: toBytes('Köln\u2028北京'), old: 'Köln', 'x-forwarded-for': '127.0.0.9' }
+  const lines = Object.entries(headers).map((pair) => pair.join(': '))
+  await dial(t, port, ask(`GET ${target}`, ...lines)).read()
+  const head = { ':path': target, ':authority': 'shop', 'content-type': 'text/plain' }
+  await dialHttp2(t, port).ask({ ...head, ...headers })
+  for (const line of await readLines('a.log', 2)) {
+    const expected = ['/café', '李', 'shop', 'Köln\u2028北京', 'Köln', '127.0.0.9, 127.0.0.1']
+    assert.deepEqual(Object.values(JSON.parse(line) as object), expected)
+    assert.ok(!line.includes('\u2028'))
+  }
+})
+
 test('the default formats have no secrets, and a log survives a rotation and a reload', async (t) => {
   const documentWith = (accessLog: unknown) => ({
     accessLog,

@@ -1,4 +1,5 @@
 /** Reads the value of each field of a format from an entry. */
+import { isUtf8 } from 'node:buffer'
 import { formatAddress } from '@settee/wire/internal'
 import type { AccessLogField, AccessLogFieldName, MosnLogFieldName } from '../config/model.ts'
 import { splitTarget } from '../core/answer.ts'
@@ -70,9 +71,33 @@ export function isOwnField({ name }: AccessLogField): boolean {
 export function compileField(field: AccessLogField): FieldReader {
   if (!('header' in field)) return readers[field.name]
   const { name, header } = field
-  if (name === 'header') return ({ request }) => request?.header(header)
   const lowerName = header.toLowerCase()
-  return ({ responseHeaders }) => responseHeaders?.get(lowerName)
+  if (name !== 'header') return ({ responseHeaders }) => responseHeaders?.get(lowerName)
+  if (lowerName === 'x-forwarded-for') return (entry) => readForwardedFor(entry, header)
+  return ({ request }) => request?.header(header)
+}
+
+/** These are parts of an HTTP head, which have one character for each byte. */
+const headFields = new Set<string>(['header', 'responseHeader', 'path', 'query', 'xid'])
+
+/** JSON holds characters, so bytes that are valid UTF-8 are decoded. Others stay Latin-1. */
+export function compileJsonField(field: AccessLogField): FieldReader {
+  const read = compileField(field)
+  if (!headFields.has(field.name)) return read
+  return (entry) => {
+    const value = read(entry)
+    if (typeof value !== 'string' || !/[\x80-\xff]/.test(value)) return value
+    if (!entry.request?.protocol.startsWith('http') || /[^\0-\xff]/.test(value)) return value
+    const bytes = Buffer.from(value, 'latin1')
+    return isUtf8(bytes) ? bytes.toString() : value
+  }
+}
+
+/** HTTP/2 has appended the client's address already. HTTP/1.1 does so while it writes the head. */
+function readForwardedFor({ request, connection }: LogEntry, name: string): Value {
+  const earlier = request?.header(name)
+  if (request?.protocol !== 'http1') return earlier
+  return earlier ? `${earlier}, ${connection.client}` : connection.client
 }
 
 function roundMs(durationMs: number): number {

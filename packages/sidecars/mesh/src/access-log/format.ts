@@ -2,7 +2,13 @@
 import { isPlainJsonText, printable } from '@settee/kit/internal'
 import type { AccessLogField, AccessLogFormat } from '../config/model.ts'
 import type { LogEntry } from './entry.ts'
-import { compileField, isOwnField, type FieldReader, type Value } from './fields.ts'
+import {
+  compileField,
+  compileJsonField,
+  isOwnField,
+  type FieldReader,
+  type Value,
+} from './fields.ts'
 
 type Render = (values: readonly Value[], maxValueLength: number) => string
 
@@ -17,7 +23,7 @@ export function fieldsOf(format: AccessLogFormat): readonly AccessLogField[] {
 
 /** The line ends with a line feed. Its longest values are shortened until it fits. */
 export function compileFormat(format: AccessLogFormat): (entry: LogEntry) => string {
-  const readers = fieldsOf(format).map(compileField)
+  const readers = fieldsOf(format).map(format.kind === 'text' ? compileField : compileJsonField)
   const render = format.kind === 'text' ? compileText(format) : compileJson(format)
   return (entry) => {
     const values = readers.map((read) => readSafely(read, entry))
