@@ -54,6 +54,6 @@ function isTransient({ flags }: Member): boolean {
   return (flags & accessFlags.transient) !== 0
 }
 
-function isWriteReplace({ name, parameters }: Member): boolean {
+export function isWriteReplace({ name, parameters }: Member): boolean {
   return name === 'writeReplace' && parameters.length === 0
 }

@@ -76,6 +76,22 @@ test('type arguments reach the subclasses of an interface, in any order', () => 
   assert.equal(bounded, `bounded(): java.util.List<${item}>`)
 })
 
+test('a subclass that Java replaces arrives as its proxy (dubbo-hessian-lite 6)', () => {
+  const model = read('Generics', { methods: ['calendar'] })
+  const { methods } = createContract(model, model.services[0]!)
+  const { returnType } = findJavaSignature(methods['calendar']!)!
+  for (const value of [
+    { $class: 'com.acme.Generics$Solar$Ticket', zone: 'UTC' },
+    { $class: 'com.acme.Generics$Lunar', offset: 1 },
+  ]) {
+    const bytes = encodeHessian(value, 'dubbo')
+    const typed = decodeHessian(bytes, 'dubbo', returnType)
+    assert.deepEqual(encodeHessian(typed, 'dubbo', returnType), bytes)
+  }
+  assert.doesNotMatch(describe(model)['calendar']!, /Unrelated/)
+  assert.deepEqual(model.remarks, [])
+})
+
 test('a map is a Map if its class has an order, and its keys allow null if its class does', () => {
   const describeKeys = (options: ReadOptions): string[] =>
     describe(read('Generics', options))['maps']!.match(/(?<=<)[\w.?]+/g)!

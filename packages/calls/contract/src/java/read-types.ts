@@ -306,7 +306,7 @@ export class TypeReader {
 
   /** The subclasses that are imported. The others get a remark. */
   #listSubclasses(file: ClassFile): string[] {
-    const names = listSubclassNames(this.#classPath, file)
+    const names = listSubclassNames(this.#classPath, file, this.#findClass)
     if ((file.flags & accessFlags.abstract) === 0 && names.length > maxOptionalSubclasses) {
       const reason = `it has more than ${maxOptionalSubclasses}`
       this.remarks.add('omittedSubclass', `all of ${file.name}`, reason)
@@ -328,7 +328,7 @@ export class TypeReader {
     })
     if ((file.flags & accessFlags.abstract) === 0) return [toGenericUse(file), ...members]
     if (members.length > 0) return members
-    const [first] = listSubclassNames(this.#classPath, file)
+    const [first] = listSubclassNames(this.#classPath, file, this.#findClass)
     const problem =
       first === undefined
         ? 'the class path has no subclass of it'
