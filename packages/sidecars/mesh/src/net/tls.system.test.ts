@@ -225,6 +225,11 @@ test('plain TCP passes over mutual TLS, and a stalled handshake ends', async (t)
   await until(() => socket.closed, { onPoll: () => clock.advance(2000), intervalMs: 1 })
   assert.match(lines.join(), /its TLS handshake took more than 10000 ms/)
   await until(() => inbound.sidecar.proxy.runtime.connections.size === 0)
+
+  // A client that leaves within its handshake is not kept until the timeout, and delays no stop.
+  const left = connectPlain(inbound.port, '127.0.0.1').resume().end('\x16\x03\x01\x02')
+  t.after(() => left.destroy())
+  await until(() => left.closed && inbound.sidecar.proxy.runtime.connections.size === 0)
 })
 
 test("health checks use the upstream's TLS, unless they are plain and have their own port", async (t) => {

@@ -119,6 +119,7 @@ export function createTlsAcceptor(config: ServerTls, alpn: readonly string[]): T
   server.on('secureConnection', (socket) => {
     const result = waiting.get(keyOf(socket))
     if (result === undefined) return void socket.destroy()
+    socket.allowHalfOpen = true
     const client =
       ca === undefined ? { subject: '', problem: undefined } : identify(socket, domains)
     // A renegotiation could change the certificate, and costs a handshake that no limit counts.
@@ -140,6 +141,8 @@ export function createTlsAcceptor(config: ServerTls, alpn: readonly string[]): T
         "the client has closed the connection, perhaps because it does not trust the listener's certificate"
       waiting.set(id, result)
       socket.once('close', () => result.reject(new Error(closed)))
+      // The TLS socket inherits this. A client that ends its side cannot finish the handshake.
+      socket.allowHalfOpen = false
       server.emit('connection', socket)
       return result.promise.finally(() => waiting.delete(id))
     },
