@@ -15,6 +15,8 @@ export function readAnswer(route: Field, match: RouteMatch): RouteAnswer | undef
   const [respond, redirect] = [route.get('respond'), route.get('redirect')]
   if (!respond.isSet) return redirect.optional((field) => readRedirect(field, match))
   redirect.refuseIfSet('the route has "respond"')
+  if (typeof respond.value === 'string' && !/^\d+$/.test(respond.value))
+    respond.expect('a status, or {status: 200, body: TEXT}')
   if (!isFields(respond.value)) return readFixedAnswer(respond.integer(200, 599))
   const { status, body } = respond.keys(['status', 'body'])
   return readFixedAnswer(status.integer(200, 599, 200), body)
@@ -61,12 +63,14 @@ function readRedirect(field: Field, match: RouteMatch): Redirect {
 }
 
 function readUrl(field: Field): string {
-  if (
-    /^(?:https?:\/\/|\/)(?![/\\])[!-~]*$/.test(field.text()) &&
-    URL.canParse(field.text(), 'http://a')
-  )
-    return field.text()
-  return field.expect('an http or https URL, or a path, without spaces or characters beyond ASCII')
+  const url = readEncoded(field)
+  if (/^(?:https?:\/\/|\/)(?![/\\])[!-~]*$/.test(url) && URL.canParse(url, 'http://a')) return url
+  return field.expect('an http or https URL, or a path that begins with one "/", without spaces')
+}
+
+/** A location may be written as users read it, like the conditions of a route. */
+function readEncoded(field: Field): string {
+  return field.text().replaceAll(/[^\p{ASCII}\p{C}\p{Z}]+/gu, (text) => encodeURIComponent(text))
 }
 
 export function readRedirectHost(field: Field): string {
@@ -74,8 +78,9 @@ export function readRedirectHost(field: Field): string {
 }
 
 function readPath(field: Field): string {
-  if (/^\/(?!\/)[!-~]*$/.test(field.text()) && !/[?#\\]/.test(field.text())) return field.text()
-  return field.expect('a path that begins with one "/", without a query, spaces or non-ASCII text')
+  const path = readEncoded(field)
+  if (/^\/(?!\/)[!-~]*$/.test(path) && !/[?#\\]/.test(path)) return path
+  return field.expect('a path that begins with one "/", without a query or spaces')
 }
 
 export function readResponseHeaders(field: Field): HeaderChanges {
@@ -85,13 +90,17 @@ export function readResponseHeaders(field: Field): HeaderChanges {
       const name = readResponseHeaderName(header, header.key)
       return header.list().map((one): [string, string] => [name, readResponseHeaderValue(one)])
     })
-  const set = readPairs(keys.set)
+  // As in `setHeaders`, a header that is set to null is removed.
+  const replaced = keys.set.entries().map(({ key }) => key.toLowerCase())
   const removed = keys.remove.list().map((one) => readResponseHeaderName(one, one.text()))
-  const added = [...set, ...readPairs(keys.add)]
-  if (added.length + removed.length === 0) field.refuse('needs "set", "add" or "remove"')
+  for (const header of keys.add.entries())
+    if (header.list().length === 0) header.refuse('needs a value')
+  const added = [...readPairs(keys.set), ...readPairs(keys.add)]
+  if (added.length + removed.length + replaced.length === 0)
+    field.refuse('needs "set", "add" or "remove"')
   const both = added.find(([name]) => removed.includes(name))
   if (both !== undefined) keys.remove.refuse(`names "${both[0]}", which is also set or added`)
-  return { removed: [...new Set([...removed, ...set.map(([name]) => name)])], added }
+  return { removed: [...new Set([...removed, ...replaced])], added }
 }
 
 /** Returns it in lower case. */

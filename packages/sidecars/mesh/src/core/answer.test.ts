@@ -72,6 +72,8 @@ test('no request makes a redirect leave the configured host, or adds a header', 
     documentOf(
       { path: '/fixed', redirect: 'https://new.shop/a?b#c' },
       { path: { prefix: '/old' }, redirect: { prefix: '/', status: 308 } },
+      { path: '/zh', redirect: '/李?q=é' },
+      { path: { prefix: '/zh/' }, redirect: { prefix: '/李/' } },
       { path: '/p', redirect: { path: '/q', keepQuery: false } },
       { path: { prefix: '/host' }, redirect: { host: 'new.shop:8080' } },
       { host: { regex: '[a-z]*' }, redirect: { scheme: 'https' } },
@@ -86,6 +88,8 @@ test('no request makes a redirect leave the configured host, or adds a header', 
     ['/old/%0d%0aSet-Cookie:a?"<', '308 /%0d%0aSet-Cookie:a?%22%3C'],
     ['/old../a', '400 undefined'],
     ['/p?x', '301 /q'],
+    ['/zh', '301 /%E6%9D%8E?q=%C3%A9'],
+    ['/zh/a', '301 /%E6%9D%8E/a'],
     ['/host@other.test', '301 //new.shop:8080/host@other.test'],
     ['//other.test/a', '301 https://shop/other.test/a'],
   ]
@@ -102,7 +106,7 @@ test('no request makes a redirect leave the configured host, or adds a header', 
 test('a route changes the headers of forwarded responses and of failures', async (t) => {
   const [server, server2] = [await startManualServer(t), await startManualHttp2(t)]
   const responseHeaders = {
-    set: { 'Cache-Control': 'max-age=60' },
+    set: { 'Cache-Control': 'max-age=60', 'X-Powered-By': null },
     add: { 'set-cookie': ['b=2', 'c=3'] },
     remove: 'Server',
   }
@@ -113,8 +117,9 @@ test('a route changes the headers of forwarded responses and of failures', async
   const client = dial(t, port, ask('GET /'))
   const upstream = await server.accept()
   await upstream.read()
+  const hidden = ['SERVER: x', 'x-powered-by: y']
   upstream.send(
-    answer(200, '', 'SERVER: x', 'Set-Cookie: a=1', 'cache-control: a', 'Cache-Control: b'),
+    answer(200, '', ...hidden, 'Set-Cookie: a=1', 'cache-control: a', 'Cache-Control: b'),
   )
   const added = ['cache-control: max-age=60', 'set-cookie: b=2', 'set-cookie: c=3']
   assert.equal(await client.read(), answer(200, '', 'Set-Cookie: a=1', ...added))
@@ -147,6 +152,8 @@ test('an answer that a protocol cannot carry, or that is unsafe, is refused in t
     [{ redirect: '/b' }, /redirect cannot apply to bolt, dubbo/],
     [{ path, respond: 200, to: 'a' }, /to would have no effect/],
     [{ path, respond: 200, redirect: '/b' }, /redirect would have no effect/],
+    [{ path, respond: 'pong' }, /must be a status, or \{status: 200, body: TEXT\}/],
+    [{ path, respond: 200, responseHeaders: { add: { a: null } } }, /add\.a needs a value/],
     [{ path, respond: 101 }, /from 200 to 599/],
     [{ path, respond: { status: 204, body: 'a' } }, /has no body/],
     [{ path, redirect: { scheme: 'https' } }, /any host that a request names/],
