@@ -87,6 +87,7 @@ describe('a file is refused with its name, the line and the cause', () => {
     ['yaml', 'a: *hunter2', /:1:4: an alias needs a complete anchor/],
     ['yaml', 'a: !hunter2 b', /:1:4: .* a tag is unknown/],
     ['yaml', 'a: !!binary aGk=', /:1:4: .* a tag is unknown/],
+    ['yaml', 'a: {time} {path}', /:1:11: .* put a text that begins with a bracket/],
     ['yaml', 'a: |hunter2', /:1:\d+: this is not valid YAML/],
     ['yaml', 'a: 1\n---\nb: 2', /:2:1: a second YAML document/],
     ['yaml', 'a:\n\tb: 1', /:2:1: .*Tabs/],

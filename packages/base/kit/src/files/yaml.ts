@@ -82,6 +82,8 @@ function* tokenize(yaml: typeof Yaml, source: Source): Generator<Yaml.CST.Token>
 function formatParserError({ code, message }: Yaml.YAMLError): string {
   if (code === 'TAG_RESOLVE_FAILED')
     return 'a tag is unknown; put a text that begins with ! in quotes'
+  if (code === 'UNEXPECTED_TOKEN' && message.endsWith('at node end'))
+    return 'a value continues after its end; put a text that begins with a bracket or a quote in quotes'
   return message.replace(/: .*/s, '')
 }
 
