@@ -18,7 +18,7 @@ const explanations = {
   outerVariable: 'these are untyped where they use a type variable of an enclosing class',
   nestedArgument: 'these subclasses do not get the type arguments of their base class',
   exceptionFields: 'these are a JavaException whose fields are untyped',
-  timestamp: 'these lose all below a millisecond, which Hessian does not send of a Timestamp',
+  timestamp: 'these keep only milliseconds, because Hessian sends no finer part of a Timestamp',
   plainObject:
     'these maps are plain objects, in which keys such as "7" come first and a null key is "null"; --exact-maps makes each a Map',
 } as const
