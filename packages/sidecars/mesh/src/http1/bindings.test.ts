@@ -76,6 +76,19 @@ test('weights and balancing do not move a bound client, and each route keeps its
   for (let i = 0; i < 20; i++) assert.deepEqual([await call(client), await call(client, '/c')], own)
 })
 
+test('the routing tag of each request counts on a bound connection too', async (t) => {
+  const canary = `127.0.0.1:${await startNamingServer(t, 'canary')}?dubbo.tag=canary`
+  const upstreams = { shop: [await startNamingServer(t, 'stable'), canary] }
+  const client = dial(t, (await startSidecar(t, { upstreams })).port)
+  const tag = 'baggage: routing-tag=canary'
+  const own = [await call(client, '/', signIn), await call(client, '/', signIn, tag)]
+  assert.match(own.join(), /^stable:.*,canary:/)
+  assert.deepEqual([await call(client), await call(client, '/', tag)], own)
+  assert.match(await call(client, '/', signIn, 'baggage: routing-tag=other'), /^stable:/)
+  client.send(ask('GET /', 'baggage: routing-tag=other,routing-tag-strict=true'))
+  assert.match(await client.read(), /^HTTP\/1.1 503/)
+})
+
 test('a mirror gets no sign-in', async (t) => {
   const mirror = await startManualServer(t)
   const { port } = await startSidecar(t, {

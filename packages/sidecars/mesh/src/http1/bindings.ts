@@ -1,7 +1,7 @@
 /**
- * The upstream connections that belong to one client connection, at most one for each cluster. They
- * carry state such as a sign-in, so none is ever replaced or pooled: when one closes, the client's
- * connection closes too, and the client starts again as it would without a proxy.
+ * The upstream connections that belong to one client connection, at most one for each cluster and
+ * routing tag. They carry state such as a sign-in, so none is ever replaced or pooled: when one closes,
+ * the client's connection closes too, and the client starts again as it would without a proxy.
  */
 import type { RouteConfig } from '../config/model.ts'
 import { findTargetAmong, type Placement } from '../proxy/placement.ts'
@@ -50,8 +50,8 @@ export class Bindings {
     return findTargetAmong(this.#all, route)
   }
 
-  find(cluster: Cluster): Binding | undefined {
-    return this.#all.find((binding) => binding.cluster === cluster)
+  find(cluster: Cluster, tagKey: string): Binding | undefined {
+    return this.#all.find((one) => one.cluster === cluster && one.tagKey === tagKey)
   }
 
   /** A cluster that counts as unused would be removed, together with its endpoints. */

@@ -338,8 +338,11 @@ export class Http1Exchange extends Exchange implements Receiver, BodySink {
     return this.client.bindings?.findUpstream(config)
   }
 
-  protected override findBoundCandidate(cluster: Cluster): Binding['candidate'] | undefined {
-    return (this.#binding = this.client.bindings?.find(cluster))?.candidate
+  protected override findBoundCandidate(
+    cluster: Cluster,
+    tagKey: string,
+  ): Binding['candidate'] | undefined {
+    return (this.#binding = this.client.bindings?.find(cluster, tagKey))?.candidate
   }
 
   protected send(endpoint: Endpoint): void {

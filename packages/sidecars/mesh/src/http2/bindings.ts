@@ -31,8 +31,13 @@ export abstract class BindableRequest extends Http2Request {
     return bindings && findTargetAmong(bindings, config)
   }
 
-  protected override findBoundCandidate(cluster: Cluster): Placement['candidate'] | undefined {
-    this.#binding = listBindings(this.clientSession)?.find((one) => one.cluster === cluster)
+  protected override findBoundCandidate(
+    cluster: Cluster,
+    tagKey: string,
+  ): Placement['candidate'] | undefined {
+    this.#binding = listBindings(this.clientSession)?.find(
+      (one) => one.cluster === cluster && one.tagKey === tagKey,
+    )
     return this.#binding?.candidate
   }
 

@@ -50,6 +50,7 @@ export abstract class Attempts extends TimedRequest implements MeshRequest {
   logEntry?: LogEntry | undefined
   #upstream: Upstream | undefined
   #cluster: Cluster | undefined
+  #tagKey = ''
   /** The endpoint of the running attempt. */
   #candidate: Candidate<Member> | undefined
   #attemptStartMs = 0
@@ -100,7 +101,7 @@ export abstract class Attempts extends TimedRequest implements MeshRequest {
   protected findBoundUpstream?(route: Route): Upstream | undefined
 
   /** Runs before each attempt. It returns the endpoint to which the client's connection is bound. */
-  protected findBoundCandidate?(cluster: Cluster): Candidate<Member> | undefined
+  protected findBoundCandidate?(cluster: Cluster, tagKey: string): Candidate<Member> | undefined
 
   get destination(): string {
     return this.source.destination
@@ -125,7 +126,12 @@ export abstract class Attempts extends TimedRequest implements MeshRequest {
 
   /** Only while an attempt is running. */
   protected get placement(): Placement {
-    return { upstream: this.#upstream!, cluster: this.#cluster!, candidate: this.#candidate! }
+    return {
+      upstream: this.#upstream!,
+      cluster: this.#cluster!,
+      candidate: this.#candidate!,
+      tagKey: this.#tagKey,
+    }
   }
 
   protected get isAttemptRunning(): boolean {
@@ -292,7 +298,10 @@ export abstract class Attempts extends TimedRequest implements MeshRequest {
     const route = this.route!
     const avoided = this.#failedEndpoints
     const preferences = readPreferences(this, route, cluster, this.isTagStrict, avoided)
-    const candidate = this.findBoundCandidate?.(cluster) ?? cluster.router.pick(nowMs, preferences)
+    this.#tagKey =
+      preferences?.tag === undefined ? '' : `${preferences.isStrict} ${preferences.tag}`
+    const candidate =
+      this.findBoundCandidate?.(cluster, this.#tagKey) ?? cluster.router.pick(nowMs, preferences)
     if (candidate === undefined)
       return this.fail(this.#lackOfEndpoints(explainNoEndpoint(this, this.#upstream!.config)))
     const { endpoint } = candidate

@@ -8,6 +8,8 @@ export interface Placement {
   readonly upstream: Upstream
   readonly cluster: Cluster
   readonly candidate: Candidate<Member>
+  /** The routing tag for which the endpoint was chosen, and whether it was strict; or empty. */
+  readonly tagKey: string
 }
 
 /** Keeps a route with weights at the upstream that it has chosen before. */
