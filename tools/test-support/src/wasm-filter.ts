@@ -22,6 +22,7 @@ const hostCalls = {
   register_shared_queue: 3,
   enqueue_shared_queue: 3,
   dequeue_shared_queue: 3,
+  http_call: 10,
   grpc_call: 12,
 }
 

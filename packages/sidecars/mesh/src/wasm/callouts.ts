@@ -17,6 +17,7 @@ import type {
 import { defaultRetry, type ListenerConfig } from '../config/model.ts'
 import { quote, type Cause, type Failure } from '../core/failure.ts'
 import { hostOf } from '../core/http-target.ts'
+import { credentialHeaders, namesConnectionScheme } from '../core/sign-in.ts'
 import { formatFields, readResponseFields, writeChunk } from '../http1/output.ts'
 import { poolOf, type Receiver, type UpstreamConnection } from '../http1/pool.ts'
 import { Exchange } from '../proxy/exchange.ts'
@@ -211,6 +212,9 @@ class Callout extends Exchange implements Receiver, BodySink {
     if (trailers.length > 0) fields.push(['transfer-encoding', 'chunked'])
     else fields.push(['content-length', String(body.length)])
     const { link } = (this.#connection = poolOf(endpoint).take(this))
+    // The next request on that connection would run as the same user.
+    if (credentialHeaders.some((name) => namesConnectionScheme(headers.get(name))))
+      this.#connection.exclusivity ??= 'announced'
     link.writeLatin1(`${this.method} ${this.path} HTTP/1.1\r\n${formatFields(fields)}\r\n`)
     if (trailers.length === 0) return void link.write(body)
     if (body.length > 0) writeChunk(link, body, 0, body.length)
