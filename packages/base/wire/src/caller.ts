@@ -48,9 +48,7 @@ export function spiffeIdOf(altNames = ''): string | undefined {
 /** Reads the name and fingerprint of a certificate that has been verified. */
 export function describeCertificate(certificate: TlsCertificate): PeerCertificate {
   const { subject, subjectaltname = '' } = certificate
-  const subjectName = String(subject?.CN ?? subjectaltname)
-  // A common name must not pose as a SPIFFE ID.
-  const name = spiffeIdOf(subjectaltname) ?? subjectName.replace(/^(?=spiffe:)/i, 'CN=')
+  const name = spiffeIdOf(subjectaltname) ?? String(subject?.CN ?? subjectaltname)
   const equivalents = listEquivalents(certificate.raw).map((der) => hash('sha256', der))
   return { name, fingerprint: fingerprintOf(certificate), equivalents }
 }

@@ -22,7 +22,8 @@ export class TrustDomains {
    * again, because the chain that Node reports need not be the one that OpenSSL has verified.
    */
   findProblem(peer: DetailedPeerCertificate): string | undefined {
-    const domain = domainOf(peer.subjectaltname)
+    // Without a SPIFFE ID the common name is the caller's name, and may be spelt like one.
+    const domain = domainOf(peer.subjectaltname) ?? domainIn(String(peer.subject?.CN))
     if (domain === undefined || !this.isRestricted) return undefined
     const hasVouched = (certificate: X509Certificate, issuer: X509Certificate): boolean =>
       (domainOf(issuer.subjectAltName) ?? domain) === domain && isIssuedBy(certificate, issuer)
@@ -39,5 +40,9 @@ export class TrustDomains {
 }
 
 function domainOf(altNames: string | undefined): string | undefined {
-  return spiffeIdOf(altNames)?.split('/')[2]!.toLowerCase()
+  return domainIn(spiffeIdOf(altNames) ?? '')
+}
+
+function domainIn(name: string): string | undefined {
+  return /^spiffe:\/\/([^/]*)/i.exec(name)?.[1]!.toLowerCase()
 }
